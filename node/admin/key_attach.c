@@ -36,9 +36,10 @@ static CK_RV refuse_key(Craton__AttachResult *result, const char *reason)
 static CK_RV fail_as_outdated(struct attaching *attaching)
 {
 	residents_ask_for_search(attaching->context->node->residents);
-	return context_fail(attaching->context, CRATON__FAULT__FAULT_BUSY,
-	                    "the token with the offered keys is busy, out of service or has changed; "
-	                    "try again");
+	return context_fail(
+		attaching->context, CRATON__FAULT__FAULT_BUSY,
+		"the token with the offered keys is busy, out of service or has changed; "
+		"try again");
 }
 
 static CK_RV refuse_unproved(struct attaching *attaching, const struct source_key *key, CK_RV rv,
@@ -49,8 +50,9 @@ static CK_RV refuse_unproved(struct attaching *attaching, const struct source_ke
 	if (rv == CKR_USER_NOT_LOGGED_IN)
 		return refuse_key(result, "the key wants the token's PIN for each use");
 	if (rv == CKR_SIGNATURE_INVALID)
-		return refuse_key(result, "the key cannot be proved: the token has no public key or "
-		                          "certificate with its id or label that fits it");
+		return refuse_key(result,
+		                  "the key cannot be proved: the token has no public key or "
+		                  "certificate with its id or label that fits it");
 
 	struct complaint reason;
 	complain(&reason, ERR_TOKEN, "the key cannot be proved: the token answers a test with %s",
@@ -85,16 +87,17 @@ static CK_RV add_to_event(struct attaching *attaching, const struct source_key *
 
 	CK_RV rv = attachment_build(&attaching->slot, key, record, attached);
 	if (rv == CKR_OK)
-		return context_check_rv(context,
-		                        seal_resident(context->node->domain, record, attached->key));
+		return context_check_rv(
+			context, seal_resident(context->node->domain, record, attached->key));
 
 	attaching->change->n_keys--;
 	craton__attached_key__free_unpacked(attached, NULL);
 
 	struct complaint reason;
-	complain(&reason, ERR_TOKEN,
-	         "the key, its public key or a certificate has attributes that the slot refuses: %s",
-	         answer_describe(rv).text);
+	complain(
+		&reason, ERR_TOKEN,
+		"the key, its public key or a certificate has attributes that the slot refuses: %s",
+		answer_describe(rv).text);
 	return refuse_key(result, reason.text);
 }
 

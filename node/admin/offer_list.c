@@ -37,8 +37,9 @@ CK_RV answer_offer_list(struct context *context)
 
 	/* Half of the time is left for the last proof, for publishing and for the reply. */
 	if (context->request->offer_list->is_fresh)
-		is_finished = residents_update(node->residents, true,
-		                               context_deadline_in(context, context->patience_ms / 2));
+		is_finished =
+			residents_update(node->residents, true,
+		                         context_deadline_in(context, context->patience_ms / 2));
 
 	Craton__OfferList *list = REPLY_BODY(context->reply, OFFER_LIST, offer_list);
 	if (!list || !residents_list(node->residents, list))

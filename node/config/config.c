@@ -548,7 +548,10 @@ enum err node_config_reread(const char *path, struct node_config *out, struct co
 {
 	struct config_warnings warnings = { .count = 0 };
 	memset(out, 0, sizeof *out);
-	return config_load(path, node_config_keys, groups, out, &warnings, complaint);
+
+	enum err err = config_load(path, node_config_keys, groups, out, &warnings, complaint);
+	warnings.count = 0;
+	return finish_reading(path, err, &warnings, out, complaint);
 }
 
 static void begin_spare(struct config_key keys[COUNT(node_config_keys)], struct node_config *out)

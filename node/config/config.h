@@ -240,7 +240,7 @@ struct node_config {
 enum err node_config_load(const char *path, struct node_config *out, struct complaint *complaint);
 
 /* Works like node_config_load, for a running node that follows the [offer] sections of its file. It
- * neither logs warnings nor calls node_config_check. */
+ * does not log the warnings again. */
 enum err node_config_reread(const char *path, struct node_config *out, struct complaint *complaint);
 
 /* Works like node_config_load, for commands that need only the token. If the file has neither

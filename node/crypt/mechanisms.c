@@ -21,7 +21,8 @@ static bool uses_resident_key(const struct context *context)
 	Craton__Object *object;
 	uint64_t version;
 	if (!ref || !id_from_bytes(&id, ref->id.data, ref->id.len) ||
-	    directory_object(context->node->directory, request->slot, &id, &object, &version) != ERR_OK)
+	    directory_object(context->node->directory, request->slot, &id, &object, &version) !=
+	            ERR_OK)
 		return false;
 
 	bool is_resident = object_is_resident(object);

@@ -211,7 +211,8 @@ static CK_RV refuse_in_second_token(struct context *context, const struct loaded
 {
 	const Craton__Request *request = context->request;
 	if (request->body_case == BODY(WRAP_KEY) && request->wrap_key->key &&
-	    bytes_equal(bytes_of_field(request->wrap_key->key->id), bytes_of_field(key->object->id)))
+	    bytes_equal(bytes_of_field(request->wrap_key->key->id),
+	                bytes_of_field(key->object->id)))
 		return CKR_KEY_UNEXTRACTABLE;
 
 	return context_fail(context, CRATON__FAULT__FAULT_UNABLE,

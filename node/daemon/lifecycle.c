@@ -194,14 +194,16 @@ static bool create_role_parts(struct node *node)
 	if (node->config->is_witness)
 		return (node->witness = routine_create("witness", witness_take_turn, node)) != NULL;
 	return (node->backups = backups_create(node)) && (node->proofs = proofs_create(node)) &&
-	       (node->agreement = agreement_create(node)) && (node->residents = residents_create(node));
+	       (node->agreement = agreement_create(node)) &&
+	       (node->residents = residents_create(node));
 }
 
 static bool start_role_parts(struct node *node)
 {
 	if (!node->config->is_witness)
 		return routine_start(node->housekeeping) && backups_start(node->backups) &&
-		       proofs_start(node->proofs) && agreement_start(node->agreement) && residents_start(node->residents);
+		       proofs_start(node->proofs) && agreement_start(node->agreement) &&
+		       residents_start(node->residents);
 	consensus_decline(node->consensus, true);
 	return routine_start(node->witness);
 }

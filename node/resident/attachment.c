@@ -45,7 +45,8 @@ static bool is_placeholder(const Craton__Attribute *attribute)
 	const ProtobufCBinaryData *value = &attribute->value;
 	if (attribute->type == CKA_VALUE_LEN)
 		return canonical_get(value->data) == 0;
-	return !value->len || (attribute_shape(attribute->type) == SHAPE_DATE && value->data[0] < '1');
+	return !value->len ||
+	       (attribute_shape(attribute->type) == SHAPE_DATE && value->data[0] < '1');
 }
 
 /* Copies those of the token's attributes that the standard gives an object of this kind. */

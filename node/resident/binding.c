@@ -28,6 +28,17 @@ static void set_binding(struct residents *residents, struct catalog_entry *entry
 
 /* ---- Proofs */
 
+/* The time for a series of proofs. It allows at least one test, so each series makes progress. */
+struct proof_budget {
+	deadline_ms deadline;
+	bool has_tested;
+};
+
+static bool is_spent(const struct proof_budget *budget)
+{
+	return budget->has_tested && deadline_passed(budget->deadline);
+}
+
 void residents_count_proof(struct residents *residents, uint32_t slot,
                            const ProtobufCBinaryData *id, const struct attribute_list *attributes,
                            CK_RV rv)
@@ -52,13 +63,12 @@ void residents_count_proof(struct residents *residents, uint32_t slot,
 
 static CK_RV prove_key(struct residents *residents, struct source_key *key,
                        const Craton__Object *object, const Craton__ResidentRecord *record,
-                       int64_t age_max_ms)
+                       int64_t age_max_ms, bool *was_tested)
 {
 	struct attribute_list attributes = object_list(object);
-	bool was_tested;
 
-	CK_RV rv = source_key_prove(key, record, age_max_ms, &was_tested);
-	if (was_tested)
+	CK_RV rv = source_key_prove(key, record, age_max_ms, was_tested);
+	if (*was_tested)
 		residents_count_proof(residents, object->slot, &object->id, &attributes, rv);
 	return rv;
 }
@@ -67,7 +77,9 @@ bool residents_prove_again(struct residents *residents, struct source_key *key,
                            const Craton__Object *object, int64_t age_max_ms)
 {
 	Craton__ResidentRecord *record = resident_record_unpack(object);
-	bool is_proved = record && prove_key(residents, key, object, record, age_max_ms) == CKR_OK;
+	bool was_tested;
+	bool is_proved = record && prove_key(residents, key, object, record, age_max_ms,
+	                                     &was_tested) == CKR_OK;
 	craton__resident_record__free_unpacked(record, NULL);
 
 	if (!is_proved)
@@ -82,7 +94,7 @@ struct key_match {
 	struct residents *residents;
 	struct key_catalog *catalog;
 	const Craton__Object *object;
-	deadline_ms deadline;
+	struct proof_budget *budget;
 
 	Craton__ResidentRecord *record;
 
@@ -98,7 +110,7 @@ struct key_match {
 static enum key_presence try_entry(struct key_match *match, struct catalog_entry *entry)
 {
 	struct residents *residents = match->residents;
-	if (source_key_is_dropped(entry->key) || deadline_passed(match->deadline))
+	if (source_key_is_dropped(entry->key) || is_spent(match->budget))
 		return KEY_PENDING;
 
 	CK_RV rv = match->is_verified ? CKR_OK : seal_check(residents->node->domain, match->object);
@@ -106,7 +118,10 @@ static enum key_presence try_entry(struct key_match *match, struct catalog_entry
 		return answer_classify(rv) == ANSWER_CALL ? KEY_ABSENT : KEY_PENDING;
 	match->is_verified = true;
 
-	rv = prove_key(residents, entry->key, match->object, match->record, PROOF_AGE_ANY);
+	bool was_tested;
+	rv = prove_key(residents, entry->key, match->object, match->record, PROOF_AGE_ANY,
+	               &was_tested);
+	match->budget->has_tested |= was_tested;
 	if (rv == CKR_OK) {
 		match->entry = entry;
 		return KEY_PRESENT;
@@ -114,7 +129,8 @@ static enum key_presence try_entry(struct key_match *match, struct catalog_entry
 
 	/* The entry may have kept its binding from before the token was reopened. */
 	struct catalog_binding binding = residents_get_binding(residents, entry);
-	bool is_refuted = rv == CKR_KEY_CHANGED && id_equal(&binding.object, &match->binding.object);
+	bool is_refuted = rv == CKR_KEY_CHANGED &&
+	                  id_equal(&binding.object, &match->binding.object);
 	if (is_refuted)
 		source_key_drop(entry->key);
 	if (is_refuted || answer_classify(rv) == ANSWER_KEY)
@@ -179,7 +195,7 @@ enum key_presence residents_find(struct residents *residents, const Craton__Obje
 		.residents = residents,
 		.catalog = residents_borrow_catalog(residents),
 		.object = object,
-		.deadline = deadline,
+		.budget = &(struct proof_budget){ .deadline = deadline },
 	};
 
 	enum key_presence presence = match_key(&match);
@@ -233,11 +249,11 @@ static void mark_bound(struct residents *residents, struct attached_keys *keys)
 }
 
 static enum key_presence bind_key(struct residents *residents, const struct resident_entry *key,
-                                  deadline_ms deadline)
+                                  struct proof_budget *budget)
 {
 	Craton__Object *object;
 	uint64_t version;
-	if (deadline_passed(deadline) || residents->is_stopping ||
+	if (is_spent(budget) || residents->is_stopping ||
 	    directory_object(residents->node->directory, key->slot, &key->id, &object, &version) !=
 	            ERR_OK)
 		return KEY_PENDING;
@@ -246,7 +262,7 @@ static enum key_presence bind_key(struct residents *residents, const struct resi
 		.residents = residents,
 		.catalog = residents->catalog,
 		.object = object,
-		.deadline = deadline,
+		.budget = budget,
 	};
 	enum key_presence presence = match_key(&match);
 	if (presence == KEY_PRESENT)
@@ -257,7 +273,7 @@ static enum key_presence bind_key(struct residents *residents, const struct resi
 }
 
 static enum key_presence decide_key(struct residents *residents, const struct attached_keys *keys,
-                                    size_t index, deadline_ms deadline)
+                                    size_t index, struct proof_budget *budget)
 {
 	if (!is_catalog_current(residents, residents->catalog))
 		return KEY_PENDING;
@@ -265,12 +281,12 @@ static enum key_presence decide_key(struct residents *residents, const struct at
 		return KEY_PRESENT;
 	if (!keys->unbound_entries)
 		return KEY_ABSENT;
-	return bind_key(residents, &keys->list[index], deadline);
+	return bind_key(residents, &keys->list[index], budget);
 }
 
 /* Returns false if some keys are undecided. */
 static bool list_held(struct residents *residents, const struct attached_keys *keys,
-                      deadline_ms deadline, struct buf *held)
+                      struct proof_budget *budget, struct buf *held)
 {
 	struct node *node = residents->node;
 	const struct holder_view *view = holders_borrow(node->holders);
@@ -279,7 +295,7 @@ static bool list_held(struct residents *residents, const struct attached_keys *k
 
 	for (size_t i = 0; i < keys->count && held->size < held->size_max; i++) {
 		const struct id *id = &keys->list[i].id;
-		enum key_presence presence = decide_key(residents, keys, i, deadline);
+		enum key_presence presence = decide_key(residents, keys, i, budget);
 		bool is_published = self && holder_has_key(self, id);
 
 		if (presence == KEY_PENDING)
@@ -295,6 +311,7 @@ static bool list_held(struct residents *residents, const struct attached_keys *k
 enum err binding_update(struct residents *residents, deadline_ms deadline, struct buf *held)
 {
 	struct attached_keys keys = { .count = 0 };
+	struct proof_budget budget = { .deadline = deadline };
 	if (!residents->has_offers || residents->is_token_lost)
 		return ERR_OK;
 
@@ -305,7 +322,7 @@ enum err binding_update(struct residents *residents, deadline_ms deadline, struc
 	keys.is_bound = calloc(keys.count + 1, sizeof *keys.is_bound);
 	if (keys.is_bound) {
 		mark_bound(residents, &keys);
-		err = list_held(residents, &keys, deadline, held) ? ERR_OK : ERR_BUSY;
+		err = list_held(residents, &keys, &budget, held) ? ERR_OK : ERR_BUSY;
 	}
 	if (!keys.is_bound || held->failed)
 		err = ERR_NO_MEMORY;

@@ -46,8 +46,9 @@ size_t key_catalog_find(const struct key_catalog *catalog, struct bytes referenc
 	if (reference.size != SHA256_SIZE || !catalog->count)
 		return catalog->count;
 
-	const struct catalog_entry *found = bsearch(reference.data, catalog->entries, catalog->count,
-	                                            sizeof *found, compare_references);
+	const struct catalog_entry *found = bsearch(reference.data, catalog->entries,
+	                                            catalog->count, sizeof *found,
+	                                            compare_references);
 	if (!found)
 		return catalog->count;
 
@@ -111,7 +112,8 @@ void key_catalog_drop_withdrawn(const struct key_catalog *catalog, const struct 
 const char *key_catalog_explain_refusal(const struct catalog_entry *entry)
 {
 	if (entry->is_ambiguous)
-		return "another key of the token has the same label, id and attributes; give one of "
+		return "another key of the token has the same label, id and attributes; give one "
+		       "of "
 		       "them another label or id with the maker's tool";
 	return key_test_explain_refusal(&source_key_get_found(entry->key)->attributes);
 }
@@ -144,7 +146,7 @@ static CK_RV load_class(const struct key_offers *offers, CK_OBJECT_CLASS class,
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < offers->count; i++) {
 		const struct key_offer *offer = &offers->list[i];
-		if (offer->uri && attribute_list_ulong(&offer->match, CKA_CLASS, class) == class)
+		if (attribute_list_ulong(&offer->match, CKA_CLASS, class) == class)
 			rv = owner_objects_load(keys, class, &offer->match);
 	}
 	return rv;

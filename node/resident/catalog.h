@@ -69,7 +69,8 @@ CK_RV key_catalog_search(const struct catalog_search *search, struct key_catalog
 /* Removes a reference, and frees the catalog with the last one. Accepts NULL. */
 void key_catalog_release(struct key_catalog *catalog);
 
-/* Returns the index of the first entry with this `reference`, or `catalog->count` if none has it. */
+/* Returns the index of the first entry with this `reference`, or `catalog->count` if none has it.
+ */
 size_t key_catalog_find(const struct key_catalog *catalog, struct bytes reference);
 
 /* Drops (source_key_drop) each key of `previous` that `next` has not taken over. */

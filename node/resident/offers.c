@@ -6,19 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A misspelled attribute makes the URI invalid, because skipping it would offer more keys. */
+/* The URI was checked when the settings were read, so only a lack of memory can fail here. */
 static bool parse_offer(const struct node_offer *section, struct key_offer *out)
 {
 	*out = (struct key_offer){ .section = section, .uri = p11_kit_uri_new() };
 	if (!out->uri)
 		return false;
 
-	if (p11_kit_uri_parse(section->uri, P11_KIT_URI_FOR_ANY, out->uri) != P11_KIT_URI_OK ||
-	    p11_kit_uri_any_unrecognized(out->uri) || p11_kit_uri_get_pin_value(out->uri)) {
-		p11_kit_uri_free(out->uri);
-		out->uri = NULL;
-		return true;
-	}
+	if (p11_kit_uri_parse(section->uri, P11_KIT_URI_FOR_ANY, out->uri) != P11_KIT_URI_OK)
+		return false;
 
 	CK_ULONG count = 0;
 	const CK_ATTRIBUTE *attributes = p11_kit_uri_get_attributes(out->uri, &count);
@@ -104,8 +100,6 @@ bool offer_covers(const struct key_offer *offer, const CK_TOKEN_INFO *token,
                   const struct attribute_list *attributes)
 {
 	CK_TOKEN_INFO info = *token;
-	if (!offer->uri)
-		return false;
 
 	for (size_t i = 0; i < offer->match.count; i++) {
 		const Craton__Attribute *wanted = offer->match.items[i];

@@ -9,7 +9,6 @@ struct key_offer {
 	/* The section's name, its PKCS#11 URI, and the serial number of its slot. */
 	const struct node_offer *section;
 
-	/* The parsed URI, or NULL if it is invalid. The offer then covers no key. */
 	struct p11_kit_uri *uri;
 
 	/* The class, label and id that the URI names. */

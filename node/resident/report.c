@@ -23,7 +23,8 @@ static bool set_text(char **field, const char *text)
 /* ---- Holdings */
 
 /* Returns the uses that `mechanism` has with the keys that the node offers. */
-static CK_FLAGS find_offered_uses(const struct key_catalog *catalog, const struct mechanism *mechanism)
+static CK_FLAGS find_offered_uses(const struct key_catalog *catalog,
+                                  const struct mechanism *mechanism)
 {
 	const struct mechanism_facts *facts = mechanism_facts(mechanism->type);
 	if (!facts || facts->key_type == KEY_TYPE_NONE)
@@ -34,7 +35,8 @@ static CK_FLAGS find_offered_uses(const struct key_catalog *catalog, const struc
 		const struct attribute_list *key = &source_key_get_found(entry->key)->attributes;
 		CK_KEY_TYPE type = attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE);
 		if (facts_take_key_type(facts, type))
-			return mechanism->info.flags & facts->uses & attachment_limit_uses(entry->key);
+			return mechanism->info.flags & facts->uses &
+			       attachment_limit_uses(entry->key);
 	}
 	return 0;
 }
@@ -215,9 +217,10 @@ static struct complaint explain_trouble_locked(const struct residents *residents
 		complain(&trouble, ERR_CONFIG, "the node keeps its earlier offers: %s",
 		         residents->settings_trouble.text);
 	else if (residents->catalog->is_cut)
-		complain(&trouble, ERR_TOO_BIG,
-		         "the offers cover more than %d keys, and the rest is left out; narrow them",
-		         RESIDENT_KEYS_MAX);
+		complain(
+			&trouble, ERR_TOO_BIG,
+			"the offers cover more than %d keys, and the rest is left out; narrow them",
+			RESIDENT_KEYS_MAX);
 	return trouble;
 }
 

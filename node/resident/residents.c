@@ -161,7 +161,8 @@ static bool follow_token(struct residents *residents, bool is_fresh)
 /* ---- The holdings */
 
 /* residents_stop waits for this function, because consensus ends afterwards. */
-static enum err publish_holdings(struct residents *residents, const struct buf *holdings, size_t held_count)
+static enum err publish_holdings(struct residents *residents, const struct buf *holdings,
+                                 size_t held_count)
 {
 	struct node *node = residents->node;
 	pthread_mutex_lock(&residents->lock);
@@ -200,7 +201,8 @@ static bool follow_directory(struct residents *residents, deadline_ms deadline)
 	enum err err = binding_update(residents, deadline, &held);
 	bool is_published = false;
 	if ((err == ERR_OK || err == ERR_BUSY) && report_pack_holdings(residents, &held, &holdings))
-		is_published = publish_holdings(residents, &holdings, held.size / ID_SIZE) == ERR_OK;
+		is_published = publish_holdings(residents, &holdings, held.size / ID_SIZE) ==
+		               ERR_OK;
 
 	buf_finish(&holdings);
 	buf_finish(&held);

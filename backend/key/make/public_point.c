@@ -34,8 +34,8 @@ static bool recover_candidate(const EC_GROUP *group, const struct point_signatur
 
 /* The candidate that both signatures share, not compressed. Its size, or 0. */
 static size_t recover_point(const EC_GROUP *group,
-                            const struct point_signature signatures[POINT_SIGNATURE_COUNT], uint8_t *out,
-                            size_t size_max)
+                            const struct point_signature signatures[POINT_SIGNATURE_COUNT],
+                            uint8_t *out, size_t size_max)
 {
 	BN_CTX *context = BN_CTX_new_ex(digest_context());
 	EC_POINT *first = EC_POINT_new(group), *second = EC_POINT_new(group);
@@ -73,8 +73,8 @@ static CK_RV describe_public_key(const struct curve_oid *curve, struct bytes poi
 }
 
 CK_RV public_point_compute(struct bytes params,
-                                const struct point_signature signatures[POINT_SIGNATURE_COUNT],
-                                struct attribute_list *out)
+                           const struct point_signature signatures[POINT_SIGNATURE_COUNT],
+                           struct attribute_list *out)
 {
 	struct curve_oid curve = curve_find_oid(params);
 	uint8_t point[1 + 2 * POINT_NUMBER_SIZE_MAX];
@@ -106,7 +106,7 @@ static CK_RV recover_from_key(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                               CK_OBJECT_HANDLE key, struct attribute_list *out)
 {
 	struct point_signature signatures[POINT_SIGNATURE_COUNT] = { { .digest = { 1 } },
-		                                               { .digest = { 2 } } };
+		                                                     { .digest = { 2 } } };
 	CK_BYTE params[CURVE_PARAMS_SIZE_MAX];
 	CK_ATTRIBUTE curve = { CKA_EC_PARAMS, params, sizeof params };
 	CK_RV rv = p11->C_GetAttributeValue(session, key, &curve, 1);
@@ -116,7 +116,7 @@ static CK_RV recover_from_key(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	for (size_t i = 0; rv == CKR_OK && i < POINT_SIGNATURE_COUNT; i++)
 		rv = sign_digest(p11, session, key, &signatures[i]);
 	return rv == CKR_OK ? public_point_compute((struct bytes){ params, curve.ulValueLen },
-	                                         signatures, out)
+	                                           signatures, out)
 	                    : rv;
 }
 

@@ -127,7 +127,8 @@ const char *key_test_explain_refusal(const struct attribute_list *attributes)
 		return "the key cannot be proved: its token lets it neither sign, encrypt nor "
 		       "decrypt a test value";
 	if (!has_call(is_permitted, attributes))
-		return "the key cannot be proved: its CKA_ALLOWED_MECHANISMS has no basic mechanism, "
+		return "the key cannot be proved: its CKA_ALLOWED_MECHANISMS has no basic "
+		       "mechanism, "
 		       "such as CKM_RSA_PKCS, CKM_ECDSA or CKM_AES_CBC";
 	return NULL;
 }
@@ -289,7 +290,8 @@ static CK_RV test_by_decrypting(const struct found_key *key, const struct test_c
 	if (!size)
 		return CKR_MECHANISM_INVALID;
 
-	CK_RV rv = run_call(key, CKA_DECRYPT, &mechanism, (struct bytes){ encrypted, size }, result);
+	CK_RV rv = run_call(key, CKA_DECRYPT, &mechanism, (struct bytes){ encrypted, size },
+	                    result);
 	bool is_right = bytes_equal(bytes_of_buf(result), (struct bytes){ text.data, text.size });
 	if (rv == CKR_OK && is_right && EVP_PKEY_up_ref(likely) == 1)
 		*out = likely;
@@ -340,7 +342,8 @@ static CK_RV run_secret_call(const struct found_key *key, const struct test_call
 	else if (call->mechanism == CKM_AES_GCM)
 		mechanism = (CK_MECHANISM){ call->mechanism, &gcm, sizeof gcm };
 
-	CK_RV rv = run_call(key, call->use, &mechanism, (struct bytes){ input, BLOCK_SIZE }, result);
+	CK_RV rv = run_call(key, call->use, &mechanism, (struct bytes){ input, BLOCK_SIZE },
+	                    result);
 	if (rv != CKR_OK)
 		return rv;
 

@@ -22,7 +22,8 @@
 #define PAIR_TYPES CKA_SUBJECT, CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS
 
 static const CK_ATTRIBUTE_TYPE private_types[] = {
-	GUARDED_KEY_TYPES, PAIR_TYPES, CKA_SIGN_RECOVER, CKA_ALWAYS_AUTHENTICATE, CKA_PUBLIC_KEY_INFO,
+	GUARDED_KEY_TYPES,       PAIR_TYPES,          CKA_SIGN_RECOVER,
+	CKA_ALWAYS_AUTHENTICATE, CKA_PUBLIC_KEY_INFO,
 };
 static const CK_ATTRIBUTE_TYPE secret_types[] = {
 	GUARDED_KEY_TYPES, CKA_ENCRYPT, CKA_VERIFY, CKA_WRAP, CKA_VALUE_LEN, CKA_CHECK_VALUE,
@@ -31,8 +32,9 @@ static const CK_ATTRIBUTE_TYPE public_types[] = {
 	KEY_TYPES, PAIR_TYPES, CKA_EC_POINT, CKA_ENCRYPT, CKA_VERIFY, CKA_VERIFY_RECOVER, CKA_WRAP,
 };
 static const CK_ATTRIBUTE_TYPE certificate_types[] = {
-	OBJECT_TYPES, CKA_CERTIFICATE_TYPE, CKA_SUBJECT, CKA_ISSUER, CKA_SERIAL_NUMBER, CKA_VALUE,
-	CKA_TRUSTED, CKA_CERTIFICATE_CATEGORY,
+	OBJECT_TYPES, CKA_CERTIFICATE_TYPE,     CKA_SUBJECT,
+	CKA_ISSUER,   CKA_SERIAL_NUMBER,        CKA_VALUE,
+	CKA_TRUSTED,  CKA_CERTIFICATE_CATEGORY,
 };
 
 /* The attributes that are read of an object, indexed by its class. */
@@ -233,8 +235,7 @@ static CK_RV build_index(struct owner_objects *objects)
 	return CKR_OK;
 }
 
-CK_RV owner_objects_load_companions(struct owner_objects *objects,
-                                    const struct owner_objects *keys)
+CK_RV owner_objects_load_companions(struct owner_objects *objects, const struct owner_objects *keys)
 {
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < COUNT(companion_classes); i++)

@@ -41,8 +41,8 @@ void owner_objects_finish(struct owner_objects *objects);
 struct companions {
 	struct attribute_list list[ATTACH_COPIES_MAX];
 
-	/* The first `named_count` have the key's CKA_ID, or else its label. That is only a claim, so
-	 * they may hold another public key. The others are the certificates of their issuers. */
+	/* The first `named_count` have the key's CKA_ID, or else its label. That is only a claim,
+	 * so they may hold another public key. The others are the certificates of their issuers. */
 	size_t count, named_count;
 };
 

@@ -35,7 +35,8 @@ static enum signature_verdict check_rsa_block(EVP_PKEY_CTX *context, int padding
 		return SIGNATURE_UNCHECKED;
 
 	/* Some versions of OpenSSL report an empty result as a failure. */
-	if (EVP_PKEY_verify_recover(context, block, &found.size, signature.data, signature.size) != 1)
+	if (EVP_PKEY_verify_recover(context, block, &found.size, signature.data, signature.size) !=
+	    1)
 		return data.size ? SIGNATURE_WRONG : SIGNATURE_UNCHECKED;
 
 	if (padding == RSA_NO_PADDING)
@@ -113,7 +114,8 @@ static enum signature_verdict check_ecdsa(EVP_PKEY_CTX *context, struct bytes da
 	if (!der.size)
 		return SIGNATURE_WRONG;
 
-	return make_verdict(EVP_PKEY_verify(context, der.data, der.size, data.data, data.size) == 1);
+	return make_verdict(EVP_PKEY_verify(context, der.data, der.size, data.data, data.size) ==
+	                    1);
 }
 
 /* A parameter may select a variant that OpenSSL 3.0 lacks, so a mismatch then shows nothing. */

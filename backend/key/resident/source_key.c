@@ -36,7 +36,8 @@ struct source_key {
 	bool is_in_second_token, is_private, is_refused;
 	CK_KEY_TYPE type;
 
-	/* The public key that the token's attributes state. Its `key` is NULL if they state none. */
+	/* The public key that the token's attributes state. Its `key` is NULL if they state none.
+	 */
 	struct public_identity claimed;
 
 	/* The public key that a test has shown. It is written once, before `has_proved` is set. */
@@ -209,8 +210,8 @@ bool source_key_was_tested(const struct source_key *key)
 
 bool source_key_has_fingerprint(const struct source_key *key)
 {
-	static const CK_ATTRIBUTE_TYPE types[] = { CKA_MODULUS, CKA_PUBLIC_KEY_INFO, CKA_CHECK_VALUE,
-		                                   CKA_UNIQUE_ID };
+	static const CK_ATTRIBUTE_TYPE types[] = { CKA_MODULUS, CKA_PUBLIC_KEY_INFO,
+		                                   CKA_CHECK_VALUE, CKA_UNIQUE_ID };
 
 	for (size_t i = 0; i < COUNT(types); i++)
 		if (attribute_list_bytes(&key->found.attributes, types[i]).size)
@@ -361,7 +362,8 @@ static CK_RV run_test_locked(struct source_key *key, const Craton__ResidentRecor
                              uint8_t identity[RESIDENT_IDENTITY_SIZE])
 {
 	if (key->is_private) {
-		EVP_PKEY *expected = openssl_key_from_info(bytes_of_field(record->public_key), true);
+		EVP_PKEY *expected = openssl_key_from_info(bytes_of_field(record->public_key),
+		                                           true);
 		CK_RV rv = test_private_locked(key, expected, identity);
 		EVP_PKEY_free(expected);
 		return rv;
