@@ -65,6 +65,11 @@ static void judge_login(enum pin_verdict verdict, CK_RV rv, struct child_step *s
 {
 	if (verdict == PIN_ACCEPTED) {
 		step->login = LOGIN_OUTCOME_ACCEPTED;
+	} else if (rv == CKR_PIN_LOCKED) {
+		step->login = LOGIN_OUTCOME_LOCKED;
+		step->err = complain(&step->complaint, ERR_CONFIG,
+		                     "the second token's user PIN is locked; unlock it with the "
+		                     "token's own tool");
 	} else if (verdict != PIN_UNCHECKED) {
 		step->login = LOGIN_OUTCOME_REFUSED;
 		step->err = ERR_CONFIG;
@@ -103,7 +108,12 @@ static void log_in(struct child_process *child, struct cursor request, struct ch
 		step->err = complain(&step->complaint, ERR_CONFIG,
 		                     "the second token needs a PIN; set pin_file in [resident]");
 
-	secret_destroy(pin);
+	child->token.is_tpm = pin && step->login == LOGIN_OUTCOME_ACCEPTED &&
+	                      *child->token.store.path;
+	if (child->token.is_tpm)
+		child->token.tpm_keys.pin = pin;
+	else
+		secret_destroy(pin);
 }
 
 /* Opens a session for each channel, or as many as the token gives. */
@@ -221,7 +231,9 @@ bool second_token_is_worker(int argc, char *const argv[])
 
 int second_token_serve(void)
 {
-	struct child_process child = { .channel_count = 0 };
+	struct child_process child = {
+		.token.login_lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP,
+	};
 	prctl(PR_SET_NAME, "cratond-second");
 	if (!attach_to_node(&child))
 		return EX_USAGE;
@@ -236,6 +248,7 @@ int second_token_serve(void)
 	for (size_t i = 0; i < child.token.session_count; i++)
 		child.token.module.p11->C_CloseSession(child.sessions[i].handle);
 	module_stop(&child.token.module);
+	secret_destroy(child.token.tpm_keys.pin);
 
 	/* The module's exit handlers could hang or crash, and have nothing left to do. */
 	_exit(EX_OK);

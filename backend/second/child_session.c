@@ -15,9 +15,14 @@ CK_RV child_session_open(const struct child_token *token, CK_SESSION_HANDLE *out
 	                                        out);
 }
 
-/* Gets rid of an operation that the token has kept after an error. The last session stays open,
- * because closing it would end the login. */
-static bool replace_session(struct child_session *session)
+CK_RV child_session_operate(const struct child_session *session, CK_OBJECT_HANDLE key,
+                            const struct source_operation *operation, struct buf *out)
+{
+	return operate_on(session->token->module.p11, session->handle, operation->kind,
+	                  operation->mechanism, key, &operation->data, &operation->signature, out);
+}
+
+bool child_session_replace(struct child_session *session)
 {
 	CK_SESSION_HANDLE fresh;
 	CK_RV rv = child_session_open(session->token, &fresh);
@@ -66,7 +71,7 @@ static CK_RV check_session(const struct child_session *session)
 	return check_login(session->token, session->handle);
 }
 
-static CK_RV check_token(const struct child_session *session)
+CK_RV child_session_check_token(const struct child_session *session)
 {
 	CK_RV rv = check_session(session);
 	if (rv != CKR_OK)
@@ -89,7 +94,7 @@ static struct child_status diagnose_failure(const struct child_session *session,
 
 	bool is_session_lost = rv == CKR_SESSION_HANDLE_INVALID || rv == CKR_SESSION_CLOSED ||
 	                       rv == CKR_OPERATION_ACTIVE;
-	CK_RV token_rv = is_session_lost ? rv : check_token(session);
+	CK_RV token_rv = is_session_lost ? rv : child_session_check_token(session);
 	if (token_rv != CKR_OK)
 		return (struct child_status){ CHILD_TOKEN_LOST, token_rv };
 	return (struct child_status){ CHILD_HEALTHY, rv };
@@ -97,7 +102,7 @@ static struct child_status diagnose_failure(const struct child_session *session,
 
 static struct child_status check_health(const struct child_session *session)
 {
-	CK_RV rv = check_token(session);
+	CK_RV rv = child_session_check_token(session);
 	if (rv != CKR_OK)
 		return (struct child_status){ CHILD_TOKEN_LOST, rv };
 	if (tpm_store_has_changed(&session->token->store))
@@ -163,35 +168,38 @@ static CK_RV read_mechanism(struct cursor request, CK_MECHANISM **out)
 	return rv;
 }
 
-static CK_RV serve_operation(const struct child_session *session, struct cursor request,
+static CK_RV serve_operation(struct child_session *session, struct cursor request,
                              struct buf *reply)
 {
+	struct source_operation operation = { .wire = NULL };
 	CK_OBJECT_HANDLE key = (CK_OBJECT_HANDLE)cursor_u64(&request);
-	Craton__CryptKind kind = (Craton__CryptKind)cursor_u8(&request);
-	struct bytes data = child_read_block(&request);
-	struct bytes signature = child_read_block(&request);
-	CK_MECHANISM *mechanism;
-	CK_RV rv = read_mechanism(request, &mechanism);
+	operation.kind = (Craton__CryptKind)cursor_u8(&request);
+	operation.data = child_read_block(&request);
+	operation.signature = child_read_block(&request);
+	CK_RV rv = read_mechanism(request, &operation.mechanism);
 	if (rv != CKR_OK)
 		return rv;
 
 	struct buf output;
-	buf_init(&output, data.size + (CHILD_REPLY_SIZE_MAX / 2));
-	rv = operate_on(session->token->module.p11, session->handle, kind, mechanism, key, &data,
-	                &signature, &output);
+	buf_init(&output, operation.data.size + (CHILD_REPLY_SIZE_MAX / 2));
+	if (session->token->is_tpm)
+		rv = tpm_keys_operate(session, key, &operation, &output);
+	else
+		rv = child_session_operate(session, key, &operation, &output);
+
 	if (rv == CKR_OK) {
 		struct bytes iv;
-		if (!mechanism_new_iv(mechanism, &iv))
+		if (!mechanism_new_iv(operation.mechanism, &iv))
 			iv.size = 0;
 		child_write_output(bytes_of_buf(&output), iv, reply);
 	}
 
 	buf_finish(&output);
-	free(mechanism);
+	free(operation.mechanism);
 	return rv;
 }
 
-static CK_RV call_token(const struct child_session *session, uint8_t kind, struct cursor request,
+static CK_RV call_token(struct child_session *session, uint8_t kind, struct cursor request,
                         struct buf *reply)
 {
 	switch (kind) {
@@ -216,7 +224,7 @@ static void answer_request(struct child_session *session, struct cursor request,
 
 	child_write_status((struct child_status){ CHILD_HEALTHY, CKR_OK }, reply);
 	CK_RV rv = call_token(session, kind, request, reply);
-	if (rv == CKR_OPERATION_ACTIVE && replace_session(session))
+	if (rv == CKR_OPERATION_ACTIVE && child_session_replace(session))
 		rv = call_token(session, kind, request, reply);
 	if (reply->failed)
 		rv = CKR_HOST_MEMORY;
@@ -239,7 +247,10 @@ void *child_session_serve(void *argument)
 
 		err = token_channel_receive(&session->channel, &request);
 		if (err == ERR_OK) {
+			pthread_rwlock_rdlock(&session->token->login_lock);
 			answer_request(session, cursor_over(request.data, request.size), &reply);
+			pthread_rwlock_unlock(&session->token->login_lock);
+
 			err = token_channel_send(&session->channel, &reply);
 		}
 

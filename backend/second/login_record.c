@@ -178,6 +178,11 @@ void login_record_end(struct login_record *record, enum login_outcome outcome)
 	case LOGIN_OUTCOME_NOT_TRIED:
 		write_state(record, record->state);
 		break;
+	case LOGIN_OUTCOME_LOCKED:
+		/* Any other PIN may itself have caused the lock. */
+		if (record->state == LOGIN_STATE_ACCEPTED)
+			write_state(record, record->state);
+		break;
 	case LOGIN_OUTCOME_UNKNOWN:
 		break;
 	}

@@ -37,6 +37,9 @@ enum login_outcome {
 	/* The token has not looked at the PIN. */
 	LOGIN_OUTCOME_NOT_TRIED,
 
+	/* The token is locked. A TPM also locks after power failures, and unlocks by itself. */
+	LOGIN_OUTCOME_LOCKED,
+
 	LOGIN_OUTCOME_ACCEPTED,
 	LOGIN_OUTCOME_REFUSED,
 };

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define SECOND_PIN_SIZE_MAX 1024
+#define SECOND_PIN_SIZE_MAX 256
 
 /* A step of opening makes many calls, so it has this multiple of the limit for one call. */
 #define STEP_LIMIT_FACTOR 6

@@ -113,6 +113,16 @@ static bool was_skipped(const CK_ATTRIBUTE *attribute)
 	return attribute->ulValueLen == choose_buffer_size(attribute->type);
 }
 
+/* Some tokens insist on the exact size of a boolean or a number. */
+static CK_ULONG choose_stated_size(CK_ATTRIBUTE_TYPE type)
+{
+	if (attribute_shape(type) == SHAPE_BOOL)
+		return sizeof(CK_BBOOL);
+	if (attribute_shape(type) == SHAPE_ULONG)
+		return sizeof(CK_ULONG);
+	return choose_buffer_size(type);
+}
+
 /* Gives each attribute its buffer in one allocation, which the caller frees. */
 static uint8_t *prepare_template(const CK_ATTRIBUTE_TYPE *types, size_t count, CK_ATTRIBUTE *out)
 {
@@ -127,14 +137,12 @@ static uint8_t *prepare_template(const CK_ATTRIBUTE_TYPE *types, size_t count, C
 
 	uint8_t *next = memory;
 	for (size_t i = 0; i < count; i++) {
-		out[i] = (CK_ATTRIBUTE){ types[i], next, choose_buffer_size(types[i]) };
-		next += out[i].ulValueLen;
+		out[i] = (CK_ATTRIBUTE){ types[i], next, choose_stated_size(types[i]) };
+		next += choose_buffer_size(types[i]);
 
-		/* Some tokens insist on the exact size of these. */
-		if (attribute_shape(types[i]) == SHAPE_BOOL)
-			out[i].ulValueLen = sizeof(CK_BBOOL);
-		else if (attribute_shape(types[i]) == SHAPE_ULONG)
-			out[i].ulValueLen = sizeof(CK_ULONG);
+		/* The token would follow the filling as the pointers of a nested template. */
+		if (attribute_shape(types[i]) == SHAPE_TEMPLATE)
+			memset(out[i].pValue, 0, out[i].ulValueLen);
 	}
 	return memory;
 }
@@ -142,8 +150,9 @@ static uint8_t *prepare_template(const CK_ATTRIBUTE_TYPE *types, size_t count, C
 static CK_RV read_alone(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
                         CK_ATTRIBUTE *attribute, struct attribute_list *out)
 {
+	attribute->ulValueLen = choose_stated_size(attribute->type);
 	CK_RV rv = p11->C_GetAttributeValue(session, object, attribute, 1);
-	if (is_partial_result(rv))
+	if (is_partial_result(rv) || (rv == CKR_OK && was_skipped(attribute)))
 		return CKR_OK;
 	return rv == CKR_OK ? keep_attribute(attribute, out) : rv;
 }
@@ -160,12 +169,11 @@ CK_RV session_read_attributes(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 		return CKR_HOST_MEMORY;
 
 	CK_RV rv = p11->C_GetAttributeValue(session, object, template_, count);
-	bool is_partial = is_partial_result(rv);
-	if (is_partial)
+	if (is_partial_result(rv))
 		rv = CKR_OK;
 
 	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
-		if (is_partial && was_skipped(&template_[i]))
+		if (was_skipped(&template_[i]))
 			rv = read_alone(p11, session, object, &template_[i], out);
 		else
 			rv = keep_attribute(&template_[i], out);
@@ -191,20 +199,29 @@ CK_RV slot_list_mechanisms(CK_FUNCTION_LIST *p11, CK_SLOT_ID slot, struct source
 	CK_MECHANISM_TYPE types[MECHANISMS_MAX];
 	CK_ULONG listed = MECHANISMS_MAX;
 
+	out->mechanisms = NULL;
+	out->mechanism_count = 0;
 	CK_RV rv = p11->C_GetMechanismList(slot, types, &listed);
 	if (answer_is_transient(rv))
 		return rv;
 	if (rv != CKR_OK || listed > MECHANISMS_MAX)
 		listed = 0;
 
-	out->mechanism_count = 0;
 	out->mechanisms = calloc(listed + 1, sizeof *out->mechanisms);
 	if (!out->mechanisms)
 		return CKR_HOST_MEMORY;
 
 	for (CK_ULONG i = 0; i < listed; i++) {
 		struct mechanism mechanism = { .type = types[i] };
-		if (p11->C_GetMechanismInfo(slot, types[i], &mechanism.info) == CKR_OK)
+		rv = p11->C_GetMechanismInfo(slot, types[i], &mechanism.info);
+		if (answer_is_transient(rv)) {
+			free(out->mechanisms);
+			out->mechanisms = NULL;
+			out->mechanism_count = 0;
+			return rv;
+		}
+
+		if (rv == CKR_OK)
 			out->mechanisms[out->mechanism_count++] = mechanism;
 	}
 

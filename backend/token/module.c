@@ -422,11 +422,12 @@ enum err module_restart(struct module *module, struct complaint *complaint)
 		return ERR_OK;
 
 	bool is_token_failure = is_device(rv) || module->is_known || module->has_worked;
-	return complain(complaint, is_token_failure ? ERR_TOKEN : ERR_CONFIG,
-	                "the PKCS#11 module %s does not start: %s; check its own configuration%s%s",
-	                module->path, answer_describe(rv).text,
-	                rv == CKR_ARGUMENTS_BAD ? ", and init_arguments in " : "",
-	                rv == CKR_ARGUMENTS_BAD ? name_section(module) : "");
+	return complain(
+		complaint, is_token_failure ? ERR_TOKEN : ERR_CONFIG,
+		"the PKCS#11 module %s does not start: %s; check %sits own configuration%s%s",
+		module->path, answer_describe(rv).text, module->is_second ? "its device and " : "",
+		rv == CKR_ARGUMENTS_BAD ? ", and init_arguments in " : "",
+		rv == CKR_ARGUMENTS_BAD ? name_section(module) : "");
 }
 
 enum err module_open(const struct token_config *config, struct module *out,

@@ -35,6 +35,7 @@ fuzzers = {
   'redact': cli_dep,
   'renewal_request': pki_dep,
   'request': node_house_fake_dep,
+  'second_reply': backend_second_dep,
   'secret_text': base_dep,
   'secret_value': cli_dep,
   'state_record': base_dep,

@@ -4,7 +4,7 @@ backend_needs = [declare_dependency(link_with: backend_house), backend_dep, soft
 backend_env = ['TSAN_OPTIONS=intercept_tls_get_addr=0:suppressions=' + meson.project_source_root() / 'tests/support/tsan.supp']
 # One program has the files that run on SoftHSM or need no token, and those that run on the stand-in for other makers' tokens.
 on_softhsm = [
-  'afresh', 'answer', 'attack', 'derive', 'domain', 'domain_pair', 'held', 'import', 'import_keys', 'key_cache', 'learn', 'operate', 'peer_value',
+  'afresh', 'answer', 'attack', 'derive', 'domain', 'domain_pair', 'held', 'import', 'import_keys', 'key_cache', 'key_source', 'learn', 'operate', 'peer_value',
   'plain_points', 'plan', 'pool', 'pool_size', 'question', 'reseal', 'rsa_signature', 'run_count', 'sample', 'seal', 'survey', 'token', 'traits',
   'unwrap', 'wrap',
 ]
@@ -20,7 +20,7 @@ foreach name : on_softhsm + on_standin
     env: backend_env + (name in on_standin ? ['SOFTHSM_MODULE=' + standin_token.full_path()] : []))
 endforeach
 unit_programs += { 'backend-clock': { 'needs': [backend_needs, stepped_clock_dep], 'env': backend_env, 'files': [
-  'pool_growth', 'preinit', 'sessions',
+  'channel_pool', 'pool_growth', 'preinit', 'sessions',
 ] } }
 foreach name, wrapped : {
   'survey_cache': declare_dependency(link_args: '-Wl,--wrap=file_read,--wrap=p11_kit_module_load'),
@@ -63,3 +63,9 @@ foreach name, part : {
     dependencies: [part[1], crypto, cunit]), suite: ['unit', 'backend'], timeout: 300)
 endforeach
 test('backend: worker', executable('test-backend-worker', 'worker.c', dependencies: [backend_worker_dep, stepped_clock_dep, cunit]), suite: ['unit', 'backend'])
+# The test's program is also the second token's child process, which loads the scripted token.
+scripted_token = shared_module('scripted-token', 'scripted_token.c', name_prefix: '', include_directories: top,
+  dependencies: p11kit.partial_dependency(compile_args: true))
+test('backend: second_token', executable('test-backend-second_token', 'second_token.c', link_args: '-Wl,--wrap=clock_ms',
+  dependencies: [backend_second_dep, cunit]), suite: ['unit', 'backend', 'resident'], timeout: 300, depends: scripted_token,
+  env: backend_env + ['SCRIPTED_TOKEN=' + scripted_token.full_path()])

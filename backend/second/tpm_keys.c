@@ -1,0 +1,80 @@
+#include "backend/second/tpm_keys.h"
+#include "backend/second/child_session.h"
+#include <stdatomic.h>
+
+static bool is_loaded(const struct tpm_keys *keys, CK_OBJECT_HANDLE key)
+{
+	for (size_t i = 0; i < TPM_KEYS_LOADED_MAX; i++) {
+		if (keys->loaded[i] == key)
+			return true;
+	}
+	return false;
+}
+
+static void note_loaded(struct tpm_keys *keys, CK_OBJECT_HANDLE key)
+{
+	for (size_t i = 0; i < TPM_KEYS_LOADED_MAX; i++) {
+		CK_OBJECT_HANDLE found = 0;
+		if (atomic_compare_exchange_strong(&keys->loaded[i], &found, key) || found == key)
+			return;
+	}
+}
+
+/* This login needs no record. A change of the PIN changes the store, so the PIN is still right. */
+static CK_RV unload_keys(const struct child_session *session)
+{
+	struct tpm_keys *keys = &session->token->tpm_keys;
+	CK_FUNCTION_LIST *p11 = session->token->module.p11;
+	if (!keys->pin || tpm_store_has_changed(&session->token->store))
+		return CKR_SESSION_CLOSED;
+
+	for (size_t i = 0; i < TPM_KEYS_LOADED_MAX; i++)
+		keys->loaded[i] = 0;
+
+	CK_RV rv = p11->C_Logout(session->handle);
+	if (rv == CKR_OK)
+		rv = p11->C_Login(session->handle, CKU_USER, keys->pin->data, keys->pin->size);
+	if (rv == CKR_OK)
+		return CKR_OK;
+
+	secret_destroy(keys->pin);
+	keys->pin = NULL;
+	return CKR_SESSION_CLOSED;
+}
+
+/* Another session may have loaded the key while this one waited for the lock. */
+static CK_RV repeat_alone(const struct child_session *session, CK_OBJECT_HANDLE key,
+                          const struct source_operation *operation, struct buf *out)
+{
+	struct tpm_keys *keys = &session->token->tpm_keys;
+	CK_RV rv = is_loaded(keys, key) ? CKR_OK : unload_keys(session);
+	if (rv != CKR_OK)
+		return rv;
+
+	/* The TPM has space now, so CKR_GENERAL_ERROR concerns the input. */
+	rv = child_session_operate(session, key, operation, out);
+	if (rv == CKR_OK || rv == CKR_GENERAL_ERROR)
+		note_loaded(keys, key);
+	return rv;
+}
+
+CK_RV tpm_keys_operate(struct child_session *session, CK_OBJECT_HANDLE key,
+                       const struct source_operation *operation, struct buf *out)
+{
+	struct child_token *token = session->token;
+	CK_RV rv = child_session_operate(session, key, operation, out);
+	if (rv == CKR_OK)
+		note_loaded(&token->tpm_keys, key);
+	if (rv != CKR_GENERAL_ERROR || is_loaded(&token->tpm_keys, key))
+		return rv;
+	if (child_session_check_token(session) != CKR_OK || !child_session_replace(session))
+		return rv;
+
+	pthread_rwlock_unlock(&token->login_lock);
+	pthread_rwlock_wrlock(&token->login_lock);
+	rv = repeat_alone(session, key, operation, out);
+	pthread_rwlock_unlock(&token->login_lock);
+
+	pthread_rwlock_rdlock(&token->login_lock);
+	return rv;
+}
