@@ -11,7 +11,8 @@
 
 /* PKCS#11 fixes the signatures of these functions. NOLINTBEGIN(readability-non-const-parameter) */
 
-#define SESSIONS_MAX 64
+/* The token never uses a session handle twice. */
+#define SESSIONS_MAX 4096
 
 static struct token_script *script;
 static _Atomic CK_SESSION_HANDLE last_session;
