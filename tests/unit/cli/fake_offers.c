@@ -210,7 +210,7 @@ void fake_offers_start(void)
 
 void fake_offers_stop(void)
 {
-	for (size_t i = 0; i < COUNT(nodes); i++)
+	for (size_t i = 0; i < COUNT(names); i++)
 		fake_node_stop(nodes[i]);
 	runner_leave_folder();
 }

@@ -13,18 +13,14 @@ bool member_warn_of_sole_keys(const Craton__Status *status, const char *name, en
 	}
 
 	struct key_tally sole = view_find_sole_keys(&view, name, loss == MEMBER_IS_DRAINED);
-	if (sole.keys && loss == MEMBER_IS_DRAINED)
-		fprintf(stderr,
-		        "craton: warning: %s is the last holder of %s: no other one works and is "
-		        "not "
-		        "draining. Their calls still go to a draining holder, and fail when none "
-		        "runs.\n",
-		        name, key_tally_format(&sole).text);
-	else if (sole.keys)
-		fprintf(stderr,
-		        "craton: warning: %s is the last holder of %s: no other one works. Without "
-		        "it their calls fail, and no backup has a resident key.\n",
-		        name, key_tally_format(&sole).text);
+	const char *outlook = "No other holder works, and no backup has a resident key. Without "
+	                      "this member, calls with such a key fail";
+	if (loss == MEMBER_IS_DRAINED)
+		outlook = "Any other holder is down or draining. Calls with such a key go on until "
+		          "its holders stop, and then fail";
+	if (sole.keys)
+		fprintf(stderr, "craton: warning: %s is the last holder of %s. %s.\n", name,
+		        key_tally_format(&sole).text, outlook);
 
 	view_finish(&view);
 	return sole.keys > 0;

@@ -58,6 +58,10 @@ static const char *explain_non_holder(const struct key_instance *instance,
 		return instance->facts->refusal;
 	if (is_same || may_be_same)
 		return "it has not proved the key yet";
+	if (instance->facts->object.len)
+		return "its key of that label and id is another key, which is attached too; "
+		       "`craton "
+		       "key detach` removes one";
 	return "its key of that label and id is another key";
 }
 
@@ -101,7 +105,7 @@ static void put_item(const struct attach_item *item, const struct member_names *
 	json_put(object, "holders", json_from_texts(holders->list, holders->count));
 	if (is_attached(item))
 		json_put(object, "object", json_from_bytes(item->object.bytes, ID_SIZE));
-	else
+	else if (*explain_failure(item))
 		json_put_text(object, "reason", explain_failure(item));
 }
 

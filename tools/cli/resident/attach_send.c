@@ -125,6 +125,8 @@ static enum err send_batch(struct attachment *job, struct attach_batch *batch,
 		return note_act(job, batch, codes.waiting_act, complaint);
 	if (codes.fault == CRATON__FAULT__FAULT_REFUSED)
 		return ERR_REFUSED;
+	if (codes.rv == CKR_DEVICE_MEMORY || codes.rv == CKR_SLOT_ID_INVALID)
+		return key_explain(codes.rv, complaint, "%s: cannot attach", batch->member->name);
 	if (err != ERR_OK)
 		return ERR_BUSY;
 
