@@ -61,7 +61,7 @@ class Node:
 
     def repair_token(self):
         """SoftHSM truncates and rewrites this file at each login, so a kill can leave it empty. An HSM survives the death of its client."""
-        for path in glob.glob(self.path("tokens/*/token.object")):
+        for path in glob.glob(self.path("tokens/*/token.object")) + glob.glob(self.path("second/tokens/*/token.object")):
             with open(path, "r+b") as file:
                 contents = file.read()
                 if contents:
@@ -255,6 +255,9 @@ class Cluster(DevCluster):
 
     def settle(self):
         self.until("all nodes serve and follow one leader", self.is_settled)
+
+    def await_open_gate(self):
+        self.until("the version gate is open", lambda: all(status and status["level"] == status["level_known"] for status in self.statuses()))
 
     def serves(self, node):
         return node.status().get("state") == node.working_state

@@ -78,7 +78,7 @@ def why_no_power(build):
 def why_not(apart, missing_programs, clock_library, no_power=None):
     """What faults may need: None, or what is in the way of it."""
     return {"network": missing_programs or apart, "space": apart, "token": None, "disk": None, "power": no_power, "wait": None, "witness": None,
-            "clock": None if clock_library else NOT_INSTALLED + "libfaketime"}
+            "resident": None, "second": None, "clock": None if clock_library else NOT_INSTALLED + "libfaketime"}
 
 
 def insert(path, after, text):

@@ -1,6 +1,7 @@
 """Hosts that join a run's cluster, leave it and come back, by the commands of the manual (docs/operations.md).
 
 A command that is ended in the middle is repeated, and has to succeed."""
+import contextlib
 import os
 import re
 import select
@@ -94,8 +95,8 @@ class Joining:
 
 
 class Hosts:
-    def __init__(self, cluster, equip):
-        self.cluster, self.equip = cluster, equip
+    def __init__(self, cluster, equip, owner=None):
+        self.cluster, self.equip, self.owner = cluster, equip, owner
         self.founders, self.size, self.count, self.spare = set(cluster.names), len(cluster.names), len(cluster.names), []
 
     def administrator(self, *words):
@@ -177,6 +178,10 @@ class Hosts:
 
     def make_token(self, node):
         """A new one, initialised."""
+        with self.owner.around_new_token(node) if self.owner else contextlib.nullcontext():
+            self.initialise_token(node)
+
+    def initialise_token(self, node):
         for name in os.listdir(node.path("tokens")):
             shutil.rmtree(node.path("tokens/" + name))
         pin, so_pin = (open(node.path(file)).read().strip() for file in ("token.pin", "token.so-pin"))

@@ -34,6 +34,8 @@ fault_kinds = ['token-hang', 'token-stuck', 'token-error', 'token-removed', 'tok
   'kill-all', 'kill-leaders', 'rolling-restart', 'stop', 'stop-leader', 'snapshot-restart', 'kill-client', 'clock', 'clock-stopped', 'certificate-expiry',
   'member-added', 'member-removed', 'member-replaced', 'member-moved', 'power-one', 'power-all', 'greedy-client']
 fault_witness_kinds = fault_kinds + ['witness-ahead']
+fault_resident_kinds = ['resident-key-lost', 'resident-key-replaced', 'resident-destroy', 'resident-init-token', 'resident-slot-remove']
+fault_second_kinds = ['second-token-hang', 'second-token-crash', 'second-token-error', 'second-token-removed', 'second-token-slow']
 fault_cutting = ['partition-full', 'partition-minority', 'partition-leader', 'partition-kill', 'partition-bridge', 'partition-one-way', 'stop',
   'stop-leader', 'clock-stopped', 'half-open', 'half-open-clients', 'loss', 'stall', 'cut', 'kill-leader', 'kill-majority', 'reset']
 # Name: suites, seconds, seed, kinds, further arguments. A run of 0 seconds injects each kind once; together those cover every family of faults.
@@ -45,6 +47,12 @@ fault_runs = {
   'all disks full': [['integration'], 0, 20261226, ['disk-full-all'], []],
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
   'greedy client': [['integration'], 0, 20261227, ['greedy-client'], []],
+  'resident keys in own tokens': [['resident', 'integration'], 0, 1, fault_resident_kinds + ['kill-leader', 'token-restart', 'member-removed'],
+    ['--resident', 'own']],
+  'resident keys in second tokens': [['resident', 'integration'], 0, 2, fault_second_kinds + ['resident-key-replaced', 'kill-all', 'member-replaced'],
+    ['--resident', 'second']],
+  'mix with resident keys in own tokens': [['resident', 'soak'], 0, 3, fault_kinds + fault_resident_kinds, ['--resident', 'own']],
+  'mix with resident keys in second tokens': [['resident', 'soak'], 0, 4, fault_kinds + fault_resident_kinds + fault_second_kinds, ['--resident', 'second']],
   'mix': [['soak'], 300, 20261122, fault_kinds, []],
   'mix, the witness suffers': [['soak'], 0, 20261228, fault_witness_kinds, ['--witness', '--victim', 'w']],
   'mix beside a witness': [['soak'], 0, 20261229, fault_witness_kinds, ['--witness', '--victim', 'a']],
@@ -62,5 +70,5 @@ endforeach
 # What judges the histories (check) and tells of them (report).
 test('fault: checker', find_program('python3'), args: files('check_test.py'), suite: ['soak', 'fault'], timeout: 120)
 test('fault: nodes', find_program('python3'), args: files('cluster_test.py'), suite: ['soak', 'fault'])
-test('fault: plan', find_program('python3'), args: files('plan_test.py'), suite: ['soak', 'fault'], env: ['FAULT_KINDS=' + ','.join(fault_witness_kinds)])
+test('fault: plan', find_program('python3'), args: files('plan_test.py'), suite: ['soak', 'fault'], env: ['FAULT_KINDS=' + ','.join(fault_witness_kinds + fault_resident_kinds + fault_second_kinds)])
 test('fault: report', find_program('python3'), args: files('report_test.py'), suite: ['soak', 'fault'], timeout: 120)

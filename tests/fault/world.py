@@ -15,7 +15,8 @@ def fault(name, *needs):
     """Marks a function as a kind of fault. act(world, dice) draws from the dice before it looks at the cluster, says
     world.begins(...) at the moment it does harm, and has put everything right when it returns. `needs` of: network (namespaces),
     token and disk (the shims), clock (libfaketime), space (a small file system for the state), power (a record of the state's syncs),
-    wait (applications that wait while more members are lost than may be), witness (a run with --witness)."""
+    wait (applications that wait while more members are lost than may be), witness (a run with --witness), resident (a run with --resident),
+    second (a run with --resident second)."""
     def keep(act):
         KINDS[name] = Kind(name, set(needs), act)
         return act
@@ -27,7 +28,8 @@ def now_us():
 
 
 class World:
-    def __init__(self, cluster, network, clients, log_path, hosts=None, victim=None):
+    def __init__(self, cluster, network, clients, log_path, hosts=None, victim=None, owner=None):
+        self.owner = owner     # of the resident keys, if the run has any
         self.cluster, self.network, self.clients, self.hosts = cluster, network, clients, hosts
         self.victim = victim     # the name of a node that is picked whenever it has the role
         self.log = open(log_path, "a", buffering=1)
