@@ -3,6 +3,7 @@
 #include "common/base/path.h"
 #include "common/base/routine.h"
 #include "common/base/wait.h"
+#include "node/health/health.h"
 #include "node/propose.h"
 #include "node/resident/residents_private.h"
 #include <stdatomic.h>
@@ -86,6 +87,20 @@ static void replace_catalog(struct residents *residents, struct key_catalog *cat
 	key_catalog_release(previous);
 }
 
+/* A token that has lost its login shows no private objects, and reports no error. */
+static CK_RV check_login(struct residents *residents, uint64_t generation)
+{
+	if (residents->second) {
+		second_token_refresh(residents->second);
+		return get_generation(residents) == generation ? CKR_OK : CKR_SESSION_CLOSED;
+	}
+
+	CK_RV rv = domain_probe(residents->node->domain);
+	if (rv != CKR_OK)
+		health_tell(residents->node->health);
+	return rv;
+}
+
 static CK_RV search_token(struct residents *residents, bool is_fresh)
 {
 	const struct catalog_search search = {
@@ -99,10 +114,15 @@ static CK_RV search_token(struct residents *residents, bool is_fresh)
 	if (!search.generation)
 		return CKR_TOKEN_NOT_PRESENT;
 
-	struct key_catalog *catalog;
+	struct key_catalog *catalog = NULL;
 	CK_RV rv = key_catalog_search(&search, &catalog);
+	if (rv == CKR_OK && catalog->count < residents->catalog->count)
+		rv = check_login(residents, search.generation);
+
 	if (rv == CKR_OK)
 		replace_catalog(residents, catalog);
+	else
+		key_catalog_release(catalog);
 	return rv;
 }
 

@@ -24,6 +24,7 @@ fuzzers = {
   'module_settings': setup_dep,
   'monitor': cratond_dep,
   'node_config': cratond_dep,
+  'owner_objects': cratond_dep,
   'parameter': wire_dep,
   'question_answers': backend_dep,
   'pem': wire_dep,

@@ -1,4 +1,5 @@
 """The cluster of the tests in this folder, and their frame."""
+import collections
 import json
 import os
 import sys
@@ -48,9 +49,10 @@ class Scene(DevCluster):
 
     def count_proofs(self):
         """The number of proofs in the audit trail, for each node and label."""
-        counts = {}
-        for record in json.loads(self.admin("audit", "--action", "key.prove", "--json"))["records"]:
-            counts[record["client"], record["label"]] = counts.get((record["client"], record["label"]), 0) + record["count"]
+        counts = collections.Counter()
+        for record in map(json.loads, self.admin("audit", "--json").splitlines()):
+            if record["action"] == "key.prove":
+                counts[record["client"], record["label"]] += record["count"]
         return counts
 
 

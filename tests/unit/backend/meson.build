@@ -6,7 +6,7 @@ backend_env = ['TSAN_OPTIONS=intercept_tls_get_addr=0:suppressions=' + meson.pro
 on_softhsm = [
   'afresh', 'answer', 'attack', 'derive', 'domain', 'domain_pair', 'held', 'import', 'import_keys', 'key_cache', 'key_source', 'learn', 'operate', 'peer_value',
   'plain_points', 'plan', 'pool', 'pool_size', 'question', 'reseal', 'rsa_signature', 'run_count', 'sample', 'seal', 'survey', 'token', 'traits',
-  'unwrap', 'wrap',
+  'signature_check', 'unwrap', 'wrap',
 ]
 on_standin = ['exposure', 'held_set', 'level', 'question_run', 'single', 'strict', 'values']
 long_tests = ['answer', 'held', 'question_run', 'survey_worker', 'values']

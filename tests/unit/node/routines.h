@@ -3,7 +3,7 @@
  * that the test has planned.
  *
  * `part` is one of these fields of struct node: reconciler, backups, proofs, agreement,
- * housekeeping, usage. */
+ * housekeeping, usage, residents. */
 #pragma once
 #include <stdint.h>
 

@@ -1,0 +1,386 @@
+/* A node that offers HMAC keys of its own token. A real token, consensus of one, and a clock that
+ * the test steps. */
+#include "backend/key/physical.h"
+#include "node/holders.h"
+#include "node/object/object.h"
+#include "node/resident/residents.h"
+#include "tests/support/stepped_clock.h"
+#include "tests/unit/node/key_asks.h"
+
+#define MINUTE_MS 60000
+
+/* ---- The token */
+
+static CK_FUNCTION_LIST real;
+
+static struct {
+	/* C_SignInit takes the handle `from` for `to`. */
+	CK_OBJECT_HANDLE from, to;
+
+	bool hides_check_values;
+	unsigned tests, derivations;
+
+	/* The code with which each test of a key fails. */
+	CK_RV test_failure;
+} token;
+
+static CK_RV begin_signing(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
+{
+	return real.C_SignInit(session, mechanism, key == token.from ? token.to : key);
+}
+
+static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *list,
+                            CK_ULONG count)
+{
+	CK_RV rv = real.C_GetAttributeValue(session, object, list, count);
+	for (CK_ULONG i = 0; token.hides_check_values && i < count; i++)
+		if (list[i].type == CKA_CHECK_VALUE)
+			list[i].ulValueLen = 0;
+	return rv;
+}
+
+static CK_RV count_derivation(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                              CK_OBJECT_HANDLE base, CK_ATTRIBUTE *list, CK_ULONG count,
+                              CK_OBJECT_HANDLE *out)
+{
+	token.derivations++;
+	return real.C_DeriveKey(session, mechanism, base, list, count, out);
+}
+
+CK_FUNCTION_LIST *__real_p11_kit_module_load(const char *path, int flags);
+CK_FUNCTION_LIST *__wrap_p11_kit_module_load(const char *path, int flags);
+CK_FUNCTION_LIST *__wrap_p11_kit_module_load(const char *path, int flags)
+{
+	CK_FUNCTION_LIST *list = __real_p11_kit_module_load(path, flags);
+	if (list && list->C_SignInit != begin_signing) {
+		real = *list;
+		list->C_SignInit = begin_signing;
+		list->C_GetAttributeValue = get_attributes;
+		list->C_DeriveKey = count_derivation;
+	}
+	return list;
+}
+
+__typeof__(key_test_secret) __real_key_test_secret, __wrap_key_test_secret;
+CK_RV __wrap_key_test_secret(const struct found_key *key, enum key_test *test,
+                             const uint8_t input[KEY_TEST_INPUT_SIZE],
+                             uint8_t identity[RESIDENT_IDENTITY_SIZE])
+{
+	token.tests++;
+	if (token.test_failure)
+		return token.test_failure;
+	return __real_key_test_secret(key, test, input, identity);
+}
+
+static CK_SESSION_HANDLE borrow_session(void)
+{
+	CK_SESSION_HANDLE session = 0;
+	CU_ASSERT_EQUAL_FATAL(token_borrow(house.node->token, &session), CKR_OK);
+	return session;
+}
+
+/* The label of the keys that the current case offers. */
+static char label[ID_TEXT_SIZE];
+
+static CK_OBJECT_HANDLE put_key(const char *name, uint8_t first_byte)
+{
+	const uint8_t value[32] = { first_byte };
+	struct physical key = { .count = 0 };
+	physical_number(&key, CKA_CLASS, CKO_SECRET_KEY);
+	physical_number(&key, CKA_KEY_TYPE, CKK_GENERIC_SECRET);
+	physical_flag(&key, CKA_TOKEN, true);
+	physical_flag(&key, CKA_DERIVE, true);
+	physical_bytes(&key, CKA_LABEL, name, strlen(name));
+	physical_bytes(&key, CKA_VALUE, value, sizeof value);
+
+	CK_OBJECT_HANDLE handle = 0;
+	CK_SESSION_HANDLE session = borrow_session();
+	CHECK_EQUAL(real.C_CreateObject(session, key.list, key.count, &handle), CKR_OK);
+	token_return(house.node->token, session, CKR_OK);
+	return handle;
+}
+
+/* Fails if the key is not there. */
+static void remove_key(CK_OBJECT_HANDLE handle)
+{
+	CK_SESSION_HANDLE session = borrow_session();
+	CHECK_EQUAL(real.C_DestroyObject(session, handle), CKR_OK);
+	token_return(house.node->token, session, CKR_OK);
+}
+
+static void reopen_token(void)
+{
+	struct complaint complaint;
+	token_shut(house.node->token);
+	CHECK_EQUAL(token_reopen(house.node->token, false, &complaint), ERR_OK);
+	CHECK_EQUAL(domain_find(house.node->domain, &complaint), ERR_OK);
+	token_admit(house.node->token);
+}
+
+/* ---- The node */
+
+static void take_turn_after(int64_t ms)
+{
+	stepped_clock_advance(ms);
+	routines_run_turn(house.node->residents);
+}
+
+/* Returns the handle of a new key, which the node offers to a new slot. */
+static CK_OBJECT_HANDLE begin_offering(bool hides_check_values)
+{
+	struct slot_record slot;
+	struct id name = id_random();
+	memset(&token, 0, sizeof token);
+	begin();
+	token.hides_check_values = hides_check_values;
+	id_text(&name, label);
+	CHECK_EQUAL(directory_slot(house.node->directory, talk.slot, &slot), ERR_OK);
+
+	FILE *file = fopen(house.config.file, "ae");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	fprintf(file, "[offer k%.8s]\nuri = pkcs11:object=%s\nslot = %s\n", label, label,
+	        slot.serial);
+	fclose(file);
+
+	CK_OBJECT_HANDLE handle = put_key(label, 1);
+	take_turn_after(0);
+	return handle;
+}
+
+/* Asks to attach the key that is offered to talk.slot. Returns its id, or zeros if it is refused.
+ */
+static struct id attach_key_to(uint32_t slot)
+{
+	Craton__OfferListRequest listing = CRATON__OFFER_LIST_REQUEST__INIT;
+	Craton__KeyAttach attach = CRATON__KEY_ATTACH__INIT;
+	struct talk admin;
+	talk_begin(&admin, &house, 0);
+
+	REQUEST(OFFER_LIST, offer_list, listing);
+	Craton__Reply *list = talk_ask(&admin, &request);
+	CU_ASSERT_EQUAL_FATAL(list->body_case, CRATON__REPLY__BODY_OFFER_LIST);
+	for (size_t i = 0; i < list->offer_list->n_keys; i++)
+		if (list->offer_list->keys[i]->slot == talk.slot)
+			attach.references = &list->offer_list->keys[i]->reference;
+	CU_ASSERT_PTR_NOT_NULL_FATAL(attach.references);
+
+	attach.slot = slot;
+	attach.n_references = 1;
+	request.body_case = BODY(KEY_ATTACH);
+	request.key_attach = &attach;
+	Craton__Reply *reply = talk_ask(&admin, &request);
+	CHECK_EQUAL(reply->fault, CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_EQUAL_FATAL(reply->rv, CKR_OK);
+
+	struct id id = { { 0 } };
+	const ProtobufCBinaryData *object = &reply->key_attach->results[0]->object;
+	id_from_bytes(&id, object->data, object->len);
+	reply_free(reply);
+	reply_free(list);
+	return id;
+}
+
+static size_t count_holders(const struct id *id)
+{
+	Craton__KeyHolders *holders = holders_describe(house.node->holders, id);
+	size_t count = holders->n_nodes;
+	craton__key_holders__free_unpacked(holders, NULL);
+	return count;
+}
+
+/* A fault gives CKR_FUNCTION_FAILED. */
+static CK_RV use_key(const struct id *id)
+{
+	Craton__Reply *reply = mac_with(id, NULL);
+	CK_RV rv = reply->fault == CRATON__FAULT__FAULT_NONE ? reply->rv : CKR_FUNCTION_FAILED;
+	reply_free(reply);
+	return rv;
+}
+
+/* ---- The cases */
+
+static void lost_and_regained_key_is_noticed_within_half_a_minute(void)
+{
+	CK_OBJECT_HANDLE handle = begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	CHECK_EQUAL(count_holders(&id), 1);
+
+	remove_key(handle);
+	take_turn_after(MINUTE_MS / 2);
+	CHECK_EQUAL(count_holders(&id), 0);
+	CHECK_EQUAL(use_key(&id), CKR_DEVICE_REMOVED);
+	CHECK_EQUAL(count_of(label), 1);
+
+	put_key(label, 1);
+	take_turn_after(MINUTE_MS / 2);
+	CHECK_EQUAL(count_holders(&id), 1);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+}
+
+static void key_is_proved_once_and_again_before_its_first_use_after_reopening(void)
+{
+	begin_offering(false);
+	CHECK_EQUAL(token.tests, 0);
+	struct id id = attach_key_to(talk.slot);
+	take_turn_after(MINUTE_MS);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+	CHECK_EQUAL(token.tests, 1);
+
+	reopen_token();
+	token.tests = 0;
+	take_turn_after(0);
+	CHECK_EQUAL(count_holders(&id), 1);
+	unsigned before = token.tests;
+
+	size_t ticket_size = talk.ticket_size;
+	talk.ticket_size = 0;
+	CHECK_EQUAL(use_key(&id), CKR_USER_NOT_LOGGED_IN);
+	CHECK_EQUAL(token.tests, before);
+
+	talk.ticket_size = ticket_size;
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+	CHECK_EQUAL(token.tests, before + 1);
+}
+
+static void search_without_a_login_loses_no_key(void)
+{
+	begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+
+	CK_SESSION_HANDLE session = borrow_session();
+	CHECK_EQUAL(real.C_Logout(session), CKR_OK);
+	token_return(house.node->token, session, CKR_OK);
+	take_turn_after(MINUTE_MS);
+	CHECK_EQUAL(count_holders(&id), 1);
+
+	reopen_token();
+	take_turn_after(0);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+}
+
+static void failed_proof_is_repeated_after_a_pause(void)
+{
+	CK_OBJECT_HANDLE handle = begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	remove_key(handle);
+	put_key(label, 1);
+
+	token.test_failure = CKR_GENERAL_ERROR;
+	take_turn_after(MINUTE_MS);
+	unsigned before = token.tests;
+	CHECK_EQUAL(use_key(&id), CKR_FUNCTION_FAILED);
+	CHECK_EQUAL(token.tests, before);
+
+	for (int i = 0; i < 15; i++)
+		take_turn_after(1000);
+	CHECK_EQUAL(count_holders(&id), 0);
+
+	token.test_failure = CKR_OK;
+	take_turn_after(MINUTE_MS / 2);
+	CHECK_EQUAL(count_holders(&id), 1);
+}
+
+static void replaced_key_without_check_value_is_noticed_after_a_minute(void)
+{
+	CK_OBJECT_HANDLE handle = begin_offering(true);
+	struct id id = attach_key_to(talk.slot);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+
+	token.to = put_key("another", 2);
+	token.from = handle;
+	stepped_clock_advance(MINUTE_MS);
+	CHECK_EQUAL(use_key(&id), CKR_FUNCTION_FAILED);
+	take_turn_after(0);
+	CHECK_EQUAL(use_key(&id), CKR_DEVICE_REMOVED);
+}
+
+static void key_is_not_attached_to_another_slot(void)
+{
+	begin_offering(false);
+	struct talk admin;
+	talk_begin(&admin, &house, 0);
+
+	struct id id = attach_key_to(talk_create_slot(&admin, "the thief's"));
+	CU_ASSERT_TRUE(id_is_zero(&id));
+}
+
+static void record_that_was_moved_to_another_slot_finds_no_key(void)
+{
+	begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	struct source_key *key = NULL;
+	Craton__Object *object;
+	uint64_t version;
+	CU_ASSERT_EQUAL_FATAL(
+		directory_object(house.node->directory, talk.slot, &id, &object, &version), ERR_OK);
+
+	CHECK_EQUAL(residents_find(house.node->residents, object, DEADLINE_NEVER, &key),
+	            KEY_PRESENT);
+	source_key_release(key);
+	object->slot++;
+	CHECK_EQUAL(residents_find(house.node->residents, object, DEADLINE_NEVER, &key),
+	            KEY_ABSENT);
+	object_destroy(object);
+}
+
+static void eviction_leaves_the_key_in_the_token(void)
+{
+	CK_OBJECT_HANDLE handle = begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+
+	key_cache_remove_all(house.node->key_cache);
+	key_cache_clean(house.node->key_cache);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+	remove_key(handle);
+}
+
+static CK_RV derive_from(struct id *id, Craton__Mechanism *mechanism)
+{
+	Craton__ObjectRef base = CRATON__OBJECT_REF__INIT;
+	Craton__DeriveKey body = CRATON__DERIVE_KEY__INIT;
+	struct template template_;
+	aes_key(&template_, false, NULL, 0);
+	template_number(&template_, CKA_KEY_TYPE, CKK_AES);
+
+	base.id = (ProtobufCBinaryData){ ID_SIZE, id->bytes };
+	body.mechanism = mechanism;
+	body.base_key = &base;
+	body.attributes = template_.list;
+	body.n_attributes = template_.count;
+	REQUEST(DERIVE_KEY, derive_key, body);
+	return rv_of(talk_ask(&talk, &request));
+}
+
+static void derivation_that_would_copy_the_key_does_not_reach_the_token(void)
+{
+	begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	uint8_t zeros[32] = { 0 };
+	Craton__Mechanism copying = mechanism_of(CKM_XOR_BASE_AND_DATA);
+	Craton__Mechanism hashing = mechanism_of(CKM_SHA256_KEY_DERIVATION);
+	copying.parameter_case = CRATON__MECHANISM__PARAMETER_RAW;
+	copying.raw = (ProtobufCBinaryData){ sizeof zeros, zeros };
+
+	token.derivations = 0;
+	CHECK_EQUAL(derive_from(&id, &copying), CKR_MECHANISM_INVALID);
+	CHECK_EQUAL(token.derivations, 0);
+	derive_from(&id, &hashing);
+	CU_ASSERT_NOT_EQUAL(token.derivations, 0);
+}
+
+static void tear_down(void)
+{
+	house_close(&house);
+}
+
+TESTS_WITH("node: resident_keys", NULL, tear_down,
+           SAY(lost_and_regained_key_is_noticed_within_half_a_minute),
+           SAY(key_is_proved_once_and_again_before_its_first_use_after_reopening),
+           SAY(search_without_a_login_loses_no_key), SAY(failed_proof_is_repeated_after_a_pause),
+           SAY(replaced_key_without_check_value_is_noticed_after_a_minute),
+           SAY(key_is_not_attached_to_another_slot),
+           SAY(record_that_was_moved_to_another_slot_finds_no_key),
+           SAY(eviction_leaves_the_key_in_the_token),
+           SAY(derivation_that_would_copy_the_key_does_not_reach_the_token))
