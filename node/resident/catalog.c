@@ -16,16 +16,19 @@ struct key_catalog *key_catalog_create(void)
 	return catalog;
 }
 
-void key_catalog_release(struct key_catalog *catalog)
+static void free_catalog(struct key_catalog *catalog)
 {
-	if (!catalog || --catalog->references > 0)
-		return;
-
 	for (size_t i = 0; i < catalog->count; i++)
 		source_key_release(catalog->entries[i].key);
 	free(catalog->entries);
 	free(catalog->token.mechanisms);
 	free(catalog);
+}
+
+void key_catalog_release(struct key_catalog *catalog)
+{
+	if (catalog && --catalog->references == 0)
+		free_catalog(catalog);
 }
 
 /* ---- Looking up */
@@ -280,7 +283,7 @@ CK_RV key_catalog_search(const struct catalog_search *search, struct key_catalog
 	if (rv == CKR_OK)
 		rv = add_keys(search, catalog);
 	if (rv != CKR_OK) {
-		key_catalog_release(catalog);
+		free_catalog(catalog);
 		return rv;
 	}
 
