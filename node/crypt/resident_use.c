@@ -93,8 +93,9 @@ static bool is_any_connected(struct node *node, const Craton__KeyHolders *holder
 }
 
 /* Libraries up to 0.4.0 ignore the holders. FAULT_UNABLE sends them to another member, and
- * CKR_DEVICE_REMOVED is their code for the loss of all members. Those before 0.3.0 take that code
- * as final, so they do not get it while a holder is listed, which they may be able to reach. */
+ * CKR_DEVICE_REMOVED is their code for the loss of all members. Libraries before 0.3.0 try no
+ * further member after that code. So they get FAULT_UNABLE while any holder is listed, even one
+ * that this node cannot reach. */
 static CK_RV reply_absent(struct context *context, const Craton__Object *object)
 {
 	static const char text[] = "this node does not hold the resident key";
@@ -237,7 +238,7 @@ CK_RV resident_admit(struct context *context, const struct loaded_key *key)
 	return is_result_checked(request, key) ? CKR_OK : confirm_key(context, key);
 }
 
-/* Has the handler run once more, unless it has. Returns false then. */
+/* Asks for a second run of the request's handler. Returns false if this run is the last. */
 static bool ask_for_repeat(struct context *context)
 {
 	struct token_failure *failure = &context->failure;

@@ -30,8 +30,8 @@ CK_RV resident_check_result(struct context *context, const struct key_call *call
 /* Reads the attributes of the resident `key` again, and fails if they have changed. */
 CK_RV resident_compare(struct context *context, const struct loaded_key *key);
 
-/* Does the work of key_call_judge for a `key` in the second token, which has no survey. It never
- * takes the node's own token out of service. */
+/* Does the work of key_call_judge for a `key` in the second token, whose return codes the node has
+ * never tested. It never takes the node's own token out of service. */
 CK_RV resident_judge_second_token(struct context *context, const struct key_call *call,
                                   const struct loaded_key *key, CK_RV rv);
 

@@ -12,7 +12,8 @@ CK_FLAGS attachment_limit_uses(const struct source_key *key);
 struct id attachment_derive_id(const struct slot_record *slot, struct bytes identity);
 
 /* Completes `record`, which source_key_identify has begun for `key`, and puts the objects into the
- * empty message `out`. The key's object still lacks its seal (seal_resident). Returns
- * CKR_HOST_MEMORY, or a code of the attribute rules if no key may have the token's attributes. */
+ * empty message `out`. The caller then adds the record and a MAC to the key's object, with
+ * seal_resident. Returns CKR_HOST_MEMORY, or a code of rules_create if the token has reported
+ * attributes that the standard forbids. */
 CK_RV attachment_build(const struct slot_record *slot, const struct source_key *key,
                        Craton__ResidentRecord *record, Craton__AttachedKey *out);

@@ -20,7 +20,8 @@ struct catalog_entry {
 	char slot_serial[SLOT_SERIAL_SIZE];
 	struct source_key *key;
 
-	/* True if another key of the token has the same reference, but may have another value. */
+	/* True if another key of the token has the same attributes, and none of them shows whether
+	 * the two are the same key. */
 	bool is_ambiguous;
 
 	/* The attached key for which this entry makes the node a holder. `object` is its id in the

@@ -1,14 +1,15 @@
 /* The resident keys of this node, which stay in their owner's token (docs/resident.md). That token
  * is the node's second token if it has one, and otherwise its own.
  *
- * A thread takes turns. In a turn it follows the offers in cratond.conf, searches the token if that
- * is due, proves the attached keys that it has newly found, and publishes which keys the node
- * holds. A request does not wait until the thread reaches its key, but proves that key itself. */
+ * A background thread does the work in periodic passes, called turns. In a turn it follows the
+ * offers in cratond.conf, searches the token if that is due, proves the attached keys that it has
+ * newly found, and publishes which keys the node holds. A request does not wait until the thread
+ * reaches its key, but proves that key itself. */
 #pragma once
 #include "node/resident/catalog.h"
 
-/* Returns NULL if memory runs out. The node's directory must be open. A second token is opened from
- * now on. */
+/* Returns NULL if memory runs out. `node->directory` must be set. If the node has a second token,
+ * this call begins to open it in the background. */
 struct residents *residents_create(struct node *node);
 
 /* Starts the thread. Consensus must be running. */

@@ -316,7 +316,7 @@ CK_RV key_test_private(const struct found_key *key, EVP_PKEY *likely, EVP_PKEY *
 		else
 			call_rv = test_by_decrypting(key, call, likely, &result, out);
 
-		/* A later refusal must not make a failure that may pass look final. */
+		/* A later refusal must not make a transient failure look final. */
 		if (is_clear_refusal(rv) || !is_clear_refusal(call_rv))
 			rv = call_rv;
 	}

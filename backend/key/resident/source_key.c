@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* After a test has failed with a code that may pass, the pause before the next one doubles from the
- * first value to the last. From PAUSE_LASTING_MS on, the key counts as absent. */
+/* After a test has failed with a code that may be transient, the pause before the next one doubles
+ * from the first value to the last. From PAUSE_LASTING_MS on, the key counts as absent. */
 #define PAUSE_FIRST_MS 50
 #define PAUSE_LASTING_MS 5000
 #define PAUSE_LAST_MS 20000
@@ -54,7 +54,8 @@ struct source_key {
 	size_t result_count;
 	int64_t tested_ms;
 
-	/* The last code that may pass, the pause that it has caused, and the end of that pause. */
+	/* The last code that may be transient, the pause that it has caused, and the end of that
+	 * pause. */
 	CK_RV failure;
 	int64_t pause_ms;
 	deadline_ms retry_at;

@@ -68,8 +68,8 @@ enum key_likeness source_key_liken(struct source_key *key, const Craton__Residen
  * counts if it is younger than `age_max_ms`. *was_tested tells whether the token was called.
  *
  * Returns CKR_KEY_CHANGED if it is another key, if the token refuses the test, or if tests have
- * kept failing for seconds. Any other error is the token's, and may pass. After such an error the
- * token is tried again only with growing pauses. */
+ * kept failing for seconds. Any other error is the token's, and may be transient. After such an
+ * error the token is tried again only with growing pauses. */
 CK_RV source_key_prove(struct source_key *key, const Craton__ResidentRecord *record,
                        int64_t age_max_ms, bool *was_tested);
 
