@@ -273,6 +273,8 @@ void dev_resident_print_hints(const struct dev *dev)
 	printf("    --sign --id " DEV_DEMO_ID_HEX " -m ECDSA-SHA256 -f openssl -o hello.sig\n");
 	printf("  echo hello | openssl dgst -sha256 -verify %s/demo.pub -signature hello.sig\n",
 	       dir.text);
+	printf("To store other keys, run `craton slot set " DEV_SLOT_LABEL
+	       " --software-keys allow`.\n");
 	if (!has_tpms)
 		return;
 
