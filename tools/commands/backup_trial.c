@@ -271,7 +271,7 @@ static void print_resident_keys(uint64_t count)
 
 	json_put_unsigned(json_result(), "resident_keys", count);
 	printf("resident: %" PRIu64 " key%s. The backup has the record but not the key, which "
-	                            "works only on a node whose token has it and that offers it\n",
+	       "works only on a node whose token has it and that offers it\n",
 	       count, count == 1 ? "" : "s");
 }
 

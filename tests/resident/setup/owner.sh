@@ -20,6 +20,7 @@ make_owned_hsm() {
 	must_run owner "$1" --keygen --key-type AES:32 --label kek --usage-wrap --usage-decrypt --sensitive
 	must_run owner "$1" --write-object "$dir/digest" --type data --label note
 	sha256sum "$dir/hsm-$1"/tokens/*/*-*.object >>"$dir/owned" || fail "the token $1 has no objects"
+	# shellcheck disable=SC2034
 	second=(--softhsm --resident-module "$standin" --resident-token "$1" --resident-pin-file "$dir/pin"
 		--resident-environment "SOFTHSM2_CONF=$dir/hsm-$1/softhsm2.conf" --resident-environment "CRATON_STANDIN=$2")
 }
@@ -37,7 +38,9 @@ run_node() {
 	started+=("$!")
 	until_true "node $1 answers" answers_as_member "$1"
 }
-write_conf() { printf '[member %s]\naddress = unix:%s\n[members]\nlearn = no\n' "$1" "$dir/$1.socket" >"$dir/only.conf" && ln -sf "$nodes/$1/socket" "$dir/$1.socket"; }
+
+# write_conf NODE: the settings of a client of this node alone. A test may set $slot and $socket.
+write_conf() { printf '[slot]\nid = %s\n[member %s]\naddress = unix:%s\n[members]\nlearn = no\n' "${slot:-1}" "$1" "${socket:-$dir/$1.socket}" >"$dir/only.conf" && ln -sf "$nodes/$1/socket" "$dir/$1.socket"; }
 answers_as_member() { write_conf "$1" && "$craton" -c "$dir/only.conf" slot list >/dev/null 2>&1; }
 
 # signs_on NODE: an application that knows only this node gets a signature of root-ca, which OpenSSL accepts.

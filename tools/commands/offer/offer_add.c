@@ -185,19 +185,10 @@ static enum err report_offer(struct offer_command *command, const struct node_of
 	return offer_print(command, offer);
 }
 
-/* The parser of settings takes some characters beyond ASCII for blanks. */
-static struct path encode_uri(const char *text)
-{
-	struct path uri = { "" };
-	for (const unsigned char *at = (const unsigned char *)text; *at; at++)
-		uri = path_format(isascii(*at) ? "%s%c" : "%s%%%02X", uri.text, *at);
-	return uri;
-}
-
 static enum err offer_to_slot(struct offer_command *command, const Craton__SlotInfo *slot)
 {
 	const struct node_config *config = &command->config;
-	struct path uri = encode_uri(command->options->line.operands[0]);
+	struct path uri = command->operand;
 	const struct node_offer *present = find_offer(config, slot->serial, uri.text);
 
 	json_put_bool(json_result(), "changed", !present);

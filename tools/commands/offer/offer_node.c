@@ -1,6 +1,7 @@
 /* The settings and the running node, as the commands for offers see them. */
 #include "common/base/path.h"
 #include "tools/commands/offer/offer_private.h"
+#include <ctype.h>
 #include <fcntl.h>
 #include <p11-kit/uri.h>
 #include <string.h>
@@ -21,11 +22,22 @@ static int lock_settings(const char *file)
 	return fd;
 }
 
+/* The parser of settings takes some characters beyond ASCII for blanks. */
+static struct path encode_uri(const char *text)
+{
+	struct path uri = { "" };
+	for (const unsigned char *at = (const unsigned char *)text; *at; at++)
+		uri = path_format(isascii(*at) ? "%s%c" : "%s%%%02X", uri.text, *at);
+	return uri;
+}
+
 int offer_command_run(const struct options *options, enum err (*act)(struct offer_command *))
 {
 	struct offer_command command = { .options = options };
-	int lock = lock_settings(options->config_file);
+	if (options->line.operands[0])
+		command.operand = encode_uri(options->line.operands[0]);
 
+	int lock = lock_settings(options->config_file);
 	enum err err = node_config_load(options->config_file, &command.config, &command.complaint);
 	if (err == ERR_OK) {
 		err = act(&command);

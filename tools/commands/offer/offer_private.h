@@ -1,12 +1,16 @@
 /* The parts that `cratond offer`, `offers` and `withdraw` share. These commands edit or show the
  * sections [offer NAME] of cratond.conf, and ask the running node which keys those match. */
 #pragma once
+#include "common/base/path.h"
 #include "tools/admin/request.h"
 #include "tools/commands/commands_private.h"
 
 /* One run of such a command. A function that fails writes the reason to `complaint`. */
 struct offer_command {
 	const struct options *options;
+
+	/* The URI or the name from the command line, in the form that the settings have. */
+	struct path operand;
 
 	/* The settings, as they were read under the lock. */
 	struct node_config config;

@@ -9,7 +9,7 @@
 
 static bool is_withdrawn(const struct offer_command *command, const struct node_offer *offer)
 {
-	const char *operand = command->options->line.operands[0];
+	const char *operand = command->operand.text;
 	return strcmp(offer->name, operand) == 0 || strcmp(offer->uri, operand) == 0;
 }
 
