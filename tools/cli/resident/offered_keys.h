@@ -2,8 +2,14 @@
  * member has it in its token. Instances are one key if they have the same identity. Those whose
  * identity is not known yet count as one key if all their public attributes are equal.
  *
- * *Namesakes* are different keys with the same slot, class, label and id, which an application
- * could not tell apart. The functions send no requests. */
+ * Two merged keys can have the same name, which is their slot, class, label and id:
+ *
+ * - A key is a *lookalike* if it has no identity yet, and none of its attributes contradicts a key
+ *   of that name about which another member knows more. It may be the same key. Its members find
+ *   that out by a proof once the other key is attached.
+ * - Otherwise the two are *namesakes*: different keys that an application could not tell apart.
+ *
+ * The functions send no requests. */
 #pragma once
 #include "tools/cli/key/describe.h"
 #include "tools/cli/resident/offer_lists.h"
@@ -22,11 +28,8 @@ struct merged_key {
 	/* True if at least one member serves the key, which therefore is attached. */
 	bool is_attached;
 
-	/* True if the key has no identity yet, and may be the same as a namesake about which
-	 * another member knows more. Attaching that namesake settles the question. */
+	/* The head of this file defines both terms. */
 	bool is_lookalike;
-
-	/* True if the key has a namesake that is no lookalike. */
 	bool has_namesake;
 };
 
@@ -36,7 +39,7 @@ struct merged_keys {
 	size_t count;
 
 	/* All instances, sorted by their slot's serial and their identity, and pointers to them in
-	 * an order in which namesakes are neighbours. */
+	 * the order of their names. */
 	struct key_instance *instances, **by_name;
 	size_t instance_count;
 };
