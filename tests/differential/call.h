@@ -46,6 +46,8 @@ struct subject {
 /* NULL if the test has no generator for it. */
 const struct subject *subject_find(CK_MECHANISM_TYPE type);
 extern const struct subject import_subject;
+/* Returns the uses of the mechanism that a run with --resident tests. */
+CK_FLAGS resident_list_uses(const struct subject *subject);
 
 struct hash {
 	const char *name;
@@ -146,6 +148,7 @@ void call_report(const struct call *call, const char *fault, const struct result
 
 struct tally {
 	unsigned calls, without_key, refused, differences;
+	unsigned resident; /* calls that were compared between a resident key and its sealed twin */
 	unsigned unserved; /* refused calls that need more than any one member has */
 	unsigned retried;  /* calls that ended with CKR_DEVICE_ERROR, after the library's timeout */
 	CK_RV last_rv;     /* through the whole cluster */

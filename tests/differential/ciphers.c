@@ -230,6 +230,12 @@ static void draw_aead(struct call *call, size_t iv_size, size_t tag_size)
 	draw_key(call);
 	draw_bytes(&call->iv, iv_size);
 	draw_bytes(&call->extra, DRAW(0, 20, 1, 16, 300));
+
+	/* A cluster of SoftHSM alone encrypts without a tag, and cannot decrypt the result. So the
+	 * sealed twin of a resident key is no reference for that case. */
+	if (!tag_size && resident_is_tested())
+		tag_size = 16;
+
 	call->tag_size = tag_size;
 	call_note(call, " iv=%zu aad=%zu tag=%zu", iv_size, call->extra.size, tag_size);
 }

@@ -209,6 +209,22 @@ static const char *find_fault(struct call *call, const struct result *results)
 	return fault;
 }
 
+static const char *compare_with_sealed(struct call *call, const struct result *of_resident)
+{
+	struct key *resident = call->key;
+	struct result of_sealed;
+	call->key = resident->sealed;
+	call_perform(call, member_count, &of_sealed);
+	call->key = resident;
+
+	tally.resident++;
+	if (!compare_results(call, of_resident, &of_sealed))
+		return NULL;
+
+	call_note(call, " sealed=%s", rv_text(of_sealed.rv));
+	return "a sealed key gives another answer";
+}
+
 const struct result *call_judge(struct call *call, struct result *results)
 {
 	size_t first = draw_below(member_count);
@@ -221,6 +237,8 @@ const struct result *call_judge(struct call *call, struct result *results)
 		call_perform(call, i, &results[i]);
 	settle_refusals(results);
 	const char *fault = find_fault(call, results);
+	if (!fault && call->key && call->key->sealed)
+		fault = compare_with_sealed(call, &results[member_count]);
 	if (fault)
 		call_report(call, fault, results);
 	tally.calls++;

@@ -344,9 +344,10 @@ static CK_RV generate_in_slot(struct key *key)
 static struct key *get_key(const char *name, CK_KEY_TYPE type, size_t size,
                            const struct pair_kind *kind)
 {
-	struct key wanted = {
-		.type = type, .is_closed = draw_once_in(2), .kind = kind, .next = keys
-	};
+	struct key wanted = { .type = type,
+		              .is_closed = draw_once_in(2) || resident_is_tested(),
+		              .kind = kind,
+		              .next = keys };
 	snprintf(wanted.label, sizeof wanted.label, "%d %s %s", (int)getpid(),
 	         wanted.is_closed ? "closed" : "open", name);
 	for (struct key *key = keys; key; key = key->next)
@@ -369,12 +370,13 @@ struct key *key_get_secret(CK_KEY_TYPE type, size_t size)
 {
 	char name[40];
 	snprintf(name, sizeof name, "type 0x%lx of %zu bytes", type, size);
-	return get_key(name, type, size, NULL);
+	return resident_replace_key(get_key(name, type, size, NULL), name);
 }
 
 struct key *key_get_pair(enum pair_name name)
 {
-	return get_key(pair_kinds[name].name, pair_kinds[name].type, 0, &pair_kinds[name]);
+	const struct pair_kind *kind = &pair_kinds[name];
+	return resident_replace_key(get_key(kind->name, kind->type, 0, kind), kind->name);
 }
 
 void keys_set_seed(uint64_t seed)
@@ -388,6 +390,7 @@ void keys_release(void)
 		struct key *key = keys;
 		keys = key->next;
 		EVP_PKEY_free(key->pair);
+		free(key->resident);
 		free(key);
 	}
 }

@@ -55,6 +55,8 @@ struct key {
 	const struct pair_kind *kind; /* NULL for a secret key */
 	EVP_PKEY *pair;               /* of a pair that a member generated, only the public key */
 	CK_OBJECT_HANDLE handles[ROUTES_MAX][2];
+	/* A resident key and its sealed twin point to each other. The sealed key owns both. */
+	struct key *resident, *sealed;
 	struct key *next;
 };
 
@@ -65,6 +67,12 @@ struct key *key_get_secret(CK_KEY_TYPE type, size_t size);
 struct key *key_get_pair(enum pair_name name);
 /* `wants_public` is ignored for a secret key. CK_INVALID_HANDLE if the route does not find it. */
 CK_OBJECT_HANDLE key_find(struct key *key, size_t route, bool wants_public);
+
+/* Returns true in a run with --resident. */
+bool resident_is_tested(void);
+/* Returns the resident twin of `sealed`, which is attached on the first call. Returns `sealed` if
+ * the run has no resident keys, or none of this kind. */
+struct key *resident_replace_key(struct key *sealed, const char *name);
 
 EVP_PKEY *pair_generate(const struct pair_kind *kind);
 /* As a peer gets it: a point without OCTET STRING, or a number. */

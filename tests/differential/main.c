@@ -95,6 +95,8 @@ static void test_subject(const struct subject *subject, CK_FLAGS offered)
 	unsigned calls = tally.calls;
 	if (*only && fnmatch(only, subject->name, FNM_EXTMATCH) != 0)
 		return;
+	if (resident_is_tested())
+		offered &= resident_list_uses(subject);
 	for (CK_FLAGS use = 1; use; use <<= 1)
 		if (offered & use & (FIRST_USES | USE_IMPORT))
 			worked |= run_rounds(subject, use, offered);
@@ -113,6 +115,9 @@ static void print_counts(void)
 	       "refused by all (%u left by all), %u not sent for lack of a key\n",
 	       seed, offer.count, tally.calls, tally.differences, tally.refused, tally.unserved,
 	       tally.without_key);
+	if (resident_is_tested())
+		printf("    %u calls compared between a resident and a sealed key\n",
+		       tally.resident);
 	for (size_t i = 0; i < member_count; i++)
 		printf("    %-13s %5u compared (%u results confirmed by OpenSSL), %u left to "
 		       "others (%u after a try)\n",
@@ -136,6 +141,7 @@ static void every_member_gives_the_same_answer(void)
 	CHECK_EQUAL(tally.differences, 0);
 	CHECK_EQUAL(untested, 0);
 	CU_ASSERT_NOT_EQUAL(tally.calls, 0);
+	CHECK_EQUAL(tally.resident > 0, resident_is_tested());
 	/* A member cannot pass by leaving everything to the others. */
 	for (size_t i = 0; !*only && i < member_count; i++)
 		CU_ASSERT(routes[i].confirmed > tally.calls / 20);
