@@ -330,7 +330,7 @@ static void only_four_kinds_of_event_revoke_nothing(void)
 		if (directory_machine.revoked(world.directory) != world.index)
 			snprintf(harmless + strlen(harmless), sizeof harmless - strlen(harmless), "%s ", field->name);
 	}
-	CU_ASSERT_STRING_EQUAL(harmless, "object_created login_succeeded usage_counted tick renewal_changed approval_voted approver_set act_begun ");
+	CU_ASSERT_STRING_EQUAL(harmless, "object_created login_succeeded usage_counted tick renewal_changed approval_voted approver_set act_begun keys_attached ");
 	world_do(&world, &(Craton__Event)CRATON__EVENT__INIT, NULL); /* as one of a later release */
 	CHECK_EQUAL(directory_machine.revoked(world.directory), world.index);
 	world_end(&world);
