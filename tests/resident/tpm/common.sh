@@ -40,6 +40,10 @@ signs() {
 		openssl dgst -sha256 -verify "$2" -signature signature data
 }
 
+# await_token NODE: until the node has opened its second token again. The list of holders may be older than the token's loss.
+await_token() { until_true "node $1 signs again" signs_quietly_through "$1"; }
+signs_quietly_through() { through "$1" signs 31 "$CRATON_CLUSTER/demo.pub" >/dev/null 2>&1; }
+
 signal_simulator() { # signal_simulator NODE SIGNAL
 	kill "-$2" "$(pgrep --parent "$(cat "$CRATON_CLUSTER/supervisor.pid")" --full "^swtpm .*/$1/resident/")"
 }
