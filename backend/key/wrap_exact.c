@@ -80,14 +80,19 @@ CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session,
 	if (!may_be_padded(&wrap, mechanism, wrapping, size) ||
 	    key->object->sealed->kind == SEAL_CLOSED)
 		return CKR_OK;
-	CK_RV rv = unseal_for_encryption(domain, session, wrapping->object, &wrap.cipher_key);
+
+	/* A resident key has no copy that may encrypt, so its own attributes must allow that. */
+	CK_OBJECT_HANDLE copy = 0;
+	CK_RV rv = CKR_OK;
+	if (!wrapping->resident)
+		rv = unseal_for_encryption(domain, session, wrapping->object, &copy);
+	wrap.cipher_key = wrapping->resident ? wrapping->handle : copy;
+
 	if (rv == CKR_OK)
 		rv = read_padded(&wrap, key);
 	if (rv == CKR_OK)
 		rv = replace_if_padded(&wrap, wrapped, size);
 	secret_destroy(wrap.padded);
-	CK_RV destroyed = wrap.cipher_key
-	                          ? wrap.module->p11->C_DestroyObject(session, wrap.cipher_key)
-	                          : CKR_OK;
+	CK_RV destroyed = copy ? wrap.module->p11->C_DestroyObject(session, copy) : CKR_OK;
 	return answer_classify(rv) == ANSWER_CALL ? destroyed : rv;
 }

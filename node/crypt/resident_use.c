@@ -74,12 +74,6 @@ static CK_RV reply_pending(struct context *context, const Craton__Object *object
 	                    "this node cannot use the resident key at the moment");
 }
 
-static CK_RV reply_changed(struct context *context, const struct loaded_key *key)
-{
-	residents_ask_for_search(context->node->residents);
-	return reply_pending(context, key->object);
-}
-
 static bool is_any_connected(struct node *node, const Craton__KeyHolders *holders)
 {
 	struct consensus_status status;
@@ -158,7 +152,7 @@ CK_RV resident_compare(struct context *context, const struct loaded_key *key)
 	if (rv == CKR_OK)
 		return CKR_OK;
 	if (rv == CKR_KEY_CHANGED)
-		return reply_changed(context, key);
+		residents_ask_for_search(context->node->residents);
 
 	if (key->is_in_second_token || answer_classify(rv) == ANSWER_CALL)
 		return reply_pending(context, key->object);
@@ -169,7 +163,7 @@ static CK_RV prove_again(struct context *context, const struct loaded_key *key, 
 {
 	if (residents_prove_again(context->node->residents, key->resident, key->object, age_max_ms))
 		return CKR_OK;
-	return reply_changed(context, key);
+	return reply_pending(context, key->object);
 }
 
 static CK_RV confirm_key(struct context *context, const struct loaded_key *key)

@@ -77,14 +77,18 @@ bool residents_prove_again(struct residents *residents, struct source_key *key,
                            const Craton__Object *object, int64_t age_max_ms)
 {
 	Craton__ResidentRecord *record = resident_record_unpack(object);
+	if (!record)
+		return false;
+
 	bool was_tested;
-	bool is_proved = record && prove_key(residents, key, object, record, age_max_ms,
-	                                     &was_tested) == CKR_OK;
+	CK_RV rv = prove_key(residents, key, object, record, age_max_ms, &was_tested);
 	craton__resident_record__free_unpacked(record, NULL);
 
-	if (!is_proved)
+	if (rv != CKR_OK && rv != CKR_SESSION_COUNT) {
 		source_key_drop(key);
-	return is_proved;
+		residents_ask_for_search(residents);
+	}
+	return rv == CKR_OK;
 }
 
 /* ---- One record */

@@ -155,27 +155,43 @@ static CK_RV load_class(const struct key_offers *offers, CK_OBJECT_CLASS class,
 	return rv;
 }
 
-/* After the token was reopened, the node stays a holder of a key whose public values are unchanged.
- * That key is proved before its next use, and not earlier. */
-static void take_over(const struct catalog_search *search, const struct found_key *found,
-                      struct catalog_entry *entry)
+static bool is_bound(const struct catalog_entry *entry)
 {
-	const struct catalog_entry *known = find_same(search->previous, entry, found->object);
-	if (!known || source_key_is_dropped(known->key))
-		return;
+	return entry && !id_is_zero(&entry->binding.object);
+}
 
-	if (search->previous->generation != search->generation) {
-		if (source_key_has_fingerprint(known->key) || found->companions.named_count)
-			entry->binding = known->binding;
+static bool can_be_kept(const struct catalog_search *search, const struct catalog_entry *known)
+{
+	if (search->previous->generation != search->generation || source_key_is_dropped(known->key))
+		return false;
+	if (is_bound(known) || !source_key_was_tested(known->key))
+		return true;
+	return !search->forgets_misfits && !source_key_is_retest_due(known->key);
+}
+
+/* Sets the key and the binding of `entry`. `known` is its entry in the previous catalog, or NULL.
+ */
+static void set_key(const struct catalog_search *search, const struct found_key *found,
+                    const struct catalog_entry *known, struct catalog_entry *entry)
+{
+	if (known && can_be_kept(search, known)) {
+		entry->key = source_key_retain(known->key);
+		entry->binding = known->binding;
 		return;
 	}
 
-	bool is_misfit = source_key_was_tested(known->key) && id_is_zero(&known->binding.object);
-	if (is_misfit && search->forgets_misfits)
+	entry->key = source_key_create(found, search->is_second_token);
+	if (!entry->key || !known)
+		return;
+	if (!search->forgets_misfits && source_key_inherit_pause(entry->key, known->key))
 		return;
 
-	entry->key = source_key_retain(known->key);
-	entry->binding = known->binding;
+	/* After the token was reopened, the node stays a holder of a key whose public values are
+	 * unchanged. That key is proved before its next use, and not earlier. */
+	bool is_recognised = source_key_has_fingerprint(known->key) ||
+	                     found->companions.named_count;
+	if (is_recognised && !source_key_is_dropped(known->key))
+		entry->binding = known->binding;
 }
 
 static CK_RV add_entry(const struct catalog_search *search, const struct found_key *found,
@@ -189,15 +205,13 @@ static CK_RV add_entry(const struct catalog_search *search, const struct found_k
 		owner_object_hash(&found->companions.list[i], entry.companions);
 
 	/* Too many new keys must not displace one that is in use. */
-	take_over(search, found, &entry);
-	if (catalog->count >= RESIDENT_KEYS_MAX && id_is_zero(&entry.binding.object)) {
+	const struct catalog_entry *known = find_same(search->previous, &entry, found->object);
+	if (catalog->count >= RESIDENT_KEYS_MAX && !is_bound(known)) {
 		catalog->is_cut = true;
-		source_key_release(entry.key);
 		return CKR_OK;
 	}
 
-	if (!entry.key)
-		entry.key = source_key_create(found, search->is_second_token);
+	set_key(search, found, known, &entry);
 	if (entry.key && ARRAY_APPEND(catalog->entries, catalog->count, entry))
 		return CKR_OK;
 

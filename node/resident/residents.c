@@ -43,7 +43,7 @@ static void follow_offers(struct residents *residents, bool is_fresh)
 	const char *path = residents->node->config->file;
 	struct file_stamp stamp = file_stamp_take(path);
 	bool has_changed = !file_stamp_equal(&stamp, &residents->settings_stamp);
-	if (!path || !(has_changed || is_fresh))
+	if (!path || !(has_changed || is_fresh || residents->settings_trouble.text[0]))
 		return;
 	residents->settings_stamp = stamp;
 
@@ -116,8 +116,15 @@ static CK_RV search_token(struct residents *residents, bool is_fresh)
 
 	struct key_catalog *catalog = NULL;
 	CK_RV rv = key_catalog_search(&search, &catalog);
-	if (rv == CKR_OK && catalog->count < residents->catalog->count)
-		rv = check_login(residents, search.generation);
+
+	/* One failed call must not make the node deny a key, so a loss is confirmed. */
+	if (rv == CKR_OK && catalog->count < residents->catalog->count) {
+		key_catalog_release(catalog);
+		catalog = NULL;
+		rv = key_catalog_search(&search, &catalog);
+		if (rv == CKR_OK)
+			rv = check_login(residents, search.generation);
+	}
 
 	if (rv == CKR_OK)
 		replace_catalog(residents, catalog);

@@ -62,7 +62,8 @@ enum key_presence residents_find(struct residents *residents, const Craton__Obje
                                  deadline_ms deadline, struct source_key **out);
 
 /* Proves again that `key`, a result of residents_find, is the key of `object`, unless its last
- * proof is younger than `age_max_ms`. After a failure the key is dropped. */
+ * proof is younger than `age_max_ms`. After a failure the key is dropped, unless the token was only
+ * busy. */
 bool residents_prove_again(struct residents *residents, struct source_key *key,
                            const Craton__Object *object, int64_t age_max_ms);
 

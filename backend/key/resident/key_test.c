@@ -34,10 +34,17 @@ static const struct test_call {
 } test_calls[] = {
 	{ CKM_RSA_PKCS, CKA_SIGN, KEY_TEST_ANY, 0 },
 	{ CKM_RSA_PKCS_PSS, CKA_SIGN, KEY_TEST_ANY, 0 },
+	{ CKM_SHA256_RSA_PKCS, CKA_SIGN, KEY_TEST_ANY, 0 },
+	{ CKM_SHA384_RSA_PKCS, CKA_SIGN, KEY_TEST_ANY, 0 },
+	{ CKM_SHA512_RSA_PKCS, CKA_SIGN, KEY_TEST_ANY, 0 },
+	{ CKM_SHA256_RSA_PKCS_PSS, CKA_SIGN, KEY_TEST_ANY, 0 },
 	{ CKM_RSA_PKCS_OAEP, CKA_DECRYPT, KEY_TEST_ANY, CKM_SHA256 },
 	{ CKM_RSA_PKCS_OAEP, CKA_DECRYPT, KEY_TEST_ANY, CKM_SHA_1 },
 	{ CKM_RSA_PKCS, CKA_DECRYPT, KEY_TEST_ANY, 0 },
 	{ CKM_ECDSA, CKA_SIGN, KEY_TEST_ANY, 0 },
+	{ CKM_ECDSA_SHA256, CKA_SIGN, KEY_TEST_ANY, 0 },
+	{ CKM_ECDSA_SHA384, CKA_SIGN, KEY_TEST_ANY, 0 },
+	{ CKM_ECDSA_SHA512, CKA_SIGN, KEY_TEST_ANY, 0 },
 	{ CKM_EDDSA, CKA_SIGN, KEY_TEST_ANY, 0 },
 	{ CKM_AES_ECB, CKA_ENCRYPT, KEY_TEST_AES_ENCRYPT, 0 },
 	{ CKM_AES_CBC, CKA_ENCRYPT, KEY_TEST_AES_ENCRYPT, 0 },
@@ -159,7 +166,7 @@ static struct test_value make_test_text(void)
 static struct test_value make_signing_input(CK_MECHANISM_TYPE mechanism)
 {
 	struct test_value text = make_test_text();
-	if (mechanism == CKM_EDDSA)
+	if (mechanism == CKM_EDDSA || mechanism_facts(mechanism)->hash)
 		return text;
 
 	const struct hash_facts *hash = hash_facts(CKM_SHA256);
@@ -229,7 +236,7 @@ static CK_RV test_by_signing(const struct found_key *key, const struct test_call
 {
 	CK_RSA_PKCS_PSS_PARAMS pss = { CKM_SHA256, CKG_MGF1_SHA256, SHA256_SIZE };
 	CK_MECHANISM mechanism = { call->mechanism, NULL, 0 };
-	if (call->mechanism == CKM_RSA_PKCS_PSS)
+	if (call->mechanism == CKM_RSA_PKCS_PSS || call->mechanism == CKM_SHA256_RSA_PKCS_PSS)
 		mechanism = (CK_MECHANISM){ call->mechanism, &pss, sizeof pss };
 
 	struct test_value input = make_signing_input(call->mechanism);

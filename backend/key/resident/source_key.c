@@ -13,7 +13,14 @@
  * from the first value to the last. From PAUSE_LASTING_MS on, the key counts as absent. */
 #define PAUSE_FIRST_MS 50
 #define PAUSE_LASTING_MS 5000
-#define PAUSE_LAST_MS 20000
+#define PAUSE_LAST_MS 30000
+
+/* The pause grows faster if the token went out of service during the test. The test may be the
+ * cause, and each restart interrupts the token's other keys. */
+#define PAUSE_FACTOR_AFTER_OUTAGE 16
+
+/* The time after which a key of the right name that has shown another identity is tested again. */
+#define MISFIT_LIFE_MS 600000
 
 /* A public key, its SubjectPublicKeyInfo, and the hash of that. */
 struct public_identity {
@@ -46,6 +53,15 @@ struct source_key {
 	_Atomic size_t references;
 	_Atomic bool is_dropped, has_proved, was_tested;
 
+	/* The last code that may be transient, the pause that it has caused, and the end of that
+	 * pause. */
+	_Atomic CK_RV failure;
+	_Atomic int64_t pause_ms;
+	_Atomic deadline_ms retry_at;
+
+	/* The time from which source_key_is_retest_due is true. */
+	_Atomic deadline_ms retest_at;
+
 	/* The lock for the fields below. It is held during a test, so that threads which need the
 	 * same proof share one. */
 	pthread_mutex_t test_lock;
@@ -53,12 +69,6 @@ struct source_key {
 	struct test_result *results;
 	size_t result_count;
 	int64_t tested_ms;
-
-	/* The last code that may be transient, the pause that it has caused, and the end of that
-	 * pause. */
-	CK_RV failure;
-	int64_t pause_ms;
-	deadline_ms retry_at;
 };
 
 /* ---- Public keys */
@@ -137,6 +147,7 @@ struct source_key *source_key_create(const struct found_key *found, bool is_in_s
 		return NULL;
 
 	key->references = 1;
+	key->retest_at = DEADLINE_NEVER;
 	pthread_mutex_init(&key->test_lock, NULL);
 	if (!copy_found(found, &key->found)) {
 		source_key_release(key);
@@ -205,6 +216,20 @@ bool source_key_is_current(const struct source_key *key)
 bool source_key_was_tested(const struct source_key *key)
 {
 	return key->was_tested;
+}
+
+bool source_key_is_retest_due(const struct source_key *key)
+{
+	return deadline_passed(key->retest_at);
+}
+
+bool source_key_inherit_pause(struct source_key *key, const struct source_key *earlier)
+{
+	key->failure = earlier->failure;
+	key->pause_ms = earlier->pause_ms;
+	key->retry_at = earlier->retry_at;
+	key->was_tested = key->pause_ms > 0;
+	return key->pause_ms > 0;
 }
 
 /* ---- Comparing attributes */
@@ -378,11 +403,23 @@ static CK_RV run_test_locked(struct source_key *key, const Craton__ResidentRecor
 
 static void begin_pause_locked(struct source_key *key, CK_RV rv)
 {
+	int64_t factor = source_key_is_current(key) ? 2 : PAUSE_FACTOR_AFTER_OUTAGE;
+
 	key->failure = rv;
-	key->pause_ms = key->pause_ms ? 2 * key->pause_ms : PAUSE_FIRST_MS;
+	key->pause_ms = key->pause_ms ? factor * key->pause_ms : PAUSE_FIRST_MS;
 	if (key->pause_ms > PAUSE_LAST_MS)
 		key->pause_ms = PAUSE_LAST_MS;
 	key->retry_at = deadline_in(key->pause_ms);
+}
+
+/* A refusal may end, as that of a locked PIN does. The owner may also put the right key under the
+ * handle of a wrong one. */
+static void plan_retest(struct source_key *key, const Craton__ResidentRecord *record, CK_RV rv)
+{
+	if (rv != CKR_OK && rv != CKR_SIGNATURE_INVALID)
+		key->retest_at = deadline_in(PAUSE_LAST_MS);
+	else if (has_name_of(key, record))
+		key->retest_at = deadline_in(MISFIT_LIFE_MS);
 }
 
 static CK_RV test_locked(struct source_key *key, const Craton__ResidentRecord *record,
@@ -395,8 +432,12 @@ static CK_RV test_locked(struct source_key *key, const Craton__ResidentRecord *r
 		key->was_tested = true;
 
 		CK_RV rv = run_test_locked(key, record, result.identity);
-		if (answer_classify(rv) == ANSWER_CALL)
+		if (rv == CKR_SESSION_COUNT)
+			return rv;
+		if (answer_classify(rv) == ANSWER_CALL) {
+			plan_retest(key, record, rv);
 			return keep_result_locked(key, record, result);
+		}
 		begin_pause_locked(key, rv);
 	}
 

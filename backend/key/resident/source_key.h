@@ -76,6 +76,14 @@ CK_RV source_key_prove(struct source_key *key, const Craton__ResidentRecord *rec
 /* Returns true if the token has been asked for a proof of `key`. */
 bool source_key_was_tested(const struct source_key *key);
 
+/* Returns true if `key`, provided that it has fitted no record, deserves a new test. The caller
+ * then replaces it with a new source key. */
+bool source_key_is_retest_due(const struct source_key *key);
+
+/* Lets the new `key` continue the pause between the failed tests of `earlier`, which looks the
+ * same. Returns true if there is such a pause. */
+bool source_key_inherit_pause(struct source_key *key, const struct source_key *earlier);
+
 /* Tests a key that is to be attached, which counts as its proof. It fills in `identity`, and
  * `public_key` or `test` and `test_input`, of the empty record `out`. `input` is the input for a
  * secret key. The errors are those of key_test.h, and CKR_KEY_CHANGED. */

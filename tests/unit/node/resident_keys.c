@@ -17,6 +17,7 @@ static struct {
 	/* C_SignInit takes the handle `from` for `to`. */
 	CK_OBJECT_HANDLE from, to;
 
+	CK_OBJECT_HANDLE unreadable;
 	bool hides_check_values;
 	unsigned tests, derivations;
 
@@ -32,6 +33,9 @@ static CK_RV begin_signing(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, C
 static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *list,
                             CK_ULONG count)
 {
+	if (object == token.unreadable)
+		return CKR_GENERAL_ERROR;
+
 	CK_RV rv = real.C_GetAttributeValue(session, object, list, count);
 	for (CK_ULONG i = 0; token.hides_check_values && i < count; i++)
 		if (list[i].type == CKA_CHECK_VALUE)
@@ -272,13 +276,46 @@ static void failed_proof_is_repeated_after_a_pause(void)
 	CHECK_EQUAL(use_key(&id), CKR_FUNCTION_FAILED);
 	CHECK_EQUAL(token.tests, before);
 
-	for (int i = 0; i < 15; i++)
+	for (int i = 0; i < 12; i++)
 		take_turn_after(1000);
 	CHECK_EQUAL(count_holders(&id), 0);
 
+	/* The test may be the reason why the token was reopened. */
+	before = token.tests;
+	reopen_token();
+	take_turn_after(0);
+	CHECK_EQUAL(token.tests, before);
+
 	token.test_failure = CKR_OK;
-	take_turn_after(MINUTE_MS / 2);
+	take_turn_after(MINUTE_MS);
 	CHECK_EQUAL(count_holders(&id), 1);
+}
+
+static void refused_proof_is_repeated_within_a_minute(void)
+{
+	CK_OBJECT_HANDLE handle = begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	remove_key(handle);
+	put_key(label, 1);
+
+	token.test_failure = CKR_PIN_EXPIRED;
+	take_turn_after(MINUTE_MS);
+	CHECK_EQUAL(count_holders(&id), 0);
+
+	token.test_failure = CKR_OK;
+	take_turn_after(MINUTE_MS);
+	CHECK_EQUAL(count_holders(&id), 1);
+}
+
+static void unreadable_object_hides_no_other_key(void)
+{
+	begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+
+	reopen_token();
+	token.unreadable = put_key(label, 2);
+	take_turn_after(0);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
 }
 
 static void replaced_key_without_check_value_is_noticed_after_a_minute(void)
@@ -380,7 +417,8 @@ TESTS_WITH("node: resident_keys", NULL, tear_down,
            SAY(key_is_proved_once_and_again_before_its_first_use_after_reopening),
            SAY(search_without_a_login_loses_no_key), SAY(failed_proof_is_repeated_after_a_pause),
            SAY(replaced_key_without_check_value_is_noticed_after_a_minute),
-           SAY(key_is_not_attached_to_another_slot),
+           SAY(refused_proof_is_repeated_within_a_minute),
+           SAY(unreadable_object_hides_no_other_key), SAY(key_is_not_attached_to_another_slot),
            SAY(record_that_was_moved_to_another_slot_finds_no_key),
            SAY(eviction_leaves_the_key_in_the_token),
            SAY(derivation_that_would_copy_the_key_does_not_reach_the_token))
