@@ -465,6 +465,8 @@ struct call_step call_next(struct call *call, int64_t now_us)
 		/* The members whose refusals are dropped get another attempt after a pause. */
 		if (is_refusal_in_doubt(call))
 			call_forget_refusals(call);
+		if (call->hint && holder_route_has_pending(call))
+			return wait_for_member(call, &alive, now_ms);
 		if (call->stale || call->refusal)
 			return call_finish(call, now_ms);
 

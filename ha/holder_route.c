@@ -48,8 +48,6 @@ void holder_route_begin(struct call *call, const struct request *request)
 {
 	call->hint = request->hint;
 	call->route = (struct holder_route){ .named = call->hint->members };
-	if (request->about)
-		call->route.key = &request->about->id;
 	call->unlisted = ~call->hint->members;
 
 	if (!request_is_mutation(call->kind))
@@ -155,9 +153,9 @@ bool holder_route_is_wait_over(const struct call *call, int64_t now_ms)
 static bool is_about_key(const struct call *call, const Craton__KeyHolders *holders)
 {
 	struct id key;
-	if (!call->route.key || !id_from_bytes(&key, holders->key.data, holders->key.len))
+	if (!id_from_bytes(&key, holders->key.data, holders->key.len))
 		return true;
-	return id_equal(&key, call->route.key);
+	return id_equal(&key, &call->hint->key);
 }
 
 bool holder_route_is_redirect(const struct call *call, const Craton__Reply *reply)
@@ -174,6 +172,7 @@ static void follow_redirect(struct call *call, const struct member *member,
 
 	route->named |= listed;
 	route->denied |= member->bit & ~listed;
+	route->pending |= member->bit & listed;
 	call->hint->members = listed & ~route->denied;
 	call->unlisted = ~route->named | route->denied;
 
@@ -203,6 +202,7 @@ void holder_route_learn(struct call *call, const struct attempt *attempt,
 	struct member *member = attempt->member;
 	int64_t took_us = now_us - attempt->sent_us;
 	call->route.denied &= ~member->bit;
+	call->route.pending &= ~member->bit;
 
 	if (holder_route_is_redirect(call, reply)) {
 		follow_redirect(call, member, reply->holders, now_us / 1000);
@@ -212,6 +212,15 @@ void holder_route_learn(struct call *call, const struct attempt *attempt,
 		note_success(call, member, reply);
 		resident_load_note_reply(member, took_us, attempt->depth, now_us);
 	}
+}
+
+bool holder_route_has_pending(const struct call *call)
+{
+	const struct group *group = call->group;
+	for (size_t i = 0; i < group->count; i++)
+		if (call->route.pending & group->members[i]->bit && !group->members[i]->is_lost)
+			return true;
+	return false;
 }
 
 bool holder_route_is_beyond_holders(const struct call *call)

@@ -9,8 +9,8 @@
  * concerns one key, and so does not change the member's rank.
  *
  * A key has an "outage" while each member that was named as a holder is lost or has denied holding
- * it. Its calls then behave as if all members were lost: they wait for a new probe of each lost
- * holder and for [recovery] wait, and end with ERR_CLOSED.
+ * it. Its calls then behave as if all members were lost: they end with ERR_CLOSED, once each lost
+ * holder has failed a new probe and the outage has lasted for group_settings.recovery_wait_ms.
  *
  * These functions read no clock and never wait. The caller holds the group's lock, and calls them
  * only for a call whose `hint` is set. */
@@ -27,14 +27,14 @@ struct call;
 
 /* The knowledge of one call about the holders of its key. Each set of members is a bit mask. */
 struct holder_route {
-	/* The id of the key, or NULL if the request continues a multi-part operation. */
-	const struct id *key;
-
 	/* The members that any list has named during this call. */
 	uint32_t named;
 
 	/* The members whose latest reply was a redirect that did not name them. */
 	uint32_t denied;
+
+	/* The members whose latest reply was a redirect that named them. */
+	uint32_t pending;
 
 	/* True if a redirect has named a holder that the group is about to learn from the cluster's
 	 * member list. */
@@ -60,6 +60,10 @@ bool holder_route_is_redirect(const struct call *call, const Craton__Reply *repl
  * If the reply shows an outage of the key, the function has its lost holders probed. */
 void holder_route_learn(struct call *call, const struct attempt *attempt,
                         const Craton__Reply *reply, int64_t now_us);
+
+/* Returns true if a reachable member expects to serve the key soon. Its token may accept a request
+ * that the other holders have refused. */
+bool holder_route_has_pending(const struct call *call);
 
 /* Returns true if the key has holders, and each of them was unable to perform the request. */
 bool holder_route_is_beyond_holders(const struct call *call);

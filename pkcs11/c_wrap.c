@@ -57,6 +57,7 @@ static CK_RV send_wrap_key(struct session *session, const struct wrap_request *w
 	Craton__ObjectRef wrapping_ref, key_ref;
 	object_ref_init(wrapping->wrapping_key, &wrapping_ref);
 	request_set_object(&request, wrapping->key, &key_ref);
+	request.hint = wrapping->wrapping_key->hint;
 	body.wrapping_key = &wrapping_ref;
 	body.mechanism = wrapping->mechanism.wire;
 	body.key = &key_ref;

@@ -139,13 +139,14 @@ static bool set_brief(struct object *object, struct brief *brief)
  * key gets none, and its calls search for a holder each time. */
 static void set_hint(struct object *object, const struct object *known, bool is_resident)
 {
-	if (known && known->hint)
+	if (known && known->hint) {
 		object->hint = known->hint;
-	else if (is_resident)
-		object->hint = calloc(1, sizeof *object->hint);
-
-	if (object->hint)
 		atomic_fetch_add(&object->hint->references, 1);
+	} else if (is_resident) {
+		object->hint = malloc(sizeof *object->hint);
+		if (object->hint)
+			*object->hint = (struct holder_hint){ .references = 1, .key = object->id };
+	}
 }
 
 /* Returns the table that holds the object besides `by_handle`, and sets *key to its key there. */

@@ -28,9 +28,10 @@
 #include <stdint.h>
 
 /* The library's knowledge of the members that hold a resident key (ha/holder_route.h). All versions
- * of the key share it. The group's lock guards the fields after `references`. */
+ * of the key share it. The group's lock guards the fields after `key`. */
 struct holder_hint {
 	atomic_uint references;
+	struct id key;
 
 	/* The members that were last named as holders, as a bit mask. It may be outdated. */
 	uint32_t members;

@@ -85,6 +85,10 @@ static bool may_hash_here(struct session *session, const struct operation *opera
 	if (!operation->facts || !operation->facts->is_split)
 		return false;
 
+	/* The owner's token enforces a resident key's list itself, and would refuse the hash. */
+	if (operation->key->hint && !is_allowed(operation->key, operation->facts->raw))
+		return false;
+
 	CK_RV rv = offer_find(session->library, operation->facts->raw, &raw);
 	return rv == CKR_OK && raw.remote & uses[operation->kind].use;
 }

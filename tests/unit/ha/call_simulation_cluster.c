@@ -23,6 +23,7 @@ struct member_connection {
 	struct simulated_node *node; /* NULL: not open */
 	enum stage stage;
 	bool is_lent;
+	bool is_resident;          /* its request uses the resident key */
 	bool is_forgotten;         /* on the way: nothing passes any more */
 	bool was_free;             /* nothing has come since it was lent */
 	int64_t heard_us, sent_us; /* by the client */
@@ -32,7 +33,6 @@ struct member_connection {
 	int64_t end_us;      /* of the work; 0: the request has not arrived */
 	Craton__Fault fault; /* in which it ends */
 	enum request_kind kind;
-	bool is_resident;
 	uint32_t timeout_ms;
 	unsigned call;
 	/* on the way to the client */

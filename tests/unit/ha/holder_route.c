@@ -241,11 +241,9 @@ static void standby_draining_or_distant_holder_serves_if_it_is_the_only_one(void
 
 static void holders_of_another_key_are_not_learned(void)
 {
-	struct object key = { .id = { { 1 } } };
-	struct request request = a_long_mutation();
-	request.about = &key;
 	start("a");
-	begin(&one, request);
+	hint.key = (struct id){ { 1 } };
+	begin(&one, a_long_mutation());
 
 	struct attempt *attempt = await_attempt();
 	Craton__Reply *reply = make_reply(attempt, CRATON__FAULT__FAULT_BUSY);
@@ -424,6 +422,26 @@ static void refusal_or_inability_of_the_only_holder_is_the_result(void)
 	}
 }
 
+static void refusal_waits_for_a_holder_that_will_serve_soon(void)
+{
+	start("ab");
+	serving = "";
+	begin(&one, a_read());
+
+	struct attempt *attempt = await_attempt();
+	Craton__Reply *refusal = make_reply(attempt, CRATON__FAULT__FAULT_NONE);
+	refusal->rv = CKR_MECHANISM_INVALID;
+	refusal->may_differ = true;
+	call_replied(&one, attempt, refusal, false, now_ms * 1000);
+	while (requests[B] < 3)
+		answer(&one, await_attempt());
+
+	serving = "b";
+	answer_until_end();
+	CHECK_EQUAL(one.reply->rv, CKR_OK);
+	reply_free(one.reply);
+}
+
 static void redirect_in_a_multipart_operation_counts_as_the_loss_of_its_member(void)
 {
 	struct multipart multipart = { .member = &members[A], .is_repeatable = true };
@@ -544,6 +562,7 @@ TESTS("holder_route", SAY(calls_are_shared_by_the_holders_alone),
       SAY(member_that_names_itself_is_awaited_until_the_deadline),
       SAY(unknown_holder_is_awaited_only_while_a_member_list_is_due),
       SAY(refusal_or_inability_of_the_only_holder_is_the_result),
+      SAY(refusal_waits_for_a_holder_that_will_serve_soon),
       SAY(redirect_in_a_multipart_operation_counts_as_the_loss_of_its_member),
       SAY(three_slow_tokens_are_kept_busy_without_hedges),
       SAY(versions_of_a_resident_key_share_one_hint))
