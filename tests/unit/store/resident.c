@@ -308,8 +308,9 @@ static void invalid_attachment_changes_nothing(void)
 	CHECK_EQUAL(attach_keys(1, 0), OUTCOME_MALFORMED);
 	CHECK_EQUAL(attach_keys(1, ATTACH_KEYS_MAX + 1), OUTCOME_MALFORMED);
 
-	Craton__KeysAttached *changes[6];
-	for (size_t i = 0; i < COUNT(changes); i++)
+	enum { CHANGE_COUNT = 6 };
+	Craton__KeysAttached *changes[CHANGE_COUNT];
+	for (size_t i = 0; i < CHANGE_COUNT; i++)
 		changes[i] = make_change(1, 2, "key");
 	changes[0]->keys[1]->key->slot = 2;
 	changes[1]->keys[1]->key->sealed->kind = 1;
@@ -317,7 +318,7 @@ static void invalid_attachment_changes_nothing(void)
 	changes[3]->keys[1]->copies[0]->slot = 2;
 	changes[4]->keys[1]->copies[0]->id.data[0] ^= 1;
 	object_set(changes[5]->keys[1]->copies[0], CKA_CLASS, (uint8_t[8]){ CKO_SECRET_KEY }, 8);
-	for (size_t i = 0; i < COUNT(changes); i++)
+	for (size_t i = 0; i < CHANGE_COUNT; i++)
 		CHECK_EQUAL(send_change(changes[i]), OUTCOME_MALFORMED);
 
 	serial[0] ^= 1;
