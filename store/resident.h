@@ -21,9 +21,9 @@ enum err directory_resident_keys(struct directory *directory, struct resident_en
  * depend on the number of such keys. Any thread may call this. */
 enum err directory_has_sealed_keys(struct directory *directory, uint32_t slot, bool *has);
 
-/* Returns true if `attributes` are permitted for the resident key with this `record`. They must be
- * those of a private, sensitive token key that cannot be extracted, copied or destroyed. The key
- * must have no use that the record lacks. */
+/* Returns true if `attributes` are permitted for the resident key with this `record`. CKA_TOKEN,
+ * CKA_PRIVATE and CKA_SENSITIVE must be true, and CKA_EXTRACTABLE, CKA_COPYABLE and CKA_DESTROYABLE
+ * false. The key must have no use that the record lacks. */
 bool resident_attributes_fit(const Craton__ResidentRecord *record,
                              const struct attribute_list *attributes);
 

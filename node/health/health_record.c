@@ -78,7 +78,7 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 			complaint, ERR_CONFIG,
 			"%s: this token belongs to another domain than the cluster; "
 			"if that domain is not needed, remove its keys (see \"Clearing a token\" "
-		        "in tokens.md) and enrol the token: cratond -c FILE domain enroll",
+			"in tokens.md) and enrol the token: cratond -c FILE domain enroll",
 			node->config->uri);
 	buf_finish(&agreed);
 	return err;

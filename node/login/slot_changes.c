@@ -116,8 +116,7 @@ CK_RV answer_slot_create(struct context *context)
 	if (!names_ok(context, body->allowed, body->n_allowed))
 		return CKR_FUNCTION_FAILED;
 
-	/* The slot could not refuse software keys yet. A new cluster opens its gate in a moment,
-	 * and craton repeats the request. */
+	/* Before the gate opens, the slot could not refuse software keys. */
 	if (context->node->config->resident.module &&
 	    directory_level(context->node->directory) < RESIDENT_LEVEL)
 		return context_fail(
