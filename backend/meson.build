@@ -35,7 +35,7 @@ backend_second_deps = [backend_key_dep, backend_worker_dep]
 backend_second_lib = static_library('backend-second',
   'second/channel.c', 'second/channel_pool.c', 'second/child.c', 'second/child_session.c',
   'second/environment.c', 'second/login_record.c', 'second/protocol.c', 'second/second_token.c',
-  'second/source.c', 'second/supervision.c', 'second/tpm_keys.c', 'second/tpm_store.c',
+  'second/sign_ahead.c', 'second/source.c', 'second/supervision.c', 'second/tpm_keys.c', 'second/tpm_store.c',
   include_directories: top, dependencies: backend_second_deps)
 backend_second_dep = declare_dependency(link_with: backend_second_lib, dependencies: backend_second_deps)
 # What a token can do, found out by trying.

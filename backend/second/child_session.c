@@ -37,6 +37,37 @@ bool child_session_replace(struct child_session *session)
 	return rv == CKR_OK;
 }
 
+static void end_streak(struct child_session *session)
+{
+	if (session->ahead.is_begun)
+		child_session_replace(session);
+	session->ahead = (struct sign_ahead){ .streak = 0 };
+}
+
+/* tpm2-pkcs11 gains nothing from an early C_SignInit, which does not reach the TPM. */
+static CK_RV use_key(struct child_session *session, CK_OBJECT_HANDLE key,
+                     const struct source_operation *operation, struct buf *out)
+{
+	const struct child_token *token = session->token;
+	if (token->is_tpm)
+		return tpm_keys_operate(session, key, operation, out);
+	if (!sign_ahead_matches(&session->ahead, key, operation))
+		end_streak(session);
+
+	CK_RV rv;
+	if (session->ahead.is_begun)
+		rv = operate_sign_begun(token->module.p11, session->handle, &operation->data, out);
+	else
+		rv = child_session_operate(session, key, operation, out);
+	session->ahead.is_begun = false;
+
+	if (rv == CKR_OK && token->session_count > 1)
+		sign_ahead_count(&session->ahead, key, operation);
+	else
+		end_streak(session);
+	return rv;
+}
+
 /* ---- Health checks */
 
 static CK_RV check_login(const struct child_token *token, CK_SESSION_HANDLE session)
@@ -182,11 +213,7 @@ static CK_RV serve_operation(struct child_session *session, struct cursor reques
 
 	struct buf output;
 	buf_init(&output, operation.data.size + (CHILD_REPLY_SIZE_MAX / 2));
-	if (session->token->is_tpm)
-		rv = tpm_keys_operate(session, key, &operation, &output);
-	else
-		rv = child_session_operate(session, key, &operation, &output);
-
+	rv = use_key(session, key, &operation, &output);
 	if (rv == CKR_OK) {
 		struct bytes iv;
 		if (!mechanism_new_iv(operation.mechanism, &iv))
@@ -217,6 +244,8 @@ static CK_RV call_token(struct child_session *session, uint8_t kind, struct curs
 static void answer_request(struct child_session *session, struct cursor request, struct buf *reply)
 {
 	uint8_t kind = cursor_u8(&request);
+	if (kind != CHILD_OPERATE)
+		end_streak(session);
 	if (kind == CHILD_CHECK) {
 		child_write_status(check_health(session), reply);
 		return;
@@ -256,6 +285,9 @@ void *child_session_serve(void *argument)
 
 		buf_finish(&request);
 		buf_finish(&reply);
+		if (err == ERR_OK)
+			sign_ahead_begin(&session->ahead, session->token->module.p11,
+			                 session->handle);
 	}
 
 	shutdown(session->channel.fd, SHUT_RDWR);

@@ -2,6 +2,7 @@
  * session's channel. */
 #pragma once
 #include "backend/second/channel.h"
+#include "backend/second/sign_ahead.h"
 #include "backend/second/tpm_keys.h"
 #include "backend/second/tpm_store.h"
 #include "backend/token/module.h"
@@ -27,6 +28,7 @@ struct child_session {
 	struct child_token *token;
 	struct token_channel channel;
 	CK_SESSION_HANDLE handle;
+	struct sign_ahead ahead;
 	pthread_t thread;
 };
 

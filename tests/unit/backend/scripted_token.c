@@ -220,6 +220,7 @@ static CK_RV begin_operation(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 	}
 	loaded_key = key;
 	is_active[session] = true;
+	script->unfinished++;
 	return CKR_OK;
 }
 
@@ -233,6 +234,7 @@ static CK_RV echo_input(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size,
 	memcpy(out, data, size);
 	*out_size = size;
 	is_active[session] = false;
+	script->unfinished--;
 	return CKR_OK;
 }
 

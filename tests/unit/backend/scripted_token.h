@@ -34,4 +34,7 @@ struct token_script {
 	/* The token sets these. */
 	_Atomic int pid, logins, sessions, hanging;
 	_Atomic bool is_logged_in;
+
+	/* The number of operations that were begun and not finished. */
+	_Atomic int unfinished;
 };

@@ -1,5 +1,6 @@
 /* A second token with its real child process, on the scripted token. */
 #include "backend/second/second_token.h"
+#include "backend/second/sign_ahead.h"
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/cryptoki/mechanism.h"
@@ -30,6 +31,9 @@ int64_t __real_clock_ms(void);
 int64_t __wrap_clock_ms(void);
 int64_t __wrap_clock_ms(void)
 {
+	/* Time stands still in the child, so that no pause ends a streak of signatures. */
+	if (!script)
+		return 0;
 	return __real_clock_ms() + skipped_ms;
 }
 
@@ -283,6 +287,19 @@ static void module_without_locking_gets_one_session(void)
 	prepare_case();
 	script->lacks_locking = true;
 	check_shared_use(1);
+}
+
+static void signature_begun_in_advance_serves_no_other_key(void)
+{
+	prepare_case();
+	start_token();
+
+	for (int i = 0; i < SIGN_AHEAD_STREAK + 2; i++)
+		CHECK_EQUAL(sign_text(1, 1, "text"), CKR_OK);
+	AWAIT("the next signature to be begun", script->unfinished == 1);
+
+	CHECK_EQUAL(sign_text(1, 3, "text"), CKR_KEY_HANDLE_INVALID);
+	CHECK_EQUAL(sign_text(1, 2, "text"), CKR_OK);
 }
 
 static void bad_input_causes_no_restart(void)
@@ -615,6 +632,7 @@ int main(int argc, char **argv)
 		SAY(callers_and_refresh_share_the_configured_sessions),
 		SAY(callers_and_refresh_share_a_single_session),
 		SAY(module_without_locking_gets_one_session),
+		SAY(signature_begun_in_advance_serves_no_other_key),
 		SAY(bad_input_causes_no_restart),
 		SAY(full_tpm_is_emptied_within_its_generation),
 		SAY(full_tpm_with_a_new_pin_gets_the_old_one_only_once),
