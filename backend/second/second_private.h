@@ -2,6 +2,7 @@
  * runs one child process, and source.c makes the calls. */
 #pragma once
 #include "backend/second/channel_pool.h"
+#include "backend/second/login_record.h"
 #include "backend/second/second_token.h"
 
 /* The argument with which this program runs as the child process. */
@@ -26,6 +27,10 @@ struct second_token {
 
 	/* The trouble that the thread has last reported, or an empty text. Only it uses this. */
 	struct complaint reported;
+
+	/* After a login without a clear answer, the thread holds that PIN back until this time. */
+	struct pin_version held_pin;
+	int64_t held_until_ms;
 
 	/* The lock guards all that follows, and the opening and closing of the pool. */
 	pthread_mutex_t lock;

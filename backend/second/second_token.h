@@ -9,8 +9,9 @@
  * Callers wait in a queue for the token's sessions (channel_pool.h). CKR_SESSION_COUNT means that
  * this queue is full or too slow. The token is then busy, but in good order.
  *
- * A thread of this module starts the process, and starts it again with a growing pause. A PIN that
- * the token has refused is never sent again, not even by a later run of the node. */
+ * Each second token has a thread that starts the process, and starts it again with a growing pause.
+ * Once the token has refused the PIN, no run of the node logs in until the PIN's file has been
+ * written or touched. That allows one more try, even with the same PIN (login_record.h). */
 #pragma once
 #include "backend/token/key_source.h"
 

@@ -17,6 +17,10 @@
 /* The time for which a stopping node waits for the answer to a login, in order to record it. */
 #define LOGIN_GRACE_MS 5000
 
+/* After a login without a clear answer, a PIN has at most one try left (login_record.h). The node
+ * waits this long, so that the try does not meet the same outage. */
+#define LOGIN_HOLD_MS 60000
+
 struct supervision {
 	struct second_token *token;
 	struct secret *pin;
@@ -155,12 +159,24 @@ static struct child_step perform_step(struct supervision *run, enum child_reques
 
 static enum err log_in(struct supervision *run)
 {
+	struct second_token *token = run->token;
+	bool is_same_pin = memcmp(&token->held_pin, &run->record.version, sizeof token->held_pin) ==
+	                   0;
+	if (is_same_pin && clock_ms() < token->held_until_ms)
+		return complain(run->complaint, ERR_NOT_YET,
+		                "the second token gave no clear answer to its PIN, which is sent "
+		                "once more after a minute; check the device");
+
 	enum err err = login_record_begin(&run->record, run->complaint);
 	if (err != ERR_OK)
 		return err;
 
 	struct child_step step = perform_step(run, CHILD_LOGIN);
 	login_record_end(&run->record, step.login);
+	if (step.login == LOGIN_OUTCOME_UNKNOWN) {
+		token->held_pin = run->record.version;
+		token->held_until_ms = clock_ms() + LOGIN_HOLD_MS;
+	}
 
 	secret_destroy(run->pin);
 	run->pin = NULL;
@@ -186,9 +202,13 @@ static void open_token(void *context, struct cursor message)
 	run->has_started = true;
 	close_sockets(run->child_fds, run->count);
 
+	/* If an outage shows before the login, so will its end. The PIN then need not wait. */
 	run->err = perform_step(run, CHILD_OPEN).err;
 	if (run->err == ERR_OK)
 		run->err = log_in(run);
+	else
+		run->token->held_until_ms = 0;
+
 	if (run->err == ERR_OK)
 		run->err = perform_step(run, CHILD_DESCRIBE).err;
 

@@ -2,6 +2,8 @@
 #include "backend/second/child_session.h"
 #include <stdatomic.h>
 
+#define LOGIN_PAUSE_MS 2000
+
 static bool is_loaded(const struct tpm_keys *keys, CK_OBJECT_HANDLE key)
 {
 	for (size_t i = 0; i < TPM_KEYS_LOADED_MAX; i++) {
@@ -9,6 +11,11 @@ static bool is_loaded(const struct tpm_keys *keys, CK_OBJECT_HANDLE key)
 			return true;
 	}
 	return false;
+}
+
+static bool may_need_login(const struct tpm_keys *keys, CK_OBJECT_HANDLE key)
+{
+	return !is_loaded(keys, key) || clock_ms() >= keys->next_login_ms;
 }
 
 static void note_loaded(struct tpm_keys *keys, CK_OBJECT_HANDLE key)
@@ -34,6 +41,7 @@ static CK_RV unload_keys(const struct child_session *session)
 	CK_RV rv = p11->C_Logout(session->handle);
 	if (rv == CKR_OK)
 		rv = p11->C_Login(session->handle, CKU_USER, keys->pin->data, keys->pin->size);
+	keys->next_login_ms = clock_ms() + LOGIN_PAUSE_MS;
 	if (rv == CKR_OK)
 		return CKR_OK;
 
@@ -47,7 +55,7 @@ static CK_RV repeat_alone(const struct child_session *session, CK_OBJECT_HANDLE 
                           const struct source_operation *operation, struct buf *out)
 {
 	struct tpm_keys *keys = &session->token->tpm_keys;
-	CK_RV rv = is_loaded(keys, key) ? CKR_OK : unload_keys(session);
+	CK_RV rv = may_need_login(keys, key) ? unload_keys(session) : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
 
@@ -65,7 +73,7 @@ CK_RV tpm_keys_operate(struct child_session *session, CK_OBJECT_HANDLE key,
 	CK_RV rv = child_session_operate(session, key, operation, out);
 	if (rv == CKR_OK)
 		note_loaded(&token->tpm_keys, key);
-	if (rv != CKR_GENERAL_ERROR || is_loaded(&token->tpm_keys, key))
+	if (rv != CKR_GENERAL_ERROR || !may_need_login(&token->tpm_keys, key))
 		return rv;
 	if (child_session_check_token(session) != CKR_OK || !child_session_replace(session))
 		return rv;

@@ -4,7 +4,9 @@
  *
  * So the child remembers which keys have worked since the login. If another key gets that code, the
  * child logs out and in again, and repeats the call. The module's handles stay valid through that.
- */
+ *
+ * A key that has worked gets that code too if the TPM has been reset. The child then does the same,
+ * but seldom, so that wrong inputs cannot keep it busy with logins. */
 #pragma once
 #include "backend/token/key_source.h"
 
@@ -19,6 +21,9 @@ struct tpm_keys {
 
 	/* The keys that are known to be loaded. The unused places at the end are 0. */
 	_Atomic CK_OBJECT_HANDLE loaded[TPM_KEYS_LOADED_MAX];
+
+	/* The time from which the failure of a loaded key may cause the next login. */
+	int64_t next_login_ms;
 };
 
 /* Works like child_session_operate. The caller holds the token's login lock for reading. Returns

@@ -147,12 +147,21 @@ static uint8_t *prepare_template(const CK_ATTRIBUTE_TYPE *types, size_t count, C
 	return memory;
 }
 
+/* Some tokens answer an attribute that they do not know with a vague code. Such a code must not
+ * hide the attributes by which the node recognises its own keys. */
+static bool means_absent(CK_ATTRIBUTE_TYPE type, CK_RV rv)
+{
+	if (is_partial_result(rv))
+		return true;
+	return answer_is_refusal(rv) && type != CKA_LABEL && type != CKA_CLASS;
+}
+
 static CK_RV read_alone(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
                         CK_ATTRIBUTE *attribute, struct attribute_list *out)
 {
 	attribute->ulValueLen = choose_stated_size(attribute->type);
 	CK_RV rv = p11->C_GetAttributeValue(session, object, attribute, 1);
-	if (is_partial_result(rv) || (rv == CKR_OK && was_skipped(attribute)))
+	if (means_absent(attribute->type, rv) || (rv == CKR_OK && was_skipped(attribute)))
 		return CKR_OK;
 	return rv == CKR_OK ? keep_attribute(attribute, out) : rv;
 }
@@ -168,16 +177,20 @@ CK_RV session_read_attributes(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	if (!memory)
 		return CKR_HOST_MEMORY;
 
-	CK_RV rv = p11->C_GetAttributeValue(session, object, template_, count);
-	if (is_partial_result(rv))
-		rv = CKR_OK;
+	CK_RV first_rv = p11->C_GetAttributeValue(session, object, template_, count);
+	bool is_refused = answer_is_refusal(first_rv) && !is_partial_result(first_rv);
+	CK_RV rv = answer_ignore_refusal(first_rv);
 
 	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
-		if (was_skipped(&template_[i]))
+		if (is_refused || was_skipped(&template_[i]))
 			rv = read_alone(p11, session, object, &template_[i], out);
 		else
 			rv = keep_attribute(&template_[i], out);
 	}
+
+	/* If no attribute can be read, the code concerns the object or the token. */
+	if (rv == CKR_OK && is_refused && out->count == 0)
+		rv = first_rv;
 
 	free(memory);
 	if (rv != CKR_OK)

@@ -141,7 +141,7 @@ def measure_routing_row(layers: Layers, rounds: int, threads: int) -> list[str]:
     def measure_round() -> dict[str, float]:
         before = {member: count_requests(layers, member) for member in "abc"}
         calls = layers.run("routing", "ecdsa", threads, SECONDS)["calls"] + threads
-        until("the holder has counted all calls", lambda: count_requests(layers, "c") - before["c"] >= calls)
+        until("the holder has counted all calls", lambda: count_requests(layers, "c") - before["c"], lambda counted: counted >= calls)
         missed = sum(count_requests(layers, member) - before[member] for member in "ab")
         return {"calls": calls, "missed": missed, "percent": 100 * missed / calls}
 
@@ -187,6 +187,7 @@ def time_many_keys(layers: Layers, count: int) -> list[float]:
             must(key.answers(session), f"{key.label} gives a wrong signature")
             times.append((time.monotonic() - began) * 1e6)
 
+    os.unlink(layers.path("many", "only-c.conf"))
     layers.destroy("many")
     return times
 

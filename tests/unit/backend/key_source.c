@@ -4,7 +4,7 @@
 #include "tests/check.h"
 
 static CK_ULONG objects_left;
-static bool is_searching;
+static bool is_searching, hides_label;
 
 /* The code for an attribute that the object lacks, and for a mechanism without a description. */
 static CK_RV missing_rv;
@@ -42,7 +42,8 @@ static CK_RV read_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
 	(void)session;
 	(void)object;
 	for (CK_ULONG i = 0; i < count; i++) {
-		if (attributes[i].type != CKA_SIGN && attributes[i].type != CKA_LABEL)
+		bool is_label = attributes[i].type == CKA_LABEL && !hides_label;
+		if (attributes[i].type != CKA_SIGN && !is_label)
 			return missing_rv;
 
 		*(CK_BYTE *)attributes[i].pValue = 1;
@@ -99,8 +100,8 @@ static void reading_leaves_out_only_missing_attributes(void)
 {
 	static const CK_ATTRIBUTE_TYPE types[] = { CKA_DECRYPT, CKA_SIGN, CKA_ID, CKA_VALUE_LEN,
 		                                   CKA_LABEL };
-	static const CK_RV codes[] = { CKR_ATTRIBUTE_TYPE_INVALID, CKR_ATTRIBUTE_SENSITIVE,
-		                       CKR_OK };
+	static const CK_RV codes[] = { CKR_ATTRIBUTE_TYPE_INVALID, CKR_ATTRIBUTE_SENSITIVE, CKR_OK,
+		                       CKR_GENERAL_ERROR, CKR_VENDOR_DEFINED };
 
 	for (size_t i = 0; i < COUNT(codes); i++) {
 		struct attribute_list list = { NULL, 0 };
@@ -113,6 +114,19 @@ static void reading_leaves_out_only_missing_attributes(void)
 		CHECK_EQUAL(attribute_list_bytes(&list, CKA_LABEL).size, 1);
 		attribute_list_finish(&list);
 	}
+}
+
+static void vague_code_for_label_or_all_attributes_fails_the_reading(void)
+{
+	static const CK_ATTRIBUTE_TYPE types[] = { CKA_ID, CKA_SIGN, CKA_LABEL };
+	struct attribute_list list = { NULL, 0 };
+	missing_rv = CKR_GENERAL_ERROR;
+	CHECK_EQUAL(session_read_attributes(&functions, 1, 1, types, 1, &list), CKR_GENERAL_ERROR);
+
+	hides_label = true;
+	CHECK_EQUAL(session_read_attributes(&functions, 1, 1, types, 3, &list), CKR_GENERAL_ERROR);
+	CHECK_EQUAL(list.count, 0);
+	hides_label = false;
 }
 
 static void device_error_does_not_shorten_mechanism_list(void)
@@ -132,4 +146,5 @@ static void device_error_does_not_shorten_mechanism_list(void)
 
 TESTS("key_source", SAY(search_returns_all_objects_up_to_its_limit),
       SAY(reading_leaves_out_only_missing_attributes),
+      SAY(vague_code_for_label_or_all_attributes_fails_the_reading),
       SAY(device_error_does_not_shorten_mechanism_list))

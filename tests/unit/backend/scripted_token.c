@@ -155,6 +155,7 @@ static CK_RV log_out(CK_SESSION_HANDLE session)
 {
 	(void)session;
 	script->is_logged_in = false;
+	script->has_lost_keys = false;
 	loaded_key = 0;
 	return CKR_OK;
 }
@@ -228,7 +229,7 @@ static CK_RV echo_input(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size,
                         CK_ULONG *out_size)
 {
 	suffer_fault(&script->in_operation);
-	if (size > *out_size || (size && data[0] == SCRIPTED_BAD_INPUT))
+	if (script->has_lost_keys || size > *out_size || (size && data[0] == SCRIPTED_BAD_INPUT))
 		return CKR_GENERAL_ERROR;
 
 	memcpy(out, data, size);

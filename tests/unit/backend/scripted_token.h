@@ -28,6 +28,9 @@ struct token_script {
 	/* True if only one key can be used in each login, as in a small TPM. */
 	_Atomic bool loads_one_key;
 
+	/* True if no key works until the next logout, as in a TPM that was reset. */
+	_Atomic bool has_lost_keys;
+
 	/* A file that C_Initialize opens, unless the path is empty. */
 	char store[128];
 

@@ -31,7 +31,7 @@ int64_t __real_clock_ms(void);
 int64_t __wrap_clock_ms(void);
 int64_t __wrap_clock_ms(void)
 {
-	/* Time stands still in the child, so that no pause ends a streak of signatures. */
+	/* Time stands still in the child, so that its decisions do not depend on the load. */
 	if (!script)
 		return 0;
 	return __real_clock_ms() + skipped_ms;
@@ -312,12 +312,23 @@ static void bad_input_causes_no_restart(void)
 	CHECK_EQUAL(sign_text(1, 1, "!"), CKR_GENERAL_ERROR);
 	CHECK_EQUAL(sign_text(1, 3, "text"), CKR_KEY_HANDLE_INVALID);
 	CHECK_EQUAL(sign_text(1, 1, "text"), CKR_OK);
-	CHECK_EQUAL(script->logins, 1);
+	CHECK_EQUAL(sign_text(1, 1, "!"), CKR_GENERAL_ERROR);
+	CHECK_EQUAL(script->logins, 2);
 
 	/* With a key that has not worked yet, the code may also mean that the TPM is full. */
 	CHECK_EQUAL(sign_text(1, 2, "!"), CKR_GENERAL_ERROR);
 	CHECK_EQUAL(sign_text(1, 2, "!"), CKR_GENERAL_ERROR);
-	CHECK_EQUAL(script->logins, 2);
+	CHECK_EQUAL(script->logins, 3);
+}
+
+static void key_works_after_a_reset_of_its_tpm(void)
+{
+	prepare_case();
+	start_tpm();
+	CHECK_EQUAL(sign_text(1, 1, "text"), CKR_OK);
+
+	script->has_lost_keys = true;
+	CHECK_EQUAL(sign_text(1, 1, "text"), CKR_OK);
 }
 
 static void full_tpm_is_emptied_within_its_generation(void)
@@ -574,6 +585,21 @@ static void pin_is_sent_again_only_if_it_cannot_lock_the_token(void)
 	}
 }
 
+static void brief_outage_does_not_use_up_an_accepted_pin(void)
+{
+	prepare_case();
+	CHECK_EQUAL(open_once(NULL), ERR_OK);
+
+	script->login_rv = CKR_GENERAL_ERROR;
+	CHECK_EQUAL(start_token(), 0);
+	CHECK_EQUAL(refresh_token(), 0);
+	CHECK_EQUAL(script->logins, 2);
+
+	script->login_rv = CKR_OK;
+	skipped_ms += 60000;
+	AWAIT("the login", refresh_token() == 1);
+}
+
 static void pin_is_not_sent_again_after_a_kill_during_its_login(void)
 {
 	prepare_case();
@@ -634,6 +660,7 @@ int main(int argc, char **argv)
 		SAY(module_without_locking_gets_one_session),
 		SAY(signature_begun_in_advance_serves_no_other_key),
 		SAY(bad_input_causes_no_restart),
+		SAY(key_works_after_a_reset_of_its_tpm),
 		SAY(full_tpm_is_emptied_within_its_generation),
 		SAY(full_tpm_with_a_new_pin_gets_the_old_one_only_once),
 		SAY(handle_of_an_earlier_generation_is_refused),
@@ -647,6 +674,7 @@ int main(int argc, char **argv)
 		SAY(hanging_child_ends_with_a_kill_or_an_execve_of_the_node),
 		SAY(refused_pin_is_not_sent_until_its_file_changes),
 		SAY(pin_is_sent_again_only_if_it_cannot_lock_the_token),
+		SAY(brief_outage_does_not_use_up_an_accepted_pin),
 		SAY(pin_is_not_sent_again_after_a_kill_during_its_login),
 		SAY(pin_is_not_sent_without_a_usable_record),
 		SAY(pin_is_not_sent_while_the_token_has_one_try_left),
