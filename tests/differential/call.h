@@ -46,8 +46,6 @@ struct subject {
 /* NULL if the test has no generator for it. */
 const struct subject *subject_find(CK_MECHANISM_TYPE type);
 extern const struct subject import_subject;
-/* Returns the uses of the mechanism that a run with --resident tests. */
-CK_FLAGS resident_list_uses(const struct subject *subject);
 
 struct hash {
 	const char *name;

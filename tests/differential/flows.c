@@ -337,11 +337,9 @@ static void draw_wrapping(struct call *call)
 	call->input = wrapped->value;
 	call->subject->family->draw(call);
 
-	/* A resident key is never wrapped, and only its public key wraps. */
+	/* A resident key is never wrapped. */
 	if (wrapped->sealed)
 		call->second_key = wrapped->sealed;
-	if (call->key->sealed && !call->key->kind)
-		call->key = call->key->sealed;
 
 	while (call->input.size % find_padding_unit(call))
 		blob_add(&call->input, "", 1);

@@ -70,6 +70,8 @@ CK_OBJECT_HANDLE key_find(struct key *key, size_t route, bool wants_public);
 
 /* Returns true in a run with --resident. */
 bool resident_is_tested(void);
+/* Returns the uses that such a run tests. */
+CK_FLAGS resident_list_uses(void);
 /* Returns the resident twin of `sealed`, which is attached on the first call. Returns `sealed` if
  * the run has no resident keys, or none of this kind. */
 struct key *resident_replace_key(struct key *sealed, const char *name);

@@ -96,7 +96,7 @@ static void test_subject(const struct subject *subject, CK_FLAGS offered)
 	if (*only && fnmatch(only, subject->name, FNM_EXTMATCH) != 0)
 		return;
 	if (resident_is_tested())
-		offered &= resident_list_uses(subject);
+		offered &= resident_list_uses();
 	for (CK_FLAGS use = 1; use; use <<= 1)
 		if (offered & use & (FIRST_USES | USE_IMPORT))
 			worked |= run_rounds(subject, use, offered);

@@ -10,6 +10,6 @@ test('differential: SoftHSM and NSS', find_program('run'), suite: ['differential
 
 foreach place : ['own', 'second']
   test('differential: resident keys in ' + place + ' tokens', find_program('run'), suite: ['differential', 'resident', 'integration'],
-    args: ['--resident', place, '--only', 'CKM_@(AES_@(GCM|CBC*|CTR|CMAC)|ECDSA?(_SHA256)|EDDSA|ECDH1_DERIVE|?(SHA256_)RSA_PKCS?(_PSS|_OAEP)|SHA256_HMAC)', 'softhsm', 'softhsm'],
+    args: ['--resident', place, '--only', 'CKM_@(AES_@(GCM|CBC*|CTR|CMAC|KEY_WRAP)|ECDSA?(_SHA256)|EDDSA|ECDH1_DERIVE|?(SHA256_)RSA_PKCS?(_PSS|_OAEP)|SHA256_HMAC)', 'softhsm', 'softhsm'],
     depends: [differential, prime_pool, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()], timeout: 600)
 endforeach

@@ -16,16 +16,12 @@ bool resident_is_tested(void)
 	return find_place() != NULL;
 }
 
-CK_FLAGS resident_list_uses(const struct subject *subject)
+CK_FLAGS resident_list_uses(void)
 {
 	CK_FLAGS uses = CKF_SIGN | CKF_VERIFY | CKF_ENCRYPT | CKF_DECRYPT;
-	if (strcmp(find_place(), "own") != 0)
-		return uses;
-
-	/* A resident key never wraps, but the copy of its public key does. */
-	if (subject->family == &rsa_family || subject->family == &oaep_family)
-		uses |= CKF_WRAP | CKF_UNWRAP;
-	return uses | CKF_DERIVE;
+	if (strcmp(find_place(), "own") == 0)
+		uses |= CKF_DERIVE | CKF_WRAP | CKF_UNWRAP;
+	return uses;
 }
 
 static bool can_be_resident(const struct key *key)
