@@ -238,6 +238,6 @@ CK_RV answer_key_attach(struct context *context)
 
 void audit_key_attach(struct audit *audit)
 {
-	log_audit(audit, "attach keys slot=%u label=\"%s\" keys=%zu", audit->target->slot,
+	log_audit(audit, "attach keys slot=%u label=\"%s\" count=%zu", audit->target->slot,
 	          audit->target->slot_label, audit->request->key_attach->n_references);
 }
