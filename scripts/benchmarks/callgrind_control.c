@@ -97,12 +97,18 @@ EXPORTED int pthread_cond_clockwait(pthread_cond_t *condition, pthread_mutex_t *
 
 /* A node starts its workers through /proc/self/exe, which is valgrind's own program. Valgrind gives
  * the node's path to readlink. */
-EXPORTED int execv(const char *path, char *const arguments[])
+EXPORTED int execve(const char *path, char *const arguments[], char *const environment[])
 {
 	char program[PATH_MAX] = "";
 	bool is_own = strcmp(path, "/proc/self/exe") == 0 &&
 	              readlink(path, program, sizeof program - 1) > 0;
-	return execve(is_own ? program : path, arguments, environ);
+	return execvpe(is_own ? program : path, arguments, environment);
+}
+
+/* The releases up to 0.4.0 call this function. */
+EXPORTED int execv(const char *path, char *const arguments[])
+{
+	return execve(path, arguments, environ);
 }
 
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
