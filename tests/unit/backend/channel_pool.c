@@ -11,8 +11,8 @@ static _Atomic int served;
 
 struct queued_caller {
 	pthread_t thread;
-	enum channel_priority priority;
 	CK_RV rv;
+	enum channel_priority priority;
 	int place;
 };
 
