@@ -75,9 +75,12 @@ const struct parameter_set *parameter_set_find(CK_KEY_TYPE key_type, uint64_t va
 
 const struct parameter_set *parameter_set_of(const struct attribute_list *key)
 {
-	return parameter_set_find(
-		(CK_KEY_TYPE)attribute_list_ulong(key, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION),
-		attribute_list_ulong(key, CKA_PARAMETER_SET, 0));
+	uint64_t value = attribute_list_ulong(key, CKA_PARAMETER_SET, 0);
+	if (!value)
+		return NULL;
+
+	uint64_t type = attribute_list_ulong(key, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION);
+	return parameter_set_find((CK_KEY_TYPE)type, value);
 }
 
 const struct parameter_set *parameter_set_find_name(const char *name)

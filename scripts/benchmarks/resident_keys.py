@@ -8,7 +8,7 @@ import time
 import tables
 from hsm import EVERY_CALL
 from layers import Layers, processor_us
-from clusters import must, read, run, until
+from clusters import must, read, run, until, write
 from cryptoki import encode_template
 from resident import OwnerKey, OwnerToken, offer, open_slot
 
@@ -66,6 +66,14 @@ def measure_call(layers: Layers, rounds: int) -> str:
             file.write(EVERY_CALL)
 
     rows = [measure_call_row(layers, rounds, "ecdsa", "ECDSA P-256"), measure_call_row(layers, rounds, "hmac", "HMAC-SHA256")]
+
+    # A token with one session has none on which the next signature could be initialised.
+    for name, section in ("own", "[token]\n"), ("second", "[resident]\n"):
+        cluster, path = layers.cluster(name), layers.path(name, "a", "cratond.conf")
+        cluster.dev("stop", "a")
+        write(path, read(path).replace(section, section + "sessions = 1\n"))
+        cluster.dev("start", "a")
+    rows.append(measure_call_row(layers, rounds, "ecdsa", "ECDSA P-256, no C_SignInit in advance"))
     return tables.table(["token: 1 ms for each call", "bare token", "in the node's own token / bare", "in a second token / bare"], rows)
 
 

@@ -569,6 +569,11 @@ struct token *key_cache_token(struct key_cache *cache)
 	return domain_token(cache->domain);
 }
 
+struct background *key_cache_background(struct key_cache *cache)
+{
+	return domain_background(cache->domain);
+}
+
 struct key_cache_counts key_cache_counts(struct key_cache *cache)
 {
 	pthread_mutex_lock(&cache->lock);

@@ -139,6 +139,9 @@ void key_cache_watch(struct key_cache *cache, void (*gone)(void *context, uint64
 /* Returns the token into which the cache loads keys. */
 struct token *key_cache_token(struct key_cache *cache);
 
+/* Returns the threads that make calls to that token beside requests. */
+struct background *key_cache_background(struct key_cache *cache);
+
 /* The statistics of a key cache. */
 struct key_cache_counts {
 	/* `loaded` is the current number of keys in the cache. The other fields are totals since

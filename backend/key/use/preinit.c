@@ -140,6 +140,29 @@ static bool sign_prepared(struct preinit *preinit, const struct loaded_key *key,
 	return true;
 }
 
+struct preparation {
+	struct preinit *preinit;
+	struct preinit_last last;
+};
+
+static void run_preparation(void *argument)
+{
+	struct preparation *preparation = argument;
+	preinit_next(preparation->preinit, &preparation->last);
+}
+
+/* The checks of a resident key take time. A slow token makes up for that by preparing the next
+ * signature during this one. */
+static void prepare_in_parallel(struct preinit *preinit, struct preinit_last *last)
+{
+	static struct job_timer timer;
+	struct preparation preparation = { preinit, *last };
+
+	last->is_due = false;
+	background_run(key_cache_background(preinit->key_cache), &timer, run_preparation,
+	               &preparation, sizeof preparation);
+}
+
 CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton__CryptKind kind,
                       CK_MECHANISM *mechanism, const struct loaded_key *key,
                       const struct bytes *data, const struct bytes *signature, struct buf *out)
@@ -147,6 +170,8 @@ CK_RV preinit_operate(struct preinit *preinit, struct preinit_last *last, Craton
 	CK_RV rv;
 	if (kind == CRATON__CRYPT_KIND__SIGN && mechanism->ulParameterLen == 0) {
 		note_signature(last, key, mechanism->mechanism);
+		if (key->resident && last->is_due)
+			prepare_in_parallel(preinit, last);
 		if (sign_prepared(preinit, key, mechanism->mechanism, data, out, &rv))
 			return rv;
 	}

@@ -2,7 +2,7 @@
  * arrives. C_SignInit costs a round trip to the device, or often as much as C_Sign itself: SoftHSM
  * decrypts and decodes the key each time. When a connection has signed twice with the same key and
  * mechanism, its thread initialises the next signature after sending the reply, while the client is
- * busy.
+ * busy. For a resident key, a background thread does that during the signature.
  *
  * Only mechanisms without a parameter are preinitialised. Such a session is tied to the loaded
  * key's serial number, which no other key ever gets, and is closed before the key leaves the token.
