@@ -183,22 +183,11 @@ static bool is_result_checked(const Craton__Request *request, const struct loade
 	       source_key_get_public_key(key->resident);
 }
 
-/* These derivations put bits of the key itself into a new key, which the node would then wrap. */
+/* The node wraps each derived key, so that key must not contain the resident one. */
 static bool would_copy_key(const Craton__Request *request)
 {
-	if (request->body_case != BODY(DERIVE_KEY))
-		return false;
-
-	switch (request->derive_key->mechanism->type) {
-	case CKM_CONCATENATE_BASE_AND_KEY:
-	case CKM_CONCATENATE_BASE_AND_DATA:
-	case CKM_CONCATENATE_DATA_AND_BASE:
-	case CKM_XOR_BASE_AND_DATA:
-	case CKM_EXTRACT_KEY_FROM_KEY:
-		return true;
-	default:
-		return false;
-	}
+	return request->body_case == BODY(DERIVE_KEY) &&
+	       rules_may_copy_base(request->derive_key->mechanism->type);
 }
 
 /* Another holder may have the key in a token with the domain keys. */

@@ -48,6 +48,8 @@ bool rules_template_has(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type
  * inherited (CKA_ALWAYS_SENSITIVE, CKA_NEVER_EXTRACTABLE; where the mechanism says so, CKA_SENSITIVE and CKA_EXTRACTABLE). */
 CK_RV rules_derive(const struct asker *asker, CK_MECHANISM_TYPE mechanism, const struct attribute_list *keys, size_t count,
                    const struct attribute_list *wanted, const struct id *id, struct attribute_list *out);
+/* Returns true if a derivation with `mechanism` may put bits of the base key itself into the new key, as XOR does and a vendor's mechanism might. */
+bool rules_may_copy_base(CK_MECHANISM_TYPE mechanism);
 CK_RV rules_copy(const struct asker *asker, const struct attribute_list *before,
                  const struct attribute_list *wanted, const struct id *id,
                  struct attribute_list *out);

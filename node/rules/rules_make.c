@@ -344,7 +344,7 @@ CK_RV rules_unwrap(const struct asker *asker, const struct attribute_list *key,
 /* "If either of the two original keys has its CKA_SENSITIVE attribute set to CK_TRUE, so does the derived key … Similarly, if either …
  * has its CKA_EXTRACTABLE attribute set to CK_FALSE, so does the derived key." Of concatenations, XOR and extraction; the standard's other
  * mechanisms let the template choose, and a vendor's may be of the one kind or the other. */
-static bool passes_on_sensitivity(CK_MECHANISM_TYPE mechanism)
+bool rules_may_copy_base(CK_MECHANISM_TYPE mechanism)
 {
 	switch (mechanism) {
 	case CKM_CONCATENATE_BASE_AND_KEY:
@@ -368,7 +368,7 @@ static CK_RV imply_bool(struct attribute_list *out, CK_ATTRIBUTE_TYPE type, bool
 static CK_RV inherit(CK_MECHANISM_TYPE mechanism, const struct attribute_list *key, struct attribute_list *out)
 {
 	CK_RV rv = obey_template(key, CKA_DERIVE_TEMPLATE, out);
-	if (rv != CKR_OK || !passes_on_sensitivity(mechanism))
+	if (rv != CKR_OK || !rules_may_copy_base(mechanism))
 		return rv;
 	if (attribute_list_bool(key, CKA_SENSITIVE, true))
 		rv = imply_bool(out, CKA_SENSITIVE, true);

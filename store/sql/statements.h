@@ -128,7 +128,7 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 			  " WHERE s.slot = ?1 AND s.type = ?2 AND s.value = ?3 AND +o.rowid > ?4 "
 			  "ORDER BY +o.rowid",
 	[SEARCH_HAS] = "SELECT count(*) FROM search WHERE slot = ?1 AND type = ?2 AND value = ?3 "
-	               "AND id = ?4",
+		       "AND id = ?4",
 	[SEARCH_ALL_SLOTS] = "SELECT l.body, l.slot, s.id FROM slots l CROSS JOIN search s"
 			     " ON s.slot = l.slot AND s.type = ?1 AND s.value = ?2",
 	[SLOT_READ] = "SELECT body, hash FROM slots WHERE slot = ?1",

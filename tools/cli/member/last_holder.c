@@ -14,10 +14,10 @@ bool member_warn_of_sole_keys(const Craton__Status *status, const char *name, en
 
 	struct key_tally sole = view_find_sole_keys(&view, name, loss == MEMBER_IS_DRAINED);
 	const char *outlook = "No other holder works, and no backup has a resident key. Without "
-	                      "this member, calls with such a key fail";
+			      "this member, calls with such a key fail";
 	if (loss == MEMBER_IS_DRAINED)
 		outlook = "Any other holder is down or draining. Calls with such a key go on until "
-		          "its holders stop, and then fail";
+			  "its holders stop, and then fail";
 	if (sole.keys)
 		fprintf(stderr, "craton: warning: %s is the last holder of %s. %s.\n", name,
 		        key_tally_format(&sole).text, outlook);
