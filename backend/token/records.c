@@ -1,7 +1,10 @@
 #include "backend/token/records.h"
 #include "backend/token/marker.h"
 #include "backend/token/token_private.h"
+#include "common/base/array.h"
+#include "common/messages/bytes.h"
 #include <stdio.h>
+#include <string.h>
 
 /* ---- runs */
 
@@ -125,4 +128,16 @@ enum err era_record_raise(struct token *token, uint64_t era, struct complaint *c
 {
 	uint64_t before;
 	return era ? update_era(token, era, &before, complaint) : ERR_OK;
+}
+
+/* ---- all records */
+
+bool token_record_has_label(struct bytes label)
+{
+	static const char *const labels[] = { RUNS_LABEL, CLUSTER_LABEL, ERA_LABEL };
+
+	for (size_t i = 0; i < COUNT(labels); i++)
+		if (bytes_equal(label, (struct bytes){ labels[i], strlen(labels[i]) }))
+			return true;
+	return false;
 }

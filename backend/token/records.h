@@ -6,6 +6,7 @@
  * the record. */
 #pragma once
 #include "backend/token/token.h"
+#include "common/base/crypto/digest.h"
 #include "common/base/id.h"
 
 /* The token's record of how often the node has started. */
@@ -58,3 +59,7 @@ enum err era_record_read(struct token *token, uint64_t *era, struct complaint *c
 /* Records `era`, a number that rises with each restore or recovery of the cluster, in the token if
  * it is higher than the number recorded there. The token must be in service (token_admit). */
 enum err era_record_raise(struct token *token, uint64_t era, struct complaint *complaint);
+
+/* Returns true if `label` is the CKA_LABEL of one of these records. In a token without data objects
+ * they are secret keys. */
+bool token_record_has_label(struct bytes label);

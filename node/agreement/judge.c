@@ -287,6 +287,18 @@ static void list_mechanisms(struct narrowing *narrowing, const struct member_ans
 	route->action = route->mechanism_count ? ROUTE_SERVE : ROUTE_LEAVE;
 }
 
+static uint32_t find_candidates(const struct agreement_view *view, const struct route_call *call)
+{
+	if (!call->holders)
+		return UINT32_MAX;
+
+	uint32_t candidates = 0;
+	for (size_t i = 0; i < view->count; i++)
+		if (member_ids_have(call->holders, view->members[i].id))
+			candidates |= 1u << i;
+	return candidates;
+}
+
 /* An initial value has another size in each of the mechanisms that stand for each other, so a call
  * with one is never translated. */
 struct route route_find(const struct rulings *rulings, const struct agreement_view *view,
@@ -295,7 +307,7 @@ struct route route_find(const struct rulings *rulings, const struct agreement_vi
 	struct narrowing narrowing = { .self = 1u << member };
 	bool is_ruled = false;
 	for (size_t way = 0; way < (call->has_parameter ? 1 : WAY_COUNT); way++)
-		narrowing.servers[way] = UINT32_MAX;
+		narrowing.servers[way] = find_candidates(view, call) | narrowing.self;
 
 	for (size_t i = 0; !is_awaited(view, member) && i < call->questions.count; i++) {
 		const struct ruling *ruling = rulings_find(rulings, call->questions.ids[i]);

@@ -126,6 +126,9 @@ struct route_call {
 	 * tests with a kind of invalid input that this call has or may have, such as a damaged
 	 * signature. */
 	struct question_set questions, wrong_inputs;
+
+	/* The members that have the call's key, or NULL if all have it. */
+	const struct member_ids *holders;
 };
 
 /* Fills `out` with the test calls to the tokens (survey questions) whose results decide which

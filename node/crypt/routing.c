@@ -4,6 +4,24 @@
 #include "backend/token/answer.h"
 #include "node/agreement/agreement.h"
 #include "node/crypt/key_call.h"
+#include "node/holders.h"
+
+/* Lists the holders that have the request's resident key in a surveyed token. */
+static void list_holders(const struct context *context, struct member_ids *out)
+{
+	const ProtobufCBinaryData *key = &context->resident_key->object->id;
+	const struct holder_view *view = holders_borrow(context->node->holders);
+	struct id id;
+
+	id_from_bytes(&id, key->data, key->len);
+	out->count = 0;
+	for (size_t i = 0; i < view->count; i++) {
+		const struct holder *member = &view->members[i];
+		if (holder_has_key(member, &id) && !member->holdings->has_second_token)
+			member_ids_add(out, member->id);
+	}
+	holders_return(context->node->holders, view);
+}
 
 static CK_RV find_route(struct context *context, const struct key_call *call, struct route *out)
 {
@@ -20,6 +38,12 @@ static CK_RV find_route(struct context *context, const struct key_call *call, st
 	};
 	struct route_call classified;
 	route_classify(&asked, is_trial, &classified);
+
+	struct member_ids holders;
+	if (context->resident_key) {
+		list_holders(context, &holders);
+		classified.holders = &holders;
+	}
 
 	enum err err = agreement_route(context->node->agreement, &classified, out);
 	return context_fail_err(context, err, "reading the members' answers");
@@ -60,6 +84,9 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 		                    "the members have not yet compared their answers to %s",
 		                    question_name(route.question).text);
 	case ROUTE_REFUSE:
+		/* A holder with a second token may still serve the call. */
+		if (context->resident_key)
+			context->failure.is_refused = true;
 		return route.rv;
 	case ROUTE_SERVE:
 		break;

@@ -1,5 +1,6 @@
 #include "node/resident/offers.h"
 #include "backend/domain/ceremony.h"
+#include "backend/token/records.h"
 #include "common/base/array.h"
 #include "common/messages/bytes.h"
 #include <p11-kit/uri.h>
@@ -76,7 +77,6 @@ static bool has_reserved_label(const struct attribute_list *attributes)
 		domain_label_prefix(DOMAIN_TRUSTED),
 		domain_label_prefix(DOMAIN_USER),
 		domain_label_prefix(DOMAIN_ADOPTED),
-		CEREMONY_TRIAL_LABEL,
 	};
 
 	for (size_t i = 0; i < COUNT(prefixes); i++) {
@@ -84,7 +84,9 @@ static bool has_reserved_label(const struct attribute_list *attributes)
 		if (label.size >= size && memcmp(label.data, prefixes[i], size) == 0)
 			return true;
 	}
-	return false;
+
+	const struct bytes trial = { CEREMONY_TRIAL_LABEL, strlen(CEREMONY_TRIAL_LABEL) };
+	return token_record_has_label(label) || bytes_equal(label, trial);
 }
 
 /* The sealed keys of all slots are in the token as session objects. */

@@ -10,3 +10,5 @@ foreach name, about : {
   test('resident: ' + name, find_program(about[0]), args: about[1], suite: ['resident'] + about[2], env: pooled_env,
     depends: [prime_pool, craton, cratond, craton_pkcs11, swap_token], timeout: 600)
 endforeach
+test('resident: unlike tokens', find_program('unlike-tokens'), suite: ['resident', 'integration'], env: plain_env,
+  depends: [craton, cratond, craton_pkcs11], timeout: 600)
