@@ -176,6 +176,7 @@ def run_follower_0_4_0(w):
     os.mkdir(w.folder + "/followed")
     follower = w.start(f"craton backup follow followed --keep 2 --json {ADMIN}")
     w.await_true("backup follow reports a backup", lambda: follower.read(".out").endswith("\n"))
+    w.await_output(STATUS, '"taken_ms"', None)    # The cluster records the backup only after that report.
     follower.process.terminate()
     follower.record(is_success=False)
     w.covered |= follower.list_items()
