@@ -6,6 +6,8 @@
 #include "node/resident/residents.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
+#include <sys/stat.h>
+#include <unistd.h>
 
 #define MINUTE_MS 60000
 
@@ -332,6 +334,21 @@ static void replaced_key_without_check_value_is_noticed_after_a_minute(void)
 	CHECK_EQUAL(use_key(&id), CKR_DEVICE_REMOVED);
 }
 
+static void key_in_use_stops_when_its_offer_ends(void)
+{
+	struct stat before;
+	begin();
+	CU_ASSERT_EQUAL_FATAL(stat(house.config.file, &before), 0);
+
+	begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+
+	CHECK_EQUAL(truncate(house.config.file, before.st_size), 0);
+	take_turn_after(0);
+	CHECK_EQUAL(use_key(&id), CKR_DEVICE_REMOVED);
+}
+
 static void key_is_not_attached_to_another_slot(void)
 {
 	begin_offering(false);
@@ -418,7 +435,8 @@ TESTS_WITH("node: resident_keys", NULL, tear_down,
            SAY(search_without_a_login_loses_no_key), SAY(failed_proof_is_repeated_after_a_pause),
            SAY(replaced_key_without_check_value_is_noticed_after_a_minute),
            SAY(refused_proof_is_repeated_within_a_minute),
-           SAY(unreadable_object_hides_no_other_key), SAY(key_is_not_attached_to_another_slot),
+           SAY(unreadable_object_hides_no_other_key), SAY(key_in_use_stops_when_its_offer_ends),
+           SAY(key_is_not_attached_to_another_slot),
            SAY(record_that_was_moved_to_another_slot_finds_no_key),
            SAY(eviction_leaves_the_key_in_the_token),
            SAY(derivation_that_would_copy_the_key_does_not_reach_the_token))
