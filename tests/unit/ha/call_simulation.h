@@ -48,7 +48,7 @@ struct simulated_node {
 	int64_t delay_us;      /* one way */
 	int64_t probe_ends_us; /* of the recovery thread's; NEVER_US: there is none */
 	uint64_t probe_losses;
-	bool is_holder; /* of the resident key; it may change with the condition */
+	bool is_holder; /* The member holds the resident key. The condition can change this. */
 };
 
 struct simulation {
@@ -60,7 +60,7 @@ struct simulation {
 	int64_t members_us;        /* when the members change next */
 	bool is_calm;              /* nothing goes wrong with the nodes */
 	struct group *group;
-	struct holder_hint hint; /* of the resident key */
+	struct holder_hint hint; /* The hint names the holders of the resident key. */
 	int64_t now_us;
 	int64_t skew_us;         /* of the client's clock */
 	int64_t disturbed_us;    /* by which its clock has jumped, or it was stopped, so far; */
