@@ -34,7 +34,8 @@ store_records_dep = declare_dependency(link_with: store_records_lib,
 
 # Which events need votes, and the votes themselves.
 store_approval_lib = static_library('store-approval',
-  'approval/approvers.c', 'approval/key_words.c', 'approval/state.c', 'approval/votes.c',
+  'approval/approvers.c', 'approval/certificate_words.c', 'approval/key_words.c',
+  'approval/member_words.c', 'approval/slot_words.c', 'approval/state.c', 'approval/votes.c',
   'approval/words.c',
   dependencies: store_records_dep)
 store_approval_dep = declare_dependency(link_with: store_approval_lib,

@@ -78,6 +78,31 @@ enum err act_describe(struct directory *directory, const Craton__Approvals *stat
 /* Appends to `text` the description of the act that records `token` as a spare token. */
 void act_describe_spare(const Craton__SpareToken *token, struct buf *text);
 
+/* ---- store/approval/slot_words.c, member_words.c and certificate_words.c */
+
+/* The arguments of act_describe. `text` is &out->text. */
+struct act_description {
+	struct directory *directory;
+	const Craton__Approvals *state;
+	const Craton__Event *event;
+	struct act_words *out;
+	struct buf *text;
+};
+
+/* Each of these functions handles one kind of event. It appends the act's words to `text`, or
+ * nothing if the event needs no votes. ERR_NOT_FOUND means that the event's subject is missing. */
+enum err act_describe_slot_removal(const struct act_description *description);
+enum err act_describe_access(const struct act_description *description);
+enum err act_describe_limits(const struct act_description *description);
+enum err act_describe_unlock(const struct act_description *description);
+enum err act_describe_pin(const struct act_description *description);
+enum err act_describe_undelete(const struct act_description *description);
+enum err act_describe_attachment(const struct act_description *description);
+enum err act_describe_member(const struct act_description *description);
+enum err act_describe_recording(const struct act_description *description);
+enum err act_describe_revocation(const struct act_description *description);
+enum err act_describe_approver(const struct act_description *description);
+
 /* ---- store/approval/key_words.c */
 
 /* Appends to `text` the label and the identity of each key in `change`, which must have passed

@@ -1,0 +1,168 @@
+/* The acts that concern slots. store/approval/words.c has the rules for their words. */
+#include "common/base/text/format.h"
+#include "store/approval/approval_private.h"
+#include "store/destroyed_private.h"
+#include "store/parts.h"
+#include "store/resident_private.h"
+#include "store/slot_access.h"
+#include <stdio.h>
+#include <string.h>
+
+#define PIN_MARK_SIZE 8
+
+/* ERR_NOT_FOUND, with nothing added. */
+static enum err add_slot(const struct act_description *description, const char *verb, uint32_t id)
+{
+	struct slot_record slot;
+	enum err err = table_slot_read(description->directory, id, &slot);
+	if (err != ERR_OK)
+		return err;
+	buf_add_format(description->text, "%s slot %u ", verb, id);
+	act_add_quoted(description->text, slot.label);
+	return ERR_OK;
+}
+
+static void add_entry(struct buf *text, const struct slot_access *access, const char *entry)
+{
+	char name[AUDIT_NAME_SIZE];
+	snprintf(name, sizeof name, "%.*s", (int)access_entry_get_name_size(entry), entry);
+	act_add_quoted(text, name);
+	buf_add_format(text, " with the rights %s",
+	               rights_name(slot_access_get_rights(access, entry)));
+}
+
+static void add_access(struct buf *text, const struct slot_access *access)
+{
+	buf_add_format(text, access->count ? "only " : "every client with the rights all");
+	for (size_t i = 0; i < access->count; i++) {
+		buf_add_format(text, "%s", i ? ", " : "");
+		add_entry(text, access, access->allowed[i]);
+	}
+}
+
+enum err act_describe_slot_removal(const struct act_description *description)
+{
+	return add_slot(description, "remove, with all its keys,",
+	                description->event->slot_removed->slot);
+}
+
+/* The words of a new list have the rights that it will give, also to a name that keeps its present
+ * ones. */
+enum err act_describe_access(const struct act_description *description)
+{
+	const Craton__Event *event = description->event;
+	const Craton__SlotAccessSet *set =
+		event->change_case == CRATON__EVENT__CHANGE_SLOT_ACCESS_SET ? event->slot_access_set
+									    : NULL;
+	uint32_t slot = set ? set->slot : event->slot_access_edited->slot;
+	struct slot_access before, after = { NULL, 0 };
+	enum err err = table_slot_access(description->directory, slot, &before);
+	if (err == ERR_OK)
+		err = set ? slot_access_replace(&before, set->allowed, set->n_allowed, &after)
+		          : slot_access_edit(&before, event->slot_access_edited, &after);
+	if (err == ERR_OK && slot_access_is_raised(&before, &after) &&
+	    (err = add_slot(description, "give more access to", slot)) == ERR_OK) {
+		buf_add_format(description->text, ": admit ");
+		if (set)
+			add_access(description->text, &after);
+		else
+			add_entry(description->text, &after, event->slot_access_edited->name);
+	}
+	slot_access_finish(&before);
+	slot_access_finish(&after);
+	return err == ERR_MALFORMED || err == ERR_TOO_BIG || err == ERR_REFUSED ? ERR_OK : err;
+}
+
+enum err act_describe_limits(const struct act_description *description)
+{
+	const Craton__SlotSet *set = description->event->slot_set;
+	struct slot_record slot;
+	enum err err = table_slot_read(description->directory, set->slot, &slot);
+	if (err != ERR_OK)
+		return err;
+
+	bool drops_login = slot.limits.requires_login && set->sets_requires_login &&
+	                   !set->requires_login;
+	bool allows_software = slot.limits.refuses_software_keys &&
+	                       set->sets_refuses_software_keys && !set->refuses_software_keys;
+	if (drops_login)
+		err = add_slot(description, "let clients without a login change objects of",
+		               set->slot);
+	else if (allows_software)
+		err = add_slot(description, "allow software keys in", set->slot);
+	else
+		return ERR_OK;
+
+	if (drops_login && allows_software)
+		buf_add_format(description->text, ", and allow software keys in it");
+	if (set->sets_objects_max)
+		buf_add_format(description->text, ", with max-objects %" PRIu64, set->objects_max);
+	if (set->sets_bytes_max)
+		buf_add_format(description->text, ", with max-bytes %" PRIu64, set->bytes_max);
+	return err;
+}
+
+/* With it, an administrator could guess a PIN without limit, and then change it. */
+enum err act_describe_unlock(const struct act_description *description)
+{
+	return add_slot(description, "end the lockouts after wrong PINs in",
+	                description->event->slot_unlocked->slot);
+}
+
+/* The node gives the same PIN the same verifier until the slot's PINs change (node/login/pin.h). */
+enum err act_describe_pin(const struct act_description *description)
+{
+	const Craton__PinSet *set = description->event->pin_set;
+	const Craton__CertificateInfo *actor = description->event->actor;
+	bool is_by_administrator = set->by_administrator ||
+	                           (actor &&
+	                            strncmp(actor->identity, "admin:", strlen("admin:")) == 0);
+	struct slot_record slot;
+	if (!set->by_so || !is_by_administrator || !set->pin || set->pin->mac.len < PIN_MARK_SIZE)
+		return ERR_OK;
+	enum err err = table_slot_read(description->directory, set->slot, &slot);
+	if (err == ERR_OK && (!set->generation || set->generation == slot.generation)) {
+		err = add_slot(description, "reset the user PIN of", set->slot);
+		buf_add_format(description->text, " to the PIN with the mark %s",
+		               hex_format(set->pin->mac.data, PIN_MARK_SIZE).text);
+	}
+	return err;
+}
+
+enum err act_describe_undelete(const struct act_description *description)
+{
+	const Craton__Undelete *undelete = description->event->undelete;
+	Craton__Destroyed *destroyed = NULL;
+	struct slot_record slot;
+	struct slot_access access = { NULL, 0 };
+	if (!undelete->is_slot || !undelete_is_well_formed(undelete))
+		return ERR_OK;
+	enum err err = destroyed_read(&description->directory->writer, undelete->numbers[0],
+	                              &destroyed);
+	if (err == ERR_OK && !destroyed->object &&
+	    !slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot, &access))
+		err = ERR_NO_MEMORY;
+	if (err == ERR_OK && !destroyed->object) {
+		buf_add_format(description->text, "undelete slot %u (number %" PRIu64 ") as ",
+		               undelete->slot, destroyed->number);
+		act_add_quoted(description->text,
+		               undelete->label[0] ? undelete->label : slot.label);
+		buf_add_format(description->text, ", with its keys and PINs, and admit ");
+		add_access(description->text, &access);
+	}
+	slot_access_finish(&access);
+	craton__destroyed__free_unpacked(destroyed, NULL);
+	return err;
+}
+
+enum err act_describe_attachment(const struct act_description *description)
+{
+	const Craton__KeysAttached *change = description->event->keys_attached;
+	enum outcome outcome;
+	enum err err = resident_judge_attachment(description->directory, change, &outcome);
+	if (err != ERR_OK || outcome != OUTCOME_DONE)
+		return err;
+
+	err = add_slot(description, "attach resident keys to", change->slot);
+	return err == ERR_OK ? act_describe_keys(change, description->text) : err;
+}
