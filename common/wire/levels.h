@@ -180,3 +180,19 @@
 /* From this cluster level (format version) on, a slot can have resident keys, which stay in their
  * owner's tokens, and members publish which of them they hold (store/resident.h). */
 #define RESIDENT_LEVEL 5
+
+/* From this cluster level (format version) on, a change of a slot's access list ends only the
+ * logins of the clients that lose access, and its act names those clients. */
+#define ACCESS_LOSS_LEVEL 5
+
+/* From this cluster level (format version) on, renewing the certificate of a member or an approver
+ * needs no votes, and cancels none. */
+#define ROUTINE_RENEWAL_LEVEL 5
+
+/* From this cluster level (format version) on, the directory keeps a renewal from being answered
+ * while two hosts ask for different successors of one key (store/renewals.h). */
+#define CONTEST_LEVEL 5
+
+/* From this cluster level (format version) on, one approval covers all steps of a member's
+ * replacement. */
+#define REPLACEMENT_LEVEL 5
