@@ -232,7 +232,7 @@ const struct option_text command_option_texts[] = {
 	    "files. Run it again for new files.\n" \
 	    "Without the authority's key it writes a key and a certificate request; repeat it " \
 	    "with --certificate.") \
-	ROW(client_renew_run, PLAIN, "client renew", NULL, "conf", \
+	ROW(client_renew_run, PLAIN, "client renew", NULL, "conf strict", \
 	    "renew this host's certificates when they are due; also an auditor's or a backup's", \
 	    "One run leaves a request in the cluster, and a run after the authority's `craton " \
 	    "certificate renew --due` installs the answer.\n" \
@@ -252,7 +252,8 @@ const struct option_text command_option_texts[] = {
 	    "KIND is node, client, admin, auditor or backup. All but a node also get a settings " \
 	    "file. It works while no node answers.") \
 	ROW(certificate_renew_run, PLAIN, "certificate renew", "[NODE]", \
-	    "authority conf days due force install lifetime output passphrase-file sign-command", \
+	    "authority conf days due force install lifetime output passphrase-file " \
+	    "sign-command strict", \
 	    "give all nodes and yourself, or NODE, a new key and certificate", \
 	    "Applications keep working, and no key leaves its host. Exits with 1 if a node was " \
 	    "left out; repeat the command then.\n" \

@@ -107,6 +107,8 @@
 	VALUE(module, "module", "FILE", \
 	      "the PKCS#11 module for the nodes' tokens; default: SoftHSM; with --token nss, " \
 	      "another libsoftokn3.so") \
+	VALUE(new_passphrase_file, "new-passphrase-file", "FILE", \
+	      "read the new passphrase from this file; mode 0600, default: ask") \
 	VALUE(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600") \
 	VALUE(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3") \
 	VALUE(number, "number", "N", \
@@ -152,6 +154,7 @@
 	VALUE(software_keys, "software-keys", "allow|refuse", \
 	      "whether the slot stores new private and secret keys that are not resident") \
 	FLAG(ssh, "ssh", "print only the public key, as a line for authorized_keys") \
+	FLAG(strict, "strict", "fail if a later renewal could not work; the default is a warning") \
 	VALUE(through, "through", "NODE", \
 	      "the node whose token hands over the domain keys; default: the first that answers") \
 	VALUE(token, "token", "NAME[,NAME...]", \
