@@ -24,6 +24,8 @@ static const struct setting_type types[] = {
 	{ SETTING_HOLDINGS, RESIDENT_LEVEL, &craton__holdings__descriptor, &cluster_set },
 	{ SETTING_MEANINGS, AGREEMENT_LEVEL, &craton__meanings__descriptor, &cluster_set },
 	{ SETTING_MEMBER, MEMBERS_LEVEL, &craton__member_record__descriptor, &cluster_set },
+	{ SETTING_MEMBER_KEYS, ROUTINE_RENEWAL_LEVEL, &craton__member_keys__descriptor,
+	  &cluster_set },
 	{ SETTING_RENEWAL, RENEWALS_LEVEL, &craton__renewal__descriptor, &cluster_set },
 	{ SETTING_SPARE, SPARE_LEVEL, &craton__spare_token__descriptor, &spare_set },
 	{ SETTING_TOKEN, PROOF_LEVEL, &craton__token_record__descriptor, &cluster_set },

@@ -97,6 +97,10 @@
  * keys that the member serves, or empty if it has neither offers nor a second token. */
 #define SETTING_HOLDINGS "holdings."
 
+/* A prefix, followed by a member's id in decimal. The value is a MemberKeys message with the hashes
+ * of its present and next TLS key (store/member_keys.h). */
+#define SETTING_MEMBER_KEYS "tls-keys."
+
 /* A prefix, followed by a member's id in decimal. The value identifies the member's last applied
  * UsageCounted event, so that no use of a key is counted twice. It consists of two u64: the random
  * id of the event's series, and the event's number in that series. */
