@@ -64,6 +64,15 @@
  * (store/old_tickets.h). The value is OLD_TICKETS_REFUSED, and never changes. */
 #define SETTING_OLD_TICKETS "old-tickets"
 
+/* The logins that changes of a slot's access list have ended (store/ended_logins.h). The key is the
+ * slot's id. The value is a u64 log index for all other names, and then u64 mark ‖ u64 log index
+ * for each name that stayed on the list. */
+#define SETTING_SLOT_LOGINS "slot-logins."
+
+/* The u64 log index at which a client's name was last revoked. The key is the name's mark in
+ * decimal (store/ended_logins.h). */
+#define SETTING_CLIENT_LOGINS "client-logins."
+
 /* Each node tests its token with a fixed set of PKCS#11 calls, and different tokens may give
  * different results. The value is a Meanings message with the results that the cluster has agreed
  * to give. This setting and SETTING_ANSWERS can exist before the cluster reaches the format version

@@ -106,10 +106,14 @@ const struct option_text command_option_texts[] = {
 	    "If the command is interrupted, run it again: it makes no second slot.") \
 	ROW(slot_list_run, ANY_VIEW, "slot list", NULL, "conf", \
 	    "list the virtual slots, the clients that may use them, and their rights", NULL) \
-	ROW(slot_access_run, CURRENT_VIEW, "slot access", "SLOT", "allow conf", \
-	    "replace the list of clients that may use SLOT (an id or a label)", \
-	    "Clients that --allow does not name lose access. If any client loses access, all " \
-	    "logins of the slot end.\n" \
+	ROW(slot_access_run, CURRENT_VIEW, "slot access", "SLOT", "add allow conf remove yes", \
+	    "change which clients may use SLOT (an id or a label), and their rights", \
+	    "--add and --remove leave the other clients as they are. --allow replaces the whole " \
+	    "list.\n" \
+	    "Shows who gains and who loses. On a terminal it asks about an unknown name, and " \
+	    "about a connected client that loses.\n" \
+	    "Only the logins of clients that lose access end; until an upgrade from 0.4.0 is " \
+	    "finished, all logins of the slot do.\n" \
 	    "A name without =all, =use or =sign keeps its present rights; a new one gets all.") \
 	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", \
 	    "conf max-bytes max-objects require-login software-keys", \

@@ -9,6 +9,9 @@
 #define OPTIONS(FLAG, VALUE, LIST) \
 	VALUE(accept_level, "accept-level", "NAME", \
 	      "admit a token with this lower protection level; user or adopted") \
+	LIST(add, "add", "WHO[,WHO...]", \
+	     "admit these clients, or change their rights; client:NAME or user:NAME, optionally " \
+	     "with =all, =use or =sign") \
 	VALUE(address, "address", "HOST[:PORT]", \
 	      "the address at which the other nodes reach the member; default port: 7410") \
 	VALUE(after, "after", "FILE", \
@@ -123,6 +126,8 @@
 	FLAG(planned, "planned", \
 	     "the old authority's key is safe, so automatic renewal may go on to the new one") \
 	FLAG(public, "public", "print only the public key, as PEM") \
+	LIST(remove, "remove", "WHO[,WHO...]", \
+	     "take these clients off the list; client:NAME or user:NAME") \
 	VALUE(require, "require", "all", \
 	      "refuse unless every member is in contact and can open such keys") \
 	VALUE(require_login, "require-login", "yes|no", \
