@@ -82,6 +82,9 @@ struct client {
 	/* The client's entry in the node's client table, or NULL if it has none. */
 	struct client_entry *entry;
 
+	/* The node's record of this certificate on this host (node/sightings.h), or NULL. */
+	struct sighting *sighting;
+
 	/* The key and mechanism of the last signature, from which the node decides whether to call
 	 * C_SignInit in advance. */
 	struct preinit_last last_signature;
