@@ -107,7 +107,7 @@
 #define SETTING_HOLDINGS "holdings."
 
 /* A prefix, followed by a member's id in decimal. The value is a MemberKeys message with the hashes
- * of its present and next TLS key (store/member_keys.h). */
+ * of its present and next TLS key (store/approval/member_keys.h). */
 #define SETTING_MEMBER_KEYS "tls-keys."
 
 /* A prefix, followed by a member's id in decimal. The value identifies the member's last applied

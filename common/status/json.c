@@ -1,4 +1,5 @@
 #include "common/status/call_note.h"
+#include "common/status/approvers.h"
 #include "common/status/render.h"
 #include "common/status/resident.h"
 #include "common/status/status_private.h"
@@ -226,6 +227,12 @@ static void add_approver(json_t *object, const Craton__Approver *approver)
 	json_put(object, "key",
 	         json_from_bytes(approver->certificate->key.data, approver->certificate->key.len));
 	json_put_bool(object, "revoked", approver->is_revoked);
+	json_put_bool(object, "expired", approver->is_expired);
+	json_put_text(object, "state", approver_name_state(approver));
+	if (approver->certificate->expires_ms)
+		json_put_signed(object, "expires_ms", approver->certificate->expires_ms);
+	else
+		json_put(object, "expires_ms", json_null());
 }
 
 static void add_act(json_t *object, const Craton__Act *act)
