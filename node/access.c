@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 /* Parses the name of a local user, such as "uid:1000". The channel took it from the kernel. */
-static bool uid_of(const struct identity *identity, uid_t *uid)
+bool access_get_uid(const struct identity *identity, uid_t *uid)
 {
 	char *end;
 	if (identity->kind != IDENTITY_LOCAL_USER || strncmp(identity->name, "uid:", 4) != 0)
@@ -140,7 +140,7 @@ bool access_allowed(const struct node_config *config, const struct identity *ide
 	case IDENTITY_AUDITOR:
 		return true;
 	case IDENTITY_LOCAL_USER:
-		return uid_of(identity, &uid) && (is_own(uid) || is_listed(config, uid));
+		return access_get_uid(identity, &uid) && (is_own(uid) || is_listed(config, uid));
 	case IDENTITY_NODE:
 		break;
 	}
@@ -150,22 +150,19 @@ bool access_allowed(const struct node_config *config, const struct identity *ide
 bool access_administers(const struct identity *identity)
 {
 	uid_t uid;
-	return identity->kind == IDENTITY_ADMIN || (uid_of(identity, &uid) && is_own(uid));
+	return identity->kind == IDENTITY_ADMIN || (access_get_uid(identity, &uid) && is_own(uid));
 }
 
 bool access_is_root(const struct identity *identity)
 {
 	uid_t uid;
-	return uid_of(identity, &uid) && uid == 0;
+	return access_get_uid(identity, &uid) && uid == 0;
 }
 
-static bool user_name(const struct identity *identity, char name[ACCESS_NAME_SIZE])
+bool access_name_user(uid_t uid, char name[ACCESS_NAME_SIZE])
 {
 	struct passwd entry, *user = NULL;
 	char text[4096];
-	uid_t uid;
-	if (!uid_of(identity, &uid))
-		return false;
 	if (getpwuid_r(uid, &entry, text, sizeof text, &user) != 0 || !user)
 		return false;
 
@@ -174,10 +171,21 @@ static bool user_name(const struct identity *identity, char name[ACCESS_NAME_SIZ
 
 void access_name(const struct identity *identity, char name[ACCESS_NAME_SIZE])
 {
+	uid_t uid;
 	if (identity->kind == IDENTITY_CLIENT)
 		snprintf(name, ACCESS_NAME_SIZE, "client:%s", identity->name);
-	else if (!user_name(identity, name))
+	else if (!access_get_uid(identity, &uid) || !access_name_user(uid, name))
 		snprintf(name, ACCESS_NAME_SIZE, "-");
+}
+
+void access_name_own_users(struct own_users *out)
+{
+	const uid_t uids[OWN_USERS_MAX] = { 0, geteuid() };
+	for (size_t i = 0; i < OWN_USERS_MAX; i++) {
+		out->names[i] = out->texts[i];
+		if (!access_name_user(uids[i], out->texts[i]))
+			snprintf(out->texts[i], ACCESS_NAME_SIZE, "-");
+	}
 }
 
 bool access_sees(const struct identity *identity, const char *name,
@@ -189,7 +197,7 @@ bool access_sees(const struct identity *identity, const char *name,
 
 	if (access->count == 0 || slot_access_has(access, name))
 		return true;
-	return uid_of(identity, &uid) && is_own(uid);
+	return access_get_uid(identity, &uid) && is_own(uid);
 }
 
 enum rights access_get_rights(const struct identity *identity, const char *name,

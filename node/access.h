@@ -23,3 +23,18 @@ void access_name(const struct identity *identity, char name[ACCESS_NAME_SIZE]);
 bool access_sees(const struct identity *identity, const char *name, const struct slot_access *access);
 /* Its rights in the slot; RIGHTS_NONE unless it sees it. Root and the daemon's own user have all, unless the list names them with less. */
 enum rights access_get_rights(const struct identity *identity, const char *name, const struct slot_access *access);
+
+/* Stores the id of a local user in *uid. Returns false for any other identity. */
+bool access_get_uid(const struct identity *identity, uid_t *uid);
+
+/* Writes "user:NAME" for the local user `uid`. Returns false if no list can name that user. */
+bool access_name_user(uid_t uid, char name[ACCESS_NAME_SIZE]);
+
+#define OWN_USERS_MAX 2
+
+/* The names of root and of the daemon's user, as access_name gives them. `names` points into `texts`. */
+struct own_users {
+	char *names[OWN_USERS_MAX];
+	char texts[OWN_USERS_MAX][ACCESS_NAME_SIZE];
+};
+void access_name_own_users(struct own_users *out);

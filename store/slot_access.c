@@ -121,6 +121,49 @@ bool slot_access_is_raised(const struct slot_access *before, const struct slot_a
 	return before->count && !after->count;
 }
 
+bool slot_access_drops_name(const struct slot_access *before, const struct slot_access *after)
+{
+	bool is_closed = after->count && !before->count;
+	for (size_t i = 0; after->count && i < before->count; i++)
+		is_closed |= !slot_access_has(after, before->allowed[i]);
+	return is_closed;
+}
+
+/* The entries may be in any order. */
+static bool has_name(char *const *entries, size_t count, const char *name)
+{
+	for (size_t i = 0; i < count; i++)
+		if (compare_names(entries[i], name) == 0)
+			return true;
+	return false;
+}
+
+enum rights access_change_get_rights(const struct access_change *change,
+                                     const struct slot_access *access, const char *name)
+{
+	const Craton__Event *event = change->event;
+	enum rights rights = slot_access_get_rights(access, name);
+	bool is_own = compare_names(name, "user:root") == 0 ||
+	              has_name(event->own_users, event->n_own_users, name);
+	return rights == RIGHTS_NONE && is_own ? RIGHTS_ALL : rights;
+}
+
+bool access_change_lifts_limit(const struct access_change *change)
+{
+	for (size_t i = 0; i < change->before->count; i++) {
+		const char *entry = change->before->allowed[i];
+		if (slot_access_get_rights(change->before, entry) == RIGHTS_ALL ||
+		    slot_access_has(change->after, entry))
+			continue;
+
+		if (access_change_get_rights(change, change->after, entry) == RIGHTS_ALL)
+			return true;
+		if (!change->event->n_own_users && strncmp(entry, "user:", strlen("user:")) == 0)
+			return true;
+	}
+	return false;
+}
+
 /* Brings an event's entry into the stored form, where a name alone has all rights. */
 static enum err resolve_entry(const struct slot_access *before, char **entry)
 {
@@ -150,22 +193,81 @@ enum err slot_access_replace(const struct slot_access *before, char *const *entr
 	return err;
 }
 
+static bool has_lists(const Craton__SlotAccessEdit *edit)
+{
+	return !*edit->name && (edit->n_added || edit->n_removed);
+}
+
+bool slot_access_edit_is_valid(const Craton__SlotAccessEdit *edit)
+{
+	if (!has_lists(edit))
+		return slot_access_name_ok(edit->name);
+	if (edit->n_added > SLOT_ACCESS_MAX || edit->n_removed > SLOT_ACCESS_MAX)
+		return false;
+
+	for (size_t i = 0; i < edit->n_added; i++)
+		if (!slot_access_name_ok(edit->added[i]) ||
+		    has_name(edit->added, i, edit->added[i]))
+			return false;
+
+	for (size_t i = 0; i < edit->n_removed; i++)
+		if (!slot_access_name_ok(edit->removed[i]) ||
+		    has_name(edit->added, edit->n_added, edit->removed[i]))
+			return false;
+	return true;
+}
+
+uint32_t slot_access_edit_get_level(const Craton__SlotAccessEdit *edit)
+{
+	if (has_lists(edit))
+		return ACCESS_LOSS_LEVEL;
+	return access_list_names_rights(&edit->name, 1) ? RIGHTS_LEVEL : ACCESS_EDIT_LEVEL;
+}
+
+/* An edit in either of its forms. It borrows the event's entries. */
+struct edit_lists {
+	char *const *added, *const *removed;
+	size_t added_count, removed_count;
+};
+
+static struct edit_lists get_lists(const Craton__SlotAccessEdit *edit)
+{
+	if (has_lists(edit))
+		return (struct edit_lists){ edit->added, edit->removed, edit->n_added,
+			                    edit->n_removed };
+	return (struct edit_lists){ &edit->name, &edit->name, !edit->is_removed, edit->is_removed };
+}
+
+/* An open slot stays open, so it cannot keep a client out or limit it. */
+static bool fits_open_slot(const Craton__SlotAccessEdit *edit)
+{
+	struct edit_lists lists = get_lists(edit);
+	for (size_t i = 0; i < lists.added_count; i++) {
+		enum rights rights = access_entry_get_rights(lists.added[i]);
+		if (rights != RIGHTS_NONE && rights != RIGHTS_ALL)
+			return false;
+	}
+	return !has_lists(edit) || !edit->n_removed;
+}
+
 /* Returns the number of entries in `out`, which borrows them. */
-static size_t edit_entries(const struct slot_access *before, const Craton__SlotAccessEdit *event,
-                           char *out[SLOT_ACCESS_MAX + 1])
+static size_t edit_entries(const struct slot_access *before, const Craton__SlotAccessEdit *edit,
+                           char *out[2 * SLOT_ACCESS_MAX])
 {
 	static char none[] = ACCESS_LIST_NONE;
+	struct edit_lists lists = get_lists(edit);
 	size_t count = 0;
-	if (!before->count)
-		return 0;
 
-	for (size_t i = 0; i < before->count; i++)
-		if (compare_names(before->allowed[i], event->name) != 0 &&
-		    compare_names(before->allowed[i], none) != 0)
-			out[count++] = before->allowed[i];
+	for (size_t i = 0; i < before->count; i++) {
+		char *entry = before->allowed[i];
+		bool is_edited = has_name(lists.added, lists.added_count, entry) ||
+		                 has_name(lists.removed, lists.removed_count, entry);
+		if (!is_edited && compare_names(entry, none) != 0)
+			out[count++] = entry;
+	}
 
-	if (!event->is_removed)
-		out[count++] = event->name;
+	for (size_t i = 0; i < lists.added_count; i++)
+		out[count++] = lists.added[i];
 	if (!count)
 		out[count++] = none;
 	return count;
@@ -174,11 +276,12 @@ static size_t edit_entries(const struct slot_access *before, const Craton__SlotA
 enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAccessEdit *edit,
                           struct slot_access *out)
 {
-	char *entries[SLOT_ACCESS_MAX + 1];
-	enum rights rights = access_entry_get_rights(edit->name);
+	char *entries[2 * SLOT_ACCESS_MAX];
 	*out = (struct slot_access){ NULL, 0 };
-	if (!before->count && !edit->is_removed && rights != RIGHTS_NONE && rights != RIGHTS_ALL)
-		return ERR_REFUSED;
+	if (!slot_access_edit_is_valid(edit))
+		return ERR_MALFORMED;
+	if (!before->count)
+		return fits_open_slot(edit) ? ERR_OK : ERR_REFUSED;
 
 	size_t count = edit_entries(before, edit, entries);
 	if (count > SLOT_ACCESS_MAX)

@@ -14,6 +14,32 @@ enum rights slot_access_get_rights(const struct slot_access *access, const char 
  * client more rights than `before` does. */
 bool slot_access_is_raised(const struct slot_access *before, const struct slot_access *after);
 
+/* Returns true if `after` is a slot's first list, or lacks a name of the list `before` without
+ * admitting every client. */
+bool slot_access_drops_name(const struct slot_access *before, const struct slot_access *after);
+
+/* A slot's list before and after an event. */
+struct access_change {
+	const struct slot_access *before, *after;
+	const Craton__Event *event;
+};
+
+/* Works like slot_access_get_rights on `access`, which is one of the change's lists. But it knows
+ * that root and the daemon's user (Event.own_users) have all rights unless the list names them. */
+enum rights access_change_get_rights(const struct access_change *change,
+                                     const struct slot_access *access, const char *name);
+
+/* Returns true if `change` removes an entry that limits root or the daemon's user. If the event
+ * does not name these users, as from a node that is behind the gate, any local user counts. */
+bool access_change_lifts_limit(const struct access_change *change);
+
+/* Returns true if `edit` has either one valid `name`, or valid lists `added` and `removed` that
+ * share no name. */
+bool slot_access_edit_is_valid(const Craton__SlotAccessEdit *edit);
+
+/* Returns the cluster level that `edit` needs. */
+uint32_t slot_access_edit_get_level(const Craton__SlotAccessEdit *edit);
+
 /* Builds in `out` the list that results when a SlotAccessSet event replaces `before` with the
  * `count` `entries`. An entry that names no rights keeps the rights that it has in `before`. For a
  * new slot, `before` is empty.
@@ -23,10 +49,11 @@ bool slot_access_is_raised(const struct slot_access *before, const struct slot_a
 enum err slot_access_replace(const struct slot_access *before, char *const *entries, size_t count,
                              struct slot_access *out);
 
-/* Builds in `out` the list that results when `edit` adds one name to `before`, or removes one. The
+/* Builds in `out` the list that results when `edit` adds names to `before`, or removes some. The
  * caller frees `out` with slot_access_finish. `out` is empty after a failure.
  *
  * Returns ERR_TOO_BIG if the list is full. Returns ERR_REFUSED if `edit` limits a client's rights
- * although the slot is open to all clients. It can also return ERR_MALFORMED and ERR_NO_MEMORY. */
+ * or has the list `removed`, although the slot is open to all clients. It can also return
+ * ERR_MALFORMED and ERR_NO_MEMORY. */
 enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAccessEdit *edit,
                           struct slot_access *out);
