@@ -4,20 +4,30 @@
 #include "common/base/secret_text.h"
 #include "common/base/terminal/prompt.h"
 #include "common/pki/key_name.h"
+#include "common/pki/refused_pin.h"
 #include "common/cryptoki/mechanism_table.h"
 #include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
 
 #define TOKENS_MAX 1024
 #define PIN_SIZE_MAX 255
 #define SIGNATURE_SIZE_MAX 2048 /* bytes: RSA with 16384 bits */
+#define LOGIN_FAILURE "the token refuses the login"
+#define SIGN_FAILURE "the token does not sign; the key must be EC, RSA or EdDSA, with CKA_SIGN"
+#define WRONG_PIN_FLAGS (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_LOCKED)
 
 struct outside_key {
 	struct key_name name;
 	struct path path, pin_file; /* an empty pin_file: the terminal */
+	bool is_unattended;         /* No person can enter a PIN. */
 	CK_FUNCTION_LIST *p11;
+	CK_SLOT_ID slot;
 	CK_TOKEN_INFO info;
 	struct secret *pin;
 	CK_SESSION_HANDLE session;
@@ -61,7 +71,7 @@ static struct path unpad_text(const unsigned char *text, size_t size)
 
 /* A PIN goes only to a token that is named unmistakably, since each wrong one counts towards its
  * lock. */
-static enum err choose_slot(struct outside_key *key, CK_SLOT_ID *slot, struct complaint *complaint)
+static enum err choose_slot(struct outside_key *key, struct complaint *complaint)
 {
 	CK_SLOT_ID slots[TOKENS_MAX];
 	CK_ULONG count = TOKENS_MAX, match_count = 0;
@@ -78,7 +88,7 @@ static enum err choose_slot(struct outside_key *key, CK_SLOT_ID *slot, struct co
 		if (key->p11->C_GetSlotInfo(slots[i], &maker) == CKR_OK &&
 		    memcmp(maker.manufacturerID, "Craton ", strlen("Craton ")) == 0)
 			return refuse_token(key, "a slot of Craton", complaint);
-		*slot = slots[i];
+		key->slot = slots[i];
 		key->info = found;
 		match_count++;
 	}
@@ -98,6 +108,13 @@ static enum err obtain_pin(struct outside_key *key, struct complaint *complaint)
 		                        complaint) == ERR_OK
 		               ? ERR_OK
 		               : ERR_CONFIG;
+	if (key->is_unattended && (info->flags & CKF_LOGIN_REQUIRED) &&
+	    !(info->flags & CKF_PROTECTED_AUTHENTICATION_PATH))
+		return complain(complaint, ERR_CONFIG,
+		                "%s: its token needs the user PIN, which a timer cannot type; give "
+		                "--passphrase-file FILE",
+		                key->path.text);
+
 	struct path question = path_format("User PIN of token %s, for %s",
 	                                   unpad_text(info->label, sizeof info->label).text,
 	                                   key->path.text);
@@ -111,11 +128,94 @@ static enum err obtain_pin(struct outside_key *key, struct complaint *complaint)
 	return ERR_OK;
 }
 
-static CK_RV log_in(const struct outside_key *key, CK_USER_TYPE user)
+static CK_RV send_pin(const struct outside_key *key, CK_USER_TYPE user)
 {
 	CK_RV rv = key->p11->C_Login(key->session, user, key->pin ? key->pin->data : NULL,
 	                             key->pin ? key->pin->size : 0);
 	return rv == CKR_USER_ALREADY_LOGGED_IN ? CKR_OK : rv;
+}
+
+/* Some tokens answer a wrong PIN with a vague code, and show it only in their flags. */
+static bool is_refusal(const struct outside_key *key, CK_RV rv)
+{
+	CK_TOKEN_INFO info;
+	if (rv == CKR_PIN_INCORRECT || rv == CKR_PIN_INVALID || rv == CKR_PIN_LEN_RANGE ||
+	    rv == CKR_PIN_LOCKED)
+		return true;
+
+	return rv != CKR_OK && key->p11->C_GetTokenInfo(key->slot, &info) == CKR_OK &&
+	       (info.flags & WRONG_PIN_FLAGS);
+}
+
+/* The record is named after the token, because a change of authority renames the key's file. A key
+ * may have a PIN of its own for the context-specific login. */
+static struct path locate_refusal(const struct outside_key *key, CK_USER_TYPE user)
+{
+	const struct bytes token[] = {
+		{ key->info.label, sizeof key->info.label },
+		{ key->info.serialNumber, sizeof key->info.serialNumber },
+		{ &user, sizeof user },
+	};
+	return refused_pin_locate(path_parent(key->path.text).text, token, COUNT(token), key->pin);
+}
+
+/* In a folder that can have no record, only the token's flags tell of an earlier refusal. */
+static enum err check_stored_pin(const struct outside_key *key, const struct path *record,
+                                 struct complaint *complaint)
+{
+	struct complaint cause;
+	struct path folder = path_parent(record->text);
+	if (key->info.flags & CKF_USER_PIN_LOCKED)
+		return explain_result(key, CKR_PIN_LOCKED, LOGIN_FAILURE, complaint);
+	if (refused_pin_check(record, key->pin, &cause) != ERR_OK)
+		return complain(complaint, ERR_CONFIG, "%s: %s", key->path.text, cause.text);
+
+	if ((key->info.flags & WRONG_PIN_FLAGS) && access(folder.text, W_OK) != 0)
+		return complain(complaint, ERR_CONFIG,
+		                "%s: the token has refused a PIN, which may be this one, and %s "
+		                "cannot be written to record that; correct the PIN, then log in "
+		                "once with the token's own tool",
+		                key->path.text, folder.text);
+	return ERR_OK;
+}
+
+/* A PIN from a file is not sent again after a refusal. A typed PIN is always sent. */
+static enum err log_in_locked(const struct outside_key *key, CK_USER_TYPE user,
+                              struct complaint *complaint)
+{
+	struct path record = locate_refusal(key, user);
+	bool is_stored = *key->pin_file.text;
+	if (is_stored && check_stored_pin(key, &record, complaint) != ERR_OK)
+		return ERR_CONFIG;
+
+	CK_RV rv = send_pin(key, user);
+	if (rv == CKR_OK && !is_stored)
+		unlink(record.text);
+
+	if (is_stored && is_refusal(key, rv) && !refused_pin_save(&record))
+		return complain(complaint, ERR_CONFIG,
+		                "%s: the token's user PIN is wrong%s, and that cannot be recorded: "
+		                "%s; correct the PIN before the command runs again",
+		                key->path.text, secret_name_origin(key->pin).text, strerror(errno));
+	return explain_result(key, rv, LOGIN_FAILURE, complaint);
+}
+
+/* Two commands at once must not both send a wrong PIN. NFS refuses this lock, and goes without. */
+static enum err log_in(const struct outside_key *key, CK_USER_TYPE user,
+                       struct complaint *complaint)
+{
+	if (!key->pin)
+		return explain_result(key, send_pin(key, user), LOGIN_FAILURE, complaint);
+
+	int lock = open(key->path.text, O_RDONLY | O_CLOEXEC);
+	if (lock < 0)
+		return log_in_locked(key, user, complaint);
+
+	flock(lock, LOCK_EX);
+	enum err err = log_in_locked(key, user, complaint);
+	flock(lock, LOCK_UN); /* The module may have forked a process that keeps the descriptor. */
+	close(lock);
+	return err;
 }
 
 /* `count` is 0, 1, or 2 for several. */
@@ -162,22 +262,26 @@ static enum err find_object(struct outside_key *key, CK_OBJECT_HANDLE *out,
 static enum err begin_session(struct outside_key *key, CK_OBJECT_HANDLE *object,
                               struct complaint *complaint)
 {
-	CK_SLOT_ID slot = 0;
 	enum err err = explain_result(key, key->p11->C_Initialize(NULL),
 	                              "the module does not start for this user and environment",
 	                              complaint);
 	if (err == ERR_OK)
-		err = choose_slot(key, &slot, complaint);
+		err = choose_slot(key, complaint);
 	if (err == ERR_OK)
 		err = explain_result(key,
-		                     key->p11->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL,
-		                                             &key->session),
+		                     key->p11->C_OpenSession(key->slot, CKF_SERIAL_SESSION, NULL,
+		                                             NULL, &key->session),
 		                     "the token opens no session", complaint);
 	if (err == ERR_OK)
 		err = obtain_pin(key, complaint);
+
+	/* A login on a PIN pad would wait for a person. */
+	if (key->is_unattended && !key->pin &&
+	    (key->info.flags & CKF_PROTECTED_AUTHENTICATION_PATH))
+		return err;
+
 	if (err == ERR_OK && (key->pin || (key->info.flags & CKF_LOGIN_REQUIRED)))
-		err = explain_result(key, log_in(key, CKU_USER), "the token refuses the login",
-		                     complaint);
+		err = log_in(key, CKU_USER, complaint);
 	return err == ERR_OK ? find_object(key, object, complaint) : err;
 }
 
@@ -231,6 +335,22 @@ void outside_key_destroy(struct outside_key *key)
 	free(key);
 }
 
+enum err outside_key_check_unattended(const char *uri, const char *path, const char *pin_file,
+                                      struct complaint *complaint)
+{
+	struct outside_key *key = NULL;
+	CK_OBJECT_HANDLE object = 0;
+	enum err err = outside_key_open(uri, path, pin_file, &key, complaint);
+	if (err == ERR_OK) {
+		key->is_unattended = true;
+		err = begin_session(key, &object, complaint);
+		key->p11->C_Finalize(NULL);
+	}
+
+	outside_key_destroy(key);
+	return err;
+}
+
 const CK_TOKEN_INFO *outside_key_get_info(const struct outside_key *key)
 {
 	return &key->info;
@@ -254,8 +374,9 @@ static void append_ecdsa(struct buf *out, const uint8_t *signature, int half)
 }
 
 /* The hash is computed here, since many tokens have only the raw mechanisms. */
-static CK_RV sign_data(const struct outside_key *key, CK_OBJECT_HANDLE object, const char **digest,
-                       struct bytes data, struct buf *out)
+static enum err sign_data(const struct outside_key *key, CK_OBJECT_HANDLE object,
+                          const char **digest, struct bytes data, struct buf *out,
+                          struct complaint *complaint)
 {
 	const struct hash_facts *hash = hash_facts(*digest && strstr(*digest, "384") ? CKM_SHA384
 	                                                                             : CKM_SHA256);
@@ -279,10 +400,10 @@ static CK_RV sign_data(const struct outside_key *key, CK_OBJECT_HANDLE object, c
 	                    digest_algorithm(hash->name), NULL))
 		data = (struct bytes){ input, info_size + hash->size };
 	else
-		return CKR_HOST_MEMORY;
+		return complain(complaint, ERR_CONFIG, "out of memory");
 	CK_RV rv = key->p11->C_SignInit(key->session, &mechanism, object);
-	if (rv == CKR_OK && needs_login)
-		rv = log_in(key, CKU_CONTEXT_SPECIFIC);
+	if (rv == CKR_OK && needs_login && log_in(key, CKU_CONTEXT_SPECIFIC, complaint) != ERR_OK)
+		return ERR_CONFIG;
 	if (rv == CKR_OK)
 		rv = key->p11->C_Sign(key->session, (CK_BYTE *)data.data, data.size, signature,
 		                      &size);
@@ -290,7 +411,7 @@ static CK_RV sign_data(const struct outside_key *key, CK_OBJECT_HANDLE object, c
 		append_ecdsa(out, signature, (int)size / 2);
 	else if (rv == CKR_OK)
 		buf_add(out, signature, size);
-	return rv;
+	return explain_result(key, rv, SIGN_FAILURE, complaint);
 }
 
 enum err outside_key_sign(struct outside_key *key, const char **digest, struct bytes data,
@@ -299,10 +420,7 @@ enum err outside_key_sign(struct outside_key *key, const char **digest, struct b
 	CK_OBJECT_HANDLE object = 0;
 	enum err err = begin_session(key, &object, complaint);
 	if (err == ERR_OK)
-		err = explain_result(
-			key, sign_data(key, object, digest, data, out),
-			"the token does not sign; the key must be EC, RSA or EdDSA, with CKA_SIGN",
-			complaint);
+		err = sign_data(key, object, digest, data, out, complaint);
 	key->p11->C_Finalize(NULL);
 	return err;
 }

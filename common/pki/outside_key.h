@@ -20,6 +20,11 @@ struct outside_key;
 enum err outside_key_open(const char *uri, const char *path, const char *pin_file,
                           struct outside_key **out, struct complaint *complaint);
 
+/* Checks that the token is there, accepts the stored PIN and has the key. It signs nothing, and
+ * asks for no PIN. The arguments are those of outside_key_open. */
+enum err outside_key_check_unattended(const char *uri, const char *path, const char *pin_file,
+                                      struct complaint *complaint);
+
 /* Wipes the stored PIN and frees `key`, which may be NULL. */
 void outside_key_destroy(struct outside_key *key);
 
@@ -28,7 +33,8 @@ void outside_key_destroy(struct outside_key *key);
  * key.
  *
  * The first call obtains the PIN, and later calls reuse it. The PIN comes from the URI's
- * pin-source, else from the `pin_file` of outside_key_open, else from the terminal. */
+ * pin-source, else from the `pin_file` of outside_key_open, else from the terminal. A PIN from a
+ * file is not sent if the token has refused it before (common/pki/refused_pin.h). */
 enum err outside_key_sign(struct outside_key *key, const char **digest, struct bytes data,
                           struct buf *out, struct complaint *complaint);
 
