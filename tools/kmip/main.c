@@ -1,5 +1,6 @@
 /* The commands of craton-kmip. Each returns an enum err. */
 #include "common/base/log/log.h"
+#include "common/base/path.h"
 #include "common/base/text/json_result.h"
 #include "tools/kmip/kmip_private.h"
 #include <signal.h>
@@ -22,12 +23,23 @@ static enum err open_library(const struct options *options)
 	                     : err;
 }
 
+/* After a wrong PIN, each connection to the socket unit starts the server again, and so does a
+ * container's runtime. The unit's sandbox can write only to its runtime folder. */
+static const char *choose_refusals_folder(const struct options *options)
+{
+	static struct path beside_settings;
+	const char *of_unit = getenv("RUNTIME_DIRECTORY");
+	beside_settings = path_parent(path_absolute(options->conf).text);
+	return of_unit ? of_unit : beside_settings.text;
+}
+
 static int run_serve(const struct options *options)
 {
 	signal(SIGHUP, SIG_IGN); /* the clients' file is reloaded without it */
 	log_to_stderr(LOG_INFO_LINE);
 	log_drop_when_stuck();
 	enum err err = open_library(options);
+	library.refusals_folder = choose_refusals_folder(options);
 	return (int)(err == ERR_OK ? kmip_server_run(&server, &library, &failure) : err);
 }
 

@@ -34,6 +34,10 @@ struct service_settings {
 	 * comes from $CRATON_PIN or from the systemd credential `pin`. */
 	const char *pin_file;
 
+	/* The folder in which a refused PIN is recorded for the next process
+	 * (common/pki/refused_pin.h), or NULL. */
+	const char *refusals_folder;
+
 	/* True for the setting `keys = closed`. The service then creates only keys that are
 	 * sensitive and not extractable, and never reads the value of an object. */
 	bool closes_keys;

@@ -2,10 +2,12 @@
 #include "common/base/clock.h"
 #include "common/base/log/log.h"
 #include "common/base/secret_text.h"
+#include "common/pki/refused_pin.h"
 #include "tools/kmip/service/service_private.h"
 #include "tools/loader/loader.h"
 #include "common/cryptoki/cryptoki3.h"
 #include <stdlib.h>
+#include <unistd.h>
 
 #define PIN_SIZE_MAX 4096   /* bytes */
 #define LOGIN_PAUSE_MS 5000 /* while the PIN is locked; each try leaves an audit record */
@@ -58,9 +60,21 @@ static bool is_logged_in(const struct key_slot *slot)
 	       info.state == CKS_RW_USER_FUNCTIONS;
 }
 
-/* A PIN that the slot has refused is tried again only after the slot's PINs have changed. */
+/* Returns an empty path if refusals are not recorded. */
+static struct path locate_refusal(struct service *service, CK_ULONG generation,
+                                  const struct secret *pin)
+{
+	const char *folder = service->settings->refusals_folder;
+	CK_ULONG slot[] = { atomic_load(&service->slot_id), generation };
+	if (!folder)
+		return (struct path){ "" };
+	return refused_pin_locate(folder, &(struct bytes){ slot, sizeof slot }, 1, pin);
+}
+
+/* A PIN that the slot has refused is tried again only after the slot's PINs have changed. `refusal`
+ * is filled if the PIN was refused to an earlier process. */
 static CK_RV send_pin(struct service *service, const struct key_slot *slot,
-                      const struct secret *pin)
+                      const struct secret *pin, struct complaint *refusal)
 {
 	const struct secret *wrong = service->wrong_pin;
 	CK_ULONG generation = 0;
@@ -70,14 +84,25 @@ static CK_RV send_pin(struct service *service, const struct key_slot *slot,
 	if (wrong && generation == service->pin_generation &&
 	    secret_equal(wrong->data, wrong->size, pin->data, pin->size))
 		return CKR_PIN_INCORRECT;
+
+	struct path record = locate_refusal(service, generation, pin);
+	if (!atomic_load(&service->login_count) &&
+	    refused_pin_check(&record, pin, refusal) != ERR_OK)
+		return CKR_PIN_INCORRECT;
+
 	if (!deadline_passed(service->next_login_ms))
 		return CKR_PIN_LOCKED;
 	atomic_fetch_add(&service->login_count, 1);
 	rv = slot->p11->C_Login(slot->session, CKU_USER, pin->data, pin->size);
+	if (rv == CKR_OK && *record.text)
+		unlink(record.text); /* It may be that of a wrong PIN with the same byte. */
 	if (rv == CKR_PIN_LOCKED)
 		service->next_login_ms = deadline_in(LOGIN_PAUSE_MS);
 	if (rv != CKR_PIN_INCORRECT && rv != CKR_PIN_LEN_RANGE)
 		return rv == CKR_USER_ALREADY_LOGGED_IN ? CKR_OK : rv;
+
+	if (*record.text)
+		refused_pin_save(&record);
 	secret_destroy(service->wrong_pin);
 	service->wrong_pin = secret_copy(pin);
 	service->pin_generation = generation;
@@ -91,11 +116,16 @@ static enum err log_in(struct service_session *session, struct complaint *compla
 	if (secret_text_load(session->service->settings->pin_file, "CRATON_PIN", "pin", 1,
 	                     PIN_SIZE_MAX, &pin, complaint) != ERR_OK)
 		return ERR_CONFIG;
+
+	struct complaint refusal = { "" };
 	CK_RV rv = open_session(session);
 	if (rv == CKR_OK)
-		rv = send_pin(session->service, &session->slot, pin);
+		rv = send_pin(session->service, &session->slot, pin, &refusal);
+
 	enum err err = ERR_OK;
-	if (rv == CKR_PIN_INCORRECT)
+	if (*refusal.text)
+		err = complain(complaint, ERR_CONFIG, "%s", refusal.text);
+	else if (rv == CKR_PIN_INCORRECT)
 		err = complain(complaint, ERR_CONFIG,
 		               "the PIN is wrong%s; give the slot's user PIN",
 		               secret_name_origin(pin).text);
