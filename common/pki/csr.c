@@ -3,31 +3,59 @@
 #include "common/pki/reader/key_file.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <string.h>
+
+/* The largest encoding of a request's signature algorithm, in bytes. RSA-PSS needs about 70. */
+#define ALGORITHM_SIZE_MAX 80
+
+/* Returns a request without a signature, or NULL. */
+static X509_REQ *build_request(EVP_PKEY *key, const struct identity *identity,
+                               const X509_EXTENSIONS *extensions)
+{
+	X509_REQ *request = X509_REQ_new_ex(digest_context(), NULL);
+	X509_NAME *subject = pki_subject_create(identity);
+	bool is_built = request && key && extensions && subject &&
+	                X509_REQ_set_subject_name(request, subject) &&
+	                X509_REQ_set_pubkey(request, key) &&
+	                X509_REQ_add_extensions(request, extensions);
+	X509_NAME_free(subject);
+	if (is_built)
+		return request;
+
+	X509_REQ_free(request);
+	return NULL;
+}
+
+/* Returns the request in PEM form, or NULL. The caller frees the text. */
+static char *format_request(const X509_REQ *request)
+{
+	BIO *bio = BIO_new(BIO_s_mem());
+	char *data = NULL, *text = NULL;
+	if (bio && PEM_write_bio_X509_REQ(bio, request)) {
+		long size = BIO_get_mem_data(bio, &data);
+		text = strndup(data, (size_t)size);
+	}
+
+	BIO_free(bio);
+	return text;
+}
 
 enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct buf *out,
                         struct complaint *complaint)
 {
-	X509_REQ *request = X509_REQ_new_ex(digest_context(), NULL);
 	X509_EXTENSIONS *extensions = pki_extensions_create(identity);
-	X509_NAME *subject = pki_subject_create(identity);
-	BIO *bio = BIO_new(BIO_s_mem());
-	bool is_made = request && extensions && subject && bio &&
-	               X509_REQ_set_subject_name(request, subject) &&
-	               X509_REQ_set_pubkey(request, key) &&
-	               X509_REQ_add_extensions(request, extensions) &&
-	               X509_REQ_sign(request, key, pki_choose_digest(key)) > 0 &&
-	               PEM_write_bio_X509_REQ(bio, request);
+	X509_REQ *request = build_request(key, identity, extensions);
 	char *text = NULL;
-	long size = is_made ? BIO_get_mem_data(bio, &text) : 0;
-	if (size > 0)
-		buf_add(out, text, (size_t)size);
-	BIO_free(bio);
-	X509_NAME_free(subject);
+	if (request && X509_REQ_sign(request, key, pki_choose_digest(key)) > 0)
+		text = format_request(request);
+	if (text)
+		buf_add(out, text, strlen(text));
+
+	bool is_made = text && !out->failed;
+	free(text);
 	pki_extensions_free(extensions);
 	X509_REQ_free(request);
-	return size > 0 && !out->failed
-	               ? ERR_OK
-	               : pki_report_openssl(complaint, "making a certificate request");
+	return is_made ? ERR_OK : pki_report_openssl(complaint, "making a certificate request");
 }
 
 static X509_REQ *decode_request(const void *data, size_t size)
@@ -73,38 +101,83 @@ enum err pki_csr_parse(const void *data, size_t size, const char *source, EVP_PK
 	return err;
 }
 
-static bool has_extension(const X509_EXTENSIONS *extensions, X509_EXTENSION *wanted)
+/* Returns our own extensions for `identity` whose types `request` names, once each, and in the
+ * request's order. */
+static X509_EXTENSIONS *select_extensions(X509_REQ *request, const struct identity *identity)
 {
-	int at = X509v3_get_ext_by_OBJ(extensions, X509_EXTENSION_get_object(wanted), -1);
-	return at >= 0 &&
-	       ASN1_OCTET_STRING_cmp(X509_EXTENSION_get_data(X509v3_get_ext(extensions, at)),
-	                             X509_EXTENSION_get_data(wanted)) == 0;
+	X509_EXTENSIONS *asked = X509_REQ_get_extensions(request);
+	X509_EXTENSIONS *allowed = pki_extensions_create(identity);
+	X509_EXTENSIONS *selected = NULL;
+	for (int i = 0; i < sk_X509_EXTENSION_num(asked); i++) {
+		const ASN1_OBJECT *type =
+			X509_EXTENSION_get_object(sk_X509_EXTENSION_value(asked, i));
+		X509_EXTENSION *own = X509v3_delete_ext(allowed,
+		                                        X509v3_get_ext_by_OBJ(allowed, type, -1));
+		if (own)
+			X509v3_add_ext(&selected, own, -1);
+		X509_EXTENSION_free(own);
+	}
+
+	pki_extensions_free(allowed);
+	pki_extensions_free(asked);
+	return selected;
+}
+
+/* The signature does not cover its algorithm, whose parameters could otherwise carry any data. */
+static bool copy_signature(const X509_REQ *from, X509_REQ *to)
+{
+	const ASN1_BIT_STRING *signature = NULL;
+	const X509_ALGOR *algorithm = NULL;
+	X509_REQ_get0_signature(from, &signature, &algorithm);
+	if (i2d_X509_ALGOR(algorithm, NULL) > ALGORITHM_SIZE_MAX)
+		return false;
+
+	ASN1_BIT_STRING *copy = ASN1_STRING_dup(signature);
+	if (!copy)
+		return false;
+
+	X509_REQ_set0_signature(to, copy);
+	return X509_REQ_set1_signature_algo(to, (X509_ALGOR *)algorithm);
+}
+
+char *pki_csr_rebuild(const void *data, size_t size, const struct identity *identity)
+{
+	X509_REQ *given = decode_request(data, size);
+	EVP_PKEY *key = given ? X509_REQ_get0_pubkey(given) : NULL;
+	X509_EXTENSIONS *extensions = key ? select_extensions(given, identity) : NULL;
+	X509_REQ *rebuilt = build_request(key, identity, extensions);
+
+	/* The signature fits only if the given request has nothing that the rebuilt one lacks. */
+	char *text = NULL;
+	if (rebuilt && copy_signature(given, rebuilt) &&
+	    X509_REQ_verify_ex(rebuilt, key, digest_context(), NULL) == 1)
+		text = format_request(rebuilt);
+
+	X509_REQ_free(rebuilt);
+	pki_extensions_free(extensions);
+	X509_REQ_free(given);
+	ERR_clear_error();
+	return text;
 }
 
 bool pki_csr_is_for(const void *data, size_t size, const struct identity *identity)
 {
-	X509_REQ *request = decode_request(data, size);
-	X509_EXTENSIONS *asked = request ? X509_REQ_get_extensions(request) : NULL,
-			*allowed = pki_extensions_create(identity);
-	X509_NAME *subject = pki_subject_create(identity);
-	bool is_for = asked && allowed && subject && X509_REQ_get_attr_count(request) == 1 &&
-	              X509_NAME_cmp(subject, X509_REQ_get_subject_name(request)) == 0;
-	for (int i = 0; is_for && i < sk_X509_EXTENSION_num(asked); i++)
-		is_for = has_extension(allowed, sk_X509_EXTENSION_value(asked, i));
-	X509_NAME_free(subject);
-	pki_extensions_free(allowed);
-	pki_extensions_free(asked);
-	X509_REQ_free(request);
-	ERR_clear_error();
+	char *text = pki_csr_rebuild(data, size, identity);
+	bool is_for = text != NULL;
+	free(text);
 	return is_for;
 }
 
-enum err pki_csr_read(const char *path, EVP_PKEY **public_key, struct complaint *complaint)
+enum err pki_csr_read(const char *path, EVP_PKEY **public_key, char **text,
+                      struct complaint *complaint)
 {
 	struct key_file file = { .path = path, .use = KEY_FILE_FOR_REQUEST };
 	enum err err = key_file_read(&file, complaint);
 	if (err == ERR_OK)
 		err = check_request(file.request, path, complaint);
+	if (err == ERR_OK && text)
+		*text = format_request(file.request);
+
 	*public_key = err == ERR_OK ? X509_REQ_get_pubkey(file.request) : NULL;
 	key_file_finish(&file);
 	ERR_clear_error();

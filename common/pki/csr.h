@@ -19,10 +19,20 @@ enum err pki_csr_create(EVP_PKEY *key, const struct identity *identity, struct b
 enum err pki_csr_parse(const void *data, size_t size, const char *source, EVP_PKEY **public_key,
                        struct complaint *complaint);
 
-/* Returns true if the signing request asks for nothing beyond what pki_csr_create would request for
- * `identity`. It must have the same subject, and no other extensions. */
+/* Returns the form of a client's or node's signing request that may be passed to a company's PKI,
+ * which may copy all that a request asks for. The request is built again from `identity`, and only
+ * the key and the signature are taken from `data`. The caller frees the text, which is in PEM form.
+ *
+ * Returns NULL if the request has another subject than pki_csr_create would give it, or any other
+ * attribute or extension. */
+char *pki_csr_rebuild(const void *data, size_t size, const struct identity *identity);
+
+/* Returns true if pki_csr_rebuild accepts the request. `data` may still hold more than that
+ * request, so it must not be passed on. */
 bool pki_csr_is_for(const void *data, size_t size, const struct identity *identity);
 
 /* Works like pki_csr_parse, but reads a user's file in any format that key_file_read accepts.
- * Returns ERR_NOT_FOUND if the file does not exist. */
-enum err pki_csr_read(const char *path, EVP_PKEY **public_key, struct complaint *complaint);
+ * Returns ERR_NOT_FOUND if the file does not exist. Unless `text` is NULL, *text receives the
+ * verified request alone in PEM form, or NULL if memory runs out. The caller frees it. */
+enum err pki_csr_read(const char *path, EVP_PKEY **public_key, char **text,
+                      struct complaint *complaint);

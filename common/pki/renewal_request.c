@@ -94,8 +94,7 @@ static enum err check_claim(const Craton__RenewalRequest *request,
 	if (!has_signed(request, claim->next_key, request->next_signature) ||
 	    key_forms_match(&claim->holder.key, &claim->next_forms))
 		return complain(complaint, ERR_CONFIG, SOURCE " is not signed with a new key");
-	if (!pki_csr_is_for(request->signing_request, strlen(request->signing_request),
-	                    &claim->holder.identity))
+	if (!claim->signing_request)
 		return complain(complaint, ERR_CONFIG, SOURCE " asks for more than its own name");
 	return ERR_OK;
 }
@@ -118,11 +117,36 @@ enum err renewal_request_verify(const Craton__RenewalRequest *request, struct re
 		                    SOURCE, &out->next_key, complaint);
 	if (err == ERR_OK && !pki_key_get_forms(out->next_key, &out->next_forms))
 		err = pki_report_openssl(complaint, "reading " SOURCE);
-	return err == ERR_OK ? check_claim(request, out, complaint) : err;
+	if (err != ERR_OK)
+		return err;
+
+	out->signing_request = pki_csr_rebuild(
+		request->signing_request, strlen(request->signing_request), &out->holder.identity);
+	return check_claim(request, out, complaint);
 }
 
 void renewal_claim_finish(struct renewal_claim *claim)
 {
 	pki_certificates_free(claim->chain);
 	EVP_PKEY_free(claim->next_key);
+	free(claim->signing_request);
+}
+
+size_t renewal_select_contested(const Craton__CertificateListReply *list)
+{
+	size_t selected = 0, next = 0;
+	while (next < list->n_renewals) {
+		Craton__Renewal *renewal = list->renewals[next++];
+		if (!renewal->is_contested)
+			continue;
+
+		/* The selection moves other renewals too, so the search begins again behind it. */
+		size_t count = certificate_select_renewals(list->renewals + selected,
+		                                           list->n_renewals - selected,
+		                                           &renewal->holder, 1);
+		selected += count;
+		if (count)
+			next = selected;
+	}
+	return selected;
 }

@@ -17,6 +17,13 @@
 /* The largest size of a packed RenewalAnswer, in bytes. */
 #define RENEWAL_ANSWER_SIZE_MAX 49152
 
+/* The message for a host whose renewal is contested. Its argument is the host's identity. */
+#define RENEWAL_CONTESTED_FORMAT \
+	"the renewal of %s is contested: another successor was requested for this key or an " \
+	"earlier one, so a copy of that key is on another host, or stolen. Neither host is " \
+	"renewed until an administrator has given the rightful one new files; `craton status` " \
+	"shows the commands"
+
 /* Builds a request to renew the certificate in `present` with the new key `next_key`, and signs it
  * with both keys. The caller frees *out with craton__renewal_request__free_unpacked, also after an
  * error. */
@@ -38,6 +45,9 @@ struct renewal_claim {
 
 	/* The hashes that identify `next_key` (common/cryptoki/key_forms.h). */
 	struct key_forms next_forms;
+
+	/* The signing request for `next_key`, from pki_csr_rebuild. */
+	char *signing_request;
 };
 
 /* Checks a renewal request, and extracts its contents into `out`. The caller calls
@@ -67,3 +77,9 @@ bool renewal_has_role(enum identity_kind kind);
 /* Returns the time at which the certificate is due for renewal, in Unix seconds. That is when two
  * thirds of its lifetime have passed. */
 int64_t renewal_find_due_s(const struct pki_description *certificate);
+
+/* Moves the renewals that must wait for an administrator to the front of list->renewals, and
+ * returns their number. These are the contested ones, and all later renewals of their successors,
+ * since a thief may have had its answer before the contest. Revoking the contested key removes
+ * exactly these. */
+size_t renewal_select_contested(const Craton__CertificateListReply *list);

@@ -39,6 +39,17 @@ static Craton__CertificateInfo describe_key(struct certificate_summary *summary)
 	return info;
 }
 
+/* Refuses the request if `renewal`, which is in `list` or NULL, waits for an administrator. */
+static CK_RV refuse_if_contested(struct context *context, const Craton__CertificateListReply *list,
+                                 const Craton__Renewal *renewal)
+{
+	size_t count = renewal_select_contested(list);
+	for (size_t i = 0; renewal && i < count; i++)
+		if (list->renewals[i] == renewal)
+			return REFUSE(context, RENEWAL_CONTESTED_FORMAT, renewal->holder->identity);
+	return CKR_OK;
+}
+
 /* ---- the holder */
 
 static CK_RV store_request(struct context *context, const Craton__CertificateListReply *list,
@@ -65,14 +76,11 @@ static CK_RV store_request(struct context *context, const Craton__CertificateLis
 	change.is_contested = true;
 	change.request = NULL;
 	rv = commit_change(context, list, &change, &outcome);
-	return rv != CKR_OK ? rv
-	                    : REFUSE(context,
-	                             "another successor was requested for this key of %s, so a "
-	                             "copy of the key is on another host, or stolen; "
-	                             "an administrator finds the next steps in `craton status`",
-	                             own.identity);
+	return rv != CKR_OK ? rv : REFUSE(context, RENEWAL_CONTESTED_FORMAT, own.identity);
 }
 
+/* A `craton` of release 0.4.0 gives the whole text of the signing request to a company's PKI. So
+ * the node accepts only a text that equals the rebuilt request. */
 static CK_RV take_request(struct context *context, const Craton__CertificateListReply *list)
 {
 	struct complaint complaint = { "" };
@@ -85,6 +93,9 @@ static CK_RV take_request(struct context *context, const Craton__CertificateList
 		rv = REFUSE(
 			context,
 			"the request for renewal is not for the certificate of this connection");
+	else if (strcmp(claim.signing_request,
+	                context->request->renewal_request->signing_request) != 0)
+		rv = REFUSE(context, "the request for renewal holds more than its signing request");
 	else
 		rv = store_request(context, list, &claim);
 	renewal_claim_finish(&claim);
@@ -133,9 +144,12 @@ CK_RV answer_renewal_request(struct context *context)
 	if (rv == CKR_OK)
 		rv = *context->request->renewal_request->chain ? take_request(context, &list)
 		                                               : note_use(context, &list);
+
+	const Craton__Renewal *own = renewals_find(&list, certificate->summary.forms.hashes[0]);
 	if (rv == CKR_OK)
-		rv = reply_with_state(context,
-		                      renewals_find(&list, certificate->summary.forms.hashes[0]));
+		rv = refuse_if_contested(context, &list, own);
+	if (rv == CKR_OK)
+		rv = reply_with_state(context, own);
 	certificates_release(&list);
 	return rv;
 }
@@ -158,7 +172,10 @@ static CK_RV store_answer(struct context *context, const Craton__CertificateList
 	change.successor = &successor;
 	change.stage = CRATON__RENEWAL_STAGE__RENEWAL_ISSUED;
 	change.answer = answer;
-	CK_RV rv = present ? commit_change(context, list, &change, &outcome) : CKR_OK;
+
+	CK_RV rv = refuse_if_contested(context, list, present);
+	if (rv == CKR_OK && present)
+		rv = commit_change(context, list, &change, &outcome);
 	if (rv != CKR_OK || outcome == OUTCOME_DONE)
 		return rv == CKR_OK ? context_set_done(context) : rv;
 	if (outcome == OUTCOME_OVER_QUOTA)

@@ -82,7 +82,7 @@ static const char *read_key(const char *path)
 static const char *read_request(const char *path)
 {
 	EVP_PKEY *key = NULL;
-	enum err err = pki_csr_read(path, &key, &complaint);
+	enum err err = pki_csr_read(path, &key, NULL, &complaint);
 	return judge_key(err, key);
 }
 

@@ -252,11 +252,11 @@ static void request_gives_its_key_unless_weak_or_altered(void)
 	          "-keyout k -outform der -out good &&"
 	          "LC_ALL=C sed s/original/modified/ good >altered && openssl req -new -newkey "
 	          "rsa:1024 -noenc -subj /CN=x -keyout k -out weak");
-	CHECK_EQUAL(pki_csr_read("good", &public_key, &complaint), ERR_OK);
+	CHECK_EQUAL(pki_csr_read("good", &public_key, NULL, &complaint), ERR_OK);
 	EVP_PKEY_free(public_key);
-	check_complaint(pki_csr_read("altered", &public_key, &complaint), "signature");
-	check_complaint(pki_csr_read("weak", &public_key, &complaint), "too weak");
-	check_complaint(pki_csr_read("k", &public_key, &complaint), "no certificate request");
+	check_complaint(pki_csr_read("altered", &public_key, NULL, &complaint), "signature");
+	check_complaint(pki_csr_read("weak", &public_key, NULL, &complaint), "too weak");
+	check_complaint(pki_csr_read("k", &public_key, NULL, &complaint), "no certificate request");
 }
 
 static void check_found(const char *given, const char *settings_file, const char *key_suffix)

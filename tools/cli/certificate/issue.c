@@ -1,5 +1,6 @@
 #include "tools/cli/certificate/issue.h"
 #include "common/base/file.h"
+#include "common/base/text/shell_word.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/quantity.h"
 #include "tools/cli/approval/approval.h"
@@ -221,18 +222,44 @@ static enum err write_request(struct issuance *issuance, const char *key_path,
 	return err;
 }
 
-static enum err hand_out_request(struct issuance *issuance, struct complaint *complaint)
+/* The file of --csr comes from another host, and may hold more than the request that was verified.
+ * Its maker has chosen the names in it, and a company's PKI may demand some of them. */
+static enum err copy_request(struct issuance *issuance, const char *text, const char *path,
+                             struct complaint *complaint)
+{
+	if (!text)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	enum err err = output_make_folder(&issuance->output, complaint);
+	if (err == ERR_OK && file_write(path, text, strlen(text), 0644) != ERR_OK)
+		return complain(complaint, ERR_IO, "%s: cannot be written: %s", path,
+		                strerror(errno));
+
+	if (err == ERR_OK && !pki_csr_is_for(text, strlen(text), &issuance->identity))
+		fprintf(stderr,
+		        "craton: warning: %s has other names or extensions than Craton would ask "
+		        "for, and a PKI may copy them; read them first: openssl req -noout -text "
+		        "-in %s\n",
+		        issuance->options->csr, shell_word_quote(path).text);
+	return err;
+}
+
+static enum err hand_out_request(struct issuance *issuance, const char *given_text,
+                                 struct complaint *complaint)
 {
 	char identity[IDENTITY_TEXT_SIZE];
-	struct path request = output_locate(&issuance->output, issuance->output.stem, ".csr");
+	const struct issue_output *output = &issuance->output;
+	bool is_given = issuance->options->csr != NULL;
+	struct path request = output_locate(output, output->stem,
+	                                    is_given ? ".checked.csr" : ".csr");
 	identity_text(&issuance->identity, identity);
-	const char *given = issuance->options->csr;
-	enum err err = given ? ERR_OK
-	                     : write_request(issuance,
-	                                     output_locate(&issuance->output, issuance->output.stem,
-	                                                   ".key")
-	                                             .text,
-	                                     request.text, complaint);
+
+	enum err err;
+	if (is_given)
+		err = copy_request(issuance, given_text, request.text, complaint);
+	else
+		err = write_request(issuance, output_locate(output, output->stem, ".key").text,
+		                    request.text, complaint);
 	if (err != ERR_OK)
 		return err;
 	return complain(complaint, ERR_NOT_YET,
@@ -240,7 +267,7 @@ static enum err hand_out_request(struct issuance *issuance, struct complaint *co
 	                "a company's PKI, have %s signed with "
 	                "subjectAltName = URI:%s and extendedKeyUsage = %s, and repeat this "
 	                "command with --certificate FILE",
-	                given ? given : request.text, identity,
+	                request.text, identity,
 	                issuance->identity.kind == IDENTITY_NODE ? "serverAuth, clientAuth"
 	                                                         : "clientAuth");
 }
@@ -288,8 +315,8 @@ static enum err sign_certificate(struct issuance *issuance, const struct authori
 	return err;
 }
 
-/* `public_key` is NULL if neither --csr nor --key was given. */
-static enum err obtain_for_key(struct issuance *issuance, EVP_PKEY *public_key,
+/* `public_key` is NULL if neither --csr nor --key was given. `request` is that of --csr. */
+static enum err obtain_for_key(struct issuance *issuance, EVP_PKEY *public_key, const char *request,
                                struct complaint *complaint)
 {
 	const struct options *options = issuance->options;
@@ -300,7 +327,7 @@ static enum err obtain_for_key(struct issuance *issuance, EVP_PKEY *public_key,
 	if (!has_folder && err != ERR_NOT_FOUND)
 		return err;
 	if (!options->certificate && (!has_folder || path_is_absent(files.key)))
-		return hand_out_request(issuance, complaint);
+		return hand_out_request(issuance, request, complaint);
 	err = read_trusted(issuance, has_folder ? &files : NULL, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -312,12 +339,16 @@ enum err issue_obtain_certificate(struct issuance *issuance, struct complaint *c
 {
 	const struct options *options = issuance->options;
 	EVP_PKEY *requested = NULL;
-	enum err err = options->csr ? pki_csr_read(options->csr, &requested, complaint) : ERR_OK;
+	char *request = NULL;
+	enum err err = options->csr ? pki_csr_read(options->csr, &requested, &request, complaint)
+	                            : ERR_OK;
 	if (options->key && (err = pki_key_load(options->key, options->passphrase_file,
 	                                        &issuance->key, complaint)) == ERR_OK)
 		err = pki_key_check(issuance->key, options->key, complaint);
 	if (err == ERR_OK)
-		err = obtain_for_key(issuance, requested ? requested : issuance->key, complaint);
+		err = obtain_for_key(issuance, requested ? requested : issuance->key, request,
+		                     complaint);
+	free(request);
 	EVP_PKEY_free(requested);
 	return err == ERR_OK ? pki_chain_describe(issuance->chain, issuance->output.stem,
 	                                          &issuance->description, complaint)

@@ -33,6 +33,12 @@ struct renew_job {
 
 	/* The complaint that goes with `key_err`. */
 	struct complaint key_failure;
+
+	/* The number of renewals that wait for an administrator because of a contest. */
+	size_t contested_count;
+
+	/* The result of renew_check_authority_ready, at the end of a run with --due. */
+	bool is_ready;
 };
 
 /* renew.c has the command itself, and renews the nodes' certificates. */
@@ -64,9 +70,14 @@ void renew_print_result(const pki_certificates *chain);
  */
 enum err renew_admin(struct renew_job *job, struct complaint *complaint);
 
+/* Returns true if the administrator's certificate and key are two files in the authority's folder.
+ */
+bool renew_admin_has_files(const struct trust_view *view);
+
 /*
  * Signs the renewal requests that `craton client renew` has left in the cluster (renew_requests.c).
  * It reports each request that fails, continues with the others, and then returns ERR_REFUSED.
+ * A contested request is left unsigned, with a warning.
  */
 enum err renew_requests(struct renew_job *job, struct complaint *complaint);
 
@@ -101,8 +112,8 @@ struct renew_order {
 	EVP_PKEY *key;
 
 	/*
-	 * The signing request for `key`, which is passed to --sign-command. It must ask for nothing
-	 * but `identity`.
+	 * The signing request for `key`, which is passed to --sign-command. It must come from
+	 * pki_csr_create or pki_csr_rebuild.
 	 */
 	struct bytes request;
 };
@@ -113,6 +124,12 @@ struct renew_order {
  */
 enum err renew_sign(struct renew_job *job, const struct renew_order *order,
                     pki_certificates **chain, struct complaint *complaint);
+
+/*
+ * Checks the value of --sign-command without running it. Returns ERR_CONFIG if the shell cannot
+ * parse it, or if it begins with the plain name of a program that this process cannot run.
+ */
+enum err renew_check_sign_command(const char *command, struct complaint *complaint);
 
 /* renew_holder.c */
 
@@ -137,3 +154,18 @@ enum err renew_holder(struct admin *admin, const struct holder_files *files,
 enum err renew_replace_files(const char *certificate_file, const char *key_file,
                              const pki_certificates *present, const pki_certificates *chain,
                              const EVP_PKEY *key, struct complaint *complaint);
+
+/* renew_readiness.c */
+
+/* Returns true if this process could install a holder's next certificate, and warns otherwise. */
+bool renew_check_holder_ready(const struct holder_files *files);
+
+/*
+ * Returns true if this process could sign, and install the administrator's next certificate,
+ * without a terminal. It warns otherwise.
+ */
+bool renew_check_authority_ready(const struct renew_job *job);
+
+/* Returns ERR_CONFIG if --strict was given, and the result `is_ready` of such a check is false. */
+enum err renew_require_ready(const struct options *options, bool is_ready,
+                             struct complaint *complaint);

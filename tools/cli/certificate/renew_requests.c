@@ -1,5 +1,6 @@
 /* Answers the requests that `craton client renew` has left in the cluster. A node may have made one
  * up, so nothing counts but its signed parts. */
+#include "common/base/text/format.h"
 #include "tools/cli/certificate/renew_private.h"
 #include "common/pki/renewal_request.h"
 #include "common/wire/transport/identity.h"
@@ -41,8 +42,9 @@ static enum err send_answer(const struct renew_job *job, struct renewal_claim *c
 }
 
 static enum err issue_successor(struct renew_job *job, struct renewal_claim *claim,
-                                const char *request, struct complaint *complaint)
+                                struct complaint *complaint)
 {
+	const char *request = claim->signing_request;
 	struct renew_order order = {
 		&claim->holder.identity, claim->chain, claim->next_key, { request, strlen(request) }
 	};
@@ -97,11 +99,69 @@ static bool answer_request(struct renew_job *job, const struct trust_member *sou
 	if (err == ERR_OK && (err = check_request(job, source, &claim, &complaint)) == ERR_NOT_YET)
 		err = ERR_OK;
 	else if (err == ERR_OK)
-		err = issue_successor(job, &claim, request->signing_request, &complaint);
+		err = issue_successor(job, &claim, &complaint);
 	renewal_claim_finish(&claim);
 	if (err != ERR_OK)
 		command_failed(&complaint);
 	return err == ERR_OK;
+}
+
+/* No command picks one of the two requests, because the other host would keep the present key. */
+static void advise_on_contest(const Craton__CertificateInfo *holder)
+{
+	struct identity identity;
+	if (!identity_parse_short(&identity, holder->identity))
+		return;
+
+	struct path command = path_format("certificate issue %s", holder->identity);
+	if (identity.kind == IDENTITY_CLIENT)
+		command = path_format("client add %s", identity.name);
+
+	fprintf(stderr,
+	        "craton: warning: the renewal of %s is contested: two hosts have its key, and "
+	        "neither gets a certificate. Choose the rightful hosts, and give each its own new "
+	        "files:\n"
+	        "  craton %s --output %s.tar --force\n"
+	        "When they have unpacked them, shut out all other copies of the key:\n"
+	        "  craton certificate revoke %s/%s\n",
+	        holder->identity, command.text, identity.name, holder->identity,
+	        hex_format(holder->key.data, SHA256_SIZE).text);
+}
+
+static bool has_key_hash(const Craton__CertificateInfo *entry)
+{
+	return entry && entry->key.len == SHA256_SIZE;
+}
+
+static enum err check_renewals(const struct trust_member *source,
+                               const Craton__CertificateListReply *list,
+                               struct complaint *complaint)
+{
+	for (size_t i = 0; i < list->n_renewals; i++)
+		if (!has_key_hash(list->renewals[i]->holder) ||
+		    !has_key_hash(list->renewals[i]->successor))
+			return complain(complaint, ERR_MALFORMED,
+			                "%s lists a renewal without its keys; check its host",
+			                source->name);
+	return ERR_OK;
+}
+
+/* Returns the number of requests that have failed. A node of release 0.4.0 also passes on the
+ * contested ones. */
+static size_t answer_requests(struct renew_job *job, const struct trust_member *source,
+                              const Craton__CertificateListReply *list)
+{
+	job->contested_count = renewal_select_contested(list);
+
+	size_t failed = 0;
+	for (size_t i = 0; i < list->n_renewals; i++) {
+		const Craton__Renewal *renewal = list->renewals[i];
+		if (renewal->is_contested)
+			advise_on_contest(renewal->holder);
+		else if (i >= job->contested_count && renewal->request)
+			failed += !answer_request(job, source, renewal->request);
+	}
+	return failed;
 }
 
 enum err renew_requests(struct renew_job *job, struct complaint *complaint)
@@ -117,10 +177,10 @@ enum err renew_requests(struct renew_job *job, struct complaint *complaint)
 	while (source + 1 < job->view.members + job->view.count &&
 	       source->member != &admin->config.members[admin->member])
 		source++;
-	for (size_t i = 0; err == ERR_OK && i < reply->certificate_list->n_renewals; i++)
-		if (reply->certificate_list->renewals[i]->request)
-			failed += !answer_request(job, source,
-			                          reply->certificate_list->renewals[i]->request);
+	if (err == ERR_OK)
+		err = check_renewals(source, reply->certificate_list, complaint);
+	if (err == ERR_OK)
+		failed = answer_requests(job, source, reply->certificate_list);
 	reply_free(reply);
 	return failed ? complain(complaint, ERR_REFUSED,
 	                         "%zu requests for renewal still wait; correct that, then repeat "
