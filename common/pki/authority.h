@@ -95,6 +95,17 @@ enum err authority_open_key(struct authority *authority, const char *path,
                             const char *passphrase_file, const struct authority *other,
                             struct complaint *complaint);
 
+/* Checks that authority_open would work without a terminal. A key in a token is only searched for
+ * after a login, because a token may log each signature, or wait for a touch. */
+enum err authority_check_unattended(const struct authority_files *files,
+                                    const char *passphrase_file, struct complaint *complaint);
+
+/* The warning of a command that has written an authority's key without a passphrase. Its argument
+ * is the authority's folder, quoted for the shell. */
+#define AUTHORITY_UNENCRYPTED_FORMAT \
+	"warning: the new authority's key is not encrypted (--passphrase-file only opens " \
+	"existing keys); to give it a passphrase, run: craton authority encrypt --authority %s"
+
 #define AUTHORITY_URI_SIZE 4097
 
 /* Reads the PKCS#11 URI from an authority's key file into `uri`. Returns false if the file cannot

@@ -97,6 +97,27 @@ enum err authority_open_key(struct authority *authority, const char *path,
 	return err;
 }
 
+enum err authority_check_unattended(const struct authority_files *files,
+                                    const char *passphrase_file, struct complaint *complaint)
+{
+	char uri[AUTHORITY_URI_SIZE];
+	if (authority_read_uri(files->key, uri))
+		return outside_key_check_unattended(uri, files->key, passphrase_file, complaint);
+
+	/* An empty file takes the place of the question on the terminal. */
+	struct authority authority;
+	enum err err = authority_open(files, passphrase_file ? passphrase_file : "/dev/null",
+	                              &authority, complaint);
+	if (err != ERR_OK && authority.is_protected && !passphrase_file)
+		complain(complaint, err,
+		         "%s is encrypted, and a timer cannot type its passphrase; give "
+		         "--passphrase-file FILE",
+		         files->key);
+
+	authority_close(&authority);
+	return err;
+}
+
 enum err authority_create_key(const char *path, const struct authority *other,
                               struct complaint *complaint)
 {

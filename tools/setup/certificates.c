@@ -5,6 +5,7 @@
 #include "common/base/id.h"
 #include "common/base/text/format.h"
 #include "tools/setup/setup_private.h"
+#include "common/base/text/shell_word.h"
 #include "common/pki/authority_change.h"
 #include "common/pki/csr.h"
 #include "common/pki/outside_key.h"
@@ -310,14 +311,23 @@ static enum err write_cluster_secret(struct setup *setup)
 	return err;
 }
 
+static enum err create_own_authority(struct setup *setup)
+{
+	const struct authority_files *files = &setup->authority_files;
+	const char *passphrase_file = setup->options->passphrase_file;
+	enum err err = authority_create(files, passphrase_file, &setup->authority,
+	                                &setup->complaint);
+	if (err == ERR_OK && passphrase_file && !setup->authority.is_protected)
+		fprintf(stderr, "cratond: " AUTHORITY_UNENCRYPTED_FORMAT "\n",
+		        shell_word_quote(files->folder).text);
+	return err;
+}
+
 static enum err create_authority(struct setup *setup)
 {
 	const struct authority_files *files = &setup->authority_files;
 	if (!setup->company)
-		return setup->authority.key
-		               ? ERR_OK
-		               : authority_create(files, setup->options->passphrase_file,
-		                                  &setup->authority, &setup->complaint);
+		return setup->authority.key ? ERR_OK : create_own_authority(setup);
 	if (file_make_folder(files->folder, 0700) != ERR_OK)
 		return complain(&setup->complaint, ERR_IO, "%s: cannot be created: %s",
 		                files->folder, strerror(errno));

@@ -138,6 +138,9 @@ enum err changeover_prepare(struct changeover *changeover, const char *file,
 	if (err == ERR_OK)
 		err = authority_create_after(&changeover->signer, &changeover->next,
 		                             changeover->passphrase_file, &created, complaint);
+	if (err == ERR_OK && !created.is_protected)
+		fprintf(stderr, "craton: " AUTHORITY_UNENCRYPTED_FORMAT "\n",
+		        shell_word_quote(changeover->present.folder).text);
 	authority_close(&created);
 	return err == ERR_OK
 	               ? pki_certificates_read(changeover->next.certificates, added, complaint)

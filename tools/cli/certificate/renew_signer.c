@@ -6,6 +6,7 @@
 #include "common/wire/transport/identity.h"
 #include <signal.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -59,6 +60,41 @@ static int run_shell(const char *command, int in, int out)
 	return child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status)
 	               ? WEXITSTATUS(status)
 	               : -1;
+}
+
+static bool has_shell_syntax(const char *command)
+{
+	char *script = NULL;
+	if (asprintf(&script, "set -n\n%s", command) < 0)
+		return false;
+
+	int status = run_shell(script, STDIN_FILENO, STDERR_FILENO);
+	free(script);
+	return status == 0;
+}
+
+enum err renew_check_sign_command(const char *command, struct complaint *complaint)
+{
+	if (!has_shell_syntax(command))
+		return complain(complaint, ERR_CONFIG,
+		                "/bin/sh cannot parse --sign-command; correct its quotes, or put "
+		                "it into a script");
+
+	/* The shell would have to evaluate a first word that has one of these characters. */
+	const char *program = command + strspn(command, " \t\n");
+	int size = (int)strcspn(program, " \t\n;|&");
+	if ((int)strcspn(program, "\"'`$\\=()<>#") < size)
+		return ERR_OK;
+
+	struct path search = path_format("found=$(command -v -- %.*s) && case $found in */*) test "
+	                                 "-f \"$found\" -a -x \"$found\"; esac",
+	                                 size, program);
+	if (size && run_shell(search.text, STDIN_FILENO, STDERR_FILENO) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG,
+	                "--sign-command: the program \"%.*s\" is missing, or this user cannot run "
+	                "it; give its absolute path, outside /tmp for a timer",
+	                size, program);
 }
 
 static enum err run_signer(const struct renew_job *job, const struct renew_order *order,
