@@ -7,6 +7,7 @@
 #include "common/base/state/state_folder.h"
 #include "node/config/config.h"
 #include "node/counters.h"
+#include "node/local_users.h"
 #include "node/request_stats.h"
 #include "node/space.h"
 #include "raft/consensus.h"
@@ -124,6 +125,8 @@ struct node {
 
 	/* The clients that have connected to this node (node/client_table.h). */
 	struct client_table *clients;
+
+	struct local_users local_users;
 
 	/* This node's per-minute counts of calls and its records of changes, while they wait to
 	 * enter the audit trail (node/usage/usage.h). */

@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/base/text/format.h"
+#include "store/ended_logins.h"
 #include "store/event.h"
 #include "store/parts.h"
 #include "common/wire/transport/identity.h"
@@ -478,6 +479,8 @@ static enum err apply_certificates_revoked(struct directory *directory, const Cr
 		enum member_mark mark = get_key(target) ? MEMBER_MARK_KEY_REVOKED
 		                                        : MEMBER_MARK_REVOKED;
 		err = revoke_target(directory, target, get_author(directory, event));
+		if (err == ERR_OK)
+			err = ended_logins_note_revocation(directory, target, record->index);
 		if (err == ERR_OK && get_node_name(target))
 			err = table_member_mark(directory, get_node_name(target), mark,
 			                        record->index);
@@ -503,6 +506,8 @@ static enum err forget_entry(struct directory *directory, const Craton__Certific
 {
 	enum err err = table_setting_remove(directory,
 	                                    name_entry(get_key(entry), entry->identity).text);
+	if (err == ERR_OK)
+		err = ended_logins_forget_revocation(directory, entry);
 	directory->certificates--;
 	return err == ERR_OK && !get_key(entry) && get_node_name(entry)
 	               ? table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED,

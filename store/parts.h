@@ -131,8 +131,9 @@ struct directory {
 	_Atomic uint64_t applied;
 
 	/* A log index at or above that of the last entry that took something away, such as a key or
-	 * a login. Raft reads it through machine_ops.revoked. */
-	uint64_t revoked;
+	 * a login. Raft reads it through machine_ops.revoked, and any thread may read it. It rises
+	 * before readers see that entry's changes. */
+	_Atomic uint64_t revoked;
 
 	/* The pool of read-only connections, which any thread may borrow from. */
 	struct readers *readers;

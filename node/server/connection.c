@@ -627,8 +627,10 @@ static enum err serve(struct connection *connection, struct client *client)
 	struct client_chain *chain = NULL;
 	if (err == ERR_OK)
 		chain = client_chains_open(connection->node->client_chains, client->certificate);
+	local_users_count(&connection->node->local_users, &client->identity, 1);
 	while (err == ERR_OK)
 		err = serve_one(connection, client);
+	local_users_count(&connection->node->local_users, &client->identity, -1);
 	client_chains_close(chain);
 	return err;
 }
