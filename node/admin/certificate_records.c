@@ -3,6 +3,7 @@
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "common/pki/issuers.h"
+#include "common/pki/renewal_request.h"
 #include "store/certificates.h"
 #include "store/renewals.h"
 #include <openssl/x509.h>
@@ -179,12 +180,15 @@ static enum err add_renewals(struct directory *directory, bool with_requests,
                              Craton__CertificateListReply *list)
 {
 	enum err err = renewals_read(directory, NULL, list);
-	size_t size = 0;
+
+	/* A `craton` of release 0.4.0 would sign a contested request. */
+	size_t contested_count = renewal_select_contested(list), size = 0;
 	for (size_t i = 0; i < list->n_renewals; i++) {
 		Craton__Renewal *renewal = list->renewals[i];
 		craton__renewal_answer__free_unpacked(renewal->answer, NULL);
 		renewal->answer = NULL;
-		if (with_requests && renewal->holder->expires_ms > clock_wall_ms() &&
+		if (with_requests && i >= contested_count &&
+		    renewal->holder->expires_ms > clock_wall_ms() &&
 		    (size += craton__renewal__get_packed_size(renewal)) <= REQUESTS_SIZE_MAX)
 			continue;
 		craton__renewal_request__free_unpacked(renewal->request, NULL);

@@ -268,6 +268,11 @@ const struct option_text command_option_texts[] = {
 	    "begin a change of authority: trust a new one, or the company's in FILE", \
 	    "Then give all clients new files, and run `craton certificate renew` and `craton " \
 	    "authority remove`.") \
+	ROW(authority_encrypt_run, PLAIN, "authority encrypt", NULL, \
+	    "authority conf new-passphrase-file passphrase-file", \
+	    "give the authority's key a passphrase, or change it", \
+	    "A new authority inherits the passphrase. Earlier copies of the key stay as they " \
+	    "are.") \
 	ROW(authority_remove_run, ANY_VIEW, "authority remove", "[FILE]", \
 	    "authority conf force passphrase-file", \
 	    "withdraw the old authority, or those in FILE", \

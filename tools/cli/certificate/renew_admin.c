@@ -116,7 +116,7 @@ static enum err run_job(struct admin_job *task, struct complaint *complaint)
 	return ERR_OK;
 }
 
-static bool has_files_in_folder(const struct trust_view *view)
+bool renew_admin_has_files(const struct trust_view *view)
 {
 	const struct client_config *config = &view->admin->config;
 	return view->has_folder && is_in_folder(config->certificate_file, view->folder.folder) &&
@@ -137,7 +137,7 @@ enum err renew_admin(struct renew_job *job, struct complaint *complaint)
 	                       : ERR_OK;
 	if (err != ERR_OK)
 		return err == ERR_NOT_YET ? ERR_OK : err;
-	if (!has_files_in_folder(&job->view)) {
+	if (!renew_admin_has_files(&job->view)) {
 		printf("admin:%s not renewed: its certificate and key are not two files in the "
 		       "authority's folder; use `craton certificate issue`\n",
 		       task.identity->name);

@@ -147,14 +147,21 @@ static enum err check_commitment(const struct secret *code, const char *name,
 	                name);
 }
 
-static enum err print_csr(const struct bytes *csr, const char *name, const struct complaint *why,
-                          struct complaint *complaint)
+static enum err print_csr(const struct bytes *csr, const struct identity *identity,
+                          const struct complaint *why, struct complaint *complaint)
 {
+	const char *name = identity->name;
+	char *rebuilt = pki_csr_rebuild(csr->data, csr->size, identity);
+	if (!rebuilt)
+		return complain(complaint, ERR_REFUSED,
+		                "%s: its signing request asks for more than its own name; check "
+		                "its host",
+		                name);
+
 	fprintf(stderr, "craton: %s\n", why->text);
-	for (const char *line = csr->data, *end;
-	     (end = memchr(line, '\n', csr->size - (size_t)(line - (const char *)csr->data)));
-	     line = end + 1)
+	for (const char *line = rebuilt, *end; (end = strchr(line, '\n')); line = end + 1)
 		printf("%.*s\n", (int)(end - line), line);
+	free(rebuilt);
 	fflush(stdout);
 	return complain(complaint, ERR_CONFIG,
 	                "%s has no certificate, and there is no authority's key to issue one. Name "
@@ -180,7 +187,7 @@ static enum err issue_certificate(struct member_task *task, const char *name, EV
 		err = authority_issue(&authority, &identity, key, 0, &task->chain, &why);
 	authority_close(&authority);
 	if (err == ERR_NOT_FOUND)
-		return print_csr(csr, name, &why, complaint);
+		return print_csr(csr, &identity, &why, complaint);
 	return err == ERR_OK ? ERR_OK : complain(complaint, ERR_CONFIG, "%s", why.text);
 }
 
