@@ -30,9 +30,6 @@
 /* The level (format version) of release 0.1.0. The events of that release have Event.level 0. */
 #define LEVEL_FIRST 1
 
-/* The highest level (format version) that this program can read and write. */
-#define LEVEL_KNOWN 5
-
 struct directory;
 
 /* Returns the cluster's level (the version of its formats) as of the last committed transaction.

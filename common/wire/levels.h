@@ -7,6 +7,9 @@
  * raft/types/message.h. */
 #pragma once
 
+/* The highest level (format version) that this program can read and write. */
+#define LEVEL_KNOWN 5
+
 /* ---- Features of release 0.2.0 */
 
 /* From this cluster level (format version) on, the cluster records the time of its last backup. */
