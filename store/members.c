@@ -32,6 +32,15 @@ const Craton__MemberRecord *members_find_name(const struct members *members, con
 	return NULL;
 }
 
+const Craton__MemberRecord *members_find_latest(const struct members *members, const char *name)
+{
+	const Craton__MemberRecord *found = members_find_name(members, name);
+	for (size_t i = members->count; !found && i-- > 0;)
+		if (strcmp(members->list[i]->member->name, name) == 0)
+			found = members->list[i];
+	return found;
+}
+
 void members_finish(struct members *members)
 {
 	for (size_t i = 0; i < members->count; i++)
@@ -219,7 +228,7 @@ static bool is_taken(const struct members *members, const Craton__Member *member
 	return false;
 }
 
-static uint64_t next_id(const struct members *members, uint64_t above)
+uint64_t members_next_id(const struct members *members, uint64_t above)
 {
 	uint64_t last = above;
 	for (size_t i = 0; i < members->count; i++)
@@ -253,6 +262,13 @@ bool members_is_last_token(const struct members *members, const Craton__Member *
 	return member_has_token(member);
 }
 
+bool members_allow_successor(const struct members *members, const Craton__Member *old,
+                             const Craton__Member *successor)
+{
+	return !is_taken(members, successor) && !costs_too_many_voters(members, old, successor) &&
+	       !members_is_last_token(members, old);
+}
+
 /* The admission decides it. Below the gate, older nodes drop the field. */
 static bool is_witness_after(const struct directory *directory, const Craton__Member *before,
                              const Craton__Member *after)
@@ -275,7 +291,7 @@ static enum err add_member(struct directory *directory, uint64_t index,
 		return ERR_OK;
 	member.is_witness = false;
 	member.is_revoked = is_same && present->member->is_revoked;
-	member.id = is_same ? present->member->id : next_id(members, event->above);
+	member.id = is_same ? present->member->id : members_next_id(members, event->above);
 	record->outcome = is_taken(members, &member) ? OUTCOME_CONFLICT : OUTCOME_DONE;
 	if (record->outcome == OUTCOME_CONFLICT ||
 	    (is_same && !(is_invited && present->member->learner != member.learner)))

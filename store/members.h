@@ -43,6 +43,19 @@ const Craton__MemberRecord *members_find_id(const struct members *members, uint6
  * skipped. */
 const Craton__MemberRecord *members_find_name(const struct members *members, const char *name);
 
+/* Returns the record of the member called `name`, or else that of the removed member that had this
+ * name last. Returns NULL if there is neither. */
+const Craton__MemberRecord *members_find_latest(const struct members *members, const char *name);
+
+/* Returns the id for a new member, which is greater than `above` and than all recorded ids. */
+uint64_t members_next_id(const struct members *members, uint64_t above);
+
+/* Returns true if the cluster can do without `old`, which must point into `members`, and if no
+ * other member has the name or the address of `successor`. That is an invited member, for now with
+ * the id of `old`. */
+bool members_allow_successor(const struct members *members, const Craton__Member *old,
+                             const Craton__Member *successor);
+
 /* Returns true if `member` was removed from the cluster (MEMBER_REMOVED). */
 bool member_is_removed(const Craton__Member *member);
 

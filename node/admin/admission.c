@@ -4,7 +4,7 @@
 #include "common/base/log/log_text.h"
 #include "common/base/path.h"
 #include "common/base/text/format.h"
-#include "node/enrol/sponsor.h"
+#include "node/admin/member_replace.h"
 #include "node/reconcile/member.h"
 #include "node/request/approval.h"
 #include "node/request/audit.h"
@@ -19,7 +19,7 @@
 #include <string.h>
 
 /* craton repeats a request after FAULT_NOT_SERVING. */
-static CK_RV fail_request(struct context *context, enum err err, const struct complaint *why)
+CK_RV admission_fail(struct context *context, enum err err, const struct complaint *why)
 {
 	bool may_pass = err == ERR_CLOSED || err == ERR_TIMEOUT || err == ERR_BUSY;
 	return context_fail(
@@ -206,7 +206,7 @@ CK_RV answer_member_probe(struct context *context)
 	enum err err = sponsor_probe_host(context->node, member, &needs_code, &why);
 	craton__member__free_unpacked(member, NULL);
 	if (err != ERR_OK)
-		return fail_request(context, err, &why);
+		return admission_fail(context, err, &why);
 	Craton__MemberProbeReply *reply = REPLY_BODY(context->reply, MEMBER_PROBE, member_probe);
 	if (!reply)
 		return CKR_HOST_MEMORY;
@@ -239,6 +239,19 @@ static enum err check_role(const struct admission *admission, struct complaint *
 	                member->name, member->name);
 }
 
+CK_RV admission_copy_code(struct context *context, const ProtobufCBinaryData *code,
+                          struct secret **out)
+{
+	if (!code->len)
+		return CKR_OK;
+	if (code->len != JOIN_CODE_SIZE)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		                    "the code has an unknown form: upgrade this node");
+
+	*out = secret_create(code->data, code->len);
+	return *out ? CKR_OK : CKR_HOST_MEMORY;
+}
+
 static CK_RV begin_admission(struct admission *admission, struct context *context, const char *name,
                              const ProtobufCBinaryData *code)
 {
@@ -246,11 +259,9 @@ static CK_RV begin_admission(struct admission *admission, struct context *contex
 	*admission = (struct admission){ .context = context, .member = find_member(context, name) };
 	if (!admission->member)
 		return CKR_FUNCTION_FAILED;
-	if (code->len && code->len != JOIN_CODE_SIZE)
-		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
-		                    "the code has an unknown form: upgrade this node");
-	if (code->len && !(admission->code = secret_create(code->data, code->len)))
-		return CKR_HOST_MEMORY;
+	CK_RV rv = admission_copy_code(context, code, &admission->code);
+	if (rv != CKR_OK)
+		return rv;
 	admission->call = (struct sponsor_call){ .node = context->node,
 		                                 .member = admission->member,
 		                                 .code = admission->code };
@@ -258,7 +269,7 @@ static CK_RV begin_admission(struct admission *admission, struct context *contex
 	if (err == ERR_OK)
 		err = check_role(admission, &why);
 	if (err != ERR_OK)
-		return fail_request(context, err, &why);
+		return admission_fail(context, err, &why);
 	if (admission->call.is_running &&
 	    admission->member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
 		return context_fail(
@@ -331,6 +342,20 @@ static bool describe_credentials(const struct sponsor_call *call, Craton__Member
 	return is_copied;
 }
 
+bool admission_describe_host(const struct sponsor_call *call, Craton__MemberMeetReply *reply)
+{
+	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
+	reply->is_witness = call->is_witness;
+	reply->is_post_quantum = !tls_is_classical(call->introduction.stream.ssl);
+	bool has_token = describe_token(call->node, &reply->token_label, &reply->token_serial,
+	                                &reply->node_folder);
+	reply->token_level = strdup(domain_level_name(domain_level(call->node->domain)));
+
+	return has_token && reply->token_level &&
+	       (reply->is_enrolled || describe_request(call->node, call, reply)) &&
+	       (!call->code || describe_credentials(call, reply));
+}
+
 static CK_RV set_meet_reply(struct admission *admission)
 {
 	struct context *context = admission->context;
@@ -340,16 +365,7 @@ static CK_RV set_meet_reply(struct admission *admission)
 		return CKR_HOST_MEMORY;
 	reply->member = admission->member;
 	admission->member = NULL;
-	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
-	reply->is_witness = call->is_witness;
-	reply->is_post_quantum = !tls_is_classical(call->introduction.stream.ssl);
-	bool has_token = describe_token(context->node, &reply->token_label, &reply->token_serial,
-	                                &reply->node_folder);
-	reply->token_level = strdup(domain_level_name(domain_level(context->node->domain)));
-	bool is_complete = has_token && reply->token_level &&
-	                   (reply->is_enrolled || describe_request(context->node, call, reply)) &&
-	                   (!call->code || describe_credentials(call, reply));
-	return is_complete ? CKR_OK : CKR_HOST_MEMORY;
+	return admission_describe_host(call, reply) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
 CK_RV answer_member_meet(struct context *context)
@@ -394,7 +410,7 @@ static CK_RV admit_host(struct admission *admission)
 		call, &terms, &(struct bytes){ body->certificate.data, body->certificate.len },
 		&why);
 	if (err != ERR_OK)
-		return fail_request(context, err, &why);
+		return admission_fail(context, err, &why);
 	CK_RV rv = permit_export(context,
 	                         &(struct export){ call->member->name,
 	                                           call->reply.is_enrolled ? NULL : &call->request,
@@ -403,7 +419,7 @@ static CK_RV admit_host(struct admission *admission)
 		return rv;
 	admission->is_approved = true;
 	err = sponsor_call_send(call, context->deadline, &why);
-	return err == ERR_OK ? CKR_OK : fail_request(context, err, &why);
+	return err == ERR_OK ? CKR_OK : admission_fail(context, err, &why);
 }
 
 static CK_RV set_member_reply(struct admission *admission)
@@ -473,7 +489,7 @@ static CK_RV answer_spare(struct context *context, const struct enrol_request *r
 	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, &why);
 	CK_RV rv = err == ERR_OK ? permit_export(context, &(struct export){ request->name, request,
 	                                                                    NULL, reply->token })
-	                         : fail_request(context, err, &why);
+	                         : admission_fail(context, err, &why);
 	if (rv == CKR_OK && !wire_set_bytes(&reply->answer, answer.data, answer.size))
 		rv = CKR_HOST_MEMORY;
 	buf_finish(&answer);
@@ -499,7 +515,7 @@ CK_RV answer_spare_admit(struct context *context)
 		err = ERR_NO_MEMORY;
 	CK_RV rv = err == ERR_OK ? contact_confirm_caller(context, CRATON__FAULT__FAULT_REFUSED,
 	                                                  EXPORT_ACT)
-	                         : fail_request(context, err, &why);
+	                         : admission_fail(context, err, &why);
 	return rv == CKR_OK && body->so_pin.len ? answer_spare(context, &request, reply) : rv;
 }
 

@@ -2,6 +2,7 @@
  * configuration follow (membership.h). What is asked twice is done once, and a change that another
  * one comes before is judged again. */
 #include "node/admin/admin_private.h"
+#include "node/admin/member_replace.h"
 #include "node/reconcile/member.h"
 #include "node/reconcile/membership.h"
 #include "node/request/audit.h"
@@ -115,12 +116,15 @@ static uint64_t highest_id(const struct membership_view *view)
 	return id;
 }
 
-static size_t count_present(const struct members *records)
+static CK_RV check_size(struct context *context, const struct members *records)
 {
 	size_t count = 0;
 	for (size_t i = 0; i < records->count; i++)
 		count += !member_is_removed(records->list[i]->member);
-	return count;
+
+	if (count < NODES_MAX)
+		return CKR_OK;
+	return REFUSE(context, "a cluster has at most %d nodes: remove one first", NODES_MAX);
 }
 
 /* Its host has not answered yet, perhaps because the address was mistyped. */
@@ -157,10 +161,8 @@ static CK_RV judge_add(struct context *context, const struct membership_state *s
 		              body->name, present->member->address, body->name, wish->address);
 	if (present)
 		return CKR_OK;
-	if (count_present(&state->records) >= NODES_MAX)
-		return REFUSE(context, "a cluster has at most %d nodes: remove one first",
-		              NODES_MAX);
-	return check_free(context, &state->view, wish);
+	rv = check_size(context, &state->records);
+	return rv == CKR_OK ? check_free(context, &state->view, wish) : rv;
 }
 
 static CK_RV judge_promote(struct context *context, const struct membership_state *state,
@@ -267,12 +269,8 @@ static CK_RV check_majority(struct context *context, const struct wish *wish)
 /* The member of this name, or the last one that was removed. */
 static uint64_t find_last(const struct members *records, const char *name)
 {
-	const Craton__MemberRecord *present = members_find_name(records, name);
-	uint64_t id = present ? present->member->id : 0;
-	for (size_t i = 0; !present && i < records->count; i++)
-		if (strcmp(records->list[i]->member->name, name) == 0)
-			id = records->list[i]->member->id;
-	return id;
+	const Craton__MemberRecord *record = members_find_latest(records, name);
+	return record ? record->member->id : 0;
 }
 
 static bool has_witness(const struct members *records)
@@ -284,10 +282,9 @@ static bool has_witness(const struct members *records)
 	return false;
 }
 
-static CK_RV judge_remove(struct context *context, const struct membership_state *state,
-                          struct wish *wish)
+static CK_RV judge_removal_of(struct context *context, const struct membership_state *state,
+                              const char *name, struct wish *wish)
 {
-	const char *name = context->request->member_remove->name;
 	/* by a command that was ended before it heard so */
 	wish->is_fulfilled = !members_find_name(&state->records, name) &&
 	                     find_last(&state->records, name);
@@ -307,6 +304,31 @@ static CK_RV judge_remove(struct context *context, const struct membership_state
 	}
 	wish->member.stage = CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 	return rv;
+}
+
+static CK_RV judge_remove(struct context *context, const struct membership_state *state,
+                          struct wish *wish)
+{
+	return judge_removal_of(context, state, context->request->member_remove->name, wish);
+}
+
+CK_RV member_check_replacement(struct context *context, const struct membership_state *state,
+                               const Craton__Member *old, const char *given_address,
+                               char address[ADDRESS_TEXT_SIZE])
+{
+	struct wish wish = { .member = *old };
+	CK_RV rv = check_records(context, &state->view);
+	if (rv == CKR_OK)
+		rv = check_address(context, given_address, &wish);
+	if (rv == CKR_OK)
+		rv = check_free(context, &state->view, &wish);
+	if (rv != CKR_OK)
+		return rv;
+
+	memcpy(address, wish.address, ADDRESS_TEXT_SIZE);
+	if (member_is_removed(old))
+		return check_size(context, &state->records);
+	return judge_removal_of(context, state, old->name, &wish);
 }
 
 /* ------------------------------------------------------------------ doing it */

@@ -149,10 +149,11 @@ static CK_RV meet_new_host(struct replace_request *request)
 		return report_successor(request);
 
 	if (request->call.is_running)
-		return REFUSE(request->context,
-		              "%s already runs at %s; to finish its joining, run `craton member add "
-		              "%s --address %s`",
-		              old->name, request->address, old->name, request->address);
+		return REFUSE(
+			request->context,
+			"%s already runs at %s; to finish its joining, run `craton member add "
+			"%s --address %s`",
+			old->name, request->address, old->name, request->address);
 
 	if (request->body->is_trial)
 		return describe_new_host(request);
@@ -211,7 +212,8 @@ static CK_RV judge_replacement(struct replace_request *request)
 	request->old = members_find_latest(&request->state.records, name);
 	if (!request->old)
 		return REFUSE(request->context,
-		              "the cluster has no member %.64s; `craton member list` shows all", name);
+		              "the cluster has no member %.64s; `craton member list` shows all",
+		              name);
 
 	if (is_old_connected(request))
 		return report_answering_member(request);

@@ -193,8 +193,9 @@ static CK_RV commit_change(struct context *context, Craton__MemberReplaced *chan
 		return rv;
 
 	if (record.outcome == OUTCOME_CONFLICT)
-		return context_fail(context, CRATON__FAULT__FAULT_BUSY,
-		                    "another command is changing the members or their certificates");
+		return context_fail(
+			context, CRATON__FAULT__FAULT_BUSY,
+			"another command is changing the members or their certificates");
 	if (record.outcome == OUTCOME_OVER_QUOTA)
 		return context_fail(
 			context, CRATON__FAULT__FAULT_REFUSED,

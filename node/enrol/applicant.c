@@ -275,9 +275,12 @@ static enum err complete_call(struct applicant *applicant, struct introduction *
                               const struct enrol_call *call, struct complaint *complaint)
 {
 	struct bytes message = { NULL, 0 };
-	enum err err = applicant->is_enrolled && !applicant->code
-	                       ? ERR_OK
-	                       : exchange_request(applicant, introduction, &message, complaint);
+	enum err err = ERR_OK;
+
+	/* The sponsor ends a trial by closing the connection, so this exchange then fails. */
+	if (call->is_trial || applicant->code || !applicant->is_enrolled)
+		err = exchange_request(applicant, introduction, &message, complaint);
+
 	if (err == ERR_OK && applicant->code)
 		err = take_grant(applicant, &message, complaint);
 	else if (err == ERR_OK && !applicant->is_enrolled)

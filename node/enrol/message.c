@@ -294,6 +294,8 @@ void enrol_call_write(const struct enrol_call *call, struct buf *out)
 	buf_add_u8(out, call->is_member);
 	buf_add(out, call->domain, sizeof call->domain);
 	buf_add_u8(out, call->knows_witnesses);
+	if (call->is_trial)
+		buf_add_u8(out, true);
 }
 
 enum err enrol_call_parse(const struct bytes *message, struct enrol_call *out)
@@ -306,6 +308,7 @@ enum err enrol_call_parse(const struct bytes *message, struct enrol_call *out)
 		return ERR_MALFORMED;
 	memcpy(out->domain, domain, sizeof out->domain);
 	out->knows_witnesses = cursor.size && cursor_u8(&cursor);
+	out->is_trial = cursor.size && cursor_u8(&cursor);
 	return ERR_OK;
 }
 

@@ -134,6 +134,9 @@ struct enrol_call {
 	 * vote but have no token). An older node would mistake a witness for a node with a
 	 * token. */
 	bool knows_witnesses;
+
+	/* True if the node only looks at the host, which must not keep `id`. */
+	bool is_trial;
 };
 
 /* The reply of a joining host to each message of the cluster node that admits it and brings it the

@@ -86,6 +86,10 @@ struct sponsor_call {
 	 * the cluster. It is NULL if the host has a certificate and the cluster secret already. */
 	const struct secret *code;
 
+	/* The caller sets this if it only looks at a host that is to replace a member. The host
+	 * then keeps no id. Its name may be revoked, because the replacement records its key. */
+	bool is_trial;
+
 	/* The parsed address of `member`. */
 	struct address address;
 

@@ -48,6 +48,9 @@ static enum err check_revocation(const struct sponsor_call *call, const struct k
 	Craton__Revocation revocation;
 	snprintf(identity, sizeof identity, "node:%s", call->member->name);
 	enum err err = certificates_judge(call->node->directory, identity, key, &revocation);
+	if (call->is_trial && revocation == CRATON__REVOCATION__REVOKED_IDENTITY)
+		revocation = CRATON__REVOCATION__NOT_REVOKED;
+
 	return err == ERR_OK ? sponsor_refuse_revoked(call->member->name, revocation, complaint)
 	                     : complain(complaint, err, "the revocations cannot be read");
 }
@@ -92,7 +95,8 @@ static enum err fetch_request(struct sponsor_call *call, struct complaint *compl
 	struct enrol_call first = { .id = call->member->id,
 		                    .is_member = call->member->stage ==
 		                                 CRATON__MEMBER_STAGE__MEMBER_ADMITTED,
-		                    .knows_witnesses = true };
+		                    .knows_witnesses = true,
+		                    .is_trial = call->is_trial };
 	struct buf message;
 	memcpy(first.domain, domain_id(call->node->domain), DOMAIN_ID_SIZE);
 	buf_init(&message, INTRODUCTION_SIZE_MAX);

@@ -38,9 +38,10 @@ static enum err confirm_loss(struct replace_job *job, struct complaint *complain
 
 	enum err err = ERR_OK;
 	if (member_removal_check(job->task, job->name) && !job->task->options->yes)
-		err = prompt_yes("The keys work again only if the new host offers them. Replace the "
-		                 "member? (yes/no)",
-		                 complaint);
+		err = prompt_yes(
+			"The keys work again only if the new host offers them. Replace the "
+			"member? (yes/no)",
+			complaint);
 
 	job->is_loss_confirmed = err == ERR_OK;
 	return err;
@@ -89,7 +90,8 @@ static void warn_of_host(const struct replace_job *job, const Craton__MemberRepl
 {
 	if (trial->has_old_key)
 		fprintf(stderr,
-		        "craton: warning: the new host has the TLS key of the old %s, so that key is "
+		        "craton: warning: the new host has the TLS key of the old %s, so that key "
+		        "is "
 		        "not revoked. If the old disk may be in other hands, join with a new key\n",
 		        job->name);
 
@@ -97,7 +99,8 @@ static void warn_of_host(const struct replace_job *job, const Craton__MemberRepl
 		return;
 	if (job->old->is_witness && !trial->host->is_witness)
 		fprintf(stderr,
-		        "craton: warning: %s was a witness, but the new host has a token, which will "
+		        "craton: warning: %s was a witness, but the new host has a token, which "
+		        "will "
 		        "hold the domain keys\n",
 		        job->name);
 	if (!job->old->is_witness && trial->host->is_witness)
@@ -120,9 +123,10 @@ static enum err confirm_host(struct replace_job *job, const Craton__MemberReplac
 
 	warn_of_host(job, trial);
 	if (!trial->needs_code && host->is_enrolled && !task->options->yes)
-		err = prompt_yes("The host shows neither a code nor a fingerprint, so it could be a "
-		                 "copy of the old one. Is it yours? (yes/no)",
-		                 complaint);
+		err = prompt_yes(
+			"The host shows neither a code nor a fingerprint, so it could be a "
+			"copy of the old one. Is it yours? (yes/no)",
+			complaint);
 
 	const struct lower_level lower = { job->name, host->lower_level, host->token_level };
 	if (err == ERR_OK && *lower.level)
@@ -241,10 +245,9 @@ static struct retry_result attempt_step(void *data, size_t unused, struct compla
 enum err member_replace(struct member_task *task, const Craton__Member *old, uint64_t *id,
                         struct complaint *complaint)
 {
-	struct replace_job job = { .task = task,
-		                   .name = old->name,
-		                   .old = old,
-		                   .waits_for_votes = isatty(STDIN_FILENO) };
+	struct replace_job job = {
+		.task = task, .name = old->name, .old = old, .waits_for_votes = isatty(STDIN_FILENO)
+	};
 	const char *through = task->options->through;
 	if (through && !(task->admin->only = admin_member(task->admin, through, complaint)))
 		return ERR_NOT_FOUND;
