@@ -389,12 +389,26 @@ static enum err record_recording(struct event_record *record, const Craton__Even
 const struct event_kind event_certificate_recorded = { apply_certificate_recorded, NULL,
 	                                               record_recording, EVENT_MAY_REVOKE };
 
+/* The replacement of a member revokes its name, but not the key of its successor. */
+static bool is_spared(const Craton__Event *event, const Craton__CertificateInfo *entry)
+{
+	const ProtobufCBinaryData *spared = &event->certificates_revoked->spared;
+	for (size_t at = 0; get_key(entry) && at + SHA256_SIZE <= spared->len; at += SHA256_SIZE)
+		if (memcmp(spared->data + at, entry->key.data, SHA256_SIZE) == 0)
+			return true;
+	return false;
+}
+
 /* Revokes the entries of the target's key, or without one those of its identity. Adds the target if
  * it has no entry. A revocation that another administrator repeats has no author any more, so it is
  * not forgotten with the entries of either. */
 static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target,
-                              ProtobufCBinaryData author)
+                              const Craton__Event *event)
 {
+	if (is_spared(event, target))
+		return ERR_OK;
+
+	ProtobufCBinaryData author = get_author(directory, event);
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	struct setting_name prefix = name_entry(get_key(target), NULL);
 	bool is_there = false;
@@ -402,6 +416,9 @@ static enum err revoke_target(struct directory *directory, const Craton__Certifi
 		&directory->writer, get_key(target) ? prefix.text : SETTING_CERTIFICATE, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
 		const Craton__CertificateInfo *entry = list.entries[i];
+		if (is_spared(event, entry))
+			continue;
+
 		bool is_of_identity = strcmp(entry->identity, target->identity) == 0;
 		is_there |= is_of_identity && entry->key.len == target->key.len;
 		bool is_named = get_key(target) || (is_of_identity && !get_key(entry));
@@ -427,8 +444,7 @@ static enum err revoke_successors(struct directory *directory, const Craton__Eve
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	enum err err = renewals_take_successors(directory, event->certificates_revoked, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_renewals; i++)
-		err = revoke_target(directory, list.renewals[i]->successor,
-		                    get_author(directory, event));
+		err = revoke_target(directory, list.renewals[i]->successor, event);
 	certificates_release(&list);
 	return err;
 }
@@ -478,7 +494,7 @@ static enum err apply_certificates_revoked(struct directory *directory, const Cr
 		const Craton__CertificateInfo *target = change->targets[i];
 		enum member_mark mark = get_key(target) ? MEMBER_MARK_KEY_REVOKED
 		                                        : MEMBER_MARK_REVOKED;
-		err = revoke_target(directory, target, get_author(directory, event));
+		err = revoke_target(directory, target, event);
 		if (err == ERR_OK)
 			err = ended_logins_note_revocation(directory, target, record->index);
 		if (err == ERR_OK && get_node_name(target))

@@ -178,6 +178,7 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	kept.learner = member->learner;
 	kept.is_revoked = member->is_revoked;
 	kept.is_witness = member->is_witness;
+	kept.replacement = member_is_removed(member) ? NULL : member->replacement;
 	record.member = &kept;
 	record.version = index;
 	enum err err = table_setting_write_message(
@@ -290,6 +291,7 @@ static enum err add_member(struct directory *directory, uint64_t index,
 	if (event->above >= INT64_MAX || member.stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
 		return ERR_OK;
 	member.is_witness = false;
+	member.replacement = is_same ? present->member->replacement : NULL;
 	member.is_revoked = is_same && present->member->is_revoked;
 	member.id = is_same ? present->member->id : members_next_id(members, event->above);
 	record->outcome = is_taken(members, &member) ? OUTCOME_CONFLICT : OUTCOME_DONE;
@@ -317,6 +319,7 @@ static enum err change_member(struct directory *directory, uint64_t index,
 	         members_is_last_token(members, present->member));
 	record->outcome = is_conflict ? OUTCOME_CONFLICT : OUTCOME_DONE;
 	Craton__Member changed = *member;
+	changed.replacement = present ? present->member->replacement : NULL;
 	changed.is_revoked = present && present->member->is_revoked;
 	changed.is_witness = present && is_witness_after(directory, present->member, member);
 	return is_conflict ? ERR_OK : table_member_write(directory, &changed, index);

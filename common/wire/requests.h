@@ -135,6 +135,8 @@
 	X(MEMBER_MOVE, answer_member_move, NEEDS_ADMIN | NEEDS_REQUEST | SERVES_WITNESS, \
 	  audit_member_move) \
 	X(MEMBER_REMOVE, answer_member_remove, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_remove) \
+	X(MEMBER_REPLACE, answer_member_replace, NEEDS_ADMIN | NEEDS_SERVING, \
+	  audit_member_replace) \
 	X(MEMBER_PROBE, answer_member_probe, NEEDS_ADMIN | NEEDS_SERVING, NOT_AUDITED) \
 	X(MEMBER_MEET, answer_member_meet, NEEDS_ADMIN | NEEDS_SERVING, audit_member_meet) \
 	X(MEMBER_ADMIT, answer_member_admit, NEEDS_ADMIN | NEEDS_SERVING | NEEDS_REQUEST, \

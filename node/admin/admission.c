@@ -95,6 +95,9 @@ static CK_RV approve_export(struct context *context, const struct export *export
 {
 	char fingerprint[ENROL_FINGERPRINT_TEXT_SIZE];
 	struct buf words;
+	if (export->call && replacement_covers_call(context, export->call))
+		return CKR_OK;
+
 	buf_init(&words, ACT_WORDS_MAX);
 	describe_recipient(export, &words);
 	if (export->request) {

@@ -30,7 +30,10 @@ CK_RV member_check_replacement(struct context *context, const struct membership_
 
 /* A joining host as an act names it. `message` points into the struct and into the call's member,
  * so the struct must not be copied. */
-struct replacing_host;
+struct replacing_host {
+	Craton__Replacement message;
+	uint8_t tls_key[SHA256_SIZE], transport_key[SHA256_SIZE], code_hash[SHA256_SIZE];
+};
 
 /* Computes the hash by which a record names a join code. */
 void replacement_hash_code(const struct secret *code, uint8_t hash[SHA256_SIZE]);

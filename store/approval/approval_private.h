@@ -99,6 +99,7 @@ enum err act_describe_pin(const struct act_description *description);
 enum err act_describe_undelete(const struct act_description *description);
 enum err act_describe_attachment(const struct act_description *description);
 enum err act_describe_member(const struct act_description *description);
+enum err act_describe_replacement(const struct act_description *description);
 enum err act_describe_recording(const struct act_description *description);
 enum err act_describe_revocation(const struct act_description *description);
 enum err act_describe_approver(const struct act_description *description);

@@ -1,8 +1,13 @@
 /* The acts that concern members. store/approval/words.c has the rules for their words. */
+#include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
 #include "store/members.h"
 #include "store/parts.h"
+#include "store/replacement.h"
 #include <string.h>
+
+#define FINGERPRINT_GROUP_SIZE 4
+#define CODE_MARK_SIZE 8
 
 /* A wrong address would cut the member off. The admission has used its approval before the keys
  * were sent. */
@@ -39,4 +44,68 @@ enum err act_describe_member(const struct act_description *description)
 	}
 	members_finish(&members);
 	return ERR_OK;
+}
+
+/* ---- replacements */
+
+static const char *name_role(bool is_witness, bool is_learner)
+{
+	if (is_witness)
+		return is_learner ? "non-voting witness" : "witness";
+	return is_learner ? "learner" : "member";
+}
+
+/* The transport key has the groups of digits in which `cratond join` shows it. */
+static void describe_domain_keys(const Craton__Replacement *host, struct buf *text)
+{
+	if (!host->transport_key.len) {
+		buf_add_format(text, "give it no domain keys");
+		return;
+	}
+
+	buf_add_format(text, "give the domain keys at level %s to the transport key", host->level);
+	for (size_t at = 0; at < host->transport_key.len; at += FINGERPRINT_GROUP_SIZE) {
+		const uint8_t *group = host->transport_key.data + at;
+		buf_add_format(text, " %s", hex_format(group, FINGERPRINT_GROUP_SIZE).text);
+	}
+}
+
+/* A repeated command issues another certificate, so the words name only its key. The mark of the
+ * code makes a new `cratond join` a new act, also on a host without a transport key. */
+static void describe_successor(const Craton__MemberReplaced *change, struct buf *text)
+{
+	const Craton__Replacement *host = change->host;
+	buf_add_format(text, " by a new %s at ", name_role(host->is_witness, change->learner));
+	act_add_quoted(text, host->address);
+	buf_add_format(text, " with the TLS key %s: revoke all other keys of that name, ",
+	               hex_format(host->tls_key.data, host->tls_key.len).text);
+
+	if (host->code_hash.len)
+		buf_add_format(text,
+		               "give the cluster secret to the host whose code has the mark %s, ",
+		               hex_format(host->code_hash.data, CODE_MARK_SIZE).text);
+
+	buf_add_format(text, "and ");
+	describe_domain_keys(host, text);
+}
+
+enum err act_describe_replacement(const struct act_description *description)
+{
+	const Craton__MemberReplaced *change = description->event->member_replaced;
+	struct members members;
+	if (description->directory->level < REPLACEMENT_LEVEL)
+		return ERR_OK;
+
+	enum err err = members_load(&description->directory->writer, &members);
+	if (err == ERR_OK && replacement_judge(&members, change) == OUTCOME_DONE) {
+		const Craton__Member *old = members_find_id(&members, change->host->old_id)->member;
+		buf_add_format(description->text, "replace the %s ",
+		               name_role(old->is_witness, old->learner));
+		act_add_quoted(description->text, old->name);
+		buf_add_format(description->text, " (id %" PRIu64 ")", old->id);
+		describe_successor(change, description->text);
+	}
+
+	members_finish(&members);
+	return err;
 }

@@ -133,6 +133,8 @@ static describer *find_describer(const Craton__Event *event)
 		return describe_setting;
 	case CRATON__EVENT__CHANGE_MEMBER_CHANGED:
 		return act_describe_member;
+	case CRATON__EVENT__CHANGE_MEMBER_REPLACED:
+		return act_describe_replacement;
 	case CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED:
 		return act_describe_recording;
 	case CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED:

@@ -5,7 +5,7 @@ build_released "$version"
 old_cratond=$released/build/cratond old_module=$released/build/libcraton-pkcs11.so
 declare -A running=()
 
-read_level() { sed -n 's/^#define LEVEL_KNOWN \([0-9]*\).*/\1/p' "$1/store/level.h"; } # read_level SOURCES
+read_level() { sed -n 's/^#define LEVEL_KNOWN \([0-9]*\).*/\1/p' "$1"/{store/level.h,common/wire/levels.h} 2>/dev/null || true; } # read_level SOURCES
 new_level=$(read_level "$here/../..")
 old_level=1 # release 0.1.0 has no gate
 [ "$version" = 0.1.0 ] || old_level=$(read_level "$released")

@@ -30,9 +30,20 @@ const char *advice_find_settings(void);
 
 /* The advice for a node whose state folder is lost or unusable. */
 #define ADVICE_REPLACE_NODE \
-	"replace the node: `craton member remove NAME`, then `craton member add NAME` and " \
-	"`cratond join --name NAME` (with hand-written settings: " \
-	"`cratond -c FILE join`) with an empty folder"
+	"replace the node: `cratond join --name NAME` (with hand-written settings: " \
+	"`cratond -c FILE join`) with an empty folder, then `craton member replace NAME`"
+
+/* The end of the refusal to replace a member that answers. It is a printf format that takes the
+ * member's name. */
+#define ADVICE_STOP_OLD_MEMBER \
+	", so nothing was changed. Stop its cratond first. If its host was captured, run " \
+	"`craton certificate revoke node:%s`"
+
+/* The refusal to replace a member in a cluster whose upgrade is not finished. */
+#define ADVICE_REPLACE_IN_STEPS \
+	"`member replace` needs this release on every node, and `craton cluster upgrade`; " \
+	"nothing was changed. Until then, run `craton member remove NAME`, `craton certificate " \
+	"revoke node:NAME` and `craton member add NAME --address HOST`"
 
 /* The advice for a node that is not a member of its cluster any more. It is a printf format that
  * takes the node's name, its state folder, and its name again. */

@@ -87,6 +87,7 @@ static const struct permission {
 	{ "address_probe", ADMIN | WITNESS },
 	{ "member_remove", ADMIN_MUTATION },
 	{ "member_probe", ADMIN | TOKEN },
+	{ "member_replace", ADMIN | AUDIT | TOKEN },
 	{ "member_meet", ADMIN | AUDIT | TOKEN },
 	{ "member_admit", ADMIN_MUTATION | TOKEN },
 	{ "spare_admit", ADMIN | AUDIT | TOKEN },

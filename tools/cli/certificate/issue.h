@@ -6,6 +6,7 @@
 #pragma once
 #include "tools/cli/command.h"
 #include "tools/cli/credentials/issue_output.h"
+#include "tools/cli/credentials/lifetime.h"
 #include "common/pki/authority.h"
 
 /* The state of a command that issues one certificate. */
@@ -123,13 +124,6 @@ enum err issue_write(struct issuance *issuance, struct complaint *complaint);
 void issue_warn_if_unrecorded(const struct issuance *issuance);
 
 void issue_finish(struct issuance *issuance);
-
-/*
- * Sets `*lifetime_s` to the seconds that --days or --lifetime gives, or to 0 without these options.
- * Returns ERR_CONFIG if the value is invalid or the options conflict.
- */
-enum err issue_parse_lifetime(const struct options *options, int64_t *lifetime_s,
-                              struct complaint *complaint);
 
 /* issue_settings.c */
 
