@@ -20,7 +20,8 @@ static struct path resolve_path(const char *path)
 
 /* Two runs at once would ask for two successors. The key's file is the lock, because no other user
  * can open it. */
-static enum err renew_config(struct admin *admin, struct complaint *complaint)
+static enum err renew_config(struct admin *admin, const struct options *options,
+                             struct complaint *complaint)
 {
 	const struct client_config *config = &admin->config;
 	if (!config->certificate_file)
@@ -43,18 +44,19 @@ static enum err renew_config(struct admin *admin, struct complaint *complaint)
 	if (err == ERR_OK) {
 		admin->needs_current = true;
 		learned_members_load(admin);
-		err = renew_holder(admin, &files, complaint);
+		err = renew_holder(admin, options, &files, complaint);
 	}
 	close(lock);
 	return err;
 }
 
 /* ERR_NOT_FOUND: the file has no certificate that is renewed this way. */
-static enum err renew_file(const char *file, struct complaint *complaint)
+static enum err renew_file(const char *file, const struct options *options,
+                           struct complaint *complaint)
 {
 	struct admin admin = { .tls = NULL };
 	enum err err = client_config_load(file, &admin.config, complaint) == ERR_OK
-	                       ? renew_config(&admin, complaint)
+	                       ? renew_config(&admin, options, complaint)
 	                       : ERR_CONFIG;
 	admin_close(&admin);
 	return err;
@@ -69,23 +71,24 @@ static bool is_only_roots(const char *path)
 }
 
 /* Settings that another user can write would tell root which files to replace. */
-static enum err renew_found_file(const char *file, struct complaint *complaint)
+static enum err renew_found_file(const char *file, const struct options *options,
+                                 struct complaint *complaint)
 {
 	if (is_only_roots(file) && is_only_roots(path_parent(file).text))
-		return renew_file(file, complaint);
+		return renew_file(file, options, complaint);
 	return complain(complaint, ERR_REFUSED,
 	                "%s is left out, because it or its folder is not root's alone; let only "
 	                "root write both",
 	                file);
 }
 
-static enum err renew_system(struct complaint *complaint)
+static enum err renew_system(const struct options *options, struct complaint *complaint)
 {
 	glob_t found = { .gl_pathc = 0 };
 	size_t renewable = 0, failed = 0;
 	glob(SYSTEM_FOLDER "/{,*/}{craton,backup,auditor}.conf", GLOB_BRACE, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc; i++) {
-		enum err err = renew_found_file(found.gl_pathv[i], complaint);
+		enum err err = renew_found_file(found.gl_pathv[i], options, complaint);
 		renewable += err != ERR_NOT_FOUND;
 		if (err != ERR_OK && err != ERR_NOT_FOUND)
 			failed += command_failed(complaint) == COMMAND_FAILED;
@@ -104,9 +107,9 @@ COMMAND(client_renew_run)(const struct options *options, struct complaint *compl
 {
 	char path[PATH_MAX];
 	bool is_named = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
-	enum err err = is_named || geteuid() != 0
-	                       ? renew_file(admin_conf_find(options->conf, path), complaint)
-	                       : renew_system(complaint);
+	enum err err = is_named || geteuid() != 0 ? renew_file(admin_conf_find(options->conf, path),
+	                                                       options, complaint)
+	                                          : renew_system(options, complaint);
 	if (err != ERR_OK && json_array_size(json_result_list("certificates")))
 		json_result_print();
 	return err;

@@ -112,27 +112,40 @@ static enum err connect_node(struct node_job *job)
 	return err;
 }
 
-/* Only the key of the node's request is used. The request is passed on only if it asks for the
- * node's own name, since a company's PKI may copy that. */
+static enum err use_key(struct node_job *job, EVP_PKEY *key, const char *request)
+{
+	struct renew_order order = {
+		&job->identity, job->node->chain, key, { request, strlen(request) }
+	};
+	if (job->job->options->output)
+		return renew_save_request(job->job, &job->identity, order.request, &job->complaint);
+	return renew_sign(job->job, &order, &job->chain, &job->complaint);
+}
+
+/* Our own authority takes only the key of the node's request. A company's PKI may copy more, so it
+ * gets the rebuilt request. */
 static enum err use_request(struct node_job *job, const char *request)
 {
 	const struct options *options = job->job->options;
-	struct renew_order order = {
-		&job->identity, job->node->chain, NULL, { request, strlen(request) }
-	};
-	enum err err = pki_csr_parse(request, strlen(request), job->node->name, &order.key,
+	EVP_PKEY *key = NULL;
+	enum err err = pki_csr_parse(request, strlen(request), job->node->name, &key,
 	                             &job->complaint);
-	if (err == ERR_OK && (options->output || options->sign_command) &&
-	    !pki_csr_is_for(request, strlen(request), &job->identity))
+	if (err != ERR_OK)
+		return err;
+
+	char *rebuilt = pki_csr_rebuild(request, strlen(request), &job->identity);
+	if (!options->output && !options->sign_command)
+		err = use_key(job, key, "");
+	else if (rebuilt)
+		err = use_key(job, key, rebuilt);
+	else
 		err = complain(
 			&job->complaint, ERR_REFUSED,
 			"%s: its signing request asks for more than its own name; check its host",
 			job->node->name);
-	else if (err == ERR_OK && options->output)
-		err = renew_save_request(job->job, &job->identity, order.request, &job->complaint);
-	else if (err == ERR_OK)
-		err = renew_sign(job->job, &order, &job->chain, &job->complaint);
-	EVP_PKEY_free(order.key);
+
+	free(rebuilt);
+	EVP_PKEY_free(key);
 	return err;
 }
 
@@ -280,16 +293,20 @@ static enum err renew_due(struct renew_job *job, struct complaint *complaint)
 		 err = renew_all(job, complaint);
 	if (err == ERR_OK && of_requests == ERR_OK &&
 	    !json_array_size(json_result_list("certificates")))
-		printf("No certificate is due.\n");
+		printf("No %scertificate is due.\n", job->contested_count ? "other " : "");
+
+	job->is_ready = renew_check_authority_ready(job);
 	if (err != ERR_OK && of_requests != ERR_OK)
 		command_failed(&cause);
-	return err != ERR_OK || of_requests == ERR_OK
-	               ? err
-	               : complain(complaint, of_requests, "%s", cause.text);
+	if (err != ERR_OK)
+		return err;
+	if (of_requests != ERR_OK)
+		return complain(complaint, of_requests, "%s", cause.text);
+	return renew_require_ready(job->options, job->is_ready, complaint);
 }
 
-/* With --due the key stays closed until a certificate needs it, so its token may be away at other
- * times. */
+/* With --due, the operator is asked for a passphrase or PIN only when a certificate needs the key.
+ */
 static enum err open_authority(struct renew_job *job, struct complaint *complaint)
 {
 	const struct options *options = job->options;
@@ -332,6 +349,9 @@ static enum err renew_certificates(struct admin *admin, const struct options *op
 /* Each node decides about its own files, and recording a certificate needs a majority. */
 COMMAND(certificate_renew_run)(const struct options *options, struct complaint *complaint)
 {
+	if (options->strict && !options->due)
+		return complain(complaint, ERR_USAGE, "--strict needs --due");
+
 	bool signs = options->days || options->lifetime || options->due || options->sign_command;
 	if ((options->output != NULL) + (options->install != NULL) + signs <= 1)
 		return command_run(options, options->due ? CURRENT_VIEW : ANY_VIEW,

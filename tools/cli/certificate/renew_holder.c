@@ -29,6 +29,8 @@ struct holder_renewal {
 	pki_certificates *of_nodes; /* the authorities that the nodes trust */
 	/* from the answer; `announced` is NULL unless the list is signed, and differs from ours */
 	pki_certificates *chain, *announced;
+	/* True if this process can replace the files. */
+	bool is_ready;
 	struct complaint *complaint;
 };
 
@@ -183,6 +185,11 @@ static bool read_answer(struct holder_renewal *holder, const Craton__RenewalAnsw
 
 static enum err take_step(struct holder_renewal *holder, const Craton__Renewal *renewal)
 {
+	/* A node of release 0.4.0 also hands out the answer to a contested request. */
+	if (renewal && renewal->is_contested)
+		return complain(holder->complaint, ERR_REFUSED, RENEWAL_CONTESTED_FORMAT,
+		                holder->name);
+
 	enum err err = pki_key_load(holder->next_file.text, NULL, &holder->next_key,
 	                            holder->complaint);
 	if (err == ERR_NOT_FOUND && (err = pki_key_create_like(holder->own.key, &holder->next_key,
@@ -259,16 +266,21 @@ static enum err run_holder(struct holder_renewal *holder)
 	return err;
 }
 
-enum err renew_holder(struct admin *admin, const struct holder_files *files,
-                      struct complaint *complaint)
+enum err renew_holder(struct admin *admin, const struct options *options,
+                      const struct holder_files *files, struct complaint *complaint)
 {
 	struct holder_renewal holder = { .admin = admin, .files = files, .complaint = complaint };
+	holder.is_ready = renew_check_holder_ready(files);
+
 	enum err err = tls_get_credentials(admin->tls, &holder.own)
 	                       ? pki_chain_describe(holder.own.chain, files->certificate.text,
 	                                            &holder.present, complaint)
 	                       : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
 		err = run_holder(&holder);
+	if (err == ERR_OK)
+		err = renew_require_ready(options, holder.is_ready, complaint);
+
 	pki_certificates_free(holder.of_nodes);
 	pki_certificates_free(holder.chain);
 	pki_certificates_free(holder.announced);

@@ -143,8 +143,8 @@ struct holder_files {
  * leaves a request in the cluster if the certificate is due, or installs the answer to an earlier
  * request. `admin` must use the certificate in `files`.
  */
-enum err renew_holder(struct admin *admin, const struct holder_files *files,
-                      struct complaint *complaint);
+enum err renew_holder(struct admin *admin, const struct options *options,
+                      const struct holder_files *files, struct complaint *complaint);
 
 /*
  * Replaces the certificate `present` in `certificate_file` with `chain`, and writes its private key
