@@ -10,14 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NAME_PART_SIZE 12 /* bytes of each hash */
 #define ENTRY_PACKED_MAX 320
 
 /* ---- entries */
 
 void certificates_append_hash(struct setting_name *name, const uint8_t *hash)
 {
-	hex_write(name->text + strlen(name->text), hash, NAME_PART_SIZE);
+	hex_write(name->text + strlen(name->text), hash, CERTIFICATE_ROW_HASH_SIZE);
 }
 
 /* `key` may be NULL. With `identity` NULL it gives the prefix of all entries of that key. */
@@ -144,6 +143,19 @@ enum err certificates_judge(struct directory *directory, const char *identity,
 enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out)
 {
 	return directory_settings(directory, SETTING_CERTIFICATE, add_entry, out);
+}
+
+enum err certificates_read_key(struct directory *directory,
+                               const Craton__CertificateInfo *certificate,
+                               Craton__CertificateListReply *out)
+{
+	struct key_forms forms = certificate_get_forms(certificate);
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < forms.count; i++) {
+		struct setting_name name = name_entry(forms.hashes[i], certificate->identity);
+		err = directory_settings(directory, name.text, add_entry, out);
+	}
+	return err;
 }
 
 static bool is_of_cluster(struct database *database, const struct bytes *cluster)
@@ -327,6 +339,19 @@ static enum err drop_expired(struct directory *directory)
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
+/* A made-up hash must not replace the row of a revoked key (CERTIFICATE_ROW_HASH_SIZE). That would
+ * undo the revocation. */
+static enum err check_row_revoked(struct directory *directory, const Craton__CertificateInfo *entry,
+                                  bool *is_revoked)
+{
+	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
+	struct setting_name name = name_entry(entry->key.data, entry->identity);
+	enum err err = certificates_load(&directory->writer, name.text, &list);
+	*is_revoked = list.n_entries && list.entries[0]->revoked_ms;
+	certificates_release(&list);
+	return err;
+}
+
 enum err certificates_record(struct directory *directory, const Craton__Event *event,
                              const Craton__CertificateInfo *entry, struct request_record *record)
 {
@@ -337,6 +362,13 @@ enum err certificates_record(struct directory *directory, const Craton__Event *e
 	record->outcome = OUTCOME_CONFLICT;
 	if (err != ERR_OK || revocation == CRATON__REVOCATION__REVOKED_KEY)
 		return err;
+
+	bool is_row_revoked = false;
+	if (directory->level >= ROUTINE_RENEWAL_LEVEL)
+		err = check_row_revoked(directory, entry, &is_row_revoked);
+	if (err != ERR_OK || is_row_revoked)
+		return err;
+
 	err = certificates_find_entry(&directory->writer, get_key(entry), entry->identity,
 	                              &is_there);
 	if (err == ERR_OK && !is_there && directory->certificates >= CERTIFICATES_RECORDED_MAX)

@@ -44,6 +44,10 @@
 	"If a stolen certificate has filled it, root on a node can go on: see \"A full list\" in " \
 	"certificates.md"
 
+/* The name of an entry's row has only this many bytes of each hash. Two real keys never share them,
+ * but a made-up hash can begin like a real one, and then leads to that key's row. */
+#define CERTIFICATE_ROW_HASH_SIZE 12
+
 /* The maximum number of keys and identities that one event can revoke. */
 #define REVOCATION_TARGETS_MAX 32
 
@@ -62,6 +66,12 @@ enum err certificates_judge(struct directory *directory, const char *identity,
  * The caller frees them with certificates_release, also after an error. Returns ERR_NO_MEMORY or
  * ERR_IO on failure. */
 enum err certificates_read(struct directory *directory, Craton__CertificateListReply *out);
+
+/* Works like certificates_read, but only for the entries with the identity and the key of
+ * `certificate`, in any encoding. */
+enum err certificates_read_key(struct directory *directory,
+                               const Craton__CertificateInfo *certificate,
+                               Craton__CertificateListReply *out);
 
 /* Appends to out->entries the recorded and revoked certificates from the directory file in the
  * state folder `folder`. No running node may be using that folder. Appends nothing unless the

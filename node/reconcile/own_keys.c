@@ -1,4 +1,5 @@
 #include "node/reconcile/own_keys.h"
+#include "common/base/routine.h"
 #include "node/propose.h"
 #include "node/tls/tls_watch.h"
 #include "store/approval/member_keys.h"

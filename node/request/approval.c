@@ -1,4 +1,5 @@
 #include "node/request/approval.h"
+#include "common/messages/bytes.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"
 #include "store/approvals.h"
@@ -42,4 +43,71 @@ CK_RV approval_take(struct context *context, const char *words, bool is_for_each
 	if (rv != CKR_OK)
 		return rv;
 	return change_rv(&record, CKR_FUNCTION_FAILED);
+}
+
+/* ---- the refusal */
+
+static const Craton__Act *find_act(const Craton__Approvals *approvals, uint32_t id)
+{
+	for (size_t i = 0; i < approvals->n_acts; i++)
+		if (approvals->acts[i]->id == id)
+			return approvals->acts[i];
+	return NULL;
+}
+
+/* Returns another administrator's act with the words of `own`: an approved one, or else an earlier
+ * one. */
+static const Craton__Act *find_same_act(const Craton__Approvals *approvals, const Craton__Act *own)
+{
+	const Craton__Act *earlier = NULL;
+	for (size_t i = 0; i < approvals->n_acts; i++) {
+		const Craton__Act *act = approvals->acts[i];
+		if (strcmp(act->words, own->words) != 0 ||
+		    bytes_equal(bytes_of_field(act->asker->key), bytes_of_field(own->asker->key)))
+			continue;
+
+		if (act->is_approved)
+			return act;
+		if (act->index < own->index)
+			earlier = act;
+	}
+	return earlier;
+}
+
+static void explain_same_act(struct context *context, const Craton__Act *own,
+                             const Craton__Act *other)
+{
+	bool has_same_name = strcmp(own->asker->identity, other->asker->identity) == 0;
+	context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+	             "act %u waits for approval: the same change %s as act %u, but that serves "
+	             "only %s%s, who asked for it. "
+	             "Let that administrator repeat the command, and run `craton approve %u "
+	             "--withdraw`; "
+	             "or have approvers run `craton approve %u`, then repeat this command",
+	             own->id, other->is_approved ? "is approved" : "is collecting votes", other->id,
+	             has_same_name ? "another key of " : "", other->asker->identity, own->id,
+	             own->id);
+}
+
+void approval_explain_wait(struct context *context, uint32_t id)
+{
+	Craton__Approvals *approvals = NULL;
+	const Craton__Act *own = NULL;
+	const Craton__Act *other = NULL;
+	if (approvals_read(context->node->directory, clock_wall_ms(), &approvals) == ERR_OK)
+		own = find_act(approvals, id);
+
+	/* Root's request to switch approvals off must not be withdrawn for a thief's. */
+	if (own && !own->due_ms)
+		other = find_same_act(approvals, own);
+
+	if (other)
+		explain_same_act(context, own, other);
+	else
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		             "act %u waits for approval: have approvers run `craton approve %u`, "
+		             "then repeat this command",
+		             id, id);
+
+	craton__approvals__free_unpacked(approvals, NULL);
 }

@@ -14,3 +14,7 @@
  * `spare` is NULL, the approval also covers the later recording of that spare token. */
 CK_RV approval_take(struct context *context, const char *words, bool is_for_each_node,
                     Craton__SpareToken *spare);
+
+/* Refuses the request because its act `id` waits for votes. If another administrator has asked for
+ * the same, the text says that an approval serves only the one who asked. */
+void approval_explain_wait(struct context *context, uint32_t id);

@@ -2,6 +2,7 @@
 #include "common/base/crypto/digest.h"
 #include "tools/keys/interface.h"
 #include "node/propose.h"
+#include "node/request/approval.h"
 #include "node/request/source.h"
 #include "store/approvals.h"
 #include "store/audit.h"
@@ -46,10 +47,7 @@ static void explain_approval(struct context *context, const struct request_recor
 {
 	if (record->outcome == OUTCOME_WAITS) {
 		context->waiting_act = record->slot;
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
-		             "act %u waits for approval: have approvers run `craton approve %u`, "
-		             "then repeat this command",
-		             record->slot, record->slot);
+		approval_explain_wait(context, record->slot);
 	} else if (record->outcome == OUTCOME_TOO_MANY_ACTS) {
 		context_fail(
 			context, CRATON__FAULT__FAULT_REFUSED,

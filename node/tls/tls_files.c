@@ -280,11 +280,14 @@ static enum err save_texts(const struct node_config *config, enum tls_file file,
 }
 
 enum err tls_files_try(const struct node_config *config, const struct tls_texts *texts,
-                       const char *name, struct complaint *complaint)
+                       const char *name, struct tls **out, struct complaint *complaint)
 {
 	struct tls *trial = NULL;
 	enum err err = create_tls(config, texts, name, &trial, NULL, complaint);
-	tls_destroy(trial);
+	if (out)
+		*out = trial;
+	else
+		tls_destroy(trial);
 	return err;
 }
 
@@ -292,7 +295,7 @@ enum err tls_files_save(const struct node_config *config, enum tls_file file,
                         const struct tls_texts *texts, const char *name,
                         struct complaint *complaint)
 {
-	enum err err = tls_files_try(config, texts, name, complaint);
+	enum err err = tls_files_try(config, texts, name, NULL, complaint);
 	return err == ERR_OK ? save_texts(config, file, texts, complaint) : err;
 }
 

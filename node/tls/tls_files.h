@@ -61,9 +61,10 @@ enum err tls_files_save(const struct node_config *config, enum tls_file file,
                         struct complaint *complaint);
 
 /* Checks that the node could load its TLS files with `texts` in place of the present ones, and
- * saves nothing. Error messages use `name` in place of a file name. */
+ * saves nothing. Error messages use `name` in place of a file name. Unless `out` is NULL, it gets
+ * the loaded files, which the caller destroys. */
 enum err tls_files_try(const struct node_config *config, const struct tls_texts *texts,
-                       const char *name, struct complaint *complaint);
+                       const char *name, struct tls **out, struct complaint *complaint);
 
 /* Removes a renewed certificate, or a changed list of authorities, that the node has stored in its
  * state folder, if the operator has since put other certificates into the file that [tls] names.

@@ -54,56 +54,86 @@ enum err tls_renewal_make_request(const struct node_config *config, struct buf *
 
 /* ---- certificates */
 
-static enum err save_chain(const struct node_config *config, const pki_certificates *chain,
-                           const EVP_PKEY *key, const char *name, struct complaint *complaint)
+/* Finds the key that `chain` certifies: the next one, or else the present one. The caller frees
+ * *out, also after an error. */
+static enum err find_certified_key(const struct node_config *config, const pki_certificates *chain,
+                                   const char *name, EVP_PKEY **out, bool *is_for_next,
+                                   struct complaint *complaint)
 {
-	struct tls_texts texts = { .key = NULL };
-	buf_init(&texts.certificate, PKI_CERTIFICATES_SIZE_MAX);
-	enum err err = pki_certificates_encode(chain, &texts.certificate, complaint);
-	if (err == ERR_OK)
-		err = pki_key_encode(key, &texts.key, complaint);
-	if (err == ERR_OK)
-		err = tls_files_save(config, TLS_FILE_CERTIFICATE, &texts, name, complaint);
-	secret_destroy(texts.key);
-	buf_finish(&texts.certificate);
-	return err;
-}
+	enum err err = tls_files_read_next_key(config, out, complaint);
+	*is_for_next = pki_certificates_have_key(chain, *out);
+	if (err == ERR_IO || *is_for_next)
+		return err;
 
-static enum err save_for_present_key(const struct node_config *config,
-                                     const pki_certificates *chain, const char *name,
-                                     struct complaint *complaint)
-{
-	EVP_PKEY *key = NULL;
-	enum err err = tls_files_read_key(config, &key, complaint);
-	if (err == ERR_OK && !pki_certificates_have_key(chain, key))
+	EVP_PKEY_free(*out);
+	*out = NULL;
+	err = tls_files_read_key(config, out, complaint);
+	if (err == ERR_OK && !pki_certificates_have_key(chain, *out))
 		err = complain(complaint, ERR_CONFIG,
 		               "%s: not for the key of node %s or of its signing request; have a "
 		               "new request signed",
 		               name, config->name);
+	return err;
+}
+
+/* Fills `texts` with the certificates of `chain` and their key. The caller frees both with
+ * finish_texts, also after an error. */
+static enum err prepare_texts(const struct node_config *config, struct bytes chain,
+                              const char *name, struct tls_texts *texts, bool *is_for_next,
+                              struct complaint *complaint)
+{
+	pki_certificates *certificates = NULL;
+	EVP_PKEY *key = NULL;
+	*texts = (struct tls_texts){ .key = NULL };
+	buf_init(&texts->certificate, PKI_CERTIFICATES_SIZE_MAX);
+
+	enum err err = pki_certificates_parse(chain.data, chain.size, name, &certificates,
+	                                      complaint);
+	if (err != ERR_OK)
+		return err;
+
+	err = find_certified_key(config, certificates, name, &key, is_for_next, complaint);
 	if (err == ERR_OK)
-		err = save_chain(config, chain, key, name, complaint);
+		err = pki_certificates_encode(certificates, &texts->certificate, complaint);
+	if (err == ERR_OK)
+		err = pki_key_encode(key, &texts->key, complaint);
+
 	EVP_PKEY_free(key);
+	pki_certificates_free(certificates);
+	return err;
+}
+
+static void finish_texts(struct tls_texts *texts)
+{
+	secret_destroy(texts->key);
+	buf_finish(&texts->certificate);
+}
+
+enum err tls_renewal_try(const struct node_config *config, struct bytes chain, const char *name,
+                         struct tls **out, struct complaint *complaint)
+{
+	struct tls_texts texts;
+	bool is_for_next = false;
+	enum err err = prepare_texts(config, chain, name, &texts, &is_for_next, complaint);
+	if (err == ERR_OK)
+		err = tls_files_try(config, &texts, name, out, complaint);
+
+	finish_texts(&texts);
 	return err;
 }
 
 enum err tls_renewal_install(const struct node_config *config, struct bytes chain, const char *name,
                              struct complaint *complaint)
 {
-	pki_certificates *certificates = NULL;
-	EVP_PKEY *next = NULL;
-	enum err err = pki_certificates_parse(chain.data, chain.size, name, &certificates,
-	                                      complaint);
-	if (err != ERR_OK)
-		return err;
-	err = tls_files_read_next_key(config, &next, complaint);
-	bool is_for_next = pki_certificates_have_key(certificates, next);
-	if (err != ERR_IO)
-		err = is_for_next ? save_chain(config, certificates, next, name, complaint)
-		                  : save_for_present_key(config, certificates, name, complaint);
+	struct tls_texts texts;
+	bool is_for_next = false;
+	enum err err = prepare_texts(config, chain, name, &texts, &is_for_next, complaint);
+	if (err == ERR_OK)
+		err = tls_files_save(config, TLS_FILE_CERTIFICATE, &texts, name, complaint);
 	if (err == ERR_OK && is_for_next)
 		tls_files_remove(config, TLS_FILE_NEXT_KEY);
-	EVP_PKEY_free(next);
-	pki_certificates_free(certificates);
+
+	finish_texts(&texts);
 	return err;
 }
 
@@ -166,7 +196,7 @@ enum err tls_renewal_change_authorities(const struct node_config *config,
 		                          would_differ, complaint);
 	if (err == ERR_OK)
 		err = would_differ
-		              ? tls_files_try(config, &texts, name, complaint)
+		              ? tls_files_try(config, &texts, name, NULL, complaint)
 		              : tls_files_save(config, TLS_FILE_AUTHORITY, &texts, name, complaint);
 	buf_finish(&texts.authority);
 	tls_release_credentials(&present);

@@ -19,6 +19,11 @@ enum err tls_renewal_make_request(const struct node_config *config, struct buf *
 enum err tls_renewal_install(const struct node_config *config, struct bytes chain, const char *name,
                              struct complaint *complaint);
 
+/* Checks `chain` as tls_renewal_install does, and saves nothing. After ERR_OK, *out is the TLS
+ * context that the node would have with it, which the caller destroys. */
+enum err tls_renewal_try(const struct node_config *config, struct bytes chain, const char *name,
+                         struct tls **out, struct complaint *complaint);
+
 /* Adds and removes the certificate authorities that the node trusts, as `change` says. Returns
  * ERR_REFUSED unless `signature` is a signature of the change by an authority that the node trusts
  * at present. If `would_differ` is not NULL, the call is a dry run. It then saves nothing, and sets

@@ -1,21 +1,30 @@
 #include "node/tls/tls_watch.h"
 #include "common/base/file_stamp.h"
 #include "common/base/log/log.h"
+#include "common/wire/transport/peer_certificate.h"
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define WATCHED_FILES 5
 
+/* The hashes of the node's keys, and the state in which they were read. */
+struct hashed_keys {
+	struct key_forms present, next;
+	uint64_t generation;
+	struct file_stamp next_stamp;
+};
+
 struct tls_watch {
 	const struct node_config *config;
 	struct tls *tls;
-	/* held while the files are read or written; guards the next four */
+	/* held while the files are read or written; guards the next five */
 	pthread_mutex_t files_lock;
 	struct file_stamp stamps[WATCHED_FILES]; /* taken before the files were read */
 	deadline_ms load_at;
 	bool has_failed; /* with the files as they are now */
 	struct id challenge;
+	struct hashed_keys keys;
 	/* a lock of its own, so that a status never waits for a disk */
 	pthread_mutex_t failure_lock;
 	struct complaint failure;
@@ -105,6 +114,69 @@ struct complaint tls_watch_get_failure(struct tls_watch *watch)
 	struct complaint failure = watch->failure;
 	pthread_mutex_unlock(&watch->failure_lock);
 	return failure;
+}
+
+/* ---- the keys */
+
+static struct file_stamp stamp_next_key(const struct tls_watch *watch)
+{
+	return file_stamp_take(tls_files_locate(watch->config, TLS_FILE_NEXT_KEY).text);
+}
+
+static bool has_unread_keys_locked(const struct tls_watch *watch)
+{
+	struct file_stamp stamp = stamp_next_key(watch);
+	return !watch->keys.present.count || watch->keys.generation != tls_generation(watch->tls) ||
+	       !file_stamp_equal(&stamp, &watch->keys.next_stamp);
+}
+
+static bool update_keys_locked(struct tls_watch *watch)
+{
+	if (!has_unread_keys_locked(watch))
+		return true;
+
+	struct hashed_keys keys = { .generation = tls_generation(watch->tls),
+		                    .next_stamp = stamp_next_key(watch) };
+	struct certificate_summary own;
+	if (!certificate_summarise_own(watch->tls, &own))
+		return false;
+	keys.present = own.forms;
+
+	EVP_PKEY *next = NULL;
+	enum err err = tls_files_read_next_key(watch->config, &next, NULL);
+	bool is_read = err == ERR_NOT_FOUND ||
+	               (err == ERR_OK && pki_key_get_forms(next, &keys.next));
+	EVP_PKEY_free(next);
+
+	if (is_read)
+		watch->keys = keys;
+	return is_read;
+}
+
+bool tls_watch_read_keys(struct tls_watch *watch, struct key_forms *present, struct key_forms *next)
+{
+	pthread_mutex_lock(&watch->files_lock);
+	bool is_read = update_keys_locked(watch);
+	*present = watch->keys.present;
+	*next = watch->keys.next;
+	pthread_mutex_unlock(&watch->files_lock);
+	return is_read;
+}
+
+bool tls_watch_has_unread_keys(struct tls_watch *watch)
+{
+	pthread_mutex_lock(&watch->files_lock);
+	bool has_unread = has_unread_keys_locked(watch);
+	pthread_mutex_unlock(&watch->files_lock);
+	return has_unread;
+}
+
+void tls_watch_drop_next_key(struct tls_watch *watch, const struct key_forms *next)
+{
+	pthread_mutex_lock(&watch->files_lock);
+	if (update_keys_locked(watch) && key_forms_match(&watch->keys.next, next))
+		tls_files_remove(watch->config, TLS_FILE_NEXT_KEY);
+	pthread_mutex_unlock(&watch->files_lock);
 }
 
 /* ---- changes by an administrator */

@@ -4,6 +4,7 @@
  * reload by comparing tls_generation. Any thread may call these functions. */
 #pragma once
 #include "common/base/id.h"
+#include "common/cryptoki/key_forms.h"
 #include "node/tls/tls_files.h"
 #include "node/tls/tls_renewal.h"
 
@@ -37,6 +38,18 @@ bool tls_watch_reload(struct tls_watch *watch);
 /* Returns the reason why the changed TLS files cannot be used. The text is empty if no failure has
  * been reported since the last successful load, or if `watch` is NULL. */
 struct complaint tls_watch_get_failure(struct tls_watch *watch);
+
+/* Gives the hashes of the node's present TLS key, and of the key that waits for a certificate.
+ * `next` is empty if there is no such key. The keys are read again only after a change. Returns
+ * false if they cannot be read. */
+bool tls_watch_read_keys(struct tls_watch *watch, struct key_forms *present,
+                         struct key_forms *next);
+
+/* Returns true if a key may have changed since the last successful tls_watch_read_keys. */
+bool tls_watch_has_unread_keys(struct tls_watch *watch);
+
+/* Deletes the key that waits for a certificate, if it is still the one with the hashes `next`. */
+void tls_watch_drop_next_key(struct tls_watch *watch, const struct key_forms *next);
 
 /* Appends a certificate signing request for the running node to `out`, as tls_renewal_make_request
  * does. The watch's lock keeps other changes of the files out. */

@@ -18,27 +18,48 @@ enum err approvals_fetch(struct admin *admin, Craton__Reply **out, struct compla
  */
 const Craton__Approver *approver_find(const Craton__Approvals *approvals, struct bytes key);
 
-/*
- * Asks the cluster whether `key` belongs to an approver that is not revoked. If the node's release
- * has no approvers, the call succeeds and sets `*is_approver` to false.
- */
-enum err approver_check_key(struct admin *admin, EVP_PKEY *key, bool *is_approver,
-                            struct complaint *complaint);
+/* Prints a warning if approvals are on, and the loss of one more approver would stop all acts. */
+void approvers_warn_if_few(struct admin *admin);
+
+/* The part that an administrator's key has in approvals. */
+struct key_standing {
+	/* The key is that of an approver that is not revoked. */
+	bool is_approver;
+
+	/* The id of a waiting act that a change of the key would cancel, or take a vote from. 0 if
+	 * there is none. */
+	uint32_t act_at_stake;
+};
 
 /*
- * Moves an approver's vote from `present`, the key with which the command is connected, to the key
- * of the certificate `successor`. Does nothing if `present` is not an approver's key.
+ * Asks the cluster for the standing of `key`. An act that `member_count` members have used is
+ * finished; with 0, none is. If the node's release has no approvers, the call succeeds, and `out`
+ * is all zeros.
+ */
+enum err approver_check_key(struct admin *admin, EVP_PKEY *key, size_t member_count,
+                            struct key_standing *out, struct complaint *complaint);
+
+/*
+ * Checks that `craton client renew` may renew the administrator's certificate with which `admin`
+ * connects. Returns ERR_NOT_FOUND if it is not an approver's, and also until the cluster's
+ * upgrade is finished.
+ */
+enum err approver_check_timer(struct admin *admin, struct complaint *complaint);
+
+/*
+ * Moves the vote of the approver with whose key the command is connected to the key of `successor`,
+ * and prints which key has lost it.
  *
  * Call this after the new key is on disk and before the present key is replaced, so that an
  * interrupted command can be repeated.
  */
-enum err approver_hand_over(struct admin *admin, EVP_PKEY *present, const X509 *successor,
+enum err approver_hand_over(struct admin *admin, const pki_certificates *successor,
                             struct complaint *complaint);
 
 /*
- * Keeps `craton certificate issue --force` from replacing an approver's key. If the output folder
- * holds such a key, it becomes issuance->key and is certified again. Prints a warning if an
- * approver gets a new key, which has no vote.
+ * Keeps `craton certificate issue --force` from replacing an approver's key, or one whose act
+ * waits. If the output folder holds such a key, it becomes issuance->key and is certified again.
+ * Prints a warning if an approver gets a new key, which has no vote.
  *
  * `cluster_err` is the result of issue_connect. If the cluster cannot be asked, for example because
  * a certificate has expired, the command's own key counts as an approver's unless the cluster has

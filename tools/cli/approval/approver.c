@@ -1,23 +1,62 @@
 /* craton approver add | list | remove | renew. */
+#include "common/base/terminal/prompt.h"
+#include "common/messages/bytes.h"
 #include "tools/cli/approval/approval.h"
 #include "tools/cli/credentials/records.h"
 #include "tools/cli/print.h"
+#include "common/status/approvers.h"
 #include "common/status/render.h"
 #include "common/wire/transport/identity.h"
 #include "common/wire/transport/peer_certificate.h"
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 /* ---- the list */
+
+static void take_recorded_expiry(Craton__Approver *approver,
+                                 const Craton__CertificateListReply *list)
+{
+	struct key_forms forms = certificate_get_forms(approver->certificate);
+	for (size_t i = 0; i < list->n_entries && !approver->certificate->expires_ms; i++) {
+		const Craton__CertificateInfo *entry = list->entries[i];
+		struct key_forms recorded = certificate_get_forms(entry);
+		if (!entry->expires_ms || !key_forms_match(&forms, &recorded) ||
+		    strcmp(entry->identity, approver->certificate->identity) != 0)
+			continue;
+
+		approver->certificate->expires_ms = entry->expires_ms;
+		approver->is_expired = entry->expires_ms <= clock_wall_ms();
+		approver->is_untrusted = !records_is_trusted(list, entry);
+	}
+}
+
+/* A node of release 0.4.0 tells the approvers' expiry only in its list of certificates. */
+static void fetch_missing_expiry(struct admin *admin, const Craton__Approvals *approvals)
+{
+	Craton__Reply *reply = NULL;
+	if (approvals->has_routine_renewal || !approvals->n_approvers)
+		return;
+
+	enum err err = records_fetch(admin, &reply, NULL);
+	for (size_t i = 0; err == ERR_OK && i < approvals->n_approvers; i++)
+		take_recorded_expiry(approvals->approvers[i], reply->certificate_list);
+	reply_free(reply);
+}
 
 enum err approvals_fetch(struct admin *admin, Craton__Reply **out, struct complaint *complaint)
 {
 	enum err err = admin_read(admin, REQUEST_FOR(approval_list, NULL), out, complaint);
-	if (err != ERR_OK || status_are_approvals_well_formed((*out)->approvals))
+	if (err != ERR_OK)
 		return err;
-	return complain(complaint, ERR_MALFORMED,
-	                "the node's list of approvers is damaged; compare the versions of craton "
-	                "and cratond");
+	if (!status_are_approvals_well_formed((*out)->approvals))
+		return complain(
+			complaint, ERR_MALFORMED,
+			"the node's list of approvers is damaged; compare the versions of craton "
+			"and cratond");
+
+	fetch_missing_expiry(admin, (*out)->approvals);
+	return ERR_OK;
 }
 
 const Craton__Approver *approver_find(const Craton__Approvals *approvals, struct bytes key)
@@ -34,14 +73,19 @@ const Craton__Approver *approver_find(const Craton__Approvals *approvals, struct
 static void print_approvers(const Craton__Approvals *approvals)
 {
 	static struct table table;
-	table_init(&table, "APPROVER IDENTITY STATE KEY");
+	table_init(&table, "APPROVER IDENTITY STATE KEY EXPIRES");
 	for (size_t i = 0; i < approvals->n_approvers; i++) {
 		const Craton__Approver *approver = approvals->approvers[i];
 		table_add(&table, "%s", approver->name);
 		table_add(&table, "%s", approver->certificate->identity);
-		table_add(&table, "%s", approver->is_revoked ? "revoked" : "votes");
+		table_add(&table, "%s", approver_name_state(approver));
 		table_add(&table, "%s",
 		          hex_format(approver->certificate->key.data, SHA256_SIZE).text);
+		if (approver->certificate->expires_ms)
+			table_add(&table, "%s",
+			          status_format_date(approver->certificate->expires_ms).text);
+		else
+			table_add(&table, "unknown");
 	}
 	table_print(&table, stdout);
 	if (approvals->required)
@@ -63,12 +107,42 @@ ADMIN_COMMAND(approver_list_run)(struct admin *admin, const struct options *opti
 	return err;
 }
 
+static void warn_if_few(const Craton__Approvals *approvals)
+{
+	size_t usable = approvers_count_usable(approvals);
+	if (!approvals->required || usable > approvals->required)
+		return;
+
+	const char *danger = "If one of them loses a key, no act can pass; add another with "
+			     "`craton approver add NAME --certificate FILE`";
+	if (usable < approvals->required)
+		danger = "No act can pass until the others in `craton approver list` get new "
+			 "certificates for their keys, with `craton certificate issue admin:NAME "
+			 "--csr FILE`";
+
+	fflush(stdout);
+	fprintf(stderr,
+	        "craton: warning: an act needs %" PRIu32
+	        " of the approvers' votes, and only %zu can vote. %s\n",
+	        approvals->required, usable, danger);
+}
+
+void approvers_warn_if_few(struct admin *admin)
+{
+	Craton__Reply *reply = NULL;
+	if (approvals_fetch(admin, &reply, NULL) == ERR_OK)
+		warn_if_few(reply->approvals);
+	reply_free(reply);
+}
+
 /* ---- changes */
 
-/* `certificate` is NULL for a removal. */
+/* `chain` is NULL for a removal. */
 static enum err send_change(struct admin *admin, Craton__ApproverChange change, const char *name,
-                            const X509 *certificate, struct complaint *complaint)
+                            const pki_certificates *chain, struct complaint *complaint)
 {
+	const X509 *certificate = sk_X509_value(chain, 0);
+	struct issuer_marks issuers = issuers_mark_chain(chain);
 	Craton__CertificateInfo info = CRATON__CERTIFICATE_INFO__INIT;
 	Craton__Approver approver = CRATON__APPROVER__INIT;
 	Craton__ApproverSet body = CRATON__APPROVER_SET__INIT;
@@ -80,6 +154,8 @@ static enum err send_change(struct admin *admin, Craton__ApproverChange change, 
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	info.key_info.len = (size_t)size;
 	info.identity = summary.identity;
+	info.expires_ms = summary.expires_ms;
+	info.issuers = (ProtobufCBinaryData){ issuers.size, issuers.bytes };
 	approver.name = (char *)(uintptr_t)name; /* packing only reads it */
 	approver.certificate = &info;
 	body.approver = &approver;
@@ -121,9 +197,8 @@ ADMIN_COMMAND(approver_add_run)(struct admin *admin, const struct options *optio
 	if (err == ERR_OK)
 		err = check_chain(admin, chain, &(struct identity){ .kind = IDENTITY_ADMIN },
 		                  options->certificate, complaint);
-	if (err == ERR_OK &&
-	    (err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_ADD, options->operand,
-	                       sk_X509_value(chain, 0), complaint)) == ERR_OK)
+	if (err == ERR_OK && (err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_ADD,
+	                                        options->operand, chain, complaint)) == ERR_OK)
 		records_put_json(json_result(), sk_X509_value(chain, 0));
 	json_put_text(json_result(), "name", options->operand);
 	if (err == ERR_OK)
@@ -138,14 +213,145 @@ ADMIN_COMMAND(approver_remove_run)(struct admin *admin, const struct options *op
 	enum err err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_REMOVE,
 	                           options->operand, NULL, complaint);
 	json_put_text(json_result(), "name", options->operand);
+	if (err != ERR_OK)
+		return err;
+
+	printf("%s is no approver any more. That has revoked no certificate; `craton "
+	       "certificate revoke` does.\n",
+	       options->operand);
+	approvers_warn_if_few(admin);
+	return ERR_OK;
+}
+
+/* ---- the standing of a key */
+
+static bool has_voted(const Craton__Act *act, struct bytes key)
+{
+	for (size_t i = 0; i < act->n_votes; i++)
+		if (bytes_equal(bytes_of_field(act->votes[i]), key))
+			return true;
+	return false;
+}
+
+static struct key_standing find_standing(const Craton__Approvals *approvals, EVP_PKEY *key,
+                                         size_t member_count)
+{
+	struct key_standing standing = { .is_approver = false };
+	struct key_forms forms;
+	if (!pki_key_get_forms(key, &forms))
+		return standing;
+
+	struct bytes hash = { forms.hashes[0], SHA256_SIZE };
+	standing.is_approver = approver_find(approvals, hash) != NULL;
+	if (standing.is_approver && approvals->has_routine_renewal)
+		return standing;
+
+	for (size_t i = 0; i < approvals->n_acts; i++) {
+		const Craton__Act *act = approvals->acts[i];
+		bool is_finished = member_count && act->n_done_by >= member_count;
+		bool has_asked = bytes_equal(bytes_of_field(act->asker->key), hash);
+		if (!is_finished && (has_asked || (standing.is_approver && has_voted(act, hash))))
+			standing.act_at_stake = act->id;
+	}
+	return standing;
+}
+
+enum err approver_check_key(struct admin *admin, EVP_PKEY *key, size_t member_count,
+                            struct key_standing *out, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	*out = (struct key_standing){ .is_approver = false };
+	enum err err = approvals_fetch(admin, &reply, complaint);
 	if (err == ERR_OK)
-		printf("%s is no approver any more. That has revoked no certificate; `craton "
-		       "certificate revoke` does.\n",
-		       options->operand);
+		*out = find_standing(reply->approvals, key, member_count);
+	reply_free(reply);
+
+	/* An earlier release has no approvers. */
+	return admin->codes.is_unknown_request ? ERR_OK : err;
+}
+
+enum err approver_check_timer(struct admin *admin, struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	struct certificate_summary own;
+	if (!certificate_summarise_own(admin->tls, &own))
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	enum err err = approvals_fetch(admin, &reply, complaint);
+	if (err == ERR_OK &&
+	    !approver_find(reply->approvals, (struct bytes){ own.forms.hashes[0], SHA256_SIZE }))
+		err = complain(complaint, ERR_NOT_FOUND,
+		               "%s is an administrator's file, and its key is not an approver's; "
+		               "use `craton certificate renew`, or name a client's file with -c",
+		               admin->config.file);
+	else if (err == ERR_OK && !reply->approvals->has_routine_renewal)
+		err = complain(complaint, ERR_NOT_FOUND,
+		               "the cluster does not renew approvers yet: upgrade every node, then "
+		               "run `craton cluster upgrade`");
+
+	reply_free(reply);
 	return err;
 }
 
 /* ---- new keys */
+
+enum err approver_hand_over(struct admin *admin, const pki_certificates *successor,
+                            struct complaint *complaint)
+{
+	struct certificate_summary present, next;
+	if (!certificate_summarise_own(admin->tls, &present) ||
+	    !certificate_summarise(sk_X509_value(successor, 0), &next))
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	enum err err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_RENEW, "", successor,
+	                           complaint);
+	if (err != ERR_OK || key_forms_match(&present.forms, &next.forms))
+		return err;
+
+	fflush(stdout);
+	fprintf(stderr,
+	        "craton: the vote of %s has moved to the new key %.16s. The key %.16s has lost it, "
+	        "and so has every earlier copy of %s, in a backup or on another machine; replace "
+	        "those copies\n",
+	        present.identity, hex_format(next.forms.hashes[0], SHA256_SIZE).text,
+	        hex_format(present.forms.hashes[0], SHA256_SIZE).text, admin->config.key_file);
+	return ERR_OK;
+}
+
+/* A script gets only the warning, because it goes on to replace the files. */
+static enum err confirm_loss(uint32_t act, struct complaint *complaint)
+{
+	fprintf(stderr,
+	        "craton: warning: until `craton cluster upgrade` has finished the upgrade, a new "
+	        "key cancels your waiting acts and your votes, such as for act %" PRIu32 "\n",
+	        act);
+	if (!isatty(STDIN_FILENO))
+		return ERR_OK;
+	return prompt_yes("Move the vote now? (yes/no)", complaint);
+}
+
+/* A cluster that would cancel an act is told of a certificate for the same key by its record. */
+static enum err renew_approver(struct admin *admin, const pki_certificates *chain,
+                               struct complaint *complaint)
+{
+	struct tls_credentials own;
+	struct key_standing standing = { .is_approver = false };
+	enum err err;
+	if (tls_get_credentials(admin->tls, &own))
+		err = approver_check_key(admin, own.key, 0, &standing, complaint);
+	else
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	bool keeps_key = err == ERR_OK && pki_chain_has_key(chain, own.key);
+	tls_release_credentials(&own);
+
+	bool would_cancel = standing.is_approver && standing.act_at_stake;
+	if (would_cancel && keeps_key)
+		return records_add(admin, chain, complaint);
+	if (would_cancel)
+		err = confirm_loss(standing.act_at_stake, complaint);
+	return err == ERR_OK ? approver_hand_over(admin, chain, complaint) : err;
+}
 
 /* Only its key shows that the certificate is the approver's own: the authority can issue this name
  * to any key. */
@@ -181,8 +387,9 @@ ADMIN_COMMAND(approver_renew_run)(struct admin *admin, const struct options *opt
 	                                     complaint);
 	if (err == ERR_OK)
 		err = check_successor(admin, options, chain, complaint);
-	if (err == ERR_OK && (err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_RENEW, "",
-	                                        sk_X509_value(chain, 0), complaint)) == ERR_OK)
+	if (err == ERR_OK)
+		err = renew_approver(admin, chain, complaint);
+	if (err == ERR_OK)
 		records_put_json(json_result(), sk_X509_value(chain, 0));
 	if (err == ERR_OK)
 		printf("From now on only the new key votes. Put the new files in place of %s and "
@@ -190,38 +397,6 @@ ADMIN_COMMAND(approver_renew_run)(struct admin *admin, const struct options *opt
 		       admin->config.certificate_file, admin->config.key_file);
 	pki_certificates_free(chain);
 	return err;
-}
-
-static bool has_vote(const Craton__Approvals *approvals, EVP_PKEY *key)
-{
-	X509_PUBKEY *info = NULL;
-	uint8_t written[SHA256_SIZE];
-	struct key_forms forms;
-	bool is_hashed = X509_PUBKEY_set(&info, key) && key_forms_hash(info, written, &forms);
-	X509_PUBKEY_free(info);
-	return is_hashed &&
-	       approver_find(approvals, (struct bytes){ forms.hashes[0], SHA256_SIZE });
-}
-
-enum err approver_check_key(struct admin *admin, EVP_PKEY *key, bool *is_approver,
-                            struct complaint *complaint)
-{
-	Craton__Reply *reply = NULL;
-	enum err err = approvals_fetch(admin, &reply, complaint);
-	*is_approver = err == ERR_OK && has_vote(reply->approvals, key);
-	reply_free(reply);
-	/* an earlier release has no approvers */
-	return admin->codes.is_unknown_request ? ERR_OK : err;
-}
-
-enum err approver_hand_over(struct admin *admin, EVP_PKEY *present, const X509 *successor,
-                            struct complaint *complaint)
-{
-	bool is_approver;
-	enum err err = approver_check_key(admin, present, &is_approver, complaint);
-	return is_approver ? send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_RENEW, "",
-	                                 successor, complaint)
-	                   : err;
 }
 
 static bool is_own_key(const struct issuance *issuance, const EVP_PKEY *key)
@@ -259,12 +434,19 @@ void approver_keep_key(struct issuance *issuance, enum err cluster_err)
 	                                     : cluster_err;
 	bool has_key = issuance->output.form == OUTPUT_FOLDER && options->force &&
 	               pki_key_load(path.text, NULL, &key, NULL) == ERR_OK;
-	if (has_key && (err == ERR_OK ? has_vote(reply->approvals, key)
-	                              : err != ERR_REFUSED && is_own_key(issuance, key))) {
+
+	struct key_standing standing = { .is_approver = false };
+	if (has_key && err == ERR_OK)
+		standing = find_standing(reply->approvals, key, 0);
+	else if (has_key)
+		standing.is_approver = err != ERR_REFUSED && is_own_key(issuance, key);
+
+	if (standing.is_approver || standing.act_at_stake) {
 		fprintf(stderr,
-		        "craton: the key %s stays, because it may be an approver's; `craton "
-		        "certificate renew` replaces it\n",
-		        path.text);
+		        "craton: the key %s stays, because %s; `craton certificate renew` replaces "
+		        "it\n",
+		        path.text,
+		        standing.is_approver ? "it may be an approver's" : "its act waits");
 		issuance->key = key;
 		key = NULL;
 	} else if (err == ERR_OK) {

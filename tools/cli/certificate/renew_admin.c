@@ -13,6 +13,7 @@ struct admin_job {
 	struct renew_job *job;
 	const struct client_config *config;
 	const struct identity *identity;
+	struct key_standing standing; /* of the present key */
 	char next_file[PATH_MAX];
 	EVP_PKEY *key;
 	pki_certificates *chain;
@@ -39,19 +40,20 @@ static enum err prepare_next_key(struct admin_job *task, struct complaint *compl
 	return err == ERR_OK ? pki_key_save(task->key, task->next_file, complaint) : err;
 }
 
-/* Saves the request with --output, and else has it signed. A timer leaves an approver's key as it
- * is, and task->key NULL: the vote would move to a key that no copy of the folder has. */
+/* Saves the request with --output, and else has it signed. The key stays, and task->key is NULL, if
+ * a waiting act depends on it. A timer also leaves an approver's key as it is: the vote would move
+ * to a key that no copy of the folder has. */
 static enum err make_request(struct admin_job *task, struct complaint *complaint)
 {
 	struct buf request;
 	buf_init(&request, PKI_CSR_SIZE_MAX);
-	bool keeps_key = false;
-	enum err err = task->job->options->due
-	                       ? approver_check_key(task->job->view.admin, task->job->view.own.key,
-	                                            &keeps_key, complaint)
-	                       : ERR_OK;
-	if (err == ERR_OK && !keeps_key)
-		err = prepare_next_key(task, complaint);
+	if (task->standing.act_at_stake)
+		fprintf(stderr, "craton: admin:%s keeps its key, because act %u depends on it\n",
+		        task->identity->name, task->standing.act_at_stake);
+
+	bool keeps_key = task->standing.act_at_stake ||
+	                 (task->job->options->due && task->standing.is_approver);
+	enum err err = keeps_key ? ERR_OK : prepare_next_key(task, complaint);
 	EVP_PKEY *key = keeps_key ? task->job->view.own.key : task->key;
 	if (err == ERR_OK)
 		err = pki_csr_create(key, task->identity, &request, complaint);
@@ -74,6 +76,12 @@ static enum err read_chain(struct admin_job *task, struct complaint *complaint)
 	                                complaint);
 	if (err != ERR_OK || pki_chain_has_key(task->chain, own->key))
 		return err;
+	if (task->standing.act_at_stake)
+		return complain(complaint, ERR_NOT_FOUND,
+		                "act %u depends on its present key; repeat the command when that "
+		                "act is done",
+		                task->standing.act_at_stake);
+
 	if (pki_key_load(task->next_file, NULL, &task->key, NULL) == ERR_OK &&
 	    pki_chain_has_key(task->chain, task->key))
 		return ERR_OK;
@@ -89,9 +97,8 @@ static enum err install_chain(struct admin_job *task, struct complaint *complain
 	                                      task->config->certificate_file, complaint);
 	if (err == ERR_OK)
 		err = records_add(task->job->view.admin, task->chain, complaint);
-	if (err == ERR_OK && task->key)
-		err = approver_hand_over(task->job->view.admin, task->job->view.own.key,
-		                         sk_X509_value(task->chain, 0), complaint);
+	if (err == ERR_OK && task->key && task->standing.is_approver)
+		err = approver_hand_over(task->job->view.admin, task->chain, complaint);
 	if (err == ERR_OK)
 		err = renew_replace_files(task->config->certificate_file, task->config->key_file,
 		                          task->job->view.own.chain, task->chain, task->key,
@@ -106,10 +113,17 @@ static enum err install_chain(struct admin_job *task, struct complaint *complain
 static enum err run_job(struct admin_job *task, struct complaint *complaint)
 {
 	const struct options *options = task->job->options;
+	const struct trust_view *view = &task->job->view;
+	enum err err = approver_check_key(view->admin, view->own.key, view->count, &task->standing,
+	                                  complaint);
+
+	/* Writing a request changes nothing, and --install asks the cluster again. */
 	if (options->output)
 		return make_request(task, complaint);
-	enum err err = options->install ? read_chain(task, complaint)
-	                                : make_request(task, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	err = options->install ? read_chain(task, complaint) : make_request(task, complaint);
 	if (err != ERR_NOT_FOUND)
 		return err == ERR_OK ? install_chain(task, complaint) : err;
 	printf("admin:%s not renewed: %s\n", task->identity->name, complaint->text);
