@@ -37,7 +37,7 @@ store_records_dep = declare_dependency(link_with: store_records_lib,
 store_approval_lib = static_library('store-approval',
   'approval/approvers.c', 'approval/certificate_words.c', 'approval/key_words.c',
   'approval/member_words.c', 'approval/slot_words.c', 'approval/state.c', 'approval/votes.c',
-  'approval/words.c',
+  'approval/member_keys.c', 'approval/words.c',
   dependencies: store_records_dep)
 store_approval_dep = declare_dependency(link_with: store_approval_lib,
   dependencies: store_records_dep)
