@@ -1,0 +1,177 @@
+/* The list of checks, and the findings of `craton status` that belong to each. */
+#include "common/base/array.h"
+#include "tools/cli/checkup/checkup_private.h"
+#include <stdarg.h>
+#include <string.h>
+
+#define CHECK_HEALTH "health"
+
+void checkup_add_line(struct checkup *checkup, enum checkup_level level, const char *remedy,
+                      const char *format, ...)
+{
+	char text[2048];
+	va_list arguments;
+	va_start(arguments, format);
+	vsnprintf(text, sizeof text, format, arguments);
+	va_end(arguments);
+
+	if (level >= CHECKUP_UNKNOWN)
+		checkup->is_ready = false;
+	checkup->line_count++;
+	checkup->visit(checkup->context,
+	               &(struct checkup_line){ checkup->check, level, text, remedy });
+}
+
+bool checkup_is_member(const struct view_member *member)
+{
+	return view_belongs(member) && !view_is_removed(member);
+}
+
+bool checkup_require_upkeep(struct checkup *checkup)
+{
+	bool is_complete = true;
+	for (size_t i = 0; i < checkup->view->count; i++) {
+		const struct view_member *member = &checkup->view->members[i];
+		const Craton__Status *status = member->answer.status;
+		if (checkup->facts->upkeep[i] || !checkup_is_member(member))
+			continue;
+
+		is_complete = false;
+		if (status && status->level_known < ROUTINE_RENEWAL_LEVEL)
+			checkup_add_line(checkup, CHECKUP_UNKNOWN, ADVICE_UPGRADE,
+			                 "node %s runs %s, which does not report this",
+			                 member->answer.name, member->version);
+		else
+			checkup_add_line(checkup, CHECKUP_UNKNOWN,
+			                 "`craton status` says how to reach it",
+			                 "node %s could not be asked", member->answer.name);
+	}
+	return is_complete;
+}
+
+struct status_words checkup_format_age(const struct checkup *checkup, int64_t then_ms)
+{
+	int64_t wall_ms = checkup->view->wall_ms;
+	return status_format_age(then_ms >= 0 && then_ms < wall_ms ? wall_ms - then_ms : 0);
+}
+
+/* ---- findings */
+
+struct finding_place {
+	const char *code;
+
+	/* The check that shows the finding, or NULL if a check has words of its own for it. */
+	const char *check;
+
+	enum checkup_level level;
+};
+
+static const struct finding_place finding_places[] = {
+	{ "backup_old", NULL, CHECKUP_ERROR },
+	{ "backup_behind", "backup", CHECKUP_ERROR },
+	{ "spare_missing", "spare", CHECKUP_ERROR },
+	{ "spare_check_due", "spare", CHECKUP_ERROR },
+	{ "spare_in_use", "spare", CHECKUP_WARNING },
+	{ "approvals_ending", "approvers", CHECKUP_ERROR },
+	{ "token_exposes_keys", "protection", CHECKUP_ERROR },
+	{ "token_untested", "protection", CHECKUP_UNKNOWN },
+	{ "few_voters", "redundancy", CHECKUP_ERROR },
+	{ "no_redundancy", "redundancy", CHECKUP_ERROR },
+	{ "link_down", "redundancy", CHECKUP_ERROR },
+	{ "one_token", "redundancy", CHECKUP_ERROR },
+	{ "last_token", "redundancy", CHECKUP_ERROR },
+	{ "last_holder", "redundancy", CHECKUP_ERROR },
+	{ "key_without_holder", "redundancy", CHECKUP_ERROR },
+	{ "calls_on_one_member", "redundancy", CHECKUP_WARNING },
+	{ "renewal_overdue", CHECK_HEALTH, CHECKUP_ERROR },
+	{ "certificate_ageing", CHECK_HEALTH, CHECKUP_WARNING },
+	{ "old_tickets", CHECK_HEALTH, CHECKUP_WARNING },
+	{ "member_outdated", CHECK_HEALTH, CHECKUP_WARNING },
+	{ "upgrade_ready", CHECK_HEALTH, CHECKUP_WARNING },
+};
+
+/* Any other finding is an error of the cluster's health, unless it is a mere note. */
+static struct finding_place place_finding(const struct finding_rule *rule)
+{
+	for (size_t i = 0; i < COUNT(finding_places); i++)
+		if (strcmp(finding_places[i].code, rule->code) == 0)
+			return finding_places[i];
+
+	const char *check = rule->severity == SEVERITY_NOTE ? NULL : CHECK_HEALTH;
+	return (struct finding_place){ rule->code, check, CHECKUP_ERROR };
+}
+
+static void add_finding(void *context, const struct cluster_finding *finding)
+{
+	struct checkup *checkup = context;
+	struct finding_place place = place_finding(finding->rule);
+	if (!place.check || strcmp(place.check, checkup->check) != 0)
+		return;
+
+	bool is_clause = finding->rule->traits & TRAIT_CLAUSE;
+	if (*finding->subject)
+		checkup_add_line(checkup, place.level, finding->remedy, "node %s%s %s",
+		                 finding->subject, is_clause ? ":" : "", finding->text);
+	else
+		checkup_add_line(checkup, place.level, finding->remedy, "%s%s",
+		                 is_clause ? "" : "the cluster ", finding->text);
+}
+
+/* ---- the checks */
+
+static void check_health(struct checkup *checkup)
+{
+	CHECKUP_PASS(checkup, "`craton status` reports no other problem");
+}
+
+struct check_row {
+	const char *name;
+	checkup_check *run;
+
+	/* The lowest level of the cluster's formats at which the facts exist. */
+	uint32_t level;
+};
+
+static const struct check_row check_rows[] = {
+	{ CHECK_HEALTH, check_health, 0 },
+	{ "redundancy", checkup_check_redundancy, VITALS_LEVEL },
+	{ "backup", checkup_check_backup, BACKUP_LEVEL },
+	{ "follower", checkup_check_follower, BACKUP_MARK_LEVEL },
+	{ "spare", checkup_check_spare, SPARE_PASSED_LEVEL },
+	{ "grace", checkup_check_grace, DESTROYED_LEVEL },
+	{ "authority_timer", checkup_check_authority_timer, RENEWALS_LEVEL },
+	{ "client_timers", checkup_check_client_timers, RENEWALS_LEVEL },
+	{ "authority_key", checkup_check_authority_key, 0 },
+	{ "slots", checkup_check_slots, 0 },
+	{ "approvers", checkup_check_approvers, APPROVALS_LEVEL },
+	{ "protection", checkup_check_protection, PROOF_LEVEL },
+};
+
+static void run_check(struct checkup *checkup, const struct check_row *row)
+{
+	const struct cluster_view *view = checkup->view;
+	checkup->check = row->name;
+	checkup->line_count = 0;
+
+	bool is_current = view->facts && view->has_majority;
+	if (is_current || row->run == check_health)
+		status_judge(view, add_finding, checkup);
+
+	if (!is_current)
+		checkup_add_line(checkup, CHECKUP_UNKNOWN,
+		                 "bring back the nodes that `craton status` names",
+		                 "no member with a majority has answered");
+	else if (view->facts->level < row->level)
+		checkup_add_line(checkup, CHECKUP_UNKNOWN, ADVICE_UPGRADE,
+		                 "the cluster still uses formats that do not record this");
+	else
+		row->run(checkup);
+}
+
+bool checkup_judge(const struct checkup_facts *facts, checkup_visitor *visit, void *context)
+{
+	struct checkup checkup = { facts, facts->view, visit, context, .is_ready = true };
+	for (size_t i = 0; i < COUNT(check_rows); i++)
+		run_check(&checkup, &check_rows[i]);
+	return checkup.is_ready;
+}

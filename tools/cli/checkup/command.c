@@ -1,0 +1,154 @@
+/* craton checkup: collects the facts, and prints the lines. */
+#include "common/base/escape.h"
+#include "common/base/host_mark.h"
+#include "common/base/path.h"
+#include "common/pki/authority.h"
+#include "tools/cli/checkup/checkup.h"
+#include "tools/cli/slot/slots.h"
+#include "tools/cli/status.h"
+#include <stdlib.h>
+
+static const char *const level_names[CHECKUP_LEVEL_COUNT] = {
+	[CHECKUP_OK] = "ok",
+	[CHECKUP_WARNING] = "warning",
+	[CHECKUP_UNKNOWN] = "unknown",
+	[CHECKUP_ERROR] = "error",
+};
+
+/* ---- output */
+
+static void print_line(const struct checkup_line *line)
+{
+	char text[8192];
+	escape_controls(text, sizeof text, line->text);
+	printf("%-8s %s: %s\n", line->level == CHECKUP_ERROR ? "ERROR" : level_names[line->level],
+	       line->check, text);
+
+	escape_controls(text, sizeof text, line->remedy);
+	if (*text)
+		printf("%8s %s\n", "->", text);
+}
+
+static void show_line(void *context, const struct checkup_line *line)
+{
+	size_t *counts = context;
+	counts[line->level]++;
+	if (!json_result_is_wanted()) {
+		print_line(line);
+		return;
+	}
+
+	json_t *object = json_append(json_result_list("checks"), json_object());
+	json_put_text(object, "check", line->check);
+	json_put_text(object, "level", level_names[line->level]);
+	json_put_text(object, "text", line->text);
+	json_put_text(object, "remedy", line->remedy);
+}
+
+/* The error has no complaint, because the lines say why. */
+static enum err show_checks(const struct checkup_facts *facts)
+{
+	size_t counts[CHECKUP_LEVEL_COUNT] = { 0 };
+	bool is_ready = checkup_judge(facts, show_line, counts);
+	json_put_bool(json_result(), "ready", is_ready);
+	if (!json_result_is_wanted())
+		printf("\n%s for production. Errors: %zu, unknown: %zu, warnings: %zu.\n",
+		       is_ready ? "Ready" : "Not ready", counts[CHECKUP_ERROR],
+		       counts[CHECKUP_UNKNOWN], counts[CHECKUP_WARNING]);
+	if (is_ready)
+		return ERR_OK;
+
+	json_result_print();
+	return ERR_NOT_YET;
+}
+
+/* ---- facts */
+
+/* The replies that the facts point into. */
+struct checkup_replies {
+	struct member_reply members[MEMBERS_MAX];
+	Craton__Reply *slots;
+};
+
+/* The note of a node on this host is checked at once. */
+static const Craton__Upkeep *take_upkeep(const Craton__Reply *reply)
+{
+	Craton__Upkeep *upkeep = reply ? reply->client_list->upkeep : NULL;
+	if (upkeep && *upkeep->noted_key && upkeep->host == host_mark_machine() &&
+	    path_is_absent(upkeep->noted_key))
+		*upkeep->noted_key = '\0';
+	return upkeep;
+}
+
+static void fetch_replies(struct admin *admin, struct checkup_replies *replies)
+{
+	Craton__ClientListRequest body = CRATON__CLIENT_LIST_REQUEST__INIT;
+	body.wants_upkeep = true;
+	admin_call_all(admin, REQUEST_FOR(client_list, &body), admin->config.connect_ms, true,
+	               replies->members);
+
+	struct complaint ignored = { "" };
+	slots_fetch(admin, &replies->slots, &ignored);
+}
+
+static enum err run_checks(struct admin *admin, const struct cluster_status *status,
+                           const char *local_key, struct complaint *complaint)
+{
+	const struct cluster_view *view = &status->view;
+	const Craton__Upkeep **upkeep = calloc(view->count + 1, sizeof(Craton__Upkeep *));
+	if (!upkeep)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	struct checkup_replies replies = { .slots = NULL };
+	if (view->has_majority)
+		fetch_replies(admin, &replies);
+	for (size_t i = 0; i < status->count; i++)
+		if (view_belongs(&view->members[i]))
+			upkeep[i] = take_upkeep(replies.members[i].reply);
+
+	struct checkup_facts facts = { view, upkeep, .host = host_mark_machine(),
+		                       .local_key = local_key };
+	if (replies.slots && !admin->is_stale)
+		facts.slots = replies.slots->slot_list;
+	enum err err = show_checks(&facts);
+
+	for (size_t i = 0; i < MEMBERS_MAX; i++)
+		reply_free(replies.members[i].reply);
+	reply_free(replies.slots);
+	free(upkeep);
+	return err;
+}
+
+/* `key` stays empty if this host has none. */
+static enum err find_local_key(const struct admin *admin, const struct options *options,
+                               struct path *key, struct complaint *complaint)
+{
+	struct authority_files files;
+	struct complaint cause = { "" };
+	enum err err = authority_find(options->authority, admin->config.file, &files, &cause);
+	if (err != ERR_OK && options->authority)
+		return complain(complaint, err, "%s", cause.text);
+
+	if (err == ERR_OK && !path_is_absent(files.key))
+		*key = path_absolute(files.key);
+	return ERR_OK;
+}
+
+ADMIN_COMMAND(checkup_run)(struct admin *admin, const struct options *options,
+                           struct complaint *complaint)
+{
+	struct path key = { "" };
+	enum err err = find_local_key(admin, options, &key, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct cluster_status status;
+	admin->checks_pin = true;
+	err = cluster_status_fetch_all(admin, &status, complaint);
+	if (err == ERR_OK)
+		err = cluster_status_check_access(admin, &status, complaint);
+	if (err == ERR_OK)
+		err = run_checks(admin, &status, *key.text ? key.text : NULL, complaint);
+	cluster_status_release(&status);
+	return err;
+}

@@ -1,0 +1,236 @@
+/* The checks of the safeguards that the cluster's own records show. Each adds to the findings that
+ * checkup.c has placed under it. */
+#include "common/base/text/quantity.h"
+#include "common/status/approvers.h"
+#include "tools/cli/checkup/checkup_private.h"
+#include <string.h>
+
+/* A follower saves at least once a day. */
+#define FOLLOWER_SILENCE_MS_MAX (26 * HOUR_MS)
+
+/* After this time, a follower counts as switched off on purpose. */
+#define FOLLOWER_RETIRED_MS (30 * DAY_MS)
+
+#define ADVICE_BACKUP \
+	"run `craton backup save FILE`, and set up `systemctl enable --now craton-backup.timer` " \
+	"as in " \
+	"\"Nightly backups\" in recovery.md"
+#define ADVICE_FOLLOWER \
+	"on the host that takes the backups, run `systemctl enable --now craton-backup-follow`; " \
+	"`journalctl -u craton-backup-follow` shows its errors"
+#define ADVICE_GRACE "run `craton cluster set keep-destroyed 7d`"
+#define ADVICE_APPROVER "`craton approver add NAME --certificate FILE`"
+
+/* ---- safeguards against a failure or a loss */
+
+static void check_sole_tokens(struct checkup *checkup)
+{
+	const Craton__Status *status = checkup->view->facts;
+	for (size_t i = 0; i < status->n_tokens; i++) {
+		const Craton__MemberToken *token = status->tokens[i];
+		if (token->n_sole_kinds)
+			checkup_add_line(
+				checkup, CHECKUP_WARNING,
+				"add a node with the same kind of token: `craton member add NAME "
+			        "--address HOST`",
+				"only node %s is known to open keys of type %s, so its failure "
+			        "stops them",
+				token->node,
+				status_join_texts(token->sole_kinds, token->n_sole_kinds, ", ")
+					.text);
+	}
+}
+
+/* The findings count the tokens only beside a witness. */
+void checkup_check_redundancy(struct checkup *checkup)
+{
+	const struct cluster_view *view = checkup->view;
+	if (view->tokens_working >= 2)
+		check_sole_tokens(checkup);
+	else if (!view->witnesses || !view->tokens_working)
+		checkup_add_line(checkup, CHECKUP_ERROR,
+		                 "bring back a token that `craton status` names, or run `craton "
+		                 "member add NAME --address HOST`",
+		                 "%s",
+		                 view->tokens_working
+		                         ? "one token works, so its failure stops all keys"
+		                         : "no token works");
+
+	CHECKUP_PASS(checkup,
+	             "one more failure stops nothing: %zu of %zu voters and %zu of %zu tokens work",
+	             view->voters_working, view->voters, view->tokens_working, view->tokens);
+}
+
+/* Unlike the findings, this also asks for a backup before the first key is made. */
+void checkup_check_backup(struct checkup *checkup)
+{
+	int64_t taken_ms = checkup->view->facts->backup_ms;
+	struct status_words age = checkup_format_age(checkup, taken_ms);
+	if (taken_ms <= 0)
+		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_BACKUP, "no backup was taken yet");
+	else if (taken_ms < checkup->view->wall_ms - STATUS_BACKUP_AGE_S * 1000)
+		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_BACKUP, "the last backup is %s old",
+		                 age.text);
+
+	CHECKUP_PASS(checkup, "the last backup is %s old", age.text);
+}
+
+void checkup_check_follower(struct checkup *checkup)
+{
+	const struct cluster_view *view = checkup->view;
+	int64_t last_ms = view->facts->follower_ms;
+	struct status_words age = checkup_format_age(checkup, last_ms);
+	if (last_ms < view->wall_ms - FOLLOWER_RETIRED_MS)
+		checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_FOLLOWER,
+		                 "no follower runs, so a new key is in no backup until the next "
+		                 "one is taken");
+	else if (last_ms < view->wall_ms - FOLLOWER_SILENCE_MS_MAX || status_is_backup_behind(view))
+		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_FOLLOWER,
+		                 "the follower has stopped saving; it last reported %s ago",
+		                 age.text);
+
+	CHECKUP_PASS(checkup, "the follower last reported %s ago", age.text);
+}
+
+void checkup_check_spare(struct checkup *checkup)
+{
+	const Craton__Status *status = checkup->view->facts;
+	if (checkup->line_count)
+		return;
+
+	for (size_t i = 0; i < status->n_spares; i++)
+		checkup_add_line(checkup, CHECKUP_OK, "", "%s last passed its check on %s",
+		                 status->spares[i]->name,
+		                 status_format_date(status->spares[i]->passed_ms).text);
+}
+
+void checkup_check_grace(struct checkup *checkup)
+{
+	const Craton__GraceStatus *grace = checkup->view->facts->grace;
+	char period[QUANTITY_TEXT_SIZE];
+	if (!grace || !grace->period_ms)
+		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_GRACE,
+		                 "keep-destroyed is off, so a destroyed key cannot be undeleted");
+	else if (grace->next_period_at_ms && !grace->next_period_ms)
+		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_GRACE,
+		                 "keep-destroyed will be off from %s",
+		                 status_format_time(grace->next_period_at_ms).text);
+	else
+		CHECKUP_PASS(checkup, "a destroyed key can be undeleted for %s",
+		             quantity_format(QUANTITY_DURATION, grace->period_ms, period));
+}
+
+/* ---- safeguards against misuse */
+
+/* The command names the slot by its id, because a label can be any text. */
+void checkup_check_slots(struct checkup *checkup)
+{
+	const Craton__SlotListReply *slots = checkup->facts->slots;
+	if (!slots) {
+		checkup_add_line(checkup, CHECKUP_UNKNOWN, "`craton slot list` says why",
+		                 "the current list of slots could not be read");
+		return;
+	}
+
+	for (size_t i = 0; i < slots->n_list; i++) {
+		const Craton__SlotInfo *slot = slots->list[i];
+		if (slot->n_allowed)
+			continue;
+
+		char remedy[200];
+		snprintf(remedy, sizeof remedy,
+		         "run `craton slot access %u --allow client:NAME`, with one --allow for "
+		         "each of its clients in `craton client list`",
+		         slot->slot);
+		checkup_add_line(checkup, CHECKUP_ERROR, remedy,
+		                 "slot %u (%s) is open to every client, with all rights",
+		                 slot->slot, slot->label);
+	}
+	CHECKUP_PASS(checkup, "no slot is open to every client");
+}
+
+static void check_votes(struct checkup *checkup, const Craton__Approvals *approvals)
+{
+	size_t usable = approvers_count_usable(approvals);
+	if (usable < approvals->required)
+		checkup_add_line(
+			checkup, CHECKUP_ERROR,
+			"renew an expired approver with `craton certificate issue admin:NAME --csr "
+		        "FILE`, or see \"If approvers' keys are lost\" in access.md",
+			"no act can be approved: %u votes are needed, and %zu of %zu approvers can "
+		        "vote",
+			approvals->required, usable, approvals->n_approvers);
+	else if (usable == approvals->required)
+		checkup_add_line(
+			checkup, CHECKUP_ERROR, "add a further one with " ADVICE_APPROVER,
+			"all %zu usable approvers must vote, so one lost key blocks every act",
+			usable);
+	else if (checkup->view->facts->level_known < ROUTINE_RENEWAL_LEVEL)
+		checkup_add_line(
+			checkup, CHECKUP_UNKNOWN, ADVICE_UPGRADE,
+			"the leader's release does not tell whether an approver has expired");
+
+	for (size_t i = 0; i < approvals->n_approvers; i++) {
+		const Craton__Approver *approver = approvals->approvers[i];
+		if (!approver_is_usable(approver))
+			checkup_add_line(
+				checkup, CHECKUP_WARNING,
+				"renew its certificate with `craton certificate issue admin:NAME "
+			        "--csr FILE`, or run `craton approver remove NAME`",
+				"approver %s cannot vote: %s", approver->name,
+				approver_name_state(approver));
+	}
+	CHECKUP_PASS(checkup, "%zu approvers can vote, and %u votes are needed", usable,
+	             approvals->required);
+}
+
+void checkup_check_approvers(struct checkup *checkup)
+{
+	const Craton__Approvals *approvals = checkup->view->facts->approvals;
+	if (!status_are_approvals_well_formed(approvals))
+		checkup_add_line(checkup, CHECKUP_UNKNOWN, "`craton approver list` says why",
+		                 "the list of approvers could not be read");
+	else if (!approvals->required)
+		checkup_add_line(
+			checkup, CHECKUP_WARNING,
+			"run " ADVICE_APPROVER
+			" for three administrators, then `craton cluster set approvals 2`",
+			"approvals are off, so one administrator alone can make any change");
+	else
+		check_votes(checkup, approvals);
+}
+
+/* A lower level is only a warning, because some tokens reach no other, and the operator had to
+ * accept it. */
+static void check_token_level(struct checkup *checkup, const struct view_member *member)
+{
+	const char *level = view_find_protection(checkup->view, member);
+	const char *name = member->answer.name;
+	if (strcmp(level, "user") == 0)
+		checkup_add_line(checkup, CHECKUP_WARNING,
+		                 "`cratond -c FILE domain check` on its host shows what the token "
+		                 "lacks; see \"Protection levels\" in security.md",
+		                 "the token of node %s has the level user, so root on its host can "
+		                 "read every key",
+		                 name);
+	else if (strcmp(level, "adopted") == 0)
+		checkup_add_line(checkup, CHECKUP_WARNING,
+		                 "review them with `cratond -c FILE domain check` on its host",
+		                 "the token of node %s has the level adopted, so its keys are as "
+		                 "safe as the attributes that you set",
+		                 name);
+	else if (strcmp(level, "trusted") != 0 || !member->is_running)
+		checkup_add_line(checkup, CHECKUP_UNKNOWN,
+		                 "`cratond -c FILE domain show` on its host shows it",
+		                 "node %s does not report its token's protection", name);
+}
+
+void checkup_check_protection(struct checkup *checkup)
+{
+	for (size_t i = 0; i < checkup->view->count; i++) {
+		const struct view_member *member = &checkup->view->members[i];
+		if (checkup_is_member(member) && !member->is_witness)
+			check_token_level(checkup, member);
+	}
+	CHECKUP_PASS(checkup, "all tokens have the level trusted");
+}
