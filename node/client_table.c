@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define FILE_NAME "clients"
-#define FILE_SIZE_MAX (CLIENT_TABLE_MAX * 512)
+#define FILE_SIZE_MAX ((CLIENT_TABLE_MAX + SIGHTINGS_MAX) * 512)
 #define SAVE_PAUSE_MS 2000      /* the least time between two writes */
 #define SAVE_INTERVAL_MS 60000  /* for changed times */
 #define SAVE_OPEN_MS 3600000    /* for connections that merely stay open */
@@ -30,6 +30,7 @@ struct client_entry {
 struct client_table {
 	char *path;
 	struct routine *routine;
+	struct sightings *sightings;
 	/* used only by the table's thread */
 	deadline_ms pause_end, open_due;
 	struct reminder failure;
@@ -39,6 +40,11 @@ struct client_table {
 	size_t connections, count;
 	struct client_entry entries[CLIENT_TABLE_MAX];
 };
+
+struct sightings *client_table_get_sightings(struct client_table *table)
+{
+	return table ? table->sightings : NULL;
+}
 
 /* Entries */
 
@@ -222,6 +228,7 @@ bool client_table_parse(struct client_table *table, struct bytes file)
 		restore_entry_locked(table, list->clients[i]);
 	pthread_mutex_unlock(&table->lock);
 
+	sightings_import(table->sightings, list->upkeep);
 	craton__client_list_reply__free_unpacked(list, NULL);
 	return true;
 }
@@ -252,7 +259,8 @@ static enum err write_file(struct client_table *table)
 		return ERR_NO_MEMORY;
 
 	enum err err = ERR_NO_MEMORY;
-	if (client_table_list(table, list) && wire_pack(&list->base, &packed))
+	list->upkeep = sightings_export(table->sightings);
+	if (list->upkeep && client_table_list(table, list) && wire_pack(&list->base, &packed))
 		err = file_write(table->path, packed.data, packed.len, 0600);
 	if (err != ERR_OK && reminder_is_due(&table->failure, err_name(err)))
 		log_warn("node", "client history not saved file=\"%s\" reason=\"%s\"", table->path,
@@ -266,7 +274,8 @@ static enum err write_file(struct client_table *table)
 static void save_changes(struct client_table *table)
 {
 	pthread_mutex_lock(&table->lock);
-	bool is_due = table->is_changed || (table->connections && deadline_passed(table->open_due));
+	bool is_due = sightings_take_change(table->sightings) || table->is_changed ||
+	              (table->connections && deadline_passed(table->open_due));
 	table->is_changed = false;
 	pthread_mutex_unlock(&table->lock);
 	if (!is_due)
@@ -301,7 +310,8 @@ struct client_table *client_table_create(const char *state_folder)
 	pthread_mutex_init(&table->lock, NULL);
 	table->path = file_path(state_folder, FILE_NAME);
 	table->routine = routine_create("clients", run_turn, table);
-	if (table->path && table->routine)
+	table->sightings = sightings_create(table->routine);
+	if (table->path && table->routine && table->sightings)
 		return table;
 
 	client_table_destroy(table);
@@ -326,6 +336,7 @@ void client_table_destroy(struct client_table *table)
 	routine_destroy(table->routine);
 	save_changes(table);
 
+	sightings_destroy(table->sightings);
 	pthread_mutex_destroy(&table->lock);
 	free(table->path);
 	free(table);

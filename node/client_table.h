@@ -8,6 +8,7 @@
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/wire/transport/peer_certificate.h"
+#include "node/sightings.h"
 
 /* The largest number of clients in the table. A further client replaces the one that has been
  * disconnected for the longest time. */
@@ -26,6 +27,9 @@ bool client_table_start(struct client_table *table);
 /* Stops the thread, saves the last changes and frees the table. All client connections must have
  * ended before. */
 void client_table_destroy(struct client_table *table);
+
+/* Returns the sightings of certificates, which are saved and freed with the table. */
+struct sightings *client_table_get_sightings(struct client_table *table);
 
 /* Records a connection that the node has accepted from `origin`. Returns the client's entry, which
  * the connection later passes to client_table_disconnect. Returns NULL if the certificate is not a

@@ -8,8 +8,7 @@
 
 #define HOUR_MS (INT64_C(3600) * 1000)
 #define DAY_MS (24 * HOUR_MS)
-#define BACKUP_AGE_MS_MAX (8 * DAY_MS)  /* weekly backups need no reminder */
-#define CHECK_AGE_MS_MAX (400 * DAY_MS) /* nor do yearly checks of a spare token */
+#define CHECK_AGE_MS_MAX (400 * DAY_MS) /* yearly checks of a spare token stay below it */
 #define LAG_MS_MAX (2 * DAY_MS) /* for a change in no backup: nightly backups stay below it */
 #define FOLLOW_LAG_MS_MAX (HOUR_MS / 6) /* the same with `craton backup follow` */
 /* after its last audit record; it has one at least each day */
@@ -98,7 +97,8 @@ int64_t status_measure_backup_age_ms(const struct cluster_view *view)
 bool status_is_backup_due(const struct cluster_view *view)
 {
 	return view->facts->objects &&
-	       (!view->facts->backup_ms || status_measure_backup_age_ms(view) > BACKUP_AGE_MS_MAX);
+	       (!view->facts->backup_ms ||
+	        status_measure_backup_age_ms(view) > STATUS_BACKUP_AGE_S * 1000);
 }
 
 int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_ms)

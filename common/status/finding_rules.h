@@ -24,10 +24,11 @@ RULE(FINDING_REMOVED, "member_removed", WARNING, OUT | TRAIT_NOT_DEV,
 	"take [member $N] out of $F")
 RULE(FINDING_REVOKED, "member_revoked", WARNING, OUT | TRAIT_CLAUSE,
 	"its certificate is revoked, so the other nodes refuse it",
-	"run `craton member remove $N`. Its host can then join as a new member")
+	"run `craton member replace $N`, or give it up with `craton member remove $N`")
 RULE(FINDING_UNREACHABLE, "member_unreachable", WARNING, OUT | TRAIT_NOT_DEV,
 	"is unreachable",
-	"$C. If it runs, check the network, the clocks and the certificates")
+	"$C. If it runs, check the network, the clocks and the certificates. If it is lost for "
+	"good, run `craton member replace $N`")
 RULE(FINDING_UNHEARD, "member_unreachable", WARNING, OUT,
 	"runs, but cannot reach node $1 at $2",
 	ADVICE_REACH("$1"))
@@ -151,7 +152,8 @@ RULE(FINDING_AUTHORITY_EXPIRING, "certificate_expiring", WARNING, TRAIT_CLAUSE,
 	"change to a new authority, beginning with `craton authority add --planned`")
 RULE(FINDING_CLIENTS_EXPIRED, "client_certificate_expired", WARNING, TRAIT_CLAUSE,
 	"the certificate of $1 expired on $2$3",
-	RENEW_CLIENT ". `craton certificate revoke` ends one that is no longer used")
+	RENEW_CLIENT ". `craton certificate revoke $1/KEY` ends one that is no longer used, "
+	"and the keys that were renewed from it")
 RULE(FINDING_CLIENTS_EXPIRING, "client_certificate_expiring", WARNING, TRAIT_CLAUSE,
 	"the certificate of $1 expires on $2$3",
 	RENEW_CLIENT)
@@ -172,9 +174,10 @@ RULE(FINDING_CLIENTS_OVERDUE, "renewal_overdue", NOTE, TRAIT_CLAUSE,
 	RENEW_TIMERS ". `craton certificate list` shows whether its renewal was requested, or "
 	             "issued")
 RULE(FINDING_RENEWAL_CONTESTED, "renewal_contested", WARNING, TRAIT_CLAUSE,
-	"a key of $1 has asked for two successors, so two hosts have it, or it was stolen",
-	"give each rightful host its own new files with `craton client add` or `craton certificate "
-	"issue`, then run `craton certificate revoke $1/$2`")
+	"a key of $1 has asked for two successors, so two hosts have it, or it was stolen; neither "
+	"is renewed",
+	"choose the rightful hosts, and give each its own new files with `craton client add` or "
+	"`craton certificate issue`; then run `craton certificate revoke $1/$2`")
 RULE(FINDING_RELOAD_FAILED, "reload_failed", WARNING, TRAIT_FAILS,
 	"cannot use its changed TLS files$1",
 	"correct the file, and the node loads it by itself. Until then it uses the earlier files, "
@@ -238,13 +241,15 @@ RULE(FINDING_NONE_SERVES, "no_member_serves", CRITICAL, TRAIT_FAILS | TRAIT_NOT_
 	"bring back any one of the nodes$1")
 RULE(FINDING_LAST_TOKEN, "last_token", WARNING, TRAIT_CLAUSE,
 	"one more token failure stops all keys: 1 of $1 tokens works, and a witness has none",
-	"bring back or replace a missing token before you stop the node with the last one")
+	"bring back a missing token, or run `craton member replace NAME`, before you stop the node "
+	"with the last one")
 RULE(FINDING_ONE_TOKEN, "one_token", NOTE, 0,
 	"has one token, and a witness has none, so one token failure stops all keys",
 	"add a node with a token with `craton member add`")
 RULE(FINDING_NO_REDUNDANCY, "no_redundancy", WARNING, TRAIT_CLAUSE,
 	"the next failure stops all changes: $1 of $2 voters work, and $3 are needed",
-	"bring back or replace the missing voter before you stop another node")
+	"bring back the missing voter, or run `craton member replace NAME`, before you stop "
+	"another node")
 RULE(FINDING_FEW_VOTERS, "few_voters", NOTE, TRAIT_NOT_DEV,
 	"has $1, so the next failure stops all changes",
 	"add nodes with `craton member add` until three vote")
@@ -298,7 +303,7 @@ RULE(FINDING_BACKUP_BEHIND, "backup_behind", WARNING, TRAIT_NOT_DEV | TRAIT_CLAU
 RULE(FINDING_SPARE_MISSING, "spare_missing", NOTE, TRAIT_NOT_DEV,
 	"has no spare token: if the tokens of all nodes are lost, so is every key, backups "
 	"included",
-	"see \"A spare token\" in recovery.md")
+	"run `craton spare create NAME --dir DIR`; see \"A spare token\" in recovery.md")
 RULE(FINDING_SPARE_IN_USE, "spare_in_use", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"token $1 is spare no longer, node $2 uses it",
 	"run `craton spare remove $1`")

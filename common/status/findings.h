@@ -18,6 +18,9 @@
 /* A certificate that expires in fewer seconds than this causes at least a note. */
 #define STATUS_NOTICE_S (90 * STATUS_DAY_S)
 
+/* A backup that is older than this many seconds is too old. Weekly backups stay below it. */
+#define STATUS_BACKUP_AGE_S (8 * STATUS_DAY_S)
+
 enum severity {
 	/* No action is urgent: the operator chose this state, or it is temporary. */
 	SEVERITY_NOTE,
@@ -170,24 +173,7 @@ size_t status_count_odd_tokens(const Craton__Status *facts);
  * contains yet. Returns 0 if there is no such change. */
 int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_ms);
 
-/* ---- Finding the certificates that need renewal. The cluster records the certificates of clients,
- * administrators and backup jobs. These functions are pure. */
-
-/* Returns true if a certificate that is valid for `left_s` more seconds is overdue for renewal.
- * Renewal is due in the last third of the lifetime, and overdue in the last quarter. Returns false
- * if the certificate has expired, or if `lifetime_s` is 0 or less, which means unknown. */
-bool expiry_is_overdue(int64_t left_s, int64_t lifetime_s);
-
-/* Returns true if the recorded certificate `entry` is in the last quarter of its lifetime at
- * `wall_ms`. A certificate is recorded when it is issued, so the lifetime counts from then. */
-bool expiry_is_entry_overdue(const Craton__CertificateInfo *entry, int64_t wall_ms);
-
-/* Reduces list->entries to the certificates that need renewal, sorted by earliest expiry, and frees
- * all other entries.
- *
- * Only the current certificate of each identity (such as "client:web") counts. That is the one
- * recorded last, ignoring revoked certificates and renewed certificates that are not in use yet
- * (list->renewals). It is kept if it is in the last quarter of its lifetime, or has less than
- * STATUS_NOTICE_S left. Certificates of nodes are dropped, because each node itself reports the
- * certificate that it uses. */
-void expiry_keep_due(Craton__CertificateListReply *list, int64_t wall_ms);
+/* Returns true if a change has waited too long to be included in a backup. The limit is 10 minutes
+ * if `craton backup follow` has been active in the last 3 days. Otherwise the limit is 2 days, and
+ * the result is false while status_is_backup_due reports the problem already. */
+bool status_is_backup_behind(const struct cluster_view *view);

@@ -1,5 +1,4 @@
 /* The conditions of the findings about the whole cluster, and summaries of all findings. */
-#include "common/base/crypto/digest.h"
 #include "common/base/text/format.h"
 #include "common/status/call_note.h"
 #include "common/status/render.h"
@@ -61,67 +60,6 @@ static void judge_invitations(const struct judging *judging)
 		if (view->records[i]->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
 			judge_report(judging, FINDING_INVITED, view->records[i]->name,
 			             DETAILS(view->records[i]->address));
-}
-
-/* Certificates that have the same finding, since hundreds may have been issued on one day. */
-struct due_run {
-	enum finding_id id;
-	const char *others;
-	const Craton__CertificateInfo *first;
-	size_t count;
-};
-enum { RUN_EXPIRED, RUN_EXPIRING, RUN_AGEING, RUN_OVERDUE, RUN_COUNT };
-
-static void add_to_run(struct due_run *run, const Craton__CertificateInfo *certificate)
-{
-	if (!run->count++)
-		run->first = certificate;
-}
-
-static void judge_due_certificates(const struct judging *judging, const Craton__Status *facts)
-{
-	struct due_run runs[RUN_COUNT] = {
-		{ FINDING_CLIENTS_EXPIRED, " since", NULL, 0 },
-		{ FINDING_CLIENTS_EXPIRING, " within 14 days", NULL, 0 },
-		{ FINDING_CLIENTS_AGEING, " within 90 days", NULL, 0 },
-		{ FINDING_CLIENTS_OVERDUE, "", NULL, 0 },
-	};
-	int64_t wall_ms = judging->view->wall_ms;
-	for (size_t i = 0; i < facts->n_due_certificates + facts->n_later_certificates; i++) {
-		bool is_soon = i < facts->n_due_certificates;
-		const Craton__CertificateInfo *entry =
-			is_soon ? facts->due_certificates[i]
-				: facts->later_certificates[i - facts->n_due_certificates];
-		if (is_soon || entry->expires_ms < wall_ms + STATUS_NOTICE_S * 1000)
-			add_to_run(&runs[entry->expires_ms <= wall_ms ? RUN_EXPIRED
-			                 : is_soon                    ? RUN_EXPIRING
-			                                              : RUN_AGEING],
-			           entry);
-		if (expiry_is_entry_overdue(entry, wall_ms))
-			add_to_run(&runs[RUN_OVERDUE], entry);
-	}
-	for (const struct due_run *run = runs; run < runs + RUN_COUNT; run++) {
-		char more[96] = "";
-		if (run->count > 1)
-			snprintf(more, sizeof more, ", and %zu more%s (`craton certificate list`)",
-			         run->count - 1, run->others);
-		if (run->count)
-			judge_report(judging, run->id, CLUSTER,
-			             DETAILS(run->first->identity,
-			                     status_format_date(run->first->expires_ms).text,
-			                     more));
-	}
-}
-
-static void judge_contested_keys(const struct judging *judging, const Craton__Status *facts)
-{
-	for (size_t i = 0; i < facts->n_contested_certificates; i++) {
-		const Craton__CertificateInfo *holder = facts->contested_certificates[i];
-		if (holder->key.len == SHA256_SIZE)
-			judge_report(judging, FINDING_RENEWAL_CONTESTED, CLUSTER,
-			             DETAILS(holder->identity,
-			                     hex_format(holder->key.data, SHA256_SIZE).text));
-	}
 }
 
 static void judge_token(const struct judging *judging, const Craton__MemberToken *token)
@@ -235,8 +173,7 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 {
 	judge_unheld_keys(judging);
 	judge_invitations(judging);
-	judge_due_certificates(judging, facts);
-	judge_contested_keys(judging, facts);
+	judge_holders_certificates(judging);
 	judge_tokens(judging, facts);
 	if (status_is_nearly_full(facts))
 		judge_report(judging, FINDING_NEARLY_FULL, CLUSTER,

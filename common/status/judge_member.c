@@ -1,6 +1,7 @@
 /* The conditions of the findings about one member. */
 #include "common/base/array.h"
 #include "common/status/resident.h"
+#include "common/status/expiry.h"
 #include "common/status/status_private.h"
 #include <inttypes.h>
 #include <stdio.h>

@@ -12,6 +12,18 @@ struct date_text status_format_date(int64_t wall_ms);
 /* Formats a wall clock time as a date and time in UTC, such as "2027-01-31 14:05 UTC". */
 struct date_text status_format_time(int64_t wall_ms);
 
+/* A short text that is returned by value, so that the caller frees nothing. */
+struct status_words {
+	char text[FINDING_SUBJECT_SIZE];
+};
+
+/* Returns a duration of `ms` milliseconds as text in one unit, such as "5 min", "3 h" or "9
+ * days". */
+struct status_words status_format_age(int64_t ms);
+
+/* Returns the `count` texts joined by `separator`. A result that is too long is truncated. */
+struct status_words status_join_texts(char *const *texts, size_t count, const char *separator);
+
 /* One sentence, in a struct so that it can be returned by value. */
 struct status_sentence {
 	char text[200];

@@ -2,24 +2,12 @@
  * the status reports about the cluster or a member. The findings, the status text and the JSON
  * output all use these functions, so they apply the same thresholds to the same facts. */
 #pragma once
-#include "common/status/findings.h"
+#include "common/status/render.h"
 
 /* ---- facts.c: formatting and thresholds */
 
-/* A short text that is returned by value, so that the caller frees nothing. */
-struct status_words {
-	char text[FINDING_SUBJECT_SIZE];
-};
-
 /* Returns `number` as decimal text. */
 struct status_words status_format_number(uint64_t number);
-
-/* Returns a duration of `ms` milliseconds as text in one unit, such as "5 min", "3 h" or "9
- * days". */
-struct status_words status_format_age(int64_t ms);
-
-/* Returns the `count` texts joined by `separator`. A result that is too long is truncated. */
-struct status_words status_join_texts(char *const *texts, size_t count, const char *separator);
 
 /* Returns the age of the cluster's latest backup in milliseconds. The result is never negative,
  * even if the clock of the node that took the backup was ahead. */
@@ -28,11 +16,6 @@ int64_t status_measure_backup_age_ms(const struct cluster_view *view);
 /* Returns true if the cluster has objects, and has either no backup or only backups that are more
  * than 8 days old. */
 bool status_is_backup_due(const struct cluster_view *view);
-
-/* Returns true if a change has waited too long to be included in a backup. The limit is 10 minutes
- * if `craton backup follow` has been active in the last 3 days. Otherwise the limit is 2 days, and
- * the result is false while status_is_backup_due reports the problem already. */
-bool status_is_backup_behind(const struct cluster_view *view);
 
 /* Returns true if the directory (the replicated database) has reached 80 % of the size at which new
  * objects are refused. Returns false if that limit is not known. */
@@ -68,6 +51,9 @@ struct judging {
  * for $1, $2 and $3 in the finding's texts. */
 void judge_report(const struct judging *judging, enum finding_id id, const char *subject,
                   const char *const *details);
+
+/* Reports the findings about the certificates of all but nodes. The view must have facts. */
+void judge_holders_certificates(const struct judging *judging);
 
 /* DETAILS and NO_DETAILS build the NULL-terminated list `details` for judge_report. */
 #define DETAILS(...) ((const char *const[]){ __VA_ARGS__, NULL })

@@ -1,5 +1,6 @@
 /* The requests of `craton client`. */
 #include "node/admin/admin_private.h"
+#include "node/admin/upkeep.h"
 #include "node/client_table.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
@@ -10,6 +11,8 @@ CK_RV answer_client_list(struct context *context)
 	Craton__ClientListReply *body = REPLY_BODY(context->reply, CLIENT_LIST, client_list);
 	if (!body)
 		return CKR_HOST_MEMORY;
+	if (context->request->client_list->wants_upkeep)
+		return upkeep_describe(context->node, body) ? CKR_OK : CKR_HOST_MEMORY;
 	return client_table_list(context->node->clients, body) ? CKR_OK : CKR_HOST_MEMORY;
 }
 

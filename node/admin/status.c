@@ -8,6 +8,7 @@
 #include "node/admin/followers.h"
 #include "node/reconcile/gate.h"
 #include "node/admin/settings.h"
+#include "node/admin/upkeep.h"
 #include "node/config/so_pin_guard.h"
 #include "node/pin/pin_watch.h"
 #include "node/request/audit.h"
@@ -17,9 +18,7 @@
 #include "store/approvals.h"
 #include "store/backup_mark.h"
 #include "store/destroyed.h"
-#include "store/certificates.h"
 #include "store/members.h"
-#include "store/renewals.h"
 #include "store/transfer/refounding.h"
 #include "store/size.h"
 #include <stdio.h>
@@ -291,32 +290,6 @@ static bool add_approvals(struct node *node, Craton__Status *body)
 	return true;
 }
 
-/* A command of 0.3.0 takes every due certificate for one with less than 14 days left. */
-static bool add_due_certificates(struct node *node, Craton__Status *body)
-{
-	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	int64_t wall_ms = clock_wall_ms();
-	bool is_done = certificates_read(node->directory, &list) == ERR_OK &&
-	               renewals_read(node->directory, NULL, &list) == ERR_OK;
-	expiry_keep_due(&list, wall_ms);
-	for (size_t i = 0; is_done && i < list.n_entries; i++) {
-		is_done = list.entries[i]->expires_ms < wall_ms + STATUS_EXPIRY_S * 1000
-		                  ? ARRAY_APPEND(body->due_certificates, body->n_due_certificates,
-		                                 list.entries[i])
-		                  : ARRAY_APPEND(body->later_certificates,
-		                                 body->n_later_certificates, list.entries[i]);
-		list.entries[i] = is_done ? NULL : list.entries[i];
-	}
-	for (size_t i = 0; is_done && i < list.n_renewals; i++)
-		if (list.renewals[i]->is_contested &&
-		    (is_done = ARRAY_APPEND(body->contested_certificates,
-		                            body->n_contested_certificates,
-		                            list.renewals[i]->holder)))
-			list.renewals[i]->holder = NULL;
-	certificates_release(&list);
-	return is_done;
-}
-
 /* A witness knows the domain only from the directory, once it has caught up. */
 static bool add_domain(struct node *node, Craton__Status *body)
 {
@@ -343,8 +316,8 @@ static Craton__Status *build_status(struct node *node, const struct consensus_st
 	    add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
 	    trail_describe(node, body) == ERR_OK && add_domain(node, body) &&
 	    tokens_describe(node, body) == ERR_OK && add_space(node, body) &&
-	    members_describe(node, body) && add_due_certificates(node, body) &&
-	    add_grace(node, body) && add_approvals(node, body) &&
+	    members_describe(node, body) && add_grace(node, body) && add_approvals(node, body) &&
+	    upkeep_add_due_certificates(node, body) &&
 	    resident_keys_describe(node, names_keys, body))
 		return body;
 	craton__status__free_unpacked(body, NULL);

@@ -248,6 +248,7 @@ static enum err send_reply(struct connection *connection, const Craton__Reply *r
 static Craton__Reply *answer(struct connection *connection, struct client *client,
                              const Craton__Request *request)
 {
+	sighting_note_request(client->sighting);
 	pace_begin(&connection->pace);
 	Craton__Reply *reply = dispatch_request(connection->node, client, request);
 	pace_end(&connection->pace, reply);
@@ -524,10 +525,14 @@ static enum err be_greeted(struct connection *connection, struct client *client,
 		snprintf(client->program, sizeof client->program, "%s", request->hello->program);
 		log_debug("node", "client connected client=%s origin=%s program=\"%s\"",
 		          client->name, client->origin, client->program);
-		if (client->certificate)
-			client->entry = client_table_connect(connection->node->clients,
-			                                     &client->certificate->summary,
-			                                     request->hello, client->origin);
+	}
+	if (err == ERR_OK && client->certificate) {
+		struct client_table *table = connection->node->clients;
+		client->entry = client_table_connect(table, &client->certificate->summary,
+		                                     request->hello, client->origin);
+		client->sighting = sightings_connect(client_table_get_sightings(table),
+		                                     client->certificate,
+		                                     request->hello->installation, client->origin);
 	}
 
 	request_free(request);
@@ -680,6 +685,8 @@ void connection_run(struct connection *connection)
 	enum err err = serve(connection, &client);
 
 	client_table_disconnect(connection->node->clients, client.entry);
+	sightings_disconnect(client_table_get_sightings(connection->node->clients),
+	                     client.sighting);
 	count_end_connection(connection->node, &client);
 	crypt_give_up(connection->node, &client);
 	release_memory(connection);

@@ -39,6 +39,7 @@ foreach name, part : {
   'cli-key': [cli_key_lib, cli_key_deps],
   'cli-resident': [cli_resident_lib, cli_resident_deps],
   'cli-doctor': [cli_doctor_lib, cli_doctor_deps],
+  'cli-checkup': [cli_checkup_lib, cli_checkup_deps],
   'cli-dev': [cli_dev_lib, cli_dev_deps],
   'cli-debug': [cli_debug_lib, cli_debug_deps],
 }

@@ -81,6 +81,12 @@ const struct option_text command_option_texts[] = {
 	ROW(status_run, ANY_VIEW, "status", NULL, "conf", \
 	    "show each member's role, state and log position", \
 	    "Exits with 1, and says why, unless every member in craton.conf is serving.") \
+	ROW(checkup_run, ANY_VIEW, "checkup", NULL, "authority conf", \
+	    "tell whether the cluster is ready for production", \
+	    "Checks redundancy, backups, the spare token, the grace period, renewal timers, " \
+	    "the authority's key, open slots,\n" \
+	    "approvers and the protection level, and says what to do. Exits with 1 if a check " \
+	    "fails or is unknown; warnings do not count.") \
 	ROW(doctor_run, PLAIN, "doctor", NULL, "conf login pin-file", \
 	    "find out why an application cannot use its slot", \
 	    "Run it as the application's user, with the application's CRATON_CONF. It checks " \

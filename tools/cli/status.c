@@ -131,8 +131,8 @@ static void print_text(const struct cluster_view *view)
 
 /* A certificate that may not read the status learns nothing about the nodes, so no table is
  * shown. */
-static enum err check_certificate(struct admin *admin, const struct cluster_status *status,
-                                  struct complaint *complaint)
+enum err cluster_status_check_access(struct admin *admin, const struct cluster_status *status,
+                                     struct complaint *complaint)
 {
 	const Craton__Status *facts = status->view.facts;
 	if (facts && !facts->digest.len) /* answer_backup_status in node/admin/status.c */
@@ -154,7 +154,7 @@ ADMIN_COMMAND(status_run)(struct admin *admin, const struct options *options,
 	admin->checks_pin = true;
 	enum err err = cluster_status_fetch_all(admin, &status, complaint);
 	if (err == ERR_OK)
-		err = check_certificate(admin, &status, complaint);
+		err = cluster_status_check_access(admin, &status, complaint);
 	if (err == ERR_OK && options->json)
 		json_print(status_to_json(&status.view));
 	else if (err == ERR_OK)

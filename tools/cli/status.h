@@ -35,6 +35,10 @@ enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out,
 enum err cluster_status_fetch_all(struct admin *admin, struct cluster_status *out,
                                   struct complaint *complaint);
 
+/* Returns ERR_REFUSED if the command's certificate is revoked, or may only take backups. */
+enum err cluster_status_check_access(struct admin *admin, const struct cluster_status *status,
+                                     struct complaint *complaint);
+
 void cluster_status_release(struct cluster_status *status);
 
 /*

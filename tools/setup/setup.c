@@ -7,6 +7,7 @@
 #include "node/daemon/node_id.h"
 #include "tools/setup/setup_private.h"
 #include "store/cluster_setting.h"
+#include "common/pki/authority_note.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -454,8 +455,12 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 		return status;
 	err = setup->options->is_settings_only ? setup_finish(setup) : run_steps(setup, start);
 	if (err == ERR_OK) {
+		authority_note_update(setup->file.text, setup->authority_files.key);
 		print_result(setup);
 		print_disaster_list(setup);
+		if (setup->is_founder)
+			printf("\nTo see what is still missing for production:\n    %s checkup\n",
+			       format_craton(setup).text);
 	}
 	return exit_report(err, &setup->complaint);
 }

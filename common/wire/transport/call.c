@@ -129,14 +129,15 @@ enum err call_judge_hello(const Craton__Reply *reply)
 }
 
 /* Builds the first request of a connection. The returned request points to `hello`. */
-static Craton__Request make_greeting(Craton__Hello *hello, const char *program, uint64_t era,
-                                     bool wants_health)
+static Craton__Request make_greeting(const struct channel *channel, Craton__Hello *hello,
+                                     const char *program, uint64_t era, bool wants_health)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;
 	craton__hello__init(hello);
 	hello->protocol = PROTOCOL;
 	hello->program = (char *)(uintptr_t)program;
 	hello->version = (char *)(uintptr_t)CRATON_VERSION;
+	hello->installation = channel_get_installation(channel);
 	hello->era = era;
 	hello->wants_health = wants_health;
 
@@ -148,14 +149,14 @@ static Craton__Request make_greeting(Craton__Hello *hello, const char *program, 
 enum err call_send_hello(struct channel *channel, const char *program, uint64_t era)
 {
 	Craton__Hello hello;
-	Craton__Request request = make_greeting(&hello, program, era, false);
+	Craton__Request request = make_greeting(channel, &hello, program, era, false);
 	return call_send_request(channel, &request);
 }
 
 enum err call_send_hello_for_health(struct channel *channel, const char *program)
 {
 	Craton__Hello hello;
-	Craton__Request request = make_greeting(&hello, program, 0, true);
+	Craton__Request request = make_greeting(channel, &hello, program, 0, true);
 	return call_send_request(channel, &request);
 }
 
@@ -163,7 +164,7 @@ enum err call_hello_for_health(struct channel *channel, const char *program, dea
                                Craton__Reply **out)
 {
 	Craton__Hello hello;
-	Craton__Request request = make_greeting(&hello, program, 0, true);
+	Craton__Request request = make_greeting(channel, &hello, program, 0, true);
 	return exchange(channel, &request, FRAME_SIZE_MAX_EARLY, INT32_MAX, deadline, out);
 }
 
@@ -171,7 +172,7 @@ enum err call_hello_for_reply(struct channel *channel, const char *program, dead
                               Craton__Reply **out)
 {
 	Craton__Hello hello;
-	Craton__Request request = make_greeting(&hello, program, 0, false);
+	Craton__Request request = make_greeting(channel, &hello, program, 0, false);
 	int64_t patience_ms = deadline == DEADLINE_NEVER ? INT32_MAX : deadline_left(deadline);
 
 	enum err err = exchange(channel, &request, FRAME_SIZE_MAX_EARLY, patience_ms, deadline,

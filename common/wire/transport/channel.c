@@ -3,6 +3,7 @@
 #include "common/base/secret.h"
 #include "common/base/wait.h"
 #include "common/wire/transport/descriptors.h"
+#include "common/wire/transport/tls_private.h"
 #include "common/messages/envelope.h"
 #include <endian.h>
 #include <limits.h>
@@ -504,4 +505,9 @@ enum err channel_send_message(struct channel *channel, enum frame_kind kind,
 	struct message_envelope envelope;
 	envelope_init(&envelope, message);
 	return channel_send_envelope(channel, kind, &envelope, deadline);
+}
+
+uint64_t channel_get_installation(const struct channel *channel)
+{
+	return channel->dialled_with ? channel->dialled_with->installation : 0;
 }

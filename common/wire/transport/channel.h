@@ -64,6 +64,10 @@ const struct identity *channel_peer(const struct channel *channel);
 
 int channel_fd(const struct channel *channel);
 
+/* Returns the mark of the TLS files with which this side has connected (common/base/host_mark.h),
+ * or 0 for a Unix socket or an accepted connection. */
+uint64_t channel_get_installation(const struct channel *channel);
+
 /* Returns true if the channel has no unread data and the peer has not closed it, so that a
  * connection pool can reuse it. Only the receiving thread may call this function. */
 bool channel_is_idle(struct channel *channel);

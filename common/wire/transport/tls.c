@@ -1,6 +1,7 @@
 #include "common/wire/transport/tls.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/file.h"
+#include "common/base/host_mark.h"
 #include "common/base/secret.h"
 #include "common/wire/transport/identity.h"
 #include "common/wire/transport/pem.h"
@@ -382,6 +383,7 @@ enum err tls_create_from(const struct tls_source *source, const struct identity 
 		return ERR_NO_MEMORY;
 	}
 	pthread_mutex_init(&l.tls->lock, NULL);
+	l.tls->installation = host_mark_installation(source->certificate_file);
 
 	ERR_set_mark();
 	enum err err = load_all(&l, expected);

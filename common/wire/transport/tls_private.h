@@ -31,6 +31,9 @@ struct tls {
 	/* The identity in this side's own certificate. */
 	struct identity self;
 
+	/* The mark of this host and of the first certificate's folder (common/base/host_mark.h). */
+	uint64_t installation;
+
 	/* An optional callback that runs before each outgoing handshake, and its argument. */
 	void (*connect_hook)(void *context);
 	void *hook_context;

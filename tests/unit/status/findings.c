@@ -116,72 +116,49 @@ static void failed_reload_fails(void)
 	CHECK_BOTH("c:reload_failed!");
 }
 
-static void add_record(Craton__CertificateListReply *list, const char *identity, int64_t age_days,
-                       int64_t left_days, bool is_revoked)
+static Craton__CertificateInfo make_certificate(int64_t age_days, int64_t left_days)
 {
-	Craton__CertificateInfo *entry = malloc(sizeof *entry);
-	CU_ASSERT_PTR_NOT_NULL_FATAL(entry);
-	craton__certificate_info__init(entry);
-	entry->identity = strdup(identity);
-	entry->key = (ProtobufCBinaryData){
-		SHA256_SIZE, memset(malloc(SHA256_SIZE), (int)list->n_entries, SHA256_SIZE)
-	};
-	entry->recorded_ms = NOW_MS - age_days * DAY_MS;
-	entry->expires_ms = NOW_MS + left_days * DAY_MS;
-	entry->revoked_ms = is_revoked;
-	list->entries[list->n_entries++] = entry;
+	static uint8_t key[SHA256_SIZE];
+	Craton__CertificateInfo entry = CRATON__CERTIFICATE_INFO__INIT;
+	entry.identity = TEXT("client:web");
+	entry.key = (ProtobufCBinaryData){ sizeof key, key };
+	entry.recorded_ms = NOW_MS - age_days * DAY_MS;
+	entry.expires_ms = NOW_MS + left_days * DAY_MS;
+	return entry;
 }
 
-static void only_the_last_usable_certificate_of_an_identity_is_due(void)
+static void certificate_has_the_finding_of_its_remaining_time(void)
 {
-	Craton__CertificateInfo *entries[8];
-	Craton__CertificateListReply list = { .entries = entries };
-	add_record(&list, "client:renewed", 0, 90, false);
-	add_record(&list, "client:renewed", 1, 1, false);
-	add_record(&list, "admin:due", 1, 13, false);
-	add_record(&list, "admin:due", 0, 100, true);
-	add_record(&list, "client:revoked", 1, 1, true);
-	add_record(&list, "node:a", 1, 1, false);
-	add_record(&list, "client:expired", 1, -1, false);
-	expiry_keep_due(&list, NOW_MS);
-	CU_ASSERT_EQUAL_FATAL(list.n_entries, 2);
-	CU_ASSERT_STRING_EQUAL(entries[0]->identity, "client:expired");
-	CU_ASSERT_STRING_EQUAL(entries[1]->identity, "admin:due");
+	Craton__CertificateInfo entry = make_certificate(1, 0), *entries[] = { &entry };
 	cluster_reset(3);
-	a->status.due_certificates = entries;
-	a->status.n_due_certificates = 2;
-	CHECK_BOTH("client_certificate_expired client_certificate_expiring");
-	entries[0]->expires_ms = NOW_MS + 1;
-	CHECK_BOTH("client_certificate_expiring");
-	for (size_t i = 0; i < list.n_entries; i++)
-		craton__certificate_info__free_unpacked(entries[i], NULL);
-}
-
-static void certificate_is_overdue_until_its_holder_has_fetched_the_successor(void)
-{
-	Craton__CertificateInfo *entries[8];
-	Craton__Renewal renewal = { .stage = CRATON__RENEWAL_STAGE__RENEWAL_ISSUED },
-			*renewals[] = { &renewal };
-	Craton__CertificateListReply list = { .entries = entries,
-		                              .renewals = renewals,
-		                              .n_renewals = 1 };
-	add_record(&list, "client:overdue", 620, 205, false);
-	add_record(&list, "client:overdue", 1, 824, false);
-	add_record(&list, "client:due", 618, 207, false);
-	add_record(&list, "client:ageing", 1, 89, false);
-	renewal.successor = entries[1];
-	expiry_keep_due(&list, NOW_MS);
-	CU_ASSERT_EQUAL_FATAL(list.n_entries, 2);
-	cluster_reset(3);
-	a->status.later_certificates = entries;
+	a->status.later_certificates = a->status.contested_certificates = entries;
 	a->status.n_later_certificates = 1;
+	CHECK_BOTH("client_certificate_expired");
+	entry = make_certificate(1, 13);
+	CHECK_BOTH("client_certificate_expiring");
+	entry = make_certificate(1, 89);
 	CHECK_BOTH("certificate_ageing");
-	a->status.later_certificates = a->status.contested_certificates = entries + 1;
+	entry = make_certificate(618, 207);
+	CHECK_BOTH("");
+	entry = make_certificate(620, 205);
 	CHECK_BOTH("renewal_overdue");
 	a->status.n_contested_certificates = 1;
 	CHECK_BOTH("renewal_overdue renewal_contested");
-	for (size_t i = 0; i < list.n_entries; i++)
-		craton__certificate_info__free_unpacked(entries[i], NULL);
+}
+
+static void due_certificate_of_any_member_in_contact_is_reported(void)
+{
+	Craton__CertificateInfo entry = make_certificate(1, 1), *entries[] = { &entry };
+	size_t counts[FINDING_ID_COUNT];
+	cluster_reset(3);
+	c->status.due_certificates = entries;
+	c->status.n_due_certificates = 1;
+	status_count_findings(cluster_view_listed(3), counts);
+	CHECK_EQUAL(counts[FINDING_CLIENTS_EXPIRING], 1);
+
+	cluster_isolate(2);
+	status_count_findings(cluster_view_listed(3), counts);
+	CHECK_EQUAL(counts[FINDING_CLIENTS_EXPIRING], 0);
 }
 
 static void member_that_is_down_leaves_no_redundancy(void)
@@ -624,8 +601,8 @@ static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
 
 TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
       SAY(trusted_token_of_an_older_release_is_noted_as_untested), SAY(failed_reload_fails),
-      SAY(only_the_last_usable_certificate_of_an_identity_is_due),
-      SAY(certificate_is_overdue_until_its_holder_has_fetched_the_successor),
+      SAY(certificate_has_the_finding_of_its_remaining_time),
+      SAY(due_certificate_of_any_member_in_contact_is_reported),
       SAY(member_that_is_down_leaves_no_redundancy), SAY(small_healthy_cluster_does_not_fail),
       SAY(unlisted_member_is_judged_by_its_peers),
       SAY(member_that_only_this_host_cannot_reach_fails_only_if_listed),

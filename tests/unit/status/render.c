@@ -95,8 +95,8 @@ static void problems_come_before_facts_and_notes(void)
 		print_lines(false),
 		"c: no answer; check that cratond runs on the host of c\n"
 		"cluster: the next failure stops all changes: 2 of 3 voters work, and 2 are "
-		"needed; bring back or replace the "
-		"missing voter before you stop another node\n"
+		"needed; bring back the missing voter, or run `craton member replace NAME`, "
+		"before you stop another node\n"
 		"cluster: protection level trusted\n" SPARE_LINES
 		"cluster: no backup was taken yet; `craton backup save FILE` takes one\n");
 }

@@ -3,6 +3,7 @@
 #include "tools/cli/credentials/issue_output.h"
 #include "tools/cli/certificate/renew_private.h"
 #include "tools/admin/learned_members.h"
+#include "common/pki/authority_note.h"
 #include "common/pki/renewal_request.h"
 #include <fcntl.h>
 #include <glob.h>
@@ -84,6 +85,9 @@ static enum err renew_found_file(const char *file, const struct options *options
 
 static enum err renew_system(const struct options *options, struct complaint *complaint)
 {
+	/* This is the only job that root runs regularly on a node's host. */
+	authority_note_update_all();
+
 	glob_t found = { .gl_pathc = 0 };
 	size_t renewable = 0, failed = 0;
 	glob(SYSTEM_FOLDER "/{,*/}{craton,backup,auditor}.conf", GLOB_BRACE, NULL, &found);

@@ -5,6 +5,7 @@
 #include "tools/cli/certificate/issue.h"
 #include "tools/cli/credentials/records.h"
 #include "tools/cli/certificate/renew_private.h"
+#include "tools/cli/certificate/timer_report.h"
 #include "common/pki/csr.h"
 #include "common/status/render.h"
 #include "common/wire/transport/tls_trust.h"
@@ -302,6 +303,9 @@ static enum err renew_due(struct renew_job *job, struct complaint *complaint)
 		return err;
 	if (of_requests != ERR_OK)
 		return complain(complaint, of_requests, "%s", cause.text);
+
+	if (job->is_ready && !job->options->operand)
+		timer_report_authority(job->view.admin, job->view.folder.key);
 	return renew_require_ready(job->options, job->is_ready, complaint);
 }
 

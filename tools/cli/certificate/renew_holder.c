@@ -3,6 +3,7 @@
 #include "common/base/file.h"
 #include "tools/cli/credentials/records.h"
 #include "tools/cli/certificate/renew_private.h"
+#include "tools/cli/certificate/timer_report.h"
 #include "common/pki/renewal_request.h"
 #include "common/status/render.h"
 #include "common/messages/bytes.h"
@@ -278,6 +279,8 @@ enum err renew_holder(struct admin *admin, const struct options *options,
 	                       : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
 		err = run_holder(&holder);
+	if (err == ERR_OK && holder.is_ready)
+		timer_report_holder(admin);
 	if (err == ERR_OK)
 		err = renew_require_ready(options, holder.is_ready, complaint);
 
