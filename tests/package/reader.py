@@ -13,7 +13,7 @@ from terminal import Terminal
 
 PIN, SO_PIN, NEW_PIN = "123456", "87654321", "24681357"
 WAITS_FOR_ADMINISTRATOR = re.compile(r"\bcratond .*\b(join|domain enroll(?! --from))\b")
-ADMITS = re.compile(r"craton member (?:add|admit) (\w+)")
+ADMITS = re.compile(r"craton member (?:add|admit|replace) (\w+)")
 # The pages must work with the strictest umask. Exported variables and the current folder last from command to command.
 BEFORE = 'umask 077; scp() { local to=/run/outbox/${!#}; mkdir -p "$to" && cp -r "${@:1:$#-1}" "$to"; }\n'
 AFTER = '\nstatus=$?; { export -p; echo "cd $PWD"; } >~/.shell; exit $status'

@@ -4,6 +4,7 @@
 #include "tools/commands/commands_private.h"
 #include "common/base/crypto/join_code.h"
 #include "common/base/log/log.h"
+#include "common/base/text/format.h"
 #include "tools/commands/detach.h"
 #include "node/config/config_private.h"
 #include "node/config/service_user.h"
@@ -116,9 +117,11 @@ static enum err show_code(struct join *join)
 	fprintf(stderr,
 	        "On the administrator's machine, run this with the address at which the other "
 	        "nodes reach this host:\n\n"
-	        "    craton member add %s --address %s\n\nIt asks for this code, which is secret "
-	        "and valid while this command waits:\n\n",
-	        join->config->name, address);
+	        "    craton member add %s --address %s\n\n"
+	        "If this host takes the place of a dead member of that name, run instead:\n\n"
+	        "    craton member replace %s --address %s\n\n"
+	        "It asks for this code, which is secret and valid while this command waits:\n\n",
+	        join->config->name, address, join->config->name, address);
 	join_code_format(join->applicant.code, code);
 	int size = snprintf(line, sizeof line,
 	                    json_result_is_wanted() ? "{\"code\":\"%s\"}\n" : "%s\n", code);
@@ -133,6 +136,8 @@ static enum err show_code(struct join *join)
 		        "cratond: for approvers, if the cluster has any: transport key SHA-256 "
 		        "%s\n",
 		        fingerprint);
+	fprintf(stderr, "cratond: for approvers, if the cluster has any: TLS key SHA-256 %s\n",
+	        hex_format(join->applicant.tls_key_hash, SHA256_SIZE).text);
 	detach_show_wait(join->link, "waiting for a call of the cluster");
 	return is_shown
 	               ? ERR_OK
@@ -151,7 +156,8 @@ static void show_fingerprint(struct join *join)
 	snprintf(text, sizeof text,
 	         "waiting for a call of the cluster. On the administrator's machine: craton member "
 	         "add %s --address "
-	         "HOST:PORT, where HOST:PORT is where the other nodes reach [raft] listen = %s",
+	         "HOST:PORT, where HOST:PORT is where the other nodes reach [raft] listen = %s. "
+	         "For a dead member of that name, use `member replace` in place of `member add`",
 	         join->config->name, join->config->raft_listen_text);
 	detach_show_wait(join->link, text);
 }
@@ -242,7 +248,8 @@ static int run_child(void *context, struct detach_link *link)
 		err = become_member(join);
 	else if (err == ERR_OK && config->has_joined)
 		fprintf(stderr,
-		        "%s was enrolled before, and needs no code. If `craton member add %s` has "
+		        "%s was enrolled before, and needs no code. If `craton member add %s` or "
+		        "`member replace` has "
 		        "not finished, repeat it.\n",
 		        config->name, config->name);
 	if (err == ERR_OK && !takeover_redirect_output(config))

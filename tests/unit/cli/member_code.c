@@ -184,7 +184,7 @@ static void member_whose_host_shows_a_code_must_be_removed_first(void)
 	show_code();
 	cluster.is_admitted = true;
 	CHECK_EQUAL(add_member("hsm-b"), COMMAND_FAILED);
-	CU_ASSERT_PTR_NOT_NULL(strstr(printed, "craton member remove b"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(printed, "craton member replace b"));
 }
 
 static void set_up(void)

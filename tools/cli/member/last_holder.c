@@ -1,6 +1,7 @@
-/* The warning before a command takes away the last working holder of a resident key. */
+/* The warnings before a command takes away the last member that can use a key. */
 #include "common/status/resident.h"
 #include "tools/cli/member/member.h"
+#include <string.h>
 
 bool member_warn_of_sole_keys(const Craton__Status *status, const char *name, enum member_loss loss)
 {
@@ -24,4 +25,37 @@ bool member_warn_of_sole_keys(const Craton__Status *status, const char *name, en
 
 	view_finish(&view);
 	return sole.keys > 0;
+}
+
+bool member_removal_check(struct member_task *task, const char *name)
+{
+	Craton__Reply *reply = NULL;
+	struct complaint why = { "" };
+	if (admin_read(task->admin, REQUEST_FOR(status, NULL), &reply, &why) != ERR_OK) {
+		fprintf(stderr,
+		        "craton: warning: it is not known whether other tokens open all keys that "
+		        "the token of %s opens: %s\n",
+		        name, why.text);
+		return true;
+	}
+
+	bool has_warned = member_warn_of_sole_keys(reply->status, name, MEMBER_IS_EXCLUDED);
+	for (size_t i = 0; i < reply->status->n_tokens; i++) {
+		const Craton__MemberToken *token = reply->status->tokens[i];
+		if (strcmp(token->node, name) != 0 || !token->n_sole_kinds)
+			continue;
+
+		has_warned = true;
+		fprintf(stderr,
+		        "craton: warning: %s has the last token in the cluster that is known to "
+		        "open keys of type ",
+		        name);
+		for (size_t j = 0; j < token->n_sole_kinds; j++)
+			fprintf(stderr, "%s%s", j ? ", " : "", token->sole_kinds[j]);
+		fprintf(stderr, ". Without it, such keys cannot be used. Keep this token until "
+		                "another one passes `cratond -c FILE domain show BACKUP`.\n");
+	}
+
+	reply_free(reply);
+	return has_warned;
 }

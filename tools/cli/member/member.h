@@ -73,6 +73,15 @@ struct member_task {
 
 	/* The certificate for the joining host, or NULL until it has been issued or read. */
 	pki_certificates *chain;
+
+	/* The lifetime of a certificate that the authority issues, or 0 for its default. */
+	int64_t lifetime_s;
+
+	/* The lower protection level that the operator has accepted already, or an empty string. */
+	char accepted_level[16];
+
+	/* True while member_replace runs. Its event records the host's certificate. */
+	bool is_replacing;
 };
 
 /*
@@ -103,7 +112,33 @@ const Craton__Member *member_find_id(const Craton__MemberListReply *list, uint64
 enum err member_await(struct member_task *task, enum member_wish wish, const char *name,
                       uint64_t id, struct complaint *complaint);
 
+/* ---- member_replace.c */
+
+/*
+ * Has the cluster remove `old`, revoke its name, and invite the host that waits to join in its
+ * place. It waits for that host without a time limit. `*id` is then the new member's id, also if an
+ * earlier run has invited it. The caller goes on with member_await.
+ */
+enum err member_replace(struct member_task *task, const Craton__Member *old, uint64_t *id,
+                        struct complaint *complaint);
+
+/* ---- act_wait.c */
+
+/*
+ * Says that the act `id` needs votes, and waits until it has them. If the act ends before that, the
+ * result is ERR_REFUSED, with a complaint that ends in `consequence`.
+ */
+enum err act_await(struct admin *admin, uint32_t id, const char *consequence,
+                   struct complaint *complaint);
+
 /* ---- member_admission.c */
+
+/*
+ * Has the operator confirm the transport key with the hash `key`, once for each key. Refuses if the
+ * command was given a code, because the host then should have asked for it.
+ */
+enum err member_confirm_fingerprint(struct member_task *task, const char *name,
+                                    const ProtobufCBinaryData *key, struct complaint *complaint);
 
 /*
  * Asks the cluster once whether the host of the new member `name` is waiting with a join code, and
@@ -220,7 +255,7 @@ enum err member_code_read(struct member_task *task, const char *name, struct com
  *
  * It then records a certificate in the cluster: the one from --certificate, else the host's own,
  * else a new one from the authority. Unless it is the host's own, the certificate is appended to
- * `out` in PEM.
+ * `out` in PEM. Nothing is recorded while task->is_replacing is set.
  */
 enum err member_code_certify(struct member_task *task, const char *name,
                              const Craton__MemberMeetReply *met, struct buf *out,
@@ -244,6 +279,9 @@ void member_settings_add(struct member_task *task, const char *name);
  */
 void member_settings_move(struct member_task *task, const char *name, const char *peer_address);
 
+/* Gives the member `name` in admin.conf the address of the host that has replaced it. */
+void member_settings_replace(struct member_task *task, const char *name);
+
 /* Removes the member `name` from admin.conf, unless it is the only member there. */
 void member_settings_remove(struct member_task *task, const char *name);
 
@@ -255,6 +293,12 @@ enum member_loss { MEMBER_IS_DRAINED, MEMBER_IS_EXCLUDED };
  */
 bool member_warn_of_sole_keys(const Craton__Status *status, const char *name,
                               enum member_loss loss);
+
+/*
+ * Warns on stderr, and returns true, if keys may become unusable without the member `name`. These
+ * are resident keys that no other member holds, and kinds of key that no other token opens.
+ */
+bool member_removal_check(struct member_task *task, const char *name);
 
 /*
  * Returns the member's current role: "voter", "witness", "learner", "invited" or "removed". A

@@ -230,8 +230,7 @@ static enum err meet_host(struct admission_task *admission, Craton__Reply **out,
 	return meet_once(admission, out, complaint);
 }
 
-/* Once for each key: a command that goes on through another member does not ask again. */
-static enum err confirm_fingerprint(struct member_task *task, const char *name,
+enum err member_confirm_fingerprint(struct member_task *task, const char *name,
                                     const ProtobufCBinaryData *key, struct complaint *complaint)
 {
 	if (task->options->code_file)
@@ -270,6 +269,9 @@ static enum err request_admission(struct admission_task *admission,
 	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
 	Craton__Request *request = REQUEST_FOR(member_admit, &body);
 	struct secret *pin = NULL;
+	if (strcmp(task->accepted_level, met->lower_level) == 0)
+		token.lower_level = "";
+
 	enum err err = sponsor_token_prepare(task->admin, task->options, &token, &pin, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -297,10 +299,11 @@ static enum err admit_host(struct admission_task *admission, const Craton__Membe
 	if (met->is_enrolled && !admission->needs_code)
 		return ERR_OK;
 	buf_init(&certificate, PKI_CERTIFICATES_SIZE_MAX);
-	enum err err = admission->needs_code ? member_code_certify(admission->task, admission->name,
-	                                                           met, &certificate, complaint)
-	                                     : confirm_fingerprint(admission->task, admission->name,
-	                                                           &met->transport_key, complaint);
+	enum err err = admission->needs_code
+	                       ? member_code_certify(admission->task, admission->name, met,
+	                                             &certificate, complaint)
+	                       : member_confirm_fingerprint(admission->task, admission->name,
+	                                                    &met->transport_key, complaint);
 	if (err == ERR_OK && admission->needs_code && (!met->is_enrolled || met->is_witness))
 		retire_stored_pin(admission->task->admin, admission->name);
 	if (err == ERR_OK)

@@ -171,6 +171,20 @@ static enum err print_csr(const struct bytes *csr, const struct identity *identi
 	                name);
 }
 
+/* Ending the command would make the operator paste the code again. Without an answer, `complaint`
+ * keeps the advice of print_csr. */
+static enum err prompt_certificate(struct member_task *task, struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	const char *question = "Have your PKI sign this request. File with the certificate:";
+	if (prompt_line(question, path, sizeof path, NULL) != ERR_OK || !*path)
+		return ERR_CONFIG;
+
+	enum err err = pki_certificates_load(path, task->options->passphrase_file, &task->chain,
+	                                     complaint);
+	return err == ERR_OK ? ERR_OK : ERR_CONFIG;
+}
+
 static enum err issue_certificate(struct member_task *task, const char *name, EVP_PKEY *key,
                                   const struct bytes *csr, struct complaint *complaint)
 {
@@ -184,11 +198,16 @@ static enum err issue_certificate(struct member_task *task, const char *name, EV
 	if (err == ERR_OK)
 		err = authority_open(&files, task->options->passphrase_file, &authority, &why);
 	if (err == ERR_OK)
-		err = authority_issue(&authority, &identity, key, 0, &task->chain, &why);
+		err = authority_issue(&authority, &identity, key, task->lifetime_s, &task->chain,
+		                      &why);
 	authority_close(&authority);
-	if (err == ERR_NOT_FOUND)
-		return print_csr(csr, &identity, &why, complaint);
-	return err == ERR_OK ? ERR_OK : complain(complaint, ERR_CONFIG, "%s", why.text);
+	if (err != ERR_NOT_FOUND)
+		return err == ERR_OK ? ERR_OK : complain(complaint, ERR_CONFIG, "%s", why.text);
+
+	err = print_csr(csr, &identity, &why, complaint);
+	if (task->is_replacing && isatty(STDIN_FILENO))
+		return prompt_certificate(task, complaint);
+	return err;
 }
 
 static enum err record_certificate(struct member_task *task, const pki_certificates *chain,
@@ -210,7 +229,7 @@ static enum err record_certificate(struct member_task *task, const pki_certifica
 		                "%s: is not for the key of the host that showed the code; have "
 		                "that host's request signed",
 		                source);
-	return records_add(task->admin, chain, complaint);
+	return task->is_replacing ? ERR_OK : records_add(task->admin, chain, complaint);
 }
 
 static enum err keep_own_certificate(struct member_task *task, const char *name,

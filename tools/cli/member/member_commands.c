@@ -1,8 +1,10 @@
-/* craton member add | admit | promote | move | remove | list. Each change is a record that the
- * cluster keeps and then follows by itself, so a command that was ended may be repeated. */
+/* craton member add | admit | promote | move | remove | replace | list. Each change is a record
+ * that the cluster keeps and then follows by itself, so a command that was ended may be repeated.
+ */
 #include "common/base/crypto/fingerprint.h"
 #include "common/base/terminal/prompt.h"
 #include "tools/cli/audit/flush.h"
+#include "tools/cli/credentials/lifetime.h"
 #include "tools/cli/member/member.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -112,7 +114,7 @@ static enum err announce_id(struct member_task *task, uint64_t id, struct compla
 		return complain(complaint, ERR_REFUSED,
 		                "%s is a member already, but its host waits to join as a new one. "
 		                "If it has lost its state, run "
-		                "`craton member remove %s`, and then this command again",
+		                "`craton member replace %s`",
 		                name, name);
 	if (is_admitted && options->code_file)
 		fprintf(stderr, "%s is a member already; the code is not used.\n", name);
@@ -255,36 +257,6 @@ ADMIN_COMMAND(member_move_run)(struct admin *admin, const struct options *option
 	                options->operand);
 }
 
-/* Warns if no other member's token opens some kind of key that this member's token opens, or if
- * no other member holds one of its resident keys. */
-static void member_removal_check(struct member_task *task, const char *name)
-{
-	Craton__Reply *reply = NULL;
-	struct complaint why = { "" };
-	if (admin_read(task->admin, REQUEST_FOR(status, NULL), &reply, &why) != ERR_OK) {
-		fprintf(stderr,
-		        "craton: warning: it is not known whether other tokens open all keys that "
-		        "the token of %s opens: %s\n",
-		        name, why.text);
-		return;
-	}
-	member_warn_of_sole_keys(reply->status, name, MEMBER_IS_EXCLUDED);
-	for (size_t i = 0; i < reply->status->n_tokens; i++) {
-		const Craton__MemberToken *token = reply->status->tokens[i];
-		if (strcmp(token->node, name) != 0 || !token->n_sole_kinds)
-			continue;
-		fprintf(stderr,
-		        "craton: warning: %s has the last token in the cluster that is known to "
-		        "open keys of type ",
-		        name);
-		for (size_t j = 0; j < token->n_sole_kinds; j++)
-			fprintf(stderr, "%s%s", j ? ", " : "", token->sole_kinds[j]);
-		fprintf(stderr, ". Without it, such keys cannot be used. Keep this token until "
-		                "another one passes `cratond -c FILE domain show BACKUP`.\n");
-	}
-	reply_free(reply);
-}
-
 static void member_removal_advise(const Craton__Member *member)
 {
 	const char *name = member->name;
@@ -311,19 +283,33 @@ static enum err confirm_removal(const Craton__Member *member, struct complaint *
 	return prompt_yes(question, complaint);
 }
 
+/* The member may be a removed one. It belongs to task->list. */
+static enum err fetch_named(struct member_task *task, const Craton__Member **out,
+                            struct complaint *complaint)
+{
+	const char *name = task->options->operand;
+	enum err err = member_list_fetch(task, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	*out = member_find(task->list->member_list, name);
+	if (*out)
+		return ERR_OK;
+
+	complain(complaint, ERR_NOT_FOUND,
+	         "the cluster has no member %s; `craton member list` shows all", name);
+	return ERR_NOT_FOUND;
+}
+
 /* Of a member that was removed already only the rest is awaited. */
 static enum err remove_member(struct member_task *task, struct complaint *complaint)
 {
 	const char *name = task->options->operand;
 	Craton__MemberRemove body = CRATON__MEMBER_REMOVE__INIT;
-	enum err err = member_list_fetch(task, complaint);
+	const Craton__Member *member = NULL;
+	enum err err = fetch_named(task, &member, complaint);
 	if (err != ERR_OK)
 		return err;
-	const Craton__Member *member = member_find(task->list->member_list, name);
-	if (!member)
-		return complain(complaint, ERR_NOT_FOUND,
-		                "the cluster has no member %s; `craton member list` shows all",
-		                name);
 	uint64_t id = member->id;
 	bool is_present = member->stage != CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 	if (is_present)
@@ -346,6 +332,42 @@ ADMIN_COMMAND(member_remove_run)(struct admin *admin, const struct options *opti
                                  struct complaint *complaint)
 {
 	return run_task(admin, options, remove_member, complaint);
+}
+
+static enum err replace_member(struct member_task *task, struct complaint *complaint)
+{
+	const char *name = task->options->operand;
+	const Craton__Member *old = NULL;
+	uint64_t id = 0;
+
+	enum err err = issue_parse_lifetime(task->options, &task->lifetime_s, complaint);
+	if (err == ERR_OK)
+		err = member_code_read_early(task, complaint);
+	if (err == ERR_OK)
+		err = fetch_named(task, &old, complaint);
+	if (err == ERR_OK)
+		err = member_replace(task, old, &id, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	err = member_await(task, MEMBER_JOINS, name, id, complaint);
+	if (err != ERR_OK) {
+		fprintf(stderr,
+		        "The new %s has not joined yet. To go on, repeat this command, and leave "
+		        "`cratond join` running.\n",
+		        name);
+		return err;
+	}
+
+	member_settings_replace(task, name);
+	links_check(task->admin, name);
+	return show(task, id, complaint);
+}
+
+ADMIN_COMMAND(member_replace_run)(struct admin *admin, const struct options *options,
+                                  struct complaint *complaint)
+{
+	return run_task(admin, options, replace_member, complaint);
 }
 
 static void print_list(const Craton__MemberListReply *list)

@@ -197,6 +197,14 @@ static void announce_successor(struct replace_job *job, const Craton__MemberRepl
 	        job->name, trial->new_id, trial->new_id == job->old->id ? " already" : "",
 	        trial->old_id);
 	fflush(out);
+
+	bool had_token = job->old->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED &&
+	                 !job->old->is_witness;
+	if (had_token && job->old->id == trial->old_id)
+		fprintf(stderr,
+		        "craton: the old token of %s keeps the domain keys. If it still exists and "
+		        "is not used again, see \"Clearing a token\" in tokens.md\n",
+		        job->name);
 }
 
 static enum err follow_trial(struct replace_job *job, const Craton__MemberReplaceReply *trial,

@@ -68,11 +68,9 @@ static bool fetch_client_address(struct member_task *task, const char *name,
 	return is_known;
 }
 
-void member_settings_add(struct member_task *task, const char *name)
+static void write_advertised(struct member_task *task, const char *name)
 {
 	char address[ADDRESS_TEXT_SIZE];
-	if (!is_maintained(task) || find_listed(task, name))
-		return;
 	for (deadline_ms deadline = deadline_in(ADVERTISED_WITHIN_MS); !deadline_passed(deadline);
 	     poll(NULL, 0, LOOK_EVERY_MS)) {
 		if (!fetch_client_address(task, name, address))
@@ -80,12 +78,26 @@ void member_settings_add(struct member_task *task, const char *name)
 		/* a library may be given this file; craton learns the address from the cluster */
 		if (!member_find(task->list->member_list, name)->is_witness)
 			write_member(task, name, address);
+		else
+			member_settings_remove(task, name);
 		return;
 	}
 	fprintf(stderr,
 	        "craton: warning: %s has named no address for applications ([listen] advertise), "
 	        "so %s does not list it\n",
 	        name, task->admin->config.file);
+}
+
+void member_settings_add(struct member_task *task, const char *name)
+{
+	if (is_maintained(task) && !find_listed(task, name))
+		write_advertised(task, name);
+}
+
+void member_settings_replace(struct member_task *task, const char *name)
+{
+	if (is_maintained(task))
+		write_advertised(task, name);
 }
 
 void member_settings_move(struct member_task *task, const char *name, const char *peer_address)

@@ -8,13 +8,11 @@
 #include "common/messages/bytes.h"
 #include "common/wire/levels.h"
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
 #define REQUEST_MAX (64u << 10)
 #define DIGITS_MIN 32 /* of the fingerprint: no certificate speaks for a spare token */
-#define LOOK_EVERY_MS 1000
 #define DAY_MS (INT64_C(24) * 60 * 60 * 1000)
 
 static void print_table(const Craton__Status *body)
@@ -161,40 +159,6 @@ static enum err send_admission(struct admin *admin, const struct buf *text,
 	return admin_read(admin, REQUEST_FOR(spare_admit, &body), out, complaint);
 }
 
-/* ERR_NOT_YET while the act lacks votes. */
-static enum err check_act(struct admin *admin, uint32_t id, struct complaint *complaint)
-{
-	Craton__Reply *reply = NULL;
-	enum err err = admin_read(admin, REQUEST_FOR(approval_list, NULL), &reply, complaint);
-	if (err != ERR_OK)
-		return err;
-	err = complain(complaint, ERR_REFUSED,
-	               "act %" PRIu32 " was withdrawn or has expired; the spare token got no keys",
-	               id);
-	for (size_t i = 0;
-	     reply->body_case == CRATON__REPLY__BODY_APPROVALS && i < reply->approvals->n_acts; i++)
-		if (reply->approvals->acts[i]->id == id)
-			err = reply->approvals->acts[i]->is_approved ? ERR_OK : ERR_NOT_YET;
-	reply_free(reply);
-	return err;
-}
-
-/* The approval is for the transport key, which ends with the other command. So this one waits, and
- * cannot be repeated later. */
-static enum err await_approval(struct admin *admin, uint32_t id, struct complaint *complaint)
-{
-	enum err err;
-	fprintf(stderr,
-	        "craton: act %" PRIu32
-	        " waits for approval: have approvers run `craton approve %" PRIu32
-	        "`, and leave this command running\n",
-	        id, id);
-	do
-		poll(NULL, 0, LOOK_EVERY_MS);
-	while ((err = check_act(admin, id, complaint)) == ERR_NOT_YET || retry_is_transient(err));
-	return err;
-}
-
 /* Of the node that has replied before, whose token's PIN it is. */
 static enum err take_keys(struct admin *admin, const struct options *options,
                           const struct buf *text, const Craton__SpareAdmitReply *met,
@@ -211,8 +175,13 @@ static enum err take_keys(struct admin *admin, const struct options *options,
 	for (bool is_due = err == ERR_OK; is_due;
 	     is_due = sponsor_token_replace_pin(admin, &token, &pin, &err, complaint))
 		err = send_admission(admin, text, pin, met->lower_level, &reply, complaint);
+
+	/* The approval is for the transport key, which ends with the other command. So this one
+	 * waits, and cannot be repeated later. */
 	while (err == ERR_REFUSED && admin->codes.waiting_act) {
-		if ((err = await_approval(admin, admin->codes.waiting_act, complaint)) == ERR_OK)
+		err = act_await(admin, admin->codes.waiting_act, "the spare token got no keys",
+		                complaint);
+		if (err == ERR_OK)
 			err = send_admission(admin, text, pin, met->lower_level, &reply, complaint);
 	}
 	if (err == ERR_OK &&
