@@ -167,7 +167,7 @@ static enum err accept_tls_with_code(struct tls *tls, deadline_ms deadline, stru
 		return err;
 	return complain(complaint, err,
 	                "a caller expects a certificate here. If the cluster has this host as a "
-	                "member already, run `craton member remove` first. "
+	                "member already, use `craton member replace`. "
 	                "`craton member add` must run without --fingerprint, and through a node of "
 	                "this release");
 }
@@ -347,7 +347,7 @@ static enum err connect_host(const struct address *address, deadline_ms deadline
 	return complain(
 		complaint, err == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_CLOSED,
 		"nothing answers at %s yet: %s. If the address is wrong, repeat `craton member "
-		"add` with the one that `cratond join` shows",
+		"add` or `replace` with the one that `cratond join` shows",
 		text, cause);
 }
 

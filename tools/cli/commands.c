@@ -353,6 +353,15 @@ const struct option_text command_option_texts[] = {
 	    "shows a fingerprint instead.\n" \
 	    "Returns when the node is a member. If the command is interrupted, run it again to " \
 	    "continue." TOKEN_PINS) \
+	ROW(member_replace_run, CURRENT_VIEW, "member replace", "NAME", \
+	    "accept-level address authority certificate code-file conf days fingerprint learner " \
+	    "lifetime passphrase-file pin-file so-pin-file through yes", \
+	    "replace a dead node or witness by a new host", \
+	    "Run `cratond join --name NAME` on the new host, and paste here the code that it " \
+	    "shows. The old member is removed,\n" \
+	    "its certificates are revoked, and the host is added, all with one approval. The " \
+	    "default of --address is the old member's.\n" \
+	    "If the command is interrupted, run it again to continue." TOKEN_PINS) \
 	ROW(member_admit_run, ANY_VIEW, "member admit", "NAME", \
 	    "accept-level conf fingerprint pin-file so-pin-file through", \
 	    "give the domain keys to a member's new token", \
