@@ -1,4 +1,5 @@
 #include "node/access.h"
+#include "store/ended_logins.h"
 #include <errno.h>
 #include <grp.h>
 #include <pwd.h>
@@ -208,4 +209,25 @@ enum rights access_get_rights(const struct identity *identity, const char *name,
 
 	enum rights rights = slot_access_get_rights(access, name);
 	return rights == RIGHTS_NONE ? RIGHTS_ALL : rights;
+}
+
+uint64_t access_compute_mark(const struct identity *identity, const char *name)
+{
+	uid_t uid;
+	if (access_get_uid(identity, &uid) && is_own(uid))
+		return LOGIN_MARK_OWN;
+
+	/* A user without a name must not share the mark of "client:-". */
+	return login_compute_mark(strchr(name, ':') ? name : "user:");
+}
+
+void access_add_own_users(Craton__Event *event, uint32_t level, struct own_users *users)
+{
+	if (level < ACCESS_LOSS_LEVEL)
+		return;
+
+	access_name_own_users(users);
+	event->own_users = users->names;
+	event->n_own_users = OWN_USERS_MAX;
+	event->level = ACCESS_LOSS_LEVEL;
 }

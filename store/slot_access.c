@@ -3,22 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The characters of names in certificates (common/wire/transport/identity.c), and the further ones
- * that user names may have. */
-static const char letters[] =
-	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@+$\\";
+_Static_assert(SLOT_ACCESS_NAME_MAX == ACCESS_ENTRY_NAME_MAX, "a slot's row has room for each name");
 
 bool slot_access_name_ok(const char *name)
 {
-	const char *who = "";
-	if (!strncmp(name, "client:", 7))
-		who = name + 7;
-	else if (!strncmp(name, "user:", 5))
-		who = name + 5;
-
-	size_t size = access_entry_get_name_size(who);
-	return size && size <= SLOT_ACCESS_NAME_MAX && strspn(who, letters) == size &&
-	       (!who[size] || access_entry_get_rights(who) != RIGHTS_NONE);
+	return access_entry_is_valid(name);
 }
 
 static int compare_names(const char *a, const char *b)
@@ -224,13 +213,7 @@ uint32_t slot_access_edit_get_level(const Craton__SlotAccessEdit *edit)
 	return access_list_names_rights(&edit->name, 1) ? RIGHTS_LEVEL : ACCESS_EDIT_LEVEL;
 }
 
-/* An edit in either of its forms. It borrows the event's entries. */
-struct edit_lists {
-	char *const *added, *const *removed;
-	size_t added_count, removed_count;
-};
-
-static struct edit_lists get_lists(const Craton__SlotAccessEdit *edit)
+struct edit_lists slot_access_edit_get_lists(const Craton__SlotAccessEdit *edit)
 {
 	if (has_lists(edit))
 		return (struct edit_lists){ edit->added, edit->removed, edit->n_added,
@@ -241,7 +224,7 @@ static struct edit_lists get_lists(const Craton__SlotAccessEdit *edit)
 /* An open slot stays open, so it cannot keep a client out or limit it. */
 static bool fits_open_slot(const Craton__SlotAccessEdit *edit)
 {
-	struct edit_lists lists = get_lists(edit);
+	struct edit_lists lists = slot_access_edit_get_lists(edit);
 	for (size_t i = 0; i < lists.added_count; i++) {
 		enum rights rights = access_entry_get_rights(lists.added[i]);
 		if (rights != RIGHTS_NONE && rights != RIGHTS_ALL)
@@ -255,7 +238,7 @@ static size_t edit_entries(const struct slot_access *before, const Craton__SlotA
                            char *out[2 * SLOT_ACCESS_MAX])
 {
 	static char none[] = ACCESS_LIST_NONE;
-	struct edit_lists lists = get_lists(edit);
+	struct edit_lists lists = slot_access_edit_get_lists(edit);
 	size_t count = 0;
 
 	for (size_t i = 0; i < before->count; i++) {
@@ -288,6 +271,16 @@ enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAc
 		return ERR_TOO_BIG;
 
 	return slot_access_replace(before, entries, count, out);
+}
+
+enum err slot_access_apply(const struct slot_access *before, const Craton__Event *event,
+                           struct slot_access *out)
+{
+	if (event->change_case == CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED)
+		return slot_access_edit(before, event->slot_access_edited, out);
+
+	const Craton__SlotAccessSet *set = event->slot_access_set;
+	return slot_access_replace(before, set->allowed, set->n_allowed, out);
 }
 
 void slot_access_finish(struct slot_access *access)

@@ -37,6 +37,13 @@ bool access_change_lifts_limit(const struct access_change *change);
  * share no name. */
 bool slot_access_edit_is_valid(const Craton__SlotAccessEdit *edit);
 
+/* An edit in either of its forms. It borrows the message's entries. */
+struct edit_lists {
+	char *const *added, *const *removed;
+	size_t added_count, removed_count;
+};
+struct edit_lists slot_access_edit_get_lists(const Craton__SlotAccessEdit *edit);
+
 /* Returns the cluster level that `edit` needs. */
 uint32_t slot_access_edit_get_level(const Craton__SlotAccessEdit *edit);
 
@@ -57,3 +64,7 @@ enum err slot_access_replace(const struct slot_access *before, char *const *entr
  * ERR_MALFORMED and ERR_NO_MEMORY. */
 enum err slot_access_edit(const struct slot_access *before, const Craton__SlotAccessEdit *edit,
                           struct slot_access *out);
+
+/* Calls slot_access_replace or slot_access_edit, as the kind of `event` demands. */
+enum err slot_access_apply(const struct slot_access *before, const Craton__Event *event,
+                           struct slot_access *out);

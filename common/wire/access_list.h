@@ -38,5 +38,19 @@ size_t access_entry_get_name_size(const char *entry);
  * rights, or unknown ones. */
 enum rights access_entry_get_rights(const char *entry);
 
+/* The most bytes of NAME in "client:NAME" and "user:NAME". */
+#define ACCESS_ENTRY_NAME_MAX 64
+
+/* Returns true if `name` is "client:NAME" or "user:NAME", optionally with known rights. */
+bool access_entry_is_valid(const char *name);
+
 /* Returns true if at least one of `entries` names rights, as "client:web=sign" does. */
 bool access_list_names_rights(char *const *entries, size_t count);
+
+struct rights_change_text {
+	char text[48];
+};
+
+/* Returns the words that follow a client's name when its rights change, such as "loses access".
+ * They are part of acts, so they change only behind the version gate. */
+struct rights_change_text rights_describe_change(enum rights before, enum rights after);

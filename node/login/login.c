@@ -173,6 +173,25 @@ CK_RV login_check(struct context *context, const struct shown_pin *shown, struct
 	return rv;
 }
 
+static void write_ticket(const struct context *context, const struct secret *key,
+                         struct ticket *ticket, uint8_t out[TICKET_SIZE])
+{
+	const struct client *client = context->client;
+	bool is_marked = directory_level(context->node->directory) >= ACCESS_LOSS_LEVEL;
+
+	/* A change of PIN must not move a login to the name of the client that presents it. */
+	if (is_marked && context_has_role(context, ticket->role)) {
+		memcpy(out, context->request->ticket.data, TICKET_SIZE);
+		return;
+	}
+
+	if (is_marked) {
+		ticket->index = client->slot_index;
+		ticket->mark = access_compute_mark(&client->identity, client->called);
+	}
+	ticket_make(key, &client->identity, ticket, out);
+}
+
 CK_RV login_ticket(struct context *context, Craton__Role role, const struct slot_record *slot)
 {
 	struct ticket ticket = { .role = role, .slot = slot->slot, .logins = slot->user_logins };
@@ -190,7 +209,7 @@ CK_RV login_ticket(struct context *context, Craton__Role role, const struct slot
 	if (!bytes)
 		return CKR_HOST_MEMORY;
 
-	ticket_make(key, &context->client->identity, &ticket, bytes);
+	write_ticket(context, key, &ticket, bytes);
 	body->ticket = (ProtobufCBinaryData){ TICKET_SIZE, bytes };
 	return CKR_OK;
 }

@@ -156,6 +156,9 @@ CK_RV answer_slot_access(struct context *context)
 	change.allowed = body->allowed;
 	change.n_allowed = body->n_allowed;
 	event.level = get_list_level(change.allowed, change.n_allowed);
+
+	struct own_users users;
+	access_add_own_users(&event, directory_level(context->node->directory), &users);
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
 

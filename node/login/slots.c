@@ -212,6 +212,17 @@ static CK_RV add_grace(struct context *context, Craton__SlotListReply *body)
 	               : context_fail_err(context, err, "reading the removed slots");
 }
 
+static CK_RV add_own_users(Craton__SlotListReply *body)
+{
+	struct own_users users;
+	access_name_own_users(&users);
+
+	for (size_t i = 0; i < OWN_USERS_MAX; i++)
+		if (!message_append_text(&body->own_users, &body->n_own_users, users.names[i]))
+			return CKR_HOST_MEMORY;
+	return CKR_OK;
+}
+
 CK_RV answer_slot_list(struct context *context)
 {
 	struct slot_record *slots = NULL;
@@ -220,5 +231,7 @@ CK_RV answer_slot_list(struct context *context)
 	CK_RV rv = err == ERR_OK ? list_slots(context, slots, count)
 	                         : context_fail_err(context, err, "reading the slots");
 	free(slots);
+	if (rv == CKR_OK && context->client->may_administer)
+		rv = add_own_users(context->reply->slot_list);
 	return rv == CKR_OK ? add_grace(context, context->reply->slot_list) : rv;
 }

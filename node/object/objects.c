@@ -5,6 +5,7 @@
 #include "node/holders.h"
 #include "node/object/object.h"
 #include "node/request/audit.h"
+#include "store/find.h"
 #include "store/history.h"
 #include "common/cryptoki/kmip_head.h"
 #include <stdlib.h>
@@ -264,6 +265,12 @@ static uint32_t find_limit(uint32_t asked)
 	return asked && asked < FIND_COUNT_MAX ? asked : FIND_COUNT_MAX;
 }
 
+static bool match_with_rights(const void *rights, const struct attribute_list *object,
+                              const struct attribute_list *wanted, struct match_cache *cache)
+{
+	return rights_match(*(const enum rights *)rights, object, wanted, cache);
+}
+
 /* A search that takes several answers goes on at any member. An older program knows only how to go
  * on by id: so that is the order of all of it while the asker, or another node, may be one. */
 static enum err find(struct context *context, const struct attribute_list *wanted,
@@ -271,18 +278,29 @@ static enum err find(struct context *context, const struct attribute_list *wante
 {
 	const Craton__Find *asked = context->request->find;
 	struct directory *directory = context->node->directory;
-	uint32_t slot = context->request->slot, limit = find_limit(asked->count_max);
 	bool with_private = context_has_role(context, CRATON__ROLE__ROLE_USER);
-	if (id_is_zero(after)) {
-		enum err err = directory_find_in_order(directory, slot, wanted, with_private,
-		                                       asked->place, limit, out);
+	struct find_query query = { .slot = context->request->slot,
+		                    .wanted = wanted,
+		                    .with_private = with_private,
+		                    .count_max = find_limit(asked->count_max),
+		                    .is_in_order = id_is_zero(after),
+		                    .place = asked->place,
+		                    .after = *after,
+		                    .context = &context->client->rights };
+	if (context->client->rights != RIGHTS_ALL)
+		query.matcher = match_with_rights;
+
+	if (query.is_in_order) {
+		enum err err = directory_find_page(directory, &query, out);
 		bool goes_on = asked->by_place &&
 		               (asked->place || directory_level(directory) >= PLACES_LEVEL);
 		if (err != ERR_OK || !out->more || goes_on)
 			return err;
 		directory_find_release(out);
 	}
-	return directory_find(directory, slot, wanted, with_private, after, limit, out);
+
+	query.is_in_order = false;
+	return directory_find_page(directory, &query, out);
 }
 
 CK_RV answer_find(struct context *context)

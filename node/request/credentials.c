@@ -3,6 +3,7 @@
 #include "node/access.h"
 #include "node/request/change.h"
 #include "node/request/ticket_keys.h"
+#include "store/ended_logins.h"
 #include <string.h>
 
 void credentials_refused(struct context *context, const char *reason)
@@ -104,6 +105,40 @@ static bool is_current(struct context *context, const struct ticket *ticket, boo
 	return voids && voided_it_itself(context, ticket, &slot);
 }
 
+/* Returns true if the connection's last valid ticket has the same slot, mark and index, and no
+ * login can have ended since. A busy log then costs a request no reading of tables. */
+static bool remembers_access(const struct context *context, const struct ticket *ticket)
+{
+	const struct client *client = context->client;
+	const struct ticket *last = &client->ticket;
+	return last->slot == ticket->slot && last->mark == ticket->mark &&
+	       last->index == ticket->index &&
+	       !ended_logins_may_follow(context->node->directory, client->ticket_index);
+}
+
+/* A ticket also becomes void when the name to which it was issued loses access. An error sets its
+ * own fault, so that the library keeps the login and tries another member. */
+static bool check_kept_access(struct context *context, const struct ticket *ticket)
+{
+	const struct client *client = context->client;
+	if (remembers_access(context, ticket))
+		return true;
+
+	/* On the Unix socket, only the user with the ticket's uid gets this far. */
+	uint64_t mark = ticket->mark;
+	if (mark == LOGIN_MARK_ANY_USER && client->identity.kind == IDENTITY_LOCAL_USER)
+		mark = access_compute_mark(&client->identity, client->called);
+
+	uint64_t index_min;
+	enum err err = ended_logins_read(context->node->directory, ticket->slot, mark, &index_min);
+	if (err != ERR_OK) {
+		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
+		             "the slot's logins cannot be read: %s", err_name(err));
+		return false;
+	}
+	return ticket->index >= index_min;
+}
+
 /* Logins end only when the applied index changes. So a ticket that was valid at this very index
  * still is. */
 static bool remembers_ticket(const struct context *context, uint64_t index)
@@ -137,7 +172,7 @@ static bool is_good(struct context *context, bool voids, struct ticket *ticket)
 		return false;
 	}
 
-	return is_current(context, ticket, voids);
+	return is_current(context, ticket, voids) && check_kept_access(context, ticket);
 }
 
 bool credentials_ticket(struct context *context, bool voids)

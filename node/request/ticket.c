@@ -2,10 +2,12 @@
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/id.h"
+#include "store/ended_logins.h"
 #include <assert.h>
 #include <string.h>
 
 #define TICKET_VERSION 1
+#define TICKET_VERSION_MARKED 2
 #define BODY_SIZE (TICKET_SIZE - SHA256_SIZE)
 #define NAME_DIGEST_SIZE 16
 
@@ -38,13 +40,18 @@ void ticket_make(const struct secret *key, const struct identity *client, const 
 
 	name_digest(client, name);
 	buf_init(&body, BODY_SIZE);
-	buf_add_u8(&body, TICKET_VERSION);
+	buf_add_u8(&body, ticket->index ? TICKET_VERSION_MARKED : TICKET_VERSION);
 	buf_add_u8(&body, (uint8_t)ticket->role);
 	buf_add_u32(&body, ticket->slot);
 	buf_add_u64(&body, ticket->logins);
 	buf_add_u8(&body, (uint8_t)client->kind);
 	buf_add(&body, name, sizeof name);
-	buf_add(&body, random.bytes, sizeof random.bytes);
+	if (ticket->index) {
+		buf_add_u64(&body, ticket->index);
+		buf_add_u64(&body, ticket->mark);
+	} else {
+		buf_add(&body, random.bytes, sizeof random.bytes);
+	}
 	assert(!body.failed && body.size == BODY_SIZE);
 	memcpy(out, body.data, BODY_SIZE);
 	body_mac(key, out, out + BODY_SIZE);
@@ -58,6 +65,17 @@ static bool same_client(const struct identity *client, enum identity_kind kind, 
 		return true;
 	name_digest(client, ours);
 	return client->kind == kind && memcmp(ours, name, sizeof ours) == 0;
+}
+
+/* A ticket of version 1 has only a local user's id, whose name may differ from host to host. */
+static uint64_t derive_mark(enum identity_kind kind, const uint8_t *name)
+{
+	static const struct identity root = { IDENTITY_LOCAL_USER, "uid:0" };
+	if (kind == IDENTITY_LOCAL_USER)
+		return same_client(&root, kind, name) ? LOGIN_MARK_OWN : LOGIN_MARK_ANY_USER;
+
+	struct cursor cursor = cursor_over(name, NAME_DIGEST_SIZE);
+	return cursor_u64(&cursor);
 }
 
 enum err ticket_check(const struct secret *key, const struct identity *client, const void *data, size_t size,
@@ -77,5 +95,8 @@ enum err ticket_check(const struct secret *key, const struct identity *client, c
 	out->logins = cursor_u64(&cursor);
 	enum identity_kind kind = (enum identity_kind)cursor_u8(&cursor);
 	const uint8_t *name = cursor_bytes(&cursor, NAME_DIGEST_SIZE);
-	return version == TICKET_VERSION && same_client(client, kind, name) ? ERR_OK : ERR_REFUSED;
+	bool is_marked = version == TICKET_VERSION_MARKED;
+	out->index = is_marked ? cursor_u64(&cursor) : 0;
+	out->mark = is_marked ? cursor_u64(&cursor) : derive_mark(kind, name);
+	return (is_marked || version == TICKET_VERSION) && same_client(client, kind, name) ? ERR_OK : ERR_REFUSED;
 }

@@ -5,7 +5,9 @@
  *	u8 version, u8 role, u32 slot, u64 logins, u8 kind and 16 bytes of the client's identity,
  *	16 random bytes, then 32 bytes of HMAC-SHA256 over them. Integers big endian.
  *
- * The identity is the start of the SHA-256 of the certificate's name, or of "uid:N". Raising the slot's count of logins revokes that role's tickets. */
+ * The identity is the start of the SHA-256 of the certificate's name, or of "uid:N". Raising the slot's count of logins revokes that role's tickets.
+ *
+ * From ACCESS_LOSS_LEVEL on the version is 2, and u64 index and u64 mark take the place of the random bytes. Libraries never look into a ticket. */
 #pragma once
 #include "common/base/secret.h"
 #include "common/messages/craton.pb-c.h"
@@ -17,6 +19,8 @@ struct ticket {
 	Craton__Role role;
 	uint32_t slot;
 	uint64_t logins; /* the slot's of this role when the PIN was checked: slot_record.so_logins, user_logins */
+	uint64_t index;  /* an applied log index at which the client had access; 0 in version 1 */
+	uint64_t mark;   /* the mark of the client's name (store/ended_logins.h); for version 1, ticket_check derives it from the identity */
 };
 
 /* The key that comes from the cluster's secret; NULL without memory. */

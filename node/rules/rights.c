@@ -2,8 +2,15 @@
 #include "node/rules/rules_private.h"
 #include "common/cryptoki/key_state.h"
 #include "common/cryptoki/key_types.h"
+#include "common/cryptoki/limited_flags.h"
+#include "common/messages/bytes.h"
+#include <string.h>
 
 #define TLS_DIGEST_SIZE 36 /* MD5 and SHA-1, which TLS 1.0 and 1.1 sign without a DigestInfo */
+
+/* The CKA_ID of a master key's version (tools/keys/naming.h). */
+#define MASTER_ID_PREFIX "ck"
+#define MASTER_ID_SIZE 16
 
 static bool is_stored(const struct attribute_list *object)
 {
@@ -14,28 +21,6 @@ bool rights_protect(enum rights rights, const struct attribute_list *object)
 {
 	return rights != RIGHTS_ALL && rules_has_secret(object) &&
 	       (is_stored(object) || attribute_list_get(object, CKA_CRATON_COPY_SOURCE));
-}
-
-/* pkcs11-provider copies each key that has CKA_COPYABLE, and fails if it cannot. CKA_SENSITIVE and
- * CKA_EXTRACTABLE stay as they are: programs judge by them whether other clients can read the
- * key. */
-CK_RV rights_read(enum rights rights, const struct attribute_list *object, CK_ATTRIBUTE_TYPE type,
-                  const Craton__Attribute **out)
-{
-	static uint8_t no = CK_FALSE;
-	static const Craton__Attribute not_copyable = { .type = CKA_COPYABLE,
-		                                        .value = { sizeof no, &no } };
-
-	const struct attribute_rule *rule = NULL;
-	if (rights_protect(rights, object))
-		rule = family_rule(family_of_object(object), type);
-
-	if (rule && (rule->notes & N7))
-		return CKR_ATTRIBUTE_SENSITIVE;
-	if (!rule || type != CKA_COPYABLE)
-		return rules_read(object, type, out);
-	*out = &not_copyable;
-	return CKR_OK;
 }
 
 /* ---- `use`: calls that reveal the key */
@@ -119,4 +104,94 @@ CK_RV rights_check_call(enum rights rights, const struct key_call *call)
 	if (call->use == CKF_WRAP && rights_protect(rights, &call->other))
 		return CKR_KEY_NOT_WRAPPABLE;
 	return CKR_OK;
+}
+
+/* ---- attributes as the client sees them */
+
+static bool is_master_version(const struct attribute_list *key)
+{
+	struct bytes id = attribute_list_bytes(key, CKA_ID);
+	return attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE) == CKK_AES &&
+	       id.size == MASTER_ID_SIZE &&
+	       memcmp(id.data, MASTER_ID_PREFIX, strlen(MASTER_ID_PREFIX)) == 0;
+}
+
+/* Programs of every release trust a version that is local, sensitive and not extractable. A version
+ * that other clients can read must not pass for such a one. */
+static bool hides_origin(const struct attribute_list *key)
+{
+	return is_master_version(key) &&
+	       (!attribute_is_true(key, CKA_SENSITIVE) || attribute_is_true(key, CKA_EXTRACTABLE));
+}
+
+/* The uses of a master key's version stay visible, because they are its state. */
+static bool hides_use(enum rights rights, const struct attribute_list *key, uint64_t type)
+{
+	if (rights == RIGHTS_USE || is_master_version(key))
+		return false;
+	if (type != CKA_SIGN && type != CKA_VERIFY)
+		return true;
+
+	uint64_t key_type = attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE);
+	bool is_cipher = key_type == CKK_AES || key_type == CKK_DES2 || key_type == CKK_DES3;
+	return is_cipher && may_have_other_use(key);
+}
+
+/* Returns the value that replaces the flag `type` for this client, or NULL. Java reads each key
+ * that looks readable, and pkcs11-provider copies each that looks copyable. Both fail if they
+ * cannot. */
+static const Craton__Attribute *find_limited_flag(enum rights rights,
+                                                  const struct attribute_list *object,
+                                                  uint64_t type)
+{
+	static uint8_t values[] = { CK_FALSE, CK_TRUE };
+	static const Craton__Attribute no = { .value = { 1, &values[0] } };
+	static const Craton__Attribute yes = { .value = { 1, &values[1] } };
+
+	if (rights == RIGHTS_ALL || !attribute_depends_on_rights(type) ||
+	    !rights_protect(rights, object))
+		return NULL;
+
+	switch (type) {
+	case CKA_SENSITIVE:
+		return &yes;
+	case CKA_EXTRACTABLE:
+	case CKA_COPYABLE:
+		return &no;
+	case CKA_LOCAL:
+		return hides_origin(object) ? &no : NULL;
+	default:
+		if (!attribute_is_true(object, (CK_ATTRIBUTE_TYPE)type))
+			return NULL;
+		return hides_use(rights, object, type) ? &no : NULL;
+	}
+}
+
+CK_RV rights_read(enum rights rights, const struct attribute_list *object, CK_ATTRIBUTE_TYPE type,
+                  const Craton__Attribute **out)
+{
+	const struct attribute_rule *rule = NULL;
+	if (rights_protect(rights, object))
+		rule = family_rule(family_of_object(object), type);
+	if (rule && (rule->notes & N7))
+		return CKR_ATTRIBUTE_SENSITIVE;
+
+	*out = find_limited_flag(rights, object, type);
+	return *out ? CKR_OK : rules_read(object, type, out);
+}
+
+bool rights_match(enum rights rights, const struct attribute_list *object,
+                  const struct attribute_list *wanted, struct match_cache *cache)
+{
+	for (size_t i = 0; i < wanted->count; i++) {
+		struct attribute_list one = { &wanted->items[i], 1 };
+		const Craton__Attribute *sought = wanted->items[i];
+		const Craton__Attribute *limited = find_limited_flag(rights, object, sought->type);
+
+		if (limited && !bytes_equal(attribute_bytes(limited), attribute_bytes(sought)))
+			return false;
+		if (!limited && !attributes_match(object, &one, cache))
+			return false;
+	}
+	return true;
 }

@@ -6,6 +6,7 @@
  * (struct asker), and not this file. */
 #pragma once
 #include "node/rules/input.h"
+#include "common/cryptoki/attribute_match.h"
 #include "common/wire/access_list.h"
 
 /* Returns true if a client with these `rights` must not learn the value of `object`. That is so if
@@ -15,9 +16,14 @@ bool rights_protect(enum rights rights, const struct attribute_list *object);
 
 /* Reads the attribute `type` of `object` as rules_read does, for a client with these `rights`. If
  * rights_protect is true for the key, its secret attributes give CKR_ATTRIBUTE_SENSITIVE, and its
- * CKA_COPYABLE reads as false. */
+ * flags agree with the rights: it is sensitive, neither extractable nor copyable, and lacks the
+ * uses that the rights refuse. Only the value of *out is valid, and not its type. */
 CK_RV rights_read(enum rights rights, const struct attribute_list *object, CK_ATTRIBUTE_TYPE type,
                   const Craton__Attribute **out);
+
+/* Works like attributes_match, on the attributes of `object` as rights_read gives them. */
+bool rights_match(enum rights rights, const struct attribute_list *object,
+                  const struct attribute_list *wanted, struct match_cache *cache);
 
 /* Checks that a client with these `rights` may make `call` with keys that rights_protect covers.
  * Returns CKR_KEY_FUNCTION_NOT_PERMITTED if the call could reveal the key, or could serve to

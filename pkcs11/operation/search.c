@@ -5,6 +5,7 @@
 #include "common/cryptoki/attribute_form.h"
 #include "common/cryptoki/attribute_match.h"
 #include "common/cryptoki/key_types.h"
+#include "common/cryptoki/limited_flags.h"
 #include "common/base/secret.h"
 #include <stdlib.h>
 #include <string.h>
@@ -223,29 +224,46 @@ static CK_RV compare_sealed(struct session *session, struct object *object,
 	return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
 }
 
-/* A member computes a deferred check value. */
-static CK_RV compare_check_value(struct session *session, CK_OBJECT_HANDLE handle,
-                                 Craton__Attribute *check, bool *matches)
+/* A member computes a deferred check value. Only a member knows the client's rights, on which the
+ * flags of a stored key's copy depend. */
+static bool needs_member(const struct object *object, const Craton__Attribute *wanted)
 {
+	if (wanted->type == CKA_CHECK_VALUE)
+		return object->carried->defers_check_value && wanted->value.len;
+	return attribute_list_get(&object->attributes, CKA_CRATON_COPY_SOURCE) != NULL;
+}
+
+static CK_RV compare_deferred(struct session *session, CK_OBJECT_HANDLE handle,
+                              const struct attribute_list *deferred, bool *matches)
+{
+	Craton__Attribute *items[ATTRIBUTES_MAX];
+	struct attribute_list remote = { items, 0 };
 	struct object *object = session_object(session, handle);
-	bool is_deferred = object && object->carried->defers_check_value && check->value.len;
-	*matches = object && attribute_matches(&object->attributes, check);
-	CK_RV rv = is_deferred ? compare_sealed(session, object,
-	                                        &(struct attribute_list){ &check, 1 }, matches)
-	                       : CKR_OK;
+
+	*matches = object != NULL;
+	for (size_t i = 0; *matches && i < deferred->count; i++) {
+		if (needs_member(object, deferred->items[i]))
+			items[remote.count++] = deferred->items[i];
+		else
+			*matches = attribute_matches(&object->attributes, deferred->items[i]);
+	}
+
+	CK_RV rv = CKR_OK;
+	if (*matches && remote.count)
+		rv = compare_sealed(session, object, &remote, matches);
 	object_release(object);
 	return rv;
 }
 
-static CK_RV keep_by_check_value(struct session *session, struct search *search,
-                                 Craton__Attribute *check)
+static CK_RV keep_by_deferred(struct session *session, struct search *search,
+                              const struct attribute_list *deferred)
 {
 	size_t count = search->count;
 	CK_RV rv = CKR_OK;
 	search->count = 0;
 	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
 		bool matches;
-		rv = compare_check_value(session, search->handles[i], check, &matches);
+		rv = compare_deferred(session, search->handles[i], deferred, &matches);
 		if (matches)
 			search->handles[search->count++] = search->handles[i];
 	}
@@ -254,17 +272,22 @@ static CK_RV keep_by_check_value(struct session *session, struct search *search,
 
 static CK_RV find_session_objects(struct session *session, struct search *search)
 {
-	Craton__Attribute *items[ATTRIBUTES_MAX], *check = NULL;
-	struct attribute_list others = { items, 0 }; /* these belong to search->wanted */
+	/* Both lists borrow the attributes of search->wanted. */
+	Craton__Attribute *other_items[ATTRIBUTES_MAX], *deferred_items[ATTRIBUTES_MAX];
+	struct attribute_list others = { other_items, 0 }, deferred = { deferred_items, 0 };
+	for (size_t i = 0; i < search->wanted.count && i < ATTRIBUTES_MAX; i++) {
+		Craton__Attribute *wanted = search->wanted.items[i];
+		if (wanted->type == CKA_CHECK_VALUE || attribute_depends_on_rights(wanted->type))
+			deferred_items[deferred.count++] = wanted;
+		else
+			other_items[others.count++] = wanted;
+	}
+
 	bool is_user = login_role(&session->library->login) == CRATON__ROLE__ROLE_USER;
-	for (size_t i = 0; i < search->wanted.count && i < ATTRIBUTES_MAX; i++)
-		*(search->wanted.items[i]->type == CKA_CHECK_VALUE
-		          ? &check
-		          : &items[others.count++]) = search->wanted.items[i];
-	if (objects_find_carried(session->library->objects, check ? &others : &search->wanted,
-	                         is_user, &search->handles, &search->count) != ERR_OK)
+	if (objects_find_carried(session->library->objects, &others, is_user, &search->handles,
+	                         &search->count) != ERR_OK)
 		return CKR_HOST_MEMORY;
-	return check ? keep_by_check_value(session, search, check) : CKR_OK;
+	return deferred.count ? keep_by_deferred(session, search, &deferred) : CKR_OK;
 }
 
 static CK_RV add_matching(struct session *session, struct search *candidates,

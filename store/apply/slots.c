@@ -3,6 +3,7 @@
 #include "store/apply/holdings.h"
 #include "store/event.h"
 #include "store/destroyed_private.h"
+#include "store/ended_logins.h"
 #include "store/resident_private.h"
 #include "store/slot_access.h"
 #include <stdio.h>
@@ -143,27 +144,43 @@ const struct event_kind event_slot_created = { apply_slot_created, NULL, record_
 	                                       EVENT_MAY_REVOKE };
 
 /* A client that loses access may have a ticket that is good under another of its names, and could
- * come back with it when it is let in again. Who is only let in ends no login. Nor does a change of
- * rights, which are not in the ticket. */
-static bool shuts_out_client(const struct slot_access *before, const struct slot_access *access)
+ * come back with it when it is let in again. Below ACCESS_LOSS_LEVEL only the end of all logins
+ * prevents that. Admitting a client ends no login. Nor does a change of rights, which are not in
+ * the ticket. */
+static enum err store_access(struct directory *directory, struct slot_record *slot,
+                             const struct access_change *change, uint64_t index)
 {
-	bool is_closed = access->count && !before->count;
-	for (size_t i = 0; access->count && i < before->count; i++)
-		is_closed |= !slot_access_has(access, before->allowed[i]);
-	return is_closed;
+	bool is_replaced = change->event->change_case == CRATON__EVENT__CHANGE_SLOT_ACCESS_SET;
+	bool ends_all = directory->level >= LOGINS_LEVEL && directory->level < ACCESS_LOSS_LEVEL;
+	if (is_replaced && ends_all && slot_access_drops_name(change->before, change->after))
+		slot_end_logins(directory, slot);
+
+	enum err err = ended_logins_note_list(directory, slot->slot, change, index);
+	return err == ERR_OK ? table_slot_change(directory, slot, change->after) : err;
 }
 
-static enum err replace_access(struct directory *directory, struct slot_record *slot,
-                               const struct slot_access *asked)
+/* Applies an event that replaces or edits the list of the slot `id`. */
+static enum err change_access(struct directory *directory, const Craton__Event *event, uint32_t id,
+                              struct request_record *record)
 {
+	struct slot_record slot;
+	enum err err = slot_find(directory, id, 0, &slot, record);
+	if (record->outcome != OUTCOME_DONE)
+		return err;
+
 	struct slot_access before, after = { NULL, 0 };
-	enum err err = table_slot_access(directory, slot->slot, &before);
+	err = table_slot_access(directory, id, &before);
 	if (err == ERR_OK)
-		err = slot_access_replace(&before, asked->allowed, asked->count, &after);
-	if (err == ERR_OK && directory->level >= LOGINS_LEVEL && shuts_out_client(&before, &after))
-		slot_end_logins(directory, slot);
-	if (err == ERR_OK)
-		err = table_slot_change(directory, slot, &after);
+		err = slot_access_apply(&before, event, &after);
+
+	if (err == ERR_TOO_BIG || err == ERR_REFUSED) {
+		record->outcome = err == ERR_TOO_BIG ? OUTCOME_OVER_QUOTA : OUTCOME_CONFLICT;
+		err = ERR_OK;
+	} else if (err == ERR_OK) {
+		struct access_change change = { &before, &after, event };
+		err = store_access(directory, &slot, &change, record->index);
+	}
+
 	slot_access_finish(&before);
 	slot_access_finish(&after);
 	return err;
@@ -173,18 +190,15 @@ static enum err apply_slot_access_set(struct directory *directory, const Craton_
                                       struct request_record *record)
 {
 	const Craton__SlotAccessSet *change = event->slot_access_set;
-	struct slot_record slot;
 	struct slot_access access;
 	if (names_rights_early(directory, change->allowed, change->n_allowed))
 		return ERR_OK;
 	enum err err = slot_access_copy(&access, change->allowed, change->n_allowed);
 	if (err != ERR_OK)
 		return err == ERR_MALFORMED ? ERR_OK : err;
-	err = slot_find(directory, change->slot, 0, &slot, record);
-	if (record->outcome == OUTCOME_DONE)
-		err = replace_access(directory, &slot, &access);
 	slot_access_finish(&access);
-	return err;
+
+	return change_access(directory, event, change->slot, record);
 }
 
 static enum err record_access(struct event_record *record, const Craton__Event *event)
@@ -196,45 +210,37 @@ static enum err record_access(struct event_record *record, const Craton__Event *
 const struct event_kind event_slot_access_set = { apply_slot_access_set, NULL, record_access,
 	                                          EVENT_MAY_REVOKE };
 
-static enum err edit_access(struct directory *directory, const struct slot_record *slot,
-                            const Craton__SlotAccessEdit *event, struct request_record *record)
-{
-	struct slot_access before, after = { NULL, 0 };
-	enum err err = table_slot_access(directory, slot->slot, &before);
-	if (err == ERR_OK)
-		err = slot_access_edit(&before, event, &after);
-	slot_access_finish(&before);
-	if (err == ERR_TOO_BIG || err == ERR_REFUSED) {
-		record->outcome = err == ERR_TOO_BIG ? OUTCOME_OVER_QUOTA : OUTCOME_CONFLICT;
-		return ERR_OK;
-	}
-	if (err == ERR_OK)
-		err = table_slot_change(directory, slot, &after);
-	slot_access_finish(&after);
-	return err;
-}
-
-/* No login ends: a name is removed together with its certificates, and a ticket is worth nothing
- * without one. */
 static enum err apply_slot_access_edited(struct directory *directory, const Craton__Event *event,
                                          struct request_record *record)
 {
-	const Craton__SlotAccessEdit *change = event->slot_access_edited;
-	struct slot_record slot;
-	if (directory->level < ACCESS_EDIT_LEVEL || !slot_access_name_ok(change->name) ||
-	    names_rights_early(directory, &change->name, 1))
+	const Craton__SlotAccessEdit *edit = event->slot_access_edited;
+	if (!slot_access_edit_is_valid(edit) || directory->level < slot_access_edit_get_level(edit))
 		return ERR_OK;
-	enum err err = slot_find(directory, change->slot, 0, &slot, record);
-	return record->outcome == OUTCOME_DONE ? edit_access(directory, &slot, change, record)
-	                                       : err;
+
+	return change_access(directory, event, edit->slot, record);
 }
 
+static enum err record_entries(struct event_record *record, const char *verb, char *const *entries,
+                               size_t count)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < count; i++) {
+		audit_detail_begin(&record->detail);
+		audit_detail_add(&record->detail, "%s=%s", verb, entries[i]);
+		err = audit_record_slot(record, "slot.access");
+	}
+	return err;
+}
+
+/* Each name gets a record of its own. */
 static enum err record_access_edit(struct event_record *record, const Craton__Event *event)
 {
-	const Craton__SlotAccessEdit *change = event->slot_access_edited;
-	audit_detail_add(&record->detail, "%s=%s", change->is_removed ? "removed" : "added",
-	                 change->name);
-	return audit_record_slot(record, "slot.access");
+	struct edit_lists lists = slot_access_edit_get_lists(event->slot_access_edited);
+	enum err err = record_entries(record, "added", lists.added, lists.added_count);
+	if (err != ERR_OK)
+		return err;
+
+	return record_entries(record, "removed", lists.removed, lists.removed_count);
 }
 
 const struct event_kind event_slot_access_edited = { apply_slot_access_edited, NULL,
@@ -278,6 +284,8 @@ static enum err apply_slot_removed(struct directory *directory, const Craton__Ev
 	err = destroy_contents(directory, record->index, slot.slot, true);
 	if (err == ERR_OK && directory->level >= LOGINS_LEVEL)
 		err = forget_guesses(directory, &slot);
+	if (err == ERR_OK)
+		err = ended_logins_forget_slot(directory, slot.slot);
 	if (err == ERR_OK)
 		err = table_slot_remove(directory, slot.slot);
 	return err == ERR_OK ? news_reset(&directory->news, slot.slot) : err;

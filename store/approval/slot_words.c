@@ -22,11 +22,16 @@ static enum err add_slot(const struct act_description *description, const char *
 	return ERR_OK;
 }
 
-static void add_entry(struct buf *text, const struct slot_access *access, const char *entry)
+static void add_name(struct buf *text, const char *entry)
 {
 	char name[AUDIT_NAME_SIZE];
 	snprintf(name, sizeof name, "%.*s", (int)access_entry_get_name_size(entry), entry);
 	act_add_quoted(text, name);
+}
+
+static void add_entry(struct buf *text, const struct slot_access *access, const char *entry)
+{
+	add_name(text, entry);
 	buf_add_format(text, " with the rights %s",
 	               rights_name(slot_access_get_rights(access, entry)));
 }
@@ -46,28 +51,89 @@ enum err act_describe_slot_removal(const struct act_description *description)
 	                description->event->slot_removed->slot);
 }
 
-/* The words of a new list have the rights that it will give, also to a name that keeps its present
- * ones. */
+/* The words below ACCESS_LOSS_LEVEL. Those of a new list have the rights that it will give, also to
+ * a name that keeps its present ones. */
+static enum err describe_admission(const struct act_description *description, uint32_t slot,
+                                   const struct access_change *change)
+{
+	const Craton__Event *event = change->event;
+	bool is_edit = event->change_case == CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED;
+	if (!slot_access_is_raised(change->before, change->after) ||
+	    (is_edit && !*event->slot_access_edited->name))
+		return ERR_OK;
+
+	enum err err = add_slot(description, "give more access to", slot);
+	if (err != ERR_OK)
+		return err;
+
+	buf_add_format(description->text, ": admit ");
+	if (is_edit)
+		add_entry(description->text, change->after, event->slot_access_edited->name);
+	else
+		add_access(description->text, change->after);
+	return ERR_OK;
+}
+
+/* Adds a clause and "; " if the change concerns the name of `entry`. */
+static void add_difference(struct buf *text, const struct access_change *change, const char *entry)
+{
+	if (strcmp(entry, ACCESS_LIST_NONE) == 0 ||
+	    slot_access_get_rights(change->before, entry) ==
+	            slot_access_get_rights(change->after, entry))
+		return;
+
+	enum rights before = access_change_get_rights(change, change->before, entry);
+	enum rights after = access_change_get_rights(change, change->after, entry);
+	add_name(text, entry);
+	buf_add_format(text, " %s; ", rights_describe_change(before, after).text);
+}
+
+/* The words name only the differences, so an approved edit outlasts a change of other entries.
+ * The names that leave the list come first. */
+static enum err describe_differences(const struct act_description *description, uint32_t slot,
+                                     const struct access_change *change)
+{
+	const struct slot_access *before = change->before, *after = change->after;
+	struct buf *text = description->text;
+	if (!slot_access_is_raised(before, after) && !access_change_lifts_limit(change))
+		return ERR_OK;
+
+	enum err err = add_slot(description, "change the access to", slot);
+	if (err != ERR_OK)
+		return err;
+
+	buf_add_format(text, ": ");
+	for (size_t i = 0; i < before->count; i++)
+		if (!slot_access_has(after, before->allowed[i]))
+			add_difference(text, change, before->allowed[i]);
+	for (size_t i = 0; i < after->count; i++)
+		add_difference(text, change, after->allowed[i]);
+
+	if (after->count)
+		buf_add_format(text, "nothing else changes");
+	else
+		buf_add_format(text, "every client that is not listed %s",
+		               rights_describe_change(RIGHTS_NONE, RIGHTS_ALL).text);
+	return ERR_OK;
+}
+
 enum err act_describe_access(const struct act_description *description)
 {
 	const Craton__Event *event = description->event;
-	const Craton__SlotAccessSet *set =
-		event->change_case == CRATON__EVENT__CHANGE_SLOT_ACCESS_SET ? event->slot_access_set
-									    : NULL;
-	uint32_t slot = set ? set->slot : event->slot_access_edited->slot;
+	bool is_edit = event->change_case == CRATON__EVENT__CHANGE_SLOT_ACCESS_EDITED;
+	uint32_t slot = is_edit ? event->slot_access_edited->slot : event->slot_access_set->slot;
+
 	struct slot_access before, after = { NULL, 0 };
 	enum err err = table_slot_access(description->directory, slot, &before);
 	if (err == ERR_OK)
-		err = set ? slot_access_replace(&before, set->allowed, set->n_allowed, &after)
-		          : slot_access_edit(&before, event->slot_access_edited, &after);
-	if (err == ERR_OK && slot_access_is_raised(&before, &after) &&
-	    (err = add_slot(description, "give more access to", slot)) == ERR_OK) {
-		buf_add_format(description->text, ": admit ");
-		if (set)
-			add_access(description->text, &after);
-		else
-			add_entry(description->text, &after, event->slot_access_edited->name);
-	}
+		err = slot_access_apply(&before, event, &after);
+
+	struct access_change change = { &before, &after, event };
+	if (err == ERR_OK && description->directory->level >= ACCESS_LOSS_LEVEL)
+		err = describe_differences(description, slot, &change);
+	else if (err == ERR_OK)
+		err = describe_admission(description, slot, &change);
+
 	slot_access_finish(&before);
 	slot_access_finish(&after);
 	return err == ERR_MALFORMED || err == ERR_TOO_BIG || err == ERR_REFUSED ? ERR_OK : err;

@@ -1,6 +1,7 @@
 /* Searches, in the order of creation or of ids. Whatever way the candidates are found, each is
  * compared whole. */
 #include "common/base/array.h"
+#include "store/find.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
 #include "common/cryptoki/attribute_match.h"
@@ -17,13 +18,8 @@
 
 struct find {
 	struct database *reader;
-	uint32_t slot;
-	const struct attribute_list *wanted;
+	const struct find_query *query;
 	struct match_cache cache;
-	bool with_private;
-	struct id after; /* by id: the last one known */
-	uint64_t place;  /* in the order of creation */
-	uint32_t count_max;
 	size_t size; /* of the briefs in out->list, packed */
 	Craton__FindReply *out;
 };
@@ -34,12 +30,12 @@ static enum err choose(const struct find *find, struct search_key keys[SEARCH_KE
                        uint64_t many, const struct search_key **best, uint64_t *fewest)
 {
 	size_t key_count;
-	enum err err = search_find_keys(find->reader, find->slot, find->wanted, keys, &key_count);
+	enum err err = search_find_keys(find->reader, find->query->slot, find->query->wanted, keys, &key_count);
 	*fewest = UINT64_MAX;
 	*best = NULL;
 	for (size_t i = 0; err == ERR_OK && i < key_count && *fewest > FEW; i++) {
 		uint64_t count = 0;
-		err = search_count_rows(find->reader, find->slot, &keys[i], &find->after,
+		err = search_count_rows(find->reader, find->query->slot, &keys[i], &find->query->after,
 		                        *fewest < many ? *fewest : many, &count);
 		if (err == ERR_OK && count < *fewest) {
 			*fewest = count;
@@ -52,9 +48,9 @@ static enum err choose(const struct find *find, struct search_key keys[SEARCH_KE
 static sqlite3_stmt *candidates(const struct find *find, const struct search_key *key)
 {
 	if (key)
-		return DATABASE_BIND(find->reader, SEARCH_FROM, SQL_INT(find->slot),
-		                     SQL_INT(key->type), SQL_INT(key->value), SQL_ID(&find->after));
-	return DATABASE_BIND(find->reader, OBJECTS_FROM, SQL_INT(find->slot), SQL_ID(&find->after));
+		return DATABASE_BIND(find->reader, SEARCH_FROM, SQL_INT(find->query->slot),
+		                     SQL_INT(key->type), SQL_INT(key->value), SQL_ID(&find->query->after));
+	return DATABASE_BIND(find->reader, OBJECTS_FROM, SQL_INT(find->query->slot), SQL_ID(&find->query->after));
 }
 
 static enum err add(struct find *find, const Craton__Object *object)
@@ -74,17 +70,24 @@ static enum err add(struct find *find, const Craton__Object *object)
 	return ERR_OK;
 }
 
+static bool match_object(struct find *find, const Craton__Object *object)
+{
+	const struct find_query *query = find->query;
+	struct attribute_list attributes = { object->attributes, object->n_attributes };
+	if (query->matcher)
+		return query->matcher(query->context, &attributes, query->wanted, &find->cache);
+	return attributes_match(&attributes, query->wanted, &find->cache);
+}
+
 /* One candidate. Sets out->more instead of adding one too many. */
 static enum err judge(struct find *find, sqlite3_stmt *statement)
 {
-	if (!find->with_private && column_u64(statement, 0))
+	if (!find->query->with_private && column_u64(statement, 0))
 		return ERR_OK;
 	Craton__Object *object = column_unpack(statement, 1, &craton__object__descriptor);
 	enum err err = object ? ERR_OK : ERR_NO_MEMORY;
-	if (object &&
-	    attributes_match(&(struct attribute_list){ object->attributes, object->n_attributes },
-	                     find->wanted, &find->cache)) {
-		if (find->count_max && find->out->n_list == find->count_max)
+	if (object && match_object(find, object)) {
+		if (find->query->count_max && find->out->n_list == find->query->count_max)
 			find->out->more = true;
 		else
 			err = add(find, object);
@@ -126,16 +129,16 @@ static enum err places(const struct find *find, sqlite3_stmt **out)
 	if (err == ERR_OK && !has_key)
 		err = database_read_number(find->reader,
 		                           DATABASE_BIND(find->reader, OBJECTS_COUNT,
-		                                         SQL_INT(find->slot), SQL_INT(many)),
+		                                         SQL_INT(find->query->slot), SQL_INT(many)),
 		                           &count);
 	if (err != ERR_OK)
 		return err;
 	if (has_key)
-		*out = DATABASE_BIND(find->reader, SEARCH_PLACES, SQL_INT(find->slot),
-		                     SQL_INT(key->type), SQL_INT(key->value), SQL_INT(find->place));
+		*out = DATABASE_BIND(find->reader, SEARCH_PLACES, SQL_INT(find->query->slot),
+		                     SQL_INT(key->type), SQL_INT(key->value), SQL_INT(find->query->place));
 	else
 		*out = DATABASE_BIND(find->reader, count < many ? PLACES_OF_SLOT : PLACES_ALL,
-		                     SQL_INT(find->slot), SQL_INT(find->place));
+		                     SQL_INT(find->query->slot), SQL_INT(find->query->place));
 	return ERR_OK;
 }
 
@@ -163,17 +166,20 @@ static enum err walk_in_order(struct find *find)
 
 /* ---- */
 
-static enum err search(struct directory *directory, struct find *find,
-                       enum err (*walk)(struct find *))
+enum err directory_find_page(struct directory *directory, const struct find_query *query,
+                             Craton__FindReply *out)
 {
-	craton__find_reply__init(find->out);
+	struct find find = { .query = query, .out = out };
+	craton__find_reply__init(out);
+
 	/* counts and candidates as of one moment */
-	enum err err = readers_begin(directory->readers, &find->reader);
+	enum err err = readers_begin(directory->readers, &find.reader);
 	if (err == ERR_OK)
-		err = walk(find);
-	readers_return(directory->readers, find->reader);
+		err = query->is_in_order ? walk_in_order(&find) : walk_by_id(&find);
+	readers_return(directory->readers, find.reader);
+
 	if (err != ERR_OK)
-		directory_find_release(find->out);
+		directory_find_release(out);
 	return err;
 }
 
@@ -181,27 +187,20 @@ enum err directory_find(struct directory *directory, uint32_t slot,
                         const struct attribute_list *attributes, bool with_private,
                         const struct id *after, uint32_t count_max, Craton__FindReply *out)
 {
-	struct find find = { .slot = slot,
-		             .wanted = attributes,
-		             .with_private = with_private,
-		             .count_max = count_max,
-		             .out = out };
+	struct find_query query = { slot, attributes, with_private, .count_max = count_max };
 	if (after)
-		find.after = *after;
-	return search(directory, &find, walk_by_id);
+		query.after = *after;
+	return directory_find_page(directory, &query, out);
 }
 
 enum err directory_find_in_order(struct directory *directory, uint32_t slot,
                                  const struct attribute_list *attributes, bool with_private,
                                  uint64_t place, uint32_t count_max, Craton__FindReply *out)
 {
-	struct find find = { .slot = slot,
-		             .wanted = attributes,
-		             .with_private = with_private,
-		             .place = place,
-		             .count_max = count_max,
-		             .out = out };
-	return search(directory, &find, walk_in_order);
+	struct find_query query = { slot, attributes, with_private, .count_max = count_max };
+	query.is_in_order = true;
+	query.place = place;
+	return directory_find_page(directory, &query, out);
 }
 
 void directory_find_release(Craton__FindReply *reply)

@@ -34,7 +34,7 @@ static void use_old_ticket(void)
 	struct slot_record slot;
 	CU_ASSERT_EQUAL_FATAL(directory_slot(house.node->directory, talk.slot, &slot), ERR_OK);
 	ticket_make(house.node->ticket_key, &talk.client.identity,
-	            &(struct ticket){ USER, talk.slot, slot.user_logins }, talk.ticket);
+	            &(struct ticket){ USER, talk.slot, .logins = slot.user_logins }, talk.ticket);
 	talk.ticket_size = TICKET_SIZE;
 }
 

@@ -4,6 +4,7 @@
 #include "tools/cli/certificate/client.h"
 #include "tools/cli/certificate/issue.h"
 #include "tools/cli/credentials/records.h"
+#include "tools/cli/credentials/shared_keys.h"
 #include "common/wire/levels.h"
 #include "common/wire/transport/identity.h"
 #include <inttypes.h>
@@ -37,22 +38,6 @@ static enum err parse_client(const char *name, struct identity *identity,
 	                "\"%s\" is no client's name; give 1 to %d letters, digits, dots, dashes "
 	                "and underscores",
 	                name, IDENTITY_NAME_MAX);
-}
-
-static enum err edit_access(struct admin *admin, const Craton__SlotInfo *slot, const char *entry,
-                            bool is_removed, struct complaint *complaint)
-{
-	Craton__SlotAccessEdit body = CRATON__SLOT_ACCESS_EDIT__INIT;
-	struct complaint cause;
-	body.slot = slot->slot;
-	body.name = (char *)(uintptr_t)entry; /* packing only reads it */
-	body.is_removed = is_removed;
-	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(slot_access_edit, &body), NULL,
-	                                     &cause);
-	return err == ERR_OK
-	               ? ERR_OK
-	               : complain(complaint, err, "the access list of slot %s was not changed: %s",
-	                          slot->label, cause.text);
 }
 
 /* The slot as an operand: its label if that names it, else its id. */
@@ -158,8 +143,8 @@ static enum err check_rights(struct admin *admin, const struct slot_choice *choi
 		if (!choice->granted[i]->n_allowed)
 			err = complain(complaint, ERR_REFUSED,
 			               "slot %s is open to every client, with all rights. First "
-			               "name all its clients, which shuts out the others "
-			               "and ends its logins: `craton slot access %s --allow "
+			               "name all its clients, which shuts out the others: "
+			               "`craton slot access %s --allow "
 			               "%s=%s[,OTHERS]`. Then repeat this command",
 			               choice->granted[i]->label,
 			               quote_slot(slots, choice->granted[i]).text, identity,
@@ -177,9 +162,13 @@ static enum err grant_slot(struct admin *admin, const Craton__SlotInfo *slot, co
 	if (present != RIGHTS_NONE && (rights == RIGHTS_NONE || rights == present))
 		return ERR_OK;
 	if (rights == RIGHTS_NONE || (rights == RIGHTS_ALL && present == RIGHTS_NONE))
-		return edit_access(admin, slot, identity, false, complaint);
+		return slot_edit_access(admin, slot, identity, false, complaint);
+
+	if (rights < present)
+		fprintf(stderr, "craton: warning: in slot %s, %s %s, on all its hosts\n", slot->label,
+		        identity, rights_describe_change(present, rights).text);
 	snprintf(entry, sizeof entry, "%s=%s", identity, rights_name(rights));
-	return edit_access(admin, slot, entry, false, complaint);
+	return slot_edit_access(admin, slot, entry, false, complaint);
 }
 
 /* Keeps the last failure in `result` and `complaint`, and prints the one before it. A wait for
@@ -225,9 +214,8 @@ static void print_slots(const struct slot_choice *choice, const Craton__SlotList
 	}
 	printf("\ncraton.conf names slot %" PRIu32 ", %s.\n", configured->slot, configured->label);
 	if (!choice->count && configured->n_allowed && !slot_lists(configured, identity))
-		printf("%s may not use it. To allow that, repeat the command with --force --slot "
-		       "%s\n",
-		       identity, quote_slot(slots, configured).text);
+		printf("%s may not use it. To allow that, run: craton slot access %s --add %s\n",
+		       identity, quote_slot(slots, configured).text, identity);
 	for (size_t i = 0; i < choice->count; i++) {
 		const Craton__SlotInfo *slot = choice->granted[i];
 		enum rights rights = choice->rights != RIGHTS_NONE
@@ -241,8 +229,8 @@ static void print_slots(const struct slot_choice *choice, const Craton__SlotList
 			       "%" PRIu32 " under [slot].\n",
 			       slot->label, slot->slot);
 		if (!slot->n_allowed)
-			printf("Slot %s is open to every client, and stays so. This command shuts "
-			       "out all others, and ends the slot's logins:\n"
+			printf("Slot %s is open to every client, and stays so. To shut out "
+			       "the rest, name all clients that use it:\n"
 			       "    craton slot access %s --allow %s\n",
 			       slot->label, quote_slot(slots, slot).text, identity);
 	}
@@ -347,7 +335,7 @@ static enum err remove_from_slots(struct admin *admin, const char *identity,
 	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++) {
 		const Craton__SlotInfo *slot = reply->slot_list->list[i];
 		if (slot_lists(slot, identity) &&
-		    (err = edit_access(admin, slot, identity, true, complaint)) == ERR_OK)
+		    (err = slot_edit_access(admin, slot, identity, true, complaint)) == ERR_OK)
 			printf("Slot %s no longer lists it%s.\n", slot->label,
 			       slot->n_allowed == 1 ? ", and admits no client now" : "");
 	}
@@ -370,8 +358,10 @@ ADMIN_COMMAND(client_remove_run)(struct admin *admin, const struct options *opti
 		err = records_require(facts.records->certificate_list, complaint);
 	if (err == ERR_OK && !options->force)
 		err = check_known(&facts, identity.name, complaint);
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
+		shared_keys_warn(facts.records->certificate_list, &target);
 		err = confirm_removal(options, identity.name, complaint);
+	}
 	if (err == ERR_OK)
 		err = records_revoke(admin, &target, complaint);
 	if (err == ERR_OK) {

@@ -82,7 +82,7 @@ static void describe_missing_slot(const struct doctor *doctor, const struct memb
 	finding_advise(finding,
 	               "Correct [slot] in %s. Or an administrator checks `craton slot list` and "
 	               "runs `craton slot create --label %s` or "
-	               "`craton slot access %s --allow %s,OTHERS` (this replaces the list).",
+	               "`craton slot access %s --add %s`.",
 	               config->file, config->slot_label ? slot.text : "LABEL", slot.text,
 	               client.text);
 }

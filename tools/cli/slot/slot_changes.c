@@ -1,4 +1,4 @@
-/* craton slot access | set | remove | unlock | logout. */
+/* craton slot set | remove | unlock | logout, and the steps that other commands share. */
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/quantity.h"
 #include "common/wire/levels.h"
@@ -25,33 +25,28 @@ enum err slot_run_action(struct admin *admin, const struct options *options, slo
 	return err;
 }
 
-static enum err set_access(struct admin *admin, const struct options *options,
-                           const Craton__SlotInfo *slot, struct complaint *complaint)
+enum err slot_edit_access(struct admin *admin, const Craton__SlotInfo *slot, const char *entry,
+                            bool is_removed, struct complaint *complaint)
 {
-	Craton__SlotAccess body = CRATON__SLOT_ACCESS__INIT;
-	struct who who;
-	enum err err = who_parse(options->allow, &who, complaint);
+	Craton__SlotAccessEdit body = CRATON__SLOT_ACCESS_EDIT__INIT;
+	struct complaint cause;
 	body.slot = slot->slot;
-	body.allowed = who.names;
-	body.n_allowed = who.count;
-	if (err == ERR_OK)
-		err = who_require_level(admin, &who, complaint);
-	if (err == ERR_OK)
-		err = admin_mutate(admin, REQUEST_FOR(slot_access, &body), NULL, complaint);
-	if (err == ERR_OK)
-		slot_put_result(admin, slot->slot);
-	free(who.copy);
-	return err;
+	body.name = (char *)(uintptr_t)entry; /* packing only reads it */
+	body.is_removed = is_removed;
+	enum err err = admin_mutate_retrying(admin, REQUEST_FOR(slot_access_edit, &body), NULL,
+	                                     &cause);
+	return err == ERR_OK
+	               ? ERR_OK
+	               : complain(complaint, err, "the access list of slot %s was not changed: %s",
+	                          slot->label, cause.text);
 }
 
-ADMIN_COMMAND(slot_access_run)(struct admin *admin, const struct options *options,
-                               struct complaint *complaint)
+void slot_warn_of_logout(const Craton__SlotInfo *slot)
 {
-	if (!options->allow)
-		return complain(complaint, ERR_CONFIG,
-		                "slot access: --allow is missing; use --allow "
-		                "client:NAME,user:NAME or --allow everyone");
-	return slot_run_action(admin, options, set_access, complaint);
+	fprintf(stderr,
+	        "craton: warning: this ends the logins of all clients of slot %s; an application "
+	        "that does not log in again fails until it is restarted\n",
+	        slot->label);
 }
 
 /* "none" is 0. */
@@ -103,6 +98,26 @@ enum err slot_require_software_level(struct admin *admin, const Craton__SlotSet 
 	return slots_require_level(admin, RESIDENT_LEVEL, "rules for software keys", complaint);
 }
 
+/* A limit of 0 is none. */
+static bool is_tighter(uint64_t limit, uint64_t present)
+{
+	return limit && (!present || limit < present);
+}
+
+static void warn_of_limits(const Craton__SlotInfo *slot, const Craton__SlotSet *limits)
+{
+	if (limits->requires_login && !slot->requires_login)
+		fprintf(stderr, "craton: warning: applications that create or change objects without a "
+		                "login, even session objects, will fail\n");
+	if (limits->refuses_software_keys && !slot->refuses_software_keys)
+		fprintf(stderr, "craton: warning: applications that store new keys in this slot, or "
+		                "rotate theirs, will fail\n");
+	if (is_tighter(limits->objects_max, slot->objects_max) ||
+	    is_tighter(limits->bytes_max, slot->bytes_max))
+		fprintf(stderr, "craton: warning: applications that store objects will fail while the "
+		                "slot is at its quota; `craton slot list` shows the usage\n");
+}
+
 static enum err set_limits(struct admin *admin, const struct options *options,
                            const Craton__SlotInfo *slot, struct complaint *complaint)
 {
@@ -114,6 +129,8 @@ static enum err set_limits(struct admin *admin, const struct options *options,
 		                "--require-login or --software-keys");
 	if (err == ERR_OK)
 		err = slot_require_software_level(admin, &body, complaint);
+	if (err == ERR_OK)
+		warn_of_limits(slot, &body);
 	body.slot = slot->slot;
 	if (err == ERR_OK &&
 	    (err = admin_mutate(admin, REQUEST_FOR(slot_set, &body), NULL, complaint)) == ERR_OK)
@@ -188,6 +205,7 @@ static enum err end_logins(struct admin *admin, const struct options *options,
 	Craton__SlotLogout body = CRATON__SLOT_LOGOUT__INIT;
 	(void)options;
 	body.slot = slot->slot;
+	slot_warn_of_logout(slot);
 	return admin_mutate(admin, REQUEST_FOR(slot_logout, &body), NULL, complaint);
 }
 

@@ -1,6 +1,7 @@
 /* craton slot pin. */
 #include "common/base/terminal/prompt.h"
 #include "common/base/secret_text.h"
+#include "common/wire/levels.h"
 #include "tools/cli/slot/slots.h"
 #include "common/cryptoki/cryptoki.h"
 #include <ctype.h>
@@ -170,6 +171,16 @@ static void print_result(const struct pin_change *change)
 		       slot->slot);
 }
 
+/* The warning comes before the PINs are typed, so the administrator can still stop. */
+static void warn_if_logins_end(struct admin *admin, const struct options *options,
+                               const Craton__SlotInfo *slot)
+{
+	uint32_t level;
+	if (options->reset ||
+	    (slots_fetch_level(admin, &level, NULL) == ERR_OK && level < LOGINS_LEVEL))
+		slot_warn_of_logout(slot);
+}
+
 static enum err change_pin(struct admin *admin, const struct options *options,
                            const Craton__SlotInfo *slot, struct complaint *complaint)
 {
@@ -184,6 +195,8 @@ static enum err change_pin(struct admin *admin, const struct options *options,
 		                     .role = options->so ? SO : USER,
 		                     .shown_role = options->so || options->reset ? SO : USER };
 	struct secret *pin = NULL, *new_pin = NULL;
+	warn_if_logins_end(admin, options, slot);
+
 	enum err err = slot_pin_read(change.shown_role == SO ? &so : &user, &pin, complaint);
 	if (err == ERR_OK)
 		err = slot_pin_read_new(&next, &new_pin, complaint);

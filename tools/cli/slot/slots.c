@@ -33,17 +33,25 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 	return ERR_OK;
 }
 
-enum err slots_require_level(struct admin *admin, uint32_t level, const char *subject,
-                             struct complaint *complaint)
+enum err slots_fetch_level(struct admin *admin, uint32_t *level, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = admin_read_retrying(admin, REQUEST_FOR(status, NULL), &reply, complaint);
-	if (err == ERR_OK && reply->status->level < level)
+	*level = err == ERR_OK ? reply->status->level : 0;
+	reply_free(reply);
+	return err;
+}
+
+enum err slots_require_level(struct admin *admin, uint32_t level, const char *subject,
+                             struct complaint *complaint)
+{
+	uint32_t present;
+	enum err err = slots_fetch_level(admin, &present, complaint);
+	if (err == ERR_OK && present < level)
 		err = complain(complaint, ERR_REFUSED,
 		               "%s need a cluster upgrade that is not finished: upgrade every "
 		               "node, then run `craton cluster upgrade`",
 		               subject);
-	reply_free(reply);
 	return err;
 }
 

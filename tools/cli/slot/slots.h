@@ -48,6 +48,16 @@ bool slot_lists(const Craton__SlotInfo *slot, const char *identity);
  */
 enum rights slot_get_rights(const Craton__SlotInfo *slot, const char *entry);
 
+/* Adds one `entry` to the slot's access list, or removes it. */
+enum err slot_edit_access(struct admin *admin, const Craton__SlotInfo *slot, const char *entry,
+                          bool is_removed, struct complaint *complaint);
+
+/* Warns on stderr that the command is about to end the logins of all clients of `slot`. */
+void slot_warn_of_logout(const Craton__SlotInfo *slot);
+
+/* Fetches the cluster's format level (common/wire/levels.h). */
+enum err slots_fetch_level(struct admin *admin, uint32_t *level, struct complaint *complaint);
+
 /*
  * Returns ERR_REFUSED, with advice to upgrade, unless the cluster has reached the format level
  * `level` (common/wire/levels.h). `subject` names the feature at the start of the complaint, for

@@ -142,8 +142,8 @@ enum err key_session_explain_rights(const struct key_session *session, struct co
 	return complain(complaint, ERR_REFUSED,
 	                "this client has only the rights `sign` in slot %lu "
 	                "(CKR_KEY_FUNCTION_NOT_PERMITTED); encrypting and decrypting "
-	                "need `use`, which an administrator gives with `craton slot access`",
-	                session->slot);
+	                "need `use`, which an administrator gives with `craton slot access %lu --add client:NAME=use`",
+	                session->slot, session->slot);
 }
 
 enum err key_label_check(const char *label, struct complaint *complaint)

@@ -142,6 +142,9 @@ enum err wrap_encrypt(const struct key_session *session, const char *name,
 	for (CK_OBJECT_HANDLE refused = 0; rv == CKR_KEY_FUNCTION_NOT_PERMITTED;
 	     refused = key->handle) {
 		enum err err = wrap_find_newest(session, name, key, complaint);
+		/* With the rights `sign`, a key of another program does not show CKA_ENCRYPT. */
+		if (err != ERR_OK && key_session_explain_rights(session, complaint) != ERR_OK)
+			return ERR_REFUSED;
 		if (err != ERR_OK)
 			return err;
 		if (key->handle == refused)
