@@ -1,5 +1,5 @@
-/* The local users that are connected to this node's Unix socket. `craton slot access` asks before it
- * stops one of them, and no decision of the node depends on them. Any thread may call these
+/* The local users that are connected to this node's Unix socket. `craton slot access` asks before
+ * it stops one of them, and no decision of the node depends on them. Any thread may call these
  * functions. */
 #pragma once
 #include "common/messages/craton.pb-c.h"

@@ -3,7 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(SLOT_ACCESS_NAME_MAX == ACCESS_ENTRY_NAME_MAX, "a slot's row has room for each name");
+_Static_assert(SLOT_ACCESS_NAME_MAX == ACCESS_ENTRY_NAME_MAX,
+               "a slot's row has room for each name");
 
 bool slot_access_name_ok(const char *name)
 {
@@ -218,7 +219,9 @@ struct edit_lists slot_access_edit_get_lists(const Craton__SlotAccessEdit *edit)
 	if (has_lists(edit))
 		return (struct edit_lists){ edit->added, edit->removed, edit->n_added,
 			                    edit->n_removed };
-	return (struct edit_lists){ &edit->name, &edit->name, !edit->is_removed, edit->is_removed };
+	if (edit->is_removed)
+		return (struct edit_lists){ .removed = &edit->name, .removed_count = 1 };
+	return (struct edit_lists){ .added = &edit->name, .added_count = 1 };
 }
 
 /* An open slot stays open, so it cannot keep a client out or limit it. */

@@ -30,13 +30,15 @@ static enum err choose(const struct find *find, struct search_key keys[SEARCH_KE
                        uint64_t many, const struct search_key **best, uint64_t *fewest)
 {
 	size_t key_count;
-	enum err err = search_find_keys(find->reader, find->query->slot, find->query->wanted, keys, &key_count);
+	enum err err = search_find_keys(find->reader, find->query->slot, find->query->wanted, keys,
+	                                &key_count);
 	*fewest = UINT64_MAX;
 	*best = NULL;
 	for (size_t i = 0; err == ERR_OK && i < key_count && *fewest > FEW; i++) {
 		uint64_t count = 0;
-		err = search_count_rows(find->reader, find->query->slot, &keys[i], &find->query->after,
-		                        *fewest < many ? *fewest : many, &count);
+		err = search_count_rows(find->reader, find->query->slot, &keys[i],
+		                        &find->query->after, *fewest < many ? *fewest : many,
+		                        &count);
 		if (err == ERR_OK && count < *fewest) {
 			*fewest = count;
 			*best = &keys[i];
@@ -49,8 +51,10 @@ static sqlite3_stmt *candidates(const struct find *find, const struct search_key
 {
 	if (key)
 		return DATABASE_BIND(find->reader, SEARCH_FROM, SQL_INT(find->query->slot),
-		                     SQL_INT(key->type), SQL_INT(key->value), SQL_ID(&find->query->after));
-	return DATABASE_BIND(find->reader, OBJECTS_FROM, SQL_INT(find->query->slot), SQL_ID(&find->query->after));
+		                     SQL_INT(key->type), SQL_INT(key->value),
+		                     SQL_ID(&find->query->after));
+	return DATABASE_BIND(find->reader, OBJECTS_FROM, SQL_INT(find->query->slot),
+	                     SQL_ID(&find->query->after));
 }
 
 static enum err add(struct find *find, const Craton__Object *object)
@@ -135,7 +139,8 @@ static enum err places(const struct find *find, sqlite3_stmt **out)
 		return err;
 	if (has_key)
 		*out = DATABASE_BIND(find->reader, SEARCH_PLACES, SQL_INT(find->query->slot),
-		                     SQL_INT(key->type), SQL_INT(key->value), SQL_INT(find->query->place));
+		                     SQL_INT(key->type), SQL_INT(key->value),
+		                     SQL_INT(find->query->place));
 	else
 		*out = DATABASE_BIND(find->reader, count < many ? PLACES_OF_SLOT : PLACES_ALL,
 		                     SQL_INT(find->query->slot), SQL_INT(find->query->place));

@@ -1,0 +1,7 @@
+access_needs = [prime_pool, craton, cratond, craton_pkcs11, teller_program]
+test('routine: access command', find_program('command'), suite: ['routine'], env: paced_env,
+  depends: access_needs, timeout: 600)
+test('routine: access of local users', find_program('local-users'),
+  suite: ['routine', 'integration'], env: paced_env, depends: access_needs, timeout: 600)
+test('routine: access through an upgrade', find_program('upgrade'), args: ['0.4.0'],
+  suite: ['routine', 'integration'], env: paced_env, depends: access_needs, timeout: 600)

@@ -188,28 +188,70 @@ static void hkdf_that_neither_extracts_nor_expands_needs_all_rights(void)
 	            RIGHTS_ALL);
 }
 
-static void only_copyable_reads_differently_with_fewer_rights(void)
+/* A search must find the key by the value that is read, and only by that. */
+static bool read_flag(enum rights rights, const struct attribute_list *key, CK_ATTRIBUTE_TYPE type)
 {
-	static const CK_ATTRIBUTE_TYPE flags[] = { CKA_COPYABLE, CKA_EXTRACTABLE };
 	const Craton__Attribute *value;
-	for (enum place place = STORED; place <= SESSION; place++)
-		for (size_t i = 0; i < COUNT(flags); i++) {
-			struct attribute_list key = make_key(CKK_EC, place, CKF_SIGN);
-			CHECK_EQUAL(attribute_list_set_bool(&key, flags[i], true), ERR_OK);
-			for (enum rights rights = RIGHTS_SIGN; rights <= RIGHTS_ALL; rights++) {
-				CU_ASSERT_EQUAL_FATAL(rights_read(rights, &key, flags[i], &value),
-				                      CKR_OK);
-				CHECK_EQUAL(value->value.data[0], rights == RIGHTS_ALL ||
-				                                          place == SESSION ||
-				                                          flags[i] != CKA_COPYABLE);
-			}
-			attribute_list_finish(&key);
+	CU_ASSERT_EQUAL_FATAL(rights_read(rights, key, type, &value), CKR_OK);
+
+	for (uint8_t sought = 0; sought <= 1; sought++) {
+		Craton__Attribute attribute = { .type = type, .value = { 1, &sought } };
+		Craton__Attribute *item = &attribute;
+		struct attribute_list wanted = { &item, 1 };
+		struct match_cache cache = { .next = 0 };
+		CHECK_EQUAL(rights_match(rights, key, &wanted, &cache),
+		            sought == value->value.data[0]);
+	}
+	return value->value.data[0];
+}
+
+static struct attribute_list make_readable_key(CK_KEY_TYPE type, enum place place)
+{
+	static const CK_ATTRIBUTE_TYPE flags[] = { CKA_COPYABLE, CKA_EXTRACTABLE, CKA_LOCAL };
+	struct attribute_list key = make_key(type, place, CKF_SIGN | CKF_DECRYPT);
+	for (size_t i = 0; i < COUNT(flags); i++)
+		CHECK_EQUAL(attribute_list_set_bool(&key, flags[i], true), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_bool(&key, CKA_SENSITIVE, false), ERR_OK);
+	return key;
+}
+
+static void flags_agree_with_the_rights(void)
+{
+	for (enum place place = STORED; place <= SESSION; place++) {
+		struct attribute_list key = make_readable_key(CKK_RSA, place);
+		for (enum rights rights = RIGHTS_SIGN; rights <= RIGHTS_ALL; rights++) {
+			bool is_free = rights == RIGHTS_ALL || place == SESSION;
+			CHECK_EQUAL(read_flag(rights, &key, CKA_SENSITIVE), !is_free);
+			CHECK_EQUAL(read_flag(rights, &key, CKA_EXTRACTABLE), is_free);
+			CHECK_EQUAL(read_flag(rights, &key, CKA_COPYABLE), is_free);
+			CHECK_EQUAL(read_flag(rights, &key, CKA_DECRYPT),
+			            is_free || rights == RIGHTS_USE);
+			CU_ASSERT_TRUE(read_flag(rights, &key, CKA_SIGN));
+			CU_ASSERT_TRUE(read_flag(rights, &key, CKA_LOCAL));
 		}
+		attribute_list_finish(&key);
+	}
+}
+
+static void readable_version_of_a_master_key_does_not_look_generated(void)
+{
+	static const uint8_t id[16] = { 'c', 'k', 0, 0, 0, 2 };
+	struct attribute_list key = make_readable_key(CKK_AES, STORED);
+	CU_ASSERT_FALSE(read_flag(RIGHTS_SIGN, &key, CKA_SIGN));
+	CHECK_EQUAL(attribute_list_set(&key, CKA_ID, id, sizeof id), ERR_OK);
+	CU_ASSERT_TRUE(read_flag(RIGHTS_SIGN, &key, CKA_DECRYPT));
+
+	for (unsigned flags = 0; flags < 4; flags++) {
+		CHECK_EQUAL(attribute_list_set_bool(&key, CKA_SENSITIVE, flags & 1), ERR_OK);
+		CHECK_EQUAL(attribute_list_set_bool(&key, CKA_EXTRACTABLE, flags & 2), ERR_OK);
+		CHECK_EQUAL(read_flag(RIGHTS_USE, &key, CKA_LOCAL), flags == 1);
+	}
+	attribute_list_finish(&key);
 }
 
 TESTS("node: rules_rights", SAY(each_use_of_each_mechanism_needs_the_rights_of_its_class),
       SAY(sign_takes_only_a_digest_info_or_36_bytes_for_pkcs1),
       SAY(sign_takes_a_block_ciphers_mac_only_with_a_key_that_has_no_other_use),
-      SAY(unknown_mechanism_is_taken_for_the_worst_of_its_use),
-      SAY(only_copyable_reads_differently_with_fewer_rights),
+      SAY(unknown_mechanism_is_taken_for_the_worst_of_its_use), SAY(flags_agree_with_the_rights),
+      SAY(readable_version_of_a_master_key_does_not_look_generated),
       SAY(hkdf_that_neither_extracts_nor_expands_needs_all_rights))

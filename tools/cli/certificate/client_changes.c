@@ -165,8 +165,8 @@ static enum err grant_slot(struct admin *admin, const Craton__SlotInfo *slot, co
 		return slot_edit_access(admin, slot, identity, false, complaint);
 
 	if (rights < present)
-		fprintf(stderr, "craton: warning: in slot %s, %s %s, on all its hosts\n", slot->label,
-		        identity, rights_describe_change(present, rights).text);
+		fprintf(stderr, "craton: warning: in slot %s, %s %s, on all its hosts\n",
+		        slot->label, identity, rights_describe_change(present, rights).text);
 	snprintf(entry, sizeof entry, "%s=%s", identity, rights_name(rights));
 	return slot_edit_access(admin, slot, entry, false, complaint);
 }

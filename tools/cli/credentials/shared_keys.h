@@ -1,6 +1,6 @@
 /*
- * Revoking a key bars it under every name, and revoking a name revokes its keys. So a revocation can
- * stop a holder that the command does not name.
+ * Revoking a key bars it under every name, and revoking a name revokes its keys. So a revocation
+ * can stop a holder that the command does not name.
  */
 #pragma once
 #include "common/messages/craton.pb-c.h"

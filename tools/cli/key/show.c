@@ -303,6 +303,8 @@ static enum err show_keys(const struct options *options, struct catalog *catalog
 	err = (options->json ? show_json : show_text)(catalog, keys, complaint);
 	fflush(stdout);
 	catalog_print_doubts(catalog);
+	if (!catalog->is_inventory)
+		key_session_warn_if_limited(&catalog->session);
 	return err;
 }
 

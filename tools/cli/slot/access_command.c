@@ -23,7 +23,8 @@ static enum err check_level(struct access_task *task, struct complaint *complain
 	const struct access_entries *added = &task->request.added;
 	enum err err = ERR_OK;
 	if (access_list_names_rights(added->list, added->count))
-		err = slots_require_level(task->admin, RIGHTS_LEVEL, "rights of clients", complaint);
+		err = slots_require_level(task->admin, RIGHTS_LEVEL, "rights of clients",
+		                          complaint);
 	else if (!task->request.replaces)
 		err = slots_require_level(task->admin, ACCESS_EDIT_LEVEL, "--add and --remove",
 		                          complaint);
@@ -61,7 +62,8 @@ static bool ends_all_logins(const struct access_task *task)
 static bool has_same_list(const Craton__SlotInfo *slot, const Craton__SlotInfo *other)
 {
 	for (size_t i = 0; i < slot->n_allowed; i++)
-		if (slot_get_rights(slot, slot->allowed[i]) != slot_get_rights(other, slot->allowed[i]))
+		if (slot_get_rights(slot, slot->allowed[i]) !=
+		    slot_get_rights(other, slot->allowed[i]))
 			return false;
 	return slot->n_allowed == other->n_allowed;
 }
@@ -76,9 +78,10 @@ static enum err check_list_unchanged(const struct access_task *task, struct comp
 
 	const Craton__SlotInfo *now = slot_with_id(reply->slot_list, task->slot->slot);
 	if (now && !has_same_list(task->slot, now))
-		err = complain(complaint, ERR_REFUSED,
-		               "the slot's list has changed since it was shown, so nothing was done; "
-		               "repeat the command, or use --add and --remove");
+		err = complain(
+			complaint, ERR_REFUSED,
+			"the slot's list has changed since it was shown, so nothing was done; "
+			"repeat the command, or use --add and --remove");
 	reply_free(reply);
 	return err;
 }
@@ -88,8 +91,9 @@ static enum err confirm_change(const struct access_task *task, struct complaint 
 	bool needs_answer = access_review_plan(task->admin, task->slots, task->slot, &task->plan);
 	if (ends_all_logins(task)) {
 		slot_warn_of_logout(task->slot);
-		fprintf(stderr, "craton: once every node is upgraded and `craton cluster upgrade` has "
-		                "run, only the clients that lose access are logged out\n");
+		fprintf(stderr,
+		        "craton: once every node is upgraded and `craton cluster upgrade` has "
+		        "run, only the clients that lose access are logged out\n");
 		needs_answer = true;
 	}
 
@@ -144,10 +148,11 @@ static enum err send_single_edits(const struct access_task *task, struct complai
 	body.slot = task->slot->slot;
 	err = admin_mutate_retrying(task->admin, REQUEST_FOR(slot_logout, &body), NULL, &cause);
 	if (err != ERR_OK)
-		complain(complaint, err,
-		         "the list has changed, but the logins have not ended: %s; run `craton slot "
-		         "logout %" PRIu32 "`",
-		         cause.text, body.slot);
+		complain(
+			complaint, err,
+			"the list has changed, but the logins have not ended: %s; run `craton slot "
+			"logout %" PRIu32 "`",
+			cause.text, body.slot);
 	return err;
 }
 

@@ -74,7 +74,8 @@ static enum err check_removed(const struct access_request *request, struct compl
 		const char *entry = request->removed.list[i];
 		if (access_entry_get_rights(entry) != RIGHTS_NONE)
 			return complain(complaint, ERR_CONFIG,
-			                "--remove %s: give the name alone; --add changes rights", entry);
+			                "--remove %s: give the name alone; --add changes rights",
+			                entry);
 		if (find_namesake(&request->added, entry))
 			return complain(complaint, ERR_CONFIG,
 			                "both --add and --remove name %s; give one of them", entry);

@@ -39,10 +39,12 @@ static size_t print_effects(const struct access_plan *plan, bool are_losses)
 	for (size_t i = 0; i <= plan->count; i++) {
 		bool is_named = i < plan->count;
 		const struct access_effect *effect = is_named ? &plan->effects[i] : &plan->others;
-		if (effect->after == effect->before || (effect->after < effect->before) != are_losses)
+		if (effect->after == effect->before ||
+		    (effect->after < effect->before) != are_losses)
 			continue;
 
-		print_effect(effect, is_named ? effect->name : "every client that is not listed", list);
+		print_effect(effect, is_named ? effect->name : "every client that is not listed",
+		             list);
 		count++;
 	}
 	return count;
@@ -136,7 +138,8 @@ static bool warn_of_unknown(const struct access_review *review)
 		if (!doubt)
 			continue;
 
-		fprintf(stderr, "craton: warning: %s %s; check the spelling\n", effect->name, doubt);
+		fprintf(stderr, "craton: warning: %s %s; check the spelling\n", effect->name,
+		        doubt);
 		json_append(list, json_from_text(effect->name));
 		has_warned = true;
 	}
@@ -150,15 +153,17 @@ static bool warn_of_connected(const struct access_review *review)
 	const char *name;
 	json_t *is_connected;
 
-	json_object_foreach(review->names, name, is_connected) {
+	json_object_foreach(review->names, name, is_connected)
+	{
 		const struct access_effect *effect = access_plan_find(review->plan, name);
-		bool is_exempt = effect->after == RIGHTS_NONE && access_is_own_user(review->slots, name);
+		bool is_exempt = effect->after == RIGHTS_NONE &&
+		                 access_is_own_user(review->slots, name);
 		if (!json_is_true(is_connected) || effect->after >= effect->before || is_exempt)
 			continue;
 
 		fprintf(stderr,
-		        "craton: warning: %s is connected, and %s; its applications may stop\n", name,
-		        rights_describe_change(effect->before, effect->after).text);
+		        "craton: warning: %s is connected, and %s; its applications may stop\n",
+		        name, rights_describe_change(effect->before, effect->after).text);
 		json_append(list, json_from_text(name));
 		has_warned = true;
 	}

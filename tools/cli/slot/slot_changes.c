@@ -26,7 +26,7 @@ enum err slot_run_action(struct admin *admin, const struct options *options, slo
 }
 
 enum err slot_edit_access(struct admin *admin, const Craton__SlotInfo *slot, const char *entry,
-                            bool is_removed, struct complaint *complaint)
+                          bool is_removed, struct complaint *complaint)
 {
 	Craton__SlotAccessEdit body = CRATON__SLOT_ACCESS_EDIT__INIT;
 	struct complaint cause;
@@ -107,15 +107,18 @@ static bool is_tighter(uint64_t limit, uint64_t present)
 static void warn_of_limits(const Craton__SlotInfo *slot, const Craton__SlotSet *limits)
 {
 	if (limits->requires_login && !slot->requires_login)
-		fprintf(stderr, "craton: warning: applications that create or change objects without a "
-		                "login, even session objects, will fail\n");
+		fprintf(stderr,
+		        "craton: warning: applications that create or change objects without a "
+		        "login, even session objects, will fail\n");
 	if (limits->refuses_software_keys && !slot->refuses_software_keys)
-		fprintf(stderr, "craton: warning: applications that store new keys in this slot, or "
-		                "rotate theirs, will fail\n");
+		fprintf(stderr,
+		        "craton: warning: applications that store new keys in this slot, or "
+		        "rotate theirs, will fail\n");
 	if (is_tighter(limits->objects_max, slot->objects_max) ||
 	    is_tighter(limits->bytes_max, slot->bytes_max))
-		fprintf(stderr, "craton: warning: applications that store objects will fail while the "
-		                "slot is at its quota; `craton slot list` shows the usage\n");
+		fprintf(stderr,
+		        "craton: warning: applications that store objects will fail while the "
+		        "slot is at its quota; `craton slot list` shows the usage\n");
 }
 
 static enum err set_limits(struct admin *admin, const struct options *options,

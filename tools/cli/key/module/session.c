@@ -126,7 +126,8 @@ void key_session_warn_if_stale(const struct key_session *session)
 		                "may be out of date\n");
 }
 
-enum err key_session_explain_rights(const struct key_session *session, struct complaint *complaint)
+/* Returns RIGHTS_NONE if no member tells. */
+static enum rights fetch_own_rights(const struct key_session *session)
 {
 	Craton__Reply *reply = NULL;
 	/* a request changes only its view of the members */
@@ -135,14 +136,30 @@ enum err key_session_explain_rights(const struct key_session *session, struct co
 	                                               ERR_OK
 	                                       ? slot_with_id(reply->slot_list, session->slot)
 	                                       : NULL;
-	bool only_signs = slot && slot->own_rights == RIGHTS_SIGN;
+	enum rights rights = slot ? (enum rights)slot->own_rights : RIGHTS_NONE;
 	reply_free(reply);
-	if (!only_signs)
+	return rights;
+}
+
+void key_session_warn_if_limited(const struct key_session *session)
+{
+	enum rights rights = fetch_own_rights(session);
+	if (rights == RIGHTS_SIGN || rights == RIGHTS_USE)
+		fprintf(stderr,
+		        "craton: these attributes hold for the rights `%s`; an administrator sees "
+		        "whether other clients can read the key\n",
+		        rights_name(rights));
+}
+
+enum err key_session_explain_rights(const struct key_session *session, struct complaint *complaint)
+{
+	if (fetch_own_rights(session) != RIGHTS_SIGN)
 		return ERR_OK;
 	return complain(complaint, ERR_REFUSED,
 	                "this client has only the rights `sign` in slot %lu "
 	                "(CKR_KEY_FUNCTION_NOT_PERMITTED); encrypting and decrypting "
-	                "need `use`, which an administrator gives with `craton slot access %lu --add client:NAME=use`",
+	                "need `use`, which an administrator gives with `craton slot access %lu "
+	                "--add client:NAME=use`",
 	                session->slot, session->slot);
 }
 

@@ -80,3 +80,6 @@ enum err key_label_check(const char *label, struct complaint *complaint);
  */
 CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object,
                        const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out);
+
+/* Says on stderr that keys' flags depend on the rights, if this client has less than all. */
+void key_session_warn_if_limited(const struct key_session *session);
