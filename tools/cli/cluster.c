@@ -59,6 +59,19 @@ static void print_delay(struct admin *admin, const char *name)
 	reply_free(reply);
 }
 
+/* Says first which running applications a setting can stop. */
+static void warn_of_setting(const char *name, const char *value)
+{
+	bool needs_majority = (strcmp(name, "minority") == 0 && strcmp(value, "refuse") == 0) ||
+	                      (strcmp(name, "reads") == 0 && strcmp(value, "linearizable") == 0);
+	if (needs_majority)
+		fprintf(stderr, "craton: warning: applications will fail whenever they reach no "
+		                "member that is in contact with a majority\n");
+	if (strcmp(name, "old-tickets") == 0 && strcmp(value, "refuse") == 0)
+		fprintf(stderr, "craton: warning: applications that logged in before the upgrade "
+		                "from 0.1.0 was finished must log in again\n");
+}
+
 static enum err change_setting(struct admin *admin, const char *name, const char *value,
                                struct complaint *complaint)
 {
@@ -66,6 +79,7 @@ static enum err change_setting(struct admin *admin, const char *name, const char
 	/* protobuf-c's strings are not const; packing only reads them */
 	body.name = (char *)(uintptr_t)name;
 	body.value = (char *)(uintptr_t)value;
+	warn_of_setting(name, value);
 	return admin_mutate(admin, REQUEST_FOR(cluster_set, &body), NULL, complaint);
 }
 
@@ -101,6 +115,8 @@ ADMIN_COMMAND(cluster_choose_run)(struct admin *admin, const struct options *opt
 	         options->force ? " forced" : "");
 	json_put_text(json_result(), "mechanism", options->operand);
 	json_put_text(json_result(), "node", options->value);
+	fprintf(stderr, "craton: warning: applications may then get other keys or ciphertexts "
+	                "from these calls than before\n");
 	return change_setting(admin, name, options->value, complaint);
 }
 

@@ -3,6 +3,7 @@
 #include "common/base/terminal/prompt.h"
 #include "tools/cli/audit/selection.h"
 #include "tools/cli/certificate/revocation.h"
+#include "tools/cli/credentials/shared_keys.h"
 #include "tools/cli/member/member.h"
 #include "common/pki/certificate.h"
 #include "common/wire/transport/identity.h"
@@ -209,6 +210,12 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	const Craton__CertificateInfo *sent = target.has_key && risk != REVOCATION_OF_MEMBER
 	                                              ? &message
 	                                              : &whole;
+	if (shared_keys_warn(task->inventory.list, sent) && !task->options->yes &&
+	    isatty(STDIN_FILENO))
+		err = prompt_yes("Revoke them all? (yes/no)", complaint);
+	if (err != ERR_OK)
+		return err;
+
 	task->admin->member = choose_first_member(task->admin, &identity, sent == &message);
 	err = records_revoke(task->admin, sent, complaint);
 	if (err == ERR_OK && target.has_key && sent == &whole)
