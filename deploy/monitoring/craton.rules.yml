@@ -228,7 +228,31 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A client's or administrator's certificate of {{ $labels.job }} expires within 14 days, or has expired"
-          description: "`craton certificate list` names it. Renew it, or revoke it if it is no longer used."
+          description: "`craton status` names its key and its host. Renew it, or revoke it if it is no longer used."
+
+      - alert: CratonRenewalContested
+        expr: max by (job) (craton_findings{code="renewal_contested"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Two hosts have asked {{ $labels.job }} to renew one key, so it may be stolen"
+          description: "Neither is renewed. `craton status` names the key. Give each rightful host new files, then revoke the key."
+
+      - alert: CratonRenewalOverdue
+        expr: max by (job) (craton_findings{code="renewal_overdue"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.job }} is overdue for automatic renewal"
+          description: "`craton checkup` names the certificate, and the timers that do not run."
+
+      # A certificate that lasts under 270 days gets here before it is due, so this alert only informs.
+      - alert: CratonCertificateAgeing
+        expr: max by (job) (craton_findings{code="certificate_ageing"}) > 0
+        for: 1h
+        labels: {severity: info}
+        annotations:
+          summary: "A certificate of {{ $labels.job }} expires within 90 days"
+          description: "`craton status` names it. No timer renews the authority's certificate: begin with `craton authority add --planned`."
 
       - alert: CratonReloadFailed
         expr: max by (job) (craton_findings{code="reload_failed"}) > 0

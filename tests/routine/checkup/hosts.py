@@ -1,0 +1,30 @@
+"""A cluster of three nodes over TLS, for a test that works in a temporary folder."""
+import contextlib
+import os
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
+from clusters import WITH_PRIME_POOL, DevCluster, Teller, must, read, read_json, run, until, write  # noqa: E402, F401
+
+BUILD = os.path.abspath(os.environ["CRATON_BUILD"])
+CRATON = f"{BUILD}/craton"
+
+
+def run_craton(words, **how):
+    return run([CRATON, *words.split()], **how)
+
+
+@contextlib.contextmanager
+def start_cluster():
+    os.umask(0o077)
+    with tempfile.TemporaryDirectory() as folder:
+        os.chdir(folder)
+        os.environ["HOME"] = folder
+        cluster = DevCluster(f"{folder}/c", BUILD)
+        try:
+            cluster.dev("start", "--transport", "tls", wrapper=[WITH_PRIME_POOL])
+            os.environ.update(cluster.read_environment())
+            yield cluster
+        finally:
+            cluster.destroy()
