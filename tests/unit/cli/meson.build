@@ -10,6 +10,7 @@ unit_programs += { 'cli': { 'needs': [cli_fakes_dep, cli_dep, node_state_dep, ma
 unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, certificates_support_dep, stepped_clock_dep], 'files': [
   'approve', 'backup', 'backup_plan', 'member', 'member_code', 'stale',
 ] } }
+unit_programs += { 'cli-checkup': { 'needs': [cli_checkup_dep, declare_dependency(sources: files('../status/cluster.c'))], 'files': ['checkup'] } }
 test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename',
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 foreach page : ['craton.1', 'craton.conf.5', 'cratond.8', 'cratond.conf.5']

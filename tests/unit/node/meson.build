@@ -1,5 +1,5 @@
 unit_programs += { 'node': { 'needs': [cratond_dep, certificates_support_dep], 'files': [
-  'access', 'applicant', 'arguments', 'client_table', 'command_audit', 'config', 'enrolment', 'founders', 'founding', 'gate', 'joining', 'meanings',
+  'access', 'applicant', 'arguments', 'client_table', 'sightings', 'command_audit', 'config', 'enrolment', 'founders', 'founding', 'gate', 'joining', 'meanings',
   'membership', 'monitor', 'proof', 'resident_settings', 'setup', 'ticket',
 ] } }
 foreach file : ['last_run', 'signals']
