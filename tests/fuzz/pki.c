@@ -15,12 +15,21 @@ static void check_certificates(pki_certificates *chain, const pki_certificates *
 	assert(sk_X509_num(chain) > 0);
 }
 
+static void check_rebuilt_request(const uint8_t *data, size_t size)
+{
+	static const struct identity node = { IDENTITY_NODE, "a" };
+	char *text = pki_csr_rebuild(data, size, &node);
+	assert(!text || pki_csr_is_for(text, strlen(text), &node));
+	free(text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	EVP_PKEY *key = NULL;
 	pki_certificates *chain = NULL, *authorities = NULL;
 	if (pki_csr_parse(data, size, "input", &key, NULL) == ERR_OK)
 		assert(pki_key_check(key, "input", NULL) == ERR_OK);
+	check_rebuilt_request(data, size);
 	if (pki_certificates_parse(data, size, "input", &chain, NULL) == ERR_OK &&
 	    pki_certificates_parse(data, size, "input", &authorities, NULL) == ERR_OK)
 		check_certificates(chain, authorities);

@@ -110,6 +110,7 @@ static Craton__Renewal *describe_renewal(struct fake_call *call)
 	renewal->successor = describe_key(call, &claim.next_forms);
 	renewal->request = fake_renewal.answer ? NULL : fake_renewal.request;
 	renewal->answer = fake_renewal.answer;
+	renewal->is_contested = fake_renewal.is_contested;
 	renewal_claim_finish(&claim);
 	return renewal;
 }

@@ -15,6 +15,7 @@ extern struct fake_renewal {
 	Craton__CertificateInfo *revoked; /* borrowed; an entry of the node's list, or NULL */
 	Craton__Member *listed; /* borrowed; the only one in its list of members, or NULL */
 	bool refuses_member_list;
+	bool is_contested; /* The node marks the renewal, and still carries its papers. */
 	char socket[PATH_MAX];
 } fake_renewal;
 

@@ -15,6 +15,7 @@
 
 #define HOLDER "client renew -c web/craton.conf"
 #define AUTHORITY "certificate renew --due -c admin.conf --authority ca"
+#define ENCRYPT "authority encrypt --authority ca --new-passphrase-file "
 
 static struct authority other; /* not the cluster's */
 static EVP_PKEY *keys[3];
@@ -417,8 +418,52 @@ static void one_file_with_certificate_and_key_is_renewed(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(runner_read("web/both"), "PRIVATE KEY"));
 }
 
-TESTS_WITH("cli: renewal", NULL, tear_down, SAY(request_needs_the_signatures_of_both_keys),
-           SAY(request_gains_no_other_name_or_role),
+/* ---- obstacles */
+
+static void contested_request_from_an_older_node_is_neither_signed_nor_installed(void)
+{
+	begin_case();
+	check_command(HOLDER, 0, "its request waits");
+	fake_renewal.is_contested = true;
+	check_unanswered(0, "No other certificate is due");
+
+	fake_renewal.is_contested = false;
+	check_command(AUTHORITY, 0, "client:web renewed");
+	fake_renewal.is_contested = true;
+	check_kept("is contested");
+}
+
+static void missing_passphrase_is_reported_while_nothing_is_due(void)
+{
+	begin_case();
+	check_command(AUTHORITY " --strict", 0, "No certificate is due");
+
+	runner_write("phrase", "two words\r\n");
+	check_command(ENCRYPT "phrase", 0, "Encrypted");
+	check_command(AUTHORITY, 0, "a timer cannot type its passphrase");
+	check_command(AUTHORITY " --strict", 1, "a timer cannot type its passphrase");
+}
+
+static void both_keys_of_a_change_get_the_new_passphrase(void)
+{
+	begin_case();
+	runner_write("old", "first\n");
+	runner_write("new", "second\n");
+	change_authority(true);
+	CU_ASSERT_TRUE(rename("ca/authority.key", "real.key") == 0 &&
+	               symlink("../real.key", "ca/authority.key") == 0);
+
+	check_command(ENCRYPT "old", 0, "previous-authority.key");
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_read("real.key"), "ENCRYPTED"));
+	check_command(ENCRYPT "new --passphrase-file old", 0, "previous-authority.key");
+	check_command(AUTHORITY " --strict --passphrase-file new", 0, "No certificate is due");
+}
+
+TESTS_WITH("cli: renewal", NULL, tear_down,
+           SAY(contested_request_from_an_older_node_is_neither_signed_nor_installed),
+           SAY(missing_passphrase_is_reported_while_nothing_is_due),
+           SAY(both_keys_of_a_change_get_the_new_passphrase),
+           SAY(request_needs_the_signatures_of_both_keys), SAY(request_gains_no_other_name_or_role),
            SAY(certificate_that_is_foreign_expired_or_young_is_not_renewed),
            SAY(revoked_name_key_or_successor_is_not_renewed),
            SAY(one_member_of_several_is_not_believed),

@@ -1,5 +1,8 @@
 /* A failure is a delay: no majority, lost replies, ended logins, and a second instance. */
+#include "common/base/path.h"
 #include "tests/unit/kmip/client.h"
+#include <glob.h>
+#include <unistd.h>
 
 static void restore_majority(void)
 {
@@ -84,6 +87,42 @@ static void wrong_pin_is_tried_once_until_something_changes(void)
 	CHECK_REPLY(LOCATE, "", ID(1));
 }
 
+static enum err start_with_pin(const char *pin)
+{
+	struct service *service = NULL;
+	fake.is_logged_in = false;
+	setenv("CRATON_PIN", pin, 1);
+
+	enum err err = service_create(&fake_settings, &service, NULL);
+	service_destroy(service);
+	return err;
+}
+
+static void restarted_server_does_not_repeat_a_wrong_pin(void)
+{
+	char folder[] = "/tmp/craton-kmip-pin-XXXXXX";
+	client_start();
+	fake_settings.refusals_folder = mkdtemp(folder);
+	fake.logins = 0;
+
+	for (int i = 0; i < 3; i++)
+		CHECK_EQUAL(start_with_pin("wrong-pin"), ERR_CONFIG);
+	CHECK_EQUAL(fake.logins, 1);
+
+	fake.pin_generation++;
+	CHECK_EQUAL(start_with_pin("wrong-pin"), ERR_CONFIG);
+	CHECK_EQUAL(fake.logins, 2);
+	CHECK_EQUAL(start_with_pin(FAKE_PIN), ERR_OK);
+
+	glob_t records = { .gl_pathc = 0 };
+	glob(path_join(folder, "*").text, 0, NULL, &records);
+	for (size_t i = 0; i < records.gl_pathc; i++)
+		unlink(records.gl_pathv[i]);
+	globfree(&records);
+	rmdir(folder);
+	fake_settings.refusals_folder = NULL;
+}
+
 static void mutation_with_a_lost_reply_happens_once(void)
 {
 	client_start();
@@ -147,6 +186,7 @@ TESTS_WITH("failures", NULL, client_stop, SAY(known_key_is_served_without_a_majo
            SAY(absence_is_never_reported_without_a_majority),
            SAY(failed_read_does_not_shorten_a_list), SAY(ended_login_does_not_empty_a_list),
            SAY(wrong_pin_is_tried_once_until_something_changes),
+           SAY(restarted_server_does_not_repeat_a_wrong_pin),
            SAY(mutation_with_a_lost_reply_happens_once),
            SAY(concurrent_change_does_not_undo_a_revocation),
            SAY(key_that_has_just_been_activated_is_not_destroyed),

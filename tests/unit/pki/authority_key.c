@@ -205,6 +205,42 @@ static void key_that_needs_a_login_for_each_use_signs(void)
 	authority_close(&authority);
 }
 
+/* The token's PIN becomes the refused one, so a login would show that it was sent. */
+static void refused_pin_is_not_sent_again_from_any_file(void)
+{
+	begin_case(MAKE_ROOT(P256) " && " IMPORT("ca", "root"));
+	write_uri(files.key, KEY_URI, "");
+	check_refused("wrong", "the token's user PIN is wrong");
+	check_opens("pin");
+
+	run_shell("pkcs11-tool --module $MODULE --token-label ca --pin 1234 --change-pin --new-pin "
+	          "4321 && cp wrong ca/copy");
+	check_refused("wrong", "is not sent again");
+	write_uri(files.key, KEY_URI, "&pin-source=copy");
+	check_refused(NULL, "is not sent again");
+
+	run_shell("test ! -s ca/refused-pin-* && rm ca/refused-pin-*");
+	check_opens(NULL);
+	run_shell("! ls ca/refused-pin-*");
+}
+
+static void check_for_a_timer_needs_the_token_its_pin_and_the_key(void)
+{
+	begin_case(MAKE_ROOT(P256) " && " IMPORT("ca", "root"));
+	write_uri(files.key, KEY_URI, "");
+	check_complaint(authority_check_unattended(&files, NULL, &complaint),
+	                "a timer cannot type");
+	check_complaint(authority_check_unattended(&files, "wrong", &complaint),
+	                "user PIN is wrong");
+	check_complaint(authority_check_unattended(&files, "wrong", &complaint), "not sent again");
+	CHECK_EQUAL(authority_check_unattended(&files, "pin", &complaint), ERR_OK);
+
+	write_uri(files.key, "pkcs11:token=spare;object=root", "");
+	check_complaint(authority_check_unattended(&files, "pin", &complaint), "no private keys");
+	write_uri(files.key, "pkcs11:token=gone;object=root", "");
+	check_complaint(authority_check_unattended(&files, "pin", &complaint), "connect the token");
+}
+
 /* ---- a new authority */
 
 static void successor_of_a_key_in_a_token_is_not_made_in_a_file(void)
@@ -262,6 +298,8 @@ TESTS_WITH("pki: authority_key", make_top, remove_top,
            SAY(each_mistake_in_a_uri_has_its_own_message),
            SAY(token_with_domain_keys_is_refused_at_every_level),
            SAY(successor_of_a_key_in_a_token_is_not_made_in_a_file),
+           SAY(refused_pin_is_not_sent_again_from_any_file),
+           SAY(check_for_a_timer_needs_the_token_its_pin_and_the_key),
            SAY(key_that_needs_a_login_for_each_use_signs),
            SAY(successor_of_an_encrypted_key_gets_its_passphrase),
            SAY(passphrase_file_alone_encrypts_no_new_key))
