@@ -1,6 +1,7 @@
 /* Handlers that list acts, vote for them, and change the approvers (store/approvals.h). */
 #include "store/approvals.h"
 #include "node/admin/admin_private.h"
+#include "node/admin/approver_state.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "common/cryptoki/key_forms.h"
@@ -11,9 +12,11 @@
 CK_RV answer_approval_list(struct context *context)
 {
 	Craton__Approvals *approvals;
-	enum err err = approvals_read(context->node->directory, clock_wall_ms(), &approvals);
+	enum err err = approvers_read_state(context->node, &approvals);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the approvals");
+
+	approvers_note_caller(context, approvals);
 	context->reply->body_case = CRATON__REPLY__BODY_APPROVALS;
 	context->reply->approvals = approvals;
 	return CKR_OK;
@@ -94,6 +97,15 @@ CK_RV answer_approver_set(struct context *context)
 		                    "or '.', and the "
 		                    "certificate of an administrator",
 		                    APPROVER_NAME_MAX);
+
+	if (given && given->certificate &&
+	    directory_level(context->node->directory) >= ROUTINE_RENEWAL_LEVEL) {
+		event.level = ROUTINE_RENEWAL_LEVEL;
+		certificate.expires_ms = given->certificate->expires_ms;
+		if (given->certificate->issuers.len <= ISSUER_MARKS_SIZE_MAX)
+			certificate.issuers = given->certificate->issuers;
+	}
+
 	CK_RV rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
 	return explain_refusal(context, &set, record.outcome) == CKR_OK ? rv : CKR_FUNCTION_FAILED;
 }

@@ -1,5 +1,6 @@
 /* Handlers that record, forget and list certificates (store/certificates.h). */
 #include "node/access.h"
+#include "node/admin/approver_state.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "common/pki/issuers.h"
@@ -176,7 +177,9 @@ static bool add_authorities(struct node *node, Craton__CertificateListReply *lis
 	return is_done;
 }
 
-static enum err add_renewals(struct directory *directory, bool with_requests,
+/* A `craton` of release 0.4.0 would take an approver's request for a forgery. */
+static enum err add_renewals(struct directory *directory,
+                             const Craton__CertificateListRequest *request,
                              Craton__CertificateListReply *list)
 {
 	enum err err = renewals_read(directory, NULL, list);
@@ -187,7 +190,10 @@ static enum err add_renewals(struct directory *directory, bool with_requests,
 		Craton__Renewal *renewal = list->renewals[i];
 		craton__renewal_answer__free_unpacked(renewal->answer, NULL);
 		renewal->answer = NULL;
-		if (with_requests && i >= contested_count &&
+
+		bool is_wanted = renewal_keeps_key(renewal) ? request->with_approvers_requests
+		                                            : request->with_requests;
+		if (is_wanted && i >= contested_count &&
 		    renewal->holder->expires_ms > clock_wall_ms() &&
 		    (size += craton__renewal__get_packed_size(renewal)) <= REQUESTS_SIZE_MAX)
 			continue;
@@ -209,7 +215,6 @@ CK_RV answer_certificate_list(struct context *context)
 		return CKR_HOST_MEMORY;
 	enum err err = certificates_read(node->directory, list);
 	if (err == ERR_OK)
-		err = add_renewals(node->directory,
-		                   context->request->certificate_list->with_requests, list);
+		err = add_renewals(node->directory, context->request->certificate_list, list);
 	return context_fail_err(context, err, "reading the certificates");
 }

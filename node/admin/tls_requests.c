@@ -3,15 +3,24 @@
 #include "common/base/crypto/digest.h"
 #include "common/base/log/log_text.h"
 #include "common/base/text/format.h"
+#include "node/reconcile/own_keys.h"
 #include "node/request/approval.h"
 #include "node/request/audit.h"
 #include "node/request/contact.h"
 #include "node/tls/client_chains.h"
 #include "node/tls/tls_watch.h"
+#include "store/approval/member_keys.h"
 #include "store/approvals.h"
+#include "store/certificates.h"
+#include "store/cluster_setting.h"
 #include "common/wire/transport/pem.h"
 #include <stdio.h>
 #include <string.h>
+
+/* An hourly timer has several chances to renew a certificate that lasts this long. */
+#define SHORT_LIFE_H 12
+
+#define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 
 static struct bytes view_text(const char *text)
 {
@@ -53,14 +62,20 @@ CK_RV answer_tls_show(struct context *context)
 	               : CKR_HOST_MEMORY;
 }
 
+/* The key is published before the administrator learns it. From then on, revoking it needs votes,
+ * and recording it needs none. */
 CK_RV answer_tls_request(struct context *context)
 {
 	struct complaint complaint = { "" };
 	struct buf request;
 	if (check_contact(context) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
+
+	own_keys_drop_revoked(context->node);
 	buf_init(&request, TLS_PEM_SIZE_MAX);
 	enum err err = tls_watch_make_request(context->node->tls_watch, &request, &complaint);
+	own_keys_publish(context->node);
+
 	Craton__TlsState *state = err == ERR_OK ? REPLY_BODY(context->reply, TLS_STATE, tls_state)
 	                                        : NULL;
 	bool is_copied = state && (state->signing_request = strndup((const char *)request.data,
@@ -76,14 +91,125 @@ void audit_tls_request(struct audit *audit)
 	audit_note_change(audit, "tls.request", audit->node->config->name, NULL);
 }
 
+/* Returns true if approvals keep this caller from stopping the node. Root on its host can do that
+ * in any case. A setting that cannot be read counts as on. */
+static bool is_guarded(const struct context *context)
+{
+	struct directory *directory = context->node->directory;
+	uint64_t required = 0;
+	if (!context->client->certificate || directory_level(directory) < ROUTINE_RENEWAL_LEVEL)
+		return false;
+
+	return directory_cluster_setting(directory, SETTING_APPROVALS, &required) != ERR_OK ||
+	       required;
+}
+
+/* A published key cannot have been revoked without votes. Of any other key, only a node that is up
+ * to date can tell. */
+static CK_RV check_key_known(struct context *context, const struct certificate_summary *offered)
+{
+	struct node *node = context->node;
+	struct member_keys published;
+	own_keys_publish(node);
+	if (contact_catch_up(context))
+		return CKR_OK;
+
+	enum err err = member_keys_read(node->directory, (uint64_t)node->config->id, &published);
+	if (err == ERR_OK && member_keys_has(&published, offered->key))
+		return CKR_OK;
+
+	return REFUSE(
+		context,
+		"out of contact with the majority, so this node cannot tell whether its new key is "
+		"revoked; start the other nodes, or run `cratond certificate install` on its host");
+}
+
+static CK_RV check_not_revoked(struct context *context, const struct certificate_summary *offered)
+{
+	Craton__Revocation revocation;
+	enum err err = certificates_judge(context->node->directory, offered->identity,
+	                                  &offered->forms, &revocation);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the certificates");
+
+	if (revocation == CRATON__REVOCATION__REVOKED_KEY)
+		return REFUSE(
+			context,
+			"the key of the new certificate is revoked; have a new request signed");
+	if (revocation == CRATON__REVOCATION__REVOKED_IDENTITY && is_guarded(context))
+		return REFUSE(context,
+		              "%s was once revoked, and this node knows no record of its new "
+		              "certificate; run `craton certificate record FILE` first",
+		              offered->identity);
+	return CKR_OK;
+}
+
+static int64_t find_chain_left_s(struct tls *tls)
+{
+	int64_t own_s = tls_seconds_left(tls);
+	int64_t issuers_s = tls_issuer_seconds_left(tls);
+	return own_s < issuers_s ? own_s : issuers_s;
+}
+
+/* A certificate that is about to expire stops the node as a revocation does. The words leave out
+ * its serial number, because the repeated command issues another certificate. */
+static CK_RV check_lifetime(struct context *context, struct tls *trial)
+{
+	char words[IDENTITY_TEXT_SIZE + 80];
+
+	/* In this order, a tick of the clock cannot make an equal end look earlier. */
+	int64_t offered_s = find_chain_left_s(trial);
+	int64_t present_s = find_chain_left_s(context->node->tls);
+	if (offered_s >= present_s || offered_s >= SHORT_LIFE_H * INT64_C(3600))
+		return CKR_OK;
+
+	snprintf(words, sizeof words,
+	         "give the member \"%s\" a certificate that expires within %d hours",
+	         context->node->config->name, SHORT_LIFE_H);
+	return approval_take(context, words, false, NULL);
+}
+
+static CK_RV check_trial(struct context *context, struct tls *trial)
+{
+	struct certificate_summary offered;
+	if (!certificate_summarise_own(trial, &offered))
+		return CKR_HOST_MEMORY;
+	if (!is_guarded(context))
+		return check_not_revoked(context, &offered);
+
+	CK_RV rv = check_key_known(context, &offered);
+	if (rv == CKR_OK)
+		rv = check_not_revoked(context, &offered);
+	if (rv == CKR_OK)
+		rv = check_lifetime(context, trial);
+	return rv;
+}
+
+/* Refuses a certificate with which the node would stop, or lose its peers. */
+static CK_RV permit_install(struct context *context)
+{
+	struct complaint complaint = { "" };
+	struct tls *trial = NULL;
+	enum err err = tls_renewal_try(context->node->config,
+	                               view_text(context->request->tls_install->chain),
+	                               "the new certificate", &trial, &complaint);
+	if (err != ERR_OK)
+		return refuse_unless_ok(context, err, &complaint);
+
+	CK_RV rv = check_trial(context, trial);
+	tls_destroy(trial);
+	return rv;
+}
+
 CK_RV answer_tls_install(struct context *context)
 {
 	struct complaint complaint = { "" };
-	if (check_contact(context) != CKR_OK)
+	if (check_contact(context) != CKR_OK || permit_install(context) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
 	enum err err = tls_watch_install(context->node->tls_watch,
 	                                 view_text(context->request->tls_install->chain),
 	                                 &complaint);
+	own_keys_publish(context->node);
 	return err == ERR_OK ? context_set_done(context)
 	                     : refuse_unless_ok(context, err, &complaint);
 }

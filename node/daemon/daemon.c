@@ -1,5 +1,6 @@
 #include "node/daemon/daemon.h"
 #include "common/base/log/log.h"
+#include "common/base/routine.h"
 #include "common/base/log/log_history.h"
 #include "common/base/log/reminder.h"
 #include "common/base/terminal/advice.h"
@@ -129,6 +130,8 @@ static int serve(struct node *node, const struct node_config *config)
 	int which;
 	do {
 		tls_watch_look(node->tls_watch, clock_ms());
+		if (tls_watch_has_unread_keys(node->tls_watch))
+			routine_wake(node->reconciler);
 		certificate_look(node);
 		if (deadline_passed(users_due)) {
 			look_for_users(config);

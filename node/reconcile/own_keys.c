@@ -4,12 +4,14 @@
 #include "node/tls/tls_watch.h"
 #include "store/approval/member_keys.h"
 #include "store/certificates.h"
-#include <poll.h>
+#include <pthread.h>
 #include <string.h>
 
 #define LOOK_MS 10000 /* a change of the keys or of the directory wakes the reconciler earlier */
 #define RETRY_MS 500
-#define AWAIT_STEP_MS 5
+
+/* One thread publishes at a time, so that earlier keys cannot overtake later ones in the log. */
+static pthread_mutex_t publication_lock = PTHREAD_MUTEX_INITIALIZER;
 
 static bool read_own_keys(struct node *node, struct member_keys *out)
 {
@@ -46,32 +48,37 @@ void own_keys_drop_revoked(struct node *node)
 		tls_watch_drop_next_key(node->tls_watch, &own.next);
 }
 
-int64_t own_keys_take_turn(struct node *node)
+static enum err publish_keys(struct node *node)
 {
 	struct member_keys own;
 	struct buf value;
 	bool has_changed = false;
+	enum err err = ERR_OK;
+	buf_init(&value, SETTING_SIZE_MAX);
 
+	pthread_mutex_lock(&publication_lock);
+	if (find_unpublished(node, &own) && member_keys_pack(&own, &value))
+		err = node_publish_record(node, SETTING_MEMBER_KEYS, (uint64_t)node->config->id,
+		                          &value, &has_changed);
+	pthread_mutex_unlock(&publication_lock);
+
+	buf_finish(&value);
+	return err;
+}
+
+void own_keys_publish(struct node *node)
+{
+	if (publish_keys(node) != ERR_OK)
+		routine_wake(node->reconciler);
+}
+
+int64_t own_keys_take_turn(struct node *node)
+{
+	struct member_keys own;
 	own_keys_drop_revoked(node);
 	if (!find_unpublished(node, &own))
 		return LOOK_MS;
-	if (!consensus_has_majority(node->consensus))
-		return RETRY_MS;
 
-	buf_init(&value, SETTING_SIZE_MAX);
-	if (member_keys_pack(&own, &value))
-		node_publish_record(node, SETTING_MEMBER_KEYS, (uint64_t)node->config->id, &value,
-		                    &has_changed);
-
-	buf_finish(&value);
-	return RETRY_MS;
-}
-
-void own_keys_await_record(struct node *node, deadline_ms deadline)
-{
-	struct member_keys own;
-	routine_wake(node->reconciler);
-	while (find_unpublished(node, &own) && consensus_has_majority(node->consensus) &&
-	       !deadline_passed(deadline))
-		poll(NULL, 0, AWAIT_STEP_MS);
+	bool is_published = consensus_has_majority(node->consensus) && publish_keys(node) == ERR_OK;
+	return is_published ? LOOK_MS : RETRY_MS;
 }

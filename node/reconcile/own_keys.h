@@ -1,5 +1,5 @@
 /* Keeps the directory's record of this node's TLS keys up to date (store/approval/member_keys.h).
- * Only the reconciler writes the record, so an earlier state cannot overtake a later one. */
+ */
 #pragma once
 #include "node/node.h"
 
@@ -7,9 +7,9 @@
  * milliseconds until it should be called again. */
 int64_t own_keys_take_turn(struct node *node);
 
-/* Waits until the reconciler has published the keys as they are now. Gives up at the deadline, and
- * as soon as the node has no majority. Returns at once below ROUTINE_RENEWAL_LEVEL. */
-void own_keys_await_record(struct node *node, deadline_ms deadline);
+/* Publishes the keys now if the record differs. Blocks for a few seconds at most, and leaves a
+ * failure to the reconciler. Does nothing below ROUTINE_RENEWAL_LEVEL. */
+void own_keys_publish(struct node *node);
 
 /* Deletes the key that waits for a certificate if it is revoked, because every renewal would fail
  * with it. The next signing request is then for a new key. */

@@ -4,6 +4,7 @@
 #include "node/reconcile/founding.h"
 #include "node/reconcile/gate.h"
 #include "node/reconcile/membership.h"
+#include "node/reconcile/own_keys.h"
 
 #define FOUNDING_RETRY_MS 100
 #define PROPOSAL_MS 1000 /* the longest that a proposal holds up the reconciler */
@@ -57,6 +58,7 @@ int64_t reconciler_take_turn(void *context)
 		node->is_founded = founding_take_turn(node);
 	int64_t pause_ms = gate_take_turn(node);
 	pause_ms = get_shorter(pause_ms, membership_take_turn(node->membership));
+	pause_ms = get_shorter(pause_ms, own_keys_take_turn(node));
 	pause_ms = get_shorter(pause_ms, tick_take_turn(node));
 	return node->is_founded ? pause_ms : get_shorter(pause_ms, FOUNDING_RETRY_MS);
 }

@@ -62,7 +62,7 @@ enum outcome approver_judge_change(const Craton__Approvals *state, const Craton_
 	return is_added && state->n_approvers >= APPROVERS_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
 }
 
-/* Else an approver could gain ever more places for acts by renewing. */
+/* Below ROUTINE_RENEWAL_LEVEL, this keeps an approver from gaining places for acts by renewing. */
 static enum err drop_acts_of(struct directory *directory, const Craton__Approvals *state,
                              const ProtobufCBinaryData *key)
 {
@@ -70,6 +70,54 @@ static enum err drop_acts_of(struct directory *directory, const Craton__Approval
 	for (size_t i = 0; err == ERR_OK && i < state->n_acts; i++)
 		if (approval_key_equal(&state->acts[i]->asker->key, key))
 			err = table_act_write(directory, state->acts[i]->id, NULL);
+	return err;
+}
+
+/* A vote that the new key has left as an earlier approver's is dropped, or it would count beside
+ * the moved one. */
+static enum err move_act(struct directory *directory, const Craton__Act *act,
+                         const ProtobufCBinaryData *from, const Craton__CertificateInfo *to)
+{
+	ProtobufCBinaryData votes[APPROVERS_MAX];
+	Craton__CertificateInfo asker = *act->asker;
+	Craton__Act moved = *act;
+	moved.asker = &asker;
+	moved.votes = votes;
+	moved.n_votes = 0;
+
+	if (approval_key_equal(&asker.key, from)) {
+		asker.key = to->key;
+		asker.forms = to->forms;
+	}
+
+	for (size_t i = 0; i < act->n_votes && i < APPROVERS_MAX; i++) {
+		if (approval_key_equal(&act->votes[i], from))
+			votes[moved.n_votes++] = to->key;
+		else if (!approval_key_equal(&act->votes[i], &to->key))
+			votes[moved.n_votes++] = act->votes[i];
+	}
+	return table_act_write(directory, act->id, &moved);
+}
+
+/* Gives the acts and votes of the key `from` to the approver's new key. The outcome becomes
+ * OUTCOME_TOO_MANY_ACTS if both keys together have more acts than one may have. */
+static enum err move_acts(struct directory *directory, const Craton__Approvals *state,
+                          const ProtobufCBinaryData *from, const Craton__CertificateInfo *to,
+                          struct request_record *record)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < state->n_acts; i++) {
+		const ProtobufCBinaryData *asker = &state->acts[i]->asker->key;
+		count += approval_key_equal(asker, from) || approval_key_equal(asker, &to->key);
+	}
+	if (count > ACTS_OF_ASKER_MAX) {
+		record->outcome = OUTCOME_TOO_MANY_ACTS;
+		return ERR_OK;
+	}
+
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < state->n_acts; i++)
+		err = move_act(directory, state->acts[i], from, to);
 	return err;
 }
 
@@ -113,9 +161,19 @@ static enum err change_approver(struct directory *directory, const Craton__Appro
 		record->outcome = OUTCOME_LOCKED;
 		return err;
 	}
-	if (err == ERR_OK && subject)
+
+	bool is_routine = directory->level >= ROUTINE_RENEWAL_LEVEL;
+	if (is_routine && certificate.expires_ms)
+		certificate.recorded_ms = directory->now_ms;
+
+	if (err == ERR_OK && subject && is_routine)
+		err = move_acts(directory, state, &subject->certificate->key, &certificate, record);
+	else if (err == ERR_OK && subject)
 		err = drop_acts_of(directory, state, &subject->certificate->key);
-	return err == ERR_OK ? write_change(directory, set->change, &approver) : err;
+	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
+		return err;
+
+	return write_change(directory, set->change, &approver);
 }
 
 static enum err apply_approver_set(struct directory *directory, const Craton__Event *event,

@@ -2,9 +2,14 @@
  * words. */
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
+#include "store/approval/member_keys.h"
 #include "store/certificates.h"
+#include "store/members.h"
 #include "store/parts.h"
+#include <stdio.h>
 #include <string.h>
+
+#define NODE_PREFIX "node:"
 
 static void add_certificate(struct buf *text, const char *verb, const char *identity,
                             const ProtobufCBinaryData *key)
@@ -13,6 +18,64 @@ static void add_certificate(struct buf *text, const char *verb, const char *iden
 	act_add_quoted(text, identity);
 	if (key->len)
 		buf_add_format(text, " with the key %s", hex_format(key->data, key->len).text);
+}
+
+static bool is_of_node(const Craton__CertificateInfo *entry)
+{
+	return strncmp(entry->identity, NODE_PREFIX, strlen(NODE_PREFIX)) == 0;
+}
+
+/* The result points into both arguments. */
+static Craton__CertificateInfo describe_member_key(char *identity, struct key_forms *forms)
+{
+	Craton__CertificateInfo info = CRATON__CERTIFICATE_INFO__INIT;
+	info.identity = identity;
+	info.forms = (ProtobufCBinaryData){ forms->count * SHA256_SIZE, (uint8_t *)forms->hashes };
+	if (forms->count)
+		info.key = (ProtobufCBinaryData){ SHA256_SIZE, forms->hashes[0] };
+	return info;
+}
+
+/* ---- recording */
+
+/* The member's present key must still be accepted. Otherwise a captured node would come back with
+ * the next key that it published before it was revoked. */
+static enum err check_member_renewal(struct database *database,
+                                     const Craton__CertificateInfo *entry, bool *is_renewal)
+{
+	struct member_keys keys = { .present.count = 0 };
+	struct members members;
+	enum err err = members_load(database, &members);
+	const Craton__MemberRecord *record =
+		members_find_name(&members, entry->identity + strlen(NODE_PREFIX));
+	if (record)
+		err = member_keys_load(database, record->member->id, &keys);
+	members_finish(&members);
+
+	if (err != ERR_OK || !member_keys_has(&keys, entry->key.data))
+		return err;
+
+	Craton__CertificateInfo present = describe_member_key(entry->identity, &keys.present);
+	Craton__Revocation revocation;
+	err = certificates_judge_entry(database, &present, &revocation);
+	*is_renewal = revocation == CRATON__REVOCATION__NOT_REVOKED;
+	return err;
+}
+
+/* Recording a key is a renewal if an accepted holder of the name has named that key: a member by
+ * publishing it, and an administrator by sending the event. */
+static enum err check_renewal(const struct act_description *description, bool *is_renewal)
+{
+	const Craton__CertificateInfo *entry = description->event->certificate_recorded;
+	const Craton__CertificateInfo *actor = description->event->actor;
+	*is_renewal = false;
+	if (description->directory->level < ROUTINE_RENEWAL_LEVEL)
+		return ERR_OK;
+	if (is_of_node(entry))
+		return check_member_renewal(&description->directory->writer, entry, is_renewal);
+
+	*is_renewal = actor && strcmp(actor->identity, entry->identity) == 0;
+	return ERR_OK;
 }
 
 /* A name under which an approver's key is recorded can be revoked only with votes. */
@@ -24,7 +87,12 @@ enum err act_describe_recording(const struct act_description *description)
 		return ERR_OK;
 	enum err err = certificates_judge_entry(&description->directory->writer, entry,
 	                                        &revocation);
-	if (revocation == CRATON__REVOCATION__REVOKED_IDENTITY)
+	bool is_name_revoked = revocation == CRATON__REVOCATION__REVOKED_IDENTITY;
+	bool is_renewal = false;
+	if (err == ERR_OK && is_name_revoked)
+		err = check_renewal(description, &is_renewal);
+
+	if (is_name_revoked && !is_renewal)
 		add_certificate(description->text, "accept again the revoked name", entry->identity,
 		                &entry->key);
 	for (size_t i = 0; !description->text->size && i < description->state->n_approvers; i++) {
@@ -40,6 +108,21 @@ enum err act_describe_recording(const struct act_description *description)
 	return err;
 }
 
+/* ---- revoking */
+
+/* A revocation marks the rows that its hash leads to, so a hash that begins alike counts too. */
+static bool names_key(const struct directory *directory, const uint8_t *hash,
+                      const struct key_forms *forms)
+{
+	if (directory->level < ROUTINE_RENEWAL_LEVEL)
+		return key_forms_has(forms, hash);
+
+	for (size_t i = 0; i < forms->count; i++)
+		if (memcmp(forms->hashes[i], hash, CERTIFICATE_ROW_HASH_SIZE) == 0)
+			return true;
+	return false;
+}
+
 /* Whether the event revokes this certificate. The revocation of a name also revokes each key that
  * was recorded under it, for all names. */
 static enum err check_hit(const struct act_description *description,
@@ -51,8 +134,11 @@ static enum err check_hit(const struct act_description *description,
 	*is_hit = false;
 	for (size_t i = 0; err == ERR_OK && !*is_hit && i < change->n_targets; i++) {
 		const Craton__CertificateInfo *target = change->targets[i];
-		*is_hit = target->key.len ? key_forms_has(&forms, target->key.data)
-		                          : strcmp(target->identity, certificate->identity) == 0;
+		if (target->key.len)
+			*is_hit = names_key(description->directory, target->key.data, &forms);
+		else
+			*is_hit = strcmp(target->identity, certificate->identity) == 0;
+
 		for (size_t j = 0; err == ERR_OK && !*is_hit && !target->key.len && j < forms.count;
 		     j++)
 			err = certificates_find_entry(&description->directory->writer,
@@ -61,13 +147,40 @@ static enum err check_hit(const struct act_description *description,
 	return err;
 }
 
-static bool is_of_node(const Craton__CertificateInfo *entry)
+static enum err check_member_hit(const struct act_description *description,
+                                 const Craton__Member *member, bool *is_hit)
 {
-	return strncmp(entry->identity, "node:", strlen("node:")) == 0;
+	char identity[IDENTITY_TEXT_SIZE];
+	struct member_keys keys;
+	enum err err = member_keys_load(&description->directory->writer, member->id, &keys);
+	if (err != ERR_OK)
+		return err;
+
+	snprintf(identity, sizeof identity, NODE_PREFIX "%s", member->name);
+	Craton__CertificateInfo present = describe_member_key(identity, &keys.present);
+	Craton__CertificateInfo next = describe_member_key(identity, &keys.next);
+
+	err = check_hit(description, &present, is_hit);
+	if (err == ERR_OK && !*is_hit)
+		err = check_hit(description, &next, is_hit);
+	return err;
+}
+
+static enum err check_published_hit(const struct act_description *description, bool *is_hit)
+{
+	struct members members;
+	enum err err = members_load(&description->directory->writer, &members);
+	for (size_t i = 0; err == ERR_OK && !*is_hit && i < members.count; i++)
+		if (!member_is_removed(members.list[i]->member))
+			err = check_member_hit(description, members.list[i]->member, is_hit);
+
+	members_finish(&members);
+	return err;
 }
 
 /* A revoked node stops. The proposing node makes the event conditional if it revokes the key of a
- * member, which need not be recorded. */
+ * member, which need not be recorded. The successors of a revoked key need no check, because each
+ * has signed its own request, and a node signs none. */
 static enum err check_node_hit(const struct act_description *description, bool *is_hit)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
@@ -80,6 +193,9 @@ static enum err check_node_hit(const struct act_description *description, bool *
 		    !list.entries[i]->revoked_ms)
 			err = check_hit(description, list.entries[i], is_hit);
 	certificates_release(&list);
+
+	if (err == ERR_OK && description->directory->level >= ROUTINE_RENEWAL_LEVEL)
+		err = check_published_hit(description, is_hit);
 	return err;
 }
 
@@ -123,6 +239,8 @@ enum err act_describe_revocation(const struct act_description *description)
 		buf_reset(description->text);
 	return err;
 }
+
+/* ---- approvers */
 
 /* A renewal is no act: the old key has signed it, as the sender of the request. */
 enum err act_describe_approver(const struct act_description *description)

@@ -1,12 +1,15 @@
 /* Approvals as a node's handlers see them. The rules themselves are tested in tests/unit/store. */
 #include "node/propose.h"
+#include "node/reconcile/own_keys.h"
 #include "node/request/approval.h"
+#include "node/tls/tls_watch.h"
 #include "tests/unit/node/pin_asks.h"
 #include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define REFUSED CRATON__FAULT__FAULT_REFUSED
+#define DAY_S 86400
 
 static struct talk root, approver;
 static struct peer_certificate certificate;
@@ -218,6 +221,107 @@ static void status_counts_the_acts_but_has_not_their_words(void)
 	reply_free(reply);
 }
 
+/* ---- a certificate that would stop the node */
+
+/* The node gets a next key as if by `cratond certificate request`, and has not published it. The
+ * key's certificate is next.crt. */
+static struct certificate_summary give_next_key(long left_s)
+{
+	struct test_certificate wanted = { .uris = { "craton:node:a" },
+		                           .from_s = -60,
+		                           .until_s = left_s };
+	struct certificate_summary summary;
+	struct secret *key = NULL;
+	pki_certificates *chain = NULL;
+
+	test_authority_issue(house.authority, "next", &wanted);
+	CHECK_EQUAL(secret_load(test_authority_file(house.authority, "next", "key"), NULL, NULL, 1,
+	                        TLS_KEY_SIZE_MAX, &key, NULL),
+	            ERR_OK);
+	CHECK_EQUAL(tls_files_save_next_key(root.node->config, key, NULL), ERR_OK);
+	secret_destroy(key);
+
+	CHECK_EQUAL(pki_certificates_read(test_authority_file(house.authority, "next", "crt"),
+	                                  &chain, NULL),
+	            ERR_OK);
+	CU_ASSERT_TRUE(certificate_summarise(sk_X509_value(chain, 0), &summary));
+	pki_certificates_free(chain);
+	return summary;
+}
+
+/* `refusal` is a part of the complaint, or empty if the node is to accept the certificate. */
+static void check_install(const char *refusal)
+{
+	Craton__TlsInstall body = CRATON__TLS_INSTALL__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	pki_certificates *chain = NULL;
+	CHECK_EQUAL(pki_certificates_read(test_authority_file(house.authority, "next", "crt"),
+	                                  &chain, NULL),
+	            ERR_OK);
+	body.chain = pki_certificates_format(chain);
+	request.body_case = CRATON__REQUEST__BODY_TLS_INSTALL;
+	request.tls_install = &body;
+
+	Craton__Reply *reply = talk_ask(&approver, &request);
+	if (!*refusal || !strstr(reply->complaint, refusal))
+		CU_ASSERT_STRING_EQUAL(reply->complaint, refusal);
+
+	reply_free(reply);
+	free(body.chain);
+	pki_certificates_free(chain);
+}
+
+/* The event bypasses the handler, which would not revoke the only voter. */
+static void revoke_target(Craton__CertificateInfo *target)
+{
+	Craton__CertificatesRevoked change = CRATON__CERTIFICATES_REVOKED__INIT;
+	Craton__Event event = EVENT_OF(CERTIFICATES_REVOKED, certificates_revoked, &change);
+	change.targets = &target;
+	change.n_targets = 1;
+	CHECK_EQUAL(node_propose(root.node, NULL, &event, deadline_in(PATIENCE_MS)), ERR_OK);
+}
+
+static void node_installs_no_certificate_of_a_revoked_key(void)
+{
+	begin_without_approvers();
+	struct certificate_summary next = give_next_key(DAY_S);
+	Craton__CertificateInfo target = certificate_summary_message(&next);
+	revoke_target(&target);
+	check_install("the key of the new certificate is revoked");
+}
+
+static void node_installs_no_unrecorded_certificate_of_a_revoked_name(void)
+{
+	begin_without_approvers();
+	struct certificate_summary next = give_next_key(DAY_S);
+	Craton__CertificateInfo target = certificate_summary_message(&next);
+	target.key.len = 0;
+	revoke_target(&target);
+	switch_on(NULL);
+	check_install("node:a was once revoked");
+}
+
+static void node_that_is_cut_off_installs_only_a_published_key(void)
+{
+	begin_with_approvals();
+	give_next_key(DAY_S);
+	fake_majority(false);
+	check_install("cannot tell whether its new key is revoked");
+
+	fake_majority(true);
+	own_keys_publish(root.node);
+	fake_majority(false);
+	check_install("");
+}
+
+static void certificate_that_ends_soon_and_earlier_needs_votes(void)
+{
+	begin_without_approvers();
+	switch_on(NULL);
+	give_next_key(60);
+	check_install("fewer approvers than an act needs votes");
+}
+
 static void close_house(void)
 {
 	house_close(&house);
@@ -230,4 +334,8 @@ TESTS_WITH("node: approvals", NULL, close_house,
            SAY(one_key_in_two_forms_is_one_approver),
            SAY(act_outside_the_log_needs_a_majority_only_with_approvals),
            SAY(node_catches_up_before_it_finds_approvals_off),
-           SAY(status_counts_the_acts_but_has_not_their_words))
+           SAY(status_counts_the_acts_but_has_not_their_words),
+           SAY(node_installs_no_certificate_of_a_revoked_key),
+           SAY(node_installs_no_unrecorded_certificate_of_a_revoked_name),
+           SAY(node_that_is_cut_off_installs_only_a_published_key),
+           SAY(certificate_that_ends_soon_and_earlier_needs_votes))
