@@ -84,15 +84,18 @@ static bool has_signed(const Craton__RenewalRequest *request, EVP_PKEY *key,
 static enum err check_claim(const Craton__RenewalRequest *request,
                             const struct renewal_claim *claim, struct complaint *complaint)
 {
-	if (!renewal_has_role(claim->holder.identity.kind))
+	bool keeps_key = key_forms_match(&claim->holder.key, &claim->next_forms);
+	bool may_be_approver = keeps_key && claim->holder.identity.kind == IDENTITY_ADMIN;
+	if (!renewal_has_role(claim->holder.identity.kind) && !may_be_approver)
 		return complain(complaint, ERR_CONFIG,
-		                SOURCE " is not from a client, an auditor or a backup");
+		                SOURCE " is not from a client, an auditor or a backup, nor for an "
+		                       "approver's present key");
 	if (!has_signed(request, X509_get0_pubkey(sk_X509_value(claim->chain, 0)),
 	                request->signature))
 		return complain(complaint, ERR_CONFIG,
 		                SOURCE " is not signed with the key of its certificate");
 	if (!has_signed(request, claim->next_key, request->next_signature) ||
-	    key_forms_match(&claim->holder.key, &claim->next_forms))
+	    (keeps_key && !may_be_approver))
 		return complain(complaint, ERR_CONFIG, SOURCE " is not signed with a new key");
 	if (!claim->signing_request)
 		return complain(complaint, ERR_CONFIG, SOURCE " asks for more than its own name");

@@ -5,6 +5,10 @@
  * the present certificate signs it. The new key signs it too, so that an attacker cannot claim the
  * new key for another certificate.
  *
+ * An approver (store/approvals.h) sends the same request, but with its present key as the new one,
+ * so that its vote never moves. Such a request of any administrator passes renewal_request_verify.
+ * The node and the authority each check that the key is an approver's.
+ *
  * The signed bytes are "craton renewal request 1\0", followed by the present chain and the
  * certificate signing request. Each of these two is preceded by its size as a u32. */
 #pragma once

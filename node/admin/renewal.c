@@ -1,5 +1,6 @@
 /* Handlers that carry requests for renewal to the authority, and its answers back
  * (store/renewals.h). */
+#include "node/admin/approver_state.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "common/pki/issuers.h"
@@ -109,7 +110,8 @@ static CK_RV note_use(struct context *context, const Craton__CertificateListRepl
 		enum outcome outcome;
 		if (change.stage != CRATON__RENEWAL_STAGE__RENEWAL_ISSUED ||
 		    !key_forms_has(&context->client->certificate->summary.forms,
-		                   change.successor->key.data))
+		                   change.successor->key.data) ||
+		    renewal_is_open_for(&change, &context->client->certificate->summary))
 			continue;
 		change.stage = CRATON__RENEWAL_STAGE__RENEWAL_IN_USE;
 		change.answer = NULL;
@@ -134,9 +136,12 @@ CK_RV answer_renewal_request(struct context *context)
 {
 	const struct peer_certificate *certificate = context->client->certificate;
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	if (!certificate || !renewal_has_role(context->client->identity.kind))
+	bool has_role = renewal_has_role(context->client->identity.kind) ||
+	                approver_may_request_renewal(context);
+	if (!certificate || !has_role)
 		return REFUSE(context, "only a client, an auditor or a backup renews its "
-		                       "certificate this way, over TLS");
+		                       "certificate this way, over TLS, and an approver once the "
+		                       "upgrade is finished");
 	CK_RV rv = context_fail_err(
 		context,
 		renewals_read(context->node->directory, certificate->summary.identity, &list),
@@ -146,6 +151,8 @@ CK_RV answer_renewal_request(struct context *context)
 		                                               : note_use(context, &list);
 
 	const Craton__Renewal *own = renewals_find(&list, certificate->summary.forms.hashes[0]);
+	if (own && !renewal_is_open_for(own, &certificate->summary))
+		own = NULL;
 	if (rv == CKR_OK)
 		rv = refuse_if_contested(context, &list, own);
 	if (rv == CKR_OK)

@@ -2,6 +2,7 @@
 #include "node/admin/status.h"
 #include "common/base/array.h"
 #include "node/admin/admin_private.h"
+#include "node/admin/approver_state.h"
 #include "node/backup/backups.h"
 #include "common/base/log/log.h"
 #include "node/admin/certificate.h"
@@ -15,7 +16,6 @@
 #include "node/request/context.h"
 #include "node/request/ticket_keys.h"
 #include "common/status/findings.h"
-#include "store/approvals.h"
 #include "store/backup_mark.h"
 #include "store/destroyed.h"
 #include "store/members.h"
@@ -282,7 +282,7 @@ static bool add_approvals(struct node *node, Craton__Status *body)
 {
 	if (directory_level(node->directory) < APPROVALS_LEVEL)
 		return true;
-	if (approvals_read(node->directory, clock_wall_ms(), &body->approvals) != ERR_OK)
+	if (approvers_read_state(node, &body->approvals) != ERR_OK)
 		return false;
 	for (size_t i = 0; i < body->approvals->n_acts; i++)
 		if (body->approvals->acts[i]->words[0])

@@ -11,8 +11,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!request)
 		return 0;
 	if (renewal_request_verify(request, &claim, NULL) == ERR_OK)
-		assert(renewal_has_role(claim.holder.identity.kind) &&
-		       !pki_chain_has_key(claim.chain, claim.next_key));
+		assert(pki_chain_has_key(claim.chain, claim.next_key)
+		               ? claim.holder.identity.kind == IDENTITY_ADMIN
+		               : renewal_has_role(claim.holder.identity.kind));
 	assert(issuers_mark_chain(claim.chain).size <= ISSUER_MARKS_SIZE_MAX);
 	renewal_claim_finish(&claim);
 	craton__renewal_request__free_unpacked(request, NULL);

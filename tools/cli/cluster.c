@@ -1,5 +1,6 @@
 /* craton cluster show | set, and craton member set. */
 #include "common/base/terminal/prompt.h"
+#include "tools/cli/approval/approval.h"
 #include "tools/cli/member/member.h"
 #include "tools/cli/status.h"
 #include "common/wire/duty.h"
@@ -88,7 +89,9 @@ ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *option
 {
 	enum err err = change_setting(admin, options->operand, options->value, complaint);
 	json_put_text(json_result(), options->operand, options->value);
-	if (err == ERR_OK)
+	if (err == ERR_OK && strcmp(options->operand, "approvals") == 0)
+		approvers_warn_if_few(admin);
+	else if (err == ERR_OK)
 		print_delay(admin, options->operand);
 	else if (admin->codes.waiting_act && !admin->tls &&
 	         strcmp(options->operand, "approvals") == 0 && strcmp(options->value, "off") == 0)

@@ -1,5 +1,6 @@
 /* craton client renew: finds the settings files of this host, and renews the certificate of
  * each. */
+#include "tools/cli/approval/approval.h"
 #include "tools/cli/credentials/issue_output.h"
 #include "tools/cli/certificate/renew_private.h"
 #include "tools/admin/learned_members.h"
@@ -37,16 +38,14 @@ static enum err renew_config(struct admin *admin, const struct options *options,
 	flock(lock, LOCK_EX);
 	enum err err = tls_create(files.authority.text, files.certificate.text, files.key.text,
 	                          NULL, &admin->tls, complaint);
-	if (err == ERR_OK && !renewal_has_role(tls_identity(admin->tls)->kind))
-		err = complain(complaint, ERR_NOT_FOUND,
-		               "%s is an administrator's file; use `craton certificate renew`, or "
-		               "name a client's file with -c",
-		               config->file);
 	if (err == ERR_OK) {
 		admin->needs_current = true;
 		learned_members_load(admin);
-		err = renew_holder(admin, options, &files, complaint);
 	}
+	if (err == ERR_OK && !renewal_has_role(tls_identity(admin->tls)->kind))
+		err = approver_check_timer(admin, complaint);
+	if (err == ERR_OK)
+		err = renew_holder(admin, options, &files, complaint);
 	close(lock);
 	return err;
 }
@@ -83,6 +82,14 @@ static enum err renew_found_file(const char *file, const struct options *options
 	                file);
 }
 
+/* Root may be an approver too. Returns ERR_NOT_FOUND if it is none. */
+static enum err renew_roots_own(const struct options *options, struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	const char *file = admin_conf_find(NULL, path);
+	return file ? renew_found_file(file, options, complaint) : ERR_NOT_FOUND;
+}
+
 static enum err renew_system(const struct options *options, struct complaint *complaint)
 {
 	/* This is the only job that root runs regularly on a node's host. */
@@ -98,6 +105,14 @@ static enum err renew_system(const struct options *options, struct complaint *co
 			failed += command_failed(complaint) == COMMAND_FAILED;
 	}
 	globfree(&found);
+
+	/* Beside applications' certificates, root's own does not decide the exit code. */
+	enum err of_root = renew_roots_own(options, complaint);
+	if (!renewable && of_root != ERR_NOT_FOUND)
+		return of_root;
+	if (of_root != ERR_OK && of_root != ERR_NOT_FOUND)
+		fprintf(stderr, "craton: warning: %s\n", complaint->text);
+
 	if (!renewable)
 		return complain(complaint, ERR_NOT_FOUND,
 		                SYSTEM_FOLDER " has no certificate of a client, an auditor or a "

@@ -1,5 +1,5 @@
-/* Renews the certificate of one client, auditor or backup, on its host. Each run takes one step: it
- * leaves a request, or installs the answer. */
+/* Renews the certificate of one client, auditor, backup or approver, on its host. Each run takes
+ * one step: it leaves a request, or installs the answer. */
 #include "common/base/file.h"
 #include "tools/cli/credentials/records.h"
 #include "tools/cli/certificate/renew_private.h"
@@ -42,6 +42,18 @@ static void report_state(const struct holder_renewal *holder, const pki_certific
 	records_put_json(object, sk_X509_value(chain, 0));
 	json_put_text(object, "conf", holder->admin->config.file);
 	json_put_text(object, "renewal", state);
+}
+
+/* An approver's vote belongs to its key. So only its certificate changes, in one step. */
+static bool keeps_key(const struct holder_renewal *holder)
+{
+	return holder->present.identity.kind == IDENTITY_ADMIN;
+}
+
+/* Returns the file of the key that the next certificate is for. */
+static const char *locate_next_key(const struct holder_renewal *holder)
+{
+	return keeps_key(holder) ? holder->files->key.text : holder->next_file.text;
 }
 
 /* ---- installing */
@@ -97,7 +109,7 @@ static enum err try_files(const struct holder_renewal *holder)
 		err = pki_certificates_encode(holder->chain, &texts.certificate, holder->complaint);
 	if (err == ERR_OK)
 		err = tls_reload(holder->admin->tls, holder->files->authority.text,
-		                 "the new certificate", holder->next_file.text, &texts,
+		                 "the new certificate", locate_next_key(holder), &texts,
 		                 holder->complaint);
 	if (err == ERR_OK)
 		err = admin_read_retrying(holder->admin, REQUEST_FOR_MEMBERS, &reply,
@@ -139,6 +151,10 @@ static enum err check_answer(struct holder_renewal *holder, const Craton__Renewa
 static enum err install_answer(struct holder_renewal *holder, const Craton__RenewalAnswer *answer)
 {
 	const struct holder_files *files = holder->files;
+	const EVP_PKEY *key = holder->next_key;
+	if (keeps_key(holder) && strcmp(files->certificate.text, files->key.text) != 0)
+		key = NULL;
+
 	enum err err = check_answer(holder, answer);
 	if (err == ERR_OK)
 		err = try_files(holder);
@@ -147,8 +163,7 @@ static enum err install_answer(struct holder_renewal *holder, const Craton__Rene
 		                   holder->complaint);
 	if (err == ERR_OK)
 		err = renew_replace_files(files->certificate.text, files->key.text,
-		                          holder->own.chain, holder->chain, holder->next_key,
-		                          holder->complaint);
+		                          holder->own.chain, holder->chain, key, holder->complaint);
 	if (err != ERR_OK)
 		return err;
 	unlink(holder->next_file.text);
@@ -191,7 +206,7 @@ static enum err take_step(struct holder_renewal *holder, const Craton__Renewal *
 		return complain(holder->complaint, ERR_REFUSED, RENEWAL_CONTESTED_FORMAT,
 		                holder->name);
 
-	enum err err = pki_key_load(holder->next_file.text, NULL, &holder->next_key,
+	enum err err = pki_key_load(locate_next_key(holder), NULL, &holder->next_key,
 	                            holder->complaint);
 	if (err == ERR_NOT_FOUND && (err = pki_key_create_like(holder->own.key, &holder->next_key,
 	                                                       holder->complaint)) == ERR_OK)

@@ -1,6 +1,7 @@
 /* Answers the requests that `craton client renew` has left in the cluster. A node may have made one
  * up, so nothing counts but its signed parts. */
 #include "common/base/text/format.h"
+#include "tools/cli/approval/approval.h"
 #include "tools/cli/certificate/renew_private.h"
 #include "common/pki/renewal_request.h"
 #include "common/wire/transport/identity.h"
@@ -66,6 +67,19 @@ static enum err issue_successor(struct renew_job *job, struct renewal_claim *cla
 	return err;
 }
 
+/* Returns ERR_NOT_YET for the request of an administrator who is not, or no longer, an approver. */
+static enum err check_role(const struct renew_job *job, const struct renewal_claim *claim,
+                           struct complaint *complaint)
+{
+	struct key_standing standing;
+	if (renewal_has_role(claim->holder.identity.kind))
+		return ERR_OK;
+
+	struct admin *admin = job->view.admin;
+	enum err err = approver_check_key(admin, claim->next_key, 0, &standing, complaint);
+	return err == ERR_OK && !standing.is_approver ? ERR_NOT_YET : err;
+}
+
 /* ERR_NOT_YET also for a request that is left over from a withdrawn authority, or one of whose keys
  * is revoked: neither needs the operator. */
 static enum err check_request(const struct renew_job *job, const struct trust_member *source,
@@ -77,7 +91,10 @@ static enum err check_request(const struct renew_job *job, const struct trust_me
 	    trust_view_is_revoked(&job->view, holder.identity, &holder.forms) ||
 	    trust_view_is_revoked(&job->view, "", &claim->next_forms))
 		return ERR_NOT_YET;
-	enum err err = renew_check_due(job, claim->chain, &claim->holder.identity, complaint);
+
+	enum err err = check_role(job, claim, complaint);
+	if (err == ERR_OK)
+		err = renew_check_due(job, claim->chain, &claim->holder.identity, complaint);
 	if (err == ERR_OK && !trust_view_has_other(&job->view, source))
 		return complain(complaint, ERR_REFUSED,
 		                "%s: no member but %s confirms that it is not revoked; start one",
@@ -171,6 +188,7 @@ enum err renew_requests(struct renew_job *job, struct complaint *complaint)
 	Craton__Reply *reply = NULL;
 	size_t failed = 0;
 	body.with_requests = true;
+	body.with_approvers_requests = true;
 	enum err err = admin_read_retrying(admin, REQUEST_FOR(certificate_list, &body), &reply,
 	                                   complaint);
 	const struct trust_member *source = job->view.members;

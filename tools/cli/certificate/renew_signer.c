@@ -21,8 +21,10 @@ enum err renew_check_due(const struct renew_job *job, pki_certificates *chain,
 	enum changeover_step step = changeover_judge(&job->changeover, chain);
 	if (err != ERR_OK)
 		return err;
+
+	bool is_requested = identity->kind != IDENTITY_NODE && chain != job->view.own.chain;
 	if (clock_wall_ms() / 1000 < renewal_find_due_s(&present) &&
-	    !(step == CHANGEOVER_PLANNED && renewal_has_role(identity->kind)))
+	    !(step == CHANGEOVER_PLANNED && is_requested))
 		return ERR_NOT_YET;
 	if (step == CHANGEOVER_BARRED)
 		return complain(complaint, ERR_REFUSED,

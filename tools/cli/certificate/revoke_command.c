@@ -2,6 +2,7 @@
  * forget, which removes a thief's entries. */
 #include "common/base/terminal/prompt.h"
 #include "tools/cli/audit/selection.h"
+#include "tools/cli/approval/approval.h"
 #include "tools/cli/certificate/revocation.h"
 #include "tools/cli/credentials/shared_keys.h"
 #include "tools/cli/member/member.h"
@@ -220,6 +221,8 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	err = records_revoke(task->admin, sent, complaint);
 	if (err == ERR_OK && target.has_key && sent == &whole)
 		err = revoke_key_if_unknown(task->admin, &target.certificate, complaint);
+	if (err == ERR_OK && identity.kind == IDENTITY_ADMIN)
+		approvers_warn_if_few(task->admin);
 	if (err != ERR_OK)
 		return err;
 	print_result(sent, &identity, risk);
