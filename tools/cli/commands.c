@@ -243,7 +243,7 @@ const struct option_text command_option_texts[] = {
 	    "Without the authority's key it writes a key and a certificate request; repeat it " \
 	    "with --certificate.") \
 	ROW(client_renew_run, PLAIN, "client renew", NULL, "conf strict", \
-	    "renew this host's certificates when they are due; also an auditor's or a backup's", \
+	    "renew this host's certificates when due; also of an auditor, backup or approver", \
 	    "One run leaves a request in the cluster, and a run after the authority's `craton " \
 	    "certificate renew --due` installs the answer.\n" \
 	    "Without a named file, root renews all that are in /etc/craton and its folders. " \
