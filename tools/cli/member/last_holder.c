@@ -31,7 +31,7 @@ bool member_removal_check(struct member_task *task, const char *name)
 {
 	Craton__Reply *reply = NULL;
 	struct complaint why = { "" };
-	if (admin_read(task->admin, REQUEST_FOR(status, NULL), &reply, &why) != ERR_OK) {
+	if (admin_read_retrying(task->admin, REQUEST_FOR(status, NULL), &reply, &why) != ERR_OK) {
 		fprintf(stderr,
 		        "craton: warning: it is not known whether other tokens open all keys that "
 		        "the token of %s opens: %s\n",

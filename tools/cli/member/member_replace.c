@@ -215,9 +215,6 @@ static enum err follow_trial(struct replace_job *job, const Craton__MemberReplac
 		return ERR_OK;
 	}
 
-	enum err err = confirm_loss(job, complaint);
-	if (err != ERR_OK)
-		return err;
 	if (trial->host)
 		return commit_replacement(job, trial, complaint);
 
@@ -232,15 +229,28 @@ static enum err follow_trial(struct replace_job *job, const Craton__MemberReplac
 	return member_code_read(job->task, job->name, complaint);
 }
 
+/* The question about the old member's keys does not wait until the new host answers. */
+static enum err run_trial(struct replace_job *job, Craton__Reply **out, struct complaint *complaint)
+{
+	Craton__MemberReplace body = CRATON__MEMBER_REPLACE__INIT;
+	body.is_trial = true;
+
+	enum err err = send_replacement(job, &body, out, complaint);
+	bool is_pending = err == ERR_OK ? !(*out)->member_replace->new_id : retry_is_transient(err);
+	if (!is_pending)
+		return err;
+
+	enum err refusal = confirm_loss(job, complaint);
+	return refusal == ERR_OK ? err : refusal;
+}
+
 static struct retry_result attempt_step(void *data, size_t unused, struct complaint *complaint)
 {
 	struct replace_job *job = data;
-	Craton__MemberReplace body = CRATON__MEMBER_REPLACE__INIT;
 	Craton__Reply *reply = NULL;
 	(void)unused;
 
-	body.is_trial = true;
-	enum err err = send_replacement(job, &body, &reply, complaint);
+	enum err err = run_trial(job, &reply, complaint);
 	if (err == ERR_OK)
 		err = follow_trial(job, reply->member_replace, complaint);
 	reply_free(reply);
