@@ -3,6 +3,7 @@
  * again, and commits the replacement. The command then admits the host like any invited member. */
 #include "node/admin/member_replace.h"
 #include "common/base/terminal/advice.h"
+#include "common/status/view.h"
 #include "node/reconcile/member.h"
 #include "node/request/audit.h"
 #include "node/request/contact.h"
@@ -39,10 +40,14 @@ static const struct consensus_peer *find_old_peer(const struct replace_request *
 	return NULL;
 }
 
-static bool is_old_connected(const struct replace_request *request)
+/* The connections to a node that hangs stay open. */
+static bool is_old_heard(const struct replace_request *request)
 {
+	if (request->old->member->id == request->state.view.self)
+		return true;
+
 	const struct consensus_peer *peer = find_old_peer(request);
-	return request->old->member->id == request->state.view.self || (peer && peer->connected);
+	return peer && view_is_heard(peer->connected, peer->heard_ms_ago);
 }
 
 /* Calls the old member's address, because two nodes connect only a while after one has started. */
@@ -215,7 +220,7 @@ static CK_RV judge_replacement(struct replace_request *request)
 		              "the cluster has no member %.64s; `craton member list` shows all",
 		              name);
 
-	if (is_old_connected(request))
+	if (is_old_heard(request))
 		return report_answering_member(request);
 
 	CK_RV rv = member_check_replacement(request->context, &request->state, request->old->member,

@@ -5,6 +5,7 @@
 #include "common/base/terminal/advice.h"
 #include "common/base/terminal/prompt.h"
 #include "common/messages/bytes.h"
+#include "common/status/view.h"
 #include "tools/admin/member_status.h"
 #include "tools/cli/member/member.h"
 #include <inttypes.h>
@@ -49,9 +50,11 @@ static enum err confirm_loss(struct replace_job *job, struct complaint *complain
 
 static bool hears_member(const Craton__Status *status, const char *name)
 {
-	for (size_t i = 0; i < status->n_peers; i++)
-		if (status->peers[i]->connected && strcmp(status->peers[i]->name, name) == 0)
-			return true;
+	for (size_t i = 0; i < status->n_peers; i++) {
+		const Craton__PeerStatus *peer = status->peers[i];
+		if (strcmp(peer->name, name) == 0)
+			return view_is_heard(peer->connected, peer->heard_ms_ago);
+	}
 	return false;
 }
 
