@@ -88,14 +88,34 @@ bool settings_file_follow(struct settings_file *file, struct group *group)
 	return true;
 }
 
+/* A node warns of the old certificate's expiry until it has seen the new one. So each member gets
+ * one probe, also a member that gets no calls. */
+static void show_new_certificate(struct group *group)
+{
+	pthread_mutex_lock(&group->lock);
+	bool needs_probes = group->count > 1 && group->settings.may_start_threads;
+	for (size_t i = 0; needs_probes && i < group->count; i++) {
+		struct member *member = group->members[i];
+		if (member->is_lost || member->is_suspect)
+			continue;
+
+		member->distance.is_probe_due = true;
+		member->probe_at_ms = 0;
+	}
+
+	if (needs_probes)
+		recovery_start(group);
+	pthread_mutex_unlock(&group->lock);
+}
+
 void settings_file_renew(struct settings_file *file, struct group *group, int64_t now_ms)
 {
 	struct renewal *renewal = file ? file->renewal : NULL;
-	if (!renewal)
+	if (!renewal || !renewal_poll(renewal, now_ms))
 		return;
 
-	if (renewal_poll(renewal, now_ms))
-		group_close_free(group, INT64_MAX);
+	group_close_free(group, INT64_MAX);
+	show_new_certificate(group);
 }
 
 /* ---- creation and destruction */
