@@ -7,6 +7,7 @@
 #include "node/reconcile/member.h"
 #include "node/request/audit.h"
 #include "node/request/contact.h"
+#include "store/approval/member_keys.h"
 #include "store/replacement.h"
 #include <inttypes.h>
 #include <string.h>
@@ -101,13 +102,24 @@ static CK_RV report_answering_member(struct replace_request *request)
 
 /* ---- the new host */
 
+static bool is_old_key(const struct replace_request *request, const struct key_forms *key)
+{
+	const struct consensus_peer *peer = find_old_peer(request);
+	if (peer && key_forms_match(&peer->certificate.forms, key))
+		return true;
+
+	struct member_keys keys;
+	enum err err = member_keys_read(request->context->node->directory, request->old->member->id,
+	                                &keys);
+	return err == ERR_OK && member_keys_has(&keys, key->hashes[0]);
+}
+
 static CK_RV describe_new_host(struct replace_request *request)
 {
 	const struct key_forms *key = &request->call.introduction.key;
-	const struct consensus_peer *peer = find_old_peer(request);
 	Craton__MemberReplaceReply *reply = request->reply;
 
-	reply->has_old_key = peer && key_forms_match(&peer->certificate.forms, key);
+	reply->has_old_key = is_old_key(request, key);
 	reply->host = message_create(&craton__member_meet_reply__descriptor);
 
 	bool is_complete = reply->host && admission_describe_host(&request->call, reply->host) &&

@@ -4,6 +4,7 @@
 #include "node/admin/member_replace.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"
+#include "store/approval/member_keys.h"
 #include "store/approvals.h"
 #include "store/certificates.h"
 #include "store/replacement.h"
@@ -148,6 +149,29 @@ static enum err spare_other_keys(struct node *node, const struct consensus_statu
 	return out->spared.failed ? ERR_NO_MEMORY : err;
 }
 
+/* This node has not seen a member's next key, or the key of a member that is down. A published key
+ * is only a claim, so it cannot protect the key that the old member has shown. */
+static enum err spare_published_keys(struct node *node, const struct members *members,
+                                     uint64_t old_id, struct replaced_certificates *out)
+{
+	for (size_t i = 0; i < members->count; i++) {
+		const Craton__Member *member = members->list[i]->member;
+		if (member->id == old_id || member_is_removed(member))
+			continue;
+
+		struct member_keys keys;
+		enum err err = member_keys_read(node->directory, member->id, &keys);
+		if (err != ERR_OK)
+			return err;
+
+		if (!key_forms_match(&keys.present, &out->old.forms))
+			spare_key(&out->spared, &keys.present);
+		if (!key_forms_match(&keys.next, &out->old.forms))
+			spare_key(&out->spared, &keys.next);
+	}
+	return out->spared.failed ? ERR_NO_MEMORY : ERR_OK;
+}
+
 static void add_revoked_entry(struct replaced_certificates *out, Craton__CertificateInfo entry)
 {
 	size_t index = out->revoked.n_targets++;
@@ -239,6 +263,9 @@ CK_RV replacement_commit(struct context *context, const struct membership_state 
 	if (err == ERR_OK)
 		err = spare_other_keys(context->node, &state->status, old->member->id,
 		                       &certificates);
+	if (err == ERR_OK)
+		err = spare_published_keys(context->node, &state->records, old->member->id,
+		                           &certificates);
 
 	CK_RV rv;
 	if (err == ERR_OK)

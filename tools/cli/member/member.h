@@ -279,7 +279,8 @@ void member_settings_add(struct member_task *task, const char *name);
  */
 void member_settings_move(struct member_task *task, const char *name, const char *peer_address);
 
-/* Gives the member `name` in admin.conf the address of the host that has replaced it. */
+/* Gives the member `name` in admin.conf the address of the host that has replaced it. Warns
+ * if the command uses another file, which still has the old address. */
 void member_settings_replace(struct member_task *task, const char *name);
 
 /* Removes the member `name` from admin.conf, unless it is the only member there. */

@@ -68,36 +68,76 @@ static bool fetch_client_address(struct member_task *task, const char *name,
 	return is_known;
 }
 
-static void write_advertised(struct member_task *task, const char *name)
+static bool await_client_address(struct member_task *task, const char *name,
+                                 char text[ADDRESS_TEXT_SIZE])
 {
-	char address[ADDRESS_TEXT_SIZE];
-	for (deadline_ms deadline = deadline_in(ADVERTISED_WITHIN_MS); !deadline_passed(deadline);
-	     poll(NULL, 0, LOOK_EVERY_MS)) {
-		if (!fetch_client_address(task, name, address))
-			continue;
-		/* a library may be given this file; craton learns the address from the cluster */
-		if (!member_find(task->list->member_list, name)->is_witness)
-			write_member(task, name, address);
-		else
-			member_settings_remove(task, name);
-		return;
+	deadline_ms deadline = deadline_in(ADVERTISED_WITHIN_MS);
+	while (!fetch_client_address(task, name, text)) {
+		if (deadline_passed(deadline))
+			return false;
+		poll(NULL, 0, LOOK_EVERY_MS);
 	}
-	fprintf(stderr,
-	        "craton: warning: %s has named no address for applications ([listen] advertise), "
-	        "so %s does not list it\n",
-	        name, task->admin->config.file);
+	return true;
+}
+
+/* A library may be given this file, so it lists no witness. craton learns that address from the
+ * cluster. */
+static void write_joined(struct member_task *task, const char *name, const char *address)
+{
+	if (member_find(task->list->member_list, name)->is_witness)
+		member_settings_remove(task, name);
+	else
+		write_member(task, name, address);
 }
 
 void member_settings_add(struct member_task *task, const char *name)
 {
-	if (is_maintained(task) && !find_listed(task, name))
-		write_advertised(task, name);
+	char address[ADDRESS_TEXT_SIZE];
+	if (!is_maintained(task) || find_listed(task, name))
+		return;
+
+	if (await_client_address(task, name, address))
+		write_joined(task, name, address);
+	else
+		fprintf(stderr,
+		        "craton: warning: %s has named no address for applications ([listen] "
+		        "advertise), "
+		        "so %s does not list it\n",
+		        name, task->admin->config.file);
 }
 
 void member_settings_replace(struct member_task *task, const char *name)
 {
+	struct client_config *config = &task->admin->config;
+	const struct client_member *listed = find_listed(task, name);
+	if (!listed) {
+		member_settings_add(task, name);
+		return;
+	}
+
+	char before[ADDRESS_TEXT_SIZE], after[ADDRESS_TEXT_SIZE];
+	if (listed->address.is_unix)
+		return;
+
+	if (!await_client_address(task, name, after)) {
+		fprintf(stderr,
+		        "craton: warning: %s has named no address for applications yet; check "
+		        "[member %s] in %s\n",
+		        name, name, config->file);
+		return;
+	}
+
+	address_text(&listed->address, before);
 	if (is_maintained(task))
-		write_advertised(task, name);
+		write_joined(task, name, after);
+	else if (strcmp(before, after) != 0)
+		fprintf(stderr,
+		        "craton: warning: %s now serves at %s, but %s has %s; update [member %s] "
+		        "there\n",
+		        name, after, config->file, before, name);
+
+	/* The rest of the command must not call the old host. */
+	address_parse(&config->members[listed - config->members].address, after, NULL);
 }
 
 void member_settings_move(struct member_task *task, const char *name, const char *peer_address)
