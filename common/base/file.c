@@ -16,7 +16,7 @@
 #define BESIDE "XXXXXX"
 #define BESIDE_SIZE (sizeof BESIDE - 1)
 
-static enum err read_all(int fd, struct buf *out)
+enum err file_read_all(int fd, struct buf *out)
 {
 	uint8_t piece[4096];
 	ssize_t got;
@@ -39,7 +39,7 @@ enum err file_read(const char *path, struct buf *out)
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 	if (fd < 0)
 		return errno == ENOENT || errno == ENOTDIR ? ERR_NOT_FOUND : ERR_IO;
-	enum err err = read_all(fd, out);
+	enum err err = file_read_all(fd, out);
 	int saved = errno;
 	close(fd);
 	errno = saved;

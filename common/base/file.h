@@ -10,6 +10,9 @@
  * `out` would grow beyond out->size_max, and ERR_IO or ERR_NO_MEMORY for other failures. */
 enum err file_read(const char *path, struct buf *out);
 
+/* Works like file_read on the rest of an open file. */
+enum err file_read_all(int fd, struct buf *out);
+
 /* Creates or replaces a file atomically, so a reader sees either the old or the new content. The
  * data is written to a temporary file in the same folder, synced, and renamed to `path`. Returns
  * ERR_IO or ERR_NO_MEMORY on failure. */

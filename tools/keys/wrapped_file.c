@@ -7,6 +7,9 @@
 
 #define MAGIC_STEM "craton-wrapped-"
 #define BLANKS " \t\r"
+/* A mail program breaks a long line, and puts ">" before the lines that it quotes. */
+#define GAPS BLANKS "\n>"
+#define IV_DIGITS (2L * WRAPPED_IV_SIZE)
 
 static const char base64_digits[] =
 	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -96,17 +99,65 @@ static bool decode_base64(struct scan field, struct wrapped_file *out)
 	return true;
 }
 
-static bool parse_fields(struct scan id, struct scan *text, struct wrapped_file *out)
+static bool parse_fields(struct scan id, struct scan iv, struct scan data, struct wrapped_file *out)
 {
 	size_t iv_size = out->is_slot_secret ? SLOT_SECRET_BLOCK_SIZE : WRAPPED_IV_SIZE;
 	out->id.size = decode_hex(id, out->id.bytes, sizeof out->id.bytes);
-	if (!out->id.size || decode_hex(take_field(text), out->iv, iv_size) != iv_size ||
-	    !decode_base64(take_field(text), out))
+	if (!out->id.size || decode_hex(iv, out->iv, iv_size) != iv_size)
 		return false;
-	if (!is_empty(take_field(text)) || out->size < WRAPPED_TAG_SIZE ||
+	if (!decode_base64(data, out) || out->size < WRAPPED_TAG_SIZE ||
 	    out->size > WRAPPED_PLAIN_SIZE_MAX + WRAPPED_TAG_SIZE)
 		return false;
 	return !out->is_slot_secret || out->size % SLOT_SECRET_BLOCK_SIZE == 0;
+}
+
+/* The script reads only the first line. Its format has no authentication, so no lines are joined.
+ */
+static const char *parse_slot_secret(struct scan id, struct scan rest, struct wrapped_file *out)
+{
+	struct scan iv = take_field(&rest);
+	struct scan data = take_field(&rest);
+	if (is_empty(take_field(&rest)) && parse_fields(id, iv, data, out))
+		return NULL;
+	return "it was not written by `craton key wrap` or slot-secret, or is damaged";
+}
+
+/* Copies `text` to `out` without its gaps, and returns the copy. */
+static struct scan join_pieces(struct scan text, char *out)
+{
+	size_t size = 0;
+	for (const char *at = text.next; at < text.end; at++)
+		if (!*at || !strchr(GAPS, *at))
+			out[size++] = *at;
+	return (struct scan){ out, out + size };
+}
+
+/* Parses the text after the format's name. Its pieces can be joined safely, because the tag
+ * authenticates all fields. */
+static const char *parse_pieces(struct scan rest, struct wrapped_file *out)
+{
+	size_t size = (size_t)(rest.end - rest.next);
+	if (memmem(rest.next, size, MAGIC_STEM, strlen(MAGIC_STEM)))
+		return "it has a second line of " WRAPPED_MAGIC "; put each into a file of its own";
+
+	char *joined = calloc(1, size + 1);
+	if (!joined)
+		return "there is not enough memory for it";
+
+	scan_span(&rest, GAPS, true);
+	struct scan id = scan_span(&rest, GAPS, false);
+	struct scan data = join_pieces(rest, joined);
+	struct scan iv = data;
+	if (data.end - data.next > IV_DIGITS)
+		iv.end = iv.next + IV_DIGITS;
+	data.next = iv.end;
+
+	bool is_valid = parse_fields(id, iv, data, out);
+	free(joined);
+	if (is_valid)
+		return NULL;
+	return "its line is damaged, cut off or followed by other text; remove that text, or "
+	       "restore the file from a copy";
 }
 
 const char *wrapped_file_parse(const void *text, size_t size, struct wrapped_file *out)
@@ -119,22 +170,19 @@ const char *wrapped_file_parse(const void *text, size_t size, struct wrapped_fil
 	if (scan_literal(&rest, "\xff\xfe") || scan_literal(&rest, "\xfe\xff"))
 		return "it was saved as UTF-16; convert it with `iconv -f UTF-16 -t UTF-8`";
 	scan_literal(&rest, "\xef\xbb\xbf");
-	scan_span(&rest, BLANKS "\n", true);
+	scan_span(&rest, GAPS, true);
 	struct scan first = take_field(&rest);
 	if (is_empty(first))
 		return "it is empty; give a file that `craton key wrap` has written";
 	out->is_slot_secret = !scan_literal(&first, MAGIC_STEM);
-	if (out->is_slot_secret) /* the script reads only the first line */
-		return parse_fields(first, &rest, out) ? NULL
-		                                       : "it was not written by `craton key wrap` "
-		                                         "or slot-secret, or is damaged";
-	if (!scan_literal(&first, &WRAPPED_MAGIC[strlen(MAGIC_STEM)]) || !is_empty(first))
+	if (out->is_slot_secret)
+		return parse_slot_secret(first, rest, out);
+
+	struct scan version = scan_span(&first, "0123456789", true);
+	if (!is_empty(first))
+		return "its spaces were removed or replaced, as by a mail program; put one space "
+		       "before each of its three fields, or send the file as an attachment";
+	if (!scan_literal(&version, &WRAPPED_MAGIC[strlen(MAGIC_STEM)]) || !is_empty(version))
 		return "its format is not " WRAPPED_MAGIC "; upgrade craton";
-	if (!parse_fields(take_field(&rest), &rest, out))
-		return "its line is damaged, cut off or broken into several; restore the file from "
-		       "a copy";
-	scan_span(&rest, BLANKS "\n", true);
-	return is_empty(rest) ? NULL
-	                      : "it has a second line; a wrapped file is one line, so join or "
-	                        "remove the rest";
+	return parse_pieces(rest, out);
 }

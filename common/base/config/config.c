@@ -1,7 +1,7 @@
 #include "common/base/config/config_inside.h"
+#include "common/base/config/config_pipe.h"
 #include "common/base/buf.h"
 #include "common/base/config/config_value.h"
-#include "common/base/file.h"
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -203,6 +203,11 @@ static void parse_all(struct parser *p, const char *text, size_t size)
 /* The folder that relative paths start from: where the file stands. */
 static char *folder_of(const char *path)
 {
+	/* A pipe without a name stands in no folder, so the working directory counts. */
+	bool is_descriptor = strncmp(path, "/dev/", 5) == 0 || strncmp(path, "/proc/", 6) == 0;
+	if (is_descriptor && config_is_pipe(path))
+		return strdup("");
+
 	const char *slash = strrchr(path, '/');
 	return slash ? strndup(path, slash == path ? 1 : (size_t)(slash - path)) : strdup("");
 }
@@ -245,10 +250,15 @@ enum err config_load(const char *path, const struct config_key *keys,
 {
 	struct buf text;
 	buf_init(&text, FILE_SIZE_MAX);
-	enum err err = file_read(path, &text);
+	enum err err = config_read_text(path, &text);
 	if (err == ERR_OK)
 		err = config_parse(path, text.data ? (const char *)text.data : "", text.size, keys,
 		                   groups, out, warnings, complaint);
+	else if (err == ERR_CLOSED)
+		err = complain(complaint, ERR_CONFIG,
+		               "%s: no settings were written to this pipe; run the command that "
+		               "writes them alone, to see why",
+		               path);
 	else if (err == ERR_TOO_BIG)
 		err = complain(complaint, ERR_CONFIG, "%s: is larger than %u bytes", path,
 		               FILE_SIZE_MAX);
@@ -284,7 +294,7 @@ int config_find(const char *path, const char *section, const char *key, char *va
 	struct lines lines;
 	int line = 0;
 	buf_init(&text, FILE_SIZE_MAX);
-	if (file_read(path, &text) == ERR_OK && text.size) {
+	if (config_read_text(path, &text) == ERR_OK && text.size) {
 		if (!lines_open(&lines, (const char *)text.data, text.size))
 			line = find_line(&lines, section, key, value, size);
 		lines_close(&lines);

@@ -1,4 +1,5 @@
 #include "common/base/config/config_edit.h"
+#include "common/base/config/config_pipe.h"
 #include "common/base/config/config_inside.h"
 #include "common/base/file.h"
 #include "common/base/text/format.h"
@@ -99,7 +100,13 @@ static enum err edit_file(const char *path, const struct edit *edit, struct comp
 	struct buf before;
 
 	buf_init(&before, FILE_SIZE_MAX);
-	enum err err = realpath(path, target) ? file_read(target, &before) : ERR_IO;
+
+	enum err err = ERR_IO;
+	if (config_is_pipe(path))
+		errno = ESPIPE;
+	else if (realpath(path, target))
+		err = file_read(target, &before);
+
 	buf_add_u8(&before, 0);
 	if (err == ERR_OK && before.failed)
 		err = ERR_NO_MEMORY;

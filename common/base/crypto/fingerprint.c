@@ -1,4 +1,5 @@
 #include "common/base/crypto/fingerprint.h"
+#include "common/base/text/blank.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/secret.h"
 #include <ctype.h>
@@ -14,7 +15,10 @@ enum err fingerprint_parse(const char *text, struct fingerprint *out, struct com
 	*out = (struct fingerprint){ .count = 0 };
 	for (const char *at = text; *at; at++) {
 		const char *digit = strchr(digits, tolower((unsigned char)*at));
-		if (*at == ':' || isspace((unsigned char)*at))
+		size_t blank = blank_measure(at, strnlen(at, 3));
+		if (blank)
+			at += blank - 1;
+		if (blank || *at == ':')
 			continue;
 		if (!digit)
 			return complain(

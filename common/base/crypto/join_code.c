@@ -1,5 +1,5 @@
 #include "common/base/crypto/join_code.h"
-#include "common/base/text/format.h"
+#include "common/base/text/blank.h"
 #include <ctype.h>
 #include <openssl/rand.h>
 #include <string.h>
@@ -80,17 +80,15 @@ void join_code_format(const struct secret *code, char text[JOIN_CODE_TEXT_SIZE])
 	secret_wipe(packed, sizeof packed);
 }
 
-/* The length of the separator at `text`, or 0. Mail and chat programs add the last two: a
- * byte-order mark and a no-break space. */
+/* Returns the length of the separator at `text`, or 0. Mail programs put ">" before a quoted line,
+ * and turn hyphens and quotes into the dashes and quotes from U+2010 to U+201F. */
 static size_t measure_separator(const uint8_t *text, size_t size)
 {
-	static const char *const separators[] = { " ",  "\t", "\r",     "\n",      "-",
-		                                  "\"", "'",  BOM_UTF8, "\xc2\xa0" };
-	for (size_t i = 0; i < sizeof separators / sizeof *separators; i++)
-		if (strlen(separators[i]) <= size &&
-		    memcmp(text, separators[i], strlen(separators[i])) == 0)
-			return strlen(separators[i]);
-	return 0;
+	if (*text && strchr("-\"'>", *text))
+		return 1;
+	if (size >= 3 && text[0] == 0xe2 && text[1] == 0x80 && (text[2] & 0xf0) == 0x90)
+		return 3;
+	return blank_measure(text, size);
 }
 
 /* -1 if it is no digit. */

@@ -1,6 +1,7 @@
 #include "common/base/terminal/advice.h"
 #include "common/base/path.h"
 #include <glob.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,14 +51,51 @@ struct advice advice_format_step(long long runner, enum advised_step step, const
 	return advice;
 }
 
+/* Returns true if the user who has run sudo has an authority's folder. */
+static bool is_authority_with_caller(void)
+{
+	const char *name = secure_getenv("SUDO_USER");
+	const struct passwd *caller = name ? getpwnam(name) : NULL;
+	if (!caller || caller->pw_uid == geteuid())
+		return false;
+	return path_exists(path_format("%s/craton-authority", caller->pw_dir));
+}
+
+/* Returns the name of a node that is set up on this host, or an empty text. */
+static struct path find_local_node(void)
+{
+	static const char folder[] = "/etc/craton/";
+	struct path name = { "" };
+	glob_t found = { 0 };
+
+	if (glob(path_format("%s*/cratond.conf", folder).text, 0, NULL, &found) == 0)
+		name = path_parent(found.gl_pathv[0] + strlen(folder));
+	globfree(&found);
+	return name;
+}
+
 const char *advice_find_settings(void)
 {
-	glob_t found = { 0 };
-	bool needs_root = geteuid() != 0 &&
-	                  glob("/etc/craton/*/cratond.conf", 0, NULL, &found) == 0;
-	globfree(&found);
-	return needs_root ? "This user has no ~/craton-authority; after `sudo cratond init` it is "
-	                    "root's: use `sudo craton`"
-	                  : "This user has no ~/craton-authority: use the administrator's machine, "
-	                    "or set CRATON_AUTHORITY to that folder";
+	if (is_authority_with_caller())
+		return "With sudo, craton looks for ~/craton-authority in another user's home, but "
+		       "it is in yours: run `craton` without sudo";
+
+	struct path node = find_local_node();
+	if (!*node.text)
+		return "This user has no ~/craton-authority: use the administrator's machine, or "
+		       "set CRATON_AUTHORITY to that folder";
+
+	if (geteuid() != 0)
+		return "This user has no ~/craton-authority. If it was moved to the "
+		       "administrator's machine, run `craton` there; until then it is root's: use "
+		       "`sudo craton`";
+
+	static struct advice advice;
+	snprintf(advice.text, sizeof advice.text,
+	         "This host is a node, and has no ~/craton-authority: run `craton` on the "
+	         "administrator's machine, to which it was moved. Or use the node's socket: "
+	         "`printf '[member %.64s]\\naddress = unix:/run/craton/%.64s/socket\\n' "
+	         ">root.conf`, then add `-c root.conf`",
+	         node.text, node.text);
+	return advice.text;
 }

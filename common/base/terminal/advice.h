@@ -24,9 +24,12 @@ enum node_runner advice_find_runner(const char *node);
  * read. A `runner` that is not a value of enum node_runner counts as RUNNER_UNKNOWN. */
 struct advice advice_format_step(long long runner, enum advised_step step, const char *node);
 
-/* Returns a constant sentence of advice for a user who runs `craton` on this host, but has no
+/* Returns a static text of advice for a user who runs `craton` on this host, but has no
  * settings file for it. */
 const char *advice_find_settings(void);
+
+/* Returns a clause that says that the name `host` cannot be resolved, and how to mend that. */
+struct advice advice_explain_unresolved(const char *host);
 
 /* The advice for a node whose state folder is lost or unusable. */
 #define ADVICE_REPLACE_NODE \

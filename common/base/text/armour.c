@@ -1,4 +1,5 @@
 #include "common/base/text/armour.h"
+#include "common/base/text/blank.h"
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -8,8 +9,12 @@
 
 enum err armour_read(struct buf *out, struct complaint *complaint)
 {
-	char line[LINE_SIZE];
-	while (fgets(line, sizeof line, stdin)) {
+	char text[LINE_SIZE];
+	while (fgets(text, sizeof text, stdin)) {
+		/* A mail program may have changed the spaces, and indented or quoted the line. */
+		text[blank_normalise(text, strlen(text))] = '\0';
+		const char *line = text + strspn(text, " \t>");
+
 		buf_add(out, line, strlen(line));
 		if (out->failed)
 			return complain(complaint, ERR_TOO_BIG,

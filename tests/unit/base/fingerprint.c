@@ -30,6 +30,7 @@ static void a_fingerprint_matches_from_16_digits_on(void)
 static void blanks_colons_and_case_are_ignored(void)
 {
 	CU_ASSERT_TRUE(matches(" 01:23:45:67 89:AB:CD:EF\t10\n"));
+	CU_ASSERT_TRUE(matches("01234567\u00a089abcdef\u202f10\u200b"));
 }
 
 static void each_digit_counts(void)

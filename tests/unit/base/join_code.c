@@ -39,7 +39,7 @@ static void code_survives_pasting(void)
 	CHECK_EQUAL(strlen(text), 71);
 	CHECK_EQUAL(parse_text(text), ERR_OK);
 	for (const char *from = text; *from; from++)
-		at += *from == '-' ? sprintf(at, "\r\n\t\xc2\xa0")
+		at += *from == '-' ? sprintf(at, "\r\n\t\xc2\xa0> \u2011\u202f")
 		                   : sprintf(at, "%c",
 		                             *from == '0'   ? 'o'
 		                             : *from == '1' ? 'l'

@@ -23,6 +23,8 @@ static const char *reformat_text(const char *text)
 static void wrapped_file_survives_an_editor(void)
 {
 	CU_ASSERT_STRING_EQUAL(reformat_text(LINE), LINE "\n");
+	CU_ASSERT_STRING_EQUAL(reformat_text("> " HEAD "\r\n> AAECAwQFBg\n> cICQoLDA0ODxA="),
+	                       HEAD "AAECAwQFBgcICQoLDA0ODxA=\n");
 	CU_ASSERT_STRING_EQUAL(reformat_text("\xef\xbb\xbf\r\n " LINE " \r\n\r\n\t\n"), LINE "\n");
 	CU_ASSERT_STRING_EQUAL(reformat_text("\xef\xbb\xbf" SLOT_SECRET_LINE "\r\na remark\n"),
 	                       "slot-secret");
@@ -38,6 +40,7 @@ static void damaged_file_is_refused_with_its_reason(void)
 		{ "a password\n", "not written by" },
 		{ "craton-wrapped-2 01", "upgrade" },
 		{ LINE "\n" LINE, "second line" },
+		{ "craton-wrapped-1=C2=A001", "spaces" },
 		{ LINE " x", "damaged" },
 		{ HEAD, "damaged" },
 		{ HEAD "AAECAwQFBgcICQoLDA0O", "damaged" },
