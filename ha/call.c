@@ -41,6 +41,7 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->is_repeatable = multipart && multipart->is_repeatable;
 
 	call->index_min = find_index_min(group, request);
+	call->doubts_index = group->doubts_index;
 	call->preferred = request->about ? object_take_preference(request->about) : 0;
 	if (request->continuation) {
 		call->preferred |= request->continuation->source;

@@ -152,6 +152,10 @@ struct call {
 	/* The log index that a member must have applied before it serves the request. */
 	uint64_t index_min;
 
+	/* True if `index_min` may be one member's false claim, because a member has not reached it.
+	 * A member may then serve the request if a majority confirms that it is current. */
+	bool doubts_index;
+
 	/* The way in which the request creates objects, as numbered by leader_route_classify. It is
 	 * 0 if the request creates none. */
 	uint64_t creation;

@@ -28,6 +28,12 @@ static void measure_attempt(const struct attempt *attempt, int64_t now_us)
 	                    now_us);
 }
 
+static bool is_served_below(const Craton__Reply *reply, uint64_t index)
+{
+	return reply->fault == CRATON__FAULT__FAULT_NONE && !reply->may_be_stale &&
+	       reply->index < index;
+}
+
 /* Updates the member's state and measurements from its reply. */
 static struct member_change learn_from_reply(struct call *call, const struct attempt *attempt,
                                              const Craton__Reply *reply, bool is_refused,
@@ -39,6 +45,8 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 
 	if (!is_refused)
 		member_told(group, member, reply, now_us / 1000);
+	if (call->doubts_index && is_served_below(reply, call->index_min))
+		members_refute_index(group, call->index_min);
 	if (call->creation)
 		leader_route_learn(member, call->creation, reply, now_us / 1000);
 	demand_learn(member, &call->demand, reply, now_us / 1000);
@@ -150,6 +158,8 @@ struct member_change call_replied(struct call *call, struct attempt *attempt, Cr
                                   bool is_refused, int64_t now_us)
 {
 	struct attempt ended = end_attempt(call, attempt);
+	if (reply->fault == CRATON__FAULT__FAULT_BEHIND)
+		call->doubts_index = true;
 
 	if (call->hint && holder_route_is_redirect(call, reply))
 		return keep_redirect(call, &ended, reply, now_us);

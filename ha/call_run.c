@@ -184,6 +184,7 @@ static void send_request(struct run *run, struct attempt *attempt, enum connecti
 	attempt->events = 0; /* no part of the reply has arrived */
 	attempt->is_whole = fill_object(request, attempt->member, attempt->is_whole);
 	request->message.timeout_ms = attempt->timeout_ms;
+	request->message.doubts_index = run->call.doubts_index;
 
 	size_t released = 0;
 	if (request->objects)

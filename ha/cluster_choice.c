@@ -92,6 +92,23 @@ static void run_census(struct cluster_choice *choice)
 	}
 }
 
+/* A member may have greeted before another one reported its revocation. Its era must not shut the
+ * others out, so its connection is checked again. */
+static void recheck_eras(struct cluster_choice *choice)
+{
+	for (size_t i = 0; i < choice->census.count; i++) {
+		struct census_attempt *attempt = &choice->attempts[i];
+		struct connection_poll again;
+		if (!choice->census.votes[i].era)
+			continue;
+
+		attempt->err = attempt->member->ops->poll(attempt->member, &attempt->connection, 0,
+		                                          &again);
+		if (attempt->err == ERR_OK)
+			reply_free(again.reply);
+	}
+}
+
 /* ---- the result */
 
 /* Marks the member as lost, recovered or suspect, as the end of a call's attempt would. The caller
@@ -158,6 +175,7 @@ static void choose_cluster(struct group *group, deadline_ms deadline)
 
 	pthread_mutex_unlock(&group->lock);
 	run_census(&choice);
+	recheck_eras(&choice);
 	pthread_mutex_lock(&group->lock);
 
 	if (id_is_zero(&group->cluster))

@@ -398,7 +398,8 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 
 	err = received == RECEIVED_REPLY ? call_judge_hello(out->reply) : ERR_MALFORMED;
 	if (revoked_keys_check_peer(connection->channel)) {
-		report_obstacle(node, &connection->endpoint->address, "its certificate is revoked");
+		report_obstacle(node, &connection->endpoint->address,
+		                "a member reports that its certificate is revoked");
 		err = ERR_REFUSED;
 	} else if (err == ERR_OK) {
 		atomic_store(&node->has_obstacle, false);
@@ -500,10 +501,12 @@ static enum err poll_ready(const struct node_member *node, struct member_connect
 
 	enum err err = call_receive_reply(connection->channel, FRAME_SIZE_MAX, wait_ms, &received,
 	                                  &out->reply, &out->events);
-	if (err != ERR_OK || received == RECEIVED_NOTHING)
+	if (err != ERR_OK)
 		return err;
 	if (check_exclusion(node, connection))
 		return ERR_REFUSED;
+	if (received == RECEIVED_NOTHING)
+		return ERR_OK;
 
 	connection->heard_ms = clock_ms();
 	connection->was_free = false;

@@ -111,6 +111,10 @@ struct group {
 	/* The highest log index that any member has reported. */
 	uint64_t index_seen;
 
+	/* True once a member's index has proved false. Cached objects and the login may still carry
+	 * it, so every request then has Request.doubts_index. */
+	bool doubts_index;
+
 	/* The id of the cluster to which the members must belong. It is zero until a member has
 	 * reported an id, and never changes after that. */
 	struct id cluster;
@@ -355,3 +359,7 @@ void recovery_hurry(struct group *group, int64_t now_ms);
  * Returns false at `deadline`, when the group stops, or `wait_ms` after it became certain that no
  * member is reachable. The caller must not hold the group's lock. */
 bool recovery_wait(struct group *group, deadline_ms deadline, int64_t wait_ms);
+
+/* Takes back `index`, after a majority has confirmed a reply with a lower one. Nothing changes if
+ * two members have reported it. The caller holds the lock. */
+void members_refute_index(struct group *group, uint64_t index);

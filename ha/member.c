@@ -269,7 +269,8 @@ void member_change_report(const struct member_change *change)
 		break;
 	case CHANGE_LEFT_BEHIND:
 		report_line(LOG_ERROR_LINE, "ha", NULL,
-		            "member predates restore or recovery name=%s do=\"stop its node\"",
+		            "member predates restore or recovery name=%s do=\"if craton status "
+		            "agrees, stop its node\"",
 		            change->member->name);
 		break;
 	}
@@ -283,11 +284,38 @@ void member_told(struct group *group, struct member *member, const Craton__Reply
 	member->duty = reply->duty;
 	member->heard_at_ms = now_ms;
 	member_index_heard(member, reply->index, now_ms);
+	if (member->has_false_index)
+		return;
 
 	if (reply->index > group->index_seen)
 		group->index_seen = reply->index;
 	if (reply->members > group->membership.told)
 		group->membership.told = reply->members;
+}
+
+void members_refute_index(struct group *group, uint64_t index)
+{
+	struct member *source = NULL;
+	uint64_t highest = 0;
+
+	for (size_t i = 0; i < group->count; i++) {
+		struct member *member = group->members[i];
+		if (member->index >= index && source)
+			return;
+
+		if (member->index >= index)
+			source = member;
+		else if (member->index > highest && !member->has_false_index)
+			highest = member->index;
+	}
+
+	if (source)
+		source->has_false_index = true;
+	if (group->index_seen >= index)
+		group->index_seen = highest;
+	if (group->membership.told >= index)
+		group->membership.told = group->membership.known = 0;
+	group->doubts_index = true;
 }
 
 /* Returns true if `cluster` is not the group's cluster. A group without a cluster adopts this one.
@@ -326,6 +354,10 @@ enum err member_welcome(struct group *group, struct member *member,
 	const Craton__HelloReply *hello = welcome->reply->hello;
 	bool was_foreign = member->is_foreign;
 	bool was_left_behind = member->is_left_behind;
+
+	/* The log of an era begins at the era's number. A false era would shut all others out. */
+	if (hello->era > group->era && welcome->reply->index < hello->era)
+		return ERR_MALFORMED;
 
 	member->is_foreign = is_foreign(group, &hello->cluster);
 	if (member->is_foreign)
@@ -418,7 +450,8 @@ static unsigned duty_rank(Craton__Duty duty)
 
 unsigned member_rank(const struct member *member, uint64_t index_min, int64_t now_ms)
 {
-	bool is_unfit = member->is_suspect || member->rests_until_ms > now_ms;
+	bool is_unfit = member->is_suspect || member->has_false_index ||
+	                member->rests_until_ms > now_ms;
 	return (unsigned)is_unfit * 3 * RANKS_PER_DUTY + duty_rank(member->duty) * RANKS_PER_DUTY +
 	       member_is_behind(member, index_min, now_ms);
 }

@@ -215,6 +215,10 @@ struct member {
 	 * restore or recovery. The error is logged only when the flag becomes true. */
 	bool is_left_behind;
 
+	/* True if the member has reported a log index that the cluster did not have. Calls then use
+	 * it last, and its indexes no longer count. */
+	bool has_false_index;
+
 	/* The time of the member's last reply or heartbeat, on any connection. */
 	int64_t heard_at_ms;
 

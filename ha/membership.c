@@ -64,6 +64,22 @@ static void drop_removed(struct group *group, const Craton__MemberListReply *lis
 	}
 }
 
+/* Members leave one at a time, and a removed node exits. A list that removes a majority that still
+ * answers may be one member's false claim, so it is not followed until they are lost. */
+static bool removes_live_majority(struct group *group, const Craton__MemberListReply *list)
+{
+	size_t removed = 0;
+
+	pthread_mutex_lock(&group->lock);
+	for (size_t i = 0; i < group->count; i++)
+		if (!group->members[i]->is_lost &&
+		    client_member_is_removed(list, group->members[i]->name))
+			removed++;
+	pthread_mutex_unlock(&group->lock);
+
+	return removed >= 2 && removed > group->count / 2;
+}
+
 /* Adds members before it drops any, because the group's last member is never dropped. */
 static enum err follow_list(struct group *group, const Craton__MemberListReply *list)
 {
@@ -72,6 +88,8 @@ static enum err follow_list(struct group *group, const Craton__MemberListReply *
 	for (size_t i = 0; i < list->n_members && err == ERR_OK; i++)
 		if (client_member_from_list(list->members[i], &node))
 			err = follow_node(group, &node);
+	if (removes_live_majority(group, list))
+		return ERR_REFUSED;
 
 	drop_removed(group, list);
 	return err;

@@ -110,6 +110,11 @@ bool contact_reach(struct context *context, uint64_t index)
 	if (index <= consensus_applied(node->consensus))
 		return true;
 
+	/* The client knew the index before this barrier, so a true index is applied after it. */
+	if (context->request->doubts_index && consensus_in_contact(node->consensus) &&
+	    contact_catch_up(context))
+		return true;
+
 	if (!contact_is_lost(node)) {
 		deadline_ms deadline = context_deadline_in(context, node->config->catch_up_ms);
 		if (consensus_wait(node->consensus, index, deadline) == ERR_OK)

@@ -97,6 +97,7 @@ static void greet(struct fake_node *node, Craton__Reply *reply, Craton__HelloRep
 	hello->node = (char *)(uintptr_t)node->name;
 	hello->cluster = (ProtobufCBinaryData){ sizeof cluster, cluster };
 	hello->era = atomic_load(&node->era);
+	reply->index = hello->era;
 	hello->knows_pkcs11_3_2 = !atomic_load(&node->is_outdated);
 	reply->body_case = CRATON__REPLY__BODY_HELLO;
 	reply->hello = hello;
@@ -114,6 +115,7 @@ static void add_health(struct fake_node *node, struct fake_call *call, Craton__R
 	craton__node_health__init(health);
 	health->state = (char *)(uintptr_t)"serving";
 	health->in_contact = !state.lacks_lease;
+	health->level_known = state.level_known;
 	health->voters = 3;
 	health->voters_connected = state.is_disconnected ? 1 : 3;
 }

@@ -35,6 +35,7 @@ uint64_t fake_node_era_heard(struct fake_node *node); /* of the last application
 /* The state that it tells each new connection. All zero, as at first: it serves in contact, as one of three voters. */
 struct fake_health {
 	uint64_t index;
+	uint32_t level_known;
 	bool lacks_lease;
 	bool is_disconnected;  /* from the other voters */
 	bool is_first_release; /* 0.1.0 tells only its index */

@@ -1,6 +1,9 @@
 /* A client's list of the keys of revoked node certificates, with which it recognises a revoked
  * node. The client learns the keys from the members' replies (Reply.revoked_keys). All channels
- * that were opened with the same struct tls share one list, which lasts as long as that struct. */
+ * that were opened with the same struct tls share one list, which lasts as long as that struct.
+ *
+ * A captured node could report the keys of all healthy nodes. So a node is not believed if it alone
+ * reports two running nodes, or if a third node reports its own key. */
 #pragma once
 #include "common/wire/transport/channel.h"
 
@@ -18,3 +21,10 @@ void revoked_keys_learn(struct channel *channel, const ProtobufCBinaryData *keys
  * to be revoked. It also returns true if memory runs out during the check. The function is cheap.
  * Only the thread that uses the channel may call it. */
 bool revoked_keys_check_peer(struct channel *channel);
+
+/* Returns true if only the node `name` reports the key of another node, which
+ * revoked_keys_check_peer has seen running. */
+bool revoked_keys_has_lone_report(struct tls *tls, const char *name);
+
+/* Stops believing the past and future reports of the node `name`. */
+void revoked_keys_ignore_node(struct tls *tls, const char *name);

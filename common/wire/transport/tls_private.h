@@ -1,6 +1,7 @@
 /* The fields of struct tls, and helpers that the TLS source files share. tls.c loads and checks the
  * certificate files, and tls_stream.c runs the handshake and moves the bytes. */
 #pragma once
+#include "common/cryptoki/key_forms.h"
 #include "common/base/crypto/digest.h"
 #include "common/wire/transport/tls.h"
 #include <openssl/bio.h>
@@ -10,8 +11,33 @@
 /* The number of revoked keys that a TLS context remembers. A further key replaces the oldest. */
 #define TLS_REVOKED_KEYS_MAX 512
 
+/* The number of nodes whose reports of revoked keys are told apart. A set of nodes has one bit for
+ * each. */
+#define TLS_REPORTERS_MAX 64
+
+/* The keys that nodes have reported as revoked. revoked_keys.c maintains them. */
+struct revocation_reports {
+	/* A ring buffer with each key's SHA-256 hash, and the set of nodes that have reported it.
+	 * `key_count` is the number of keys that were ever added. */
+	struct reported_key {
+		uint8_t hash[SHA256_SIZE];
+		uint64_t reporters;
+	} keys[TLS_REVOKED_KEYS_MAX];
+	size_t key_count;
+
+	/* The nodes that this side has connected to, with the key that each has shown last. */
+	struct {
+		char name[IDENTITY_NAME_MAX + 1];
+		struct key_forms key;
+	} nodes[TLS_REPORTERS_MAX];
+	size_t node_count;
+
+	/* The set of nodes whose reports do not count. */
+	uint64_t ignored;
+};
+
 struct tls {
-	/* Guards `context`, `chain`, `authorities` and `revoked_keys`. */
+	/* Guards `context`, `chain`, `authorities` and `reports`. */
 	pthread_mutex_t lock;
 
 	/* OpenSSL's context for new connections. tls_replace exchanges it when the files are
@@ -38,13 +64,10 @@ struct tls {
 	void (*connect_hook)(void *context);
 	void *hook_context;
 
-	/* The number of keys that were ever added to `revoked_keys`. It may exceed the size of that
-	 * array. */
+	/* The number of times that `reports` has changed. */
 	_Atomic size_t revoked_count;
 
-	/* A ring buffer with the SHA-256 hashes of the keys that nodes have reported as revoked.
-	 * revoked_keys.c maintains it. */
-	uint8_t revoked_keys[TLS_REVOKED_KEYS_MAX][SHA256_SIZE];
+	struct revocation_reports reports;
 };
 
 /* Makes Craton's own OpenSSL library context the calling thread's default. Returns the previous

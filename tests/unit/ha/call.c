@@ -715,6 +715,7 @@ static enum err welcome_member(struct id cluster, uint64_t era)
 	struct member_change change = { 0 };
 	hello.cluster = (ProtobufCBinaryData){ ID_SIZE, cluster.bytes };
 	hello.era = era;
+	reply.index = era;
 	reply.hello = &hello;
 	return member_welcome(&group, &members[0], &(struct connection_poll){ .reply = &reply },
 	                      now_ms, &change);
@@ -734,7 +735,38 @@ static void member_of_an_earlier_era_or_with_another_cluster_id_is_refused(void)
 	CU_ASSERT_EQUAL(welcome_member(cluster, 2), ERR_OK);
 }
 
-TESTS("ha call", SAY(loss_of_all_members_extends_the_deadline_once),
+static void only_an_index_of_a_single_member_is_taken_back(void)
+{
+	start(3);
+	members[2].index = group.index_seen = 1000;
+	members[1].index = 7;
+
+	members_refute_index(&group, 7);
+	CHECK_EQUAL(group.index_seen, 1000);
+
+	members_refute_index(&group, 1000);
+	CHECK_EQUAL(group.index_seen, 7);
+	CU_ASSERT_TRUE(members[2].has_false_index);
+}
+
+static void era_above_the_index_of_its_member_is_not_adopted(void)
+{
+	Craton__HelloReply hello = CRATON__HELLO_REPLY__INIT;
+	Craton__Reply reply = CRATON__REPLY__INIT;
+	struct connection_poll welcome = { .reply = &reply };
+	struct member_change change = { 0 };
+	hello.era = 5;
+	reply.index = 4;
+	reply.hello = &hello;
+
+	start(1);
+	CHECK_EQUAL(member_welcome(&group, &members[0], &welcome, now_ms, &change), ERR_MALFORMED);
+	CHECK_EQUAL(group.era, 0);
+}
+
+TESTS("ha call", SAY(era_above_the_index_of_its_member_is_not_adopted),
+      SAY(only_an_index_of_a_single_member_is_taken_back),
+      SAY(loss_of_all_members_extends_the_deadline_once),
       SAY(stale_reply_to_a_hedge_does_not_end_a_search),
       SAY(search_without_a_member_in_contact_takes_the_newest_reply),
       SAY(search_takes_a_stale_reply_when_other_members_fail),

@@ -281,13 +281,26 @@ static void craton_conf_can_forbid_other_members(void)
 	CU_ASSERT_FALSE(follows_list("hsm-a:7400", false));
 }
 
-TESTS_WITH("ha membership", expire_waits, NULL, SAY(listed_member_is_added_and_serves),
-           SAY(list_is_asked_for_once_per_version), SAY(removed_member_is_dropped),
-           SAY(all_members_can_be_replaced), SAY(name_of_a_removed_member_may_be_given_again),
-           SAY(member_that_is_not_listed_stays), SAY(changed_address_is_learned),
-           SAY(node_that_applications_cannot_reach_is_not_added), SAY(older_list_is_not_followed),
-           SAY(node_without_a_list_is_not_asked_for_one), SAY(list_is_followed_in_the_background),
-           SAY(process_that_ends_soon_asks_for_no_list),
+static void majority_that_still_answers_is_not_dropped(void)
+{
+	struct group *group = group_that_follows();
+	list_begin(7);
+	list_add("a", "hsm-a:7400", REMOVED);
+	list_add("b", "hsm-b:7400", REMOVED);
+	list_add("d", "hsm-d:7400", ADMITTED);
+
+	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+	CU_ASSERT_EQUAL(group->count, 3);
+	group_destroy(group);
+}
+
+TESTS_WITH("ha membership", expire_waits, NULL, SAY(majority_that_still_answers_is_not_dropped),
+           SAY(listed_member_is_added_and_serves), SAY(list_is_asked_for_once_per_version),
+           SAY(removed_member_is_dropped), SAY(all_members_can_be_replaced),
+           SAY(name_of_a_removed_member_may_be_given_again), SAY(member_that_is_not_listed_stays),
+           SAY(changed_address_is_learned), SAY(node_that_applications_cannot_reach_is_not_added),
+           SAY(older_list_is_not_followed), SAY(node_without_a_list_is_not_asked_for_one),
+           SAY(list_is_followed_in_the_background), SAY(process_that_ends_soon_asks_for_no_list),
            SAY(call_that_no_member_can_serve_goes_to_a_listed_one),
            SAY(call_without_threads_asks_for_the_list_itself),
            SAY(application_with_unix_sockets_only_learns_no_others),
