@@ -1,4 +1,5 @@
 #include "node/admin/status.h"
+#include "common/wire/levels.h"
 #include "common/base/log/log_history.h"
 #include "node/admin/admin_private.h"
 #include "common/status/view.h"
@@ -66,6 +67,7 @@ bool diagnosis_add_health(struct node *node, const struct client *client,
 	access_name(&client->identity, name);
 	health->client = strdup(name);
 	health->version = strdup(CRATON_VERSION);
+	health->level_known = LEVEL_KNOWN;
 	health->state = strdup(node_state_name(node_state(node)));
 	health->in_contact = consensus_has_majority(node->consensus);
 	health->is_suspended = consensus_is_suspended(node->consensus, NULL);

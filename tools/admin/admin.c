@@ -86,3 +86,26 @@ void admin_warn_if_stale(const struct admin *admin)
 	fprintf(stderr, "craton: warning: no member that answered is in contact with a majority, "
 	                "so the result may be out of date; see `craton status`\n");
 }
+
+void admin_explain_unresolved(const struct admin *admin, struct complaint *complaint)
+{
+	const struct member_standing *unresolved = NULL;
+	if (!complaint || !*complaint->text)
+		return;
+
+	for (size_t i = 0; i < admin->config.member_count; i++) {
+		const struct member_standing *member = &admin->standings[i];
+		if (member->standing == STANDING_IN_CONTACT)
+			return;
+		if (!member->is_unresolved)
+			continue;
+		if (strstr(complaint->text, member->complaint.text))
+			return;
+
+		unresolved = member;
+	}
+
+	if (unresolved)
+		complain(complaint, ERR_CLOSED, "%s. %s", complaint->text,
+		         unresolved->complaint.text);
+}

@@ -7,7 +7,8 @@
  * majority.
  *
  * A reply is "current" if its member is in contact, and has applied every log index that the
- * command has seen. Any other reply is "stale".
+ * command has seen. Any other reply is "stale". An index that only one member claims does not count
+ * against a majority (tools/admin/claims.h).
  *
  * A call returns ERR_OK if the reply has no fault, has CKR_OK, and has the body that belongs to the
  * request. The caller frees that reply with reply_free. After an error, the reply is NULL.
@@ -17,6 +18,7 @@
  * Only one thread at a time may use a struct admin. */
 #pragma once
 #include "common/base/secret.h"
+#include "tools/admin/claims.h"
 #include "tools/admin/request.h"
 #include "tools/admin/retry.h"
 #include "common/wire/client_config.h"
@@ -50,8 +52,11 @@ enum standing {
 struct member_standing {
 	enum standing standing;
 
-	/* The index of the last Raft log entry that the member had applied. */
-	uint64_t index;
+	/* The member's claims, or zeros if it is lost or suspect. */
+	struct member_claim claim;
+
+	/* True if the member is lost because its host name cannot be resolved. */
+	bool is_unresolved;
 
 	/* True once the member was found to belong to another cluster. The flag keeps the warning
 	 * about it from being printed twice. */
@@ -85,6 +90,12 @@ struct reply_codes {
 	uint32_t waiting_act;
 };
 
+/* The name of one member, or an empty name. Unlike an index, it stays valid when the list of
+ * members changes. */
+struct member_mark {
+	char name[IDENTITY_NAME_MAX + 1];
+};
+
 /* The state of one command's calls to the cluster. admin_open fills it. A caller may instead zero
  * it and set only `config` and `tls`. */
 struct admin {
@@ -116,6 +127,9 @@ struct admin {
 	 * its token. Commands that poll must not set it. */
 	bool checks_pin;
 
+	/* A log index that the command knows from its own files. No majority can lower it. */
+	uint64_t index_min;
+
 	/* ---- results, which the calls set and the command may change */
 
 	/* True once a call has returned a reply that may be out of date, because no member had a
@@ -146,8 +160,27 @@ struct admin {
 	 * cluster begins a new era. */
 	uint64_t era;
 
+	/* The member that has reported `era` first. */
+	struct member_mark era_source;
+
 	/* The state of each member, indexed like config.members. */
 	struct member_standing standings[MEMBERS_MAX];
+
+	/* ---- members that the command doubts */
+
+	/* The member that the command revokes or removes (admin_avoid_member). */
+	struct member_mark avoided;
+
+	/* A member that is left out because of a false claim, and the subject of that claim. */
+	struct member_mark overruled;
+	const char *false_claim;
+
+	/* A member that is tried after the others in contact, because it has not replied in time,
+	 * or has refused a request that another member has served. */
+	struct member_mark demoted;
+
+	/* The last member that was demoted for a refusal. */
+	struct member_mark refuser;
 
 	/* ---- members that are learned from the cluster (tools/admin/learned_members.h) */
 
@@ -198,6 +231,10 @@ enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct co
  * new members too. */
 void admin_take_census(struct admin *admin);
 
+/* Keeps the member `name` out of its own revocation or removal. While another member with a token
+ * answers, the claims of `name` do not count, and admin_read and admin_mutate do not use it. */
+void admin_avoid_member(struct admin *admin, const char *name);
+
 /* Copies the option `is_hasty` (prefer a quick reply) from another struct admin of the same
  * command. If the option is set, the members that did not reply to `from` in time become
  * STANDING_SUSPECT in `admin` too, so the command does not wait for them a second time. */
@@ -205,6 +242,10 @@ void admin_inherit_haste(struct admin *admin, const struct admin *from);
 
 /* Prints a warning on stderr if a call has returned a reply that may be out of date. */
 void admin_warn_if_stale(const struct admin *admin);
+
+/* Adds to the message of a failure that a member's host name cannot be resolved, if the last census
+ * has found such a member, and none in contact. */
+void admin_explain_unresolved(const struct admin *admin, struct complaint *complaint);
 
 /* ---- calls to any member
  *
@@ -256,6 +297,13 @@ struct admin_connection {
 	/* The member's state at the time of connecting. For a node of release 0.1.0, the value is
 	 * right only after admin_check_contact. */
 	enum standing standing;
+
+	/* The claims in the member's reply to Hello. */
+	struct member_claim claim;
+
+	/* True if no other member could take over a slow request. Heartbeats then extend the wait
+	 * far beyond the request's timeout. */
+	bool is_patient;
 
 	/* The status fields of the last reply on this connection. */
 	struct reply_codes codes;
@@ -319,6 +367,9 @@ struct member_reply {
 	/* The name that the node has reported, or else its name in the settings. The two can differ
 	 * for a Unix socket. */
 	char node[IDENTITY_NAME_MAX + 1];
+
+	/* True if other members report that this member's certificate is revoked. */
+	bool is_revoked;
 
 	enum err err;
 

@@ -2,6 +2,7 @@
 #include "tools/admin/client_private.h"
 #include "tools/admin/learned_members.h"
 #include "common/wire/transport/tls_group.h"
+#include <stdio.h>
 #include <string.h>
 
 /* a read waits so long for members that are connected to a majority to get their leases */
@@ -20,26 +21,37 @@ struct admin_call {
 	bool has_census;            /* of this round */
 	bool is_tried[MEMBERS_MAX]; /* in this round */
 	bool has_seen_election;
+	bool has_timed_out;
+
+	/* True if a member in contact has not reached admin->index in the last attempt. */
+	bool doubts_index;
+
 	Craton__Reply *reply; /* a stale one is kept while the call looks for a current one */
 };
 
 /* ---- the choice of a member */
 
-/* Members in contact keep the order of the settings, from admin->member on. Among the others the
- * longest log wins. */
+/* Among the members that are not in contact, the longest log wins. */
+static bool is_better(const struct admin *admin, size_t candidate, size_t best)
+{
+	const struct member_standing *member = &admin->standings[candidate];
+	const struct member_standing *rival = &admin->standings[best];
+
+	if (member->standing != rival->standing)
+		return member->standing > rival->standing;
+	if (member->standing == STANDING_IN_CONTACT)
+		return member_mark_fits(&admin->demoted, &admin->config.members[best]);
+	return member->claim.index > rival->claim.index;
+}
+
+/* Members in contact keep the order of the settings, from admin->member on. */
 static size_t choose_member(const struct admin_call *call)
 {
 	const struct admin *admin = call->admin;
 	size_t count = admin->config.member_count, best = count;
 	for (size_t step = 0; step < count; step++) {
 		size_t i = (admin->member + step) % count;
-		const struct member_standing *member = &admin->standings[i],
-					     *rival = &admin->standings[best % count];
-		bool is_longer = member->standing == rival->standing &&
-		                 member->standing != STANDING_IN_CONTACT &&
-		                 member->index > rival->index;
-		if (!call->is_tried[i] &&
-		    (best == count || member->standing > rival->standing || is_longer))
+		if (!call->is_tried[i] && (best == count || is_better(admin, i, best)))
 			best = i;
 	}
 	return best;
@@ -140,13 +152,23 @@ static struct retry_result note_stale(struct admin_call *call,
 	return (struct retry_result){ .err = ERR_BUSY };
 }
 
+static bool is_list_outvoted(const struct admin *admin, const struct admin_connection *connection,
+                             const Craton__MemberListReply *members)
+{
+	struct member_claim list[MEMBERS_MAX];
+	struct claims claims = census_get_claims(admin, list);
+	size_t member = (size_t)(connection->member - admin->config.members);
+	return claims_have_majority(&claims, member) && doubt_applies_to_list(admin, members);
+}
+
 static void save_members_if_changed(struct admin *admin, struct admin_connection *connection,
                                     uint64_t version)
 {
 	Craton__Reply *list = NULL;
 	if (learned_members_are_stale(admin, &connection->cluster, version) &&
 	    admin_exchange(connection, REQUEST_FOR_MEMBERS, QUICK_PATIENCE_MS, &list, NULL) ==
-	            ERR_OK)
+	            ERR_OK &&
+	    !is_list_outvoted(admin, connection, list->member_list))
 		learned_members_save(admin, &connection->cluster, list->member_list);
 	reply_free(list);
 }
@@ -163,6 +185,63 @@ static void keep_reply(struct admin_call *call, struct admin_connection *connect
 		admin->index = reply->index;
 	if (!is_stale || reply->members > admin->saved_version)
 		save_members_if_changed(admin, connection, reply->members);
+}
+
+/* An export saves the index of the audit trail, and later runs demand it. */
+static uint64_t find_claimed_index(const Craton__Reply *reply)
+{
+	bool has_extents = reply->body_case == CRATON__REPLY__BODY_AUDIT_EXTENTS;
+	if (has_extents && reply->audit_extents->index > reply->index)
+		return reply->audit_extents->index;
+	return reply->index;
+}
+
+/* Overrules a member whose reply is impossibly far ahead of a majority. The command may have waited
+ * long since its last census, so it takes a new one. */
+static enum err check_index(struct admin *admin, const struct client_member *member,
+                            const Craton__Reply *reply, struct complaint *complaint)
+{
+	uint64_t index = find_claimed_index(reply);
+	if (admin->only || !claim_is_far_ahead(index, admin->index))
+		return ERR_OK;
+
+	struct member_claim list[MEMBERS_MAX];
+	size_t place = (size_t)(member - admin->config.members);
+	census_correct_index(admin);
+	struct claims claims = census_get_claims(admin, list);
+	if (claims_have_majority(&claims, place) && claim_is_far_ahead(index, admin->index))
+		doubt_overrule_member(admin, member, "a log index");
+
+	return doubt_check_member(admin, member, complaint);
+}
+
+/* After one member has timed out, the request itself may be slow, so the next gets more time. */
+static enum err exchange_request(struct admin_call *call, struct admin_connection *connection,
+                                 Craton__Reply **out, struct complaint *complaint)
+{
+	struct admin *admin = call->admin;
+	if (call->has_timed_out && !member_mark_fits(&admin->demoted, connection->member))
+		connection->is_patient = true;
+
+	enum err err = admin_exchange(connection, &call->request, call->request.timeout_ms, out,
+	                              complaint);
+	if (err == ERR_TIMEOUT) {
+		call->has_timed_out = true;
+		member_mark_set(&admin->demoted, connection->member->name);
+	}
+
+	uint64_t index = connection->codes.index;
+	call->doubts_index = connection->standing == STANDING_IN_CONTACT && index &&
+	                     index < admin->index;
+	if (err != ERR_OK)
+		return err;
+
+	err = check_index(admin, connection->member, *out, complaint);
+	if (err != ERR_OK) {
+		reply_free(*out);
+		*out = NULL;
+	}
+	return err;
 }
 
 /* Another member may know a request that this one does not, during an upgrade, or a slot or member
@@ -183,8 +262,7 @@ static struct retry_result send_request(struct admin_call *call,
 	                                                !admin->is_hasty)
 	                                  ? 0
 	                                  : admin->index;
-	enum err err = admin_exchange(connection, &call->request, call->request.timeout_ms, &reply,
-	                              complaint);
+	enum err err = exchange_request(call, connection, &reply, complaint);
 	if (err != ERR_OK && err != ERR_REFUSED)
 		return (struct retry_result){ .err = err };
 	admin->codes = connection->codes;
@@ -200,6 +278,86 @@ static struct retry_result send_request(struct admin_call *call,
 	                : (struct retry_result){ .err = ERR_OK };
 }
 
+/* ---- a second opinion */
+
+static bool is_in_doubt(const struct admin_call *call, const struct admin_connection *connection,
+                        struct retry_result result)
+{
+	if (call->admin->only)
+		return false;
+	if (result.is_final)
+		return doubt_applies_to_refusal(&call->request, connection);
+
+	return result.err == ERR_OK &&
+	       call->request.body_case == CRATON__REQUEST__BODY_MEMBER_LIST &&
+	       doubt_applies_to_list(call->admin, call->reply->member_list);
+}
+
+static bool connect_second(struct admin_call *call, struct admin_connection *out)
+{
+	struct admin *admin = call->admin;
+	for (size_t i = 0; i < admin->config.member_count; i++) {
+		const struct client_member *member = &admin->config.members[i];
+		if (call->is_tried[i] || member_mark_fits(&admin->demoted, member))
+			continue;
+		if (doubt_can_be_settled_by(&admin->standings[i]))
+			return connect_if_in_contact(admin, member, out);
+	}
+	return false;
+}
+
+/* The result of the `first` member stands, unless a second one serves the request, or makes it wait
+ * for approval. */
+static struct retry_result ask_second(struct admin_call *call, const struct client_member *first,
+                                      struct retry_result result, struct complaint *complaint)
+{
+	struct admin *admin = call->admin;
+	struct admin_connection connection = { .channel = NULL };
+	if (!connect_second(call, &connection))
+		return result;
+
+	struct admin_call again = *call;
+	struct reply_codes codes = admin->codes;
+	size_t member = admin->member;
+	struct complaint why = { "" };
+	again.reply = NULL;
+	struct retry_result second = send_request(&again, &connection, &why);
+	bool is_served = second.err == ERR_OK || connection.codes.waiting_act;
+	if (is_served && result.err != ERR_OK)
+		fprintf(stderr,
+		        "craton: warning: %s has accepted a request that was refused by %s\n",
+		        connection.member->name, complaint->text);
+	admin_disconnect(&connection);
+
+	if (!is_served) {
+		reply_free(again.reply);
+		admin->codes = codes;
+		admin->member = member;
+		return result;
+	}
+
+	member_mark_set(&admin->demoted, first->name);
+	if (result.err != ERR_OK)
+		admin->refuser = admin->demoted;
+	reply_free(call->reply);
+	call->reply = again.reply;
+	*complaint = why;
+	return second;
+}
+
+/* ---- a round of attempts */
+
+/* A member's word that the command's certificate is revoked ends the call, unless two members have
+ * just accepted that certificate. */
+static struct retry_result judge_unconnected(const struct admin *admin, enum err err)
+{
+	size_t accepting = 0;
+	for (size_t i = 0; i < admin->config.member_count; i++)
+		accepting += admin->standings[i].standing >= STANDING_ELECTING;
+
+	return (struct retry_result){ err, err == ERR_REFUSED && accepting < 2 };
+}
+
 static struct retry_result attempt_request(void *data, size_t position, struct complaint *complaint)
 {
 	struct admin_call *call = data;
@@ -208,10 +366,21 @@ static struct retry_result attempt_request(void *data, size_t position, struct c
 		memset(call->is_tried, 0, sizeof call->is_tried);
 		call->has_census = false;
 	}
+
 	enum err err = connect_next(call, &connection, complaint);
-	struct retry_result result = connection.channel
-	                                     ? send_request(call, &connection, complaint)
-	                                     : (struct retry_result){ err, err == ERR_REFUSED };
+	if (!connection.channel)
+		return judge_unconnected(call->admin, err);
+
+	call->doubts_index = false;
+	struct retry_result result = send_request(call, &connection, complaint);
+	bool may_repeat = result.err != ERR_REFUSED ||
+	                  doubt_applies_to_refusal(&call->request, &connection);
+	if (call->doubts_index && !call->admin->only && census_correct_index(call->admin) &&
+	    may_repeat)
+		result = send_request(call, &connection, complaint);
+
+	if (is_in_doubt(call, &connection, result))
+		result = ask_second(call, connection.member, result, complaint);
 	admin_disconnect(&connection);
 	return result;
 }
@@ -244,6 +413,8 @@ static enum err run_call(struct admin *admin, const Craton__Request *request, bo
 		admin->codes = (struct reply_codes){ .rv = 0 };
 		err = ERR_OK;
 	}
+	if (err == ERR_CLOSED)
+		admin_explain_unresolved(admin, complaint);
 	if (out)
 		*out = err == ERR_OK ? call.reply : NULL;
 	if (!out || err != ERR_OK)
@@ -289,7 +460,9 @@ enum err admin_read_page(struct admin *admin, struct admin_connection *connectio
 	                                       connection, NULL);
 	if (err == ERR_OK)
 		err = admin_exchange(connection, request, QUICK_PATIENCE_MS, out, NULL);
-	if (err == ERR_OK && (admin->is_stale || !connection->codes.may_be_stale)) {
+	bool is_plausible = err == ERR_OK &&
+	                    !claim_is_far_ahead(find_claimed_index(*out), admin->index);
+	if (is_plausible && (admin->is_stale || !connection->codes.may_be_stale)) {
 		if (connection->codes.index > admin->index)
 			admin->index = connection->codes.index;
 		return ERR_OK;

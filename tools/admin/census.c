@@ -16,6 +16,9 @@ struct census_run {
 	bool has_sent_hello[MEMBERS_MAX];
 	bool was_silent[MEMBERS_MAX]; /* in the last census */
 	short events[MEMBERS_MAX];
+
+	/* True if the members were asked for further members, as far as that was necessary. */
+	bool has_learned;
 };
 
 /* ---- connecting */
@@ -43,6 +46,7 @@ static void note_progress(struct census_run *run, size_t i, enum err err)
 	struct member_standing *member = &run->admin->standings[i];
 	if (err == ERR_OK && !run->connections[i].hello)
 		return;
+	member->is_unresolved = err == ERR_NOT_FOUND;
 	member->err = connection_finish_hello(&run->connections[i], err, &member->complaint);
 	member->standing = member->err == ERR_OK ? run->connections[i].standing : STANDING_LOST;
 	census_note_reply(&run->census, i, run->connections[i].hello, clock_ms());
@@ -79,11 +83,13 @@ static void wait_for_connections(struct census_run *run, deadline_ms until)
 			note_progress(run, i, receive_hello(run, i));
 }
 
+/* The member that the command avoids is not counted. */
 static size_t count_standing(const struct admin *admin, enum standing standing)
 {
 	size_t count = 0;
 	for (size_t i = 0; i < admin->config.member_count; i++)
-		count += admin->standings[i].standing == standing;
+		count += admin->standings[i].standing == standing &&
+		         !member_mark_fits(&admin->avoided, &admin->config.members[i]);
 	return count;
 }
 
@@ -105,6 +111,8 @@ static struct census_step choose_step(const struct census_run *run, int64_t now_
 		               ? (struct census_step){ .action = CENSUS_END }
 		               : step;
 	deadline_ms until = run->census.begun_ms + SUSPECT_MS;
+	if (*run->admin->avoided.name)
+		until = run->census.deadline;
 	bool lacks_contact = !run->admin->is_stale &&
 	                     !count_standing(run->admin, STANDING_IN_CONTACT) &&
 	                     count_standing(run->admin, STANDING_SUSPECT);
@@ -175,7 +183,7 @@ static enum err check_identity(struct admin *admin, const struct admin_connectio
 	if (revoked_keys_check_peer(connection->channel))
 		return complain(complaint, ERR_CLOSED, "%s: its certificate is revoked",
 		                connection->member->name);
-	return ERR_OK;
+	return doubt_check_member(admin, connection->member, complaint);
 }
 
 enum err census_check_era(const struct admin *admin, const struct admin_connection *connection,
@@ -183,9 +191,121 @@ enum err census_check_era(const struct admin *admin, const struct admin_connecti
 {
 	if (connection->hello->hello->era >= admin->era || id_is_zero(&connection->cluster))
 		return ERR_OK;
-	return complain(complaint, ERR_CLOSED,
-	                "%s: was left behind when the cluster was restored or recovered",
-	                connection->member->name);
+	return complain(
+		complaint, ERR_CLOSED,
+		"%s reports that the cluster was restored or recovered without %s. If that is "
+		"false, run `craton certificate revoke node:%s`",
+		admin->era_source.name, connection->member->name, admin->era_source.name);
+}
+
+/* ---- the members' claims */
+
+struct claims census_get_claims(const struct admin *admin, struct member_claim list[MEMBERS_MAX])
+{
+	for (size_t i = 0; i < admin->config.member_count; i++)
+		list[i] = admin->standings[i].claim;
+	return (struct claims){ list, admin->config.member_count, admin->can_learn };
+}
+
+static void note_verdict(struct member_standing *member, enum err err)
+{
+	member->err = err;
+	if (err == ERR_OK)
+		return;
+
+	member->standing = STANDING_LOST;
+	member->claim = (struct member_claim){ 0 };
+}
+
+static void collect_claims(struct census_run *run)
+{
+	for (size_t i = 0; i < run->census.count; i++) {
+		struct admin_connection *connection = &run->connections[i];
+		if (!connection->channel || report_if_foreign(run->admin, connection))
+			continue;
+
+		/* The check records the member's key, for revoked_keys_has_lone_report. */
+		revoked_keys_check_peer(connection->channel);
+		run->admin->standings[i].claim = connection->claim;
+	}
+}
+
+/* A revocation does not wait for a witness, so a witness's silence about it proves nothing. */
+static bool reports_false_revocation(const struct admin *admin, const struct claims *claims,
+                                     size_t member)
+{
+	size_t tokens = 0;
+	for (size_t i = 0; i < claims->count; i++) {
+		const struct member_claim *rival = &claims->list[i];
+		if (i != member && rival->is_in_contact && !rival->is_witness &&
+		    rival->era == claims->list[member].era)
+			tokens++;
+	}
+
+	return admin->tls && tokens >= 2 && claims_have_majority(claims, member) &&
+	       revoked_keys_has_lone_report(admin->tls, admin->config.members[member].name);
+}
+
+static void overrule_false_claims(struct census_run *run)
+{
+	struct admin *admin = run->admin;
+	struct member_claim list[MEMBERS_MAX];
+	struct claims claims = census_get_claims(admin, list);
+	claims.is_complete &= run->has_learned;
+
+	for (size_t i = 0; i < claims.count; i++) {
+		const char *claim = claims_find_false(&claims, i);
+		if (!claim && reports_false_revocation(admin, &claims, i))
+			claim = "a revocation";
+		if (claim)
+			doubt_overrule_member(admin, &admin->config.members[i], claim);
+	}
+}
+
+static void leave_out_avoided(struct admin *admin)
+{
+	struct member_standing *avoided = NULL;
+	bool has_other = false;
+
+	for (size_t i = 0; i < admin->config.member_count; i++) {
+		struct member_standing *member = &admin->standings[i];
+		if (member->err != ERR_OK)
+			continue;
+
+		if (member_mark_fits(&admin->avoided, &admin->config.members[i]))
+			avoided = member;
+		else if (!member->claim.is_witness)
+			has_other = true;
+	}
+	if (!avoided || !has_other)
+		return;
+
+	complain(&avoided->complaint, ERR_CLOSED,
+	         "no member but %s answers, which this command does not trust; see `craton status`",
+	         admin->avoided.name);
+	note_verdict(avoided, ERR_CLOSED);
+}
+
+static void raise_era(struct admin *admin)
+{
+	for (size_t i = 0; i < admin->config.member_count; i++) {
+		if (admin->standings[i].claim.era <= admin->era)
+			continue;
+
+		admin->era = admin->standings[i].claim.era;
+		member_mark_set(&admin->era_source, admin->config.members[i].name);
+	}
+}
+
+static void judge_contact(struct admin *admin, struct admin_connection *connection,
+                          struct member_standing *member)
+{
+	enum err err = census_check_era(admin, connection, &member->complaint);
+	if (err == ERR_OK)
+		err = admin_check_contact(admin, connection, &member->complaint);
+
+	member->standing = connection->standing;
+	note_verdict(member, err);
 }
 
 /* The members tell of each other's revocation and of later eras, so none is judged before all have
@@ -193,54 +313,109 @@ enum err census_check_era(const struct admin *admin, const struct admin_connecti
 static void judge_members(struct census_run *run)
 {
 	struct admin *admin = run->admin;
-	for (size_t i = 0; i < run->census.count; i++) {
-		struct member_standing *member = &admin->standings[i];
-		if (member->err == ERR_OK)
-			member->err = check_identity(admin, &run->connections[i],
-			                             &member->complaint);
-		if (member->err == ERR_OK && run->census.votes[i].era > admin->era)
-			admin->era = run->census.votes[i].era;
-	}
-	for (size_t i = 0; i < run->census.count; i++) {
-		struct member_standing *member = &admin->standings[i];
-		struct admin_connection *connection = &run->connections[i];
-		if (!connection->channel)
-			continue;
-		if (member->err == ERR_OK &&
-		    (member->err = census_check_era(admin, connection, &member->complaint)) ==
-		            ERR_OK)
-			member->err = admin_check_contact(admin, connection, &member->complaint);
-		member->standing = member->err == ERR_OK ? connection->standing : STANDING_LOST;
-		member->index = member->err == ERR_OK ? run->census.votes[i].index : 0;
-		if (member->index > admin->index)
-			admin->index = member->index;
-	}
+	struct member_standing *members = admin->standings;
+
+	collect_claims(run);
+	overrule_false_claims(run);
+	for (size_t i = 0; i < run->census.count; i++)
+		if (members[i].err == ERR_OK)
+			note_verdict(&members[i], check_identity(admin, &run->connections[i],
+			                                         &members[i].complaint));
+	leave_out_avoided(admin);
+
+	raise_era(admin);
+	for (size_t i = 0; i < run->census.count; i++)
+		if (members[i].err == ERR_OK)
+			judge_contact(admin, &run->connections[i], &members[i]);
+
+	struct member_claim list[MEMBERS_MAX];
+	struct claims claims = census_get_claims(admin, list);
+	uint64_t index = claims_find_index(&claims);
+	if (index > admin->index)
+		admin->index = index;
 }
 
-/* Every majority has a member that has applied all acknowledged changes. Fewer members may all have
- * been cut off a moment ago. */
-static void learn_unless_majority(struct census_run *run)
+/* ---- further members */
+
+/* Release 0.1.0 has no list of members. */
+static bool has_list(struct admin *admin, const struct admin_connection *connection)
 {
-	struct admin *admin = run->admin;
-	struct admin_connection *best = NULL;
+	return connection->channel && connection->hello->hello->health &&
+	       check_identity(admin, connection, NULL) == ERR_OK;
+}
+
+static void learn_from_member(struct admin *admin, struct admin_connection *connection)
+{
 	Craton__Reply *reply = NULL;
-	size_t in_contact = count_standing(admin, STANDING_IN_CONTACT);
-	for (size_t i = 0; i < run->census.count; i++) {
-		struct admin_connection *connection = &run->connections[i];
-		/* 0.1.0 has none */
-		bool has_list = admin->standings[i].err == ERR_OK &&
-		                connection->hello->hello->health;
-		if (has_list && (!best || connection->hello->index > best->hello->index))
-			best = connection;
-	}
-	if (!best || in_contact > best->hello->hello->health->voters / 2)
-		return;
-	if (admin_exchange(best, REQUEST_FOR_MEMBERS, QUICK_PATIENCE_MS, &reply, NULL) == ERR_OK)
+	if (admin_exchange(connection, REQUEST_FOR_MEMBERS, QUICK_PATIENCE_MS, &reply, NULL) ==
+	    ERR_OK)
 		learned_members_append(admin, reply->member_list);
 	reply_free(reply);
 }
 
-static void run_census(struct admin *admin, bool learns)
+static bool is_disputed(const struct member_claim *longest, const struct member_claim *other)
+{
+	return longest->era != other->era || claim_is_far_ahead(longest->index, other->index);
+}
+
+/* Every majority has a member that has applied all acknowledged changes. Fewer members may all have
+ * been cut off a moment ago. In a dispute, each side may name members that confirm its claim. */
+static void learn_unless_majority(struct census_run *run)
+{
+	struct admin *admin = run->admin;
+	struct admin_connection *sources[MEMBERS_MAX];
+	struct admin_connection *best = NULL;
+	size_t count = 0;
+	size_t in_contact = 0;
+
+	for (size_t i = 0; i < run->census.count; i++) {
+		struct admin_connection *connection = &run->connections[i];
+		if (!has_list(admin, connection))
+			continue;
+
+		sources[count++] = connection;
+		in_contact += connection->claim.is_in_contact &&
+		              !member_mark_fits(&admin->avoided, connection->member);
+		if (!best || connection->claim.index > best->claim.index)
+			best = connection;
+	}
+
+	bool has_dispute = false;
+	for (size_t i = 0; i < count; i++)
+		has_dispute |= is_disputed(&best->claim, &sources[i]->claim);
+
+	if (best && (has_dispute || in_contact <= best->claim.voters / 2))
+		learn_from_member(admin, best);
+	for (size_t i = 0; i < count; i++)
+		if (is_disputed(&best->claim, &sources[i]->claim))
+			learn_from_member(admin, sources[i]);
+}
+
+/* ---- the census */
+
+/* The members of the file choose the cluster. Only a tie is left to the saved list, because one of
+ * two members could otherwise win it with a false index. */
+static struct id choose_cluster(const struct census_run *run)
+{
+	const struct admin *admin = run->admin;
+	const struct census_vote *votes = run->census.votes;
+	struct id winner = census_find_winner(votes, admin_count_listed(admin));
+	int lead = 0;
+
+	if (id_is_zero(&winner) || id_is_zero(&admin->saved_id))
+		return winner;
+
+	for (size_t i = 0; i < admin_count_listed(admin); i++) {
+		lead += id_equal(&votes[i].cluster, &winner);
+		lead -= id_equal(&votes[i].cluster, &admin->saved_id);
+	}
+	return lead ? winner : admin->saved_id;
+}
+
+enum census_scope { CENSUS_OF_KNOWN, CENSUS_WITH_LEARNING, CENSUS_AFTER_LEARNING };
+
+/* If the census learns further members, it judges none, and the caller takes another. */
+static void run_census(struct admin *admin, enum census_scope scope)
 {
 	struct census_run run = {
 		.admin = admin,
@@ -248,14 +423,18 @@ static void run_census(struct admin *admin, bool learns)
 		            .asks_all = true,
 		            .begun_ms = clock_ms(),
 		            .deadline = deadline_in(admin->config.connect_ms) },
+		.has_learned = scope != CENSUS_OF_KNOWN,
 	};
 	connect_all(&run);
 	admin->has_census = true;
 	if (id_is_zero(&admin->cluster))
-		admin->cluster = census_find_winner(run.census.votes, admin_count_listed(admin));
-	judge_members(&run);
-	if (learns)
+		admin->cluster = choose_cluster(&run);
+
+	if (scope == CENSUS_WITH_LEARNING && admin->can_learn)
 		learn_unless_majority(&run);
+	if (admin->config.member_count == run.census.count)
+		judge_members(&run);
+
 	for (size_t i = 0; i < run.census.count; i++)
 		admin_disconnect(&run.connections[i]);
 }
@@ -263,9 +442,29 @@ static void run_census(struct admin *admin, bool learns)
 void admin_take_census(struct admin *admin)
 {
 	size_t count = admin->config.member_count;
-	run_census(admin, admin->can_learn);
+	run_census(admin, CENSUS_WITH_LEARNING);
 	if (admin->config.member_count > count)
-		run_census(admin, false);
+		run_census(admin, CENSUS_AFTER_LEARNING);
+}
+
+bool census_correct_index(struct admin *admin)
+{
+	struct member_claim list[MEMBERS_MAX];
+	run_census(admin, CENSUS_OF_KNOWN);
+
+	struct claims claims = census_get_claims(admin, list);
+	uint64_t index = claims_find_index(&claims);
+	if (index < admin->index_min)
+		index = admin->index_min;
+
+	bool is_impossible = count_standing(admin, STANDING_IN_CONTACT) &&
+	                     claim_is_far_ahead(admin->index, index);
+	bool is_outvoted = index < admin->index && claims_have_majority(&claims, claims.count);
+	if (!is_impossible && !is_outvoted)
+		return false;
+
+	admin->index = index;
+	return true;
 }
 
 void admin_inherit_haste(struct admin *admin, const struct admin *from)
@@ -283,6 +482,6 @@ enum err census_check_member(struct admin *admin, const struct admin_connection 
                              struct complaint *complaint)
 {
 	if (!admin->has_census && id_is_zero(&admin->cluster) && admin->config.member_count > 1)
-		run_census(admin, false);
+		run_census(admin, CENSUS_OF_KNOWN);
 	return check_identity(admin, connection, complaint);
 }

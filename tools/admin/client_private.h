@@ -26,7 +26,41 @@ struct identity connection_expect(const struct client_member *member);
 enum err connection_finish_hello(struct admin_connection *connection, enum err err,
                                  struct complaint *complaint);
 
+/* ---- doubt.c */
+
+void member_mark_set(struct member_mark *mark, const char *name);
+
+bool member_mark_fits(const struct member_mark *mark, const struct client_member *member);
+
+/* Leaves `member` out for the rest of the command, with a warning. `claim` is a constant text like
+ * those of claims_find_false. */
+void doubt_overrule_member(struct admin *admin, const struct client_member *member,
+                           const char *claim);
+
+/* Returns ERR_CLOSED if `member` was overruled. */
+enum err doubt_check_member(const struct admin *admin, const struct client_member *member,
+                            struct complaint *complaint);
+
+/* Returns true if a second member may get the request that was just refused on `connection`. A
+ * refused PIN or join code is never sent again. */
+bool doubt_applies_to_refusal(const Craton__Request *request,
+                              const struct admin_connection *connection);
+
+/* Returns true if `list` disagrees with the members that the census has found in contact. */
+bool doubt_applies_to_list(const struct admin *admin, const Craton__MemberListReply *list);
+
+/* Returns true if the reply of `member` may replace a doubted one. A node of an earlier release
+ * could accept a request only because it lacks a check. */
+bool doubt_can_be_settled_by(const struct member_standing *member);
+
 /* ---- census.c */
+
+/* Copies the claims of the last census to `list`, to which the result points. */
+struct claims census_get_claims(const struct admin *admin, struct member_claim list[MEMBERS_MAX]);
+
+/* Takes a new census, and lowers admin->index if the members show that it stems from a false claim.
+ * Returns true if it has done so. */
+bool census_correct_index(struct admin *admin);
 
 /* Checks that the connected member may be used. Returns ERR_CLOSED if it belongs to a foreign
  * cluster, or if its certificate is revoked. If the cluster has not been chosen yet, first asks the

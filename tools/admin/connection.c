@@ -1,13 +1,21 @@
 /* A connection to one member, and the same to all members in parallel. */
 #include "tools/admin/client_private.h"
+#include "common/base/terminal/advice.h"
 #include "common/status/view.h"
+#include "common/wire/requests.h"
 #include "common/wire/transport/census.h"
+#include "common/wire/transport/revoked_keys.h"
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+
+/* Heartbeats extend the wait by this time beyond the request's timeout. */
+#define OVERTIME_MS 3000
+/* They extend it by this time if no other member can take the request over. */
+#define PATIENT_OVERTIME_MS 600000
 
 /* ---- replies */
 
@@ -69,6 +77,10 @@ static enum err check_codes(const char *name, const struct reply_codes *codes, c
 static enum err complain_of_silence(const struct client_member *member, enum err err,
                                     struct complaint *complaint)
 {
+	if (err == ERR_NOT_FOUND)
+		return complain(complaint, ERR_CLOSED, "%s: %s", member->name,
+		                advice_explain_unresolved(member->address.host).text);
+
 	const char *hint = "";
 	if (err == ERR_REFUSED)
 		hint = "; a certificate or this user is not accepted, `craton doctor` shows why";
@@ -82,6 +94,17 @@ static enum err complain_of_silence(const struct client_member *member, enum err
 	                err_name(err), hint);
 }
 
+/* Enrolling and attaching need one member's token, which may be slow. */
+static deadline_ms limit_heartbeats(const struct admin_connection *connection,
+                                    const Craton__Request *request)
+{
+	Craton__Request__BodyCase body = request->body_case;
+	bool is_patient = connection->is_patient || body == BODY(MEMBER_ADMIT) ||
+	                  body == BODY(SPARE_ADMIT) || body == BODY(KEY_ATTACH);
+	int64_t overtime_ms = is_patient ? PATIENT_OVERTIME_MS : OVERTIME_MS;
+	return deadline_in(request->timeout_ms + overtime_ms);
+}
+
 enum err admin_exchange(struct admin_connection *connection, const Craton__Request *request,
                         int64_t patience_ms, Craton__Reply **out, struct complaint *complaint)
 {
@@ -92,7 +115,8 @@ enum err admin_exchange(struct admin_connection *connection, const Craton__Reque
 	if (!sent.timeout_ms)
 		sent.timeout_ms = (uint32_t)patience_ms;
 	connection->codes = (struct reply_codes){ .rv = 0 };
-	enum err err = call(connection->channel, &sent, patience_ms, DEADLINE_NEVER, &reply);
+	enum err err = call(connection->channel, &sent, patience_ms,
+	                    limit_heartbeats(connection, &sent), &reply);
 	if (err != ERR_OK)
 		return complain_of_silence(connection->member, err, complaint);
 	uint32_t waiting_act = reply->body_case == CRATON__REPLY__BODY_WAITING_ACT
@@ -142,6 +166,7 @@ enum err connection_finish_hello(struct admin_connection *connection, enum err e
 	connection->has_refused = err == ERR_OK && (err = call_judge_hello(reply)) != ERR_OK;
 	if (err == ERR_OK) {
 		connection->cluster = census_read_vote(reply).cluster;
+		connection->claim = claim_read_welcome(reply);
 		connection->standing = reply->hello->health ? judge_health(reply->hello->health)
 		                                            : STANDING_IN_CONTACT;
 		return ERR_OK;
@@ -164,6 +189,7 @@ enum err admin_connect_unchecked(const struct admin *admin, const struct client_
 {
 	struct identity expected = connection_expect(member);
 	*out = (struct admin_connection){ .member = member };
+	out->is_patient = admin->config.member_count < 2;
 	enum err err = channel_connect(&member->address, admin->tls, &expected,
 	                               deadline_in(connect_ms), &out->channel);
 	if (err == ERR_OK)
@@ -277,6 +303,8 @@ void admin_call_all(struct admin *admin, const Craton__Request *request, int64_t
 		jobs[i] = (struct member_job){ admin, i, request, patience_ms, &out[i] };
 	admin_run_parallel(run_member_job, jobs, count, sizeof *jobs);
 	for (struct member_reply *result = out; result < out + count; result++) {
+		result->is_revoked = result->reply &&
+		                     revoked_keys_check_peer(result->connection.channel);
 		if (is_checked && result->reply &&
 		    (result->err = census_check_member(admin, &result->connection,
 		                                       &result->complaint)) != ERR_OK) {

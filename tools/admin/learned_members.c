@@ -1,6 +1,7 @@
 /* FILE.members: the SHA-256 of the file's own members, the cluster's id, and a packed
  * MemberListReply. */
 #include "tools/admin/learned_members.h"
+#include "common/base/config/config_pipe.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/file.h"
 #include "common/messages/bytes.h"
@@ -16,6 +17,8 @@
 
 static bool find_path(const struct admin *admin, char path[PATH_MAX])
 {
+	if (config_is_pipe(admin->config.file))
+		return false;
 	return snprintf(path, PATH_MAX, "%s.members", admin->config.file) < PATH_MAX;
 }
 

@@ -3,6 +3,7 @@
 #include "common/status/view.h"
 #include "common/wire/transport/census.h"
 #include <poll.h>
+#include <string.h>
 
 /* a lease that lapsed after an election, or on a busy host, is renewed by then */
 #define LAPSE_MS 300
@@ -55,7 +56,70 @@ void member_status_mark_excluded(struct member_status *statuses, size_t count)
 	find_left_behind(statuses, count);
 }
 
-static void fetch_once(struct admin *admin, struct member_status *out)
+/* A status repeats some claims of the greeting, and either may be the false one. */
+static struct member_claim read_claims(const struct member_reply *result)
+{
+	struct member_claim claim = result->connection.claim;
+	const Craton__Status *status = result->reply->status;
+	const uint64_t indexes[] = { result->reply->index, status->applied_index,
+		                     status->commit_index };
+
+	claim.status = status;
+	if (status->era > claim.era)
+		claim.era = status->era;
+	for (size_t i = 0; i < sizeof indexes / sizeof *indexes; i++)
+		if (indexes[i] > claim.index)
+			claim.index = indexes[i];
+	return claim;
+}
+
+/* Over TLS, the certificate has proved the member's name. */
+static bool has_false_name(const struct client_member *member, const Craton__Status *status)
+{
+	return !member->address.is_unix && *status->node && strcmp(status->node, member->name) != 0;
+}
+
+/* Turns each status with a false claim into an error. Returns true if there was one. */
+static bool drop_false_statuses(const struct admin *admin, const struct member_reply *results,
+                                struct member_status *statuses)
+{
+	struct member_claim list[MEMBERS_MAX] = { 0 };
+	struct claims claims = { list, admin->config.member_count,
+		                 admin->can_learn && admin->has_census };
+	struct id cluster = find_cluster(statuses, claims.count);
+	bool has_dropped = false;
+
+	for (size_t i = 0; i < claims.count; i++)
+		if (results[i].reply && id_equal(&statuses[i].cluster, &cluster))
+			list[i] = read_claims(&results[i]);
+
+	for (size_t i = 0; i < claims.count; i++) {
+		const struct client_member *member = &admin->config.members[i];
+		if (!list[i].status)
+			continue;
+
+		const char *claim = claims_find_false(&claims, i);
+		if (has_false_name(member, list[i].status))
+			claim = "a name";
+		if (results[i].is_revoked && list[i].era > admin->era && admin->has_census)
+			claim = "a restore";
+		if (member_mark_fits(&admin->overruled, member))
+			claim = admin->false_claim;
+		if (!claim)
+			continue;
+
+		complain(&statuses[i].complaint, ERR_CLOSED, "%s: " CLAIM_IS_FALSE, member->name,
+		         claim, member->name);
+		list[i] = (struct member_claim){ 0 };
+		reply_free(statuses[i].reply);
+		statuses[i].reply = NULL;
+		has_dropped = true;
+	}
+	return has_dropped;
+}
+
+/* Returns true if the members contradict each other. */
+static bool fetch_once(struct admin *admin, struct member_status *out)
 {
 	Craton__StatusRequest body = CRATON__STATUS_REQUEST__INIT;
 	struct member_reply results[MEMBERS_MAX];
@@ -74,8 +138,11 @@ static void fetch_once(struct admin *admin, struct member_status *out)
 			.complaint = results[i].complaint,
 		};
 	}
+
+	bool is_disputed = drop_false_statuses(admin, results, out);
 	member_status_mark_excluded(out, count);
 	admin->cluster = find_cluster(out, count);
+	return is_disputed;
 }
 
 /* A leader is known, but has not confirmed a majority lately. */
@@ -87,11 +154,10 @@ static bool has_lapsed(const struct member_status *status)
 
 void member_status_fetch(struct admin *admin, struct member_status *out)
 {
-	bool has_one_lapsed = false;
-	fetch_once(admin, out);
+	bool may_be_passing = fetch_once(admin, out);
 	for (size_t i = 0; i < admin->config.member_count; i++)
-		has_one_lapsed |= has_lapsed(&out[i]);
-	if (!has_one_lapsed)
+		may_be_passing |= has_lapsed(&out[i]);
+	if (!may_be_passing)
 		return;
 	poll(NULL, 0, LAPSE_MS);
 	member_status_release(out, admin->config.member_count);

@@ -33,7 +33,8 @@ struct member_status {
 
 /* Asks all members for their status in parallel. `out` must have admin->config.member_count items,
  * and the caller frees them with member_status_release. If a member has just lost contact with its
- * leader, all members are asked again after 300 ms, so that a brief lapse is not shown. */
+ * leader, all members are asked again after 300 ms, so that a brief lapse is not shown. A status
+ * that a majority contradicts both times becomes an error. */
 void member_status_fetch(struct admin *admin, struct member_status *out);
 
 /* Frees the replies in `statuses`, but not the array itself. */

@@ -78,6 +78,8 @@ enum err command_run(const struct options *options, enum command_view view, admi
 		return err;
 	admin.needs_current = view == CURRENT_VIEW;
 	err = command(&admin, options, complaint);
+	if (err != ERR_OK)
+		admin_explain_unresolved(&admin, complaint);
 	admin_warn_if_stale(&admin);
 	admin_close(&admin);
 	return err;

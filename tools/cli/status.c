@@ -47,11 +47,28 @@ static void fetch_list(struct admin *admin, struct cluster_status *status)
 	                  NULL);
 }
 
+static bool has_left_behind(const struct cluster_status *status)
+{
+	for (size_t i = 0; i < status->count; i++)
+		if (status->replies[i].is_left_behind)
+			return true;
+	return false;
+}
+
 enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out,
                               struct complaint *complaint)
 {
 	*out = (struct cluster_status){ .count = admin->config.member_count };
 	member_status_fetch(admin, out->replies);
+
+	/* A census looks for further members that confirm the restore. */
+	if (!admin->has_census && has_left_behind(out)) {
+		member_status_release(out->replies, out->count);
+		admin_take_census(admin);
+		out->count = admin->config.member_count;
+		member_status_fetch(admin, out->replies);
+	}
+
 	enum err err = build_view(admin, out, complaint);
 	if (err != ERR_OK || !needs_list(&out->view))
 		return err;

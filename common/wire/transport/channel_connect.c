@@ -168,7 +168,7 @@ static enum err dial_tcp(struct channel *channel, const struct address *address,
 	struct resolved found;
 	if (!where) {
 		if (socket_resolve(address, &found) != ERR_OK)
-			return ERR_CLOSED;
+			return ERR_NOT_FOUND;
 		where = &found;
 	}
 

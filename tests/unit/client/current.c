@@ -5,6 +5,7 @@
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
 #include "common/cryptoki/cryptoki.h"
+#include "common/wire/levels.h"
 #include "common/wire/transport/census.h"
 #include <unistd.h>
 
@@ -345,6 +346,89 @@ static void reply_to_another_request_is_malformed(void)
 	            ERR_MALFORMED);
 }
 
+/* ---- false claims */
+
+static void index_of_one_member_does_not_block_the_majority(void)
+{
+	static const uint64_t indexes[] = { NEW + 1, NEW + CLAIM_LEAD_MAX, UINT64_MAX };
+	for (size_t i = 0; i < sizeof indexes / sizeof *indexes; i++) {
+		start_cluster(true);
+		fake_node_set_health(c->fake, (struct fake_health){ .index = indexes[i] });
+		CU_ASSERT_STRING_EQUAL(read_slots(), "a");
+		CHECK_EQUAL(admin.index, NEW);
+	}
+}
+
+static void false_index_in_a_reply_is_taken_back(void)
+{
+	start_cluster(true);
+	a->health.index = NEW + 100;
+	CU_ASSERT_STRING_EQUAL(read_slots(), "a");
+	stop_node(a);
+	CU_ASSERT_STRING_EQUAL(read_slots(), "b");
+}
+
+static void index_from_the_files_of_the_command_is_never_taken_back(void)
+{
+	start_cluster(true);
+	admin.index = admin.index_min = NEW + 100;
+	CU_ASSERT_STRING_EQUAL(read_slots(), err_name(ERR_BUSY));
+}
+
+static void minority_cannot_refute_an_index(void)
+{
+	start_cluster(true);
+	set_health(a, (struct fake_health){ .index = OLD });
+	cut_off(b, OLD);
+	CU_ASSERT_STRING_EQUAL(read_slots(), "c");
+}
+
+static void era_above_the_own_index_is_false(void)
+{
+	start_cluster(true);
+	fake_node_enter_era(a->fake, NEW + 1);
+	CU_ASSERT_STRING_EQUAL(read_slots(), "b");
+}
+
+static void avoided_member_is_used_only_if_no_other_answers(void)
+{
+	start_cluster(true);
+	fake_node_enter_era(a->fake, NEW);
+	CU_ASSERT_STRING_EQUAL(read_slots(), "a");
+
+	admin_avoid_member(&admin, "a");
+	CHECK_EQUAL(log_out(), ERR_OK);
+	CHECK_EQUAL(a->mutations, 0);
+
+	stop_node(b);
+	stop_node(c);
+	CHECK_EQUAL(log_out(), ERR_OK);
+	CHECK_EQUAL(a->mutations, 1);
+}
+
+static void refusal_goes_to_one_more_member_of_this_release(void)
+{
+	start_cluster(true);
+	set_health(c, (struct fake_health){ .index = NEW, .level_known = LEVEL_KNOWN });
+	a->refuses = c->refuses = true;
+	CHECK_EQUAL(log_out(), ERR_REFUSED);
+	CHECK_EQUAL(complaint.text[0], 'a');
+
+	c->refuses = false;
+	CHECK_EQUAL(log_out(), ERR_OK);
+	CHECK_EQUAL(b->mutations, 0);
+}
+
+static void refused_pin_goes_to_no_second_member(void)
+{
+	start_cluster(true);
+	set_health(b, (struct fake_health){ .index = NEW, .level_known = LEVEL_KNOWN });
+	a->refuses = true;
+	CHECK_EQUAL(admin_mutate(&admin, REQUEST_FOR(slot_pin, NULL), NULL, &complaint),
+	            ERR_REFUSED);
+	CHECK_EQUAL(b->mutations, 0);
+}
+
 TESTS_WITH("client current", set_up, tear_down,
            SAY(first_member_in_contact_replies_and_keeps_later_calls),
            SAY(member_out_of_contact_gets_no_read),
@@ -361,4 +445,11 @@ TESTS_WITH("client current", set_up, tear_down,
            SAY(refusal_of_a_member_that_is_behind_is_not_final),
            SAY(refusal_without_majority_says_so),
            SAY(nothing_to_do_on_a_cut_off_member_is_no_success),
-           SAY(reply_to_another_request_is_malformed))
+           SAY(reply_to_another_request_is_malformed),
+           SAY(index_of_one_member_does_not_block_the_majority),
+           SAY(false_index_in_a_reply_is_taken_back),
+           SAY(index_from_the_files_of_the_command_is_never_taken_back),
+           SAY(minority_cannot_refute_an_index), SAY(era_above_the_own_index_is_false),
+           SAY(avoided_member_is_used_only_if_no_other_answers),
+           SAY(refusal_goes_to_one_more_member_of_this_release),
+           SAY(refused_pin_goes_to_no_second_member))

@@ -82,6 +82,7 @@ static enum err bind_to_cluster(struct export_target *target, struct admin *admi
 		                "head and output",
 		                target->head_path);
 	target->head.cluster = target->saved.cluster = *cluster;
+	admin->index_min = target->head.index;
 	if (admin->index < target->head.index)
 		admin->index = target->head.index;
 	return ERR_OK;

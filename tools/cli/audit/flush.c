@@ -10,9 +10,10 @@ static void note_result(struct admin *admin, const struct member_reply *result,
 {
 	const struct admin_connection *connection = &result->connection;
 	size_t used = strlen(flush->names);
-	/* An index of another cluster would make the next read wait forever. */
+	/* An index of another cluster, or a false one, would make the next read wait. */
 	if (result->reply && result->reply->index > admin->index &&
-	    id_equal(&connection->cluster, &admin->cluster))
+	    id_equal(&connection->cluster, &admin->cluster) &&
+	    !claim_is_far_ahead(result->reply->index, admin->index))
 		admin->index = result->reply->index;
 	/* An earlier release counts nothing. */
 	if (!result->reply && !connection->codes.is_unknown_request)

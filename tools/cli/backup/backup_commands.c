@@ -1,5 +1,6 @@
 /* craton backup save | follow | verify. */
 #include "common/base/text/quantity.h"
+#include "tools/cli/backup/backup_sandbox.h"
 #include "tools/cli/backup/backup_fetch.h"
 #include "tools/cli/backup/backup_folder.h"
 #include "tools/cli/command.h"
@@ -66,6 +67,11 @@ static enum err fetch(struct save *save, struct backup_fetch *fetch,
 		err = backup_file_restart(&save->file, &fetch->id, complaint);
 		if (err == ERR_OK)
 			err = backup_fetch_read(fetch, contents, complaint);
+	}
+
+	if (backup_fetch_leave_member(fetch, err, complaint)) {
+		backup_contents_release(contents);
+		err = backup_fetch_read(fetch, contents, complaint);
 	}
 	return err == ERR_OK ? backup_file_complete(&save->file, complaint) : err;
 }
@@ -167,6 +173,9 @@ COMMAND(backup_save_run)(const struct options *options, struct complaint *compla
 	signal(SIGXFSZ, SIG_IGN); /* a limit for the size of files is reported as a full disk is */
 	if (check_options(&save, complaint) != ERR_OK)
 		return ERR_USAGE;
+	if (options->folder && backup_sandbox_check(options->folder, complaint) != ERR_OK)
+		return ERR_CONFIG;
+
 	enum err err = admin_conf_open(choose_settings(options), IDENTITY_BACKUP, &save.admin,
 	                               complaint);
 	if (err != ERR_OK)
@@ -184,6 +193,9 @@ COMMAND(backup_follow_run)(const struct options *options, struct complaint *comp
 	signal(SIGXFSZ, SIG_IGN);
 	if (options->keep && parse_keep(options->keep, &days, complaint) != ERR_OK)
 		return ERR_USAGE;
+	if (backup_sandbox_check(options->operand, complaint) != ERR_OK)
+		return ERR_CONFIG;
+
 	return backup_follow(choose_settings(options), options->operand, days, complaint);
 }
 

@@ -7,6 +7,8 @@
 #define PIECE_SIZE (1u << 20)
 #define LOOK_FIRST_MS 10 /* a small backup is written in no time */
 #define LOOK_LAST_MS 500
+/* A member that reports no progress for this long is left, if there is another. */
+#define STALL_MS 30000
 
 /* ------------------------------------------------------------------ which members */
 
@@ -175,6 +177,9 @@ static enum err find_member(struct backup_fetch *fetch, struct complaint *compla
 
 static enum err await_written(struct backup_fetch *fetch, struct complaint *complaint)
 {
+	deadline_ms stalled_at = deadline_in(STALL_MS);
+	uint64_t most = 0;
+
 	for (int pause_ms = LOOK_FIRST_MS;;
 	     pause_ms += pause_ms < LOOK_LAST_MS ? pause_ms / 8 : 0) {
 		Craton__Reply *reply = NULL;
@@ -187,6 +192,16 @@ static enum err await_written(struct backup_fetch *fetch, struct complaint *comp
 		reply_free(reply);
 		if (fetch->size)
 			return ERR_OK;
+
+		if (written > most) {
+			most = written;
+			stalled_at = deadline_in(STALL_MS);
+		}
+		if (deadline_passed(stalled_at) && fetch->members->count > 1 &&
+		    !fetch->has_left_member)
+			return complain(complaint, ERR_BEHIND, "%s: its backup makes no progress",
+			                fetch->connection.member->name);
+
 		progress_show(fetch->progress,
 		              "%s writes the backup: %" PRIu64 " of %" PRIu64 " objects",
 		              fetch->connection.member->name, written, objects);
@@ -251,6 +266,30 @@ enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *c
 			               : err;
 		poll(NULL, 0, RETRY_PAUSE_MS);
 	}
+}
+
+bool backup_fetch_leave_member(struct backup_fetch *fetch, enum err err,
+                               const struct complaint *reason)
+{
+	struct backup_members *members = fetch->members;
+	bool may_be_its_fault = err == ERR_MALFORMED || err == ERR_DAMAGED || err == ERR_REFUSED ||
+	                        err == ERR_BEHIND || err == ERR_TOO_BIG;
+	if (!may_be_its_fault || !fetch->file->is_begun || members->count < 2)
+		return false;
+
+	fprintf(stderr,
+	        "craton: warning: the backup through %s has failed, so another member is tried: "
+	        "%s\n",
+	        fetch->connection.member->name, reason->text);
+	backup_fetch_end(fetch, NULL, &(struct complaint){ "" });
+
+	members->count--;
+	for (size_t i = fetch->first; i < members->count; i++)
+		members->list[i] = members->list[i + 1];
+	fetch->first = 0;
+	fetch->file->is_begun = false;
+	fetch->has_left_member = true;
+	return true;
 }
 
 /* The member that has it comes first, so that it forgets it. That alone needs no majority. */

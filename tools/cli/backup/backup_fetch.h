@@ -52,6 +52,9 @@ struct backup_fetch {
 	/* The index in members->list of the member to ask first. */
 	size_t first;
 
+	/* True after backup_fetch_leave_member. The next member then gets unlimited time. */
+	bool has_left_member;
+
 	/* The size of the complete backup in bytes, or 0 until the member has written it. */
 	uint64_t size;
 
@@ -96,3 +99,11 @@ enum err backup_fetch_end(struct backup_fetch *fetch, const Craton__BackupHead *
  */
 enum err backup_follow(const char *conf, const char *folder, uint64_t days,
                        struct complaint *complaint);
+
+/*
+ * Takes the member that holds the backup off the list, if it may have caused the error `err` of
+ * backup_fetch_read and another member is left. Prints `reason` as a warning and returns true then,
+ * and the next backup_fetch_read begins a new backup.
+ */
+bool backup_fetch_leave_member(struct backup_fetch *fetch, enum err err,
+                               const struct complaint *reason);

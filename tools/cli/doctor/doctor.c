@@ -19,9 +19,38 @@ static void add_exam(struct doctor *doctor, const struct client_member *member, 
 
 /* ---- which cluster is meant */
 
+/* A member with a false claim counts as if it had not greeted. */
+static void overrule_members(struct doctor *doctor, struct census_vote *votes,
+                             const struct id *cluster, bool is_complete)
+{
+	struct member_claim list[EXAMS_MAX] = { 0 };
+	const struct claims claims = { list, doctor->exam_count, is_complete };
+	for (size_t i = 0; i < claims.count; i++)
+		if (doctor->exams[i].greeting && id_equal(&votes[i].cluster, cluster))
+			list[i] = claim_read_welcome(doctor->exams[i].greeting);
+
+	for (size_t i = 0; i < claims.count; i++) {
+		struct member_exam *exam = &doctor->exams[i];
+		const char *claim = claims_find_false(&claims, i);
+		if (!claim)
+			continue;
+
+		finding_set(&exam->reach.problem, FINDING_ERROR,
+		            "it reports %s that a majority contradicts", claim);
+		finding_advise(
+			&exam->reach.problem,
+			"If its host may be captured, run `craton certificate revoke node:%s`.",
+			exam->member.name);
+		reply_free(exam->greeting);
+		exam->greeting = NULL;
+		exam->health = NULL;
+		votes[i] = (struct census_vote){ .state = CENSUS_DONE };
+	}
+}
+
 /* The members in craton.conf elect the cluster, as in the library. A member is no outsider if it
  * has not greeted, or its cluster has no id yet. */
-static void mark_outsiders(struct doctor *doctor)
+static void mark_outsiders(struct doctor *doctor, bool is_complete)
 {
 	struct member_exam *exams = doctor->exams;
 	struct census_vote votes[EXAMS_MAX] = { 0 };
@@ -30,6 +59,8 @@ static void mark_outsiders(struct doctor *doctor)
 		if (exams[i].greeting)
 			votes[i] = census_read_vote(exams[i].greeting);
 	struct id cluster = census_find_winner(votes, doctor->config.member_count);
+	overrule_members(doctor, votes, &cluster, is_complete);
+
 	for (size_t i = 0; i < doctor->exam_count; i++) {
 		exams[i].is_foreign = !id_is_zero(&votes[i].cluster) &&
 		                      !id_equal(&votes[i].cluster, &cluster);
@@ -85,12 +116,12 @@ static void examine_members(struct doctor *doctor)
 	for (size_t i = 0; i < named; i++)
 		add_exam(doctor, &doctor->config.members[i], false);
 	admin_run_parallel(exam_run, doctor->exams, named, sizeof *doctor->exams);
-	mark_outsiders(doctor);
+	mark_outsiders(doctor, false);
 	doctor->members = find_newest_list(doctor);
 	add_learned_exams(doctor);
 	admin_run_parallel(exam_run, doctor->exams + named, doctor->exam_count - named,
 	                   sizeof *doctor->exams);
-	mark_outsiders(doctor);
+	mark_outsiders(doctor, doctor->tls && doctor->config.learns_members);
 }
 
 struct doctor *doctor_examine(const char *conf, const struct secret *pin)

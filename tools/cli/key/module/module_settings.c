@@ -1,4 +1,5 @@
 #include "tools/cli/key/module/module_settings.h"
+#include "common/base/config/config_pipe.h"
 #include "common/base/terminal/advice.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/slot/slots.h"
@@ -112,6 +113,9 @@ static bool sees_slot(struct admin *client, const struct admin *admin, const Cra
 {
 	Craton__Reply *reply = NULL;
 	admin_inherit_haste(client, admin);
+	client->overruled = admin->overruled;
+	client->false_claim = admin->false_claim;
+
 	const Craton__SlotInfo *seen = slots_fetch(client, &reply, &(struct complaint){ "" }) ==
 	                                               ERR_OK
 	                                       ? slot_with_id(reply->slot_list, slot->slot)
@@ -256,8 +260,10 @@ enum err module_settings_find(const struct options *options, const char *slot_na
 	enum err err = open_client(admin_conf_find(options->conf, path), &out->client, complaint);
 	if (err != ERR_OK && !out->client.config.file)
 		return complain(complaint, err, "%s. %s", complaint->text, advice_find_settings());
-	if (err != ERR_OK || (!slot_name && !has_admin_certificate(&out->client) &&
-	                      find_configured_slot(&out->client.config, id)))
+	/* The library can read the same file, but not the same pipe. */
+	if (err != ERR_OK ||
+	    (!slot_name && !config_is_pipe(out->client.config.file) &&
+	     !has_admin_certificate(&out->client) && find_configured_slot(&out->client.config, id)))
 		return err;
 	/* The list of a member that is out of date will do if it has the slot: a key that is
 	 * unwrapped at boot must not wait for a silent site. */
@@ -291,12 +297,14 @@ static void print_path(FILE *out, const char *key, const char *path)
 	        quote);
 }
 
-static void print_plain_settings(FILE *out, const char *file)
+static void print_plain_settings(FILE *out, const char *file, bool may_learn)
 {
 	const char *section = "";
 	char value[64];
 	for (const struct config_key *key = client_config_keys; key->section; key++) {
 		if (!key->preset || !config_find(file, key->section, key->key, value, sizeof value))
+			continue;
+		if (!may_learn && strcmp(key->section, "members") == 0)
 			continue;
 		if (strcmp(section, key->section) != 0)
 			fprintf(out, "[%s]\n", section = key->section);
@@ -304,10 +312,26 @@ static void print_plain_settings(FILE *out, const char *file)
 	}
 }
 
+/* Returns the member that the library shall leave out, because the command has caught it with a
+ * false claim or refusal. Returns NULL if there is none. */
+static const struct client_member *find_overruled(const struct module_settings *settings)
+{
+	const struct admin *client = &settings->client;
+	if (client->config.member_count < 2)
+		return NULL;
+	if (*client->overruled.name)
+		return admin_member(client, client->overruled.name, NULL);
+	return admin_member(client, client->refuser.name, NULL);
+}
+
 static void print_settings(FILE *out, const struct module_settings *settings)
 {
 	const struct client_config *config = &settings->client.config;
-	print_plain_settings(out, config->file);
+	const struct client_member *overruled = find_overruled(settings);
+
+	print_plain_settings(out, config->file, !overruled);
+	if (overruled)
+		fprintf(out, "[members]\nlearn = no\n");
 	fprintf(out, "[slot]\nid = %" PRIu32 "\n", settings->slot);
 	if (settings->client.tls) {
 		fprintf(out, "[tls]\n");
@@ -317,6 +341,9 @@ static void print_settings(FILE *out, const struct module_settings *settings)
 	}
 	for (const struct client_member *member = config->members;
 	     member < config->members + config->member_count; member++) {
+		if (member == overruled)
+			continue;
+
 		const char *quote = choose_quote(member->address_text);
 		fprintf(out, "[member %s]\naddress = %s%s%s\n", member->name, quote,
 		        member->address_text, quote);
