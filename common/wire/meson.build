@@ -1,7 +1,7 @@
 # Sockets, TLS and frames; the table of requests; a client's settings.
 wire_deps = [cryptoki_dep, ssl]
 wire_lib = static_library('wire',
-  'access_list.c', 'client_config.c', 'client_config_search.c', 'duty.c', 'eviction.c',
+  'access_list.c', 'client_config.c', 'client_config_search.c', 'duty.c', 'eviction.c', 'host_names.c',
   'requests.c', 'transport/address.c', 'transport/call.c', 'transport/census.c',
   'transport/channel.c', 'transport/channel_connect.c', 'transport/descriptors.c',
   'transport/dial.c', 'transport/identity.c', 'transport/peer_certificate.c', 'transport/pem.c',

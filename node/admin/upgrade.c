@@ -14,10 +14,11 @@ static CK_RV refuse_older_node(struct context *context, const struct gate_node *
 {
 	struct consensus_status status;
 	consensus_status(context->node->consensus, &status);
+	const char *name = members_name(context->node, &status, older->id);
 	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
-	                    "node %s runs cratond %s: install %s there and start it first",
-	                    members_name(context->node, &status, older->id),
-	                    gate_node_version(older), CRATON_VERSION);
+	                    "node %s runs cratond %s: install %s there and restart it (`systemctl "
+	                    "restart cratond@%s`), then run `craton cluster upgrade`",
+	                    name, gate_node_version(older), CRATON_VERSION, name);
 }
 
 /* The gate's next step for an administrator's request. A node that was upgraded just now has

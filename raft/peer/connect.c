@@ -1,5 +1,6 @@
 /* Outgoing connections. One thread for each peer connects to it, and reconnects after a failure. */
 #include "common/base/thread_name.h"
+#include "common/base/terminal/advice.h"
 #include "raft/peer/peers_private.h"
 #include "common/base/log/log.h"
 #include "common/wire/transport/channel.h"
@@ -140,6 +141,24 @@ static enum err connect_to_place(const struct place *place, deadline_ms deadline
 	return err;
 }
 
+/* A name that cannot be resolved counts as a refused connection, and is logged once. */
+static enum err connect_to_name(struct peer *peer, const struct address *address,
+                                deadline_ms deadline, int *fd)
+{
+	enum err err = address_connect(address, deadline, fd);
+	if (err == ERR_OK)
+		peer->was_unresolved = false;
+	if (err != ERR_NOT_FOUND)
+		return err;
+
+	if (!peer->was_unresolved)
+		log_warn("raft", "peer address not resolved id=%llu reason=\"%s\"",
+		         (unsigned long long)peer->id,
+		         advice_explain_unresolved(address->host).text);
+	peer->was_unresolved = true;
+	return ERR_CLOSED;
+}
+
 static enum err greet(struct peer *peer, const struct broken_connection *broken,
                       struct greeted *with)
 {
@@ -159,7 +178,7 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 	if (is_reconnect)
 		err = connect_to_place(&broken->place, deadline, &fd);
 	else
-		err = address_connect(&address, deadline, &fd);
+		err = connect_to_name(peer, &address, deadline, &fd);
 	if (err != ERR_OK)
 		return err;
 

@@ -1,4 +1,5 @@
 #include "raft/peer/introduction.h"
+#include "common/base/terminal/advice.h"
 #include "common/wire/transport/channel.h"
 #include "common/wire/transport/identity.h"
 #include "common/wire/transport/peer_certificate.h"
@@ -339,10 +340,15 @@ static enum err connect_host(const struct address *address, deadline_ms deadline
 		return ERR_OK;
 	stream->fd = -1;
 	address_text(address, text);
+	if (err == ERR_NOT_FOUND)
+		return complain(complaint, ERR_CLOSED,
+		                "nothing answers at %s yet: this node's host does not know that "
+		                "name. There, %s. If the address is wrong, repeat `craton member "
+		                "add` with the one that `cratond join` shows",
+		                text, advice_explain_unresolved(address->host).text);
+
 	const char *cause = err == ERR_TIMEOUT
 	                            ? "a firewall drops the packets, or that host is down"
-	                    : socket_resolve(address, &(struct resolved){ 0 }) != ERR_OK
-	                            ? "this node's host does not know that name"
 	                            : "nothing listens there, or a firewall or route is in the way";
 	return complain(
 		complaint, err == ERR_TIMEOUT ? ERR_TIMEOUT : ERR_CLOSED,

@@ -96,6 +96,10 @@ struct peer {
 	 * handshake. */
 	atomic_bool is_refusing;
 
+	/* True if the peer's host name has failed to resolve since the last connection. Only the
+	 * sending thread uses it. */
+	bool was_unresolved;
+
 	/* The format level that the peer announced in its last handshake, or 0 before the first. */
 	_Atomic uint32_t level;
 

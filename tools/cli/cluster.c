@@ -1,12 +1,15 @@
 /* craton cluster show | set, and craton member set. */
 #include "common/base/terminal/prompt.h"
 #include "tools/cli/approval/approval.h"
+#include "common/base/path.h"
+#include "common/wire/levels.h"
 #include "tools/cli/member/member.h"
 #include "tools/cli/status.h"
 #include "common/wire/duty.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static void print_settings(const Craton__Status *status)
 {
@@ -123,11 +126,71 @@ ADMIN_COMMAND(cluster_choose_run)(struct admin *admin, const struct options *opt
 	return change_setting(admin, name, options->value, complaint);
 }
 
+/* Returns the number of members that answer with an earlier release, and describes them in `why`.
+ */
+static size_t find_older_members(const struct cluster_view *view, struct complaint *why)
+{
+	const struct view_member *first = NULL;
+	struct path names = { "" };
+	size_t count = 0;
+
+	for (size_t i = 0; i < view->count; i++) {
+		const struct view_member *member = &view->members[i];
+		const Craton__Status *status = member->answer.status;
+		if (!status || !view_belongs(member) || status->level_known >= LEVEL_KNOWN)
+			continue;
+
+		names = path_format("%s%snode %s runs cratond %s", names.text, first ? ", " : "",
+		                    view_get_node(member), member->version);
+		if (!first)
+			first = member;
+		count++;
+	}
+
+	if (first)
+		complain(why, ERR_REFUSED,
+		         "the upgrade is not finished while a node runs an earlier release than "
+		         "this command: %s. Install the new release on each, restart one after the "
+		         "other (`systemctl restart cratond@%s`), and repeat `craton cluster "
+		         "upgrade`",
+		         names.text, view_get_node(first));
+	return count;
+}
+
+/* A node of an earlier release knows no higher level than its own, and so reports success. If all
+ * nodes are such, a script may mean just that level, and gets only a warning. */
+static enum err check_releases(struct admin *admin, enum err err, struct complaint *complaint)
+{
+	struct cluster_status status;
+	struct complaint why = { "" };
+	const struct cluster_view *view = &status.view;
+	size_t older = 0;
+	size_t answers = 0;
+
+	if (cluster_status_fetch_all(admin, &status, &why) == ERR_OK && view->facts &&
+	    view->facts->level < LEVEL_KNOWN)
+		older = find_older_members(view, &why);
+	for (size_t i = 0; older && i < view->count; i++)
+		answers += view->members[i].has_answered;
+	cluster_status_release(&status);
+
+	if (!older)
+		return err;
+	if (err != ERR_OK || older < answers || isatty(STDIN_FILENO))
+		return complain(complaint, ERR_REFUSED, "%s", why.text);
+
+	fprintf(stderr, "craton: warning: %s\n", why.text);
+	return ERR_OK;
+}
+
 ADMIN_COMMAND(cluster_upgrade_run)(struct admin *admin, const struct options *options,
                                    struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
 	enum err err = admin_mutate(admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, complaint);
+	if (err == ERR_OK || admin->codes.fault == CRATON__FAULT__FAULT_MALFORMED)
+		err = check_releases(admin, err, complaint);
+
 	if (err == ERR_OK && options->json && cluster_facts_fetch(admin, &reply, NULL) == ERR_OK)
 		json_put_unsigned(json_result(), "level", reply->status->level);
 	reply_free(reply);

@@ -1,5 +1,6 @@
 /* The commands of `cratond`. */
 #include "common/base/log/log.h"
+#include "common/wire/host_names.h"
 #include "common/base/path.h"
 #include "tools/commands/command_audit.h"
 #include "tools/commands/commands_private.h"
@@ -8,8 +9,23 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+/* A name may resolve by the time that the node starts, so it is no error. */
+static void warn_if_unresolved(const struct node_config *config, const char *address)
+{
+	struct complaint why;
+	if (address && host_name_check(address, &why) != ERR_OK)
+		fprintf(stderr, "cratond: warning: %s: %s\n", config->file, why.text);
+}
+
 static int run_check(const struct node_config *config)
 {
+	warn_if_unresolved(config, config->raft_listen_text);
+	warn_if_unresolved(config, config->tls_listen_text);
+	warn_if_unresolved(config, config->http_listen_text);
+	warn_if_unresolved(config, config->advertise_text);
+	for (size_t i = 0; i < config->founder_count && !config->has_joined; i++)
+		warn_if_unresolved(config, config->founders[i].address_text);
+
 	struct complaint complaint = { "" };
 	enum err err = token_pin_review(config, &complaint);
 	if (err == ERR_OK)

@@ -1,4 +1,5 @@
 #include "tools/commands/refound.h"
+#include "common/wire/host_names.h"
 #include "common/base/clock.h"
 #include "common/base/path.h"
 #include "common/base/terminal/prompt.h"
@@ -116,6 +117,13 @@ static enum err make_log(struct refound *refound, const struct refounding *refou
 	struct consensus_node node = { .id = id, .voter = true };
 	snprintf(node.name, sizeof node.name, "%s", self->name);
 	refound_say_step(refound->next, "making a snapshot of the directory");
+	struct complaint why;
+	if (host_name_check(self->address, &why) != ERR_OK)
+		fprintf(stderr,
+		        "cratond: warning: %s. `craton member move %s --address HOST:PORT` "
+		        "corrects the address\n",
+		        why.text, self->name);
+
 	enum err err = address_parse(&node.address, self->address, &refound->complaint);
 	if (err != ERR_OK)
 		return err;

@@ -1,4 +1,5 @@
 #include "tools/commands/refound.h"
+#include "common/base/terminal/advice.h"
 #include "common/base/terminal/progress.h"
 #include "node/node_secrets.h"
 #include "raft/peer/introduction.h"
@@ -19,9 +20,16 @@ static bool is_answered(struct tls *tls, const char *name, const struct address 
 	SSL *ssl = NULL;
 	int fd = -1;
 	deadline_ms deadline = deadline_in(ANSWER_MS);
-	if (strlen(name) >= sizeof expected.name ||
-	    address_connect(address, deadline, &fd) != ERR_OK)
+	if (strlen(name) >= sizeof expected.name)
 		return false;
+
+	enum err err = address_connect(address, deadline, &fd);
+	if (err == ERR_NOT_FOUND)
+		fprintf(stderr, "cratond: cannot check whether node %s still runs: %s\n", name,
+		        advice_explain_unresolved(address->host).text);
+	if (err != ERR_OK)
+		return false;
+
 	memcpy(expected.name, name, strlen(name) + 1);
 	bool is = tls_handshake(tls, false, fd, &expected, deadline, &ssl, &peer) == ERR_OK;
 	SSL_free(ssl);

@@ -1,8 +1,10 @@
 #include "common/base/log/log.h"
+#include "common/wire/host_names.h"
 #include "common/base/path.h"
 #include "tools/kmip/kmip_private.h"
 #include "tools/loader/loader.h"
 #include "common/wire/client_config.h"
+#include <stdio.h>
 
 #define KMIP_PORT 5696
 #define TIME_MAX_MS (INT64_C(8760) * 3600 * 1000)
@@ -78,6 +80,12 @@ static enum err check_conf(const char *file, struct complaint *complaint)
 	enum err err = client_config_load(file, &config, complaint);
 	if (err != ERR_OK)
 		return ERR_CONFIG;
+
+	/* The name may resolve later, and other members may serve until then. */
+	struct complaint why;
+	if (host_name_check_members(&config, &why) != ERR_OK)
+		fprintf(stderr, "craton-kmip: warning: %s\n", why.text);
+
 	err = client_config_tls(&config, &tls, complaint);
 	if (err == ERR_OK && setenv("CRATON_CONF", config.file, 1) != 0)
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");

@@ -1,4 +1,5 @@
 #include "common/pki/reader/pem_block.h"
+#include "common/base/text/blank.h"
 #include "common/base/text/format.h"
 #include <ctype.h>
 #include <openssl/evp.h>
@@ -20,6 +21,10 @@ struct secret *pem_text_narrow(struct bytes raw)
 	for (size_t i = 0; i < raw.size; i++)
 		if (bytes[i] && !strchr("\xef\xbb\xbf\xfe\xff", bytes[i]))
 			text->data[text->size++] = bytes[i];
+
+	size_t size = blank_normalise(text->data, text->size);
+	secret_wipe(text->data + size, text->size - size);
+	text->size = size;
 	return text;
 }
 

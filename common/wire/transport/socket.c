@@ -1,4 +1,5 @@
 #include "common/wire/transport/socket.h"
+#include "common/base/terminal/advice.h"
 #include "common/base/log/log.h"
 #include "common/base/log/reminder.h"
 #include "common/wire/transport/channel.h"
@@ -229,7 +230,7 @@ static enum err connect_any_tcp(const struct address *address, deadline_ms deadl
 	struct dial dial;
 	int64_t begun_ms = clock_ms();
 	if (socket_resolve(address, &resolved) != ERR_OK)
-		return ERR_CLOSED;
+		return ERR_NOT_FOUND;
 	if (deadline != DEADLINE_NEVER)
 		deadline += clock_ms() - begun_ms;
 	dial_init(&dial, &resolved);
@@ -305,7 +306,7 @@ enum err address_bind(const struct address *address, unsigned mode, int *fd, str
 	struct resolved here;
 	enum err err = address->is_unix ? clear_the_way(address, complaint) : resolve(address, AI_PASSIVE, &here);
 	if (err == ERR_NOT_FOUND)
-		return complain(complaint, ERR_CONFIG, "%s:%u: there is no such host", address->host, address->port);
+		return complain(complaint, ERR_CONFIG, "%s:%u: there is no such host: %s", address->host, address->port, advice_explain_unresolved(address->host).text);
 	if (err != ERR_OK)
 		return err;
 	int made = socket(address->is_unix ? AF_UNIX : here.places[0].name.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);

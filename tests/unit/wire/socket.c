@@ -129,7 +129,7 @@ static void a_host_that_is_none_is_told(void)
 	int fd;
 	CU_ASSERT_EQUAL(address_listen(&address, 0, &fd, &complaint), ERR_CONFIG);
 	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "there is no such host"));
-	CU_ASSERT_EQUAL(address_connect(&address, deadline_in(PATIENCE_MS), &fd), ERR_CLOSED);
+	CU_ASSERT_EQUAL(address_connect(&address, deadline_in(PATIENCE_MS), &fd), ERR_NOT_FOUND);
 }
 
 /* A listener that doesn't accept: its queue fills up, and then a connect waits no longer than it is told. */
