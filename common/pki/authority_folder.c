@@ -1,5 +1,6 @@
 /* The search for the authority's files. */
 #include "common/base/path.h"
+#include "common/base/terminal/advice.h"
 #include "common/pki/authority.h"
 #include <errno.h>
 #include <pwd.h>
@@ -98,6 +99,11 @@ enum err authority_find(const char *given, const char *settings_file, struct aut
 	if (authority_default_folder(folder, NULL) == ERR_OK &&
 	    authority_locate(folder, out, NULL) == ERR_OK && is_present(out->certificates))
 		return ERR_OK;
+	if (!settings_file && authority_default_folder(folder, NULL) == ERR_OK &&
+	    !is_present(folder))
+		return complain(complaint, ERR_NOT_FOUND,
+		                "no authority was found; name its folder with --authority DIR. %s",
+		                advice_find_settings());
 	return complain(complaint, ERR_NOT_FOUND,
 	                "no authority was found beside the settings or in ~/craton-authority; name "
 	                "its folder with --authority DIR");

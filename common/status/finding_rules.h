@@ -18,7 +18,8 @@ RULE(FINDING_FOREIGN, "member_foreign", WARNING, OUT,
 	"that cluster")
 RULE(FINDING_LEFT_BEHIND, "member_left_behind", WARNING, OUT,
 	"was left behind when the cluster was restored or recovered",
-	"$E. The host can then join as a new member")
+	"$E. The host can then join as a new member. If there was no restore or recovery, revoke "
+	"the member that reports one instead: `craton certificate revoke node:NAME`")
 RULE(FINDING_REMOVED, "member_removed", WARNING, OUT | TRAIT_NOT_DEV,
 	"was removed from the cluster",
 	"take [member $N] out of $F")

@@ -378,7 +378,8 @@ CK_RV answer_address_probe(struct context *context)
 	Craton__AddressProbeReply *body = REPLY_BODY(context->reply, ADDRESS_PROBE, address_probe);
 	if (!body)
 		return CKR_HOST_MEMORY;
-	consensus_probe(context->node->consensus, &address, name);
+	enum err err = consensus_probe(context->node->consensus, &address, name);
+	body->is_unresolved = err == ERR_NOT_FOUND;
 	body->node = strdup(name);
 	return body->node ? CKR_OK : CKR_HOST_MEMORY;
 }

@@ -35,7 +35,7 @@ struct resolved;
  * `expected` is the identity that the peer's certificate must have, as in tls_handshake, or NULL to
  * accept any certificate of the authority. On a Unix socket, the peer must run as root, as the user
  * of this process, or as the owner of the socket's folder (SO_PEERCRED). Returns ERR_REFUSED for
- * any other peer. */
+ * any other peer, and ERR_NOT_FOUND if the host name cannot be resolved. */
 enum err channel_connect(const struct address *address, struct tls *tls,
                          const struct identity *expected, deadline_ms deadline,
                          struct channel **out);
@@ -196,5 +196,5 @@ enum err address_await(const struct address *address, unsigned mode, const char 
 
 /* Connects to `address`, without TLS, and stores the non-blocking socket in `*fd`. For TCP, the
  * time that the name server takes does not count towards `deadline`. Returns ERR_CLOSED,
- * ERR_TIMEOUT or ERR_IO on failure. */
+ * ERR_TIMEOUT or ERR_IO on failure, and ERR_NOT_FOUND if the name cannot be resolved. */
 enum err address_connect(const struct address *address, deadline_ms deadline, int *fd);

@@ -68,14 +68,23 @@ static enum err confirm_risk(enum revocation_risk risk, const char *identity,
 	return prompt_yes(question, complaint);
 }
 
-/* Only a node itself is certain that a key under its name is not the one it uses. */
-static size_t choose_first_member(struct admin *admin, const struct identity *identity,
-                                  bool has_key)
+/* Only a node itself is certain that a key under its name is not the one it uses, so it gets the
+ * revocation of one key first. Apart from that, the command does not rely on it. */
+static enum err send_revocation(struct admin *admin, const struct identity *identity,
+                                const Craton__CertificateInfo *target, struct complaint *complaint)
 {
-	for (size_t i = 0; identity->kind == IDENTITY_NODE && i < admin->config.member_count; i++)
-		if ((strcmp(admin->config.members[i].name, identity->name) == 0) == has_key)
-			return i;
-	return 0;
+	if (identity->kind != IDENTITY_NODE)
+		return records_revoke(admin, target, complaint);
+
+	const struct client_member *node = admin_member(admin, identity->name, NULL);
+	if (!target->key.len)
+		admin_avoid_member(admin, identity->name);
+	else if (node)
+		admin->member = (size_t)(node - admin->config.members);
+
+	enum err err = records_revoke(admin, target, complaint);
+	admin_avoid_member(admin, identity->name);
+	return err;
 }
 
 static bool has_key_entry(const Craton__CertificateListReply *list, const char *identity)
@@ -126,7 +135,8 @@ static void print_result(const Craton__CertificateInfo *target, const struct ide
 }
 
 /* The revocation of a name has also revoked the keys that the cluster knew. Another request for
- * such a key would need an approval of its own. */
+ * such a key would need an approval of its own. A node may also have only pretended to revoke its
+ * key. */
 static enum err revoke_key_if_unknown(struct admin *admin,
                                       const struct certificate_summary *certificate,
                                       struct complaint *complaint)
@@ -143,7 +153,7 @@ static enum err revoke_key_if_unknown(struct admin *admin,
 	enum err err = is_revoked ? ERR_OK : records_revoke(admin, &message, complaint);
 	return err == ERR_OK ? err
 	                     : complain(complaint, err,
-	                                "%s is revoked, but this key not yet under other names: %s",
+	                                "this key of %s is not yet revoked under all names: %s",
 	                                certificate->identity, complaint->text);
 }
 
@@ -217,9 +227,8 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 	if (err != ERR_OK)
 		return err;
 
-	task->admin->member = choose_first_member(task->admin, &identity, sent == &message);
-	err = records_revoke(task->admin, sent, complaint);
-	if (err == ERR_OK && target.has_key && sent == &whole)
+	err = send_revocation(task->admin, &identity, sent, complaint);
+	if (err == ERR_OK && target.has_key && identity.kind == IDENTITY_NODE)
 		err = revoke_key_if_unknown(task->admin, &target.certificate, complaint);
 	if (err == ERR_OK && identity.kind == IDENTITY_ADMIN)
 		approvers_warn_if_few(task->admin);
@@ -234,6 +243,10 @@ static enum err revoke_certificate(struct certificate_task *task, struct complai
 ADMIN_COMMAND(certificate_revoke_run)(struct admin *admin, const struct options *options,
                                       struct complaint *complaint)
 {
+	struct identity identity;
+	if (identity_parse_short(&identity, options->operand) && identity.kind == IDENTITY_NODE)
+		admin_avoid_member(admin, identity.name);
+
 	return run_task(admin, options, revoke_certificate, complaint);
 }
 

@@ -331,6 +331,7 @@ static enum err remove_member(struct member_task *task, struct complaint *compla
 ADMIN_COMMAND(member_remove_run)(struct admin *admin, const struct options *options,
                                  struct complaint *complaint)
 {
+	admin_avoid_member(admin, options->operand);
 	return run_task(admin, options, remove_member, complaint);
 }
 
@@ -367,6 +368,7 @@ static enum err replace_member(struct member_task *task, struct complaint *compl
 ADMIN_COMMAND(member_replace_run)(struct admin *admin, const struct options *options,
                                   struct complaint *complaint)
 {
+	admin_avoid_member(admin, options->operand);
 	return run_task(admin, options, replace_member, complaint);
 }
 

@@ -1,5 +1,6 @@
 #include "tools/cli/member/member.h"
 #include "common/base/terminal/advice.h"
+#include "common/wire/host_names.h"
 #include "tools/cli/status.h"
 #include "common/wire/transport/socket.h"
 #include <string.h>
@@ -45,6 +46,12 @@ static void probe_through(struct admin *admin, const struct client_member *throu
 	if (admin_call_member(admin, through, REQUEST_FOR(address_probe, &body), PROBE_PATIENCE_MS,
 	                      &reply, NULL) != ERR_OK)
 		return;
+
+	struct address parsed;
+	if (reply->address_probe->is_unresolved && address_parse(&parsed, address, NULL) == ERR_OK)
+		fprintf(stderr, "craton: warning: on the host of %s, %s\n", through->name,
+		        advice_explain_unresolved(parsed.host).text);
+
 	result->was_tried = true;
 	snprintf(result->node, sizeof result->node, "%s", reply->address_probe->node);
 	reply_free(reply);
@@ -132,6 +139,10 @@ static enum err check_move(struct admin *admin, const struct cluster_view *view,
 		return ERR_OK;
 	if (moved->is_running)
 		return check_running(admin, view, moved, address, complaint);
+
+	/* The probe still warns of a host name that the other nodes cannot resolve. */
+	if (host_name_check(address, NULL) != ERR_OK)
+		probe_address(admin, view, moved, address);
 	fprintf(stderr,
 	        "craton: %s is not running, so %s is not checked; see `craton status` after its "
 	        "start\n",

@@ -2,6 +2,7 @@
 #include "common/base/path.h"
 #include "common/base/secret_text.h"
 #include "common/cryptoki/resident_key.h"
+#include "common/wire/host_names.h"
 #include "tools/cli/slot/slots.h"
 #include <stdlib.h>
 #include <string.h>
@@ -30,8 +31,14 @@ static enum err open_slot(struct key_session *session, struct complaint *complai
 		rv = session->p11->C_OpenSession(session->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
 		                                 NULL, NULL, &session->handle);
 	}
-	return key_explain(rv, complaint, "the slot cannot be opened with %s",
-	                   session->settings.client.config.file);
+
+	const struct client_config *config = &session->settings.client.config;
+	struct complaint why;
+	enum err err = key_explain(rv, complaint, "the slot cannot be opened with %s",
+	                           config->file);
+	if (err != ERR_OK && host_name_check_members(config, &why) != ERR_OK)
+		complain(complaint, err, "%s. %s", complaint->text, why.text);
+	return err;
 }
 
 /* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's own bytes are

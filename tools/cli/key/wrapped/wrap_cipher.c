@@ -1,4 +1,5 @@
 #include "tools/cli/key/wrapped/wrap_cipher.h"
+#include "common/base/text/blank.h"
 #include "common/base/text/shell_word.h"
 #include <limits.h>
 #include <stdlib.h>
@@ -12,7 +13,15 @@
 enum err wrap_parse(const void *text, size_t size, struct wrapped_file *out,
                     struct complaint *complaint)
 {
-	const char *refusal = wrapped_file_parse(text, size, out);
+	struct buf line;
+	buf_init(&line, size + 1);
+	buf_add(&line, text, size);
+	*out = (struct wrapped_file){ .size = 0 };
+
+	const char *refusal = "there is not enough memory for it";
+	if (!line.failed)
+		refusal = wrapped_file_parse(line.data, blank_normalise(line.data, line.size), out);
+	buf_finish(&line);
 	return refusal ? complain(complaint, ERR_MALFORMED, "%s", refusal) : ERR_OK;
 }
 
