@@ -32,9 +32,9 @@ static void check_sole_tokens(struct checkup *checkup)
 			checkup_add_line(
 				checkup, CHECKUP_WARNING,
 				"add a node with the same kind of token: `craton member add NAME "
-			        "--address HOST`",
+				"--address HOST`",
 				"only node %s is known to open keys of type %s, so its failure "
-			        "stops them",
+				"stops them",
 				token->node,
 				status_join_texts(token->sole_kinds, token->n_sole_kinds, ", ")
 					.text);
@@ -156,9 +156,9 @@ static void check_votes(struct checkup *checkup, const Craton__Approvals *approv
 		checkup_add_line(
 			checkup, CHECKUP_ERROR,
 			"renew an expired approver with `craton certificate issue admin:NAME --csr "
-		        "FILE`, or see \"If approvers' keys are lost\" in access.md",
+			"FILE`, or see \"If approvers' keys are lost\" in access.md",
 			"no act can be approved: %u votes are needed, and %zu of %zu approvers can "
-		        "vote",
+			"vote",
 			approvals->required, usable, approvals->n_approvers);
 	else if (usable == approvals->required)
 		checkup_add_line(
@@ -176,7 +176,7 @@ static void check_votes(struct checkup *checkup, const Craton__Approvals *approv
 			checkup_add_line(
 				checkup, CHECKUP_WARNING,
 				"renew its certificate with `craton certificate issue admin:NAME "
-			        "--csr FILE`, or run `craton approver remove NAME`",
+				"--csr FILE`, or run `craton approver remove NAME`",
 				"approver %s cannot vote: %s", approver->name,
 				approver_name_state(approver));
 	}

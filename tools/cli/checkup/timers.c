@@ -172,6 +172,6 @@ void checkup_check_client_timers(struct checkup *checkup)
 		CHECKUP_PASS(checkup, "each certificate has a timer, which last ran at most %s ago",
 		             checkup_format_age(checkup, oldest_ms).text);
 	else
-		CHECKUP_PASS(checkup, "no client has a certificate");
+		CHECKUP_PASS(checkup, "the nodes know no certificate that needs a timer");
 	free(list.items);
 }
