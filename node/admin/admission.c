@@ -516,9 +516,10 @@ CK_RV answer_spare_admit(struct context *context)
 			"this request is a node's, not a spare token's: use craton member admit");
 	if (err == ERR_OK && !describe_spare(context->node, &request, reply))
 		err = ERR_NO_MEMORY;
-	CK_RV rv = err == ERR_OK ? contact_confirm_caller(context, CRATON__FAULT__FAULT_REFUSED,
-	                                                  EXPORT_ACT)
-	                         : admission_fail(context, err, &why);
+	if (err != ERR_OK)
+		return admission_fail(context, err, &why);
+
+	CK_RV rv = contact_confirm_caller(context, CRATON__FAULT__FAULT_REFUSED, EXPORT_ACT);
 	return rv == CKR_OK && body->so_pin.len ? answer_spare(context, &request, reply) : rv;
 }
 
