@@ -218,7 +218,7 @@ CK_RV answer_login(struct context *context)
 {
 	const Craton__Login *login = context->request->login;
 	struct shown_pin shown = { .role = login->role, .pin = &login->pin };
-	struct slot_record slot;
+	struct slot_record slot = { .slot = 0 };
 	if (login->role == CRATON__ROLE__ROLE_SO && context->asker.read_only)
 		return CKR_SESSION_READ_ONLY_EXISTS;
 
