@@ -4,6 +4,7 @@
 #include "common/base/text/format.h"
 #include "store/ended_logins.h"
 #include "store/event.h"
+#include "store/level.h"
 #include "store/parts.h"
 #include "common/wire/transport/identity.h"
 #include "common/wire/transport/revoked_keys.h"
@@ -107,6 +108,25 @@ enum err certificates_find_entry(struct database *database, const uint8_t *key,
 	return err;
 }
 
+/* A made-up hash can take the row of a real key (CERTIFICATE_ROW_HASH_SIZE). So a key counts as
+ * revoked if one of its `rows` is, whichever hash that row holds. Otherwise such a hash could undo
+ * the key's revocation, or be revoked in the key's place. */
+static enum err judge_rows(struct database *database, const Craton__CertificateListReply *rows,
+                           Craton__Revocation *out)
+{
+	bool has_revoked_row = false;
+	for (size_t i = 0; i < rows->n_entries; i++)
+		has_revoked_row |= get_key(rows->entries[i]) && rows->entries[i]->revoked_ms;
+	if (!has_revoked_row)
+		return ERR_OK;
+
+	uint32_t level;
+	enum err err = level_read(database, &level);
+	if (err == ERR_OK && level >= ROUTINE_RENEWAL_LEVEL)
+		*out = CRATON__REVOCATION__REVOKED_KEY;
+	return err;
+}
+
 /* The identity is read first: a revocation that commits between the two reads is then seen by its
  * keys. */
 static enum err judge_key(struct database *database, const char *identity,
@@ -116,7 +136,11 @@ static enum err judge_key(struct database *database, const char *identity,
 	enum err err = certificates_load(database, name_entry(NULL, identity).text, &list);
 	for (size_t i = 0; err == ERR_OK && i < key->count; i++)
 		err = certificates_load(database, name_entry(key->hashes[i], NULL).text, &list);
+
 	*out = certificate_find_revocation(list.entries, list.n_entries, identity, key);
+	if (err == ERR_OK && *out != CRATON__REVOCATION__REVOKED_KEY)
+		err = judge_rows(database, &list, out);
+
 	certificates_release(&list);
 	return err;
 }
@@ -339,19 +363,6 @@ static enum err drop_expired(struct directory *directory)
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
-/* A made-up hash must not replace the row of a revoked key (CERTIFICATE_ROW_HASH_SIZE). That would
- * undo the revocation. */
-static enum err check_row_revoked(struct directory *directory, const Craton__CertificateInfo *entry,
-                                  bool *is_revoked)
-{
-	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
-	struct setting_name name = name_entry(entry->key.data, entry->identity);
-	enum err err = certificates_load(&directory->writer, name.text, &list);
-	*is_revoked = list.n_entries && list.entries[0]->revoked_ms;
-	certificates_release(&list);
-	return err;
-}
-
 enum err certificates_record(struct directory *directory, const Craton__Event *event,
                              const Craton__CertificateInfo *entry, struct request_record *record)
 {
@@ -361,12 +372,6 @@ enum err certificates_record(struct directory *directory, const Craton__Event *e
 	enum err err = judge_key(&directory->writer, entry->identity, &forms, &revocation);
 	record->outcome = OUTCOME_CONFLICT;
 	if (err != ERR_OK || revocation == CRATON__REVOCATION__REVOKED_KEY)
-		return err;
-
-	bool is_row_revoked = false;
-	if (directory->level >= ROUTINE_RENEWAL_LEVEL)
-		err = check_row_revoked(directory, entry, &is_row_revoked);
-	if (err != ERR_OK || is_row_revoked)
 		return err;
 
 	err = certificates_find_entry(&directory->writer, get_key(entry), entry->identity,

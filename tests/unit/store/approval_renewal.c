@@ -2,6 +2,7 @@
  */
 #include "common/messages/bytes.h"
 #include "store/approval/member_keys.h"
+#include "store/certificates.h"
 #include "store/level.h"
 #include "store/members.h"
 #include "tests/check.h"
@@ -167,6 +168,25 @@ static void recording_a_hash_that_begins_alike_undoes_no_revocation(void)
 		OUTCOME_CONFLICT);
 }
 
+static void hash_that_begins_alike_is_not_revoked_in_place_of_the_key(void)
+{
+	struct held_certificate real, similar;
+	Craton__CertificateInfo *entry = holder_describe(CLIENT(FOREIGN), &similar);
+	similar.key[SHA256_SIZE - 1] = 1;
+
+	begin_case();
+	CHECK_EQUAL(
+		cluster_send(DAVE, EVENT_WITH(CERTIFICATE_RECORDED, certificate_recorded, entry)),
+		OUTCOME_DONE);
+	CHECK_EQUAL(cluster_revoke(ALICE, CLIENT(FOREIGN)), OUTCOME_DONE);
+
+	Craton__Revocation revocation;
+	struct key_forms forms = certificate_get_forms(holder_describe(CLIENT(FOREIGN), &real));
+	CHECK_EQUAL(certificates_judge(cluster.directory, entry->identity, &forms, &revocation),
+	            ERR_OK);
+	CHECK_EQUAL(revocation, CRATON__REVOCATION__REVOKED_KEY);
+}
+
 static void act_and_vote_move_to_the_approvers_new_key(void)
 {
 	begin_case();
@@ -216,6 +236,7 @@ TESTS_WITH("store: approval renewal", NULL, cluster_end,
            SAY(revoking_a_published_key_needs_votes_under_any_name),
            SAY(revoking_a_hash_that_begins_like_a_nodes_needs_votes),
            SAY(recording_a_hash_that_begins_alike_undoes_no_revocation),
+           SAY(hash_that_begins_alike_is_not_revoked_in_place_of_the_key),
            SAY(act_and_vote_move_to_the_approvers_new_key),
            SAY(key_of_a_removed_approver_brings_no_second_vote),
            SAY(new_key_brings_no_further_places_for_acts))
