@@ -1,4 +1,5 @@
 #include "tools/cli/certificate/issue.h"
+#include "common/base/terminal/advice.h"
 #include "common/base/file.h"
 #include "common/base/text/shell_word.h"
 #include "common/base/terminal/prompt.h"
@@ -238,14 +239,18 @@ static enum err hand_out_request(struct issuance *issuance, const char *given_te
 		                    request.text, complaint);
 	if (err != ERR_OK)
 		return err;
-	return complain(complaint, ERR_NOT_YET,
-	                "no authority's key was found; name its folder with --authority DIR. With "
-	                "a company's PKI, have %s signed with "
-	                "subjectAltName = URI:%s and extendedKeyUsage = %s, and repeat this "
-	                "command with --certificate FILE",
-	                request.text, identity,
-	                issuance->identity.kind == IDENTITY_NODE ? "serverAuth, clientAuth"
-	                                                         : "clientAuth");
+
+	bool is_node = issuance->identity.kind == IDENTITY_NODE;
+	complain(complaint, ERR_NOT_YET,
+	         "no authority's key was found; name its folder with --authority DIR. With a "
+	         "company's PKI, have %s signed with subjectAltName = URI:%s and extendedKeyUsage "
+	         "= %s, and repeat this command with --certificate FILE",
+	         request.text, identity, is_node ? "serverAuth, clientAuth" : "clientAuth");
+
+	char settings[PATH_MAX];
+	if (!admin_conf_find(issuance->options->conf, settings) && !getenv("CRATON_CONF"))
+		complain(complaint, ERR_NOT_YET, "%s. %s", complaint->text, advice_find_settings());
+	return ERR_NOT_YET;
 }
 
 static struct path locate_waiting_key(const struct issuance *issuance)
