@@ -14,5 +14,5 @@ foreach name, command : {
   'early-upgrade': ['early-upgrade', '0.4.0'],
 }
   test('routine: ' + name, find_program(command[0]), args: command[1].split(), env: messages_env, timeout: 600,
-    suite: name == 'false-index' ? ['routine'] : ['routine', 'integration'], depends: [prime_pool, craton, cratond, craton_pkcs11])
+    suite: name == 'false-index' ? ['routine'] : ['routine', 'integration'], depends: [prime_pool, craton, cratond, craton_kmip, craton_pkcs11])
 endforeach

@@ -56,6 +56,21 @@ static enum err open_file(struct save *save, struct complaint *complaint)
 	return err == ERR_OK ? backup_file_open(path, options->force, &save->file, complaint) : err;
 }
 
+/* The first member is named only if another one succeeds, because the fault may be this host's. */
+static enum err fetch_from_another(struct backup_fetch *fetch, struct backup_contents *contents,
+                                   struct complaint *complaint)
+{
+	const char *first = fetch->connection.member->name;
+	struct complaint reason = *complaint;
+	backup_contents_release(contents);
+
+	enum err err = backup_fetch_read(fetch, contents, complaint);
+	if (err == ERR_OK)
+		fprintf(stderr, "craton: warning: an attempt through %s has failed: %s\n", first,
+		        reason.text);
+	return err;
+}
+
 static enum err fetch(struct save *save, struct backup_fetch *fetch,
                       struct backup_contents *contents, struct complaint *complaint)
 {
@@ -69,10 +84,8 @@ static enum err fetch(struct save *save, struct backup_fetch *fetch,
 			err = backup_fetch_read(fetch, contents, complaint);
 	}
 
-	if (backup_fetch_leave_member(fetch, err, complaint)) {
-		backup_contents_release(contents);
-		err = backup_fetch_read(fetch, contents, complaint);
-	}
+	if (backup_fetch_leave_member(fetch, err))
+		err = fetch_from_another(fetch, contents, complaint);
 	return err == ERR_OK ? backup_file_complete(&save->file, complaint) : err;
 }
 

@@ -268,8 +268,7 @@ enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *c
 	}
 }
 
-bool backup_fetch_leave_member(struct backup_fetch *fetch, enum err err,
-                               const struct complaint *reason)
+bool backup_fetch_leave_member(struct backup_fetch *fetch, enum err err)
 {
 	struct backup_members *members = fetch->members;
 	bool may_be_its_fault = err == ERR_MALFORMED || err == ERR_DAMAGED || err == ERR_REFUSED ||
@@ -277,10 +276,6 @@ bool backup_fetch_leave_member(struct backup_fetch *fetch, enum err err,
 	if (!may_be_its_fault || !fetch->file->is_begun || members->count < 2)
 		return false;
 
-	fprintf(stderr,
-	        "craton: warning: the backup through %s has failed, so another member is tried: "
-	        "%s\n",
-	        fetch->connection.member->name, reason->text);
 	backup_fetch_end(fetch, NULL, &(struct complaint){ "" });
 
 	members->count--;

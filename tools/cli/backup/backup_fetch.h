@@ -102,8 +102,7 @@ enum err backup_follow(const char *conf, const char *folder, uint64_t days,
 
 /*
  * Takes the member that holds the backup off the list, if it may have caused the error `err` of
- * backup_fetch_read and another member is left. Prints `reason` as a warning and returns true then,
+ * backup_fetch_read and another member is left. Returns true then,
  * and the next backup_fetch_read begins a new backup.
  */
-bool backup_fetch_leave_member(struct backup_fetch *fetch, enum err err,
-                               const struct complaint *reason);
+bool backup_fetch_leave_member(struct backup_fetch *fetch, enum err err);
