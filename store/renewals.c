@@ -125,13 +125,17 @@ enum outcome renewals_judge(const Craton__CertificateListReply *list, const Crat
 
 /* ---- applying */
 
-/* The holder may have been revoked since the authority has read its request. */
+/* The holder may have been revoked, or its request contested, since the authority has read that
+ * request. */
 static enum err record_successor(struct directory *directory, const Craton__Event *event,
                                  const Craton__Renewal *present, struct request_record *record)
 {
 	Craton__Revocation revocation;
 	enum err err = certificates_judge_entry(&directory->writer, present->holder, &revocation);
 	record->outcome = OUTCOME_CONFLICT;
+	if (present->is_contested && directory->level >= CONTEST_LEVEL)
+		return err;
+
 	return err == ERR_OK && revocation == CRATON__REVOCATION__NOT_REVOKED
 	               ? certificates_record(directory, event, event->renewal_changed->successor,
 	                                     record)

@@ -172,6 +172,20 @@ static enum err spare_published_keys(struct node *node, const struct members *me
 	return out->spared.failed ? ERR_NO_MEMORY : ERR_OK;
 }
 
+/* Takes the old member's key from its published record, for a node that has not seen that member
+ * since its own start. The other members' keys must have been spared first. */
+static enum err read_old_key(struct node *node, uint64_t old_id, struct replaced_certificates *out)
+{
+	struct member_keys keys;
+	enum err err = member_keys_read(node->directory, old_id, &keys);
+	if (err != ERR_OK || !keys.present.count)
+		return err;
+
+	out->old.forms = keys.present;
+	memcpy(out->old.key, keys.present.hashes[0], SHA256_SIZE);
+	return ERR_OK;
+}
+
 static void add_revoked_entry(struct replaced_certificates *out, Craton__CertificateInfo entry)
 {
 	size_t index = out->revoked.n_targets++;
@@ -181,7 +195,7 @@ static void add_revoked_entry(struct replaced_certificates *out, Craton__Certifi
 	out->targets[index] = &out->entries[index];
 }
 
-/* The old key may never have been recorded. It is revoked by its hash if this node has seen it, so
+/* The old key may never have been recorded. It is revoked by its hash, so
  * that clients refuse it too. */
 static void list_revoked_entries(struct replaced_certificates *out)
 {
@@ -190,7 +204,7 @@ static void list_revoked_entries(struct replaced_certificates *out)
 	out->revoked.spared = (ProtobufCBinaryData){ out->spared.size, out->spared.data };
 
 	add_revoked_entry(out, (Craton__CertificateInfo)CRATON__CERTIFICATE_INFO__INIT);
-	if (!out->old.identity[0] || key_forms_match(&out->old.forms, &out->fresh.forms))
+	if (!out->old.forms.count || key_forms_match(&out->old.forms, &out->fresh.forms))
 		return;
 
 	Craton__CertificateInfo entry = certificate_summary_message(&out->old);
@@ -266,6 +280,8 @@ CK_RV replacement_commit(struct context *context, const struct membership_state 
 	if (err == ERR_OK)
 		err = spare_published_keys(context->node, &state->records, old->member->id,
 		                           &certificates);
+	if (err == ERR_OK && !certificates.old.forms.count)
+		err = read_old_key(context->node, old->member->id, &certificates);
 
 	CK_RV rv;
 	if (err == ERR_OK)

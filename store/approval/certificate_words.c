@@ -74,8 +74,13 @@ static enum err check_renewal(const struct act_description *description, bool *i
 	if (is_of_node(entry))
 		return check_member_renewal(&description->directory->writer, entry, is_renewal);
 
-	*is_renewal = actor && strcmp(actor->identity, entry->identity) == 0;
-	return ERR_OK;
+	/* A made-up hash with the prefix of an accepted key would overwrite that key's row. */
+	bool has_row = false;
+	enum err err = certificates_find_entry(&description->directory->writer, entry->key.data,
+	                                       entry->identity, &has_row);
+
+	*is_renewal = !has_row && actor && strcmp(actor->identity, entry->identity) == 0;
+	return err;
 }
 
 /* A name under which an approver's key is recorded can be revoked only with votes. */

@@ -126,6 +126,13 @@ static void only_the_holder_of_a_revoked_name_renews_it_without_votes(void)
 	run_approved(cluster_record, erin);
 	CHECK_EQUAL(cluster_record(DAVE, next), OUTCOME_WAITS);
 	CHECK_EQUAL(cluster_record(erin, next), OUTCOME_DONE);
+
+	struct held_certificate similar;
+	Craton__CertificateInfo *entry = holder_describe(next, &similar);
+	similar.key[SHA256_SIZE - 1] = 1;
+	CHECK_EQUAL(
+		cluster_send(erin, EVENT_WITH(CERTIFICATE_RECORDED, certificate_recorded, entry)),
+		OUTCOME_WAITS);
 }
 
 static void revoking_a_published_key_needs_votes_under_any_name(void)

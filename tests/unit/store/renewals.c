@@ -131,6 +131,15 @@ static void key_has_one_successor_and_a_contest_stays(void)
 	world_end(&world);
 }
 
+static void contested_request_gets_no_answer_from_level_5(void)
+{
+	begin_at("5");
+	CHECK_EQUAL(change_renewal(REQUESTED, 1, 2), OUTCOME_DONE);
+	CHECK_EQUAL(change_renewal(CONTEST, 1, 3), OUTCOME_DONE);
+	CHECK_EQUAL(change_renewal(ISSUED, 1, 2), OUTCOME_CONFLICT);
+	world_end(&world);
+}
+
 static void revocation_ends_all_successors_and_no_other_key(void)
 {
 	begin_at("4");
@@ -203,6 +212,7 @@ static void only_an_expired_renewal_makes_room(void)
 
 TESTS("store: renewals", SAY(nothing_is_stored_before_the_gate_is_open),
       SAY(each_stage_follows_its_predecessor_once), SAY(key_has_one_successor_and_a_contest_stays),
+      SAY(contested_request_gets_no_answer_from_level_5),
       SAY(revocation_ends_all_successors_and_no_other_key),
       SAY(circle_of_successors_is_revoked_once), SAY(revoked_holder_or_successor_gets_no_answer),
       SAY(waiting_requests_are_bounded_for_each_identity), SAY(only_an_expired_renewal_makes_room))

@@ -13,6 +13,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+/* Only the cluster can tell whether an administrator is an approver. The search of the system's
+ * folder skips administrators' files, so that a forgotten one does not make the timer fail. */
+enum holders { WITHOUT_APPROVERS, WITH_APPROVERS };
+
 /* A link stays one. It is followed once, before the file is checked. */
 static struct path resolve_path(const char *path)
 {
@@ -23,7 +27,7 @@ static struct path resolve_path(const char *path)
 /* Two runs at once would ask for two successors. The key's file is the lock, because no other user
  * can open it. */
 static enum err renew_config(struct admin *admin, const struct options *options,
-                             struct complaint *complaint)
+                             enum holders holders, struct complaint *complaint)
 {
 	const struct client_config *config = &admin->config;
 	if (!config->certificate_file)
@@ -43,7 +47,8 @@ static enum err renew_config(struct admin *admin, const struct options *options,
 		learned_members_load(admin);
 	}
 	if (err == ERR_OK && !renewal_has_role(tls_identity(admin->tls)->kind))
-		err = approver_check_timer(admin, complaint);
+		err = holders == WITH_APPROVERS ? approver_check_timer(admin, complaint)
+		                                : ERR_NOT_FOUND;
 	if (err == ERR_OK)
 		err = renew_holder(admin, options, &files, complaint);
 	close(lock);
@@ -51,12 +56,12 @@ static enum err renew_config(struct admin *admin, const struct options *options,
 }
 
 /* ERR_NOT_FOUND: the file has no certificate that is renewed this way. */
-static enum err renew_file(const char *file, const struct options *options,
+static enum err renew_file(const char *file, const struct options *options, enum holders holders,
                            struct complaint *complaint)
 {
 	struct admin admin = { .tls = NULL };
 	enum err err = client_config_load(file, &admin.config, complaint) == ERR_OK
-	                       ? renew_config(&admin, options, complaint)
+	                       ? renew_config(&admin, options, holders, complaint)
 	                       : ERR_CONFIG;
 	admin_close(&admin);
 	return err;
@@ -72,10 +77,10 @@ static bool is_only_roots(const char *path)
 
 /* Settings that another user can write would tell root which files to replace. */
 static enum err renew_found_file(const char *file, const struct options *options,
-                                 struct complaint *complaint)
+                                 enum holders holders, struct complaint *complaint)
 {
 	if (is_only_roots(file) && is_only_roots(path_parent(file).text))
-		return renew_file(file, options, complaint);
+		return renew_file(file, options, holders, complaint);
 	return complain(complaint, ERR_REFUSED,
 	                "%s is left out, because it or its folder is not root's alone; let only "
 	                "root write both",
@@ -87,7 +92,7 @@ static enum err renew_roots_own(const struct options *options, struct complaint 
 {
 	char path[PATH_MAX];
 	const char *file = admin_conf_find(NULL, path);
-	return file ? renew_found_file(file, options, complaint) : ERR_NOT_FOUND;
+	return file ? renew_found_file(file, options, WITH_APPROVERS, complaint) : ERR_NOT_FOUND;
 }
 
 static enum err renew_system(const struct options *options, struct complaint *complaint)
@@ -99,7 +104,8 @@ static enum err renew_system(const struct options *options, struct complaint *co
 	size_t renewable = 0, failed = 0;
 	glob(SYSTEM_FOLDER "/{,*/}{craton,backup,auditor}.conf", GLOB_BRACE, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc; i++) {
-		enum err err = renew_found_file(found.gl_pathv[i], options, complaint);
+		enum err err = renew_found_file(found.gl_pathv[i], options, WITHOUT_APPROVERS,
+		                                complaint);
 		renewable += err != ERR_NOT_FOUND;
 		if (err != ERR_OK && err != ERR_NOT_FOUND)
 			failed += command_failed(complaint) == COMMAND_FAILED;
@@ -126,9 +132,14 @@ COMMAND(client_renew_run)(const struct options *options, struct complaint *compl
 {
 	char path[PATH_MAX];
 	bool is_named = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
-	enum err err = is_named || geteuid() != 0 ? renew_file(admin_conf_find(options->conf, path),
-	                                                       options, complaint)
-	                                          : renew_system(options, complaint);
+
+	enum err err;
+	if (is_named || geteuid() != 0)
+		err = renew_file(admin_conf_find(options->conf, path), options, WITH_APPROVERS,
+		                 complaint);
+	else
+		err = renew_system(options, complaint);
+
 	if (err != ERR_OK && json_array_size(json_result_list("certificates")))
 		json_result_print();
 	return err;
