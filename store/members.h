@@ -51,8 +51,8 @@ const Craton__MemberRecord *members_find_latest(const struct members *members, c
 uint64_t members_next_id(const struct members *members, uint64_t above);
 
 /* Returns true if the cluster can do without `old`, which must point into `members`, and if no
- * other member has the name or the address of `successor`. That is an invited member, for now with
- * the id of `old`. */
+ * other member has the name or the address of `successor`. `successor` is the record of an
+ * invitation, with the id of `old` as a placeholder. */
 bool members_allow_successor(const struct members *members, const Craton__Member *old,
                              const Craton__Member *successor);
 

@@ -65,8 +65,9 @@
 #define SETTING_OLD_TICKETS "old-tickets"
 
 /* The logins that changes of a slot's access list have ended (store/ended_logins.h). The key is the
- * slot's id. The value is a u64 log index for all other names, and then u64 mark ‖ u64 log index
- * for each name that stayed on the list. */
+ * slot's id. The value holds cut-offs: a login from before its cut-off, a u64 log index, is
+ * refused. The first is the default. Then follow u64 hash of the name ‖ cut-off for each name on
+ * the list. */
 #define SETTING_SLOT_LOGINS "slot-logins."
 
 /* The u64 log index at which a client's name was last revoked. The key is the name's mark in

@@ -177,14 +177,15 @@ static bool add_authorities(struct node *node, Craton__CertificateListReply *lis
 	return is_done;
 }
 
-/* A `craton` of release 0.4.0 would take an approver's request for a forgery. */
+/* Adds the renewals to `list`. Approvers' requests are included only on demand, because a `craton`
+ * of release 0.4.0 would report them as forged. */
 static enum err add_renewals(struct directory *directory,
                              const Craton__CertificateListRequest *request,
                              Craton__CertificateListReply *list)
 {
 	enum err err = renewals_read(directory, NULL, list);
 
-	/* A `craton` of release 0.4.0 would sign a contested request. */
+	/* Contested requests are left out, because a `craton` of release 0.4.0 would sign them. */
 	size_t contested_count = renewal_select_contested(list), size = 0;
 	for (size_t i = 0; i < list->n_renewals; i++) {
 		Craton__Renewal *renewal = list->renewals[i];

@@ -41,7 +41,8 @@ static const struct consensus_peer *find_old_peer(const struct replace_request *
 	return NULL;
 }
 
-/* The connections to a node that hangs stay open. */
+/* Returns true if the old member has sent a message recently. An open connection is not enough,
+ * because a node that hangs keeps its connections. */
 static bool is_old_heard(const struct replace_request *request)
 {
 	if (request->old->member->id == request->state.view.self)
@@ -68,8 +69,9 @@ static bool probe_old_member(const struct replace_request *request)
 	return is_running;
 }
 
-/* A command that asks for the code on a terminal has not done so yet. It counts as a repetition for
- * as long as an approval would last. */
+/* Returns true if the request resumes a recorded replacement. An interactive command sends its
+ * first request without the join code. That request resumes any replacement at the same address
+ * that is less than a day old. */
 static bool is_repetition(const struct replace_request *request)
 {
 	const Craton__Replacement *recorded = request->old->member->replacement;
@@ -177,7 +179,8 @@ static CK_RV meet_new_host(struct replace_request *request)
 	return commit_confirmed(request, &host.message);
 }
 
-/* The host of an interrupted replacement may run already, with the id of its invitation. */
+/* Prepares the call to the new host. After an interrupted replacement, that host may run already,
+ * with the id of its invitation. */
 static void prepare_call(struct replace_request *request)
 {
 	const Craton__Member *old = request->old->member;

@@ -14,7 +14,8 @@
 #define CODE_HASH_CONTEXT "craton replacement 1"
 #define SPARED_SIZE_MAX (64u << 10)
 
-/* The name, and the old key as its certificate writes it and in its usual form. */
+/* A replacement revokes the name, and the old key in two encodings: the certificate's and the
+ * canonical one. */
 #define TARGETS_MAX 3
 
 /* ---- the host */

@@ -62,7 +62,8 @@ enum outcome approver_judge_change(const Craton__Approvals *state, const Craton_
 	return is_added && state->n_approvers >= APPROVERS_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
 }
 
-/* Below ROUTINE_RENEWAL_LEVEL, this keeps an approver from gaining places for acts by renewing. */
+/* Deletes the pending acts of `key`. Below ROUTINE_RENEWAL_LEVEL, this keeps an approver from
+ * getting a new quota of pending acts with each new key. */
 static enum err drop_acts_of(struct directory *directory, const Craton__Approvals *state,
                              const ProtobufCBinaryData *key)
 {
@@ -73,8 +74,8 @@ static enum err drop_acts_of(struct directory *directory, const Craton__Approval
 	return err;
 }
 
-/* A vote that the new key has left as an earlier approver's is dropped, or it would count beside
- * the moved one. */
+/* Replaces the key `from` in one act. The new key may have voted for the act while it belonged to
+ * an earlier approver. That vote is discarded, so that the key does not count twice. */
 static enum err move_act(struct directory *directory, const Craton__Act *act,
                          const ProtobufCBinaryData *from, const Craton__CertificateInfo *to)
 {

@@ -115,7 +115,8 @@ enum err act_describe_recording(const struct act_description *description)
 
 /* ---- revoking */
 
-/* A revocation marks the rows that its hash leads to, so a hash that begins alike counts too. */
+/* Returns true if revoking `hash` revokes the key with these `forms`. Rows are found by a prefix of
+ * the hash, so this check compares prefixes too. */
 static bool names_key(const struct directory *directory, const uint8_t *hash,
                       const struct key_forms *forms)
 {
@@ -183,9 +184,10 @@ static enum err check_published_hit(const struct act_description *description, b
 	return err;
 }
 
-/* A revoked node stops. The proposing node makes the event conditional if it revokes the key of a
- * member, which need not be recorded. The successors of a revoked key need no check, because each
- * has signed its own request, and a node signs none. */
+/* Sets *is_hit if the event revokes a node's certificate, which would stop that node. The key may
+ * be recorded, published, or only known to the proposing node, which then sets `is_conditional`. A
+ * revocation also covers a key's successors, but those come from `client renew`, and are never keys
+ * of nodes. */
 static enum err check_node_hit(const struct act_description *description, bool *is_hit)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;

@@ -32,9 +32,10 @@ struct key_standing {
 };
 
 /*
- * Asks the cluster for the standing of `key`. An act that `member_count` members have used is
- * finished; with 0, none is. If the node's release has no approvers, the call succeeds, and `out`
- * is all zeros.
+ * Asks the cluster whether `key` is an approver's, and whether pending acts depend on it. An act
+ * that each node carries out separately is ignored once all `member_count` members have done so. If
+ * `member_count` is 0, no act is ignored. If the node's release has no approvers, the call
+ * succeeds, and `out` is all zeros.
  */
 enum err approver_check_key(struct admin *admin, EVP_PKEY *key, size_t member_count,
                             struct key_standing *out, struct complaint *complaint);

@@ -41,7 +41,8 @@ static void check_sole_tokens(struct checkup *checkup)
 	}
 }
 
-/* The findings count the tokens only beside a witness. */
+/* The findings report a last working token only in a cluster with a witness, so this check reports
+ * it in all others. */
 void checkup_check_redundancy(struct checkup *checkup)
 {
 	const struct cluster_view *view = checkup->view;
@@ -200,8 +201,8 @@ void checkup_check_approvers(struct checkup *checkup)
 		check_votes(checkup, approvals);
 }
 
-/* A lower level is only a warning, because some tokens reach no other, and the operator had to
- * accept it. */
+/* A lower protection level is only a warning, because some tokens cannot achieve a higher one, and
+ * the operator had to accept it. */
 static void check_token_level(struct checkup *checkup, const struct view_member *member)
 {
 	const char *level = view_find_protection(checkup->view, member);
