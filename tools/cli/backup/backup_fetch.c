@@ -271,8 +271,12 @@ enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *c
 bool backup_fetch_leave_member(struct backup_fetch *fetch, enum err err)
 {
 	struct backup_members *members = fetch->members;
+
+	/* A member can announce a size that fits no disk. A later failure to write is this host's.
+	 */
+	bool is_size_refused = err == ERR_TOO_BIG && !fetch->file->size;
 	bool may_be_its_fault = err == ERR_MALFORMED || err == ERR_DAMAGED || err == ERR_REFUSED ||
-	                        err == ERR_BEHIND || err == ERR_TOO_BIG;
+	                        err == ERR_BEHIND || is_size_refused;
 	if (!may_be_its_fault || !fetch->file->is_begun || members->count < 2)
 		return false;
 
