@@ -116,8 +116,8 @@ static void add_health(struct fake_node *node, struct fake_call *call, Craton__R
 	health->state = (char *)(uintptr_t)"serving";
 	health->in_contact = !state.lacks_lease;
 	health->level_known = state.level_known;
-	health->voters = 3;
-	health->voters_connected = state.is_disconnected ? 1 : 3;
+	health->voters = 3 + state.further_voters;
+	health->voters_connected = state.is_disconnected ? 1 : health->voters;
 }
 
 static enum err answer_one(struct peer *peer, const Craton__Request *request)

@@ -36,6 +36,7 @@ uint64_t fake_node_era_heard(struct fake_node *node); /* of the last application
 struct fake_health {
 	uint64_t index;
 	uint32_t level_known;
+	uint32_t further_voters;
 	bool lacks_lease;
 	bool is_disconnected;  /* from the other voters */
 	bool is_first_release; /* 0.1.0 tells only its index */

@@ -232,7 +232,8 @@ enum err admin_learn_members(struct admin *admin, Craton__Reply **out, struct co
 void admin_take_census(struct admin *admin);
 
 /* Keeps the member `name` out of its own revocation or removal. While another member with a token
- * answers, the claims of `name` do not count, and admin_read and admin_mutate do not use it. */
+ * is connected to a majority, the claims of `name` do not count, and admin_read and admin_mutate do
+ * not use it. */
 void admin_avoid_member(struct admin *admin, const char *name);
 
 /* Copies the option `is_hasty` (prefer a quick reply) from another struct admin of the same

@@ -16,9 +16,6 @@ struct census_run {
 	bool has_sent_hello[MEMBERS_MAX];
 	bool was_silent[MEMBERS_MAX]; /* in the last census */
 	short events[MEMBERS_MAX];
-
-	/* True if the members were asked for further members, as far as that was necessary. */
-	bool has_learned;
 };
 
 /* ---- connecting */
@@ -204,7 +201,7 @@ struct claims census_get_claims(const struct admin *admin, struct member_claim l
 {
 	for (size_t i = 0; i < admin->config.member_count; i++)
 		list[i] = admin->standings[i].claim;
-	return (struct claims){ list, admin->config.member_count, admin->can_learn };
+	return (struct claims){ list, admin->config.member_count };
 }
 
 static void note_verdict(struct member_standing *member, enum err err)
@@ -246,12 +243,10 @@ static bool reports_false_revocation(const struct admin *admin, const struct cla
 	       revoked_keys_has_lone_report(admin->tls, admin->config.members[member].name);
 }
 
-static void overrule_false_claims(struct census_run *run)
+static void overrule_false_claims(struct admin *admin)
 {
-	struct admin *admin = run->admin;
 	struct member_claim list[MEMBERS_MAX];
 	struct claims claims = census_get_claims(admin, list);
-	claims.is_complete &= run->has_learned;
 
 	for (size_t i = 0; i < claims.count; i++) {
 		const char *claim = claims_find_false(&claims, i);
@@ -262,6 +257,8 @@ static void overrule_false_claims(struct census_run *run)
 	}
 }
 
+/* A member that is cut off cannot replace the avoided one: a restore may have left it behind. A
+ * member in an election can, because the avoided one may have been the leader. */
 static void leave_out_avoided(struct admin *admin)
 {
 	struct member_standing *avoided = NULL;
@@ -274,7 +271,7 @@ static void leave_out_avoided(struct admin *admin)
 
 		if (member_mark_fits(&admin->avoided, &admin->config.members[i]))
 			avoided = member;
-		else if (!member->claim.is_witness)
+		else if (!member->claim.is_witness && member->standing >= STANDING_ELECTING)
 			has_other = true;
 	}
 	if (!avoided || !has_other)
@@ -316,7 +313,7 @@ static void judge_members(struct census_run *run)
 	struct member_standing *members = admin->standings;
 
 	collect_claims(run);
-	overrule_false_claims(run);
+	overrule_false_claims(admin);
 	for (size_t i = 0; i < run->census.count; i++)
 		if (members[i].err == ERR_OK)
 			note_verdict(&members[i], check_identity(admin, &run->connections[i],
@@ -393,8 +390,8 @@ static void learn_unless_majority(struct census_run *run)
 
 /* ---- the census */
 
-/* The members of the file choose the cluster. Only a tie is left to the saved list, because one of
- * two members could otherwise win it with a false index. */
+/* Returns the cluster to which most members in craton.conf belong. In a tie, the cluster of the
+ * saved member list wins, because a member could otherwise win the tie with a false log index. */
 static struct id choose_cluster(const struct census_run *run)
 {
 	const struct admin *admin = run->admin;
@@ -412,10 +409,9 @@ static struct id choose_cluster(const struct census_run *run)
 	return lead ? winner : admin->saved_id;
 }
 
-enum census_scope { CENSUS_OF_KNOWN, CENSUS_WITH_LEARNING, CENSUS_AFTER_LEARNING };
-
-/* If the census learns further members, it judges none, and the caller takes another. */
-static void run_census(struct admin *admin, enum census_scope scope)
+/* If `learns` is true, this function may append members to admin->config. It then returns without
+ * judging any member, and the caller must run the census again. */
+static void run_census(struct admin *admin, bool learns)
 {
 	struct census_run run = {
 		.admin = admin,
@@ -423,14 +419,13 @@ static void run_census(struct admin *admin, enum census_scope scope)
 		            .asks_all = true,
 		            .begun_ms = clock_ms(),
 		            .deadline = deadline_in(admin->config.connect_ms) },
-		.has_learned = scope != CENSUS_OF_KNOWN,
 	};
 	connect_all(&run);
 	admin->has_census = true;
 	if (id_is_zero(&admin->cluster))
 		admin->cluster = choose_cluster(&run);
 
-	if (scope == CENSUS_WITH_LEARNING && admin->can_learn)
+	if (learns)
 		learn_unless_majority(&run);
 	if (admin->config.member_count == run.census.count)
 		judge_members(&run);
@@ -442,15 +437,25 @@ static void run_census(struct admin *admin, enum census_scope scope)
 void admin_take_census(struct admin *admin)
 {
 	size_t count = admin->config.member_count;
-	run_census(admin, CENSUS_WITH_LEARNING);
+	run_census(admin, admin->can_learn);
 	if (admin->config.member_count > count)
-		run_census(admin, CENSUS_AFTER_LEARNING);
+		run_census(admin, false);
+}
+
+/* One member may overstate the number of voters, so a majority without any one member counts too.
+ */
+static bool has_any_majority(const struct claims *claims)
+{
+	for (size_t left_out = 0; left_out <= claims->count; left_out++)
+		if (claims_have_majority(claims, left_out))
+			return true;
+	return false;
 }
 
 bool census_correct_index(struct admin *admin)
 {
 	struct member_claim list[MEMBERS_MAX];
-	run_census(admin, CENSUS_OF_KNOWN);
+	run_census(admin, false);
 
 	struct claims claims = census_get_claims(admin, list);
 	uint64_t index = claims_find_index(&claims);
@@ -459,7 +464,7 @@ bool census_correct_index(struct admin *admin)
 
 	bool is_impossible = count_standing(admin, STANDING_IN_CONTACT) &&
 	                     claim_is_far_ahead(admin->index, index);
-	bool is_outvoted = index < admin->index && claims_have_majority(&claims, claims.count);
+	bool is_outvoted = index < admin->index && has_any_majority(&claims);
 	if (!is_impossible && !is_outvoted)
 		return false;
 
@@ -482,6 +487,6 @@ enum err census_check_member(struct admin *admin, const struct admin_connection 
                              struct complaint *complaint)
 {
 	if (!admin->has_census && id_is_zero(&admin->cluster) && admin->config.member_count > 1)
-		run_census(admin, CENSUS_OF_KNOWN);
+		run_census(admin, false);
 	return check_identity(admin, connection, complaint);
 }

@@ -85,19 +85,11 @@ static bool has_other_level(const struct member_claim *claim, const struct membe
 	       claim->status->level != rival->status->level;
 }
 
-/* The majority alone cannot refute a later era: the former members of a restored cluster may still
- * be a majority among themselves. But an era's log begins at the era's number, and a member that is
- * in contact with other voters shares its era with them. */
+/* A majority alone cannot refute a later era, because the former members of a restored cluster may
+ * still be a majority among themselves. But the log of a true era begins at the era's number. */
 static bool may_be_restored(const struct claims *claims, size_t member)
 {
-	const struct member_claim *claim = &claims->list[member];
-	for (size_t i = 0; i < claims->count; i++)
-		if (i != member && claims->list[i].era == claim->era)
-			return true;
-
-	if (claim->index < claim->era)
-		return false;
-	return !claims->is_complete || !claim->is_in_contact || claim->voters == 1;
+	return claims->list[member].index >= claims->list[member].era;
 }
 
 const char *claims_find_false(const struct claims *claims, size_t member)

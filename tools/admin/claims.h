@@ -28,9 +28,6 @@ struct member_claim {
 struct claims {
 	const struct member_claim *list;
 	size_t count;
-
-	/* True if the members that craton.conf does not list were asked too. */
-	bool is_complete;
 };
 
 /* Returns the claims in `welcome`, which must be a reply that accepts a Hello. */

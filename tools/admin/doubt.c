@@ -81,6 +81,7 @@ bool doubt_applies_to_refusal(const Craton__Request *request,
 	switch (request->body_case) {
 	case BODY(MEMBER_MEET):
 	case BODY(MEMBER_ADMIT):
+	case BODY(MEMBER_REPLACE):
 	case BODY(SPARE_ADMIT):
 		return false;
 	case BODY(SLOT_PIN):

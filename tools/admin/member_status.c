@@ -84,8 +84,7 @@ static bool drop_false_statuses(const struct admin *admin, const struct member_r
                                 struct member_status *statuses)
 {
 	struct member_claim list[MEMBERS_MAX] = { 0 };
-	struct claims claims = { list, admin->config.member_count,
-		                 admin->can_learn && admin->has_census };
+	struct claims claims = { list, admin->config.member_count };
 	struct id cluster = find_cluster(statuses, claims.count);
 	bool has_dropped = false;
 

@@ -61,7 +61,7 @@ enum err cluster_status_fetch(struct admin *admin, struct cluster_status *out,
 	*out = (struct cluster_status){ .count = admin->config.member_count };
 	member_status_fetch(admin, out->replies);
 
-	/* A census looks for further members that confirm the restore. */
+	/* A census finds out whether the member that reports the restore is revoked. */
 	if (!admin->has_census && has_left_behind(out)) {
 		member_status_release(out->replies, out->count);
 		admin_take_census(admin);

@@ -12,11 +12,6 @@ static uint64_t node_bit(size_t node)
 	return UINT64_C(1) << node;
 }
 
-static bool has_several(uint64_t nodes)
-{
-	return (nodes & (nodes - 1)) != 0;
-}
-
 /* Returns the number of the node `name`. If the table is full, further nodes share its last row. */
 static size_t add_node(struct revocation_reports *reports, const char *name)
 {
@@ -70,26 +65,6 @@ static uint64_t find_reporters(struct revocation_reports *reports, size_t node)
 	return reporters & ~reports->ignored;
 }
 
-/* A single node's report does not count if that node alone also reports another running node, or if
- * a third node reports it as revoked. */
-static bool is_revoked(struct revocation_reports *reports, size_t node)
-{
-	uint64_t reporters = find_reporters(reports, node);
-	if (!reporters)
-		return false;
-	if (has_several(reporters) || reporters == node_bit(node))
-		return true;
-
-	for (size_t i = 0; i < reports->node_count; i++) {
-		uint64_t others = find_reporters(reports, i);
-		if (i != node && others == reporters)
-			return false;
-		if (node_bit(i) == reporters && others & ~node_bit(node))
-			return false;
-	}
-	return true;
-}
-
 /* ---- channels */
 
 void revoked_keys_learn(struct channel *channel, const ProtobufCBinaryData *keys)
@@ -106,9 +81,6 @@ void revoked_keys_learn(struct channel *channel, const ProtobufCBinaryData *keys
 		if (add_report(&tls->reports, node, keys->data + i * SHA256_SIZE))
 			atomic_fetch_add(&tls->revoked_count, 1);
 	pthread_mutex_unlock(&tls->lock);
-
-	/* The check records the reporter's own key, which later reports may name. */
-	revoked_keys_check_peer(channel);
 }
 
 bool revoked_keys_check_peer(struct channel *channel)
@@ -116,8 +88,8 @@ bool revoked_keys_check_peer(struct channel *channel)
 	struct tls *tls = channel->dialled_with;
 	size_t count = tls ? atomic_load(&tls->revoked_count) : 0;
 	struct certificate_summary peer;
-	if (count == channel->revoked_count && !channel->is_peer_revoked)
-		return false;
+	if (count == channel->revoked_count)
+		return channel->is_peer_revoked;
 
 	const X509 *certificate = channel->ssl ? SSL_get0_peer_certificate(channel->ssl) : NULL;
 	if (!tls || !certificate)
@@ -129,7 +101,7 @@ bool revoked_keys_check_peer(struct channel *channel)
 	pthread_mutex_lock(&tls->lock);
 	size_t node = add_node(&tls->reports, channel->peer.name);
 	tls->reports.nodes[node].key = peer.forms;
-	channel->is_peer_revoked = is_revoked(&tls->reports, node);
+	channel->is_peer_revoked = find_reporters(&tls->reports, node) != 0;
 	pthread_mutex_unlock(&tls->lock);
 	return channel->is_peer_revoked;
 }

@@ -2,8 +2,8 @@
  * node. The client learns the keys from the members' replies (Reply.revoked_keys). All channels
  * that were opened with the same struct tls share one list, which lasts as long as that struct.
  *
- * A captured node could report the keys of all healthy nodes. So a node is not believed if it alone
- * reports two running nodes, or if a third node reports its own key. */
+ * One node's report is enough. The list also records which nodes have reported each key, so that
+ * `craton` can ignore the reports of a captured node. */
 #pragma once
 #include "common/wire/transport/channel.h"
 

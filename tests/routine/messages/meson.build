@@ -6,7 +6,7 @@ messages_env = {
 }
 foreach name, command : {
   'false-index': ['false-claims', 'index'],
-  'false-numbers': ['false-claims', 'near-index reply-index audit-index era era-and-index leader level restore'],
+  'false-numbers': ['false-claims', 'near-index reply-index audit-index era leader level restore'],
   'false-members': ['false-claims', 'cluster list revoked-client revoked-node revoked-nodes'],
   'false-replies': ['false-claims', 'backup refusal done'],
   'false-heartbeats': ['false-claims', 'heartbeats'],

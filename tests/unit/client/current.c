@@ -426,6 +426,35 @@ static void refused_pin_goes_to_no_second_member(void)
 	a->refuses = true;
 	CHECK_EQUAL(admin_mutate(&admin, REQUEST_FOR(slot_pin, NULL), NULL, &complaint),
 	            ERR_REFUSED);
+	CHECK_EQUAL(admin_mutate(&admin, REQUEST_FOR(member_replace, NULL), NULL, &complaint),
+	            ERR_REFUSED);
+	CHECK_EQUAL(b->mutations, 0);
+}
+
+static void false_number_of_voters_keeps_no_false_index(void)
+{
+	start_cluster(true);
+	set_health(c, (struct fake_health){ .index = NEW + 100, .further_voters = 96 });
+	admin.index = NEW + 100;
+	CU_ASSERT_STRING_EQUAL(read_slots(), "a");
+}
+
+static void restored_member_needs_no_confirmation_by_its_voters(void)
+{
+	start_cluster(true);
+	fake_node_enter_era(c->fake, NEW);
+	CU_ASSERT_STRING_EQUAL(read_slots(), "c");
+}
+
+static void member_left_behind_does_not_replace_the_avoided_one(void)
+{
+	start_cluster(true);
+	fake_node_enter_era(a->fake, NEW);
+	cut_off(b, OLD);
+	stop_node(c);
+
+	admin_avoid_member(&admin, "a");
+	CHECK_EQUAL(log_out(), ERR_OK);
 	CHECK_EQUAL(b->mutations, 0);
 }
 
@@ -452,4 +481,7 @@ TESTS_WITH("client current", set_up, tear_down,
            SAY(minority_cannot_refute_an_index), SAY(era_above_the_own_index_is_false),
            SAY(avoided_member_is_used_only_if_no_other_answers),
            SAY(refusal_goes_to_one_more_member_of_this_release),
-           SAY(refused_pin_goes_to_no_second_member))
+           SAY(refused_pin_goes_to_no_second_member),
+           SAY(false_number_of_voters_keeps_no_false_index),
+           SAY(restored_member_needs_no_confirmation_by_its_voters),
+           SAY(member_left_behind_does_not_replace_the_avoided_one))

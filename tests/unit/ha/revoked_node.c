@@ -1,6 +1,7 @@
 /* A revoked node that keeps running: the library and `craton` learn of it from another member, and
  * send it no request. The clock stands still, so the census waits for both members. */
 #include "tools/admin/admin.h"
+#include "common/wire/transport/revoked_keys.h"
 #include "ha/membership.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
@@ -207,6 +208,41 @@ static void craton_sends_no_request_to_a_revoked_node(void)
 	close_cluster(&admin);
 }
 
-TESTS("ha: revoked node", SAY(new_library_sends_no_request_to_a_revoked_node),
+static struct channel *connect_node(const struct admin *admin, const struct tls_node *node)
+{
+	struct address address = { .host = "127.0.0.1", .port = node->port };
+	struct channel *channel = NULL;
+	CU_ASSERT_EQUAL_FATAL(channel_connect(&address, admin->tls, NULL, DEADLINE_NEVER, &channel),
+	                      ERR_OK);
+	return channel;
+}
+
+static void one_survivor_can_report_two_running_nodes(void)
+{
+	static struct tls_node second;
+	struct certificate_summary certificate;
+	struct admin admin;
+	open_cluster(&admin);
+	start_node(&second, 'c');
+	CU_ASSERT_TRUE_FATAL(certificate_summarise_own(second.tls, &certificate));
+
+	struct channel *survivor = connect_node(&admin, &other);
+	revoked_keys_learn(survivor,
+	                   &(ProtobufCBinaryData){ SHA256_SIZE, revoked_certificate.key });
+	revoked_keys_learn(survivor, &(ProtobufCBinaryData){ SHA256_SIZE, certificate.key });
+	channel_close(survivor);
+
+	for (int i = 0; i < 2; i++) {
+		struct channel *channel = connect_node(&admin, i ? &second : &revoked);
+		CU_ASSERT_TRUE(revoked_keys_check_peer(channel));
+		channel_close(channel);
+	}
+
+	stop_node(&second);
+	close_cluster(&admin);
+}
+
+TESTS("ha: revoked node", SAY(one_survivor_can_report_two_running_nodes),
+      SAY(new_library_sends_no_request_to_a_revoked_node),
       SAY(running_library_leaves_its_connections_to_a_revoked_node),
       SAY(craton_sends_no_request_to_a_revoked_node))

@@ -21,10 +21,10 @@ static void add_exam(struct doctor *doctor, const struct client_member *member, 
 
 /* A member with a false claim counts as if it had not greeted. */
 static void overrule_members(struct doctor *doctor, struct census_vote *votes,
-                             const struct id *cluster, bool is_complete)
+                             const struct id *cluster)
 {
 	struct member_claim list[EXAMS_MAX] = { 0 };
-	const struct claims claims = { list, doctor->exam_count, is_complete };
+	const struct claims claims = { list, doctor->exam_count };
 	for (size_t i = 0; i < claims.count; i++)
 		if (doctor->exams[i].greeting && id_equal(&votes[i].cluster, cluster))
 			list[i] = claim_read_welcome(doctor->exams[i].greeting);
@@ -50,7 +50,7 @@ static void overrule_members(struct doctor *doctor, struct census_vote *votes,
 
 /* The members in craton.conf elect the cluster, as in the library. A member is no outsider if it
  * has not greeted, or its cluster has no id yet. */
-static void mark_outsiders(struct doctor *doctor, bool is_complete)
+static void mark_outsiders(struct doctor *doctor)
 {
 	struct member_exam *exams = doctor->exams;
 	struct census_vote votes[EXAMS_MAX] = { 0 };
@@ -59,7 +59,7 @@ static void mark_outsiders(struct doctor *doctor, bool is_complete)
 		if (exams[i].greeting)
 			votes[i] = census_read_vote(exams[i].greeting);
 	struct id cluster = census_find_winner(votes, doctor->config.member_count);
-	overrule_members(doctor, votes, &cluster, is_complete);
+	overrule_members(doctor, votes, &cluster);
 
 	for (size_t i = 0; i < doctor->exam_count; i++) {
 		exams[i].is_foreign = !id_is_zero(&votes[i].cluster) &&
@@ -116,12 +116,12 @@ static void examine_members(struct doctor *doctor)
 	for (size_t i = 0; i < named; i++)
 		add_exam(doctor, &doctor->config.members[i], false);
 	admin_run_parallel(exam_run, doctor->exams, named, sizeof *doctor->exams);
-	mark_outsiders(doctor, false);
+	mark_outsiders(doctor);
 	doctor->members = find_newest_list(doctor);
 	add_learned_exams(doctor);
 	admin_run_parallel(exam_run, doctor->exams + named, doctor->exam_count - named,
 	                   sizeof *doctor->exams);
-	mark_outsiders(doctor, doctor->tls && doctor->config.learns_members);
+	mark_outsiders(doctor);
 }
 
 struct doctor *doctor_examine(const char *conf, const struct secret *pin)
