@@ -83,7 +83,10 @@ static enum err send_revocation(struct admin *admin, const struct identity *iden
 		admin->member = (size_t)(node - admin->config.members);
 
 	enum err err = records_revoke(admin, target, complaint);
-	admin_avoid_member(admin, identity->name);
+
+	/* The caller checks the result, through another member if one is in contact. */
+	if (node == &admin->config.members[admin->member])
+		admin->member = (admin->member + 1) % admin->config.member_count;
 	return err;
 }
 
