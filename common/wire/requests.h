@@ -114,7 +114,8 @@
 	X(INVENTORY, answer_inventory, NEEDS_ADMIN | SERVES_AUDITOR, NOT_AUDITED) \
 	X(OFFER_LIST, answer_offer_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED)                    \
 	X(KEY_ATTACH, answer_key_attach, CHANGES_SLOTS | CATCHES_UP, audit_key_attach,             \
-	  SLOT_IN(key_attach), .level = RESIDENT_LEVEL, .action = "key.attach")                    \
+	  SLOT_IN(key_attach), .level = RESIDENT_LEVEL, .action = "key.attach", \
+	  .awaits_token = true) \
 	X(KEY_DETACH, answer_key_detach, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP,                 \
 	  audit_key_detach, SLOT_IN(key_detach), .level = RESIDENT_LEVEL, .action = "key.detach")  \
 	/* Requests of administrators about the cluster, its members and its spare tokens. */ \
@@ -136,12 +137,14 @@
 	  audit_member_move) \
 	X(MEMBER_REMOVE, answer_member_remove, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_remove) \
 	X(MEMBER_REPLACE, answer_member_replace, NEEDS_ADMIN | NEEDS_SERVING, \
-	  audit_member_replace) \
+	  audit_member_replace, .tries_secret = true) \
 	X(MEMBER_PROBE, answer_member_probe, NEEDS_ADMIN | NEEDS_SERVING, NOT_AUDITED) \
-	X(MEMBER_MEET, answer_member_meet, NEEDS_ADMIN | NEEDS_SERVING, audit_member_meet) \
+	X(MEMBER_MEET, answer_member_meet, NEEDS_ADMIN | NEEDS_SERVING, audit_member_meet, \
+	  .tries_secret = true) \
 	X(MEMBER_ADMIT, answer_member_admit, NEEDS_ADMIN | NEEDS_SERVING | NEEDS_REQUEST, \
-	  audit_member_admit) \
-	X(SPARE_ADMIT, answer_spare_admit, NEEDS_ADMIN | NEEDS_SERVING, audit_spare_admit) \
+	  audit_member_admit, .tries_secret = true, .awaits_token = true) \
+	X(SPARE_ADMIT, answer_spare_admit, NEEDS_ADMIN | NEEDS_SERVING, audit_spare_admit, \
+	  .tries_secret = true, .awaits_token = true) \
 	X(SPARE_SET, answer_spare_set, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_spare_set) \
 	/* Requests of administrators about changes that need several approvals. */ \
 	X(APPROVAL_LIST, answer_approval_list, NEEDS_ADMIN | CATCHES_UP, NOT_AUDITED) \
@@ -384,6 +387,14 @@ struct request_type {
 	struct {
 		uint8_t items, count;
 	} templates_at[2];
+
+	/* True if the node tries a join code or a token's PIN. `craton` does not send such a
+	 * request to a second member after a refusal, because that would spend another try. */
+	bool tries_secret;
+
+	/* True if an administrator's request needs one particular member's token, which may be
+	 * slow. `craton` then waits far beyond the request's timeout while heartbeats arrive. */
+	bool awaits_token;
 };
 
 /* The size of `request_types`. It must be greater than every field number in Request.body. */

@@ -94,13 +94,11 @@ static enum err complain_of_silence(const struct client_member *member, enum err
 	                err_name(err), hint);
 }
 
-/* Enrolling and attaching need one member's token, which may be slow. */
+/* Returns the time at which a member's heartbeats stop extending the wait for its reply. */
 static deadline_ms limit_heartbeats(const struct admin_connection *connection,
                                     const Craton__Request *request)
 {
-	Craton__Request__BodyCase body = request->body_case;
-	bool is_patient = connection->is_patient || body == BODY(MEMBER_ADMIT) ||
-	                  body == BODY(SPARE_ADMIT) || body == BODY(KEY_ATTACH);
+	bool is_patient = connection->is_patient || request_type(request)->awaits_token;
 	int64_t overtime_ms = is_patient ? PATIENT_OVERTIME_MS : OVERTIME_MS;
 	return deadline_in(request->timeout_ms + overtime_ms);
 }

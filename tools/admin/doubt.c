@@ -75,22 +75,16 @@ static bool is_own_key(const Craton__CertificateInfo *target, const struct clien
 bool doubt_applies_to_refusal(const Craton__Request *request,
                               const struct admin_connection *connection)
 {
-	if (connection->codes.waiting_act)
+	if (connection->codes.waiting_act || request_type(request)->tries_secret)
 		return false;
 
-	switch (request->body_case) {
-	case BODY(MEMBER_MEET):
-	case BODY(MEMBER_ADMIT):
-	case BODY(MEMBER_REPLACE):
-	case BODY(SPARE_ADMIT):
-		return false;
-	case BODY(SLOT_PIN):
+	/* A wrong PIN of a slot comes as a PKCS#11 code, without a fault. */
+	Craton__Request__BodyCase body = request->body_case;
+	if (body == BODY(SLOT_PIN))
 		return connection->codes.fault != CRATON__FAULT__FAULT_NONE;
-	case BODY(CERTIFICATE_REVOKE):
-		return !is_own_key(request->certificate_revoke, connection->member);
-	default:
-		return true;
-	}
+
+	return body != BODY(CERTIFICATE_REVOKE) ||
+	       !is_own_key(request->certificate_revoke, connection->member);
 }
 
 bool doubt_can_be_settled_by(const struct member_standing *member)
