@@ -2,7 +2,6 @@
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/base/text/format.h"
-#include "store/ended_logins.h"
 #include "store/event.h"
 #include "store/level.h"
 #include "store/parts.h"
@@ -532,8 +531,6 @@ static enum err apply_certificates_revoked(struct directory *directory, const Cr
 		enum member_mark mark = get_key(target) ? MEMBER_MARK_KEY_REVOKED
 		                                        : MEMBER_MARK_REVOKED;
 		err = revoke_target(directory, target, event);
-		if (err == ERR_OK)
-			err = ended_logins_note_revocation(directory, target, record->index);
 		if (err == ERR_OK && get_node_name(target))
 			err = table_member_mark(directory, get_node_name(target), mark,
 			                        record->index);
@@ -559,8 +556,6 @@ static enum err forget_entry(struct directory *directory, const Craton__Certific
 {
 	enum err err = table_setting_remove(directory,
 	                                    name_entry(get_key(entry), entry->identity).text);
-	if (err == ERR_OK)
-		err = ended_logins_forget_revocation(directory, entry);
 	directory->certificates--;
 	return err == ERR_OK && !get_key(entry) && get_node_name(entry)
 	               ? table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED,

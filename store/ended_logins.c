@@ -23,7 +23,7 @@ uint64_t login_compute_mark(const char *entry)
 
 /* ---- reading */
 
-/* An empty record ends no login. A client's record has the form of a slot's without pairs. */
+/* An empty record ends no login. */
 static uint64_t find_index_min(const struct buf *record, uint64_t mark)
 {
 	size_t count = record->size / sizeof(uint64_t);
@@ -41,21 +41,6 @@ static uint64_t find_index_min(const struct buf *record, uint64_t mark)
 	return of_others;
 }
 
-static enum err raise_index_min(struct directory *directory, const char *setting, uint64_t mark,
-                                uint64_t *index_min)
-{
-	struct buf record;
-	buf_init(&record, SETTING_SIZE_MAX);
-	enum err err = directory_setting(directory, setting, &record);
-
-	uint64_t index = find_index_min(&record, mark);
-	if (index > *index_min)
-		*index_min = index;
-
-	buf_finish(&record);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
 enum err ended_logins_read(struct directory *directory, uint32_t slot, uint64_t mark,
                            uint64_t *index_min)
 {
@@ -63,13 +48,14 @@ enum err ended_logins_read(struct directory *directory, uint32_t slot, uint64_t 
 	if (mark == LOGIN_MARK_OWN)
 		return ERR_OK;
 
-	struct setting_name of_slot = setting_name_member(SETTING_SLOT_LOGINS, slot);
-	enum err err = raise_index_min(directory, of_slot.text, mark, index_min);
-	if (err != ERR_OK)
-		return err;
+	struct setting_name name = setting_name_member(SETTING_SLOT_LOGINS, slot);
+	struct buf record;
+	buf_init(&record, SETTING_SIZE_MAX);
+	enum err err = directory_setting(directory, name.text, &record);
 
-	struct setting_name of_client = setting_name_member(SETTING_CLIENT_LOGINS, mark);
-	return raise_index_min(directory, of_client.text, mark, index_min);
+	*index_min = find_index_min(&record, mark);
+	buf_finish(&record);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 bool ended_logins_may_follow(struct directory *directory, uint64_t index)
@@ -137,34 +123,4 @@ enum err ended_logins_forget_slot(struct directory *directory, uint32_t slot)
 	if (directory->level < ACCESS_LOSS_LEVEL)
 		return ERR_OK;
 	return table_setting_remove(directory, setting_name_member(SETTING_SLOT_LOGINS, slot).text);
-}
-
-/* ---- revoked names */
-
-static bool has_client_record(const struct directory *directory,
-                              const Craton__CertificateInfo *entry)
-{
-	return directory->level >= ACCESS_LOSS_LEVEL && !entry->key.len &&
-	       is_client(entry->identity);
-}
-
-static struct setting_name name_client_record(const Craton__CertificateInfo *entry)
-{
-	return setting_name_member(SETTING_CLIENT_LOGINS, login_compute_mark(entry->identity));
-}
-
-enum err ended_logins_note_revocation(struct directory *directory,
-                                      const Craton__CertificateInfo *target, uint64_t index)
-{
-	if (!has_client_record(directory, target))
-		return ERR_OK;
-	return table_setting_write_numbers(directory, name_client_record(target).text, &index, 1);
-}
-
-enum err ended_logins_forget_revocation(struct directory *directory,
-                                        const Craton__CertificateInfo *entry)
-{
-	if (!has_client_record(directory, entry))
-		return ERR_OK;
-	return table_setting_remove(directory, name_client_record(entry).text);
 }

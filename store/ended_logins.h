@@ -3,8 +3,7 @@
  * A login ticket has the mark of the name to which it was issued, and the log index at which that
  * name had access (node/request/ticket.h). The directory knows for each mark the lowest index that
  * still counts. A slot stores that index for the names on its access list, and a single index for
- * all other names, so its record never outgrows the list. A revoked client has one more record,
- * which holds for all slots and lasts as long as the revocation's entry. */
+ * all other names, so its record never outgrows the list. */
 #pragma once
 #include "store/slot_access.h"
 
@@ -36,11 +35,3 @@ enum err ended_logins_note_list(struct directory *directory, uint32_t slot,
 
 /* Removes the record of a removed slot. Undeleting the slot ends all its logins. */
 enum err ended_logins_forget_slot(struct directory *directory, uint32_t slot);
-
-/* Ends a client's logins in all slots, if the revoked `target` is its name and not a key. */
-enum err ended_logins_note_revocation(struct directory *directory,
-                                      const Craton__CertificateInfo *target, uint64_t index);
-
-/* Undoes ended_logins_note_revocation for an `entry` that leaves the list of certificates. */
-enum err ended_logins_forget_revocation(struct directory *directory,
-                                        const Craton__CertificateInfo *entry);

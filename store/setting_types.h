@@ -70,10 +70,6 @@
  * the list. */
 #define SETTING_SLOT_LOGINS "slot-logins."
 
-/* The u64 log index at which a client's name was last revoked. The key is the name's mark in
- * decimal (store/ended_logins.h). */
-#define SETTING_CLIENT_LOGINS "client-logins."
-
 /* Each node tests its token with a fixed set of PKCS#11 calls, and different tokens may give
  * different results. The value is a Meanings message with the results that the cluster has agreed
  * to give. This setting and SETTING_ANSWERS can exist before the cluster reaches the format version

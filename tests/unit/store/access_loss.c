@@ -121,7 +121,6 @@ static void closed_gate_ends_all_logins_and_writes_no_record(void)
 	uint64_t logins = world_slot_record(&cluster, SLOT).user_logins;
 	CHECK_EQUAL(edit_list(LIST("client:c"), NONE), OUTCOME_MALFORMED);
 	CHECK_EQUAL(set_list(LIST("client:a")), OUTCOME_DONE);
-	CHECK_EQUAL(cluster_revoke(ALICE, ((struct holder){ "client:b", 0 })), OUTCOME_DONE);
 
 	CHECK_EQUAL(world_slot_record(&cluster, SLOT).user_logins, logins + 1);
 	CHECK_EQUAL(read_index_min(login_compute_mark("client:b")), 0);
@@ -134,17 +133,6 @@ static void unnamed_users_logins_end_only_with_a_users_access(void)
 	CHECK_EQUAL(read_index_min(LOGIN_MARK_ANY_USER), 0);
 	CHECK_EQUAL(edit_list(NONE, LIST("user:b")), OUTCOME_DONE);
 	CHECK_EQUAL(read_index_min(LOGIN_MARK_ANY_USER), cluster.index);
-}
-
-static void revoked_name_loses_its_logins_in_an_open_slot(void)
-{
-	begin_at_level("5", NONE);
-	CHECK_EQUAL(cluster_revoke(ALICE, ((struct holder){ "client:b", 9 })), OUTCOME_DONE);
-	CHECK_EQUAL(cluster_revoke(ALICE, ((struct holder){ "client:a", 0 })), OUTCOME_DONE);
-
-	world_reopen(&cluster);
-	CHECK_EQUAL(read_index_min(login_compute_mark("client:a")), cluster.index);
-	CHECK_EQUAL(read_index_min(login_compute_mark("client:b")), 0);
 }
 
 static void record_is_removed_with_its_slot(void)
@@ -165,4 +153,4 @@ TESTS_WITH("store: access_loss", NULL, cluster_end, SAY(act_names_each_gain_and_
            SAY(removing_the_limit_of_a_nodes_own_user_needs_votes),
            SAY(invalid_edit_changes_nothing), SAY(closed_gate_ends_all_logins_and_writes_no_record),
            SAY(unnamed_users_logins_end_only_with_a_users_access),
-           SAY(revoked_name_loses_its_logins_in_an_open_slot), SAY(record_is_removed_with_its_slot))
+           SAY(record_is_removed_with_its_slot))
