@@ -9,6 +9,9 @@ enum err admin_open(const char *file, enum identity_kind other_role, struct admi
 	*admin = (struct admin){ 0 };
 	enum err err = client_config_load(file, &admin->config, complaint);
 	if (err == ERR_OK && admin->config.certificate_file) {
+		admin->authority_stamp = file_stamp_take(admin->config.authority_file);
+		admin->certificate_stamp = file_stamp_take(admin->config.certificate_file);
+
 		struct identity expected = { .kind = IDENTITY_ADMIN };
 		err = tls_create(admin->config.authority_file, admin->config.certificate_file,
 		                 admin->config.key_file, &expected, &admin->tls, complaint);
@@ -35,6 +38,29 @@ void admin_close(struct admin *admin)
 	tls_destroy(admin->tls);
 	client_config_release(&admin->config);
 	*admin = (struct admin){ 0 };
+}
+
+bool admin_reload_tls(struct admin *admin)
+{
+	const struct client_config *config = &admin->config;
+	if (!admin->tls)
+		return false;
+
+	struct file_stamp authority = file_stamp_take(config->authority_file);
+	struct file_stamp certificate = file_stamp_take(config->certificate_file);
+	if (file_stamp_equal(&authority, &admin->authority_stamp) &&
+	    file_stamp_equal(&certificate, &admin->certificate_stamp))
+		return false;
+
+	struct complaint ignored = { "" };
+	enum err err = tls_reload(admin->tls, config->authority_file, config->certificate_file,
+	                          config->key_file, NULL, &ignored);
+	if (err != ERR_OK)
+		return false;
+
+	admin->authority_stamp = authority;
+	admin->certificate_stamp = certificate;
+	return true;
 }
 
 const struct client_member *admin_member(const struct admin *admin, const char *name,

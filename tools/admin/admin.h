@@ -17,6 +17,7 @@
  *
  * Only one thread at a time may use a struct admin. */
 #pragma once
+#include "common/base/file_stamp.h"
 #include "common/base/secret.h"
 #include "tools/admin/claims.h"
 #include "tools/admin/request.h"
@@ -106,6 +107,10 @@ struct admin {
 
 	/* The command's TLS credentials. It may be NULL if every member is on a Unix socket. */
 	struct tls *tls;
+
+	/* The stamps of the authority's file and of the certificate's, from before they were read.
+	 */
+	struct file_stamp authority_stamp, certificate_stamp;
 
 	/* ---- options, which the command sets */
 
@@ -206,6 +211,11 @@ enum err admin_open(const char *file, enum identity_kind other_role, struct admi
                     struct complaint *complaint);
 
 void admin_close(struct admin *admin);
+
+/* Loads the TLS files again if they have changed, for a command that outlives its certificate.
+ * Returns true if it has loaded them; the caller should then replace its open connections. Files
+ * that cannot be used yet are tried again by the next call. */
+bool admin_reload_tls(struct admin *admin);
 
 /* Returns the member called `name`. If there is none, returns NULL, and `complaint` lists the names
  * of all members. */

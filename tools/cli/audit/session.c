@@ -42,6 +42,9 @@ static enum err run_passes(struct audit_reader *reader, bool follows, int output
 			members = reader->members;
 		if (pause_unless_closed(output_fd, complaint) != ERR_OK)
 			return ERR_CONFIG;
+
+		if (admin_reload_tls(reader->admin))
+			admin_disconnect(&reader->connection);
 	}
 }
 

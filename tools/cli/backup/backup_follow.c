@@ -136,6 +136,10 @@ static enum err watch_cluster(struct follower *follower, struct complaint *compl
 		if (err == ERR_OK)
 			err = act_on_status(follower, reply->status, complaint);
 		reply_free(reply);
+
+		/* A connection with the earlier certificate would hold up a change of authority. */
+		if (admin_reload_tls(&follower->admin))
+			break;
 	}
 	admin_disconnect(&connection);
 	return err;
