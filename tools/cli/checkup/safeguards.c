@@ -140,8 +140,8 @@ void checkup_check_slots(struct checkup *checkup)
 
 		char remedy[200];
 		snprintf(remedy, sizeof remedy,
-		         "run `craton slot access %u --allow client:NAME`, with one --allow for "
-		         "each of its clients in `craton client list`",
+		         "run `craton slot access %u --allow client:NAME,client:OTHER`, naming all "
+		         "its clients; `craton client list` shows them",
 		         slot->slot);
 		checkup_add_line(checkup, CHECKUP_ERROR, remedy,
 		                 "slot %u (%s) is open to every client, with all rights",
