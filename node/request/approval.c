@@ -80,10 +80,9 @@ static void explain_same_act(struct context *context, const Craton__Act *own,
 	bool has_same_name = strcmp(own->asker->identity, other->asker->identity) == 0;
 	context_fail(context, CRATON__FAULT__FAULT_REFUSED,
 	             "act %u waits for approval: the same change %s as act %u, but that serves "
-	             "only %s%s, who asked for it. "
-	             "Let that administrator repeat the command, and run `craton approve %u "
-	             "--withdraw`; "
-	             "or have approvers run `craton approve %u`, then repeat this command",
+	             "only %s%s, who asked for it. Let that administrator repeat the command, and "
+	             "run `craton approve %u --withdraw`; or have approvers run `craton approve "
+	             "%u`, then repeat this command",
 	             own->id, other->is_approved ? "is approved" : "is collecting votes", other->id,
 	             has_same_name ? "another key of " : "", other->asker->identity, own->id,
 	             own->id);

@@ -155,9 +155,9 @@ static void show_fingerprint(struct join *join)
 		        text);
 	snprintf(text, sizeof text,
 	         "waiting for a call of the cluster. On the administrator's machine: craton member "
-	         "add %s --address "
-	         "HOST:PORT, where HOST:PORT is where the other nodes reach [raft] listen = %s. "
-	         "For a dead member of that name, use `member replace` in place of `member add`",
+	         "add %s --address HOST:PORT, where HOST:PORT is where the other nodes reach "
+	         "[raft] listen = %s. For a dead member of that name, use `member replace` in "
+	         "place of `member add`",
 	         join->config->name, join->config->raft_listen_text);
 	detach_show_wait(join->link, text);
 }
@@ -249,8 +249,7 @@ static int run_child(void *context, struct detach_link *link)
 	else if (err == ERR_OK && config->has_joined)
 		fprintf(stderr,
 		        "%s was enrolled before, and needs no code. If `craton member add %s` or "
-		        "`member replace` has "
-		        "not finished, repeat it.\n",
+		        "`member replace` has not finished, repeat it.\n",
 		        config->name, config->name);
 	if (err == ERR_OK && !takeover_redirect_output(config))
 		err = complain(&join->complaint, ERR_IO,

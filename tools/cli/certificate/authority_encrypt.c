@@ -111,8 +111,7 @@ static enum err save_keys(const struct authority_encryption *job, struct complai
 	}
 
 	printf("Earlier copies of the folder are unchanged. The timer that runs `craton "
-	       "certificate "
-	       "renew --due` needs the new passphrase in its --passphrase-file.\n");
+	       "certificate renew --due` needs the new passphrase in its --passphrase-file.\n");
 	return ERR_OK;
 }
 

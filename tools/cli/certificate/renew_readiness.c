@@ -170,8 +170,7 @@ static bool check_admin(const struct renew_job *job)
 
 	fprintf(stderr,
 	        "craton: warning: this command will not renew its own certificate %s; keep that "
-	        "and "
-	        "its key as two files in %s\n",
+	        "and its key as two files in %s\n",
 	        admin->config.certificate_file, job->view.folder.folder);
 	return true;
 }

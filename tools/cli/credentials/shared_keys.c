@@ -23,8 +23,7 @@ static bool warn_of_key(const Craton__CertificateListReply *list,
 
 		fprintf(stderr,
 		        "craton: warning: %s has the same key as %s, so it is shut out too, until "
-		        "it "
-		        "gets a certificate for a new key\n",
+		        "it gets a certificate for a new key\n",
 		        entry->identity, revoked->identity);
 		has_warned = true;
 	}

@@ -94,8 +94,8 @@ static void warn_of_host(const struct replace_job *job, const Craton__MemberRepl
 	if (trial->has_old_key)
 		fprintf(stderr,
 		        "craton: warning: the new host has the TLS key of the old %s, so that key "
-		        "is "
-		        "not revoked. If the old disk may be in other hands, join with a new key\n",
+		        "is not revoked. If the old disk may be in other hands, join with a new "
+		        "key\n",
 		        job->name);
 
 	if (job->old->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
@@ -103,8 +103,7 @@ static void warn_of_host(const struct replace_job *job, const Craton__MemberRepl
 	if (job->old->is_witness && !trial->host->is_witness)
 		fprintf(stderr,
 		        "craton: warning: %s was a witness, but the new host has a token, which "
-		        "will "
-		        "hold the domain keys\n",
+		        "will hold the domain keys\n",
 		        job->name);
 	if (!job->old->is_witness && trial->host->is_witness)
 		fprintf(stderr, "craton: warning: %s had a token, but the new host is a witness\n",

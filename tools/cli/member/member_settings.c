@@ -101,8 +101,7 @@ void member_settings_add(struct member_task *task, const char *name)
 	else
 		fprintf(stderr,
 		        "craton: warning: %s has named no address for applications ([listen] "
-		        "advertise), "
-		        "so %s does not list it\n",
+		        "advertise), so %s does not list it\n",
 		        name, task->admin->config.file);
 }
 
