@@ -481,6 +481,24 @@ static void an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent(void)
 	remove_tree(many);
 }
 
+static void take_damaged_backup(struct node *node)
+{
+	node->is_taken = true;
+	take_backup(node);
+	node->data[node->size / 2] ^= 1;
+}
+
+static void second_member_replaces_a_damaged_backup(void)
+{
+	reset();
+	take_damaged_backup(&nodes[0]);
+
+	CU_ASSERT_EQUAL(RUN("save", file_name(), "--force"), COMMAND_OK);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "an attempt through a has failed"));
+	CU_ASSERT_TRUE(is_whole(file_name()));
+	unlink(file_name());
+}
+
 static void damaged_backup_gets_no_name_and_displaces_no_other(void)
 {
 	char many[160], name[BACKUP_NAME_SIZE], path[300];
@@ -491,9 +509,8 @@ static void damaged_backup_gets_no_name_and_displaces_no_other(void)
 	reset();
 	CU_ASSERT_EQUAL(RUN("save", path), COMMAND_OK);
 	reset();
-	nodes[0].is_taken = true;
-	take_backup(&nodes[0]);
-	nodes[0].data[nodes[0].size / 2] ^= 1;
+	take_damaged_backup(&nodes[0]);
+	take_damaged_backup(&nodes[1]);
 	CU_ASSERT_EQUAL(RUN("save", "--folder", many, "--keep", "1"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(RUN("save", path, "--force"), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(count(many, ".backup"), 1);
@@ -505,7 +522,7 @@ static void damaged_backup_gets_no_name_and_displaces_no_other(void)
 static void backup_with_an_object_but_not_its_slot_is_refused(void)
 {
 	reset();
-	nodes[0].stray_slot = 8;
+	nodes[0].stray_slot = nodes[1].stray_slot = 8;
 	unlink(file_name());
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_FAILED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "but not the slot itself"));
@@ -665,6 +682,7 @@ TESTS_WITH("cli backup", start_nodes, stop_nodes, SAY(a_backup_is_saved_checked_
            SAY(a_folder_keeps_the_newest_backups_and_every_other_file),
            SAY(a_new_backup_stays_after_the_clock_was_set_back),
            SAY(an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent),
+           SAY(second_member_replaces_a_damaged_backup),
            SAY(damaged_backup_gets_no_name_and_displaces_no_other),
            SAY(backup_with_an_object_but_not_its_slot_is_refused),
            SAY(backup_without_a_majority_warns_and_does_not_count_as_recent),
