@@ -44,10 +44,9 @@ uint64_t host_mark_machine(void)
 uint64_t host_mark_installation(const char *certificate_file)
 {
 	struct path folder = path_parent(certificate_file);
-	char *resolved = realpath(folder.text, NULL);
-	const char *name = resolved ? resolved : folder.text;
 
-	uint64_t mark = hash_with_host(name, strlen(name));
-	free(resolved);
-	return mark;
+	/* The library must not free memory that libc has allocated (pkcs11/allocator.c). */
+	char resolved[PATH_MAX];
+	const char *name = realpath(folder.text, resolved) ? resolved : folder.text;
+	return hash_with_host(name, strlen(name));
 }
