@@ -1,7 +1,9 @@
 #include "common/base/host_mark.h"
 #include "common/base/file.h"
-#include "common/base/path.h"
-#include <stdlib.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -40,13 +42,30 @@ uint64_t host_mark_machine(void)
 	return mark;
 }
 
+/* Stores the real path of `folder`, without a NUL, and returns its size or -1. The library must not
+ * import realpath, which can allocate for its caller (pkcs11/allocator.c). */
+static ssize_t resolve_folder(const char *folder, char out[PATH_MAX])
+{
+	int fd = open(folder, O_PATH | O_CLOEXEC);
+	if (fd < 0)
+		return -1;
+
+	char link[32];
+	snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+	ssize_t size = readlink(link, out, PATH_MAX);
+	close(fd);
+	return size;
+}
+
 /* Only the folder is resolved, because the file may be a link that changes with each renewal. */
 uint64_t host_mark_installation(const char *certificate_file)
 {
-	struct path folder = path_parent(certificate_file);
+	char copy[PATH_MAX], resolved[PATH_MAX];
+	snprintf(copy, sizeof copy, "%s", certificate_file);
+	const char *folder = dirname(copy);
 
-	/* The library must not free memory that libc has allocated (pkcs11/allocator.c). */
-	char resolved[PATH_MAX];
-	const char *name = realpath(folder.text, resolved) ? resolved : folder.text;
-	return hash_with_host(name, strlen(name));
+	ssize_t size = resolve_folder(folder, resolved);
+	if (size < 0)
+		return hash_with_host(folder, strlen(folder));
+	return hash_with_host(resolved, (size_t)size);
 }
