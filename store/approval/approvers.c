@@ -80,15 +80,15 @@ static enum err move_act(struct directory *directory, const Craton__Act *act,
                          const ProtobufCBinaryData *from, const Craton__CertificateInfo *to)
 {
 	ProtobufCBinaryData votes[APPROVERS_MAX];
-	Craton__CertificateInfo asker = *act->asker;
+	Craton__CertificateInfo requester = *act->asker;
 	Craton__Act moved = *act;
-	moved.asker = &asker;
+	moved.asker = &requester;
 	moved.votes = votes;
 	moved.n_votes = 0;
 
-	if (approval_key_equal(&asker.key, from)) {
-		asker.key = to->key;
-		asker.forms = to->forms;
+	if (approval_key_equal(&requester.key, from)) {
+		requester.key = to->key;
+		requester.forms = to->forms;
 	}
 
 	for (size_t i = 0; i < act->n_votes && i < APPROVERS_MAX; i++) {
@@ -108,8 +108,9 @@ static enum err move_acts(struct directory *directory, const Craton__Approvals *
 {
 	size_t count = 0;
 	for (size_t i = 0; i < state->n_acts; i++) {
-		const ProtobufCBinaryData *asker = &state->acts[i]->asker->key;
-		count += approval_key_equal(asker, from) || approval_key_equal(asker, &to->key);
+		const ProtobufCBinaryData *requester = &state->acts[i]->asker->key;
+		count += approval_key_equal(requester, from) ||
+		         approval_key_equal(requester, &to->key);
 	}
 	if (count > ACTS_OF_ASKER_MAX) {
 		record->outcome = OUTCOME_TOO_MANY_ACTS;

@@ -147,7 +147,7 @@ static void authority_key_is_found_by_command_note_or_timer(void)
 	CHECK_LINES("authority_key!");
 
 	prepare_cluster(NODES);
-	upkeep[1].noted_key = TEXT("/root/craton-authority/authority.key");
+	upkeep[1].noted_key = TEXT("/srv/craton-authority/authority.key");
 	CHECK_LINES("authority_key!");
 }
 

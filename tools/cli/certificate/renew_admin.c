@@ -13,7 +13,9 @@ struct admin_job {
 	struct renew_job *job;
 	const struct client_config *config;
 	const struct identity *identity;
-	struct key_standing standing; /* of the present key */
+
+	/* The present key's part in approvals, as the cluster has reported it. */
+	struct key_standing standing;
 	char next_file[PATH_MAX];
 	EVP_PKEY *key;
 	pki_certificates *chain;
