@@ -45,6 +45,10 @@ class Tally(unittest.TestCase):
         status, lines = run_tally([("FAIL", "cases: 3 passed, 0 failed, 0 skipped\n")])
         self.assertEqual((status, lines[-1]), (1, "3 passed, 1 failed"))
 
+    def test_repeated_lines_do_not_hide_the_failure(self):
+        _, lines = run_tally([("FAIL", "rv is 177, expected 224\n" + "noise\n" * 100)])
+        self.assertEqual(lines[2:4], ["    rv is 177, expected 224", "    noise (100 times)"])
+
     def test_empty_log_fails(self):
         self.assertEqual(run_tally([])[0], 1)
 
