@@ -29,5 +29,9 @@ stepped_clock_lib = static_library('stepped-clock', 'stepped_clock.c', 'thread_r
   override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 stepped_clock_dep = declare_dependency(link_whole: stepped_clock_lib, dependencies: threads,
   link_args: '-Wl,--wrap=clock_gettime,--wrap=poll,--wrap=__poll_chk,--wrap=pthread_cond_clockwait,--wrap=pthread_cond_signal,--wrap=pthread_cond_broadcast')
+# A running clock that the test moves forward (skipping_clock.h).
+skipping_clock_lib = static_library('skipping-clock', 'skipping_clock.c', 'thread_rest.c', include_directories: top,
+  override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
+skipping_clock_dep = declare_dependency(link_whole: skipping_clock_lib, link_args: '-Wl,--wrap=clock_gettime')
 # It stays loaded, because its algorithms belong to a context that it never frees.
 approved_provider = shared_module('approved-provider', 'approved_provider.c', name_prefix: '', dependencies: [crypto, threads], link_args: '-Wl,-z,nodelete')

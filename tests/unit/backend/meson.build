@@ -66,6 +66,6 @@ test('backend: worker', executable('test-backend-worker', 'worker.c', dependenci
 # The test's program is also the second token's child process, which loads the scripted token.
 scripted_token = shared_module('scripted-token', 'scripted_token.c', name_prefix: '', include_directories: top,
   dependencies: p11kit.partial_dependency(compile_args: true))
-test('backend: second_token', executable('test-backend-second_token', 'second_token.c', link_args: '-Wl,--wrap=clock_ms',
-  dependencies: [backend_second_dep, cunit]), suite: ['unit', 'backend', 'resident'], timeout: 300, depends: scripted_token,
+test('backend: second_token', executable('test-backend-second_token', 'second_token.c',
+  dependencies: [backend_second_dep, skipping_clock_dep, cunit]), suite: ['unit', 'backend', 'resident'], timeout: 300, depends: scripted_token,
   env: backend_env + ['SCRIPTED_TOKEN=' + scripted_token.full_path()])

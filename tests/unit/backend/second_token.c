@@ -7,6 +7,8 @@
 #include "common/cryptoki/mechanism_table.h"
 #include "common/messages/bytes.h"
 #include "tests/check.h"
+#include "tests/support/skipping_clock.h"
+#include "tests/support/thread_rest.h"
 #include "tests/unit/backend/scripted_token.h"
 #include <fcntl.h>
 #include <signal.h>
@@ -23,19 +25,6 @@ static struct second_token_config config;
 static struct second_token *token;
 static struct key_source *source;
 static _Atomic int changes;
-
-/* The age of calls includes this time, so that no test sits out a hang. */
-static _Atomic int64_t skipped_ms;
-
-int64_t __real_clock_ms(void);
-int64_t __wrap_clock_ms(void);
-int64_t __wrap_clock_ms(void)
-{
-	/* Time stands still in the child, so that its decisions do not depend on the load. */
-	if (!script)
-		return 0;
-	return __real_clock_ms() + skipped_ms;
-}
 
 static void write_text(const char *path, const char *text)
 {
@@ -72,6 +61,7 @@ static void prepare_case(void)
 	second_token_destroy(token);
 	token = NULL;
 	changes = 0;
+	skipping_clock_reset();
 
 	memset(script, 0, sizeof *script);
 	unlink("record");
@@ -182,9 +172,9 @@ static void *sign_repeatedly(void *argument)
 
 static struct signing_thread signers[8];
 
-static void start_signers(void)
+static void start_signers(size_t first, size_t end)
 {
-	for (size_t i = 0; i < COUNT(signers); i++) {
+	for (size_t i = first; i < end; i++) {
 		signers[i] = (struct signing_thread){ .key = 1 + (i % 2) };
 		CHECK_EQUAL(pthread_create(&signers[i].thread, NULL, sign_repeatedly, &signers[i]),
 		            0);
@@ -261,7 +251,7 @@ static void large_encryption_returns_output_and_new_iv(void)
 static void check_shared_use(int sessions)
 {
 	start_token();
-	start_signers();
+	start_signers(0, COUNT(signers));
 	CHECK_EQUAL(refresh_token(), 1);
 	await_signers(CKR_OK);
 
@@ -337,7 +327,7 @@ static void full_tpm_is_emptied_within_its_generation(void)
 	script->loads_one_key = true;
 	start_tpm();
 
-	start_signers();
+	start_signers(0, COUNT(signers));
 	await_signers(CKR_OK);
 }
 
@@ -387,11 +377,17 @@ static void crash_or_malformed_reply_restarts_the_token(void)
 	CHECK_EQUAL(sign_text(refresh_token(), 1, "text"), CKR_OK);
 }
 
+/* Four signers hang in the token, and the others join the queue half the answer limit later. So
+ * the hang is noticed before the queue times out, which would give them CKR_SESSION_COUNT. */
 static void hang_signers(void)
 {
 	script->in_operation = SCRIPTED_HANGS;
-	start_signers();
+	start_signers(0, 4);
 	AWAIT("all sessions to hang", script->hanging == 4);
+
+	skipping_clock_skip(config.answer_limit_ms / 2);
+	start_signers(4, COUNT(signers));
+	AWAIT("the other signers to wait", threads_are_at_rest());
 }
 
 static void hang_releases_all_callers_and_ends_the_child(void)
@@ -402,7 +398,7 @@ static void hang_releases_all_callers_and_ends_the_child(void)
 	hang_signers();
 
 	script->is_dead = true;
-	skipped_ms += PATIENCE_MS;
+	skipping_clock_skip(config.answer_limit_ms / 2);
 	await_signers(CKR_TOKEN_NOT_PRESENT);
 
 	script->is_dead = false;
@@ -596,7 +592,7 @@ static void brief_outage_does_not_use_up_an_accepted_pin(void)
 	CHECK_EQUAL(script->logins, 2);
 
 	script->login_rv = CKR_OK;
-	skipped_ms += 60000;
+	skipping_clock_skip(60000);
 	AWAIT("the login", refresh_token() == 1);
 }
 
@@ -681,8 +677,11 @@ int main(int argc, char **argv)
 		SAY(command_opens_with_a_typed_pin_and_names_wrong_settings),
 	};
 
-	if (second_token_is_worker(argc, argv))
+	if (second_token_is_worker(argc, argv)) {
+		/* With the clock stopped, the child's decisions do not depend on the load. */
+		skipping_clock_stop();
 		return second_token_serve();
+	}
 
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	return check_run(&(struct check_program){

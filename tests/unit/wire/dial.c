@@ -3,27 +3,18 @@
 #include "tests/support/await.h"
 #include "tests/support/reserved_port.h"
 #include "tests/support/silent_port.h"
+#include "tests/support/skipping_clock.h"
 #include "common/wire/transport/channel.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <netdb.h>
 #include <string.h>
-#include <time.h>
 
 static struct silent_port silent;
 static int listening;
 static uint16_t working_port;
 static struct resolved host; /* the addresses of every name */
-static time_t lookup_seconds, skipped_seconds;
-
-int __real_clock_gettime(clockid_t clock, struct timespec *now);
-int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
-int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
-{
-	int result = __real_clock_gettime(clock, now);
-	now->tv_sec += skipped_seconds;
-	return result;
-}
+static int64_t lookup_ms;
 
 int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo *hints,
                        struct addrinfo **out);
@@ -32,7 +23,7 @@ int __wrap_getaddrinfo(const char *name, const char *port, const struct addrinfo
 {
 	static struct addrinfo list[PLACES_MAX];
 	(void)name, (void)port, (void)hints;
-	skipped_seconds += lookup_seconds;
+	skipping_clock_skip(lookup_ms);
 	for (size_t i = 0; i < host.count; i++)
 		list[i] = (struct addrinfo){ .ai_addr = (struct sockaddr *)&host.places[i].name,
 			                     .ai_addrlen = host.places[i].size,
@@ -101,9 +92,9 @@ static void slow_lookup_does_not_use_up_the_deadline(void)
 	host.count = 0;
 	add_place(ntohs(silent.name.sin_port));
 	add_place(working_port);
-	lookup_seconds = 2 * PATIENCE_MS / 1000;
+	lookup_ms = 2 * (int64_t)PATIENCE_MS;
 	enum err err = address_connect(&address, deadline_in(PATIENCE_MS), &fd);
-	lookup_seconds = 0;
+	lookup_ms = 0;
 	CU_ASSERT_EQUAL_FATAL(err, ERR_OK);
 	CHECK_EQUAL(read_peer_port(fd), working_port);
 	close(fd);

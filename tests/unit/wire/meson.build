@@ -1,7 +1,7 @@
 wire_wraps = {
   'channel': '-Wl,--wrap=geteuid',
   'client_config': '-Wl,--wrap=secure_getenv,--wrap=getauxval,--wrap=geteuid',
-  'dial': '-Wl,--wrap=getaddrinfo,--wrap=freeaddrinfo,--wrap=clock_gettime',
+  'dial': '-Wl,--wrap=getaddrinfo,--wrap=freeaddrinfo',
   'socket': '-Wl,--wrap=getaddrinfo',
   'tls_calls': '-Wl,--wrap=send,--wrap=recv,--wrap=poll,--wrap=setsockopt,--wrap=getsockopt',
   'wiping': '-Wl,--wrap=free,--wrap=munmap,--wrap=mlock,--wrap=madvise',
@@ -13,7 +13,7 @@ unit_programs += { 'wire': { 'needs': [wire_dep, certificates_support_dep, threa
 foreach file : wire_wraps.keys() + ['tls', 'tls_files']
   exe = executable('test-wire-' + file, file + '.c', include_directories: top,
     link_args: wire_wraps.get(file, []),
-    dependencies: [wire_dep, certificates_support_dep, cunit, threads])
+    dependencies: [wire_dep, certificates_support_dep, cunit, threads] + (file == 'dial' ? [skipping_clock_dep] : []))
   test('wire: ' + file, exe, suite: ['unit', 'wire'], timeout: 300)
   if file in ['channel', 'tls', 'tls_files']
     # An application's OpenSSL may be set up in ways that would break or weaken us.
