@@ -58,10 +58,10 @@ static void begin_at_level(const char *level, char **entries)
 	world_setting(&cluster, SETTING_LEVEL, level);
 }
 
-static uint64_t read_index_min(uint64_t mark)
+static uint64_t read_index_min(const struct world *world, uint64_t mark)
 {
 	uint64_t index;
-	CHECK_EQUAL(ended_logins_read(cluster.directory, SLOT, mark, &index), ERR_OK);
+	CHECK_EQUAL(ended_logins_read(world->directory, SLOT, mark, &index), ERR_OK);
 	return index;
 }
 
@@ -123,16 +123,37 @@ static void closed_gate_ends_all_logins_and_writes_no_record(void)
 	CHECK_EQUAL(set_list(LIST("client:a")), OUTCOME_DONE);
 
 	CHECK_EQUAL(world_slot_record(&cluster, SLOT).user_logins, logins + 1);
-	CHECK_EQUAL(read_index_min(login_compute_mark("client:b")), 0);
+	CHECK_EQUAL(read_index_min(&cluster, login_compute_mark("client:b")), 0);
 }
 
 static void unnamed_users_logins_end_only_with_a_users_access(void)
 {
 	begin_at_level("5", LIST("client:a", "user:b", "user:root"));
 	CHECK_EQUAL(edit_list(NONE, LIST("client:a", "user:root")), OUTCOME_DONE);
-	CHECK_EQUAL(read_index_min(LOGIN_MARK_ANY_USER), 0);
+	CHECK_EQUAL(read_index_min(&cluster, LOGIN_MARK_ANY_USER), 0);
 	CHECK_EQUAL(edit_list(NONE, LIST("user:b")), OUTCOME_DONE);
-	CHECK_EQUAL(read_index_min(LOGIN_MARK_ANY_USER), cluster.index);
+	CHECK_EQUAL(read_index_min(&cluster, LOGIN_MARK_ANY_USER), cluster.index);
+}
+
+static void snapshot_brings_ended_logins_to_an_outdated_member(void)
+{
+	begin_at_level("5", LIST("client:web", "client:idle"));
+	uint64_t login_index = cluster.index;
+	CHECK_EQUAL(edit_list(NONE, LIST("client:idle")), OUTCOME_DONE);
+
+	struct world outdated;
+	char path[128];
+	world_begin(&outdated);
+	world_path(&cluster, "copy", path);
+	CHECK_EQUAL(directory_machine.snapshot(cluster.directory, path, &outdated.index), ERR_OK);
+	CHECK_EQUAL(directory_machine.restore(outdated.directory, path, outdated.index), ERR_OK);
+
+	CHECK_EQUAL(read_index_min(&outdated, login_compute_mark("client:idle")), cluster.index);
+	CHECK_EQUAL(read_index_min(&outdated, login_compute_mark("client:web")), 0);
+
+	/* The member's open connections must check their tickets again. */
+	CU_ASSERT_TRUE(ended_logins_may_follow(outdated.directory, login_index));
+	world_end(&outdated);
 }
 
 static void record_is_removed_with_its_slot(void)
@@ -153,4 +174,5 @@ TESTS_WITH("store: access_loss", NULL, cluster_end, SAY(act_names_each_gain_and_
            SAY(removing_the_limit_of_a_nodes_own_user_needs_votes),
            SAY(invalid_edit_changes_nothing), SAY(closed_gate_ends_all_logins_and_writes_no_record),
            SAY(unnamed_users_logins_end_only_with_a_users_access),
+           SAY(snapshot_brings_ended_logins_to_an_outdated_member),
            SAY(record_is_removed_with_its_slot))
