@@ -2,8 +2,8 @@
  * links skipping_clock_dep sees it in clock_gettime, and so in common/base/clock.h. It suits tests
  * that wait for another process or for TCP; the others use stepped_clock.h.
  *
- * The kernel's timeouts stay on the real clock. A skip therefore wakes no thread, and a wait_until
- * that begins after it lasts longer by the skipped time. */
+ * The kernel does not see a skip, so no sleeping thread wakes up. A deadline that is computed after
+ * a skip includes the skipped time, and wait_until waits until the real clock reaches it. */
 #pragma once
 #include <stdint.h>
 
@@ -13,5 +13,5 @@ void skipping_clock_skip(int64_t ms);
 /* Takes back all skips. No other thread may be using the clock. */
 void skipping_clock_reset(void);
 
-/* Makes the clock read 0 for the rest of the process. */
+/* Sets the clock to 0 and stops it for good, so that no deadline passes in this process. */
 void skipping_clock_stop(void);

@@ -377,8 +377,9 @@ static void crash_or_malformed_reply_restarts_the_token(void)
 	CHECK_EQUAL(sign_text(refresh_token(), 1, "text"), CKR_OK);
 }
 
-/* Four signers hang in the token, and the others join the queue half the answer limit later. So
- * the hang is noticed before the queue times out, which would give them CKR_SESSION_COUNT. */
+/* Four signers hang in the token, and the others wait in its queue. Both waits have the same time
+ * limit, and a timeout in the queue gives CKR_SESSION_COUNT. The queued signers therefore start
+ * later, so that the hanging calls reach the limit first. */
 static void hang_signers(void)
 {
 	script->in_operation = SCRIPTED_HANGS;
