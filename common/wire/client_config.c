@@ -2,6 +2,7 @@
 #include "common/base/crypto/digest.h"
 #include "common/base/log/report.h"
 #include "common/wire/client_config_search.h"
+#include "common/wire/further_clients.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@ static const char *const hedge_modes[] = { [HEDGE_AUTO] = "auto", [HEDGE_OFF] = 
 
 #define AT(field) .offset = offsetof(struct client_config, field)
 #define MEMBER(field) .offset = offsetof(struct client_member, field)
+#define CLIENT(field) .offset = offsetof(struct further_client, field)
 
 const struct config_key client_config_keys[] = {
 	{ "tls", "authority", CONFIG_PATH, AT(authority_file),
@@ -32,6 +34,8 @@ const struct config_key client_config_keys[] = {
 	  .hint = "the virtual slot's number, for example 1" },
 	{ "slot", "label", CONFIG_TEXT, AT(slot_label),
 	  .hint = "the virtual slot's label, for example payments" },
+	{ "slot", "removable", CONFIG_BOOL, AT(is_removable), .hint = "yes or no" },
+	{ "slot", "required", CONFIG_BOOL, AT(is_required), .hint = "yes or no" },
 	{ "timeouts", "connect", CONFIG_MS, AT(connect_ms), .preset = "2s", .min = 1, .max = DAY_MS,
 	  .low = 100, .hint = "for example 2s" },
 	{ "timeouts", "command", CONFIG_MS, AT(command_ms), .preset = "20s", .min = 1,
@@ -57,12 +61,18 @@ const struct config_key client_config_keys[] = {
 	  .hint = "yes or no" },
 	{ "member *", "address", CONFIG_WORD, MEMBER(address_text), .required = true,
 	  .hint = "unix:/run/craton/a.sock or host:port" },
+	{ "client *", "file", CONFIG_PATH, CLIENT(file),
+	  .hint = "the path of that client's craton.conf" },
+	{ "client *", "id", CONFIG_NUMBER, CLIENT(slot), .min = 1, .max = INT32_MAX,
+	  .hint = "the number under which the application sees the slot, for example 2" },
 	{ .section = NULL },
 };
 
 static const struct config_group groups[] = {
 	{ "member", sizeof(struct client_member), offsetof(struct client_config, members),
 	  offsetof(struct client_config, member_count), 1, MEMBERS_MAX },
+	{ "client", sizeof(struct further_client), offsetof(struct client_config, clients),
+	  offsetof(struct client_config, client_count), 0, CLIENT_SLOTS_MAX - 1 },
 	{ .kind = NULL },
 };
 
@@ -172,6 +182,8 @@ static enum err read_file(const char *path, struct client_config *out,
 		derive_outage_time(out);
 	if (err == ERR_OK)
 		err = judge_hedge(out, complaint);
+	if (err == ERR_OK)
+		err = further_clients_locate(out, complaint);
 	return err == ERR_OK ? follow_policy(out, complaint) : err;
 }
 

@@ -6,6 +6,7 @@
 #include "common/wire/transport/tls.h"
 
 #define MEMBERS_MAX 32
+#define CLIENT_SLOTS_MAX 32 /* the slots of one process: that of craton.conf, and those of further clients */
 
 enum recovery_mode { RECOVERY_ENHANCED, RECOVERY_BASIC };
 enum hedge_mode { HEDGE_AUTO, HEDGE_OFF };
@@ -15,6 +16,12 @@ struct client_member {
 	char *address_text;   /* address = unix:/path | host:port */
 	struct address address;
 };
+/* A client whose slot the process sees too (common/wire/further_clients.h). */
+struct further_client {
+	char *name;           /* [client NAME] */
+	char *file;           /* file = /etc/craton/NAME/craton.conf */
+	int64_t slot;         /* id: the slot's id in this process; 0 if the section has none */
+};
 struct client_config {
 	char *file;           /* where it was found */
 	/* [tls] */
@@ -23,6 +30,8 @@ struct client_config {
 	/* [slot] */
 	int64_t slot;         /* id = 1; 0 if there is a label */
 	char *slot_label;     /* label = payments; NULL if there is an id */
+	bool is_removable;    /* removable = no: the slot has CKF_REMOVABLE_DEVICE */
+	bool is_required;     /* required = no: C_GetTokenInfo waits for this slot even while another one is available */
 	/* [timeouts] */
 	int64_t connect_ms;   /* connect = 2s */
 	int64_t command_ms;   /* command = 20s; extended by heartbeats */
@@ -41,6 +50,8 @@ struct client_config {
 	bool learns_members;          /* [members] learn = yes: of nodes that the file does not name, unless all members are unix: */
 	struct client_member *members;
 	size_t member_count;
+	struct further_client *clients;
+	size_t client_count;
 };
 /* `file` NULL: $CRATON_CONF, else the first that can be read of $XDG_CONFIG_HOME/craton/craton.conf, ~/.config/craton/craton.conf and
  * /etc/craton/craton.conf. Reports its warnings, and what it had to skip. */

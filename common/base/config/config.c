@@ -279,6 +279,8 @@ static int find_line(struct lines *lines, const char *section, const char *key, 
 	while (lines_next(lines, &line)) {
 		if (line.kind == LINE_SECTION)
 			is_there = strcmp(line.name, section) == 0;
+		if (is_there && !key)
+			return line.number;
 		if (line.kind != LINE_KEY || !is_there || strcmp(line.name, key) != 0)
 			continue;
 		if (value)
@@ -288,6 +290,7 @@ static int find_line(struct lines *lines, const char *section, const char *key, 
 	return 0;
 }
 
+/* With a NULL `key`, the result is the line of the section's heading. */
 int config_find(const char *path, const char *section, const char *key, char *value, size_t size)
 {
 	struct buf text;

@@ -52,7 +52,7 @@ static const struct {
 	                  "catch_up stop pin_check reclaim_after rsa_bits dsa_bits dh_bits "
 	                  "frame_memory ",
 	                  "^(-?[0-9]{1,7} ?(ms|s|m|h)?|0x[0-9a-fA-F]{1,8}|auto)$" },
-	[FORM_CHOICE] = { " mode syslog learn level parameter policy witness ",
+	[FORM_CHOICE] = { " mode syslog learn level parameter policy witness removable required ",
 	                  "^(yes|no|true|false|auto|off|enhanced|basic|error|warn|info|debug|none|"
 	                  "bytes|own|host)$" },
 	[FORM_NAMES] = { " name label users node_generated entry_point ",
@@ -62,11 +62,12 @@ static const struct {
 	[FORM_URI] = { " uri ", "^pkcs11:((token|serial|model|manufacturer|slot-id|object|id|type)="
 	                        "[^;?&=]*;?)*$" },
 	[FORM_SERIAL] = { " slot ", "^[0-9a-f]{16}$" },
-	[FORM_PATH] = { " authority certificate key state secret_file pin_file module unix ",
+	[FORM_PATH] = { " authority certificate key state secret_file pin_file module unix file ",
 	                "^([^=]*\\.(pem|crt|key|pin|secret|so|conf|log|sock)|/"
 	                "(etc|run|var|usr|opt)/[^ =]*|([^ =]*/)?(socket|state)|stderr)$" },
 	[FORM_FREE_TEXT] = { " value init_arguments ", "^$" },
-	[FORM_SECTION] = { "", "^([a-z]{1,12}|(member|founder|mechanism|(resident-)?environment) "
+	[FORM_SECTION] = { "", "^([a-z]{1,12}|(member|client|founder|mechanism|(resident-)?"
+	                       "environment) "
 	                       "+[A-Za-z0-9._-]{1,31}|offer [A-Za-z0-9._-]{1,37})$" },
 	[FORM_KEY] = { "", "^[a-z_]{1,20}$" },
 	[QUOTED_LINE] = { "", "(/[^:]*[^0-9:]:[0-9]+: |/[^ :]*:[0-9]+: |\\.conf:[0-9]+: |^[^ "

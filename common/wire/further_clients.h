@@ -1,0 +1,29 @@
+/* The [client NAME] sections of craton.conf. Each names the settings of a further client, whose
+ * slot the process sees after its own. The sections in a further client's file are not followed. */
+#pragma once
+#include "common/wire/client_config.h"
+
+/* A slot that cannot keep its cluster's id gets this number plus its index in the slot list. */
+#define SLOT_ID_BASE 1000
+
+/* Gives each further client without a file that of the installed client of its name. Returns
+ * ERR_CONFIG if a file is listed twice, or lists itself. client_config_read calls this function. */
+enum err further_clients_locate(struct client_config *config, struct complaint *complaint);
+
+/* Chooses the id under which the application sees the slot at `index` of the slot list, and stores
+ * it in ids[index]. The ids before it must have been chosen. `first` is the file with the list, and
+ * `own` is the slot's own file. The result depends only on the files, and a section that is added
+ * at the end changes no earlier id. Returns ERR_CONFIG if the section names an id that is taken. */
+enum err further_clients_choose_id(const struct client_config *first, size_t index,
+                                   const struct client_config *own, uint32_t *ids,
+                                   struct complaint *complaint);
+
+/* Extends `complaint`, which explains why the files of `client` cannot be used, by the place where
+ * `config` lists that client and by a remedy. Returns `err`. */
+enum err further_clients_explain(const struct client_config *config,
+                                 const struct further_client *client, enum err err,
+                                 struct complaint *complaint);
+
+/* Checks that C_Initialize would accept the settings, TLS files and slot ids of all further
+ * clients. It sends no request. */
+enum err further_clients_check(const struct client_config *config, struct complaint *complaint);
