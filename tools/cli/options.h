@@ -54,7 +54,7 @@
 	      "also save the key, wrapped for this RSA public key or certificate; none ends the " \
 	      "escrow") \
 	FLAG(extractable, "extractable", \
-	     "let applications wrap the imported key; it stays sensitive") \
+	     "let the key leave the slot in wrapped form; it stays sensitive") \
 	VALUE(fingerprint, "fingerprint", "TEXT", \
 	      "the fingerprint shown on the new token's host; at least 16 digits (spare: 32); " \
 	      "default: ask") \
@@ -66,6 +66,8 @@
 	     "for each") \
 	VALUE(format, "format", "json|csv", \
 	      "JSON lines or CSV; default: csv for --output FILE.csv, else json") \
+	VALUE(from_config, "from-config", "FILE", \
+	      "the craton.conf of the other slot's client, if the module is Craton's") \
 	VALUE(from_module, "from-module", "FILE", \
 	      "move a key from a token of this PKCS#11 module; the operand is then the key's " \
 	      "label, id or URI") \
@@ -117,6 +119,11 @@
 	VALUE(number, "number", "N", \
 	      "which one, if the slot is kept several times; `craton slot list` shows the " \
 	      "numbers") \
+	VALUE(oaep_hash, "oaep-hash", "NAME", \
+	      "the hash of RSA-OAEP and its MGF1; sha1 (default), sha256, sha384 or sha512") \
+	FLAG(oaep_on_host, "oaep-on-host", \
+	     "compute RSA-OAEP on this host, for a hash that the tokens lack; the AES key that " \
+	     "opens the file is then in this host's memory") \
 	VALUE(output, "output", "FILE", \
 	      "where the files go; FILE.tar, a folder, or FILE.pem for the certificate alone") \
 	VALUE(passphrase_file, "passphrase-file", "FILE", \
@@ -126,6 +133,8 @@
 	FLAG(planned, "planned", \
 	     "the old authority's key is safe, so automatic renewal may go on to the new one") \
 	FLAG(public, "public", "print only the public key, as PEM") \
+	VALUE(recipient, "for", "FILE", \
+	      "encrypt the key for this RSA certificate or public key; PEM, DER or Base64") \
 	LIST(remove, "remove", "WHO[,WHO...]", \
 	     "take these clients off the list; client:NAME or user:NAME") \
 	VALUE(require, "require", "all", \
@@ -162,6 +171,13 @@
 	FLAG(strict, "strict", "fail if a later renewal could not work; the default is a warning") \
 	VALUE(through, "through", "NODE", \
 	      "the node whose token hands over the domain keys; default: the first that answers") \
+	VALUE(to_config, "to-config", "FILE", \
+	      "the craton.conf of the other slot's client, if the module is Craton's") \
+	VALUE(to_module, "to-module", "FILE", "copy the key into a token of this PKCS#11 module") \
+	VALUE(to_pin_file, "to-pin-file", "FILE", \
+	      "read that token's user PIN from this file; mode 0600, default: ask") \
+	VALUE(to_token, "to-token", "LABEL", \
+	      "the token that gets the key; default: the module's only one") \
 	VALUE(token, "token", "NAME[,NAME...]", \
 	      "the nodes' token, or one for each node; softhsm (default), nss or nss-fips") \
 	VALUE(transport, "transport", "unix|tls", \
