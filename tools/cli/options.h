@@ -12,6 +12,9 @@
 	LIST(add, "add", "WHO[,WHO...]", \
 	     "admit these clients, or change their rights; client:NAME or user:NAME, optionally " \
 	     "with =all, =use or =sign") \
+	VALUE(add_to, "add-to", "CLIENT", \
+	      "list the client as a further slot of this installed one; its name, or the path of " \
+	      "a craton.conf") \
 	VALUE(address, "address", "HOST[:PORT]", \
 	      "the address at which the other nodes reach the member; default port: 7410") \
 	VALUE(after, "after", "FILE", \
@@ -115,6 +118,7 @@
 	VALUE(new_passphrase_file, "new-passphrase-file", "FILE", \
 	      "read the new passphrase from this file; mode 0600, default: ask") \
 	VALUE(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600") \
+	FLAG(no_server, "no-server", "let calls fail at once while no node answers") \
 	VALUE(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3") \
 	VALUE(number, "number", "N", \
 	      "which one, if the slot is kept several times; `craton slot list` shows the " \
@@ -137,6 +141,9 @@
 	      "encrypt the key for this RSA certificate or public key; PEM, DER or Base64") \
 	LIST(remove, "remove", "WHO[,WHO...]", \
 	     "take these clients off the list; client:NAME or user:NAME") \
+	FLAG(replace, "replace", \
+	     "give an installed client new certificates and a new key; its settings and its user " \
+	     "stay") \
 	VALUE(require, "require", "all", \
 	      "refuse unless every member is in contact and can open such keys") \
 	VALUE(require_login, "require-login", "yes|no", \
@@ -148,6 +155,7 @@
 	      "the client's rights in the slots; use changes no stored object, sign only signs " \
 	      "and verifies; default: as before, or all") \
 	VALUE(serial, "serial", "TEXT", "the serial number of the spare token") \
+	FLAG(server, "server", "let the application wait up to 5 minutes for the cluster") \
 	VALUE(sign_command, "sign-command", "COMMAND", \
 	      "have each request signed by this shell command; it reads the request and writes " \
 	      "the certificate") \
