@@ -36,8 +36,8 @@ enum err found_key_check_name(const struct found_key *key, const char *verb,
 	if (!key->is_named_by_part)
 		return ERR_OK;
 	return complain(complaint, ERR_REFUSED,
-	                "this is the name of a public key, but the command takes a pair whole; to "
-	                "%s the private key %s too, give its id %s",
+	                "this is the name of a public key or certificate, but the command takes a "
+	                "pair whole; to %s the private key %s too, give its id %s",
 	                verb, key_describe_label(owner).text, key_describe_id(owner, true).text);
 }
 
@@ -90,11 +90,15 @@ struct lookup {
 	struct catalog *catalog;
 	const struct key_search *search;
 	struct found_keys *keys;
-	/* matches that may belong to another object: public keys, and destroyed objects that are no
-	 * keys */
+	/* matches that may belong to another object: public keys, certificates, and destroyed
+	 * objects that are no keys */
 	struct found_keys others;
 	const struct key_object *orphan; /* the one of these whose owners are searched */
 	bool has_owner, is_cut;
+
+	/* True once no key has turned out to have the name. Java keeps a key's alias only in the
+	 * label of its certificate. */
+	bool takes_certificates;
 };
 
 static enum err add_match(void *context, struct key_object *object, struct complaint *complaint)
@@ -103,8 +107,9 @@ static enum err add_match(void *context, struct key_object *object, struct compl
 	CK_OBJECT_CLASS class = key_object_class(object);
 	bool is_owner = class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY ||
 	                key_object_is_kmip(object);
-	if ((!key_object_is_key(object) && !lookup->search->is_destroyed) ||
-	    (lookup->search->version && key_object_is_kmip(object)))
+	bool is_wanted = key_object_is_key(object) || lookup->search->is_destroyed ||
+	                 (lookup->takes_certificates && class == CKO_CERTIFICATE);
+	if (!is_wanted || (lookup->search->version && key_object_is_kmip(object)))
 		return ERR_OK;
 	if (!is_owner)
 		return lookup->others.count < PUBLIC_MATCHES_MAX
@@ -194,6 +199,10 @@ static enum err find_matches(struct lookup *lookup, struct complaint *complaint)
 		err = walk_renamed(lookup, complaint);
 	if (err == ERR_OK && !lookup->keys->count)
 		err = walk_filters(lookup, 0, false, complaint);
+	if (err == ERR_OK && !lookup->keys->count && !lookup->others.count) {
+		lookup->takes_certificates = true;
+		err = walk_filters(lookup, 0, false, complaint);
+	}
 	if (lookup->keys->count)
 		found_keys_finish(&lookup->others);
 	err = lookup->is_cut ? ERR_OK : err;
@@ -237,7 +246,7 @@ static enum err adopt_others(struct lookup *lookup, bool wants_keys, struct comp
 		err = key_lookup_relatives(lookup->catalog, orphan,
 		                           lookup->is_cut ? PUBLIC_MATCHES_MAX : 0, add_owner,
 		                           lookup, complaint);
-		if (err == ERR_OK && !lookup->has_owner)
+		if (err == ERR_OK && !lookup->has_owner && !lookup->takes_certificates)
 			err = add_key(lookup->keys, orphan, complaint);
 	}
 	return err;

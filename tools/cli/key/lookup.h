@@ -8,7 +8,8 @@
  * - the object with this object id,
  * - the private and secret keys that need the PIN,
  * - the other private and secret keys,
- * - public keys.
+ * - public keys,
+ * - the private keys whose certificates have the name.
  */
 #pragma once
 #include "tools/cli/key/catalog.h"
