@@ -1,0 +1,164 @@
+/*
+ * Copies objects from one token to another, each with its own attributes. The source is only read.
+ *
+ * A move first finds the objects that the target has already, so it can be repeated at any time.
+ * Each missing key is proved as a session object of the target before it is stored, and each stored
+ * object is read back. If two moves run at once, each removes its own surplus copies at the end.
+ *
+ * The caller zeroes a struct move and sets its first fields. It then calls move_select_all or
+ * move_select_key, may change the attributes of the selected objects, and calls move_run.
+ */
+#pragma once
+#include "common/base/terminal/progress.h"
+#include "common/cryptoki/portable.h"
+#include "tools/cli/key/transfer/transport.h"
+
+/* The most objects that a move reads from one token. */
+#define MOVE_OBJECTS_MAX 200000
+
+enum move_outcome {
+	/* The object is no part of the move. */
+	MOVE_UNSELECTED,
+
+	/* The object is selected, and the move has not reached it. */
+	MOVE_PENDING,
+
+	/* The object was stored, or in a dry run could be. */
+	MOVE_CREATED,
+
+	MOVE_PRESENT,
+
+	/* The key cannot leave the source, or the target cannot store it. */
+	MOVE_STAYS,
+
+	/* Another object of the target has its name, or that of its key. */
+	MOVE_CONFLICT,
+
+	/* Objects of this kind cannot move. */
+	MOVE_UNSUPPORTED,
+
+	MOVE_FAILED,
+	MOVE_OUTCOME_COUNT,
+};
+
+/* Facts about an object that has arrived, which the command reports. */
+enum move_remark {
+	REMARK_UNPROVED = 1 << 0,
+	REMARK_BY_VALUE = 1 << 1,
+	REMARK_DIFFERS = 1 << 2,
+	REMARK_SHARES_NAME = 1 << 3,
+	REMARK_DUPLICATE = 1 << 4,
+	REMARK_LOST_TRUST = 1 << 5,
+	REMARK_LOST_DATES = 1 << 6,
+	REMARK_LOST_ORIGIN = 1 << 7,
+	REMARK_VERSION = 1 << 8,
+	REMARK_RESIDENT = 1 << 9,
+	REMARK_NOT_PRIVATE = 1 << 10,
+	REMARK_EXTRACTABLE = 1 << 11,
+};
+
+/* Hashes by which objects are sorted. Those of the label and the id include the class. */
+struct move_hashes {
+	uint8_t label[SHA256_SIZE], id[SHA256_SIZE];
+
+	/* The hash of the value, the public key or the check value. It is zero if unknown. */
+	uint8_t content[SHA256_SIZE];
+};
+
+struct move_object {
+	CK_OBJECT_HANDLE handle;
+	struct attribute_list attributes;
+
+	enum move_outcome outcome;
+
+	/* The reason why the object has not moved, or NULL. */
+	char *reason;
+
+	/* Flags of enum move_remark, and the first attribute that REMARK_DIFFERS refers to. */
+	unsigned remarks;
+	CK_ATTRIBUTE_TYPE difference;
+
+	/* True for a certificate that move_select_key has selected as an issuer. */
+	bool is_authority;
+
+	/* The remaining fields are private to this folder. */
+	struct move_hashes hashes;
+	size_t place;
+	bool is_read, is_extractable, is_identified;
+
+	/* True if the other token is known to have this object. */
+	bool is_matched;
+
+	/* The copy that this move has stored, or 0. */
+	CK_OBJECT_HANDLE copy;
+};
+
+/* Objects of one token, in the order in which its searches have returned them. */
+struct move_objects {
+	struct move_object *list;
+	size_t count;
+};
+
+/* The rule for a key or data object whose label or id another object of the target has. */
+enum move_sharing {
+	/* It moves if the source has the same ambiguity, or if it is one of several private keys
+	 * that have one label and differ in their ids. */
+	SHARING_AS_BEFORE,
+
+	/* Any private key with an id of its own moves too. */
+	SHARING_LABELS,
+
+	SHARING_NEVER,
+	SHARING_ALWAYS,
+};
+
+struct move {
+	const struct key_session *source, *target;
+	bool is_dry_run;
+	enum move_sharing sharing;
+
+	/* The functions set the remaining fields. */
+	struct move_objects objects;
+
+	/* The key that move_select_key has found. No other object moves without it. */
+	struct move_object *key;
+
+	/* The target's objects that have the label or the id of a selected object. */
+	struct move_objects existing;
+
+	struct transport transport;
+	bool has_tried_transport, is_planned;
+	struct complaint transport_failure;
+
+	struct progress progress;
+	struct progress_lines lines;
+};
+
+/* Selects all token objects, except those of a node and those that describe the token itself. */
+enum err move_select_all(struct move *move, struct complaint *complaint);
+
+/*
+ * Selects one private or secret key with its public keys, its certificates and their issuers.
+ * `name` (common/pki/key_name.h) names the key, or else its certificate or public key. Returns
+ * ERR_NOT_FOUND unless that is exactly one key.
+ */
+enum err move_select_key(struct move *move, const char *name, struct complaint *complaint);
+
+/* Finds the selected objects that are present or in conflict. It stores nothing. */
+enum err move_plan(struct move *move, struct complaint *complaint);
+
+/*
+ * Calls move_plan unless the caller has, and copies the pending objects. The failure of one object
+ * only sets its outcome. An error means that the move has stopped, with objects still pending.
+ */
+enum err move_run(struct move *move, struct complaint *complaint);
+
+void move_finish(struct move *move);
+
+CK_OBJECT_CLASS move_object_get_class(const struct move_object *object);
+
+/* Returns "private key", "certificate", "authority", "data" and so on. */
+const char *move_object_name_class(const struct move_object *object);
+
+/* Returns true if the outcome is MOVE_CREATED or MOVE_PRESENT. */
+bool move_object_has_arrived(const struct move_object *object);
