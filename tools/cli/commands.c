@@ -23,9 +23,11 @@ const struct option_text command_option_texts[] = {
 	{ "key detach", "all", NULL, "all resident keys of the slot" },
 	{ "key wrap", "force", NULL,
 	  "wrap without a majority, perhaps under a version that was replaced or destroyed" },
+	{ "key import", "all", NULL, "all keys, certificates and data of the other token" },
 	{ "key import", "certificate", "FILE", "the key's certificate, its authorities, or both" },
 	{ "key import", "force", NULL,
-	  "replace the key's certificate by an older one, or by one that is not valid now" },
+	  "replace the key's certificate by an older one, or by one that is not valid now; with "
+	  "--all, also add objects whose names are taken" },
 	{ "key import", "format", "raw|hex|base64",
 	  "how to read the file of an AES or HMAC key; default: by its content" },
 	{ "key import", "type", "TYPE",
@@ -188,13 +190,16 @@ const struct option_text command_option_texts[] = {
 	    "any file failed.\n" \
 	    "While no backup has the newest version, FILE.earlier keeps the earlier envelope; a " \
 	    "later run removes it.") \
-	ROW(key_import_run, PLAIN, "key import", "FILE", \
-	    KEY_OPTIONS " certificate extractable force format from-module from-pin-file " \
-	                "from-token id label mechanisms passphrase-file type", \
-	    "import a key with its certificates, or move a key from another token", \
+	ROW(key_import_run, PLAIN, "key import", "[FILE]", \
+	    KEY_OPTIONS " all certificate dry-run extractable force format from-config " \
+	                "from-module from-pin-file from-token id label mechanisms " \
+	                "not-extractable passphrase-file type", \
+	    "import a key with its certificates, or move keys from another token", \
 	    "FILE is PEM, DER, PKCS#12 or a key of OpenSSH; - is stdin. A certificate alone " \
 	    "joins its key in the slot, and replaces an earlier one.\n" \
-	    "With --type, FILE is an AES or HMAC key. The key is sensitive and not extractable. " \
+	    "With --type, FILE is an AES or HMAC key. The key is sensitive and not extractable.\n" \
+	    "With --all and --from-module, each object of the token is copied as it is; exits " \
+	    "with 1 unless the slot then has them all.\n" \
 	    "If the command is interrupted, run it again.") \
 	ROW(key_offered_run, PLAIN, "key offered", NULL, "conf slot", \
 	    "list the keys that the members offer from their tokens", \

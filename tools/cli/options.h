@@ -48,6 +48,7 @@
 	VALUE(dir, "dir", "DIR", \
 	      "the folder of the cluster; default: $XDG_DATA_HOME/craton-dev or " \
 	      "~/.local/share/craton-dev") \
+	FLAG(dry_run, "dry-run", "list what can move and what cannot, and store nothing") \
 	FLAG(due, "due", \
 	     "only certificates in the last third of their lifetime, and the waiting requests of " \
 	     "`craton client renew`") \
@@ -120,6 +121,8 @@
 	VALUE(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600") \
 	FLAG(no_server, "no-server", "let calls fail at once while no node answers") \
 	VALUE(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3") \
+	FLAG(not_extractable, "not-extractable", \
+	     "with --all, make the keys sensitive and not extractable in the slot") \
 	VALUE(number, "number", "N", \
 	      "which one, if the slot is kept several times; `craton slot list` shows the " \
 	      "numbers") \
