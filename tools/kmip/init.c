@@ -150,14 +150,14 @@ static enum err write_settings(const struct kmip_setup *setup)
 static enum err try_login(const struct kmip_setup *setup, const struct secret *pin)
 {
 	struct service_settings library;
-	CK_SLOT_ID slot = 0;
+	CK_SLOT_ID slots[CLIENT_SLOTS_MAX] = { 0 };
 	CK_SESSION_HANDLE session = CK_INVALID_HANDLE;
 	enum err err = kmip_settings_open_library(setup->settings, &library, setup->complaint);
 	if (err != ERR_OK)
 		return err;
-	CK_RV rv = library.p11->C_GetSlotList(CK_FALSE, &slot, &(CK_ULONG){ 1 });
+	CK_RV rv = library.p11->C_GetSlotList(CK_FALSE, slots, &(CK_ULONG){ CLIENT_SLOTS_MAX });
 	if (rv == CKR_OK)
-		rv = library.p11->C_OpenSession(slot, CKF_SERIAL_SESSION, NULL, NULL, &session);
+		rv = library.p11->C_OpenSession(slots[0], CKF_SERIAL_SESSION, NULL, NULL, &session);
 	if (rv == CKR_OK)
 		rv = library.p11->C_Login(session, CKU_USER, pin->data, pin->size);
 	library.p11->C_Finalize(NULL);
