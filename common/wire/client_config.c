@@ -250,6 +250,25 @@ static enum err search(struct client_config *out, struct config_warnings *warnin
 	return find_none(&why, complaint);
 }
 
+/* Falls back on the user's installed client if the standard paths have no file for this user. */
+static enum err search_with_installed(struct client_config *out, struct config_warnings *warnings,
+                                      struct complaint *complaint)
+{
+	char file[PATH_MAX];
+	enum err err = search(out, warnings, complaint);
+	bool has_none = err == ERR_CONFIG && !out->file;
+	if (err != ERR_OK && !has_none)
+		return err;
+
+	enum err choice = config_find_installed(geteuid(), has_none ? NULL : out, file, complaint);
+	if (choice == ERR_NOT_FOUND)
+		return err;
+
+	client_config_release(out);
+	*out = (struct client_config){ 0 };
+	return choice == ERR_OK ? read_file(file, out, warnings, complaint) : choice;
+}
+
 /* What an operator doesn't want to hear of holds also where the file has a mistake further up. */
 static bool wants_syslog(enum err err, const struct client_config *config)
 {
@@ -267,7 +286,7 @@ enum err client_config_read(const char *file, struct client_config *out,
 	const char *named = file ? file : variable && *variable ? variable : NULL;
 	*out = (struct client_config){ 0 };
 	enum err err = named ? read_file(named, out, warnings, complaint)
-	                     : search(out, warnings, complaint);
+	                     : search_with_installed(out, warnings, complaint);
 	if (err != ERR_OK && named && !file && access(named, R_OK) != 0)
 		complain(complaint, err, "%s (CRATON_CONF names it)", complaint->text);
 	return err;
