@@ -42,8 +42,8 @@
 
 static CK_RV get_info(CK_INFO *info, CK_VERSION version)
 {
-	struct library *library;
-	CK_RV rv = gate_enter(&library);
+	const struct slot_set *slots;
+	CK_RV rv = gate_enter(&slots);
 	if (rv != CKR_OK)
 		return rv;
 	gate_leave();
@@ -73,10 +73,10 @@ static CK_RV get_info_3_2(CK_INFO_PTR info)
 /* The earlier versions do not define CKF_ASYNC_SESSION, so their C_OpenSession ignores that bit. */
 static CK_RV open_session_3_2(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify, CK_SESSION_HANDLE_PTR session)
 {
-	struct library *library;
+	const struct slot_set *slots;
 	if (!(flags & CKF_ASYNC_SESSION))
 		return C_OpenSession(slot, flags, application, notify, session);
-	CK_RV rv = gate_enter(&library);
+	CK_RV rv = gate_enter(&slots);
 	if (rv != CKR_OK)
 		return rv;
 	gate_leave();

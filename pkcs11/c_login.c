@@ -229,7 +229,7 @@ CK_RV C_InitToken(CK_SLOT_ID slot, CK_UTF8CHAR_PTR pin, CK_ULONG size, CK_UTF8CH
 	if (rv != CKR_OK)
 		return rv;
 	if (!pin || size > PIN_SIZE_LIMIT)
-		return slot_leave(pin ? CKR_PIN_INCORRECT : CKR_ARGUMENTS_BAD);
+		return slot_leave(library, pin ? CKR_PIN_INCORRECT : CKR_ARGUMENTS_BAD);
 	text_trim(label, LABEL_SIZE, text);
-	return slot_leave(init_token(library, pin_bytes(pin, size), text));
+	return slot_leave(library, init_token(library, pin_bytes(pin, size), text));
 }

@@ -7,11 +7,11 @@
 CK_RV C_CloseSession(CK_SESSION_HANDLE session)
 {
 	struct library *library;
-	CK_RV rv = gate_enter(&library);
+	CK_RV rv = gate_enter_session(session, &library);
 	if (rv != CKR_OK)
 		return rv;
 	rv = session_close(library, session);
-	gate_leave();
+	gate_leave_slot(library);
 	return rv;
 }
 
@@ -32,7 +32,7 @@ static CK_RV fill_session_info(const struct session *session, CK_SESSION_INFO *i
 	if (!info)
 		return CKR_ARGUMENTS_BAD;
 	*info = (CK_SESSION_INFO){
-		.slotID = atomic_load(&session->library->slot),
+		.slotID = slot_set_get_id(session->library),
 		.state = session_state(session),
 		.flags = CKF_SERIAL_SESSION | (session->is_writable ? CKF_RW_SESSION : 0),
 	};

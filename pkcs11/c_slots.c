@@ -1,26 +1,43 @@
 /* Slot and token management (PKCS#11 2.40, 5.5), except C_InitToken and PINs (c_login.c). */
 #include "pkcs11/session/gate.h"
+#include "pkcs11/session/presence.h"
 #include "pkcs11/session/text.h"
 #include "pkcs11/session/request.h"
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* The library has one slot, which is present even while no member is available. The list is empty
- * only if craton.conf names the slot by a label, and no slot or more than one has it. */
-CK_RV C_GetSlotList(CK_BBOOL token_present, CK_SLOT_ID_PTR slots, CK_ULONG_PTR count)
+/* A single slot that craton.conf names by its label has no id until a member has looked it up. The
+ * list is empty if no slot or more than one has the label. */
+static CK_RV list_slots(const struct slot_set *slots, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
 {
-	struct library *library;
-	CK_SLOT_ID slot;
-	CK_RV rv = gate_enter(&library);
+	CK_SLOT_ID ids[CLIENT_SLOTS_MAX];
+	for (size_t i = 0; i < slots->count; i++)
+		ids[i] = slot_set_get_id(slots->list[i]);
+
+	CK_RV rv = CKR_OK;
+	if (slots->count == 1)
+		rv = library_slot(slots->list[0], NULL, &ids[0]);
+	if (rv == CKR_DEVICE_REMOVED || rv == CKR_DEVICE_ERROR)
+		return CKR_FUNCTION_FAILED;
+	if (rv != CKR_OK && rv != CKR_SLOT_ID_INVALID)
+		return rv;
+
+	return copy_output(ids, rv == CKR_OK ? slots->count : 0, sizeof *ids, list, count);
+}
+
+/* A token counts as present even while no member is available. Otherwise a program that selects a
+ * slot by its index, or takes the first token, would send its PIN to another slot. */
+CK_RV C_GetSlotList(CK_BBOOL token_present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
+{
+	const struct slot_set *slots;
+	CK_RV rv = gate_enter(&slots);
 	(void)token_present;
 	if (rv != CKR_OK)
 		return rv;
-	rv = count ? library_slot(library, false, &slot) : CKR_ARGUMENTS_BAD;
-	if (rv == CKR_OK || rv == CKR_SLOT_ID_INVALID)
-		rv = copy_output(&slot, rv == CKR_OK, sizeof slot, slots, count);
-	else if (rv == CKR_DEVICE_REMOVED || rv == CKR_DEVICE_ERROR)
-		rv = CKR_FUNCTION_FAILED; /* no member could look up the label */
+
+	rv = count ? list_slots(slots, list, count) : CKR_ARGUMENTS_BAD;
 	gate_leave();
 	return rv;
 }
@@ -29,22 +46,14 @@ CK_RV C_GetSlotList(CK_BBOOL token_present, CK_SLOT_ID_PTR slots, CK_ULONG_PTR c
  * slot is present without it. */
 static CK_FLAGS get_slot_flags(struct library *library)
 {
-	struct request request = REQUEST_INIT;
-	Craton__SlotInfoRequest body = CRATON__SLOT_INFO_REQUEST__INIT;
-	Craton__Reply *reply;
-	CK_FLAGS flags = atomic_load(&library->slot_flags);
-	if (flags)
-		return flags;
-	body.wants_slot_flags = true;
-	request.message.body_case = CRATON__REQUEST__BODY_SLOT_INFO;
-	request.message.slot_info = &body;
-	request.is_look = true;
-	request.most_ms = library->config.connect_ms;
-	if (request_send(library, &request, CRATON__REPLY__BODY_SLOT_INFO, &reply) != CKR_OK)
-		return CKF_TOKEN_PRESENT;
-	flags = CKF_TOKEN_PRESENT | ((CK_FLAGS)reply->slot_info->slot_flags & CKF_HW_SLOT);
+	Craton__Reply *reply = NULL;
+	if (!atomic_load(&library->slot_flags))
+		presence_probe(library, &reply);
 	reply_free(reply);
-	atomic_store(&library->slot_flags, flags);
+
+	CK_FLAGS flags = CKF_TOKEN_PRESENT | atomic_load(&library->slot_flags);
+	if (library->config.is_removable)
+		flags |= CKF_REMOVABLE_DEVICE;
 	return flags;
 }
 
@@ -54,10 +63,16 @@ CK_RV C_GetSlotInfo(CK_SLOT_ID slot, CK_SLOT_INFO_PTR info)
 	CK_RV rv = slot_enter(slot, info, &library);
 	if (rv != CKR_OK)
 		return rv;
+
+	char description[128] = "Craton HA virtual slot";
+	if (library->client_name)
+		snprintf(description, sizeof description, "Craton HA client %s",
+		         library->client_name);
+
 	*info = (CK_SLOT_INFO){ .flags = get_slot_flags(library), .firmwareVersion = { 0, 1 } };
-	PAD(info->slotDescription, "Craton HA virtual slot");
+	PAD(info->slotDescription, description);
 	PAD(info->manufacturerID, "Craton");
-	return slot_leave(CKR_OK);
+	return slot_leave(library, CKR_OK);
 }
 
 /* A CK_ULONG may have 32 bits, and its highest value means CK_UNAVAILABLE_INFORMATION. */
@@ -114,11 +129,11 @@ CK_RV C_GetTokenInfo(CK_SLOT_ID slot, CK_TOKEN_INFO_PTR info)
 	CK_RV rv = slot_enter(slot, info, &library);
 	if (rv != CKR_OK)
 		return rv;
-	rv = request_slot_info(library, false, false, &reply);
+	rv = presence_describe_token(library, &reply);
 	if (rv == CKR_OK)
 		fill_token_info(library, reply->slot_info, info);
 	reply_free(reply);
-	return slot_leave(rv);
+	return slot_leave(library, rv);
 }
 
 CK_RV C_GetMechanismList(CK_SLOT_ID slot, CK_MECHANISM_TYPE_PTR list, CK_ULONG_PTR count)
@@ -133,7 +148,7 @@ CK_RV C_GetMechanismList(CK_SLOT_ID slot, CK_MECHANISM_TYPE_PTR list, CK_ULONG_P
 	if (rv == CKR_OK)
 		rv = copy_output(types, type_count, sizeof *types, list, count);
 	free(types);
-	return slot_leave(rv);
+	return slot_leave(library, rv);
 }
 
 CK_RV C_GetMechanismInfo(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_INFO_PTR info)
@@ -146,7 +161,7 @@ CK_RV C_GetMechanismInfo(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_I
 	rv = offer_find(library, type, &offered);
 	if (rv == CKR_OK)
 		*info = offered.info;
-	return slot_leave(rv);
+	return slot_leave(library, rv);
 }
 
 /* ---- sessions (5.6) */
@@ -161,8 +176,8 @@ CK_RV C_OpenSession(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIF
 	if (rv != CKR_OK)
 		return rv;
 	if (!(flags & CKF_SERIAL_SESSION))
-		return slot_leave(CKR_SESSION_PARALLEL_NOT_SUPPORTED);
-	return slot_leave(session_open(library, flags & CKF_RW_SESSION, session));
+		return slot_leave(library, CKR_SESSION_PARALLEL_NOT_SUPPORTED);
+	return slot_leave(library, session_open(library, flags & CKF_RW_SESSION, session));
 }
 
 CK_RV C_CloseAllSessions(CK_SLOT_ID slot)
@@ -172,12 +187,13 @@ CK_RV C_CloseAllSessions(CK_SLOT_ID slot)
 	if (rv != CKR_OK)
 		return rv;
 	sessions_close_all(library);
-	return slot_leave(CKR_OK);
+	return slot_leave(library, CKR_OK);
 }
 
 /* ---- slot events: the last available member is lost, or a member has recovered. */
 
 #define PROBE_INTERVAL_MS 1000 /* between probes while C_WaitForSlotEvent waits */
+#define EVENT_POLL_MS 100      /* between checks for an event of any of several slots */
 
 /* "If … more than one event …, the events are reported one at a time": here all changes since the
  * last report are one event, and only one of several waiting threads reports it. Nothing is
@@ -185,9 +201,17 @@ CK_RV C_CloseAllSessions(CK_SLOT_ID slot)
 static bool take_event(struct library *library, CK_SLOT_ID *slot)
 {
 	uint64_t now = group_changes(library->group), seen = atomic_load(&library->changes_seen);
-	*slot = atomic_load(&library->slot);
+	*slot = slot_set_get_id(library);
 	return now != seen && *slot &&
 	       atomic_compare_exchange_strong(&library->changes_seen, &seen, now);
+}
+
+static bool take_any_event(const struct slot_set *slots, CK_SLOT_ID *slot)
+{
+	for (size_t i = 0; i < slots->count; i++)
+		if (take_event(slots->list[i], slot))
+			return true;
+	return false;
 }
 
 /* The loss of a member shows only when a request is sent to it. */
@@ -212,14 +236,44 @@ static void wait_or_probe(struct library *library)
 		probe_member(library);
 }
 
+/* Probes the slot that has been due for the longest time, or waits briefly if none is due. A silent
+ * cluster thus delays the events of the others by one probe at most. `probed_ms` holds the time of
+ * each slot's last probe. */
+static void wait_or_probe_next(const struct slot_set *slots, int64_t *probed_ms)
+{
+	size_t next = 0;
+	for (size_t i = 1; i < slots->count; i++)
+		if (probed_ms[i] < probed_ms[next])
+			next = i;
+
+	struct library *library = slots->list[next];
+	if (!deadline_passed(probed_ms[next] + PROBE_INTERVAL_MS)) {
+		group_wait_for_change(library->group, atomic_load(&library->changes_seen),
+		                      deadline_in(EVENT_POLL_MS));
+		return;
+	}
+
+	Craton__Reply *reply;
+	presence_probe(library, &reply);
+	reply_free(reply);
+	probed_ms[next] = clock_ms();
+}
+
 /* "If C_Finalize is called while a thread blocks …, the C_WaitForSlotEvent call returns with
  * CKR_CRYPTOKI_NOT_INITIALIZED." The caller is outside the gate afterwards. */
-static CK_RV wait_for_event(struct library *library, CK_SLOT_ID *slot)
+static CK_RV wait_for_event(const struct slot_set *slots, CK_SLOT_ID *slot)
 {
+	struct library *first = slots->list[0];
+	int64_t probed_ms[CLIENT_SLOTS_MAX] = { 0 };
 	bool is_over = false;
-	while (!take_event(library, slot) && !(is_over = group_is_stopping(library->group))) {
+
+	while (!take_any_event(slots, slot) && !(is_over = group_is_stopping(first->group))) {
 		gate_unlock_mutex();
-		wait_or_probe(library);
+		if (slots->count == 1)
+			wait_or_probe(first);
+		else
+			wait_or_probe_next(slots, probed_ms);
+
 		CK_RV rv = gate_lock_mutex();
 		if (rv != CKR_OK)
 			return rv;
@@ -230,16 +284,16 @@ static CK_RV wait_for_event(struct library *library, CK_SLOT_ID *slot)
 
 CK_RV C_WaitForSlotEvent(CK_FLAGS flags, CK_SLOT_ID_PTR slot, void *reserved)
 {
-	struct library *library;
-	CK_RV rv = gate_enter(&library);
+	const struct slot_set *slots;
+	CK_RV rv = gate_enter(&slots);
 	if (rv != CKR_OK)
 		return rv;
 	if (slot && !reserved && !(flags & CKF_DONT_BLOCK))
-		return wait_for_event(library, slot);
+		return wait_for_event(slots, slot);
 	if (!slot || reserved)
 		rv = CKR_ARGUMENTS_BAD;
 	else
-		rv = take_event(library, slot) ? CKR_OK : CKR_NO_EVENT;
+		rv = take_any_event(slots, slot) ? CKR_OK : CKR_NO_EVENT;
 	gate_leave();
 	return rv;
 }

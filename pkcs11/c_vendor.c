@@ -1,5 +1,6 @@
 #include "pkcs11/c_vendor.h"
 #include "pkcs11/session/request.h"
+#include "common/wire/further_clients.h"
 #include "common/wire/transport/tls.h"
 
 static void raise_barrier_index(struct library *library, uint64_t index)
@@ -88,6 +89,8 @@ static CK_RV vendor_check_settings(void)
 	if (err == ERR_OK && config.authority_file)
 		err = tls_create(config.authority_file, config.certificate_file, config.key_file,
 		                 NULL, &tls, &complaint);
+	if (err == ERR_OK)
+		err = further_clients_check(&config, &complaint);
 	tls_destroy(tls);
 	client_config_release(&config);
 	return err == ERR_OK ? CKR_OK : CKR_GENERAL_ERROR;

@@ -2,7 +2,7 @@
 # it, and a test links each part whole without those before it (tests/unit/pkcs11), so a call upward does not link.
 pkcs11_session_lib = static_library('pkcs11-session',
   'session/failure.c', 'session/gate.c', 'session/library.c', 'session/login.c', 'session/objects.c', 'session/offer.c', 'session/random.c', 'session/request.c',
-  'session/session.c', 'session/text.c',
+  'session/presence.c', 'session/session.c', 'session/slot_set.c', 'session/text.c',
   include_directories: top, pic: true, dependencies: [ha_dep, p11kit_header])
 pkcs11_session_dep = declare_dependency(link_with: pkcs11_session_lib, include_directories: top, dependencies: [ha_dep])
 pkcs11_operation_lib = static_library('pkcs11-operation',

@@ -1,28 +1,53 @@
 #include "ha/settings/inheritance.h"
 #include "common/base/log/report.h"
 #include "common/wire/client_config_search.h"
+#include "common/wire/further_clients.h"
 #include "common/wire/transport/tls_texts.h"
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-/* Each is replaced whole and freed afterwards, so a child finds either the old or the new one. */
-static _Atomic(struct client_config *) kept_config;
-static _Atomic(struct tls_texts *) kept_texts;
+struct kept_client {
+	struct client_config *config;
+	_Atomic(struct tls_texts *) texts;
+};
+
+/* The copies of one load. The client of craton.conf comes first. */
+struct kept_clients {
+	size_t count;
+	struct kept_client list[CLIENT_SLOTS_MAX];
+};
+
+/* The set and each client's texts are replaced whole and freed afterwards, so a child finds either
+ * the old or the new version. */
+static _Atomic(struct kept_clients *) kept_clients;
 static _Atomic pid_t loading_process; /* 0: it was an heir */
 static _Atomic uid_t loading_user;
 
-static void destroy_config(struct client_config *config)
+/* `kept` may be NULL. */
+static struct kept_client *find_kept(struct kept_clients *kept, const char *file)
 {
-	if (config)
-		client_config_release(config);
-	free(config);
+	for (size_t i = 0; kept && i < kept->count; i++)
+		if (strcmp(kept->list[i].config->file, file) == 0)
+			return &kept->list[i];
+	return NULL;
 }
 
-static void keep_texts(struct tls_texts *texts)
+/* Frees `kept`, except the settings that it shares with `remaining`. Both may be NULL. */
+static void destroy_kept(struct kept_clients *kept, struct kept_clients *remaining)
 {
-	tls_texts_destroy(atomic_exchange(&kept_texts, texts));
+	for (size_t i = 0; kept && i < kept->count; i++) {
+		struct kept_client *client = &kept->list[i];
+		tls_texts_destroy(client->texts);
+
+		const struct kept_client *same = find_kept(remaining, client->config->file);
+		if (same && same->config == client->config)
+			continue;
+		client_config_release(client->config);
+		free(client->config);
+	}
+	free(kept);
 }
 
 /* The system's craton.conf does not count: a worker that has lost CRATON_CONF or HOME would find
@@ -40,30 +65,70 @@ static bool selects_other_file(const char *inherited)
 	return false;
 }
 
-static bool is_heir(const struct client_config *kept)
+static bool is_heir(const struct kept_clients *kept)
 {
 	return kept && (loading_process != getpid() || loading_user != geteuid()) &&
-	       !selects_other_file(kept->file);
+	       !selects_other_file(kept->list[0].config->file);
 }
 
-static enum err read_config(const char *file, struct client_config **out,
-                            struct complaint *complaint)
+/* ---- settings */
+
+static void add_inherited_config(struct kept_clients *loaded, const struct kept_client *inherited,
+                                 const struct complaint *why)
+{
+	if (!loaded->count || !inherited->config->to_syslog)
+		report_to_syslog(inherited->config->to_syslog);
+	log_info("ha", "client settings inherited reason=\"%s\"", why->text);
+	loaded->list[loaded->count++].config = inherited->config;
+}
+
+/* Adds the settings of `file` to `loaded`, or else those of `inherited`, which may be NULL. */
+static enum err add_config(struct kept_clients *loaded, const char *file,
+                           const struct kept_client *inherited, struct complaint *complaint)
 {
 	struct client_config *config = calloc(1, sizeof *config);
 	if (!config)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	enum err err = client_config_load(file, config, complaint);
-	if (err == ERR_OK)
-		*out = config;
-	else
-		free(config);
-	return err;
+	if (err == ERR_OK) {
+		loaded->list[loaded->count++].config = config;
+		return ERR_OK;
+	}
+
+	free(config);
+	if (!inherited)
+		return err;
+	add_inherited_config(loaded, inherited, complaint);
+	return ERR_OK;
 }
 
-/* Takes `texts` over; NULL: there was no memory for them. */
-static enum err create_tls(const struct client_config *config, struct tls_texts *texts,
-                           struct tls **out, struct complaint *complaint)
+/* `inherited` is NULL unless the process is an heir. */
+static enum err read_configs(struct kept_clients *loaded, struct kept_clients *inherited,
+                             struct complaint *complaint)
 {
+	const struct kept_client *own = inherited ? &inherited->list[0] : NULL;
+	enum err err = add_config(loaded, own ? own->config->file : NULL, own, complaint);
+	if (!loaded->count)
+		return err;
+
+	const struct client_config *first = loaded->list[0].config;
+	for (size_t i = 0; i < first->client_count; i++) {
+		const char *file = first->clients[i].file;
+		err = add_config(loaded, file, find_kept(inherited, file), complaint);
+		if (err != ERR_OK)
+			return further_clients_explain(first, &first->clients[i], err, complaint);
+	}
+	return ERR_OK;
+}
+
+/* ---- TLS files */
+
+/* Takes `texts` over; NULL: there was no memory for them. */
+static enum err create_tls(struct kept_client *client, struct tls_texts *texts, struct tls **out,
+                           struct complaint *complaint)
+{
+	const struct client_config *config = client->config;
 	struct complaint why = { "" };
 	if (!texts)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -76,7 +141,7 @@ static enum err create_tls(const struct client_config *config, struct tls_texts 
 		return complain(complaint, err, "%s (it is in the [tls] section of %s)", why.text,
 		                config->file);
 	}
-	keep_texts(texts);
+	client->texts = texts;
 	return ERR_OK;
 }
 
@@ -89,47 +154,91 @@ static struct tls_texts *read_texts(const struct client_config *config,
 
 /* The files may not fit the inherited rest: a new certificate whose new key the heir cannot read.
  * The first connection reports that. */
-static enum err load_tls(const struct client_config *config, const struct tls_texts *inherited,
+static enum err load_tls(struct kept_client *client, const struct kept_client *inherited,
                          struct tls **out, struct complaint *complaint)
 {
-	struct complaint ignored;
-	*out = NULL;
-	if (!config->authority_file) {
-		keep_texts(NULL);
+	if (!client->config->authority_file)
 		return ERR_OK;
-	}
-	enum err err = create_tls(config, read_texts(config, inherited), out, complaint);
-	if (err != ERR_OK && inherited &&
-	    create_tls(config, tls_texts_read(NULL, NULL, NULL, inherited), out, &ignored) ==
-	            ERR_OK)
+
+	const struct tls_texts *earlier = inherited ? inherited->texts : NULL;
+	enum err err = create_tls(client, read_texts(client->config, earlier), out, complaint);
+	if (err == ERR_OK || !earlier)
+		return err;
+
+	struct complaint ignored;
+	if (create_tls(client, tls_texts_read(NULL, NULL, NULL, earlier), out, &ignored) == ERR_OK)
 		return ERR_OK;
 	return err;
 }
 
-static void use_inherited_config(const struct client_config *config, const struct complaint *why)
+/* ---- all clients */
+
+/* Fills in `clients`. All settings must have been read before, because any of them may set the
+ * policy under which the TLS contexts are created. */
+static enum err open_clients(struct kept_clients *loaded, struct kept_clients *inherited,
+                             struct loaded_client *clients, struct complaint *complaint)
 {
-	report_to_syslog(config->to_syslog);
-	log_info("ha", "client settings inherited reason=\"%s\"", why->text);
+	const struct client_config *first = loaded->list[0].config;
+	uint32_t ids[CLIENT_SLOTS_MAX] = { 0 };
+	enum err err = ERR_OK;
+
+	size_t i = 0;
+	for (; err == ERR_OK && i < loaded->count; i++) {
+		const struct client_config *config = loaded->list[i].config;
+		struct tls *tls = NULL;
+
+		err = load_tls(&loaded->list[i], find_kept(inherited, config->file), &tls,
+		               complaint);
+		if (err == ERR_OK)
+			err = further_clients_choose_id(first, i, config, ids, complaint);
+		else if (i > 0)
+			further_clients_explain(first, &first->clients[i - 1], err, complaint);
+		clients[i] = (struct loaded_client){ config, tls, ids[i] };
+	}
+
+	while (err != ERR_OK && i > 0)
+		tls_destroy(clients[--i].tls);
+	return err;
 }
 
-enum err inheritance_load(struct client_config *config, struct tls **tls,
+/* Replaces the kept copies if it succeeds. Unless `rereads` is true, it uses the settings of
+ * `inherited`, and logs `complaint` as the reason. */
+static enum err load_clients(struct kept_clients *inherited, bool rereads,
+                             struct loaded_client *clients, struct complaint *complaint)
+{
+	struct kept_clients *loaded = calloc(1, sizeof *loaded);
+	if (!loaded)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	enum err err = ERR_OK;
+	if (rereads)
+		err = read_configs(loaded, inherited, complaint);
+	for (size_t i = 0; !rereads && i < inherited->count; i++)
+		add_inherited_config(loaded, &inherited->list[i], complaint);
+	if (err == ERR_OK)
+		err = open_clients(loaded, inherited, clients, complaint);
+
+	if (err == ERR_OK)
+		destroy_kept(atomic_exchange(&kept_clients, loaded), loaded);
+	else
+		destroy_kept(loaded, inherited);
+	return err;
+}
+
+enum err inheritance_load(struct loaded_client clients[CLIENT_SLOTS_MAX], size_t *count,
                           struct complaint *complaint)
 {
-	struct client_config *kept = kept_config, *fresh = NULL;
-	bool inherits = is_heir(kept);
-	enum err err = read_config(inherits ? kept->file : NULL, &fresh, complaint);
-	if (!fresh && !inherits)
+	struct kept_clients *inherited = is_heir(kept_clients) ? kept_clients : NULL;
+	bool inherits = inherited != NULL;
+	enum err err = load_clients(inherited, true, clients, complaint);
+
+	/* The file may list a new client by now, whose key the heir cannot read. */
+	if (err != ERR_OK && inherits)
+		err = load_clients(inherited, false, clients, complaint);
+	if (err != ERR_OK)
 		return err;
-	if (!fresh)
-		use_inherited_config(kept, complaint);
-	err = load_tls(fresh ? fresh : kept, inherits ? kept_texts : NULL, tls, complaint);
-	if (err != ERR_OK) {
-		destroy_config(fresh);
-		return err;
-	}
-	*config = fresh ? *fresh : *kept;
-	if (fresh)
-		destroy_config(atomic_exchange(&kept_config, fresh));
+
+	*count = atomic_load(&kept_clients)->count;
 	loading_process = inherits ? 0 : getpid();
 	loading_user = geteuid();
 	return ERR_OK;
@@ -138,7 +247,8 @@ enum err inheritance_load(struct client_config *config, struct tls **tls,
 enum err inheritance_reload_tls(const struct client_config *config, struct tls *tls,
                                 bool *is_reloaded, struct complaint *complaint)
 {
-	const struct tls_texts *kept = kept_texts;
+	struct kept_client *client = find_kept(kept_clients, config->file);
+	const struct tls_texts *kept = client ? client->texts : NULL;
 	struct tls_texts *texts = read_texts(config, kept);
 	enum err err = texts ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	bool is_changed = texts && !(kept && tls_texts_equal(texts, kept));
@@ -146,9 +256,8 @@ enum err inheritance_reload_tls(const struct client_config *config, struct tls *
 		err = tls_reload(tls, config->authority_file, config->certificate_file,
 		                 config->key_file, texts, complaint);
 	*is_reloaded = is_changed && err == ERR_OK;
-	if (*is_reloaded)
-		keep_texts(texts);
-	else
-		tls_texts_destroy(texts);
+	if (*is_reloaded && client)
+		texts = atomic_exchange(&client->texts, texts);
+	tls_texts_destroy(texts);
 	return err;
 }

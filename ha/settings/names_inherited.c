@@ -4,7 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#define HOSTS_MAX 64
+#define HOSTS_MAX 256 /* for the clusters of all slots */
 /* the lock is held for microseconds, or for ever in a child that was forked at that moment */
 #define LOCK_S 1
 

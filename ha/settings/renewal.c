@@ -65,7 +65,8 @@ static void read_file_names_locked(struct renewal *renewal)
 
 static void reload_locked(struct renewal *renewal)
 {
-	const struct client_config files = { .authority_file = renewal->authority_file,
+	const struct client_config files = { .file = renewal->settings_file,
+		                             .authority_file = renewal->authority_file,
 		                             .certificate_file = renewal->certificate_file,
 		                             .key_file = renewal->key_file };
 	struct complaint why = { "" };

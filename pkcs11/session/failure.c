@@ -90,8 +90,8 @@ static const char *explain_reply(const struct request *request, const Craton__Re
 	return code ? code->reason : NULL;
 }
 
-void failure_report(const struct request *request, enum err err, const Craton__Reply *reply,
-                    CK_RV rv)
+void failure_report(const char *client, const struct request *request, enum err err,
+                    const Craton__Reply *reply, CK_RV rv)
 {
 	const ProtobufCFieldDescriptor *body = protobuf_c_message_descriptor_get_field(
 		&craton__request__descriptor, request->message.body_case);
@@ -100,7 +100,7 @@ void failure_report(const struct request *request, enum err err, const Craton__R
 	const char *member = reply && request->failed_at[0] ? request->failed_at : "none";
 	const char *detail = reply ? reply->complaint : "";
 
-	char number[RV_TEXT_SIZE], cause[128];
+	char number[RV_TEXT_SIZE], cause[256];
 	snprintf(number, sizeof number, "0x%lx", rv);
 
 	if (!reason || request->is_look) {
@@ -109,12 +109,17 @@ void failure_report(const struct request *request, enum err err, const Craton__R
 		return;
 	}
 
-	snprintf(cause, sizeof cause, "%s %s", number, reason);
-	report_line(LOG_ERROR_LINE, "pkcs11", cause,
-	            "request failed request=%s slot=%u rv=%s member=%s reason=\"%s%s%s\" do=\"run "
-	            "craton doctor\"",
-	            body->name, request->message.slot, code ? code->name : number, member, reason,
-	            detail[0] ? ": " : "", detail);
+	char section[80] = "";
+	if (client)
+		snprintf(section, sizeof section, "[client %s]: ", client);
+
+	snprintf(cause, sizeof cause, "%s%s %s", section, number, reason);
+	report_line(
+		LOG_ERROR_LINE, "pkcs11", cause,
+		"request failed request=%s slot=%u rv=%s member=%s reason=\"%s%s%s%s\" do=\"run "
+		"craton doctor\"",
+		body->name, request->message.slot, code ? code->name : number, member, section,
+		reason, detail[0] ? ": " : "", detail);
 }
 
 CK_RV failure_reject_reply(const char *reason)

@@ -7,9 +7,10 @@
 #include "common/cryptoki/cryptoki.h"
 
 /* Logs why `request` has failed with the return code `rv`. If no member replied, `reply` is NULL
- * and `err` gives the reason. */
-void failure_report(const struct request *request, enum err err, const Craton__Reply *reply,
-                    CK_RV rv);
+ * and `err` gives the reason. `client` names the [client NAME] section of the request's slot, and
+ * is NULL for the first slot. */
+void failure_report(const char *client, const struct request *request, enum err err,
+                    const Craton__Reply *reply, CK_RV rv);
 
 /* Logs that the library cannot use a member's reply, for the given `reason`. Returns
  * CKR_DEVICE_ERROR, which the caller passes on to the application. */

@@ -14,9 +14,10 @@
  * compete for the library's own locks. */
 struct locking {
 	CK_DESTROYMUTEX destroy; /* NULL: locks of the operating system are used */
+	CK_CREATEMUTEX create;
 	CK_LOCKMUTEX lock;
 	CK_UNLOCKMUTEX unlock;
-	void *mutex;
+	void *mutex; /* for calls that name no slot, and for the calls to a single slot */
 };
 
 /* CKR_ARGUMENTS_BAD: only some of the functions are supplied, or pReserved is set. Other errors are
@@ -42,6 +43,7 @@ static CK_RV locking_open(struct locking *locking, const CK_C_INITIALIZE_ARGS *a
 	if (rv != CKR_OK)
 		return rv;
 
+	locking->create = arguments->CreateMutex;
 	locking->destroy = arguments->DestroyMutex;
 	locking->lock = arguments->LockMutex;
 	locking->unlock = arguments->UnlockMutex;
@@ -55,12 +57,33 @@ static void locking_close(struct locking *locking)
 	*locking = (struct locking){ .destroy = NULL };
 }
 
-static CK_RV locking_enter(const struct locking *locking)
+/* Destroys the mutexes of the first `count` slots. */
+static void locking_close_slots(const struct locking *locking, struct slot_set *slots, size_t count)
+{
+	for (size_t i = 0; locking->destroy && slots->count > 1 && i < count; i++)
+		locking->destroy(slots->list[i]->mutex);
+}
+
+/* Gives each slot its mutex. The errors are those of CreateMutex. */
+static CK_RV locking_open_slots(const struct locking *locking, struct slot_set *slots)
+{
+	slots->list[0]->mutex = locking->mutex;
+	for (size_t i = 0; locking->destroy && slots->count > 1 && i < slots->count; i++) {
+		CK_RV rv = locking->create(&slots->list[i]->mutex);
+		if (rv != CKR_OK) {
+			locking_close_slots(locking, slots, i);
+			return rv;
+		}
+	}
+	return CKR_OK;
+}
+
+static CK_RV locking_enter(const struct locking *locking, void *mutex)
 {
 	if (!locking->destroy)
 		return CKR_OK;
 
-	CK_RV rv = locking->lock(locking->mutex);
+	CK_RV rv = locking->lock(mutex);
 	if (rv == CKR_OK)
 		return CKR_OK;
 
@@ -68,10 +91,10 @@ static CK_RV locking_enter(const struct locking *locking)
 	return CKR_GENERAL_ERROR;
 }
 
-static void locking_leave(const struct locking *locking)
+static void locking_leave(const struct locking *locking, void *mutex)
 {
 	if (locking->destroy)
-		locking->unlock(locking->mutex);
+		locking->unlock(mutex);
 }
 
 #define EXIT_PATIENCE_MS 1000 /* time for running calls to return when the process exits */
@@ -82,12 +105,14 @@ struct call_gate {
 	struct call_gate *before;
 	bool has_left_parent; /* a child has closed the sockets it inherited */
 	pthread_mutex_t lock;
-	pthread_cond_t left; /* a call has ended while the gate is shut, or C_Finalize is done */
-	struct library *library; /* NULL: closed */
+	/* Signalled when a call ends while the gate is shut, and when opening or closing ends. */
+	pthread_cond_t left;
+	struct slot_set *slots; /* NULL: closed */
 	/* The application's mutex, which each call holds. It is valid while the gate is open. */
 	struct locking locking;
 	/* GATE_CALL for each running call, plus GATE_SHUT while no new call may begin */
 	atomic_uint calls;
+	bool opening; /* C_Initialize is creating the mutexes of the slots */
 	bool closing; /* C_Finalize is running */
 	/* the process is exiting: the gate stays shut, and the library is not destroyed */
 	bool exiting;
@@ -164,16 +189,50 @@ static bool begin_call(struct call_gate *gate)
 
 /* The call is counted before it waits for the application's mutex, so that C_Finalize cannot
  * destroy the mutex during the wait. */
-CK_RV gate_enter(struct library **library)
+static CK_RV lock_or_end_call(struct call_gate *gate, void *mutex)
+{
+	CK_RV rv = locking_enter(&gate->locking, mutex);
+	if (rv != CKR_OK)
+		end_call(gate);
+	return rv;
+}
+
+CK_RV gate_enter(const struct slot_set **slots)
 {
 	struct call_gate *gate = gate_get_current();
-	if (!gate)
-		return CKR_CRYPTOKI_NOT_INITIALIZED;
-	if (!begin_call(gate))
+	if (!gate || !begin_call(gate))
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
 
-	*library = gate->library;
+	*slots = gate->slots;
 	return gate_lock_mutex();
+}
+
+CK_RV gate_enter_slot(CK_SLOT_ID id, struct library **library)
+{
+	struct call_gate *gate = gate_get_current();
+	if (!gate || !begin_call(gate))
+		return CKR_CRYPTOKI_NOT_INITIALIZED;
+
+	*library = slot_set_find(gate->slots, id);
+	if (*library)
+		return lock_or_end_call(gate, (*library)->mutex);
+
+	end_call(gate);
+	return CKR_SLOT_ID_INVALID;
+}
+
+CK_RV gate_enter_session(CK_SESSION_HANDLE handle, struct library **library)
+{
+	struct call_gate *gate = gate_get_current();
+	if (!gate || !begin_call(gate))
+		return CKR_CRYPTOKI_NOT_INITIALIZED;
+
+	*library = gate->slots->list[handle & gate->slots->index_mask];
+	if (*library)
+		return lock_or_end_call(gate, (*library)->mutex);
+
+	end_call(gate);
+	return CKR_SESSION_HANDLE_INVALID;
 }
 
 /* During a call the newest gate belongs to this process: gate_enter has checked it. */
@@ -183,18 +242,23 @@ void gate_leave(void)
 	end_call(atomic_load(&newest));
 }
 
+void gate_leave_slot(const struct library *library)
+{
+	struct call_gate *gate = atomic_load(&newest);
+	locking_leave(&gate->locking, library->mutex);
+	end_call(gate);
+}
+
 void gate_unlock_mutex(void)
 {
-	locking_leave(&atomic_load(&newest)->locking);
+	const struct locking *locking = &atomic_load(&newest)->locking;
+	locking_leave(locking, locking->mutex);
 }
 
 CK_RV gate_lock_mutex(void)
 {
 	struct call_gate *gate = atomic_load(&newest);
-	CK_RV rv = locking_enter(&gate->locking);
-	if (rv != CKR_OK)
-		end_call(gate);
-	return rv;
+	return lock_or_end_call(gate, gate->locking.mutex);
 }
 
 static bool has_calls(struct call_gate *gate)
@@ -202,9 +266,9 @@ static bool has_calls(struct call_gate *gate)
 	return atomic_load(&gate->calls) >= GATE_CALL;
 }
 
-/* Running calls return soon, because group_stop has ended their waits. The time is limited because
- * the exiting thread may itself be in a call (in a mutex function of the application), or hold a
- * lock that a running call waits for. */
+/* Running calls return soon, because slot_set_stop has ended their waits. The time is limited
+ * because the exiting thread may itself be in a call (in a mutex function of the application), or
+ * hold a lock that a running call waits for. */
 static void wait_for_calls(struct call_gate *gate)
 {
 	deadline_ms until = deadline_in(EXIT_PATIENCE_MS);
@@ -226,13 +290,13 @@ static void shut_gate_at_exit(void)
 		return;
 
 	pthread_mutex_lock(&gate->lock);
-	struct library *library = gate->closing ? NULL : gate->library;
-	gate->exiting = gate->library != NULL;
+	struct slot_set *slots = gate->closing ? NULL : gate->slots;
+	gate->exiting = gate->slots || gate->opening;
 	atomic_fetch_or(&gate->calls, GATE_SHUT);
 	pthread_mutex_unlock(&gate->lock);
 
-	if (library)
-		group_stop(library->group);
+	if (slots)
+		slot_set_stop(slots);
 	wait_for_calls(gate);
 }
 
@@ -263,13 +327,14 @@ static void release_inherited_locked(struct call_gate *gate)
 static const char without_environment[] = " (CRATON_CONF, CRATON_DEBUG and HOME are ignored: the "
 					  "program is setuid, setgid or has file capabilities)";
 
-static CK_RV create_library_locked(struct call_gate *gate, const CK_C_INITIALIZE_ARGS *arguments,
-                                   const struct operation_functions *functions)
+static CK_RV create_slots_locked(struct call_gate *gate, const CK_C_INITIALIZE_ARGS *arguments,
+                                 const struct operation_functions *functions,
+                                 struct slot_set **slots)
 {
 	struct complaint complaint = { "" };
 	bool may_start_threads = !arguments ||
 	                         !(arguments->flags & CKF_LIBRARY_CANT_CREATE_OS_THREADS);
-	if (gate->library)
+	if (gate->slots)
 		return CKR_CRYPTOKI_ALREADY_INITIALIZED;
 
 	release_inherited_locked(gate);
@@ -279,7 +344,7 @@ static CK_RV create_library_locked(struct call_gate *gate, const CK_C_INITIALIZE
 	 * beside an ending thread. No effect if the application has initialized OpenSSL. */
 	OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
 
-	enum err err = library_create(functions, may_start_threads, &gate->library, &complaint);
+	enum err err = slot_set_create(functions, may_start_threads, slots, &complaint);
 	if (err == ERR_OK) {
 		register_exit_handler();
 		return CKR_OK;
@@ -290,7 +355,30 @@ static CK_RV create_library_locked(struct call_gate *gate, const CK_C_INITIALIZE
 	return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_GENERAL_ERROR;
 }
 
-/* The application's mutex functions are not called with gate->lock held. */
+/* Lets calls reach `slots`, or destroys the slots if their mutexes cannot be created. It releases
+ * gate->lock in between, because the application's mutex functions are never called under it. */
+static CK_RV admit_calls_locked(struct call_gate *gate, const struct locking *locking,
+                                struct slot_set *slots)
+{
+	gate->opening = true;
+	pthread_mutex_unlock(&gate->lock);
+	CK_RV rv = locking_open_slots(locking, slots);
+	pthread_mutex_lock(&gate->lock);
+	gate->opening = false;
+	pthread_cond_broadcast(&gate->left);
+
+	if (rv != CKR_OK) {
+		slot_set_destroy(slots);
+		return rv;
+	}
+
+	gate->slots = slots;
+	gate->locking = *locking;
+	if (!gate->exiting)
+		atomic_fetch_and(&gate->calls, ~GATE_SHUT);
+	return CKR_OK;
+}
+
 CK_RV gate_open(const CK_C_INITIALIZE_ARGS *arguments, const struct operation_functions *functions)
 {
 	struct locking locking;
@@ -304,15 +392,13 @@ CK_RV gate_open(const CK_C_INITIALIZE_ARGS *arguments, const struct operation_fu
 		return CKR_HOST_MEMORY;
 	}
 
+	struct slot_set *slots = NULL;
 	pthread_mutex_lock(&gate->lock);
-	while (gate->closing)
+	while (gate->opening || gate->closing)
 		pthread_cond_wait(&gate->left, &gate->lock);
-	rv = create_library_locked(gate, arguments, functions);
-	if (rv == CKR_OK) {
-		gate->locking = locking;
-		if (!gate->exiting)
-			atomic_fetch_and(&gate->calls, ~GATE_SHUT);
-	}
+	rv = create_slots_locked(gate, arguments, functions, &slots);
+	if (rv == CKR_OK)
+		rv = admit_calls_locked(gate, &locking, slots);
 	pthread_mutex_unlock(&gate->lock);
 
 	if (rv != CKR_OK)
@@ -327,26 +413,27 @@ CK_RV gate_close(void)
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
 
 	pthread_mutex_lock(&gate->lock);
-	struct library *library = gate->closing || gate->exiting ? NULL : gate->library;
-	if (library)
+	struct slot_set *slots = gate->closing || gate->exiting ? NULL : gate->slots;
+	if (slots)
 		gate->closing = true;
 	atomic_fetch_or(&gate->calls, GATE_SHUT);
 	pthread_mutex_unlock(&gate->lock);
-	if (!library)
+	if (!slots)
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
 
-	/* group_stop ends the waits of the running calls, so that they return soon. */
-	group_stop(library->group);
+	/* slot_set_stop ends the waits of the running calls, so that they return soon. */
+	slot_set_stop(slots);
 	pthread_mutex_lock(&gate->lock);
 	while (has_calls(gate))
 		pthread_cond_wait(&gate->left, &gate->lock);
 	pthread_mutex_unlock(&gate->lock);
 
-	library_destroy(library);
+	locking_close_slots(&gate->locking, slots, slots->count);
+	slot_set_destroy(slots);
 	locking_close(&gate->locking);
 
 	pthread_mutex_lock(&gate->lock);
-	gate->library = NULL;
+	gate->slots = NULL;
 	gate->closing = false;
 	pthread_cond_broadcast(&gate->left);
 	pthread_mutex_unlock(&gate->lock);

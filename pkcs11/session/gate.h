@@ -8,21 +8,36 @@
  * time to return.
  *
  * An application may pass its own mutex functions to C_Initialize without CKF_OS_LOCKING_OK. Every
- * call then holds one mutex made with these functions, which is called the application's mutex. */
+ * call then holds one mutex made with these functions, which is called the application's mutex.
+ * Among several slots, each has its own, so that a call that waits for one cluster does not block
+ * the calls to another. */
 #pragma once
-#include "pkcs11/session/library.h"
+#include "pkcs11/session/slot_set.h"
 
-/* Begins a PKCS#11 call, and stores the library's state in `*library`. After CKR_OK, the caller
- * must end the call with gate_leave. Returns CKR_CRYPTOKI_NOT_INITIALIZED if the library is not
- * initialized in this process, and CKR_GENERAL_ERROR if the application's LockMutex fails. */
-CK_RV gate_enter(struct library **library);
+/* Begins a PKCS#11 call that names no slot or session, and stores the slots in `*slots`. After
+ * CKR_OK, the caller must end the call with gate_leave. Returns CKR_CRYPTOKI_NOT_INITIALIZED if the
+ * library is not initialized in this process, and CKR_GENERAL_ERROR if the application's LockMutex
+ * fails. */
+CK_RV gate_enter(const struct slot_set **slots);
+
+/* Begins a call to the slot that slot_set_find returns for `id`. After CKR_OK, the caller must end
+ * the call with gate_leave_slot. Returns CKR_SLOT_ID_INVALID, or an error of gate_enter. */
+CK_RV gate_enter_slot(CK_SLOT_ID id, struct library **library);
+
+/* Works like gate_enter_slot, for the only slot that can have a session with this handle. Returns
+ * CKR_SESSION_HANDLE_INVALID if there is no such slot. */
+CK_RV gate_enter_session(CK_SESSION_HANDLE handle, struct library **library);
+
+/* Ends a call to one slot. The caller must not use `library` afterwards. */
+void gate_leave_slot(const struct library *library);
 
 /* Ends a call that gate_enter has begun. The caller must not use the library's state afterwards,
  * because C_Finalize may free it. */
 void gate_leave(void);
 
-/* Unlocks the application's mutex before a call waits without a time limit, so that the calls of
- * other threads can run. It does nothing if the library uses the operating system's locks. */
+/* Unlocks the application's mutex before a call that gate_enter has begun waits without a time
+ * limit, so that the calls of other threads can run. It does nothing if the library uses the
+ * operating system's locks. */
 void gate_unlock_mutex(void);
 
 /* Locks the application's mutex again after gate_unlock_mutex. Returns CKR_GENERAL_ERROR if that

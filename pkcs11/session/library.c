@@ -2,17 +2,18 @@
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/session.h"
 #include "common/base/secret.h"
-#include "ha/settings/inheritance.h"
 #include "ha/membership.h"
 #include "common/wire/transport/call.h"
 #include <stdlib.h>
 
-enum err library_create(const struct operation_functions *functions, bool may_start_threads,
-                        struct library **out, struct complaint *complaint)
+struct library *library_create(const struct loaded_client *client,
+                               const struct operation_functions *functions, bool may_start_threads)
 {
 	struct library *library = calloc(1, sizeof *library);
-	if (!library)
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	if (!library) {
+		tls_destroy(client->tls);
+		return NULL;
+	}
 
 	login_init(&library->login);
 	offer_init(&library->offer);
@@ -22,23 +23,20 @@ enum err library_create(const struct operation_functions *functions, bool may_st
 	library->operation_functions = functions;
 	library->shared_operations = functions->create_shared();
 
-	enum err err = inheritance_load(&library->config, &library->tls, complaint);
+	library->config = *client->config;
+	library->tls = client->tls;
 	library->slot = (CK_SLOT_ID)library->config.slot;
 
-	if (err == ERR_OK && library->shared_operations)
+	if (library->shared_operations)
 		library->objects = objects_create();
 	if (library->objects)
 		library->group = group_create_configured(&library->config, library->tls,
 		                                         may_start_threads);
-	if (err == ERR_OK && !library->group)
-		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err != ERR_OK) {
+	if (!library->group) {
 		library_destroy(library);
-		return err;
+		return NULL;
 	}
-
-	*out = library;
-	return ERR_OK;
+	return library;
 }
 
 void library_destroy(struct library *library)

@@ -1,11 +1,13 @@
-/* The library's global state, which exists from C_Initialize to C_Finalize. A PKCS#11 call gets it
- * from gate_enter (pkcs11/session/gate.h) or through its session. */
+/* The library's state for one slot, which exists from C_Initialize to C_Finalize. Each slot of the
+ * process (pkcs11/session/slot_set.h) has its own. A PKCS#11 call gets it from slot_enter
+ * (pkcs11/session/request.h) or through its session. */
 #pragma once
 #include "pkcs11/session/login.h"
 #include "pkcs11/session/offer.h"
 #include "pkcs11/session/random.h"
 #include "ha/group.h"
 #include "ha/cache/objects.h"
+#include "ha/settings/inheritance.h"
 #include "ha/table.h"
 #include "common/wire/transport/call.h"
 #include "common/wire/client_config.h"
@@ -41,7 +43,32 @@ struct operation_functions {
 	void (*destroy_shared)(struct shared_operations *shared);
 };
 
+/* The outcome of recent probes of a slot (pkcs11/session/presence.h). */
+struct slot_presence {
+	/* The time until which probes fail without a request. Any successful request resets it. */
+	_Atomic int64_t absent_until_ms;
+
+	/* The number of outages that had ended when the last failed probe began. */
+	atomic_uint_fast64_t recoveries;
+
+	/* True if all slots have been unavailable since this slot's last C_GetTokenInfo. */
+	atomic_bool has_extra_round;
+};
+
 struct library {
+	/* All slots of the process, and the place of this one among them. */
+	const struct slot_set *slots;
+	size_t index;
+
+	/* The slot's id for the application if there are several slots, and otherwise 0. */
+	CK_SLOT_ID listed_id;
+
+	/* The name in the slot's [client NAME] section. It is NULL for the first slot. */
+	const char *client_name;
+
+	/* The application's mutex for calls to this slot. It belongs to pkcs11/session/gate.c. */
+	void *mutex;
+
 	/* The settings from craton.conf. Their memory belongs to ha/settings/inheritance.c, so the
 	 * library must not release them. */
 	struct client_config config;
@@ -76,12 +103,14 @@ struct library {
 	 * sees an older state. */
 	atomic_uint_fast64_t barrier_index;
 
-	/* The slot's id. It is 0 if craton.conf names the slot by its label and the id has not been
-	 * looked up yet. */
+	/* The slot's id in its cluster. It is 0 if craton.conf names the slot by its label and the
+	 * id has not been looked up yet. */
 	atomic_ulong slot;
 
 	/* The cached flags for CK_SLOT_INFO, or 0 if no member has reported them yet. */
 	atomic_ulong slot_flags;
+
+	struct slot_presence presence;
 
 	/* Held while one thread looks up the slot's id, so that other threads do not send the same
 	 * request. */
@@ -102,11 +131,11 @@ struct library {
 	uint64_t losses_met;
 };
 
-/* Reads craton.conf and creates the library's state in `*out`. The function uses no network and
- * starts no thread. On failure, `complaint` says why. */
-enum err library_create(const struct operation_functions *functions, bool may_start_threads,
-                        struct library **out, struct complaint *complaint);
+/* Creates the state for the slot of `client`. It takes over the client's TLS context, even if it
+ * fails. Returns NULL if memory runs out. */
+struct library *library_create(const struct loaded_client *client,
+                               const struct operation_functions *functions, bool may_start_threads);
 
-/* Closes all sessions and connections, and frees the library's state. No PKCS#11 call may be
+/* Closes all sessions and connections, and frees the slot's state. No PKCS#11 call may be
  * running. `library` may be NULL. */
 void library_destroy(struct library *library);

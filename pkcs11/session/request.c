@@ -7,6 +7,7 @@
 #include "common/wire/transport/call.h"
 #include "common/base/log/report.h"
 #include <string.h>
+#include <time.h>
 
 #define SIZE_ABSURD (SIZE_MAX / 2) /* no buffer is this long: the length was negative */
 
@@ -169,8 +170,11 @@ static CK_RV take_result(struct library *library, struct request *request, enum 
                          Craton__Reply__BodyCase wanted, bool has_member, Craton__Reply **reply)
 {
 	CK_RV rv = err == ERR_OK ? rv_of_reply(*reply, wanted) : rv_of_err(err);
-	if (rv == CKR_OK)
+	if (rv == CKR_OK) {
+		if (atomic_load(&library->presence.absent_until_ms))
+			atomic_store(&library->presence.absent_until_ms, 0);
 		return CKR_OK;
+	}
 
 	bool is_stopping = group_is_stopping(library->group);
 	if (has_member) {
@@ -185,7 +189,7 @@ static CK_RV take_result(struct library *library, struct request *request, enum 
 	 * again on another member. */
 	bool is_lost = has_member && request->multipart->is_lost;
 	if (!is_stopping && !is_lost)
-		failure_report(request, err, *reply, rv);
+		failure_report(library->client_name, request, err, *reply, rv);
 
 	reply_free(*reply);
 	*reply = NULL;
@@ -203,8 +207,10 @@ CK_RV request_send(struct library *library, struct request *request, Craton__Rep
 
 	CK_RV rv = CKR_OK;
 	if (needs_slot)
-		rv = library_slot(library, request->is_look, &slot);
+		rv = library_slot(library, request, &slot);
 	*reply = NULL;
+	if (rv == CKR_SLOT_ID_INVALID)
+		return CKR_DEVICE_REMOVED; /* the slot is listed, but no token has its label */
 	if (rv != CKR_OK)
 		return rv;
 
@@ -283,7 +289,7 @@ static CK_SLOT_ID find_slot_by_label(const Craton__SlotListReply *list,
 	return found;
 }
 
-static CK_RV request_slot_id(struct library *library, bool is_look, CK_SLOT_ID *slot)
+static CK_RV request_slot_id(struct library *library, const struct request *cause, CK_SLOT_ID *slot)
 {
 	struct request request = REQUEST_INIT;
 	Craton__SlotListRequest body = CRATON__SLOT_LIST_REQUEST__INIT;
@@ -291,7 +297,10 @@ static CK_RV request_slot_id(struct library *library, bool is_look, CK_SLOT_ID *
 
 	request.message.body_case = CRATON__REQUEST__BODY_SLOT_LIST;
 	request.message.slot_list = &body;
-	request.is_look = is_look;
+	if (cause) {
+		request.is_look = cause->is_look;
+		request.most_ms = cause->most_ms;
+	}
 
 	CK_RV rv = request_send(library, &request, CRATON__REPLY__BODY_SLOT_LIST, &reply);
 	if (rv == CKR_OK) {
@@ -304,20 +313,34 @@ static CK_RV request_slot_id(struct library *library, bool is_look, CK_SLOT_ID *
 	return rv;
 }
 
+/* Returns false if the time of `cause` runs out while another thread waits for the cluster. */
+static bool lock_slot_id(struct library *library, const struct request *cause)
+{
+	struct timespec until;
+	if (!cause || !cause->most_ms || clock_gettime(CLOCK_REALTIME, &until) != 0)
+		return pthread_mutex_lock(&library->slot_lock) == 0;
+
+	until.tv_sec += (time_t)((cause->most_ms + 999) / 1000);
+	return pthread_mutex_timedlock(&library->slot_lock, &until) == 0;
+}
+
 /* All other requests need the slot id first. One thread requests it, and the others wait for the
  * lock instead of sending the same request. */
-CK_RV library_slot(struct library *library, bool is_look, CK_SLOT_ID *slot)
+CK_RV library_slot(struct library *library, const struct request *cause, CK_SLOT_ID *slot)
 {
 	CK_RV rv = CKR_OK;
 	*slot = atomic_load(&library->slot);
 	if (*slot)
 		return CKR_OK;
 
-	pthread_mutex_lock(&library->slot_lock);
+	if (!lock_slot_id(library, cause))
+		return CKR_DEVICE_REMOVED;
+
 	*slot = atomic_load(&library->slot);
-	if (!*slot)
-		rv = request_slot_id(library, is_look, slot);
-	if (rv == CKR_OK) {
+	bool is_unknown = !*slot;
+	if (is_unknown)
+		rv = request_slot_id(library, cause, slot);
+	if (is_unknown && rv == CKR_OK) {
 		group_set_slot(library->group, (uint32_t)*slot);
 		atomic_store(&library->slot, *slot);
 	}
@@ -327,25 +350,26 @@ CK_RV library_slot(struct library *library, bool is_look, CK_SLOT_ID *slot)
 
 CK_RV slot_enter(CK_SLOT_ID slot, const void *out, struct library **library)
 {
-	CK_SLOT_ID own_slot;
-	CK_RV rv = gate_enter(library);
+	CK_RV rv = gate_enter_slot(slot, library);
 	if (rv != CKR_OK)
 		return rv;
 
-	rv = library_slot(*library, false, &own_slot);
+	CK_SLOT_ID own_slot = slot_set_get_id(*library);
+	if (!own_slot)
+		rv = library_slot(*library, NULL, &own_slot);
 	if (rv == CKR_OK && slot != own_slot)
 		rv = CKR_SLOT_ID_INVALID;
 	else if (rv == CKR_OK && !out)
 		rv = CKR_ARGUMENTS_BAD;
 
 	if (rv != CKR_OK)
-		gate_leave();
+		gate_leave_slot(*library);
 	return rv_for_slot(rv);
 }
 
-CK_RV slot_leave(CK_RV rv)
+CK_RV slot_leave(const struct library *library, CK_RV rv)
 {
-	gate_leave();
+	gate_leave_slot(library);
 	return rv_for_slot(rv);
 }
 

@@ -92,23 +92,23 @@ Craton__Mechanism *mechanism_copy(const Craton__Mechanism *mechanism);
  * derivation may be secret. */
 void mechanism_free(Craton__Mechanism *mechanism);
 
-/* Stores the id of the library's slot in `*slot`. If craton.conf gives only the slot's label, the
- * first use requests the id from a member. With `is_look`, that request fails as soon as all
- * members are lost, instead of waiting for a recovery.
+/* Stores the id that the slot has in its cluster in `*slot`. If craton.conf gives only the slot's
+ * label, the first use requests the id from a member. That takes no longer than `cause` may, which
+ * is the request that needs the id, or NULL.
  *
  * Returns CKR_SLOT_ID_INVALID unless exactly one of the slots that this client may use has the
  * label. The other errors are those of request_send. */
-CK_RV library_slot(struct library *library, bool is_look, CK_SLOT_ID *slot);
+CK_RV library_slot(struct library *library, const struct request *cause, CK_SLOT_ID *slot);
 
 /* Begins a PKCS#11 call that takes a slot id. After CKR_OK, the caller must end the call with
- * slot_leave. Returns CKR_SLOT_ID_INVALID if `slot` is not the library's slot, and
+ * slot_leave. Returns CKR_SLOT_ID_INVALID if `slot` is not in the slot list, and
  * CKR_ARGUMENTS_BAD if the call's pointer argument `out` is NULL. The other errors are those of
  * gate_enter and library_slot. */
 CK_RV slot_enter(CK_SLOT_ID slot, const void *out, struct library **library);
 
 /* Ends a call that slot_enter has begun. Returns `rv`, except that CKR_DEVICE_REMOVED becomes
  * CKR_TOKEN_NOT_PRESENT. */
-CK_RV slot_leave(CK_RV rv);
+CK_RV slot_leave(const struct library *library, CK_RV rv);
 
 /* Sends `request` to the cluster, with failover, and waits for the reply. The function adds the
  * ticket that proves the current login. If a member rejects the ticket, the request is retried with

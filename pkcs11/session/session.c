@@ -8,6 +8,19 @@
 /* Not reset by C_Finalize, so that a stale handle never refers to another session. */
 static atomic_ulong handle_last;
 
+/* Takes as many numbers from the counter as the index bits have values, and returns the one that ends in the slot's index. A counter of 32 bits
+ * can wrap around, so 0 and the handles of open sessions are skipped. */
+static CK_SESSION_HANDLE take_handle_locked(const struct library *library)
+{
+	CK_ULONG mask = library->slots->index_mask;
+	for (;;) {
+		CK_ULONG first = atomic_fetch_add(&handle_last, mask + 1) + 1;
+		CK_SESSION_HANDLE handle = first + ((library->index - first) & mask);
+		if (handle != CK_INVALID_HANDLE && !table_get(&library->sessions, handle))
+			return handle;
+	}
+}
+
 static void drop_reply(struct session *session)
 {
 	reply_free(session->kept.reply);
@@ -32,7 +45,6 @@ static struct session *session_create(struct library *library, bool is_writable)
 	if (!session)
 		return NULL;
 	session->references = 1;
-	session->handle = atomic_fetch_add(&handle_last, 1) + 1;
 	session->library = library;
 	session->is_writable = is_writable;
 	session->operations = (void *)session->memory;
@@ -95,6 +107,7 @@ CK_RV session_open(struct library *library, bool is_writable, CK_SESSION_HANDLE 
 	end_sessions_after_total_loss(library);
 	CK_RV rv = CKR_OK;
 	pthread_mutex_lock(&library->sessions_lock);
+	session->handle = take_handle_locked(library);
 	if (!is_writable && login_role(&library->login) == CRATON__ROLE__ROLE_SO)
 		rv = CKR_SESSION_READ_WRITE_SO_EXISTS;
 	else if (!table_put(&library->sessions, session->handle, session))
@@ -187,13 +200,13 @@ CK_RV session_enter(CK_SESSION_HANDLE handle, struct session **out)
 CK_RV session_enter_with_reply(CK_SESSION_HANDLE handle, struct session **out)
 {
 	struct library *library;
-	CK_RV rv = gate_enter(&library);
+	CK_RV rv = gate_enter_session(handle, &library);
 	if (rv != CKR_OK)
 		return rv;
 	end_sessions_after_total_loss(library);
 	struct session *session = borrow_session(library, handle);
 	if (!session) {
-		gate_leave();
+		gate_leave_slot(library);
 		return CKR_SESSION_HANDLE_INVALID;
 	}
 	pthread_mutex_lock(&session->lock);
@@ -227,9 +240,10 @@ void sessions_wipe_pins(struct library *library)
 
 CK_RV session_leave(struct session *session, CK_RV rv)
 {
+	const struct library *library = session->library;
 	session_unlock(session);
 	session_release(session);
-	gate_leave();
+	gate_leave_slot(library);
 	return rv;
 }
 

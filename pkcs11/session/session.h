@@ -95,7 +95,7 @@ bool session_is_open_locked(const struct session *session);
  * in `*read_only`. */
 void sessions_count(struct library *library, size_t *count, size_t *read_only);
 
-/* Begins a PKCS#11 call that takes a session handle. The function calls gate_enter, locks the
+/* Begins a PKCS#11 call that takes a session handle. The function enters the gate, locks the
  * session, and stores it in `*out`. It frees any reply that the previous call kept with
  * session_keep_reply. After CKR_OK, the caller must end the call with session_leave.
  *

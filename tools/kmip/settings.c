@@ -1,4 +1,5 @@
 #include "common/base/log/log.h"
+#include "common/wire/further_clients.h"
 #include "common/wire/host_names.h"
 #include "common/base/path.h"
 #include "tools/kmip/kmip_private.h"
@@ -87,6 +88,8 @@ static enum err check_conf(const char *file, struct complaint *complaint)
 		fprintf(stderr, "craton-kmip: warning: %s\n", why.text);
 
 	err = client_config_tls(&config, &tls, complaint);
+	if (err == ERR_OK)
+		err = further_clients_check(&config, complaint);
 	if (err == ERR_OK && setenv("CRATON_CONF", config.file, 1) != 0)
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	tls_destroy(tls);

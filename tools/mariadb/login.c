@@ -98,6 +98,25 @@ static bool has_label(const CK_TOKEN_INFO *token, const char *label)
 	return size == strlen(label) && memcmp(token->label, label, size) == 0;
 }
 
+/* Slots of two clusters can have one label. An outage of the first would then lead to the keys of
+ * the second. */
+static bool check_label_is_unique(const struct slot_login *login, const CK_SLOT_ID *others,
+                                  CK_ULONG count, struct failure *failure)
+{
+	const char *label = login->settings.slot;
+	for (CK_ULONG i = 0; login->slot.craton && i < count; i++) {
+		CK_TOKEN_INFO token;
+		CK_RV rv = login->slot.p11->C_GetTokenInfo(others[i], &token);
+		if (rv == CKR_OK && has_label(&token, label))
+			return FAIL(
+				failure,
+				"several slots are labelled '%s'; remove craton_slot to use the "
+				"slot of craton.conf, or remove a [client] section there",
+				label);
+	}
+	return true;
+}
+
 static bool find_slot(struct slot_login *login, CK_SLOT_ID *slot, CK_TOKEN_INFO *token,
                       struct failure *failure)
 {
@@ -110,6 +129,8 @@ static bool find_slot(struct slot_login *login, CK_SLOT_ID *slot, CK_TOKEN_INFO 
 	if (count == 0)
 		return FAIL(failure,
 		            "this client has no slot with the label in craton.conf; " DOCTOR);
+	if (login->slot.craton && !*label)
+		count = 1; /* the slot of craton.conf itself */
 	if (count > 1 && !*label)
 		return FAIL(failure,
 		            "the module has %lu slots; set craton_slot to the label of one", count);
@@ -118,7 +139,7 @@ static bool find_slot(struct slot_login *login, CK_SLOT_ID *slot, CK_TOKEN_INFO 
 		*slot = slots[i];
 		CK_RV rv = login->slot.p11->C_GetTokenInfo(*slot, token);
 		if (rv == CKR_OK && (!*label || has_label(token, label)))
-			return true;
+			return check_label_is_unique(login, slots + i + 1, count - i - 1, failure);
 		error = rv == CKR_OK ? error : rv;
 	}
 	return login_check_result(login, "C_GetTokenInfo", error, failure) &&

@@ -75,7 +75,7 @@ static bool item_add(struct parser *p, const struct config_group *group, const c
 		if (strcmp(*(char **)item_at(p, group, i), name) == 0)
 			return parser_mistake(p, "[%s]: appears twice; each %s needs a name of its own", p->section, group->kind);
 	if (*count == group->count_max)
-		return parser_mistake(p, "[%s]: there can be at most %zu", p->section, group->count_max);
+		return parser_mistake(p, "[%s]: there can be at most %zu; remove one of these sections", p->section, group->count_max);
 	if (!array_reserve(items, *count + 1, group->item_size))
 		return parser_without_memory(p);
 	p->item = item_at(p, group, *count);

@@ -41,12 +41,23 @@ static void write_settings(const char *file, const char *name, int slot)
 	CU_ASSERT_EQUAL(file_write(name_file(file, "conf"), text, strlen(text), 0644), ERR_OK);
 }
 
+/* Sets `config` and `tls` to those of the last slot, and checks that slot's id. */
 static bool load_slot(int slot)
 {
 	struct complaint complaint = { "" };
 	tls_destroy(tls);
 	tls = NULL;
-	return inheritance_load(&config, &tls, &complaint) == ERR_OK && config.slot == slot && tls;
+
+	struct loaded_client clients[CLIENT_SLOTS_MAX];
+	size_t count;
+	if (inheritance_load(clients, &count, &complaint) != ERR_OK)
+		return false;
+
+	for (size_t i = 0; i + 1 < count; i++)
+		tls_destroy(clients[i].tls);
+	config = *clients[count - 1].config;
+	tls = clients[count - 1].tls;
+	return config.slot == slot && tls;
 }
 
 static void load_as_parent(void)
@@ -174,10 +185,57 @@ static void other_file_names_are_followed_on_the_last_day(void)
 	renewal_destroy(renewal);
 }
 
+static void list_further_client(void)
+{
+	issue_certificate("further", HOUR_S);
+	write_settings("further", "further", 8);
+
+	FILE *file = fopen(name_file("craton", "conf"), "a");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	fputs("[client further]\nfile = further.conf\n", file);
+	fclose(file);
+}
+
+static void child_inherits_the_renewed_certificate_of_a_further_client(void)
+{
+	load_as_parent();
+	list_further_client();
+	CU_ASSERT_FATAL(load_slot(8));
+
+	struct renewal *renewal = renewal_create(&config, tls);
+	issue_certificate("further", YEAR_S);
+	CU_ASSERT(connects_with_renewed());
+	renewal_destroy(renewal);
+
+	unlink(name_file("app", "key"));
+	unlink(name_file("further", "key"));
+	unlink(name_file("further", "conf"));
+	check_child_loads(8, true);
+	unlink(name_file("craton", "conf"));
+	check_child_loads(8, true);
+
+	/* The first client has kept its own certificate. */
+	write_settings("craton", "app", 7);
+	check_child_loads(7, false);
+}
+
+static void child_leaves_out_a_new_client_whose_key_it_cannot_read(void)
+{
+	load_as_parent();
+	list_further_client();
+	check_child_loads(8, false);
+
+	unlink(name_file("further", "key"));
+	check_child_loads(7, false);
+	CU_ASSERT_FALSE(load_slot(7));
+}
+
 TESTS_WITH("ha: inheritance", create_authority, remove_all, SAY(child_goes_on_without_any_file),
            SAY(child_without_environment_ignores_the_systems_file),
            SAY(child_that_names_another_file_uses_it),
            SAY(child_uses_renewed_certificate_only_with_its_key),
            SAY(next_connection_uses_renewed_certificate_once_it_is_complete),
            SAY(calls_on_open_connections_notice_a_renewed_certificate_once),
-           SAY(other_file_names_are_followed_on_the_last_day))
+           SAY(other_file_names_are_followed_on_the_last_day),
+           SAY(child_inherits_the_renewed_certificate_of_a_further_client),
+           SAY(child_leaves_out_a_new_client_whose_key_it_cannot_read))

@@ -3,7 +3,7 @@ pkcs11_support = static_library('pkcs11-support', 'lost_kinds.c', 'module.c', 'p
 unit_programs += { 'pkcs11': { 'needs': [declare_dependency(link_with: pkcs11_support), pkcs11_dep, stepped_clock_dep], 'files': [
   'arguments', 'beside', 'cipher', 'digest', 'door', 'dual', 'events', 'failover', 'failure', 'finalize', 'fitness', 'general', 'initialize',
   'interfaces', 'long', 'lost', 'lost_calls', 'messages', 'next_start', 'objects', 'once', 'parts', 'parts_cipher', 'replaced', 'seed', 'sessions', 'sign',
-  'state', 'total_loss', 'unlike', 'version_3_2', 'wary', 'wrap',
+  'several_slots', 'state', 'total_loss', 'unlike', 'version_3_2', 'wary', 'wrap',
 ] } }
 # Each links one part of pkcs11/ whole, without the parts that come before it: a call upward does not link.
 test('pkcs11: text', executable('test-pkcs11-text', 'text.c', include_directories: top, link_whole: pkcs11_session_lib,

@@ -1,5 +1,6 @@
 /* The service's login, its view of the cluster, and the meaning of the library's return codes. */
 #include "common/base/clock.h"
+#include "common/wire/client_config.h"
 #include "common/base/log/log.h"
 #include "common/base/secret_text.h"
 #include "common/pki/refused_pin.h"
@@ -24,10 +25,11 @@ static struct complaint explain_code(CK_RV rv)
 static CK_RV open_keeper(struct service *service)
 {
 	CK_FUNCTION_LIST *p11 = service->settings->p11;
-	CK_SLOT_ID slot_id = 0;
+	CK_SLOT_ID slots[CLIENT_SLOTS_MAX] = { 0 };
 	CK_SESSION_HANDLE keeper = CK_INVALID_HANDLE;
-	CK_ULONG count = 1, none = CK_INVALID_HANDLE;
-	CK_RV rv = p11->C_GetSlotList(CK_FALSE, &slot_id, &count);
+	CK_ULONG count = CLIENT_SLOTS_MAX, none = CK_INVALID_HANDLE;
+	CK_RV rv = p11->C_GetSlotList(CK_FALSE, slots, &count);
+	CK_SLOT_ID slot_id = slots[0]; /* the slot of craton.conf itself */
 	if (rv == CKR_OK)
 		rv = count ? p11->C_OpenSession(slot_id, CKF_SERIAL_SESSION, NULL, NULL, &keeper)
 		           : CKR_TOKEN_NOT_PRESENT;
