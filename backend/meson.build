@@ -24,7 +24,7 @@ backend_key_lib = static_library('backend-key',
   'key/make/peer_value.c', 'key/physical.c', 'key/make/plan.c', 'key/use/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/format/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/value.c', 'key/wrap.c',
   'key/check_value.c', 'key/make/encapsulate.c', 'key/length.c', 'key/make/made_key.c', 'key/format/pkcs8.c', 'key/make/public_point.c', 'key/format/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
   'key/format/expansion.c', 'key/make/post_quantum.c',
-  'key/resident/key_test.c', 'key/resident/own_source.c', 'key/resident/owner_objects.c', 'key/resident/signature_check.c', 'key/resident/source_key.c',
+  'key/resident/key_test.c', 'key/resident/own_source.c', 'key/resident/owner_objects.c', 'key/resident/source_key.c',
   include_directories: top, dependencies: backend_domain_dep)
 backend_key_dep = declare_dependency(link_with: backend_key_lib, include_directories: top, dependencies: backend_domain_dep)
 # A child process that runs a vendor's module.

@@ -1,6 +1,6 @@
 #include "node/crypt/resident_use.h"
-#include "backend/key/resident/signature_check.h"
 #include "backend/token/answer.h"
+#include "common/cryptoki/signature_check.h"
 #include "node/crypt/crypt.h"
 #include "node/holders.h"
 #include "node/object/object.h"

@@ -84,6 +84,14 @@ static const struct return_code_text {
 	REASON(CKR_ARGUMENTS_BAD, "an argument is not accepted", NULL),
 };
 
+const char *key_name_code(CK_RV rv)
+{
+	for (size_t i = 0; i < sizeof reasons / sizeof *reasons; i++)
+		if (reasons[i].rv == rv)
+			return reasons[i].name;
+	return NULL;
+}
+
 enum err key_explain(CK_RV rv, struct complaint *complaint, const char *format, ...)
 {
 	char what[384];

@@ -26,3 +26,6 @@ enum err key_module_open(const char *path, CK_FUNCTION_LIST **out,
  * change may still have happened. Returns ERR_REFUSED for any other code. */
 enum err key_explain(CK_RV rv, struct complaint *complaint, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+
+/* Returns the name of a return code that key_explain has words for, and otherwise NULL. */
+const char *key_name_code(CK_RV rv);

@@ -1,11 +1,11 @@
 #include "backend/key/resident/key_test.h"
 #include "backend/key/make/learn.h"
-#include "backend/key/resident/signature_check.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/base/id.h"
 #include "common/cryptoki/key_state.h"
 #include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/signature_check.h"
 #include "common/messages/bytes.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -2,6 +2,7 @@
 #include "common/base/config/config_pipe.h"
 #include "common/base/terminal/advice.h"
 #include "common/base/text/shell_word.h"
+#include "tools/cli/key/module/slot_search.h"
 #include "tools/cli/slot/slots.h"
 #include "tools/admin/learned_members.h"
 #include "common/wire/client_config_search.h"
@@ -23,7 +24,8 @@ static bool has_admin_certificate(struct admin *client)
 }
 
 /* Warnings are left to the library. */
-static enum err open_client(const char *file, struct admin *client, struct complaint *complaint)
+enum err module_settings_open_client(const char *file, struct admin *client,
+                                     struct complaint *complaint)
 {
 	struct config_warnings warnings = { .count = 0 };
 	*client = (struct admin){ .tls = NULL };
@@ -37,7 +39,7 @@ static enum err open_client(const char *file, struct admin *client, struct compl
 
 static bool open_application(const char *file, struct admin *client)
 {
-	return open_client(file, client, &(struct complaint){ "" }) == ERR_OK &&
+	return module_settings_open_client(file, client, &(struct complaint){ "" }) == ERR_OK &&
 	       !has_admin_certificate(client);
 }
 
@@ -65,7 +67,8 @@ static bool open_sockets(struct admin *admin, struct admin *client)
 {
 	struct client_config *config = &client->config;
 	size_t kept = 0;
-	if (open_client(admin->config.file, client, &(struct complaint){ "" }) != ERR_OK)
+	if (module_settings_open_client(admin->config.file, client, &(struct complaint){ "" }) !=
+	    ERR_OK)
 		return false;
 	tls_destroy(client->tls);
 	client->tls = NULL;
@@ -243,8 +246,10 @@ static enum err find_slot(const char *slot_name, struct module_settings *out,
 		return err;
 	const Craton__SlotInfo *slot = choose_slot(&out->client, reply->slot_list, slot_name, true,
 	                                           complaint);
-	if (slot)
+	if (slot) {
 		out->slot = slot->slot;
+		snprintf(out->serial, sizeof out->serial, "%s", slot->serial);
+	}
 	err = !slot                                 ? ERR_NOT_FOUND
 	      : has_admin_certificate(&out->client) ? replace_administrator(out, slot, complaint)
 	                                            : ERR_OK;
@@ -252,18 +257,19 @@ static enum err find_slot(const char *slot_name, struct module_settings *out,
 	return err;
 }
 
-enum err module_settings_find(const struct options *options, const char *slot_name,
-                              struct module_settings *out, struct complaint *complaint)
+static enum err find_in_file(const char *file, const char *slot_name, bool needs_serial,
+                             struct module_settings *out, struct complaint *complaint)
 {
-	char path[PATH_MAX], id[24];
+	char id[24];
 	*out = (struct module_settings){ .slot = 0 };
-	enum err err = open_client(admin_conf_find(options->conf, path), &out->client, complaint);
+	enum err err = module_settings_open_client(file, &out->client, complaint);
 	if (err != ERR_OK && !out->client.config.file)
 		return complain(complaint, err, "%s. %s", complaint->text, advice_find_settings());
 	/* The library can read the same file, but not the same pipe. */
 	if (err != ERR_OK ||
-	    (!slot_name && !config_is_pipe(out->client.config.file) &&
-	     !has_admin_certificate(&out->client) && find_configured_slot(&out->client.config, id)))
+	    (!slot_name && !needs_serial && !out->client.config.client_count &&
+	     !config_is_pipe(out->client.config.file) && !has_admin_certificate(&out->client) &&
+	     find_configured_slot(&out->client.config, id)))
 		return err;
 	/* The list of a member that is out of date will do if it has the slot: a key that is
 	 * unwrapped at boot must not wait for a silent site. */
@@ -276,8 +282,63 @@ enum err module_settings_find(const struct options *options, const char *slot_na
 	return find_slot(slot_name, out, complaint);
 }
 
+static enum err find_among_listed(const char *label, struct module_settings *out,
+                                  struct complaint *complaint)
+{
+	struct slot_search search = { .label = label };
+	enum err err = slot_search_add_listed(&search, &out->client.config, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (search.is_ambiguous)
+		return complain(complaint, ERR_CONFIG,
+		                "several clients in %s have a slot \"%s\"; name one client's "
+		                "craton.conf with --conf",
+		                out->client.config.file, label);
+	if (!*search.id)
+		return complain(complaint, ERR_NOT_FOUND,
+		                "neither the client of %s nor one that it lists sees a slot "
+		                "\"%s\"; give a listed client's slot by its label: %s",
+		                out->client.config.file, label, search.labels);
+
+	module_settings_close(out);
+	return find_in_file(search.file, search.id, true, out, complaint);
+}
+
+enum err module_settings_find(const struct options *options, const char *slot_name,
+                              struct module_settings *out, struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	bool needs_serial = options->from_module || options->to_module;
+	enum err err = find_in_file(admin_conf_find(options->conf, path), slot_name, needs_serial,
+	                            out, complaint);
+	if (err == ERR_NOT_FOUND && slot_name && out->client.config.client_count)
+		return find_among_listed(slot_name, out, complaint);
+	return err;
+}
+
+enum rights module_settings_fetch_rights(const struct module_settings *settings, uint32_t slot)
+{
+	/* A request changes only the client's view of the members. */
+	struct admin *client = (struct admin *)(uintptr_t)&settings->client;
+	Craton__Reply *reply = NULL;
+	const Craton__SlotInfo *info = NULL;
+	if (slots_fetch(client, &reply, &(struct complaint){ "" }) == ERR_OK)
+		info = slot_with_id(reply->slot_list, slot);
+
+	enum rights rights = info ? (enum rights)info->own_rights : RIGHTS_NONE;
+	reply_free(reply);
+	return rights;
+}
+
 void module_settings_close(struct module_settings *settings)
 {
+	if (settings->other) {
+		admin_close(&settings->other->client);
+		admin_close(&settings->other->administrator);
+		free(settings->other);
+		settings->other = NULL;
+	}
+
 	admin_close(&settings->client);
 	admin_close(&settings->administrator);
 }
@@ -304,7 +365,8 @@ static void print_plain_settings(FILE *out, const char *file, bool may_learn)
 	for (const struct config_key *key = client_config_keys; key->section; key++) {
 		if (!key->preset || !config_find(file, key->section, key->key, value, sizeof value))
 			continue;
-		if (!may_learn && strcmp(key->section, "members") == 0)
+		if (strcmp(key->section, "slot") == 0 ||
+		    (!may_learn && strcmp(key->section, "members") == 0))
 			continue;
 		if (strcmp(section, key->section) != 0)
 			fprintf(out, "[%s]\n", section = key->section);
@@ -324,7 +386,7 @@ static const struct client_member *find_overruled(const struct module_settings *
 	return admin_member(client, client->refuser.name, NULL);
 }
 
-static void print_settings(FILE *out, const struct module_settings *settings)
+static void print_settings(FILE *out, const struct module_settings *settings, bool is_paired)
 {
 	const struct client_config *config = &settings->client.config;
 	const struct client_member *overruled = find_overruled(settings);
@@ -333,6 +395,8 @@ static void print_settings(FILE *out, const struct module_settings *settings)
 	if (overruled)
 		fprintf(out, "[members]\nlearn = no\n");
 	fprintf(out, "[slot]\nid = %" PRIu32 "\n", settings->slot);
+	if (is_paired)
+		fprintf(out, "required = yes\n");
 	if (settings->client.tls) {
 		fprintf(out, "[tls]\n");
 		print_path(out, "authority", config->authority_file);
@@ -350,14 +414,18 @@ static void print_settings(FILE *out, const struct module_settings *settings)
 	}
 }
 
-static enum err write_memory_file(const struct module_settings *settings, char path[32],
+/* `other_path` is the file of settings->other, if there is one. */
+static enum err write_memory_file(const struct module_settings *settings, bool is_paired,
+                                  const char *other_path, char path[32],
                                   struct complaint *complaint)
 {
 	int fd = memfd_create("craton.conf", MFD_CLOEXEC);
 	snprintf(path, 32, "/proc/self/fd/%d", fd);
 	FILE *out = fd < 0 ? NULL : fopen(path, "we");
 	if (out)
-		print_settings(out, settings);
+		print_settings(out, settings, is_paired);
+	if (out && settings->other)
+		fprintf(out, "[client other]\nfile = %s\n", other_path);
 	if (!out || fclose(out) != 0)
 		return complain(complaint, ERR_IO,
 		                "the settings for the slot cannot be passed through /proc: %s; "
@@ -368,8 +436,14 @@ static enum err write_memory_file(const struct module_settings *settings, char p
 
 enum err module_settings_export(const struct module_settings *settings, struct complaint *complaint)
 {
-	char path[32];
-	enum err err = settings->slot ? write_memory_file(settings, path, complaint) : ERR_OK;
+	char path[32], other_path[32] = "";
+	enum err err = ERR_OK;
+	if (settings->other)
+		err = write_memory_file(settings->other, true, "", other_path, complaint);
+	if (err == ERR_OK && settings->slot)
+		err = write_memory_file(settings, settings->other != NULL, other_path, path,
+		                        complaint);
+
 	if (err == ERR_OK &&
 	    setenv("CRATON_CONF", settings->slot ? path : settings->client.config.file, 1) != 0)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");

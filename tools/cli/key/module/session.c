@@ -17,20 +17,32 @@ static void copy_unpadded(char *out, const unsigned char *padded, size_t size)
 	out[size] = '\0';
 }
 
+CK_RV key_session_read_token(struct key_session *session, CK_SLOT_ID slot, CK_FLAGS *flags)
+{
+	CK_TOKEN_INFO info;
+	CK_RV rv = session->p11->C_GetTokenInfo(slot, &info);
+	if (rv != CKR_OK)
+		return rv;
+
+	session->slot = slot;
+	copy_unpadded(session->slot_label, info.label, sizeof info.label);
+	copy_unpadded(session->serial, info.serialNumber, sizeof info.serialNumber);
+	*flags = info.flags;
+	return CKR_OK;
+}
+
 static enum err open_slot(struct key_session *session, struct complaint *complaint)
 {
-	CK_ULONG count = 1;
-	CK_TOKEN_INFO info;
-	CK_RV rv = session->p11->C_GetSlotList(CK_TRUE, &session->slot, &count);
+	CK_SLOT_ID slots[CLIENT_SLOTS_MAX];
+	CK_ULONG count = CLIENT_SLOTS_MAX;
+	CK_RV rv = session->p11->C_GetSlotList(CK_TRUE, slots, &count);
+	if (rv == CKR_OK && !count)
+		rv = CKR_SLOT_ID_INVALID;
 	if (rv == CKR_OK)
-		rv = count ? session->p11->C_GetTokenInfo(session->slot, &info)
-		           : CKR_SLOT_ID_INVALID;
-	if (rv == CKR_OK) {
-		copy_unpadded(session->slot_label, info.label, sizeof info.label);
-		copy_unpadded(session->serial, info.serialNumber, sizeof info.serialNumber);
+		rv = key_session_read_token(session, slots[0], &(CK_FLAGS){ 0 });
+	if (rv == CKR_OK)
 		rv = session->p11->C_OpenSession(session->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
 		                                 NULL, NULL, &session->handle);
-	}
 
 	const struct client_config *config = &session->settings.client.config;
 	struct complaint why;
@@ -43,7 +55,7 @@ static enum err open_slot(struct key_session *session, struct complaint *complai
 
 /* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's own bytes are
  * the second attempt. */
-static enum err log_in(const struct key_session *session, const char *file,
+static enum err log_in(struct key_session *session, const char *file, bool keeps_pin,
                        struct complaint *complaint)
 {
 	struct secret *raw = NULL;
@@ -55,6 +67,8 @@ static enum err log_in(const struct key_session *session, const char *file,
 	struct secret *pin = secret_text_trim(raw);
 	CK_RV rv = pin ? session->p11->C_Login(session->handle, CKU_USER, pin->data, pin->size)
 	               : CKR_HOST_MEMORY;
+	if (rv == CKR_OK && keeps_pin)
+		session->pin = secret_copy(pin);
 	if (rv == CKR_PIN_INCORRECT && secret_text_find_addition(raw))
 		rv = session->p11->C_Login(session->handle, CKU_USER, raw->data, raw->size);
 	err = key_explain(rv, complaint, "the login to slot %lu \"%s\" failed%s", session->slot,
@@ -83,6 +97,8 @@ enum err key_session_open(const struct options *options, const struct key_name *
 	enum err err = module_settings_find(options, name_slot(options, name, number),
 	                                    &out->settings, complaint);
 	if (err == ERR_OK)
+		err = other_side_add_slot(options, &out->settings, complaint);
+	if (err == ERR_OK)
 		err = key_module_load(options->module, &out->settings, &out->p11, &out->craton,
 		                      complaint);
 	if (err == ERR_OK)
@@ -101,14 +117,16 @@ enum err key_session_open(const struct options *options, const struct key_name *
 	return log_in(out,
 	              !options->pin_file && name && name->pin_file.is_set ? name->pin_file.data
 	                                                                  : options->pin_file,
-	              complaint);
+	              other_side_read(options).module != NULL, complaint);
 }
 
 void key_session_close(struct key_session *session)
 {
-	if (session->p11)
+	if (session->p11 && !session->shares_module)
 		session->p11->C_Finalize(NULL);
 	session->p11 = NULL;
+	secret_destroy(session->pin);
+	session->pin = NULL;
 	module_settings_close(&session->settings);
 }
 
@@ -133,24 +151,14 @@ void key_session_warn_if_stale(const struct key_session *session)
 		                "may be out of date\n");
 }
 
-/* Returns RIGHTS_NONE if no member tells. */
-static enum rights fetch_own_rights(const struct key_session *session)
+enum rights key_session_fetch_rights(const struct key_session *session)
 {
-	Craton__Reply *reply = NULL;
-	/* a request changes only its view of the members */
-	struct admin *client = (struct admin *)(uintptr_t)&session->settings.client;
-	const Craton__SlotInfo *slot = slots_fetch(client, &reply, &(struct complaint){ "" }) ==
-	                                               ERR_OK
-	                                       ? slot_with_id(reply->slot_list, session->slot)
-	                                       : NULL;
-	enum rights rights = slot ? (enum rights)slot->own_rights : RIGHTS_NONE;
-	reply_free(reply);
-	return rights;
+	return module_settings_fetch_rights(&session->settings, (uint32_t)session->slot);
 }
 
 void key_session_warn_if_limited(const struct key_session *session)
 {
-	enum rights rights = fetch_own_rights(session);
+	enum rights rights = key_session_fetch_rights(session);
 	if (rights == RIGHTS_SIGN || rights == RIGHTS_USE)
 		fprintf(stderr,
 		        "craton: these attributes hold for the rights `%s`; an administrator sees "
@@ -160,7 +168,7 @@ void key_session_warn_if_limited(const struct key_session *session)
 
 enum err key_session_explain_rights(const struct key_session *session, struct complaint *complaint)
 {
-	if (fetch_own_rights(session) != RIGHTS_SIGN)
+	if (key_session_fetch_rights(session) != RIGHTS_SIGN)
 		return ERR_OK;
 	return complain(complaint, ERR_REFUSED,
 	                "this client has only the rights `sign` in slot %lu "
@@ -223,6 +231,24 @@ CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE objec
 		rv = attributes_from_template(template, kept, out);
 	for (size_t i = 0; i < kept; i++)
 		free(template[i].pValue);
+	return rv;
+}
+
+CK_RV key_session_read_each(const struct key_session *session, CK_OBJECT_HANDLE object,
+                            const CK_ATTRIBUTE_TYPE *types, size_t count,
+                            struct attribute_list *out)
+{
+	size_t step = session->craton ? count : 1;
+	CK_RV rv = CKR_OK;
+
+	for (size_t i = 0; rv == CKR_OK && i < count; i += step) {
+		struct attribute_list found;
+		rv = key_session_read(session, object, &types[i], step, &found);
+		if (rv == CKR_OK || rv == CKR_ATTRIBUTE_TYPE_INVALID ||
+		    rv == CKR_ATTRIBUTE_SENSITIVE)
+			rv = attribute_list_rv(attribute_list_set_all(out, &found));
+		attribute_list_finish(&found);
+	}
 	return rv;
 }
 

@@ -5,6 +5,7 @@
  */
 #pragma once
 #include "tools/cli/key/module/module.h"
+#include "tools/cli/key/module/other_side.h"
 #include "common/pki/key_name.h"
 #include "tools/keys/slot.h"
 #include "common/cryptoki/attributes.h"
@@ -26,6 +27,16 @@ struct key_session {
 	CK_SLOT_ID slot;
 	char slot_label[33], serial[17];
 	struct module_settings settings;
+
+	/* True for the other token of an import or export, and false for the command's own slot. */
+	bool is_other;
+
+	/* True if the other token is the library's second slot. Its session ends with the first. */
+	bool shares_module;
+
+	/* The user PIN, for the proof of a key with CKA_ALWAYS_AUTHENTICATE. Only the commands that
+	 * move keys between tokens keep it, and it is NULL otherwise. */
+	struct secret *pin;
 };
 
 /* Converts a key_session pointer to the struct key_slot pointer that tools/keys takes. */
@@ -44,6 +55,9 @@ enum err key_session_open(const struct options *options, const struct key_name *
                           struct key_session *out, struct complaint *complaint);
 
 void key_session_close(struct key_session *session);
+
+/* Sets the session's slot, label and serial to those of `slot`, and reads its token's flags. */
+CK_RV key_session_read_token(struct key_session *session, CK_SLOT_ID slot, CK_FLAGS *flags);
 
 /*
  * Waits for a majority of the cluster, after which the session sees all earlier changes. A command
@@ -81,5 +95,16 @@ enum err key_label_check(const char *label, struct complaint *complaint);
 CK_RV key_session_read(const struct key_session *session, CK_OBJECT_HANDLE object,
                        const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out);
 
+/*
+ * Works like key_session_read for any module, and adds the attributes to `out`. Other makers'
+ * modules get one call for each attribute, because some stop at the first one that they lack.
+ */
+CK_RV key_session_read_each(const struct key_session *session, CK_OBJECT_HANDLE object,
+                            const CK_ATTRIBUTE_TYPE *types, size_t count,
+                            struct attribute_list *out);
+
 /* Says on stderr that keys' flags depend on the rights, if this client has less than all. */
 void key_session_warn_if_limited(const struct key_session *session);
+
+/* Returns the client's rights in its own slot, or RIGHTS_NONE if no member tells. */
+enum rights key_session_fetch_rights(const struct key_session *session);

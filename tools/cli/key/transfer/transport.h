@@ -6,11 +6,7 @@
  * tokens have that. All helper keys are session objects, so the source stays unchanged.
  */
 #pragma once
-#include "common/base/buf.h"
-#include "tools/cli/key/module/session.h"
-
-/* The formats of a wrapped key, in the order of preference. */
-enum wrap_format { WRAP_RFC5649, WRAP_CBC_PAD, WRAP_RFC3394, WRAP_FORMAT_COUNT };
+#include "tools/cli/key/transfer/wrapping.h"
 
 /* The numbers by which the two tokens name one format. */
 struct transport_format {
@@ -21,7 +17,8 @@ struct transport_format {
 struct transport {
 	const struct key_session *source, *target;
 
-	/* The transport key in each token. `target_key` is 0 if transport_open has failed. */
+	/* The transport key in each token. `target_key` is 0 if the key has not reached the target.
+	 */
 	CK_OBJECT_HANDLE source_key, target_key;
 
 	struct transport_format formats[WRAP_FORMAT_COUNT];
@@ -41,7 +38,7 @@ enum err transport_open(const struct key_session *source, const struct key_sessi
 struct packed_key {
 	struct buf wrapped;
 	enum wrap_format format;
-	uint8_t iv[16];
+	uint8_t iv[WRAPPING_IV_SIZE];
 
 	/* The length of a secret key in bytes, or 0 if it is unknown or its type fixes it. */
 	CK_ULONG length;
@@ -73,3 +70,7 @@ CK_RV transport_unpack_key(const struct transport *transport, const struct packe
 
 /* Wipes and frees `key`. It accepts a struct of zeros. */
 void packed_key_finish(struct packed_key *key);
+
+/* Wraps a key of the source and a key of the target in the same way, and compares the results. */
+CK_RV transport_compare_wrapped(struct transport *transport, CK_OBJECT_HANDLE original,
+                                CK_OBJECT_HANDLE copy, bool *is_equal);
