@@ -10,6 +10,7 @@
 #include "tools/loader/loader.h"
 #include "common/pki/authority.h"
 #include "common/wire/client_config.h"
+#include "common/wire/client_config_search.h"
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -112,17 +113,30 @@ static enum err save_file(const char *path, const void *data, size_t size,
 
 /* ---- settings and PIN */
 
+/* Returns NULL if the search of this process applies. The service cannot read root's home. */
+static const char *find_service_settings(const struct kmip_setup *setup, struct path *installed)
+{
+	struct complaint ignored = { "" };
+	if (!setup->service_uid || getenv("CRATON_CONF"))
+		return NULL;
+
+	if (config_find_installed(setup->service_uid, NULL, installed->text, &ignored) == ERR_OK)
+		return installed->text;
+	return CONFIG_SYSTEM_FILE;
+}
+
 static enum err write_new_settings(const struct kmip_setup *setup)
 {
 	struct client_config config;
 	struct path beside = path_join(setup->folder.text, "craton.conf");
-	/* the service cannot read root's home */
-	const char *usual = setup->service_uid && !getenv("CRATON_CONF") ? "/etc/craton/craton.conf"
-	                                                                 : NULL;
+	struct path installed;
+	const char *usual = find_service_settings(setup, &installed);
 	if (client_config_load(path_exists(beside) ? beside.text : usual, &config,
 	                       setup->complaint) != ERR_OK)
 		return complain(setup->complaint, ERR_CONFIG,
-		                "%s. This host needs the files that `craton client add` writes",
+		                "%s. This host needs the files that `craton client add` writes: "
+		                "run `craton client install FILE.tar --user " SERVICE_USER
+		                " --no-server`",
 		                setup->complaint->text);
 	struct path text = path_format(
 		"# See craton-kmip(8).\n[server]\nlisten = 127.0.0.1:5696\ncertificate = "

@@ -1,4 +1,5 @@
 /* The node's name, its user, and its folders and files on this host. */
+#include "common/base/config/config.h"
 #include "common/base/file.h"
 #include "common/base/terminal/prompt.h"
 #include "tools/setup/setup_private.h"
@@ -162,6 +163,18 @@ static enum err find_user(struct setup *setup)
 	return ERR_OK;
 }
 
+/* A new node would replace the authority.pem of a client that is installed in its folder. */
+static enum err check_no_client(struct setup *setup)
+{
+	struct path settings = setup_file(setup, "craton.conf");
+	if (path_exists(setup->file) || !config_find(settings.text, "tls", "key", NULL, 0))
+		return ERR_OK;
+
+	return complain(&setup->complaint, ERR_CONFIG,
+	                "%s is the folder of an installed client; choose another --name",
+	                setup->folder.text);
+}
+
 enum err setup_find_host(struct setup *setup)
 {
 	const char *dir = setup->options->dir;
@@ -183,6 +196,8 @@ enum err setup_find_host(struct setup *setup)
 	                    : path_format("/run/craton/%s/socket", setup->name);
 	setup->softhsm_tokens = dir ? setup_file(setup, "tokens")
 	                            : path_format("/var/lib/craton-tokens/%s", setup->name);
+	if (check_no_client(setup) != ERR_OK)
+		return ERR_CONFIG;
 	if (setup->is_spare ||
 	    strlen(setup->socket.text) < sizeof((struct sockaddr_un){ 0 }).sun_path)
 		return ERR_OK;
