@@ -23,12 +23,18 @@ void debug_print_message(const struct debug_collection *collection, FILE *out, c
 	fprintf(out, "%s\n", line);
 }
 
-static void add_findings(struct debug_archive *archive, struct doctor *doctor)
+static void redact_findings(struct debug_archive *archive, struct doctor *doctor)
 {
-	FILE *out = archive_add(archive, "doctor.txt");
 	for (size_t i = 0; i < doctor->findings.count; i++)
 		redact_message(archive->redactor, doctor->findings.list[i].text, FINDING_TEXT_SIZE);
-	doctor_print(out, doctor);
+}
+
+static void add_findings(struct debug_archive *archive, struct doctor *doctor)
+{
+	redact_findings(archive, doctor);
+	for (size_t i = 0; i < doctor->further_count; i++)
+		redact_findings(archive, doctor->further[i]);
+	doctor_print(archive_add(archive, "doctor.txt"), doctor);
 }
 
 static void collect_all(struct debug_collection *collection, const char *conf)
@@ -38,7 +44,7 @@ static void collect_all(struct debug_collection *collection, const char *conf)
 		collection->archive.has_failed = true;
 		return;
 	}
-	debug_collect_host(collection, doctor->config.file); /* first: it notes the secrets */
+	debug_collect_host(collection, &doctor->config); /* first: it notes the secrets */
 	add_findings(&collection->archive, doctor);
 	doctor_destroy(doctor);
 	debug_collect_cluster(collection, conf);

@@ -32,9 +32,9 @@ void debug_print_message(const struct debug_collection *collection, FILE *out, c
 
 /*
  * Adds this host's system facts, environment, settings, certificates, listings of state folders and
- * logs to the archive. `conf` is the path of the application's craton.conf, or NULL.
+ * logs to the archive. `config` holds the application's settings, as far as they could be read.
  */
-void debug_collect_host(struct debug_collection *collection, const char *conf);
+void debug_collect_host(struct debug_collection *collection, const struct client_config *config);
 
 /*
  * Adds the cluster's status, events, members and slots to the archive, which needs an

@@ -2,8 +2,10 @@
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/base/path.h"
+#include "common/wire/client_config_search.h"
 #include "tools/cli/debug/debug_private.h"
 #include "tools/cli/dev/spawn.h"
+#include "tools/cli/doctor/doctor.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -274,11 +276,50 @@ static size_t add_nodes(struct debug_collection *collection, const char *parent)
 	return found;
 }
 
-void debug_collect_host(struct debug_collection *collection, const char *conf)
+/* ---- the clients of this host */
+
+struct client_collection {
+	struct debug_collection *collection;
+	const struct client_config *config;
+	size_t count;
+};
+
+static void add_client(struct client_collection *clients, const char *kind, const char *name,
+                       const char *file)
 {
+	if (++clients->count > CLIENT_SLOTS_MAX)
+		debug_print_message(clients->collection, clients->collection->missing,
+		                    "%s: there are too many clients; name it with -c", file);
+	else
+		add_settings(clients->collection, file, path_format("%s-%.64s", kind, name).text,
+		             "craton.conf");
+}
+
+static void add_installed_client(void *context, const struct installed_client *client)
+{
+	struct client_collection *clients = context;
+	if (doctor_is_other_client(clients->config, client))
+		add_client(clients, "installed", client->name, client->file);
+}
+
+static void add_clients(struct debug_collection *collection, const struct client_config *config)
+{
+	struct client_collection clients = { .collection = collection, .config = config };
+	if (config->file)
+		add_settings(collection, config->file, "client", "craton.conf");
+
+	for (size_t i = 0; i < config->client_count; i++)
+		if (config->clients[i].file)
+			add_client(&clients, "client", config->clients[i].name,
+			           config->clients[i].file);
+	config_visit_installed(add_installed_client, &clients);
+}
+
+void debug_collect_host(struct debug_collection *collection, const struct client_config *config)
+{
+	const char *conf = config->file;
 	add_system(&collection->archive);
-	if (conf)
-		add_settings(collection, conf, "client", "craton.conf");
+	add_clients(collection, config);
 	if (!add_nodes(collection, conf ? path_parent(conf).text : "") &&
 	    !add_nodes(collection, NODES_FOLDER))
 		fprintf(collection->missing, "the nodes' settings: none found on this host; run "

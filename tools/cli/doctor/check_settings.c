@@ -1,12 +1,16 @@
 /* The checks of C_Initialize, by the same functions: craton.conf and the TLS files that it
  * names. */
 #include "common/base/array.h"
+#include "common/base/path.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/doctor/doctor.h"
 #include "common/wire/client_config_search.h"
+#include "common/wire/further_clients.h"
 #include <errno.h>
 #include <inttypes.h>
+#include <pwd.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 static bool is_denied(const char *path)
@@ -22,6 +26,48 @@ static void advise_access(const struct doctor *doctor, struct doctor_finding *fi
 	               doctor->user, need, shell_word_quote(path).text);
 }
 
+#define OTHER_CLIENTS_MAX 16
+
+struct other_clients {
+	struct doctor *doctor;
+	size_t count;
+};
+
+bool doctor_is_other_client(const struct client_config *config,
+                            const struct installed_client *client)
+{
+	if (client->user != geteuid() && geteuid() != 0)
+		return false;
+
+	for (size_t i = 0; i < config->client_count; i++)
+		if (config->clients[i].file && strcmp(config->clients[i].file, client->file) == 0)
+			return false;
+	return !config->file || strcmp(config->file, client->file) != 0;
+}
+
+static void report_other_client(void *context, const struct installed_client *client)
+{
+	struct other_clients *others = context;
+	if (!doctor_is_other_client(&others->doctor->config, client))
+		return;
+
+	others->count++;
+	if (others->count > OTHER_CLIENTS_MAX)
+		return;
+
+	const struct passwd *user = getpwuid(client->user);
+	struct doctor_finding *finding = findings_add(&others->doctor->findings, "installed", "");
+	finding_set(finding, FINDING_SKIPPED, "the client %s of user %s is not used here",
+	            client->name, user ? user->pw_name : path_format("%u", client->user).text);
+
+	struct shell_word file = shell_word_quote(client->file);
+	if (user && client->user != geteuid())
+		finding_advise(finding, "Check it with `runuser -u %s -- craton doctor -c %s`.",
+		               shell_word_quote(user->pw_name).text, file.text);
+	else
+		finding_advise(finding, "Choose it with `export CRATON_CONF=%s`.", file.text);
+}
+
 static void advise_on_file(const struct doctor *doctor, struct doctor_finding *finding)
 {
 	const char *path = doctor->config.file ? doctor->config.file : config_system_file;
@@ -29,7 +75,7 @@ static void advise_on_file(const struct doctor *doctor, struct doctor_finding *f
 		advise_access(doctor, finding, path, "be able to read the file");
 	else if (access(path, F_OK) != 0)
 		finding_advise(finding,
-		               "Create the file (`man craton.conf` has an example), or run `export "
+		               "Create the file with `craton client install`, or run `export "
 		               "CRATON_CONF=FILE` with the application's file.");
 	else
 		finding_advise(finding, "Correct the file; `man craton.conf` describes it.");
@@ -40,6 +86,7 @@ static bool check_file(struct doctor *doctor, const char *conf)
 	struct config_warnings warnings = { .count = 0 };
 	struct complaint why = { "" };
 	const char *variable = secure_getenv("CRATON_CONF");
+	bool has_variable = !conf && variable && *variable;
 	enum err err = client_config_read(conf, &doctor->config, &warnings, &why);
 	for (size_t i = 0; i < warnings.count; i++)
 		finding_set(findings_add(&doctor->findings, "settings", ""), FINDING_WARNING, "%s",
@@ -47,12 +94,17 @@ static bool check_file(struct doctor *doctor, const char *conf)
 	struct doctor_finding *finding = findings_add(&doctor->findings, "settings", "");
 	if (err != ERR_OK) {
 		finding_set(finding, FINDING_ERROR, "%s", why.text);
-		advise_on_file(doctor, finding);
-		return false;
+	} else {
+		finding_set(finding, FINDING_OK, "%s%s, read as user %s", doctor->config.file,
+		            has_variable ? " (from CRATON_CONF)" : "", doctor->user);
 	}
-	finding_set(finding, FINDING_OK, "%s%s, read as user %s", doctor->config.file,
-	            !conf && variable && *variable ? " (from CRATON_CONF)" : "", doctor->user);
-	return true;
+
+	struct other_clients others = { .doctor = doctor };
+	if (!conf && !has_variable)
+		config_visit_installed(report_other_client, &others);
+	if (err != ERR_OK && (doctor->config.file || !others.count))
+		advise_on_file(doctor, finding);
+	return err == ERR_OK;
 }
 
 static void advise_on_tls(const struct doctor *doctor, struct doctor_finding *finding)
@@ -102,7 +154,7 @@ static void check_certificate(struct doctor *doctor, struct doctor_finding *find
 		            (double)left_s / DAY_S);
 		finding_advise(finding,
 		               "Replace %s with a renewed one. An administrator makes it with "
-		               "`craton client add`.",
+		               "`craton client add`, for `craton client install --replace`.",
 		               issuer_s < own_s ? doctor->config.authority_file
 		                                : doctor->config.certificate_file);
 	} else {
@@ -111,10 +163,20 @@ static void check_certificate(struct doctor *doctor, struct doctor_finding *find
 	}
 }
 
+static bool check_further_clients(struct doctor *doctor)
+{
+	struct complaint why = { "" };
+	if (doctor->is_further || further_clients_check(&doctor->config, &why) == ERR_OK)
+		return true;
+
+	finding_set(findings_add(&doctor->findings, "settings", ""), FINDING_ERROR, "%s", why.text);
+	return false;
+}
+
 bool doctor_check_settings(struct doctor *doctor, const char *conf)
 {
 	struct complaint why = { "" };
-	if (!check_file(doctor, conf))
+	if (!check_file(doctor, conf) || !check_further_clients(doctor))
 		return false;
 	if (!doctor->config.authority_file)
 		return true;

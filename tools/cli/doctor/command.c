@@ -22,7 +22,7 @@ static const char *describe_outcome(const struct doctor *doctor, size_t errors)
 	return errors ? "can still use the slot" : "can use the slot";
 }
 
-void doctor_print(FILE *out, const struct doctor *doctor)
+static void print_result(FILE *out, const struct doctor *doctor)
 {
 	size_t errors = findings_count(&doctor->findings, FINDING_ERROR),
 	       warnings = findings_count(&doctor->findings, FINDING_WARNING);
@@ -30,6 +30,17 @@ void doctor_print(FILE *out, const struct doctor *doctor)
 	fprintf(out, "\n%zu error%s, %zu warning%s. Applications of user %s %s.\n", errors,
 	        errors == 1 ? "" : "s", warnings, warnings == 1 ? "" : "s", doctor->user,
 	        describe_outcome(doctor, errors));
+}
+
+void doctor_print(FILE *out, const struct doctor *doctor)
+{
+	print_result(out, doctor);
+	for (size_t i = 0; i < doctor->further_count; i++) {
+		fprintf(out, "\nThe further slot of [client %s]:\n",
+		        doctor->config.clients[i].name);
+		print_result(out, doctor->further[i]);
+	}
+
 	if (geteuid() == 0 && doctor->is_usable)
 		fprintf(out, "If the application does not run as root, check as its user: `runuser "
 		             "-u USER -- craton doctor`.\n");
@@ -68,10 +79,10 @@ static void add_exam(json_t *object, const struct member_exam *exam)
 		json_put_signed(object, "round_trip_us", exam->round_trip_us);
 }
 
-static json_t *doctor_to_json(const struct doctor *doctor)
+static json_t *result_to_json(const struct doctor *doctor)
 {
 	json_t *document = json_object();
-	json_put_bool(document, "ok", !findings_count(&doctor->findings, FINDING_ERROR));
+	json_put_bool(document, "ok", !doctor_has_errors(doctor));
 	json_put_bool(document, "usable", doctor->is_usable);
 	put_escaped(document, "user", doctor->user);
 	put_escaped(document, "file", doctor->config.file ? doctor->config.file : "");
@@ -79,6 +90,20 @@ static json_t *doctor_to_json(const struct doctor *doctor)
 	for (size_t i = 0; i < doctor->exam_count; i++)
 		add_exam(json_append(members, json_object()), &doctor->exams[i]);
 	json_put(document, "findings", findings_to_json(&doctor->findings));
+	return document;
+}
+
+json_t *doctor_to_json(const struct doctor *doctor)
+{
+	json_t *document = result_to_json(doctor);
+	if (!doctor->further_count)
+		return document;
+
+	json_t *clients = json_put(document, "clients", json_array());
+	for (size_t i = 0; i < doctor->further_count; i++) {
+		json_t *client = json_append(clients, result_to_json(doctor->further[i]));
+		json_put_text(client, "name", doctor->config.clients[i].name);
+	}
 	return document;
 }
 
@@ -107,7 +132,7 @@ COMMAND(doctor_run)(const struct options *options, struct complaint *complaint)
 	else
 		doctor_print(stdout, doctor);
 	/* without a complaint: the findings say why */
-	enum err err = findings_count(&doctor->findings, FINDING_ERROR) ? ERR_CONFIG : ERR_OK;
+	enum err err = doctor_has_errors(doctor) ? ERR_CONFIG : ERR_OK;
 	doctor_destroy(doctor);
 	return err;
 }

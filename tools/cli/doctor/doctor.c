@@ -124,12 +124,13 @@ static void examine_members(struct doctor *doctor)
 	mark_outsiders(doctor);
 }
 
-struct doctor *doctor_examine(const char *conf, const struct secret *pin)
+static struct doctor *examine_client(const char *conf, const struct secret *pin, bool is_further)
 {
 	const struct passwd *user = getpwuid(geteuid());
 	struct doctor *doctor = calloc(1, sizeof *doctor);
 	if (!doctor)
 		return NULL;
+	doctor->is_further = is_further;
 	if (user)
 		snprintf(doctor->user, sizeof doctor->user, "%s", user->pw_name);
 	else
@@ -143,11 +144,43 @@ struct doctor *doctor_examine(const char *conf, const struct secret *pin)
 	return doctor;
 }
 
-void doctor_destroy(struct doctor *doctor)
+static void destroy_result(struct doctor *doctor)
 {
 	for (size_t i = 0; i < doctor->exam_count; i++)
 		exam_finish(&doctor->exams[i]);
 	tls_destroy(doctor->tls);
 	client_config_release(&doctor->config);
 	free(doctor);
+}
+
+void doctor_destroy(struct doctor *doctor)
+{
+	for (size_t i = 0; i < doctor->further_count; i++)
+		destroy_result(doctor->further[i]);
+	destroy_result(doctor);
+}
+
+struct doctor *doctor_examine(const char *conf, const struct secret *pin)
+{
+	struct doctor *doctor = examine_client(conf, pin, false);
+	if (!doctor || !doctor->exam_count)
+		return doctor;
+
+	for (size_t i = 0; i < doctor->config.client_count; i++) {
+		struct doctor *further = examine_client(doctor->config.clients[i].file, NULL, true);
+		if (!further) {
+			doctor_destroy(doctor);
+			return NULL;
+		}
+		doctor->further[doctor->further_count++] = further;
+	}
+	return doctor;
+}
+
+bool doctor_has_errors(const struct doctor *doctor)
+{
+	size_t errors = findings_count(&doctor->findings, FINDING_ERROR);
+	for (size_t i = 0; i < doctor->further_count; i++)
+		errors += findings_count(&doctor->further[i]->findings, FINDING_ERROR);
+	return errors > 0;
 }

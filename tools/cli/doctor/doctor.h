@@ -6,6 +6,7 @@
 #include "tools/cli/command.h"
 #include "tools/cli/doctor/exam.h"
 #include "common/status/findings.h"
+#include "common/wire/client_config_search.h"
 
 /*
  * The most addresses that are examined. A member may have two, one in craton.conf and another in
@@ -40,12 +41,22 @@ struct doctor {
 	 * True if no reachable node is in contact with a majority, so that no key can be changed.
 	 */
 	bool lacks_majority;
+
+	/* The results for config.clients, in the same order. There are none if a file is faulty. */
+	struct doctor *further[CLIENT_SLOTS_MAX];
+
+	size_t further_count;
+
+	/* True for one of the results in `further`. */
+	bool is_further;
 };
 
 /*
  * Runs the checks of the settings, the cluster and the slot. If `conf` is NULL, it uses the
  * craton.conf that the library would find. If `pin` is NULL, it does not try to log in. Returns a
  * result for doctor_destroy, or NULL if memory runs out.
+ *
+ * The further clients that the file lists are checked too, but never get the PIN.
  */
 struct doctor *doctor_examine(const char *conf, const struct secret *pin);
 
@@ -53,6 +64,15 @@ void doctor_destroy(struct doctor *doctor);
 
 /* Prints the findings, and a summary of whether applications can use the slot. */
 void doctor_print(FILE *out, const struct doctor *doctor);
+
+json_t *doctor_to_json(const struct doctor *doctor);
+
+/* Returns true if any finding is an error, also one of a further client. */
+bool doctor_has_errors(const struct doctor *doctor);
+
+/* Returns true if this user could use `client`, but `config` neither is nor lists its file. */
+bool doctor_is_other_client(const struct client_config *config,
+                            const struct installed_client *client);
 
 /* The following checks run in this order. Each adds its results to doctor->findings. */
 
