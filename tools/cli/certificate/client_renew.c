@@ -6,23 +6,14 @@
 #include "tools/admin/learned_members.h"
 #include "common/pki/authority_note.h"
 #include "common/pki/renewal_request.h"
-#include <fcntl.h>
 #include <glob.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 /* Only the cluster can tell whether an administrator is an approver. The search of the system's
  * folder skips administrators' files, so that a forgotten one does not make the timer fail. */
 enum holders { WITHOUT_APPROVERS, WITH_APPROVERS };
-
-/* A link stays one. It is followed once, before the file is checked. */
-static struct path resolve_path(const char *path)
-{
-	struct path real;
-	return realpath(path, real.text) ? real : path_format("%s", path);
-}
 
 /* Two runs at once would ask for two successors. The key's file is the lock, because no other user
  * can open it. */
@@ -34,14 +25,14 @@ static enum err renew_config(struct admin *admin, const struct options *options,
 		return complain(complaint, ERR_NOT_FOUND,
 		                "%s has no [tls] section, so there is no certificate to renew",
 		                config->file);
-	struct holder_files files = { resolve_path(config->authority_file),
-		                      resolve_path(config->certificate_file),
-		                      resolve_path(config->key_file) };
-	int lock = open(files.key.text, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	/* a key that cannot be opened is reported next; NFS refuses this lock, and goes without */
-	flock(lock, LOCK_EX);
-	enum err err = tls_create(files.authority.text, files.certificate.text, files.key.text,
-	                          NULL, &admin->tls, complaint);
+	struct holder_files files = { renew_resolve_path(config->authority_file),
+		                      renew_resolve_path(config->certificate_file),
+		                      renew_resolve_path(config->key_file) };
+	int lock;
+	enum err err = renew_lock_file(files.key.text, &lock, complaint);
+	if (err == ERR_OK)
+		err = tls_create(files.authority.text, files.certificate.text, files.key.text, NULL,
+		                 &admin->tls, complaint);
 	if (err == ERR_OK) {
 		admin->needs_current = true;
 		learned_members_load(admin);

@@ -110,13 +110,24 @@ static bool has_key_owner(const struct issuance *issuance)
 	       (status.st_uid != 0 || status.st_mode & S_IRGRP);
 }
 
+static void advise_installation(const struct issuance *issuance)
+{
+	if (issuance->key)
+		advise_on_key(issuance);
+	else
+		printf("The key is not included. FILE below is the key of the signing request.\n");
+
+	struct shell_word archive = shell_word_quote(basename(issuance->output.path));
+	printf("\nCopy it to the application's host, which needs the package libcraton-pkcs11, and "
+	       "run there as root:\n    craton client install %s%s%s\n",
+	       *basename(issuance->output.path) == '-' ? "./" : "", archive.text,
+	       issuance->key ? "" : " --key FILE");
+	printf("That gives the client a folder of its own, and has it renewed. If it is installed "
+	       "already, add --replace.\n");
+}
+
 static void advise_client(const struct issuance *issuance, const struct destination *place)
 {
-	if (issuance->output.form == OUTPUT_ARCHIVE) {
-		printf("\nCopy it to the application's host, which needs the package "
-		       "libcraton-pkcs11, and run there as root:\n");
-		print_unpacking(issuance, SYSTEM_FOLDER);
-	}
 	if (!has_key_owner(issuance))
 		printf("If the application does not run as root, give its user the key%s:\n    "
 		       "chown USER %s\n",
@@ -181,6 +192,11 @@ void issue_print_advice(const struct issuance *issuance)
 	if (issuance->output.form == OUTPUT_CERTIFICATE)
 		return;
 	find_destination(issuance, &place);
+	if (issuance->identity.kind == IDENTITY_CLIENT && issuance->output.form == OUTPUT_ARCHIVE) {
+		advise_installation(issuance);
+		return;
+	}
+
 	advise_on_key(issuance);
 	if (issuance->identity.kind == IDENTITY_CLIENT)
 		advise_client(issuance, &place);

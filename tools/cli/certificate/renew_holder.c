@@ -1,6 +1,5 @@
 /* Renews the certificate of one client, auditor, backup or approver, on its host. Each run takes
  * one step: it leaves a request, or installs the answer. */
-#include "common/base/file.h"
 #include "tools/cli/credentials/records.h"
 #include "tools/cli/certificate/renew_private.h"
 #include "tools/cli/certificate/timer_report.h"
@@ -10,7 +9,6 @@
 #include "common/wire/transport/identity.h"
 #include "common/wire/transport/tls_texts.h"
 #include "common/wire/transport/tls_trust.h"
-#include <errno.h>
 #include <glob.h>
 #include <string.h>
 #include <time.h>
@@ -57,42 +55,6 @@ static const char *locate_next_key(const struct holder_renewal *holder)
 }
 
 /* ---- installing */
-
-static enum err replace_file(const char *path, const EVP_PKEY *key,
-                             const pki_certificates *certificates, struct complaint *complaint)
-{
-	struct secret *key_text = NULL;
-	struct buf text;
-	buf_init(&text, TLS_PEM_SIZE_MAX);
-	enum err err = certificates ? pki_certificates_encode(certificates, &text, complaint)
-	                            : ERR_OK;
-	if (err == ERR_OK && key && (err = pki_key_encode(key, &key_text, complaint)) == ERR_OK)
-		buf_add(&text, key_text->data, key_text->size);
-	if (err == ERR_OK && (text.failed || file_replace(path, text.data, text.size) != ERR_OK))
-		err = complain(complaint, ERR_IO,
-		               "%s: cannot be written: %s; correct that, then repeat the command",
-		               path, strerror(errno));
-	secret_destroy(key_text);
-	buf_finish(&text);
-	return err;
-}
-
-/* Two files cannot be replaced at once. So the certificate's file holds both certificates while the
- * key changes, and a kill leaves a pair that works. */
-enum err renew_replace_files(const char *certificate_file, const char *key_file,
-                             const pki_certificates *present, const pki_certificates *chain,
-                             const EVP_PKEY *key, struct complaint *complaint)
-{
-	if (!key || strcmp(certificate_file, key_file) == 0)
-		return replace_file(certificate_file, key, chain, complaint);
-	pki_certificates *both = authority_list_combine(present, chain, NULL);
-	enum err err = both ? replace_file(certificate_file, NULL, both, complaint)
-	                    : complain(complaint, ERR_NO_MEMORY, "out of memory");
-	if (err == ERR_OK)
-		err = replace_file(key_file, key, NULL, complaint);
-	pki_certificates_free(both);
-	return err == ERR_OK ? replace_file(certificate_file, NULL, chain, complaint) : err;
-}
 
 /* The command goes on with the new files before they replace any, so a certificate that the nodes
  * refuse never reaches the application. */
@@ -159,8 +121,8 @@ static enum err install_answer(struct holder_renewal *holder, const Craton__Rene
 	if (err == ERR_OK)
 		err = try_files(holder);
 	if (err == ERR_OK && holder->announced)
-		err = replace_file(files->authority.text, NULL, holder->announced,
-		                   holder->complaint);
+		err = renew_replace_file(files->authority.text, NULL, holder->announced,
+		                         holder->complaint);
 	if (err == ERR_OK)
 		err = renew_replace_files(files->certificate.text, files->key.text,
 		                          holder->own.chain, holder->chain, key, holder->complaint);

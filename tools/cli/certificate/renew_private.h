@@ -3,6 +3,7 @@
  * renew` (client_renew.c).
  */
 #pragma once
+#include "tools/cli/certificate/renew_files.h"
 #include "common/base/path.h"
 #include "tools/cli/certificate/changeover.h"
 #include "tools/cli/certificate/trust_view.h"
@@ -145,15 +146,6 @@ struct holder_files {
  */
 enum err renew_holder(struct admin *admin, const struct options *options,
                       const struct holder_files *files, struct complaint *complaint);
-
-/*
- * Replaces the certificate `present` in `certificate_file` with `chain`, and writes its private key
- * `key` to `key_file`. If `key` is NULL, the key stays as it is. An interruption at any point
- * leaves a certificate and a key that work together.
- */
-enum err renew_replace_files(const char *certificate_file, const char *key_file,
-                             const pki_certificates *present, const pki_certificates *chain,
-                             const EVP_PKEY *key, struct complaint *complaint);
 
 /* renew_readiness.c */
 

@@ -68,7 +68,7 @@ static bool parse_uid(const char *user, uid_t *uid)
 	return *user && strspn(user, "0123456789") == strlen(user) && number < (uid_t)-1;
 }
 
-static bool find_user(const char *user, uid_t *uid)
+bool output_find_user(const char *user, uid_t *uid)
 {
 	if (parse_uid(user, uid))
 		return true;
@@ -95,7 +95,7 @@ static enum err check_user(const struct issue_output *output, struct complaint *
 		                       "characters, or a number up to %d",
 		                       user, TAR_USER_SIZE_MAX, TAR_UID_MAX);
 	}
-	if (!find_user(user, &uid))
+	if (!output_find_user(user, &uid))
 		return complain(complaint, ERR_CONFIG,
 		                "--user \"%s\": this host has no such user; for another host, use "
 		                "--output FILE.tar",
@@ -298,7 +298,7 @@ static void choose_key_owner(const struct issue_output *output, struct target *k
 	if (!user && geteuid() == 0 && !inherit_owner(key) &&
 	    is_below_system_folder(output->folder))
 		user = output->service_user;
-	if (user && find_user(user, &uid))
+	if (user && output_find_user(user, &uid))
 		key->uid = uid;
 }
 

@@ -6,6 +6,7 @@
 #include "common/base/crypto/digest.h"
 #include "common/base/path.h"
 #include "common/wire/transport/tls.h"
+#include <sys/types.h>
 
 #define SYSTEM_FOLDER "/etc/craton"
 #define OUTPUT_FILES_MAX 5
@@ -68,6 +69,9 @@ struct issue_output {
  */
 enum err output_init(struct issue_output *output, const char *path, const struct identity *identity,
                      const char *user, bool may_replace, struct complaint *complaint);
+
+/* Looks up a user's name, or parses a number. Returns false if this host has no such name. */
+bool output_find_user(const char *user, uid_t *uid);
 
 /* Adds a file to the output, named `name` followed by `suffix`. `content` is not copied. */
 void output_add(struct issue_output *output, const char *name, const char *suffix,

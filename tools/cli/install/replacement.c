@@ -1,0 +1,167 @@
+/* craton client install --replace: new certificates and a new key for an installed client. */
+#include "common/pki/authority_change.h"
+#include "tools/cli/certificate/renew_files.h"
+#include "tools/cli/install/install_private.h"
+#include <string.h>
+#include <unistd.h>
+
+struct present_client {
+	struct client_config config;
+	struct path authority_file, certificate_file, key_file;
+
+	/* Each is NULL if its file is damaged. */
+	pki_certificates *authorities, *chain;
+};
+
+static enum err read_settings(struct client_install *job, struct present_client *present)
+{
+	struct config_warnings warnings = { .count = 0 };
+	if (!path_exists(job->file))
+		return complain(
+			job->complaint, ERR_NOT_FOUND,
+			"%s has no client; leave out --replace, or name the client's folder "
+			"with --folder",
+			job->folder.text);
+
+	enum err err = install_check_protected(job->folder.text, job->complaint);
+	if (err == ERR_OK)
+		err = install_check_protected(renew_resolve_path(job->file.text).text,
+		                              job->complaint);
+	if (err == ERR_OK)
+		err = client_config_read(job->file.text, &present->config, &warnings,
+		                         job->complaint);
+	if (err != ERR_OK)
+		return err;
+	if (!present->config.key_file)
+		return complain(job->complaint, ERR_CONFIG,
+		                "%s has no [tls] section; name the client's folder with --folder",
+		                job->file.text);
+
+	present->authority_file = renew_resolve_path(present->config.authority_file);
+	present->certificate_file = renew_resolve_path(present->config.certificate_file);
+	present->key_file = renew_resolve_path(present->config.key_file);
+	return ERR_OK;
+}
+
+static bool has_common_member(const struct client_config *one, const struct client_config *other)
+{
+	for (size_t i = 0; i < one->member_count; i++)
+		for (size_t j = 0; j < other->member_count; j++)
+			if (strcmp(one->members[i].address_text, other->members[j].address_text) ==
+			    0)
+				return true;
+	return false;
+}
+
+/* Returns the reason why the archive would stop the application or its renewal, or NULL. */
+static const char *find_mismatch(const struct client_archive *archive,
+                                 const struct present_client *present)
+{
+	struct pki_description installed;
+	if (!present->chain || pki_chain_describe(present->chain, "", &installed, NULL) != ERR_OK)
+		return "a certificate that cannot be read";
+	if (strcmp(installed.identity.name, archive->description.identity.name) != 0)
+		return "a client of another name";
+	if (!authority_list_has_any(present->authorities, archive->authorities) &&
+	    !has_common_member(&present->config, &archive->config))
+		return "a client of another cluster";
+	if (installed.not_before_s > archive->description.not_before_s &&
+	    pki_is_valid_now(sk_X509_value(present->chain, 0)))
+		return "a newer certificate than the archive";
+	return NULL;
+}
+
+/* A signing request may have been made for the installed key. */
+static enum err load_present_key(struct client_install *job, const struct present_client *present)
+{
+	struct client_archive *archive = &job->archive;
+	if (pki_key_load(present->key_file.text, NULL, &archive->key, job->complaint) == ERR_OK &&
+	    pki_chain_has_key(archive->chain, archive->key))
+		return ERR_OK;
+
+	return complain(
+		job->complaint, ERR_CONFIG,
+		"the archive has no key, and its certificate is not for %s; name the key of "
+		"the signing request with --key FILE",
+		present->key_file.text);
+}
+
+/* The authorities of both certificates are trusted while the certificate changes. */
+static enum err write_files(const struct client_install *job, const struct present_client *present)
+{
+	const struct client_archive *archive = &job->archive;
+	const char *authority_file = present->authority_file.text;
+	pki_certificates *both = authority_list_combine(present->authorities, archive->authorities,
+	                                                NULL);
+	if (!both)
+		return complain(job->complaint, ERR_NO_MEMORY, "out of memory");
+
+	enum err err = ERR_OK;
+	if (!authority_list_has_all(present->authorities, both))
+		err = renew_replace_file(authority_file, NULL, both, job->complaint);
+	if (err == ERR_OK)
+		err = renew_replace_files(present->certificate_file.text, present->key_file.text,
+		                          present->chain, archive->chain, archive->key,
+		                          job->complaint);
+	if (err == ERR_OK && !authority_list_has_all(archive->authorities, both))
+		err = renew_replace_file(authority_file, NULL, archive->authorities,
+		                         job->complaint);
+	pki_certificates_free(both);
+	return err;
+}
+
+static enum err replace_locked(struct client_install *job, struct present_client *present)
+{
+	struct complaint ignored;
+	pki_certificates_read(present->authority_file.text, &present->authorities, &ignored);
+	pki_certificates_read(present->certificate_file.text, &present->chain, &ignored);
+
+	const char *mismatch = find_mismatch(&job->archive, present);
+	if (mismatch && !job->options->force)
+		return complain(
+			job->complaint, ERR_REFUSED,
+			"%s has %s, so nothing was changed; check the archive and --folder, or "
+			"add --force",
+			job->folder.text, mismatch);
+
+	enum err err = install_adopt_user(job, present->key_file.text);
+	if (err == ERR_OK && job->options->add_to)
+		err = install_prepare_listing(job);
+	if (err == ERR_OK && !job->archive.key)
+		err = load_present_key(job, present);
+	return err == ERR_OK ? write_files(job, present) : err;
+}
+
+static enum err update_settings(struct client_install *job, const struct client_config *present)
+{
+	int64_t slot = job->archive.config.slot;
+	if (slot && present->slot && slot != present->slot)
+		fprintf(stderr,
+		        "craton: warning: the archive is for slot %lld, but %s keeps [slot] id = "
+		        "%lld\n",
+		        (long long)slot, job->file.text, (long long)present->slot);
+
+	bool is_waiting = present->recovery_wait_ms > 0;
+	job->is_server = job->options->server || (is_waiting && !job->options->no_server);
+	return job->is_server == is_waiting ? ERR_OK : install_write_wait(job, job->file.text);
+}
+
+enum err install_replace_files(struct client_install *job)
+{
+	struct present_client present = { .chain = NULL };
+	int lock = -1;
+
+	enum err err = read_settings(job, &present);
+	if (err == ERR_OK)
+		err = renew_lock_file(present.key_file.text, &lock, job->complaint);
+	if (err == ERR_OK)
+		err = replace_locked(job, &present);
+	if (err == ERR_OK)
+		err = update_settings(job, &present.config);
+
+	close(lock);
+	pki_certificates_free(present.authorities);
+	pki_certificates_free(present.chain);
+	client_config_release(&present.config);
+	return err;
+}
