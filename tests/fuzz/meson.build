@@ -5,6 +5,7 @@ fuzzers = {
   'attributes': wire_dep,
   'audit_export': cli_dep,
   'backup': backup_forge_dep,
+  'client_archive': cli_dep,
   'client_table': node_state_dep,
   'config': base_dep,
   'directory_apply': [store_dep, wire_dep, base_dep],

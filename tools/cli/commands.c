@@ -36,6 +36,13 @@ const struct option_text command_option_texts[] = {
 	{ "key import", "label", "TEXT",
 	  "the label of the key and its certificate; default: its name in a PKCS#12 file or the "
 	  "other token, or the file's name" },
+	{ "client install", "folder", "DIR", "the client's folder; default: /etc/craton/NAME" },
+	{ "client install", "force", NULL,
+	  "let --replace take an older archive, or that of another client or cluster" },
+	{ "client install", "key", "FILE",
+	  "the key of the signing request, if the archive has none; mode 0600" },
+	{ "client install", "user", "USER",
+	  "the user who starts the application; default: ask, or that of `client add`, or root" },
 	{ "approver", "certificate", "FILE",
 	  "an administrator's certificate, with any intermediate certificates" },
 	{ "approver", "key", "FILE",
@@ -247,6 +254,13 @@ const struct option_text command_option_texts[] = {
 	    "files. Run it again for new files.\n" \
 	    "Without the authority's key it writes a key and a certificate request; repeat it " \
 	    "with --certificate.") \
+	ROW(client_install_run, PLAIN, "client install", "FILE.tar", \
+	    "add-to folder force key no-server passphrase-file replace server user", \
+	    "set up a client from its archive, on the application's host", \
+	    "Writes /etc/craton/NAME, gives the key to the application's user, and switches the " \
+	    "renewal timer on. - reads stdin.\n" \
+	    "It ends with `craton doctor` as that user. If that finds an error, the client stays " \
+	    "installed, and the exit status is 1.") \
 	ROW(client_renew_run, PLAIN, "client renew", NULL, "conf strict", \
 	    "renew this host's certificates when due; also of an auditor, backup or approver", \
 	    "One run leaves a request in the cluster, and a run after the authority's `craton " \
