@@ -27,7 +27,7 @@ static CK_RV list_slots(const struct slot_set *slots, CK_SLOT_ID_PTR list, CK_UL
 	return copy_output(ids, rv == CKR_OK ? slots->count : 0, sizeof *ids, list, count);
 }
 
-/* A token counts as present even while no member is available. Otherwise a program that selects a
+/* A slot is listed even while no member is available. Otherwise a program that selects a
  * slot by its index, or takes the first token, would send its PIN to another slot. */
 CK_RV C_GetSlotList(CK_BBOOL token_present, CK_SLOT_ID_PTR list, CK_ULONG_PTR count)
 {
@@ -42,21 +42,6 @@ CK_RV C_GetSlotList(CK_BBOOL token_present, CK_SLOT_ID_PTR list, CK_ULONG_PTR co
 	return rv;
 }
 
-/* CKF_HW_SLOT depends on the cluster's tokens, and is requested once. While no member replies, the
- * slot is present without it. */
-static CK_FLAGS get_slot_flags(struct library *library)
-{
-	Craton__Reply *reply = NULL;
-	if (!atomic_load(&library->slot_flags))
-		presence_probe(library, &reply);
-	reply_free(reply);
-
-	CK_FLAGS flags = CKF_TOKEN_PRESENT | atomic_load(&library->slot_flags);
-	if (library->config.is_removable)
-		flags |= CKF_REMOVABLE_DEVICE;
-	return flags;
-}
-
 CK_RV C_GetSlotInfo(CK_SLOT_ID slot, CK_SLOT_INFO_PTR info)
 {
 	struct library *library;
@@ -69,7 +54,8 @@ CK_RV C_GetSlotInfo(CK_SLOT_ID slot, CK_SLOT_INFO_PTR info)
 		snprintf(description, sizeof description, "Craton HA client %s",
 		         library->client_name);
 
-	*info = (CK_SLOT_INFO){ .flags = get_slot_flags(library), .firmwareVersion = { 0, 1 } };
+	*info = (CK_SLOT_INFO){ .flags = presence_describe_slot(library),
+		                .firmwareVersion = { 0, 1 } };
 	PAD(info->slotDescription, description);
 	PAD(info->manufacturerID, "Craton");
 	return slot_leave(library, CKR_OK);

@@ -53,6 +53,9 @@ struct slot_presence {
 
 	/* True if all slots have been unavailable since this slot's last C_GetTokenInfo. */
 	atomic_bool has_extra_round;
+
+	/* True if C_GetSlotInfo has reported the slot without a token. */
+	atomic_bool was_empty;
 };
 
 struct library {

@@ -9,6 +9,7 @@
 /* A probe outlasts its connection attempts by this time, so that silent members count as lost. */
 #define PROBE_MARGIN_MS 250
 
+/* With a `most_ms` of 0, only the settings limit the time. */
 static CK_RV request_within(struct library *library, int64_t most_ms, bool is_look,
                             Craton__Reply **reply)
 {
@@ -112,10 +113,14 @@ static CK_RV wait_while_all_absent(struct library *library, Craton__Reply **repl
 	return rv;
 }
 
+/* ---- descriptions */
+
 CK_RV presence_describe_token(struct library *library, Craton__Reply **reply)
 {
-	if (library->slots->count == 1 || library->config.is_required)
+	if (library->slots->count == 1)
 		return request_slot_info(library, false, false, reply);
+	if (library->config.is_required)
+		return request_within(library, 0, false, reply);
 
 	CK_RV rv = presence_probe(library, reply);
 	if (rv == CKR_DEVICE_REMOVED)
@@ -127,4 +132,31 @@ CK_RV presence_describe_token(struct library *library, Craton__Reply **reply)
 		            "slot not available slot=%lu file=%s do=\"run craton doctor\"",
 		            library->listed_id, library->config.file);
 	return rv;
+}
+
+/* The first slot always has a token, so that a program that takes the first token never sends its
+ * PIN to another slot. A further slot is empty until its cluster has replied, because
+ * pkcs11-provider gives up all slots if C_GetTokenInfo fails for the last one. Only a removable
+ * slot may be empty, and that flag must never change (PKCS#11 2.40, 3.2). */
+CK_FLAGS presence_describe_slot(struct library *library)
+{
+	Craton__Reply *reply = NULL;
+	bool is_first = library->index == 0;
+	if (!atomic_load(&library->slot_flags)) {
+		if (is_first)
+			presence_probe(library, &reply);
+		else
+			presence_describe_token(library, &reply);
+	}
+	reply_free(reply);
+
+	CK_FLAGS flags = atomic_load(&library->slot_flags);
+	if (is_first)
+		flags |= CKF_TOKEN_PRESENT;
+	if (!(flags & CKF_TOKEN_PRESENT))
+		atomic_store(&library->presence.was_empty, true);
+
+	if (library->config.is_removable || atomic_load(&library->presence.was_empty))
+		flags |= CKF_REMOVABLE_DEVICE;
+	return flags;
 }

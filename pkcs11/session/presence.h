@@ -16,3 +16,7 @@ CK_RV presence_probe(struct library *library, Craton__Reply **reply);
 
 /* Requests the slot's information for C_GetTokenInfo. */
 CK_RV presence_describe_token(struct library *library, Craton__Reply **reply);
+
+/* Returns the flags for C_GetSlotInfo. They depend on the cluster's tokens, and are requested until
+ * a member has replied once. */
+CK_FLAGS presence_describe_slot(struct library *library);

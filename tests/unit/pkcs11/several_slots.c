@@ -45,7 +45,7 @@ static void prepare_clusters(const char *first_text, const char *other_text)
 	CU_ASSERT_EQUAL(file_write(other_file, text, strlen(text), 0644), ERR_OK);
 
 	toy_init(&other_toy);
-	strcpy(other_toy.pin, OTHER_PIN);
+	snprintf(other_toy.pin, sizeof other_toy.pin, OTHER_PIN);
 	start_other_node();
 }
 
@@ -233,6 +233,22 @@ static void listing_the_tokens_costs_one_probe_of_a_silent_cluster(void)
 	remove_clusters();
 }
 
+static void further_slot_is_empty_until_its_cluster_replies(void)
+{
+	CK_SLOT_INFO info;
+	start_clusters(LIST, LONG_WAIT);
+	stop_other_node();
+	EXPECT(C_GetSlotInfo(OTHER_SLOT, &info), CKR_OK);
+	CU_ASSERT_EQUAL(info.flags, CKF_REMOVABLE_DEVICE);
+	check_slot_list(SLOT, OTHER_SLOT);
+
+	start_other_node();
+	AWAIT_EXPIRING("the token", describe_token(OTHER_SLOT) == CKR_OK);
+	EXPECT(C_GetSlotInfo(OTHER_SLOT, &info), CKR_OK);
+	CU_ASSERT_EQUAL(info.flags, CKF_REMOVABLE_DEVICE | CKF_TOKEN_PRESENT);
+	remove_clusters();
+}
+
 static void required_slot_is_waited_for(void)
 {
 	start_clusters(LIST, "wait = 30s\n[slot]\nrequired = yes\n");
@@ -367,7 +383,8 @@ TESTS("pkcs11: several slots", SAY(each_slot_has_its_own_description_and_flags),
       SAY(logins_and_sessions_end_in_one_slot_only),
       SAY(handles_and_saved_states_are_invalid_in_another_slot),
       SAY(outage_is_an_event_and_ends_sessions_of_one_slot),
-      SAY(listing_the_tokens_costs_one_probe_of_a_silent_cluster), SAY(required_slot_is_waited_for),
+      SAY(listing_the_tokens_costs_one_probe_of_a_silent_cluster),
+      SAY(further_slot_is_empty_until_its_cluster_replies), SAY(required_slot_is_waited_for),
       SAY(server_that_starts_before_all_clusters_finds_both_tokens),
       SAY(server_stops_waiting_once_one_cluster_is_up),
       SAY(waiting_call_holds_only_the_mutex_of_its_slot),
