@@ -177,6 +177,13 @@ static CK_RV commit_keys(struct attaching *attaching)
 	change->slot = attaching->slot.slot;
 	change->life = attaching->slot.life;
 
+	for (size_t i = 0; i < change->n_keys; i++) {
+		enum err err = attachment_drop_duplicates(context->node->directory,
+		                                          change->keys[i]);
+		if (err != ERR_OK)
+			return context_fail_err(context, err, "searching the slot");
+	}
+
 	/* The directory checks the quota, since it knows which copies the slot has already. */
 	CK_RV rv = growth_commit(context, &key, &event, (struct slot_usage){ .bytes = 1 }, &record);
 	if (rv == CKR_OK)

@@ -178,6 +178,59 @@ static CK_RV add_copies(const struct slot_record *slot, const struct source_key 
 	return rv;
 }
 
+/* A copy that is shared with another resident key has the same object id, and is no duplicate. */
+static enum err find_duplicate(struct directory *directory, const Craton__Object *copy,
+                               bool *is_found)
+{
+	static const CK_ATTRIBUTE_TYPE compared[] = {
+		CKA_CLASS,     CKA_PRIVATE,       CKA_LABEL,  CKA_ID,      CKA_SUBJECT,
+		CKA_ISSUER,    CKA_SERIAL_NUMBER, CKA_VALUE,  CKA_MODULUS, CKA_PUBLIC_EXPONENT,
+		CKA_EC_PARAMS, CKA_EC_POINT,      CKA_VERIFY, CKA_ENCRYPT, CKA_WRAP,
+	};
+	struct attribute_list attributes = object_list(copy);
+	struct attribute_list wanted = { NULL, 0 };
+	enum err err = ERR_OK;
+
+	for (size_t i = 0; err == ERR_OK && i < COUNT(compared); i++) {
+		const Craton__Attribute *attribute = attribute_list_get(&attributes, compared[i]);
+		if (attribute)
+			err = attribute_list_set(&wanted, compared[i], attribute->value.data,
+			                         attribute->value.len);
+	}
+
+	Craton__FindReply found;
+	if (err == ERR_OK)
+		err = directory_find_in_order(directory, copy->slot, &wanted, true, 0, 1, &found);
+	attribute_list_finish(&wanted);
+	if (err != ERR_OK)
+		return err;
+
+	*is_found = found.n_list &&
+	            !bytes_equal(bytes_of_field(found.list[0]->id), bytes_of_field(copy->id));
+	directory_find_release(&found);
+	return ERR_OK;
+}
+
+enum err attachment_drop_duplicates(struct directory *directory, Craton__AttachedKey *attached)
+{
+	enum err err = ERR_OK;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < attached->n_copies; i++) {
+		bool is_duplicate = false;
+		if (err == ERR_OK)
+			err = find_duplicate(directory, attached->copies[i], &is_duplicate);
+
+		if (is_duplicate)
+			object_destroy(attached->copies[i]);
+		else
+			attached->copies[kept++] = attached->copies[i];
+	}
+
+	attached->n_copies = kept;
+	return err;
+}
+
 /* ---- The key */
 
 /* The rules for an unwrapped key give every attribute its default, and ask for no secret part. */

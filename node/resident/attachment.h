@@ -3,6 +3,7 @@
  * so attaching a key twice, or through two members, gives one record. */
 #pragma once
 #include "node/resident/catalog.h"
+#include "store/directory.h"
 
 /* Returns the CKF_ flags of the uses that the node can serve in the token of `key`. A second token
  * lacks the domain keys, so it can neither load a key to wrap nor seal a new one. */
@@ -17,3 +18,7 @@ struct id attachment_derive_id(const struct slot_record *slot, struct bytes iden
  * attributes that the standard forbids. */
 CK_RV attachment_build(const struct slot_record *slot, const struct source_key *key,
                        Craton__ResidentRecord *record, Craton__AttachedKey *out);
+
+/* Removes from `attached` each copy that the slot already has as an ordinary object, for example
+ * from `craton key import --all`. An application would otherwise find that object twice. */
+enum err attachment_drop_duplicates(struct directory *directory, Craton__AttachedKey *attached);

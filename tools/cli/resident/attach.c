@@ -140,15 +140,30 @@ static ProtobufCBinaryData get_field(const struct key_object *object, CK_ATTRIBU
 	return (ProtobufCBinaryData){ value.size, (uint8_t *)(uintptr_t)value.data };
 }
 
-/* The members' lists lack an attached key whose holders are down, or have lost it. */
-static enum err note_attached_key(void *context, struct key_object *object,
-                                  struct complaint *complaint)
+/* Compares the public attributes of a sealed key with those of an offered key of the same name. */
+static bool may_be_same_key(const struct key_object *sealed, const Craton__OfferedKey *offered)
+{
+	if (attribute_list_ulong(&sealed->attributes, CKA_KEY_TYPE, CKK_VENDOR_DEFINED) !=
+	    offered->key_type)
+		return false;
+
+	struct bytes info = key_object_bytes(sealed, CKA_PUBLIC_KEY_INFO);
+	if (!info.size || offered->identity.len != SHA256_SIZE)
+		return true;
+
+	uint8_t identity[SHA256_SIZE];
+	sha256(&info, 1, identity);
+	return memcmp(identity, offered->identity.data, SHA256_SIZE) == 0;
+}
+
+/* Compares an object of the slot with the offered keys of its name. The members' lists alone are
+ * not enough: they lack sealed keys, and an attached key whose holders are down or have lost it. */
+static enum err note_slot_object(void *context, struct key_object *object,
+                                 struct complaint *complaint)
 {
 	struct attachment *job = context;
 	struct bytes identity = key_object_identity(object);
 	(void)complaint;
-	if (!identity.size)
-		return ERR_OK;
 
 	const Craton__OfferedKey wanted = { .slot = object->slot,
 		                            .label = get_field(object, CKA_LABEL),
@@ -156,9 +171,14 @@ static enum err note_attached_key(void *context, struct key_object *object,
 		                            .object_class = key_object_class(object) };
 	size_t count;
 	struct key_instance **named = merged_keys_find_name(&job->keys, &wanted, &count);
-	for (size_t i = 0; i < count; i++)
-		if (!bytes_equal(identity, bytes_of_field(named[i]->facts->identity)))
-			job->items[named[i]->key - job->keys.list].has_attached_namesake = true;
+
+	for (size_t i = 0; i < count; i++) {
+		struct attach_item *item = &job->items[named[i]->key - job->keys.list];
+		if (!identity.size)
+			item->is_imported |= may_be_same_key(object, named[i]->facts);
+		else if (!bytes_equal(identity, bytes_of_field(named[i]->facts->identity)))
+			item->has_attached_namesake = true;
+	}
 	return ERR_OK;
 }
 
@@ -180,6 +200,8 @@ static void plan_item(const struct merged_key *key, bool wants_all, struct attac
 		item->state = ATTACH_DONE_EARLIER;
 	else if (key->is_lookalike)
 		item->state = ATTACH_SKIPPED;
+	else if (wants_all && item->is_imported)
+		item->state = ATTACH_IMPORTED;
 	else if (wants_all && (key->has_namesake || item->has_attached_namesake))
 		item->state = ATTACH_AMBIGUOUS;
 }
@@ -190,9 +212,14 @@ static enum err plan_items(struct attachment *job, bool wants_all, struct compla
 	if (!job->items)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 
-	const CK_ATTRIBUTE match[] = { CATALOG_RESIDENT_KEYS };
-	const struct catalog_query query = { job->slot, KEY_TEMPLATE(match), false, 0 };
-	enum err err = catalog_walk(&job->catalog, &query, note_attached_key, job, complaint);
+	/* Only private objects count, because a client needs no PIN to create a public one. */
+	const CK_ATTRIBUTE resident[] = { CATALOG_RESIDENT_KEYS };
+	const CK_ATTRIBUTE private[] = { KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true) };
+	struct catalog_query query = { job->slot, KEY_TEMPLATE(resident), false, 0 };
+	if (wants_all)
+		query = (struct catalog_query){ job->slot, KEY_TEMPLATE(private), false, 0 };
+
+	enum err err = catalog_walk(&job->catalog, &query, note_slot_object, job, complaint);
 
 	for (size_t i = 0; i < job->keys.count; i++)
 		plan_item(&job->keys.list[i], wants_all, &job->items[i]);

@@ -13,6 +13,10 @@ enum attach_state {
 	/* The key has a namesake, so it is attached only if the command names it. */
 	ATTACH_AMBIGUOUS,
 
+	/* The slot has the key as a sealed key, so it too is attached only if the command names it.
+	 */
+	ATTACH_IMPORTED,
+
 	ATTACH_WAITS_FOR_VOTES,
 	ATTACH_DONE,
 	ATTACH_DONE_EARLIER,
@@ -27,6 +31,9 @@ struct attach_item {
 
 	/* True if the slot has another resident key with the same label and id. */
 	bool has_attached_namesake;
+
+	/* True if a sealed key of the slot seems to be this key, which was then imported. */
+	bool is_imported;
 
 	/* The attached key's object id and identity. */
 	struct id object;

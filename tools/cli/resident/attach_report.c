@@ -91,11 +91,9 @@ static const char *explain_failure(const struct attach_item *item)
 static void put_item(const struct attach_item *item, const struct member_names *holders)
 {
 	static const char *const results[] = {
-		[ATTACH_OPEN] = "failed",
-		[ATTACH_AMBIGUOUS] = "ambiguous",
-		[ATTACH_WAITS_FOR_VOTES] = "waiting",
-		[ATTACH_DONE] = "attached",
-		[ATTACH_DONE_EARLIER] = "unchanged",
+		[ATTACH_OPEN] = "failed",       [ATTACH_AMBIGUOUS] = "ambiguous",
+		[ATTACH_IMPORTED] = "imported", [ATTACH_WAITS_FOR_VOTES] = "waiting",
+		[ATTACH_DONE] = "attached",     [ATTACH_DONE_EARLIER] = "unchanged",
 	};
 	json_t *object = json_append(json_result_list("keys"), json_object());
 
@@ -201,7 +199,13 @@ enum err attachment_report(struct attachment *job, struct complaint *complaint)
 	if (err != ERR_OK)
 		return err;
 
-	size_t chosen = job->keys.count - count_items(job, ATTACH_SKIPPED);
+	size_t imported = count_items(job, ATTACH_IMPORTED);
+	if (imported)
+		printf("Left out %zu %s that the slot has already, with the same label and id. To "
+		       "attach such a key too, name it.\n",
+		       imported, imported == 1 ? "key" : "keys");
+
+	size_t chosen = job->keys.count - count_items(job, ATTACH_SKIPPED) - imported;
 	size_t attached = count_items(job, ATTACH_DONE) + count_items(job, ATTACH_DONE_EARLIER);
 	if (attached == chosen)
 		return ERR_OK;
