@@ -259,7 +259,8 @@ const struct option_text command_option_texts[] = {
 	    "set up a client from its archive, on the application's host", \
 	    "Writes /etc/craton/NAME, gives the key to the application's user, and switches the " \
 	    "renewal timer on. - reads stdin.\n" \
-	    "It ends with `craton doctor` as that user. If that finds an error, the client stays " \
+	    "It ends with `craton doctor` as that user. If the slot is unusable, the client " \
+	    "stays " \
 	    "installed, and the exit status is 1.") \
 	ROW(client_renew_run, PLAIN, "client renew", NULL, "conf strict", \
 	    "renew this host's certificates when due; also of an auditor, backup or approver", \
