@@ -1,5 +1,5 @@
 /* Helpers that build PKCS#11 templates for the domain keys (the keys that all tokens of a cluster
- * share), and that search a token for objects. Only backend/domain/ includes this file. */
+ * share), and that search a token for objects. Only backend/ includes this file. */
 #pragma once
 #include "backend/token/adapt.h"
 #include "common/base/array.h"

@@ -24,12 +24,9 @@ static CK_RV take_public_parts(const Craton__Object *object, struct attribute_li
 }
 
 static CK_RV create_public(const struct module *module, CK_SESSION_HANDLE session,
-                           const Craton__Object *object, const struct attribute_list *parts,
-                           CK_OBJECT_HANDLE *out)
+                           const Craton__Object *object, struct physical physical,
+                           const struct attribute_list *parts, CK_OBJECT_HANDLE *out)
 {
-	struct physical physical = { .count = 0 };
-	plan_identity(&physical, &(struct plan_token){ .traits = module->traits }, object);
-	physical_flag(&physical, CKA_PRIVATE, false);
 	plan_parameter_set(&physical, object);
 
 	for (size_t i = 0; i < parts->count; i++)
@@ -59,20 +56,31 @@ static bool set_plain_point(struct attribute_list *parts)
 	return done;
 }
 
-CK_RV load_public_key(const struct module *module, CK_SESSION_HANDLE session,
-                      const Craton__Object *object, CK_OBJECT_HANDLE *out)
+CK_RV load_public_key_as(const struct module *module, CK_SESSION_HANDLE session,
+                         const Craton__Object *object, const struct physical *template_,
+                         CK_OBJECT_HANDLE *out)
 {
 	struct attribute_list parts = { 0 };
 	CK_RV rv = take_public_parts(object, &parts);
 	if (rv == CKR_OK)
-		rv = create_public(module, session, object, &parts, out);
+		rv = create_public(module, session, object, *template_, &parts, out);
 
 	/* The token may want the point as plain bytes. */
 	bool is_refused = rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT ||
 	                  rv == CKR_FUNCTION_FAILED;
 	if (is_refused && set_plain_point(&parts))
-		rv = create_public(module, session, object, &parts, out);
+		rv = create_public(module, session, object, *template_, &parts, out);
 
 	attribute_list_finish(&parts);
 	return rv;
+}
+
+CK_RV load_public_key(const struct module *module, CK_SESSION_HANDLE session,
+                      const Craton__Object *object, CK_OBJECT_HANDLE *out)
+{
+	struct physical physical = { .count = 0 };
+	plan_identity(&physical, &(struct plan_token){ .traits = module->traits }, object);
+	physical_flag(&physical, CKA_PRIVATE, false);
+
+	return load_public_key_as(module, session, object, &physical, out);
 }

@@ -437,7 +437,7 @@ static CK_RV cut_padded(const struct module *module, CK_SESSION_HANDLE session,
 }
 
 static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session,
-                         const Craton__Object *object, struct physical *physical,
+                         const Craton__Object *object, struct physical *physical, bool is_lasting,
                          CK_OBJECT_HANDLE *out, bool *is_padded)
 {
 	*is_padded = false;
@@ -447,9 +447,10 @@ static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session,
 		return value_import(domain, session, object, physical, out);
 
 	const struct module *module = token_module(domain_token(domain));
-	/* Unwrapping with the RSA pair takes fifty times as long, so only keys that derive prefer
-	 * it. */
-	bool prefers_pair = domain_has_pair(domain) && object_flag(object, CKA_DERIVE, false);
+	/* Unwrapping with the RSA pair takes fifty times as long, so only keys that derive or that
+	 * stay in the token prefer it. */
+	bool prefers_pair = domain_has_pair(domain) &&
+	                    (is_lasting || object_flag(object, CKA_DERIVE, false));
 	struct opening opening;
 	CK_RV rv = find_opening(domain, session, object->sealed,
 	                        object_number(object, CKA_VALUE_LEN, 0), prefers_pair, &opening);
@@ -496,7 +497,7 @@ CK_RV unseal_for_use(struct domain *domain, CK_SESSION_HANDLE session, const Cra
 	if (rv != CKR_OK)
 		return rv;
 
-	return open_sealed(domain, session, object, &physical, out, is_padded);
+	return open_sealed(domain, session, object, &physical, false, out, is_padded);
 }
 
 CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session,
@@ -524,5 +525,17 @@ CK_RV seal_open(struct domain *domain, CK_SESSION_HANDLE session, const Craton__
                 struct physical *physical, CK_OBJECT_HANDLE *out)
 {
 	bool is_padded;
-	return open_sealed(domain, session, object, physical, out, &is_padded);
+	return open_sealed(domain, session, object, physical, false, out, &is_padded);
+}
+
+CK_RV seal_open_exact(struct domain *domain, CK_SESSION_HANDLE session,
+                      const Craton__Object *object, struct physical *physical,
+                      CK_OBJECT_HANDLE *out, bool *is_padded)
+{
+	CK_RV rv = open_sealed(domain, session, object, physical, true, out, is_padded);
+
+	/* This token's pair may differ from the one that has sealed the key. */
+	if (answer_is_refusal(rv) && object->sealed->format == SEAL_KEY_WRAP_AND_OAEP)
+		return open_sealed(domain, session, object, physical, false, out, is_padded);
+	return rv;
 }

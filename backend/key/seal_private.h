@@ -83,6 +83,12 @@ CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session,
 CK_RV seal_open(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object,
                 struct physical *physical, CK_OBJECT_HANDLE *out);
 
+/* Works like seal_open, but gives a secret key its exact length even if that is slow. It sets
+ * `*is_padded` as unseal_for_use does. */
+CK_RV seal_open_exact(struct domain *domain, CK_SESSION_HANDLE session,
+                      const Craton__Object *object, struct physical *physical,
+                      CK_OBJECT_HANDLE *out, bool *is_padded);
+
 /* Unwraps `sealed`, a value that seal_value has wrapped as a generic secret, into a key with the
  * template `physical`. The caller must have verified the MAC. */
 CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
@@ -152,3 +158,8 @@ CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session,
 /* Creates a public key as a session object from the attributes of `object`. */
 CK_RV load_public_key(const struct module *module, CK_SESSION_HANDLE session,
                       const Craton__Object *object, CK_OBJECT_HANDLE *out);
+
+/* Creates a public key from `template_` and the numbers, curve or value of `object`. */
+CK_RV load_public_key_as(const struct module *module, CK_SESSION_HANDLE session,
+                         const Craton__Object *object, const struct physical *template_,
+                         CK_OBJECT_HANDLE *out);

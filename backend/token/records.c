@@ -132,11 +132,28 @@ enum err era_record_raise(struct token *token, uint64_t era, struct complaint *c
 
 /* ---- all records */
 
+const char *const token_record_labels[TOKEN_RECORD_COUNT] = { RUNS_LABEL, CLUSTER_LABEL,
+	                                                      ERA_LABEL };
+
+CK_RV token_records_find_service(struct token *token, CK_SESSION_HANDLE session, bool *has_served)
+{
+	struct marker runs, cluster, era;
+	CK_RV rv = marker_read(token_functions(token), session, RUNS_LABEL, &runs);
+	if (rv == CKR_OK)
+		rv = marker_read(token_functions(token), session, CLUSTER_LABEL, &cluster);
+	if (rv == CKR_OK)
+		rv = marker_read(token_functions(token), session, ERA_LABEL, &era);
+
+	/* A repeated `craton spare create` leaves a record without a cluster in a spare. */
+	*has_served = rv == CKR_OK && (runs.number || era.number || !id_is_zero(&cluster.id));
+	return rv;
+}
+
 bool token_record_has_label(struct bytes label)
 {
-	static const char *const labels[] = { RUNS_LABEL, CLUSTER_LABEL, ERA_LABEL };
+	const char *const *labels = token_record_labels;
 
-	for (size_t i = 0; i < COUNT(labels); i++)
+	for (size_t i = 0; i < COUNT(token_record_labels); i++)
 		if (bytes_equal(label, (struct bytes){ labels[i], strlen(labels[i]) }))
 			return true;
 	return false;

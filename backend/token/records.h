@@ -63,3 +63,10 @@ enum err era_record_raise(struct token *token, uint64_t era, struct complaint *c
 /* Returns true if `label` is the CKA_LABEL of one of these records. In a token without data objects
  * they are secret keys. */
 bool token_record_has_label(struct bytes label);
+
+#define TOKEN_RECORD_COUNT 3
+extern const char *const token_record_labels[TOKEN_RECORD_COUNT];
+
+/* Sets `*has_served` to whether a record shows that a node has started with this token. The caller
+ * has borrowed `session`. */
+CK_RV token_records_find_service(struct token *token, CK_SESSION_HANDLE session, bool *has_served);

@@ -1,0 +1,17 @@
+/* The objects that Craton itself keeps in a token: the domain keys, a node's records, and the
+ * leftovers of a check. They are recognised by their labels alone. In each `session`, the user is
+ * logged in. */
+#pragma once
+#include "backend/token/module.h"
+
+/* Returns true if Craton uses `label` itself, or if it begins like the label of a domain key. */
+bool own_label_is_reserved(struct bytes label);
+
+/* Returns ERR_REFUSED if the token marks one of Craton's objects as not destroyable. */
+enum err own_objects_check_removal(const struct module *module, CK_SESSION_HANDLE session,
+                                   struct complaint *complaint);
+
+/* Destroys Craton's objects of all protection levels, including copies, and verifies that none is
+ * left. The secret domain keys go first. Returns ERR_TOKEN if an object stays. */
+enum err own_objects_remove(const struct module *module, CK_SESSION_HANDLE session,
+                            struct complaint *complaint);

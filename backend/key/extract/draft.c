@@ -1,0 +1,284 @@
+#include "backend/key/extract/placement_private.h"
+#include "backend/token/adapt.h"
+#include "backend/token/answer.h"
+#include "common/base/array.h"
+#include "common/cryptoki/key_types.h"
+#include <stdlib.h>
+
+/* The locks, from the least to the most important. */
+static const CK_ATTRIBUTE_TYPE locks[] = { CKA_COPYABLE, CKA_DESTROYABLE, CKA_MODIFIABLE };
+
+bool draft_omits(CK_ATTRIBUTE_TYPE type)
+{
+	for (size_t i = 0; i < COUNT(locks); i++)
+		if (locks[i] == type)
+			return true;
+	return type == CKA_ID;
+}
+
+static bool is_sealed_key(const struct object_draft *draft)
+{
+	struct attribute_list list = object_list(draft->object);
+	return portable_is_wrapped(&list);
+}
+
+static void discard_object(struct object_draft *draft)
+{
+	const struct placement *placement = draft->placement;
+	if (draft->handle)
+		placement->module->p11->C_DestroyObject(placement->session, draft->handle);
+	draft->handle = 0;
+}
+
+/* ---- Templates */
+
+static void set_attribute(struct physical *template_, const CK_ATTRIBUTE *attribute)
+{
+	for (CK_ULONG i = 0; i < template_->count; i++)
+		if (template_->list[i].type == attribute->type) {
+			template_->list[i] = *attribute;
+			return;
+		}
+
+	physical_bytes(template_, attribute->type, attribute->pValue, attribute->ulValueLen);
+}
+
+enum attribute_need { NEED_NONE, NEED_OPTIONAL, NEED_REQUIRED };
+
+static enum attribute_need find_need(const struct object_draft *draft, CK_ATTRIBUTE_TYPE type)
+{
+	struct attribute_list list = object_list(draft->object);
+	CK_OBJECT_CLASS class = object_class(draft->object);
+	bool is_key = is_sealed_key(draft) || class == CKO_PUBLIC_KEY;
+	bool is_part = key_type_find_part(key_type_of(&list), class, type);
+
+	/* The functions that load a key add its parts. */
+	if (draft_omits(type) || (is_key && is_part))
+		return NEED_NONE;
+
+	switch (type) {
+	case CKA_CLASS:
+	case CKA_KEY_TYPE:
+	case CKA_CERTIFICATE_TYPE:
+	case CKA_LABEL:
+	case CKA_VALUE:
+	case CKA_SENSITIVE:
+	case CKA_EXTRACTABLE:
+		return NEED_REQUIRED;
+	case CKA_PRIVATE:
+		return object_flag(draft->object, type, false) ? NEED_REQUIRED : NEED_OPTIONAL;
+	case CKA_SUBJECT:
+	case CKA_ISSUER:
+	case CKA_SERIAL_NUMBER:
+	case CKA_OWNER:
+		return is_key ? NEED_OPTIONAL : NEED_REQUIRED;
+	default:
+		return is_part ? NEED_REQUIRED : NEED_OPTIONAL;
+	}
+}
+
+static void add_wanted(const struct object_draft *draft, enum attribute_need need,
+                       struct physical *template_)
+{
+	for (CK_ULONG i = 0; i < draft->wanted_count; i++)
+		if (find_need(draft, draft->wanted[i].type) == need)
+			set_attribute(template_, &draft->wanted[i]);
+}
+
+static CK_RV list_wanted(struct object_draft *draft)
+{
+	struct attribute_list list = object_list(draft->object), wanted;
+	CK_RV rv = portable_make_template(&list, &wanted);
+	if (rv == CKR_OK)
+		rv = attributes_to_template(&wanted, &draft->wanted, &draft->wanted_count);
+
+	attribute_list_finish(&wanted);
+	return rv;
+}
+
+static CK_RV plan_required(struct object_draft *draft)
+{
+	const struct placement *placement = draft->placement;
+	const Craton__Object *object = draft->object;
+	struct plan_token token = seal_token(placement->domain);
+	struct physical *template_ = &draft->accepted;
+	CK_RV rv = CKR_OK;
+
+	if (is_sealed_key(draft))
+		rv = plan_opened_key(template_, &token, object);
+	else if (object_class(object) == CKO_PUBLIC_KEY)
+		plan_identity(template_, &token, object);
+	else if (object_class(object) == CKO_DATA && object->sealed)
+		rv = unseal_data(placement->domain, placement->session, object->sealed,
+		                 &draft->value);
+
+	physical_set_flag(template_, CKA_TOKEN, false);
+	add_wanted(draft, NEED_REQUIRED, template_);
+	if (draft->value)
+		set_attribute(template_,
+		              &(CK_ATTRIBUTE){ CKA_VALUE, draft->value->data, draft->value->size });
+	return rv;
+}
+
+/* ---- The session object */
+
+/* The template is passed by value, because loading a key adds to it. */
+static CK_RV create_object(struct object_draft *draft, struct physical template_,
+                           CK_OBJECT_HANDLE *out)
+{
+	const struct placement *placement = draft->placement;
+	CK_RV rv;
+
+	if (is_sealed_key(draft))
+		rv = seal_open_exact(placement->domain, placement->session, draft->object,
+		                     &template_, out, &draft->is_padded);
+	else if (object_class(draft->object) == CKO_PUBLIC_KEY)
+		rv = load_public_key_as(placement->module, placement->session, draft->object,
+		                        &template_, out);
+	else
+		rv = module_create_object(placement->module, placement->session, template_.list,
+		                          template_.count, out);
+
+	if (rv != CKR_OK)
+		*out = 0;
+	return rv;
+}
+
+/* The key is closed before it is copied. SoftHSM writes a copy to its disk first, and applies the
+ * copy's template afterwards. */
+static CK_RV guard_key(struct object_draft *draft)
+{
+	const struct placement *placement = draft->placement;
+	CK_BBOOL no = CK_FALSE;
+	CK_ATTRIBUTE unextractable = { CKA_EXTRACTABLE, &no, sizeof no };
+	if (inspection_is_guarded(placement, draft->object, draft->handle))
+		return CKR_OK;
+
+	draft->is_guarded_late = true;
+	CK_RV rv = placement->module->p11->C_SetAttributeValue(placement->session, draft->handle,
+	                                                       &unextractable, 1);
+	if (answer_is_transient(rv))
+		return rv;
+	if (!inspection_is_guarded(placement, draft->object, draft->handle))
+		return CKR_KEY_UNEXTRACTABLE;
+	return CKR_OK;
+}
+
+/* Replaces the draft's session object by one with this template. */
+static CK_RV try_template(struct object_draft *draft, struct physical template_)
+{
+	discard_object(draft);
+	CK_RV rv = create_object(draft, template_, &draft->handle);
+	if (!is_sealed_key(draft))
+		return rv;
+
+	draft->is_guarded_late = !draft->placement->module->traits.unwraps_sensitive;
+
+	/* The unwrap template of a trusted domain key demands an extractable key. */
+	if (answer_is_refusal(rv) && draft->object->sealed->kind == SEAL_CLOSED) {
+		physical_set_flag(&template_, CKA_EXTRACTABLE, true);
+		rv = create_object(draft, template_, &draft->handle);
+	}
+	return rv == CKR_OK ? guard_key(draft) : rv;
+}
+
+/* Finds the optional attributes that the token accepts, one at a time. */
+static CK_RV try_each_attribute(struct object_draft *draft)
+{
+	CK_RV rv = try_template(draft, draft->accepted);
+
+	for (CK_ULONG i = 0; rv == CKR_OK && i < draft->wanted_count; i++) {
+		if (find_need(draft, draft->wanted[i].type) != NEED_OPTIONAL)
+			continue;
+
+		struct physical longer = draft->accepted;
+		set_attribute(&longer, &draft->wanted[i]);
+		rv = try_template(draft, longer);
+		if (rv == CKR_OK)
+			draft->accepted = longer;
+		rv = answer_ignore_refusal(rv);
+	}
+
+	return rv == CKR_OK ? try_template(draft, draft->accepted) : rv;
+}
+
+CK_RV draft_make(const struct placement *placement, const Craton__Object *object,
+                 struct object_draft *out)
+{
+	*out = (struct object_draft){ .placement = placement, .object = object };
+	CK_RV rv = list_wanted(out);
+	if (rv == CKR_OK)
+		rv = plan_required(out);
+	if (rv != CKR_OK)
+		return rv;
+
+	struct physical whole = out->accepted;
+	add_wanted(out, NEED_OPTIONAL, &whole);
+	rv = try_template(out, whole);
+	if (answer_is_refusal(rv))
+		return try_each_attribute(out);
+
+	out->accepted = whole;
+	return rv;
+}
+
+/* ---- The token object */
+
+/* `mask` has a bit for each element of `locks`. */
+static void plan_storage(const struct object_draft *draft, unsigned mask,
+                         struct physical *template_)
+{
+	if (attribute_bytes(object_get(draft->object, CKA_ID)).size)
+		physical_from(template_, draft->object, CKA_ID);
+
+	physical_set_flag(template_, CKA_TOKEN, true);
+	for (size_t i = 0; i < COUNT(locks); i++)
+		if (mask & 1u << i)
+			physical_flag(template_, locks[i], false);
+}
+
+static CK_RV store_by_copying(struct object_draft *draft, unsigned mask, CK_OBJECT_HANDLE *out)
+{
+	const struct placement *placement = draft->placement;
+	struct physical changes = { .count = 0 };
+
+	plan_storage(draft, mask, &changes);
+	return module_copy_object(placement->module, placement->session,
+	                          object_class(draft->object), draft->handle, changes.list,
+	                          changes.count, out);
+}
+
+static CK_RV store_with_locks(struct object_draft *draft, unsigned mask, CK_OBJECT_HANDLE *out)
+{
+	if (is_sealed_key(draft)) {
+		CK_RV rv = store_by_copying(draft, mask, out);
+		if (!answer_is_refusal(rv) || draft->is_guarded_late)
+			return rv;
+	}
+
+	struct physical template_ = draft->accepted;
+	plan_storage(draft, mask, &template_);
+	return create_object(draft, template_, out);
+}
+
+CK_RV draft_store(struct object_draft *draft, CK_OBJECT_HANDLE *out)
+{
+	unsigned wanted = 0;
+	for (size_t i = 0; i < COUNT(locks); i++)
+		if (!object_flag(draft->object, locks[i], true))
+			wanted |= 1u << i;
+
+	/* This loop goes through the subsets of `wanted` in descending order. */
+	for (unsigned mask = wanted;; mask = (mask - 1) & wanted) {
+		CK_RV rv = store_with_locks(draft, mask, out);
+		if (!answer_is_refusal(rv) || !mask)
+			return rv;
+	}
+}
+
+void draft_finish(struct object_draft *draft)
+{
+	discard_object(draft);
+	secret_destroy(draft->value);
+	free(draft->wanted);
+}
