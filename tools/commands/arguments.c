@@ -166,6 +166,11 @@ static bool check_command(const struct options *options, FILE *messages)
 		                  "of a command; leave out one of the two\n");
 		return false;
 	}
+	if (is_command(options, "extract") && !options->slot) {
+		fprintf(messages, "cratond: extract places the objects of one slot; add --slot "
+		                  "with its label or id\n");
+		return false;
+	}
 	if (options->config_file && is_command(options, "init")) {
 		fprintf(messages, "cratond: init writes the settings, and takes no -c; --dir DIR "
 		                  "chooses their folder\n");

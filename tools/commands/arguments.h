@@ -41,8 +41,11 @@ struct options {
 	 * --level. */
 	const char *so_pin_file, *so_pin_fd, *pin_fd, *new_pin_file, *level;
 
-	/* The label and the serial of the slot, for `offer`. */
+	/* The label and the serial of the slot, for `offer`. `extract` takes a label or an id. */
 	const char *slot, *serial;
+
+	/* True for --dry-run and --accept-missing of `extract`. */
+	bool is_dry_run, accepts_missing;
 
 	/* The options of the `domain` commands. `init` and `join` also take their protection level
 	 * from domain.level. */

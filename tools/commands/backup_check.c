@@ -61,3 +61,22 @@ enum err backup_check(struct backup_reader *reader, struct domain *domain, const
 	                "backup",
 	                name);
 }
+
+enum err backup_verify(struct domain *domain, int fd, const char *name, uint8_t hash[SHA256_SIZE],
+                       struct complaint *complaint)
+{
+	struct backup_reader *reader = NULL;
+	uint64_t slots;
+	enum err err = backup_reader_begin(fd, name, &reader, complaint);
+	if (err != ERR_OK)
+		return err;
+	if (!backup_is_of(reader, domain))
+		err = complain(
+			complaint, ERR_CONFIG,
+			"%s is of another domain than this token, which can't open the keys in it",
+			name);
+	if (err == ERR_OK)
+		err = backup_check(reader, domain, name, hash, &slots, complaint);
+	backup_reader_close(reader);
+	return err;
+}

@@ -26,6 +26,13 @@ bool backup_is_of(const struct backup_reader *reader, const struct domain *domai
 enum err backup_check(struct backup_reader *reader, struct domain *domain, const char *name,
                       uint8_t hash[SHA256_SIZE], uint64_t *slots, struct complaint *complaint);
 
+/* Checks that the backup that is open as `fd` is complete and authentic, and was made with the keys
+ * of `domain`. `name` is the file's name for messages. Returns ERR_CONFIG if the backup belongs to
+ * another domain. The other errors are those of backup_reader_begin and backup_check. On success,
+ * `hash` holds the backup's SHA-256. */
+enum err backup_verify(struct domain *domain, int fd, const char *name, uint8_t hash[SHA256_SIZE],
+                       struct complaint *complaint);
+
 /* ---- backup_trial.c */
 
 /* Tests whether `token` can unseal (unwrap) the keys in the backup that is open as `fd`. A correct

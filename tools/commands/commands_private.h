@@ -18,6 +18,10 @@ int recover_run(const struct options *options);
  * node's token must hold the domain keys under which the backup's keys are wrapped. */
 int restore_run(const struct options *options);
 
+/* Runs `cratond extract`. Places the objects of one slot of a backup in a spare token, and removes
+ * that token's domain keys. */
+int extract_run(const struct options *options);
+
 /* Makes this host a member of a running cluster. Returns the exit status, which is 0 once the node
  * serves. The node then stays in the background until an ordinary start of cratond takes over
  * (node/daemon/daemon.h). `level` is the protection level at which the token is to hold the domain

@@ -31,7 +31,7 @@ static enum err check_witness(const struct node_config *config, const struct com
                               struct complaint *complaint)
 {
 	if (!config->is_witness || !line->word_count ||
-	    !command_lists("domain pin found recover restore offer token", line->words[0]))
+	    !command_lists("domain pin found recover restore extract offer token", line->words[0]))
 		return ERR_OK;
 	return complain(
 		complaint, ERR_CONFIG,
@@ -39,14 +39,14 @@ static enum err check_witness(const struct node_config *config, const struct com
 		config->file, config->name, line->words[0]);
 }
 
-/* A domain command also takes the settings of a spare token, which has no id. */
+/* `domain` and `extract` also take the settings of a spare token, which has no id. */
 static int run_with_settings(struct options *options)
 {
 	const struct command_line *line = &options->line;
 	struct node_config config;
 	struct complaint complaint = { "" };
 	uid_t caller = getuid();
-	bool is_domain = line->word_count && strcmp(line->words[0], "domain") == 0;
+	bool is_domain = line->word_count && command_lists("domain extract", line->words[0]);
 	enum err err = (is_domain ? node_config_load_token : node_config_load)(options->config_file,
 	                                                                       &config, &complaint);
 	if (err != ERR_OK)
@@ -63,7 +63,8 @@ static int run_with_settings(struct options *options)
 	json_put_text(json_result(), "settings_file", config.file);
 	int status = err == ERR_OK ? line->command->run(options) : exit_report(err, &complaint);
 	options->config = NULL;
-	command_audit_log(line->words, line->word_count, config.file, caller, status);
+	if (!options->is_dry_run)
+		command_audit_log(line->words, line->word_count, config.file, caller, status);
 	/* with --from, the command's two processes have left their records */
 	if (status == EX_OK && !options->domain.from)
 		command_audit_record(line->words, line->word_count, &config, caller);

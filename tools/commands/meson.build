@@ -3,6 +3,7 @@ cratond_lib = static_library('cratond-commands',
   'arguments.c', 'backup_check.c', 'backup_trial.c', 'command_audit.c', 'commands.c', 'detach.c',
   'domain/domain_backup.c', 'domain/domain_calls.c', 'domain/domain_check.c', 'domain/domain_command.c', 'domain/domain_enrolment.c',
   'domain/domain_pair.c', 'domain/domain_report.c', 'found.c', 'join.c', 'lost_revocations.c',
+  'extract/extract.c', 'extract/extract_backup.c', 'extract/extract_guard.c', 'extract/extract_report.c',
   'offer/offer_add.c', 'offer/offer_node.c', 'offer/offer_print.c', 'offer/offer_withdraw.c',
   'recover.c', 'refound.c', 'restore.c', 'running_member.c', 'tls_commands.c', 'token_pin.c',
   include_directories: top, dependencies: setup_dep, c_args: escaped_output)

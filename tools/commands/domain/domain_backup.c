@@ -18,26 +18,6 @@ static void show_backup(const char *name, const Craton__BackupHead *head)
 	       backup_head_count_objects(head));
 }
 
-enum err domain_check_backup(struct domain *domain, int fd, const char *name,
-                             struct complaint *complaint)
-{
-	struct backup_reader *reader = NULL;
-	uint8_t hash[SHA256_SIZE];
-	uint64_t slots;
-	enum err err = backup_reader_begin(fd, name, &reader, complaint);
-	if (err != ERR_OK)
-		return err;
-	if (!backup_is_of(reader, domain))
-		err = complain(
-			complaint, ERR_CONFIG,
-			"%s is of another domain than this token, which can't open the keys in it",
-			name);
-	if (err == ERR_OK)
-		err = backup_check(reader, domain, name, hash, &slots, complaint);
-	backup_reader_close(reader);
-	return err;
-}
-
 /* A spare token is checked offline, so its administrator carries the result to the cluster. */
 static void show_record_command(const char *name, const CK_TOKEN_INFO *token)
 {

@@ -17,22 +17,22 @@
 #include <unistd.h>
 
 /* The PIN of a token that lies in a safe is hardly in a file. */
-static enum err take_pin(struct domain_invocation *task)
+enum err domain_load_pin(const struct node_config *config, const struct domain_options *options,
+                         struct secret **out, struct complaint *complaint)
 {
-	const struct node_config *config = task->config;
 	struct complaint why, unheeded;
 	char question[256];
-	if (task->options->pin_fd >= 0)
-		return pin_read(task->options->pin_fd, &task->pin, &task->complaint);
-	if (task->options->pin_file)
-		return node_read_token_pin(task->options->pin_file, &task->pin, &task->complaint);
-	enum err err = node_load_token_pin(config, &task->pin, &why);
+	if (options->pin_fd >= 0)
+		return pin_read(options->pin_fd, out, complaint);
+	if (options->pin_file)
+		return node_read_token_pin(options->pin_file, out, complaint);
+	enum err err = node_load_token_pin(config, out, &why);
 	snprintf(question, sizeof question, "PIN of token %s (%.180s)", config->name, config->uri);
 	if (err != ERR_OK && config->is_spare && !config->pin_file &&
-	    prompt_secret(question, 1, 256, &task->pin, &unheeded) == ERR_OK)
+	    prompt_secret(question, 1, 256, out, &unheeded) == ERR_OK)
 		return ERR_OK;
 	if (err != ERR_OK)
-		task->complaint = why;
+		*complaint = why;
 	return err;
 }
 
@@ -44,7 +44,7 @@ static enum err begin(struct domain_invocation *task, bool is_alone)
 	                                           &task->complaint)
 	                       : ERR_OK;
 	if (err == ERR_OK)
-		err = take_pin(task);
+		err = domain_load_pin(config, task->options, &task->pin, &task->complaint);
 	task->token = node_config_token(config, task->pin);
 	task->level = task->options->level;
 	return err;
@@ -110,6 +110,7 @@ static enum err show(struct domain_invocation *task)
 {
 	struct token *token = NULL;
 	struct domain *domain = NULL;
+	uint8_t hash[SHA256_SIZE];
 	enum err err = token_open(&task->token, &token, &task->complaint);
 	if (err != ERR_OK)
 		return err;
@@ -123,8 +124,8 @@ static enum err show(struct domain_invocation *task)
 		if (domain_level(domain) == DOMAIN_TRUSTED)
 			err = show_exposure(task, domain);
 		if (err == ERR_OK && task->options->backup)
-			err = domain_check_backup(domain, task->backup, task->options->backup,
-			                          &task->complaint);
+			err = backup_verify(domain, task->backup, task->options->backup, hash,
+			                    &task->complaint);
 		domain_close(domain);
 	}
 	token_close(token);
@@ -215,6 +216,16 @@ static enum err take_place(struct node_config *config, const struct domain_optio
 	               : err;
 }
 
+static void mention_extraction(const struct node_config *config)
+{
+	struct path record = path_join(path_parent(config->file).text, EXTRACT_LOG_FILE);
+	if (config->is_spare && path_exists(record))
+		fprintf(stderr,
+		        "cratond: `cratond extract` was run on token %s; see %s. A token that an "
+		        "application uses is no spare any more, and must not be enrolled again\n",
+		        config->name, record.text);
+}
+
 int domain_command(struct node_config *config, const char *verb,
                    const struct domain_options *options)
 {
@@ -242,6 +253,8 @@ int domain_command(struct node_config *config, const char *verb,
 		if (err == ERR_OK)
 			err = verbs[i].act(&task);
 		finish(&task);
+		if (err == ERR_NOT_FOUND)
+			mention_extraction(config);
 		/* by the other process */
 		bool is_reported = options->is_paired && err == ERR_CLOSED;
 		return is_reported ? exit_status(err) : exit_report(err, &task.complaint);

@@ -16,6 +16,9 @@
 #define TOKEN_TEXT(field) \
 	path_format("%.*s", (int)token_text_size(field, sizeof(field)), field).text
 
+/* The record that `cratond extract` keeps beside the settings of a spare token. */
+#define EXTRACT_LOG_FILE "extract.log"
+
 /* The state of one `cratond domain` command, which acts on the token that the settings name. */
 struct domain_invocation {
 	const struct node_config *config;
@@ -65,14 +68,12 @@ enum err domain_admit_other(struct domain_invocation *task);
  * ERR_CONFIG if the token is not fit to serve a node. */
 enum err domain_check_token(struct domain_invocation *task);
 
-/* Checks that the backup that is open as `fd` is complete and authentic, and was made with the keys
- * of `domain`. `name` is the file's name for messages. Returns ERR_CONFIG if the backup belongs to
- * another domain. The other errors are those of backup_reader_begin and backup_check. */
-enum err domain_check_backup(struct domain *domain, int fd, const char *name,
-                             struct complaint *complaint);
+/* Loads the token's user PIN. For a spare token, the terminal is the last source. */
+enum err domain_load_pin(const struct node_config *config, const struct domain_options *options,
+                         struct secret **out, struct complaint *complaint);
 
 /* Tests whether the token can open each kind of key in the backup task->backup, and prints the
- * result. Call it after domain_check_backup has succeeded and the token is closed. For a spare
+ * result. Call it after backup_verify has succeeded and the token is closed. For a spare
  * token, also prints the command that records the test in the cluster, with the serial number from
  * `token`. The errors are those of backup_trial_run. */
 enum err domain_try_backup(struct domain_invocation *task, const CK_TOKEN_INFO *token);

@@ -1,0 +1,373 @@
+#include "backend/domain/own_objects.h"
+#include "common/base/escape.h"
+#include "common/base/file.h"
+#include "common/base/log/report.h"
+#include "common/base/terminal/progress.h"
+#include "common/base/terminal/prompt.h"
+#include "common/base/text/format.h"
+#include "common/cryptoki/portable.h"
+#include "tools/commands/domain/domain_private.h"
+#include "tools/commands/extract/extract_private.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+/* The exit status if the domain keys are removed, but the token lacks some objects. */
+#define EXIT_INCOMPLETE 1
+
+static struct path locate_file(const struct extraction *task, const char *name)
+{
+	return path_join(path_parent(task->config->file).text, name);
+}
+
+/* ---- The record. A spare has no state folder, and its host may have no syslog. */
+
+static enum err refuse_log(struct extraction *task)
+{
+	return complain(&task->complaint, ERR_IO,
+	                "the record %s cannot be written: %s; make its folder writable, or use a "
+	                "copy of the settings in another one",
+	                locate_file(task, EXTRACT_LOG_FILE).text, strerror(errno));
+}
+
+static enum err open_log(struct extraction *task)
+{
+	if (task->options->is_dry_run)
+		return ERR_OK;
+
+	task->log_fd = open(locate_file(task, EXTRACT_LOG_FILE).text,
+	                    O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK,
+	                    0600);
+	return task->log_fd >= 0 ? ERR_OK : refuse_log(task);
+}
+
+/* Returns false if the file cannot be written. */
+static bool record_event(const struct extraction *task, const char *event, const char *details)
+{
+	const char *slot = task->slot.label ? task->slot.label : task->options->slot;
+	char text[2048];
+	if (task->options->is_dry_run)
+		return true;
+
+	struct path raw = path_format("%s slot=\"%s\" token=\"%s\" serial=\"%s\" client=uid:%u %s",
+	                              event, slot, task->token_label.text, task->token_serial.text,
+	                              getuid(), details);
+	escape_controls(text, sizeof text, raw.text);
+	report_to_syslog(true);
+	report_line(LOG_INFO_LINE, "audit", NULL, "%s", text);
+	if (task->log_fd < 0)
+		return true;
+
+	struct date_text now = date_format(clock_wall_ms(), "%Y-%m-%dT%H:%M:%SZ", "");
+	struct path line = path_format("%s %s\n", now.text, text);
+	return file_write_all(task->log_fd, (const uint8_t *)line.text, strlen(line.text)) &&
+	       fsync(task->log_fd) == 0;
+}
+
+/* ---- Steps that change nothing in the token */
+
+static enum err refuse_node_settings(struct extraction *task)
+{
+	if (task->config->is_spare)
+		return ERR_OK;
+
+	return complain(&task->complaint, ERR_REFUSED,
+	                "%s has the settings of node %s, and a node's token must keep its domain "
+	                "keys; " EXTRACT_ADVICE_SPARE,
+	                task->config->file, task->config->name);
+}
+
+static enum err open_backup(struct extraction *task)
+{
+	return backup_open(task->options->restore.backup, &task->backup_fd, &task->complaint);
+}
+
+static enum err open_token(struct extraction *task)
+{
+	struct secret *pin = NULL;
+	enum err err = domain_load_pin(task->config, &task->options->domain, &pin,
+	                               &task->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct token_config settings = node_config_token(task->config, pin);
+	err = token_open(&settings, &task->token, &task->complaint);
+	secret_destroy(pin);
+	if (err != ERR_OK)
+		return err;
+
+	CK_TOKEN_INFO info = token_info(task->token);
+	task->token_label = path_format("%s", TOKEN_TEXT(info.label));
+	task->token_serial = path_format("%s", TOKEN_TEXT(info.serialNumber));
+	return ERR_OK;
+}
+
+static enum err borrow_session(struct extraction *task, CK_SESSION_HANDLE *out)
+{
+	CK_RV rv = token_borrow(task->token, out);
+	if (rv == CKR_OK)
+		return ERR_OK;
+	return module_complain(token_module(task->token), &task->complaint,
+	                       "no session can be opened", rv);
+}
+
+static enum err check_token(struct extraction *task)
+{
+	CK_SESSION_HANDLE session;
+	enum err err = borrow_session(task, &session);
+	if (err != ERR_OK)
+		return err;
+
+	err = extract_check_token(task, session);
+	if (err == ERR_OK)
+		err = own_objects_check_removal(token_module(task->token), session,
+		                                &task->complaint);
+	token_return(task->token, session, CKR_OK);
+	return err;
+}
+
+/* Each token has its own journal, because the settings may come to name another token. */
+static enum err open_journal(struct extraction *task)
+{
+	CK_TOKEN_INFO info = token_info(task->token);
+	const struct bytes parts[] = { { info.label, sizeof info.label },
+		                       { info.serialNumber, sizeof info.serialNumber } };
+	uint8_t digest[SHA256_SIZE];
+	sha256(parts, 2, digest);
+
+	struct path name = path_format("extract-%s.journal", hex_format(digest, 8).text);
+	return journal_open(locate_file(task, name.text).text, !task->options->is_dry_run,
+	                    &task->journal, &task->complaint);
+}
+
+static enum err open_domain(struct extraction *task)
+{
+	enum err err = domain_open(task->token, &task->domain, &task->complaint);
+	if (err == ERR_OK)
+		domain_set_held(task->domain, task->config->wishes.node_generated, 0);
+
+	bool lacks_keys = err == ERR_NOT_FOUND || err == ERR_CONFIG;
+	if (lacks_keys && journal_find(&task->journal, JOURNAL_SLOT).step == JOURNAL_PLACED)
+		return ERR_OK;
+	return err;
+}
+
+/* Returns the entry that marks the end of the placement from this backup. */
+static struct journal_entry find_completion(const struct extraction *task)
+{
+	uint8_t hash[SHA256_SIZE], mac[SHA256_SIZE];
+	struct id id;
+
+	backup_reader_seal(task->slot.reader, hash, mac);
+	id_from_bytes(&id, hash, ID_SIZE);
+	return journal_find(&task->journal, id);
+}
+
+/* Without the domain keys, only the very same command can be continued. */
+static enum err check_repetition(struct extraction *task)
+{
+	uint32_t earlier_slot = journal_find(&task->journal, JOURNAL_SLOT).number;
+	struct journal_entry completion = find_completion(task);
+	if (task->domain)
+		return ERR_OK;
+
+	if (earlier_slot != task->slot.id || completion.step != JOURNAL_PLACED)
+		return complain(&task->complaint, ERR_REFUSED,
+		                "token %s is no longer in a domain, because another slot or backup "
+		                "was extracted into it (see %s); " EXTRACT_ADVICE_SPARE,
+		                task->token_label.text, locate_file(task, EXTRACT_LOG_FILE).text);
+
+	task->failed = completion.number;
+	return ERR_OK;
+}
+
+static enum err confirm_extraction(struct extraction *task)
+{
+	enum err err = ERR_OK;
+	extract_print_plan(task);
+	if (task->options->is_dry_run)
+		return ERR_OK;
+
+	if (!task->options->restore.is_yes)
+		err = prompt_yes("Place the slot's objects, and remove the domain keys from this "
+		                 "token? (yes/no)",
+		                 &task->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct path details = path_format("backup=\"%s\" objects=%zu",
+	                                  task->options->restore.backup, task->slot.object_count);
+	if (!record_event(task, "extraction begun", details.text))
+		return refuse_log(task);
+
+	task->is_confirmed = true;
+	return ERR_OK;
+}
+
+/* ---- Steps that change the token */
+
+/* Places either the private and secret keys, or all other objects. */
+static enum err place_some(struct extraction *task, struct placement *placement, bool takes_keys)
+{
+	struct progress_lines lines = { .next = 0 };
+
+	for (size_t i = 0; i < task->slot.object_count; i++) {
+		const Craton__Object *object = task->slot.objects[i];
+		struct attribute_list attributes = object_list(object);
+		struct placement_result result;
+		if (portable_is_wrapped(&attributes) != takes_keys)
+			continue;
+
+		enum err err = placement_add(placement, object, &result, &task->complaint);
+		if (err != ERR_OK)
+			return err;
+		extract_report_object(task, object, &result);
+
+		size_t done = task->placed + task->found + task->failed + task->resident;
+		struct path line = path_format("%zu of %zu objects", done, task->slot.object_count);
+		if (progress_take_line(&lines, line.text))
+			fprintf(stderr, "cratond: %s\n", line.text);
+	}
+	return ERR_OK;
+}
+
+/* The keys go first, because a token that is nearly full should rather lack a public object. */
+static enum err place_objects(struct extraction *task)
+{
+	const struct journal_entry begun = { JOURNAL_SLOT, JOURNAL_BEGUN, task->slot.id };
+	struct placement *placement = NULL;
+	if (!task->domain) {
+		if (task->failed)
+			printf("not placed: %zu of the objects, which the earlier run has listed\n",
+			       task->failed);
+		return ERR_OK;
+	}
+
+	enum err err = journal_add(&task->journal, begun, false, &task->complaint);
+	if (err == ERR_OK)
+		err = placement_begin(task->domain, &task->journal, task->options->is_dry_run,
+		                      &placement, &task->complaint);
+	if (err == ERR_OK)
+		err = place_some(task, placement, true);
+	if (err == ERR_OK)
+		err = place_some(task, placement, false);
+	placement_end(placement);
+
+	if (err == ERR_OK)
+		extract_print_totals(task);
+	fflush(stdout);
+	return err;
+}
+
+static enum err complete_placement(struct extraction *task)
+{
+	if (!task->domain)
+		return ERR_OK;
+	if (task->failed && !task->options->accepts_missing)
+		return complain(&task->complaint, ERR_BUSY,
+		                "%zu of the objects cannot be placed; remove the causes and repeat "
+		                "the command, or add --accept-missing to finish without them",
+		                task->failed);
+
+	const struct journal_entry slot = { JOURNAL_SLOT, JOURNAL_PLACED, task->slot.id };
+	const struct journal_entry completion = { find_completion(task).id, JOURNAL_PLACED,
+		                                  (uint32_t)(task->failed + task->resident) };
+	enum err err = journal_add(&task->journal, completion, false, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+	return journal_add(&task->journal, slot, true, &task->complaint);
+}
+
+/* Tries to open the domain, as every command that reads a backup must. */
+static enum err verify_removal(struct extraction *task)
+{
+	struct complaint why = { "it still opens the backup" };
+	if (domain_open(task->token, &task->domain, &why) != ERR_NOT_FOUND)
+		return complain(&task->complaint, ERR_TOKEN,
+		                "the token has not left the domain: %s; repeat the command",
+		                why.text);
+
+	task->is_domain_removed = true;
+	return ERR_OK;
+}
+
+static enum err remove_domain(struct extraction *task)
+{
+	CK_SESSION_HANDLE session;
+	if (task->options->is_dry_run) {
+		printf("This was a dry run; nothing was changed.\n");
+		return ERR_OK;
+	}
+
+	domain_close(task->domain);
+	task->domain = NULL;
+	enum err err = borrow_session(task, &session);
+	if (err != ERR_OK)
+		return err;
+
+	/* A node may have started with the token since the first check. */
+	err = extract_check_token(task, session);
+	if (err == ERR_OK)
+		err = own_objects_remove(token_module(task->token), session, &task->complaint);
+	token_return(task->token, session, CKR_OK);
+	return err == ERR_OK ? verify_removal(task) : err;
+}
+
+/* ---- The command */
+
+static int report_ending(struct extraction *task, enum err err)
+{
+	size_t missing = task->failed + task->resident;
+	int status = exit_report(err, &task->complaint);
+	if (status == EX_OK && missing)
+		status = EXIT_INCOMPLETE;
+
+	struct path details = path_format(
+		"placed=%zu missing=%zu domain_keys=%s status=%d reason=\"%s\"",
+		task->placed + task->found, missing, task->is_domain_removed ? "removed" : "kept",
+		status, err == ERR_OK ? "" : task->complaint.text);
+	if (!record_event(task, task->is_confirmed ? "extraction ended" : "extraction refused",
+	                  details.text))
+		exit_report(refuse_log(task), &task->complaint);
+	extract_print_ending(task);
+
+	/* A script needs the list of the missing objects, although the status is not 0. */
+	if (missing && !json_result_print())
+		return EX_IOERR;
+	return status;
+}
+
+int extract_run(const struct options *options)
+{
+	static enum err (*const steps[])(struct extraction *) = {
+		refuse_node_settings, open_log,           open_backup,
+		open_token,           check_token,        open_journal,
+		open_domain,          extract_load_slot,  extract_check_members,
+		check_repetition,     confirm_extraction, place_objects,
+		complete_placement,   remove_domain,      NULL,
+	};
+	struct extraction task = {
+		.options = options,
+		.config = options->config,
+		.backup_fd = -1,
+		.log_fd = -1,
+		.journal.fd = -1,
+	};
+
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && steps[i]; i++)
+		err = steps[i](&task);
+	int status = report_ending(&task, err);
+
+	extract_free_slot(&task.slot);
+	domain_close(task.domain);
+	token_close(task.token);
+	journal_close(&task.journal);
+	if (task.backup_fd >= 0)
+		close(task.backup_fd);
+	if (task.log_fd >= 0)
+		close(task.log_fd);
+	return status;
+}

@@ -1,0 +1,110 @@
+/* A node writes records into its token at each start, so the token itself is the best evidence.
+ * The other checks cover a node that has not started with its token yet. */
+#include "backend/token/module.h"
+#include "backend/token/records.h"
+#include "tools/commands/extract/extract_private.h"
+#include <glob.h>
+#include <p11-kit/uri.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+static bool is_same_setting(const char *first, const char *second)
+{
+	struct stat one, other;
+	if (!first || !second)
+		return first == second;
+	if (stat(first, &one) == 0 && stat(second, &other) == 0)
+		return one.st_dev == other.st_dev && one.st_ino == other.st_ino;
+	return strcmp(first, second) == 0;
+}
+
+/* This process has the environment with which it has opened the token. */
+static bool names_token(const struct extraction *task, const struct node_config *node)
+{
+	if (node->is_witness || !is_same_setting(node->module, task->config->module) ||
+	    !is_same_setting(node->init_arguments, task->config->init_arguments))
+		return false;
+	for (size_t i = 0; i < node->variable_count; i++)
+		if (!is_same_setting(node->variables[i].value, getenv(node->variables[i].name)))
+			return false;
+
+	CK_TOKEN_INFO info = token_info(task->token);
+	P11KitUri *uri = p11_kit_uri_new();
+	bool is_parsed = uri &&
+	                 p11_kit_uri_parse(node->uri, P11_KIT_URI_FOR_ANY, uri) == P11_KIT_URI_OK;
+	bool is_named = is_parsed && p11_kit_uri_match_token_info(uri, &info) == 1;
+
+	if (is_named && p11_kit_uri_get_slot_id(uri) != (CK_SLOT_ID)-1)
+		is_named = p11_kit_uri_get_slot_id(uri) == token_slot(task->token);
+	p11_kit_uri_free(uri);
+	return is_named;
+}
+
+static enum err check_settings(struct extraction *task, const char *file)
+{
+	struct node_config node;
+	struct complaint ignored;
+	struct stat status;
+	if (stat(file, &status) != 0 || !S_ISREG(status.st_mode) ||
+	    node_config_reread(file, &node, &ignored) != ERR_OK)
+		return ERR_OK;
+
+	enum err err = ERR_OK;
+	if (names_token(task, &node))
+		err = complain(
+			&task->complaint, ERR_REFUSED,
+			"\"%s\" is a node's token: %s gives it to node %s; " EXTRACT_ADVICE_SPARE,
+			task->token_label.text, file, node.name);
+	node_config_release(&node);
+	return err;
+}
+
+static enum err check_host(struct extraction *task)
+{
+	struct path folder = path_parent(task->config->file);
+	glob_t found = { 0 };
+	enum err err = ERR_OK;
+
+	glob("/etc/craton/*/cratond.conf", 0, NULL, &found);
+	glob(path_join(folder.text, "../*/cratond.conf").text, GLOB_APPEND, NULL, &found);
+	for (size_t i = 0; err == ERR_OK && i < found.gl_pathc; i++)
+		err = check_settings(task, found.gl_pathv[i]);
+
+	globfree(&found);
+	return err;
+}
+
+enum err extract_check_token(struct extraction *task, CK_SESSION_HANDLE session)
+{
+	bool has_served;
+	CK_RV rv = token_records_find_service(task->token, session, &has_served);
+	if (rv != CKR_OK)
+		return module_complain(token_module(task->token), &task->complaint,
+		                       "its objects can't be listed", rv);
+
+	if (has_served)
+		return complain(&task->complaint, ERR_REFUSED,
+		                "\"%s\" is a node's token: a node has started with "
+		                "it; " EXTRACT_ADVICE_SPARE
+		                ". If that node is gone for good, you can enrol this token again; "
+		                "see \"Clearing a token\" in tokens.md",
+		                task->token_label.text);
+	return check_host(task);
+}
+
+enum err extract_check_members(struct extraction *task)
+{
+	const Craton__BackupHead *head = backup_reader_head(task->slot.reader);
+	if (extract_find_spare(task))
+		return ERR_OK;
+
+	for (size_t i = 0; i < head->n_members; i++)
+		if (extract_has_token(head->members[i]) &&
+		    strcmp(head->members[i]->name, task->config->name) == 0)
+			return complain(&task->complaint, ERR_REFUSED,
+			                "\"%s\" seems to be a node's token: the backup lists %s as "
+			                "a node, and not as a spare; " EXTRACT_ADVICE_SPARE,
+			                task->token_label.text, task->config->name);
+	return ERR_OK;
+}
