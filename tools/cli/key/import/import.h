@@ -16,7 +16,8 @@
 /* The size of the largest secret key that can be imported from a file, in bytes. */
 #define IMPORT_SECRET_SIZE_MAX 1024
 
-#define IMPORT_STEPS_MAX (2 + CHAIN_LENGTH_MAX)
+/* The most objects in a result. A key from another token may have several chains. */
+#define IMPORT_STEPS_MAX 300
 
 /* A key that another token has wrapped, so that the slot can unwrap it. */
 struct wrapped_key {
@@ -136,6 +137,9 @@ void import_add_step(struct import *import, const char *object, bool is_created,
 /* Formats a sentence for the user, and appends it to the JSON array `sentences`. */
 void import_say(json_t *sentences, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* Prints each sentence on a line that begins with `prefix`. */
+void import_print_sentences(FILE *out, const char *prefix, const json_t *sentences);
+
 /* An X.509 name as a string in the form of RFC 4514, cut to the length of a label. */
 struct subject_text {
 	char text[KEY_LABEL_SIZE_MAX + 1];
@@ -152,6 +156,10 @@ struct subject_text import_format_subject(const X509 *certificate);
  */
 enum err import_store_certificates(struct import *import, const struct key_session *session,
                                    struct bytes key_label, struct complaint *complaint);
+
+/* Does the same for the chain's authorities alone, when the key's certificate is in the slot. */
+enum err import_store_authorities(struct import *import, const struct key_session *session,
+                                  struct complaint *complaint);
 
 /*
  * Reads the file import->source as an AES or HMAC key, following --type, --format and --mechanisms
@@ -185,6 +193,12 @@ enum err import_place_version(struct import *import, const struct key_session *s
  * objects.c builds the templates of an import's objects, and creates the objects. They get the
  * label import->label and the CKA_ID import->id.
  */
+
+/*
+ * Returns the key type under which the token of `session` stores keys of `type`. Tokens that follow
+ * the drafts of PKCS#11 3.0, such as SoftHSM, give X25519 and X448 the type of Edwards' curves.
+ */
+CK_KEY_TYPE import_adapt_key_type(const struct key_session *session, CK_KEY_TYPE type);
 
 /*
  * Creates the private or secret key as a token object. If an older key of the same class has the

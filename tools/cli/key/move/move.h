@@ -12,6 +12,7 @@
 #include "common/base/terminal/progress.h"
 #include "common/cryptoki/portable.h"
 #include "tools/cli/key/transfer/transport.h"
+#include <openssl/types.h>
 
 /* The most objects that a move reads from one token. */
 #define MOVE_OBJECTS_MAX 200000
@@ -84,10 +85,13 @@ struct move_object {
 	/* The remaining fields are private to this folder. */
 	struct move_hashes hashes;
 	size_t place;
-	bool is_read, is_extractable, is_identified;
+	bool is_read, is_extractable, is_identified, is_kmip, is_resident;
 
 	/* True if the other token is known to have this object. */
 	bool is_matched;
+
+	/* True for an object of the target whose label and id an object of the source has. */
+	bool is_namesake;
 
 	/* The copy that this move has stored, or 0. */
 	CK_OBJECT_HANDLE copy;
@@ -130,6 +134,9 @@ struct move {
 	bool has_tried_transport, is_planned;
 	struct complaint transport_failure;
 
+	/* The complaint of the public function that is running. */
+	struct complaint *complaint;
+
 	struct progress progress;
 	struct progress_lines lines;
 };
@@ -143,6 +150,9 @@ enum err move_select_all(struct move *move, struct complaint *complaint);
  * ERR_NOT_FOUND unless that is exactly one key.
  */
 enum err move_select_key(struct move *move, const char *name, struct complaint *complaint);
+
+/* Works like move_select_key, for a key that the caller has found. */
+enum err move_select_handle(struct move *move, CK_OBJECT_HANDLE key, struct complaint *complaint);
 
 /* Finds the selected objects that are present or in conflict. It stores nothing. */
 enum err move_plan(struct move *move, struct complaint *complaint);
@@ -162,3 +172,6 @@ const char *move_object_name_class(const struct move_object *object);
 
 /* Returns true if the outcome is MOVE_CREATED or MOVE_PRESENT. */
 bool move_object_has_arrived(const struct move_object *object);
+
+/* Returns the object's X.509 certificate, which the caller frees, or NULL if it has none. */
+X509 *move_object_parse_certificate(const struct move_object *object);

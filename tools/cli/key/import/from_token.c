@@ -1,0 +1,257 @@
+#include "tools/cli/key/import/from_token.h"
+#include "common/messages/bytes.h"
+#include "tools/cli/key/transfer/other_token.h"
+#include <openssl/x509.h>
+#include <string.h>
+
+/* Returns true for the key, its public keys and its own certificates. */
+static bool is_part_of_key(const struct move_object *object)
+{
+	return !object->is_authority &&
+	       (object->outcome == MOVE_PENDING || move_object_has_arrived(object));
+}
+
+static bool is_own_certificate(const struct move_object *object)
+{
+	return is_part_of_key(object) && move_object_get_class(object) == CKO_CERTIFICATE;
+}
+
+/* ---- Selecting */
+
+/* An operator who names a key by its id, and not by its label, knows that others have the label. */
+static enum move_sharing choose_sharing(const struct move_object *key, const struct import *import)
+{
+	struct bytes label = attribute_list_bytes(&key->attributes, CKA_LABEL);
+	struct bytes id = attribute_list_bytes(&key->attributes, CKA_ID);
+	struct key_name name;
+
+	if (import->name.is_label_given && !bytes_equal(import->name.label, label))
+		return SHARING_NEVER;
+	if (key_name_parse(import->source, &name, NULL) != ERR_OK)
+		return SHARING_AS_BEFORE;
+
+	for (size_t i = 0; i < name.filter_count; i++) {
+		const struct name_part *given = &name.filters[i].id;
+		if (given->is_set && bytes_equal(id, (struct bytes){ given->data, given->size }))
+			return SHARING_LABELS;
+	}
+	return SHARING_AS_BEFORE;
+}
+
+static enum err protect_key(struct attribute_list *key, struct import *import)
+{
+	if (!attribute_list_bool(key, CKA_PRIVATE, true))
+		import_say(import->notes, "the key needs the PIN in the slot, unlike in its token");
+
+	enum err err = attribute_list_set_bool(key, CKA_PRIVATE, true);
+	if (err == ERR_OK)
+		err = attribute_list_set_bool(key, CKA_SENSITIVE, true);
+	if (err == ERR_OK)
+		err = attribute_list_set_bool(key, CKA_EXTRACTABLE, import->is_extractable);
+	return err;
+}
+
+static enum err rename_object(struct attribute_list *object, const struct placement_request *name)
+{
+	enum err err = ERR_OK;
+
+	if (name->is_label_given)
+		err = attribute_list_set(object, CKA_LABEL, name->label.data, name->label.size);
+	if (err == ERR_OK && name->is_id_given)
+		err = attribute_list_set(object, CKA_ID, name->id.data, name->id.size);
+	return err;
+}
+
+static void take_public_key(const struct move_object *object, struct import *import)
+{
+	if (!import->public_key.count && move_object_get_class(object) != CKO_SECRET_KEY &&
+	    key_parts_describe_object(&object->attributes, "", &import->public_key, NULL) != ERR_OK)
+		attribute_list_finish(&import->public_key);
+}
+
+static enum err prepare_object(struct token_import *token, struct move_object *object,
+                               struct import *import, struct complaint *complaint)
+{
+	if (is_part_of_key(object)) {
+		take_public_key(object, import);
+		if (rename_object(&object->attributes, &import->name) != ERR_OK)
+			return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	}
+
+	X509 *certificate = move_object_parse_certificate(object);
+	if (!certificate)
+		return ERR_OK;
+	return key_file_add_certificate(&token->certificates, certificate, complaint);
+}
+
+enum err token_import_select(struct token_import *token, const struct options *options,
+                             const struct key_session *slot, struct import *import,
+                             struct complaint *complaint)
+{
+	struct move *move = &token->move;
+	*move = (struct move){ .source = &token->source,
+		               .target = slot,
+		               .is_dry_run = options->dry_run };
+	token->certificates.path = options->from_module;
+
+	enum err err = other_token_open(options, slot, &token->source, complaint);
+	if (err == ERR_OK)
+		err = move_select_key(move, import->source, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	move->sharing = choose_sharing(move->key, import);
+	if (protect_key(&move->key->attributes, import) != ERR_OK)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	for (size_t i = 0; err == ERR_OK && i < move->objects.count; i++)
+		if (move->objects.list[i].outcome == MOVE_PENDING)
+			err = prepare_object(token, &move->objects.list[i], import, complaint);
+	import->mark = key_parts_mark(&import->public_key);
+	return err;
+}
+
+/* ---- Certificates */
+
+/* Returns the source's certificate that equals `wanted`, or NULL. */
+static X509 *find_certificate(const struct token_import *token, const X509 *wanted)
+{
+	for (size_t i = 0; wanted && i < token->certificates.certificate_count; i++)
+		if (X509_cmp(token->certificates.certificates[i], wanted) == 0)
+			return token->certificates.certificates[i];
+	return NULL;
+}
+
+/* Returns true if the key's certificate in the slot or in a file is not one of the source. */
+static bool is_renewal(const struct token_import *token, const struct import *import)
+{
+	const struct move_objects *existing = &token->move.existing;
+	if (!import->chain.count)
+		return false;
+
+	for (size_t i = 0; token->move.key->outcome == MOVE_PRESENT && i < existing->count; i++) {
+		const struct move_object *stored = &existing->list[i];
+		if (!stored->is_matched && move_object_get_class(stored) == CKO_CERTIFICATE &&
+		    bytes_equal(attribute_list_bytes(&stored->attributes, CKA_ID), import->id) &&
+		    neighbours_compare(&stored->attributes, &import->mark) == LIKENESS_SAME)
+			return true;
+	}
+	return !find_certificate(token, import->chain.certificates[0]);
+}
+
+/* Returns the label of the key's certificate, or else that of the key. */
+static struct bytes find_alias(const struct move *move)
+{
+	for (size_t i = 0; i < move->objects.count; i++) {
+		struct bytes label = attribute_list_bytes(&move->objects.list[i].attributes,
+		                                          CKA_LABEL);
+		if (is_own_certificate(&move->objects.list[i]) && label.size)
+			return label;
+	}
+	return attribute_list_bytes(&move->key->attributes, CKA_LABEL);
+}
+
+/* ---- The result */
+
+static enum err explain_object(const struct move *move, const struct move_object *object,
+                               const struct import *import, struct complaint *complaint)
+{
+	const char *reason = object->reason, *name = import->source;
+	if (object->outcome == MOVE_CONFLICT)
+		return complain(complaint, ERR_REFUSED, "%s: %s; give another --label or --id",
+		                name, reason);
+	if (object->outcome != MOVE_STAYS)
+		return complain(complaint, ERR_REFUSED, "%s: the %s has not moved: %s", name,
+		                move_object_name_class(object), reason);
+
+	bool has_pronoun = strncmp(reason, "it ", strlen("it ")) == 0;
+	bool is_sealed = move->source->craton && !object->is_resident;
+	return complain(
+		complaint, ERR_REFUSED, "%s%s%s; %s, import its original file, or create a new key",
+		name, has_pronoun ? "" : ": ", has_pronoun ? reason + strlen("it") : reason,
+		is_sealed ? "use it in its slot"
+			  : "use it there as a resident key (`cratond offer`, see resident.md)");
+}
+
+static enum err check_outcomes(const struct move *move, const struct import *import,
+                               struct complaint *complaint)
+{
+	if (move->key->reason)
+		return explain_object(move, move->key, import, complaint);
+
+	for (size_t i = 0; i < move->objects.count; i++)
+		if (move->objects.list[i].reason)
+			return explain_object(move, &move->objects.list[i], import, complaint);
+	return ERR_OK;
+}
+
+static void add_steps(const struct token_import *token, const char *kind, struct import *import)
+{
+	for (size_t i = 0; i < token->move.objects.count; i++) {
+		const struct move_object *object = &token->move.objects.list[i];
+		if (!move_object_has_arrived(object) ||
+		    strcmp(move_object_name_class(object), kind) != 0 ||
+		    import->step_count >= IMPORT_STEPS_MAX - CHAIN_LENGTH_MAX)
+			continue;
+
+		X509 *certificate = move_object_parse_certificate(object);
+		import_add_step(import, kind, object->outcome == MOVE_CREATED,
+		                find_certificate(token, certificate));
+		X509_free(certificate);
+	}
+}
+
+static void describe_result(const struct token_import *token, struct import *import)
+{
+	const struct move_object *key = token->move.key;
+	bool is_extractable = key->remarks & REMARK_EXTRACTABLE;
+
+	add_steps(token, move_object_name_class(key), import);
+	add_steps(token, "public key", import);
+	add_steps(token, "certificate", import);
+	add_steps(token, "authority", import);
+
+	move_report_add_remarks(&token->move, ~(unsigned)REMARK_EXTRACTABLE, import->notes);
+	if (is_extractable != import->is_extractable)
+		import_say(import->notes, "the key was in the slot before, and stays %s",
+		           is_extractable ? "extractable" : "not extractable");
+}
+
+enum err token_import_store(struct token_import *token, struct import *import,
+                            struct complaint *complaint)
+{
+	struct move *move = &token->move;
+	struct bytes key_label = attribute_list_bytes(&move->key->attributes, CKA_LABEL);
+	import->label = find_alias(move);
+	import->id = attribute_list_bytes(&move->key->attributes, CKA_ID);
+
+	enum err err = move_plan(move, complaint);
+	bool renews = err == ERR_OK && is_renewal(token, import);
+	for (size_t i = 0; renews && i < move->objects.count; i++)
+		if (is_own_certificate(&move->objects.list[i]))
+			move->objects.list[i].outcome = MOVE_UNSELECTED;
+
+	if (err == ERR_OK)
+		err = move_run(move, complaint);
+	if (err == ERR_OK)
+		err = check_outcomes(move, import, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	describe_result(token, import);
+	if (renews)
+		err = import_store_certificates(import, move->target, import->label, complaint);
+	else if (import->chain.count)
+		err = import_store_authorities(import, move->target, complaint);
+
+	if (key_label.size)
+		import->label = key_label;
+	return err;
+}
+
+void token_import_finish(struct token_import *token)
+{
+	move_finish(&token->move);
+	other_token_close(&token->source);
+	key_file_finish(&token->certificates);
+}

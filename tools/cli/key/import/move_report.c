@@ -1,0 +1,344 @@
+/* The report of `craton key import --all` and of --dry-run, as text or JSON. */
+#include "common/base/array.h"
+#include "common/base/escape.h"
+#include "common/base/text/format.h"
+#include "common/base/text/shell_word.h"
+#include "tools/cli/key/describe.h"
+#include "tools/cli/key/import/from_token.h"
+#include "tools/cli/print.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* The most objects of one outcome that the text lists, except in a dry run. */
+#define LISTED_MAX 20
+
+/* The most keys that get an offer of their own, and the longest URI of such an offer, in bytes. */
+#define SINGLE_OFFERS_MAX 8
+#define SINGLE_OFFER_SIZE_MAX 800
+
+static const struct {
+	const char *word, *phrase;
+} outcomes[MOVE_OUTCOME_COUNT] = {
+	[MOVE_PENDING] = { "pending", "not reached" },
+	[MOVE_CREATED] = { "created", "created" },
+	[MOVE_PRESENT] = { "present", "present already" },
+	[MOVE_STAYS] = { "stays", "must stay" },
+	[MOVE_CONFLICT] = { "conflict", "in conflict" },
+	[MOVE_UNSUPPORTED] = { "unsupported", "unsupported" },
+	[MOVE_FAILED] = { "failed", "failed" },
+};
+
+static const struct remark_text {
+	enum move_remark remark;
+	const char *word, *text;
+} remark_texts[] = {
+	{ REMARK_UNPROVED, "unproved",
+	  "not proved, for lack of a use that both tokens permit; test with the application" },
+	{ REMARK_BY_VALUE, "by-value",
+	  "readable but not wrappable in the token, so carried through this host's memory" },
+	{ REMARK_DIFFERS, "differs", "in the slot before, and left there with a different " },
+	{ REMARK_SHARES_NAME, "shares-name",
+	  "another object in the slot has the same label or id, and a program may take either" },
+	{ REMARK_DUPLICATE, "duplicate",
+	  "stored twice by two imports at once, and not destroyable" },
+	{ REMARK_LOST_TRUST, "lost-trust",
+	  "CKA_TRUSTED is false in the slot, where only the SO can set it" },
+	{ REMARK_LOST_DATES, "lost-dates",
+	  "the token fails to show the start or end date, so that is empty in the slot" },
+	{ REMARK_LOST_ORIGIN, "lost-origin",
+	  "CKA_LOCAL and CKA_ALWAYS_SENSITIVE are false in the slot, as for any imported key" },
+	{ REMARK_VERSION, "imported-version",
+	  "a master key's version counts as imported; `craton key rotate` adds one that the slot "
+	  "has generated" },
+	{ REMARK_RESIDENT, "resident", "in the slot as a resident key, which no backup has" },
+	{ REMARK_NOT_PRIVATE, "not-private", "usable without the PIN, as in the token" },
+	{ REMARK_EXTRACTABLE, "extractable",
+	  "still extractable in the slot; --not-extractable closes keys as they arrive" },
+};
+
+struct move_report {
+	const struct move *move;
+	size_t counts[MOVE_OUTCOME_COUNT];
+
+	/* The private and secret keys that have arrived, and those of them that are proved. */
+	size_t keys, proved_keys;
+
+	json_t *notes, *commands;
+};
+
+struct object_name {
+	char text[320];
+};
+
+static struct object_name format_name(const struct move_object *object)
+{
+	struct bytes label = attribute_list_bytes(&object->attributes, CKA_LABEL);
+	struct bytes id = attribute_list_bytes(&object->attributes, CKA_ID);
+	struct object_name name;
+	char text[160] = "";
+
+	bool fits = !label.size || escape_prefix(text, sizeof text, label.data, label.size);
+	snprintf(name.text, sizeof name.text, "\"%s%s\"%s%s", text, fits ? "" : "...",
+	         id.size ? ", id " : "", hex_format(id.data, id.size).text);
+	return name;
+}
+
+static const char *name_outcome(const struct move *move, enum move_outcome outcome)
+{
+	return move->is_dry_run && outcome == MOVE_CREATED ? "movable" : outcomes[outcome].word;
+}
+
+size_t move_report_count_missing(const struct move *move)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		const struct move_object *object = &move->objects.list[i];
+		count += object->outcome != MOVE_UNSELECTED && !move_object_has_arrived(object);
+	}
+	return count;
+}
+
+/* ---- Notes */
+
+static void add_remark(const struct move *move, const struct remark_text *remark, json_t *notes)
+{
+	const struct move_object *first = NULL;
+	size_t count = 0;
+	char others[48] = "";
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		const struct move_object *object = &move->objects.list[i];
+		if (!move_object_has_arrived(object) || !(object->remarks & remark->remark))
+			continue;
+		if (!first)
+			first = object;
+		count++;
+	}
+	if (!first)
+		return;
+
+	if (count > 1)
+		snprintf(others, sizeof others, ", and %zu more", count - 1);
+	import_say(notes, "%s %s%s: %s%s", move_object_name_class(first), format_name(first).text,
+	           others, remark->text,
+	           remark->remark == REMARK_DIFFERS ? portable_name_attribute(first->difference)
+	                                            : "");
+}
+
+void move_report_add_remarks(const struct move *move, unsigned remarks, json_t *notes)
+{
+	for (size_t i = 0; i < COUNT(remark_texts); i++)
+		if (remarks & remark_texts[i].remark)
+			add_remark(move, &remark_texts[i], notes);
+}
+
+static void add_advice(const struct move_report *report)
+{
+	const struct move *move = report->move;
+	const size_t *counts = report->counts;
+
+	if (counts[MOVE_UNSELECTED] && !move->key)
+		import_say(report->notes,
+		           "objects that belong to a node of Craton or describe the token itself "
+		           "never move: %zu",
+		           counts[MOVE_UNSELECTED]);
+	if (counts[MOVE_STAYS] && move->source->craton)
+		import_say(report->notes, "a slot lets no key out to a client without the rights "
+		                          "`all`; a closed key, such as a master key, "
+		                          "leaves only with `cratond extract` (see migrating.md)");
+	if (counts[MOVE_CONFLICT] && !move->key)
+		import_say(report->notes, "for the objects in conflict, use another slot, or "
+		                          "--force to store them beside the slot's own");
+	if (move->is_dry_run)
+		return;
+
+	if (counts[MOVE_PENDING] || counts[MOVE_FAILED])
+		import_say(report->notes,
+		           "the same command continues the move, and adds nothing twice");
+	if (counts[MOVE_CREATED])
+		import_say(report->notes, "run `craton backup save` before you give up the old "
+		                          "token, which is unchanged");
+}
+
+/* ---- Commands for resident keys */
+
+static void add_offer(const struct move_report *report, const char *attributes)
+{
+	const struct key_session *slot = report->move->target;
+
+	/* A URI has no quote, because its values are percent-encoded. */
+	import_say(report->commands, "cratond offer 'pkcs11:%s' --slot %s --serial %s", attributes,
+	           shell_word_quote(slot->slot_label).text, shell_word_quote(slot->serial).text);
+}
+
+/* The URI omits the token, whose label may differ on each node. Returns false if it is too long. */
+static bool add_single_offer(const struct move_report *report, const struct move_object *key)
+{
+	struct bytes label = attribute_list_bytes(&key->attributes, CKA_LABEL);
+	struct bytes id = attribute_list_bytes(&key->attributes, CKA_ID);
+	char *uri = key_name_format_uri("", label.data, label.size, id.data, id.size,
+	                                move_object_get_class(key));
+
+	bool fits = uri && strlen(uri) <= SINGLE_OFFER_SIZE_MAX;
+	if (fits)
+		add_offer(report, uri + strlen("pkcs11:token=;"));
+	free(uri);
+	return fits;
+}
+
+static void add_commands(const struct move_report *report)
+{
+	const struct move *move = report->move;
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		const struct move_object *key = &move->objects.list[i];
+		if (key->outcome != MOVE_STAYS || (move->source->craton && !key->is_resident))
+			continue;
+
+		if (json_array_size(report->commands) == SINGLE_OFFERS_MAX ||
+		    !add_single_offer(report, key)) {
+			json_array_clear(report->commands);
+			add_offer(report, "");
+			break;
+		}
+	}
+
+	if (json_array_size(report->commands))
+		import_say(report->commands, "craton key attach --all --slot %lu",
+		           move->target->slot);
+}
+
+/* ---- Text */
+
+static void print_objects(const struct move *move, enum move_outcome outcome, size_t count)
+{
+	size_t listed = 0, listed_max = move->is_dry_run ? count : LISTED_MAX;
+
+	for (size_t i = 0; i < move->objects.count && listed < listed_max; i++) {
+		const struct move_object *object = &move->objects.list[i];
+		if (object->outcome != outcome)
+			continue;
+
+		printf("%-11s  %-11s  %s", name_outcome(move, outcome),
+		       move_object_name_class(object), format_name(object).text);
+		if (object->reason)
+			printf(": %s", object->reason);
+		printf("\n");
+		listed++;
+	}
+
+	if (listed < count)
+		printf("%-11s  %zu more, which --dry-run and --json list\n",
+		       name_outcome(move, outcome), count - listed);
+}
+
+static void print_summary(const struct move_report *report)
+{
+	const struct move *move = report->move;
+
+	printf("%sobjects of \"%s\" for slot %lu \"%s\": %zu %s",
+	       move->is_dry_run ? "dry run; " : "", move->source->slot_label, move->target->slot,
+	       move->target->slot_label, report->counts[MOVE_CREATED],
+	       move->is_dry_run ? "can move" : "created");
+	for (enum move_outcome outcome = MOVE_PENDING; outcome < MOVE_OUTCOME_COUNT; outcome++)
+		if (report->counts[outcome] && outcome != MOVE_CREATED)
+			printf(", %zu %s", report->counts[outcome], outcomes[outcome].phrase);
+	printf("\n");
+
+	if (report->keys)
+		printf("keys proved: %zu of %zu\n", report->proved_keys, report->keys);
+}
+
+static void print_text(const struct move_report *report)
+{
+	enum move_outcome first = report->move->is_dry_run ? MOVE_CREATED : MOVE_STAYS;
+	for (enum move_outcome outcome = first; outcome < MOVE_OUTCOME_COUNT; outcome++)
+		print_objects(report->move, outcome, report->counts[outcome]);
+
+	print_summary(report);
+	import_print_sentences(stdout, "note: ", report->notes);
+
+	if (json_array_size(report->commands))
+		printf("A key that must stay can serve as a resident key (see resident.md). After "
+		       "the move,\n"
+		       "offer it as root on each node that has its token, and attach it as an "
+		       "administrator:\n");
+	import_print_sentences(stdout, "    ", report->commands);
+}
+
+/* ---- JSON */
+
+static json_t *convert_object(const struct move *move, const struct move_object *object)
+{
+	struct bytes label = attribute_list_bytes(&object->attributes, CKA_LABEL);
+	struct bytes id = attribute_list_bytes(&object->attributes, CKA_ID);
+	json_t *result = json_object();
+
+	json_put_text(result, "object", move_object_name_class(object));
+	json_put(result, "label", label.size ? key_describe_label_json(label) : json_from_text(""));
+	json_put(result, "id", json_from_bytes(id.data, id.size));
+	json_put_text(result, "outcome", name_outcome(move, object->outcome));
+	if (object->reason)
+		json_put_text(result, "reason", object->reason);
+
+	json_t *remarks = json_put(result, "remarks", json_array());
+	for (size_t i = 0; move_object_has_arrived(object) && i < COUNT(remark_texts); i++)
+		if (object->remarks & remark_texts[i].remark)
+			json_append(remarks, json_from_text(remark_texts[i].word));
+	return result;
+}
+
+static void print_json(const struct move_report *report, bool has_stopped)
+{
+	const struct move *move = report->move;
+	json_t *result = json_object();
+
+	json_put_unsigned(result, "slot", move->target->slot);
+	json_put_text(result, "token", move->source->slot_label);
+	json_put_bool(result, "dry_run", move->is_dry_run);
+	json_put_bool(result, "complete", !has_stopped && !move_report_count_missing(move));
+	json_put_unsigned(result, "keys_proved", report->proved_keys);
+
+	json_t *counts = json_put(result, "counts", json_object());
+	for (enum move_outcome outcome = MOVE_PENDING; outcome < MOVE_OUTCOME_COUNT; outcome++)
+		json_put_unsigned(counts, name_outcome(move, outcome), report->counts[outcome]);
+
+	json_t *objects = json_put(result, "objects", json_array());
+	for (size_t i = 0; i < move->objects.count; i++)
+		if (move->objects.list[i].outcome != MOVE_UNSELECTED)
+			json_append(objects, convert_object(move, &move->objects.list[i]));
+
+	json_put(result, "notes", json_incref(report->notes));
+	json_put(result, "commands", json_incref(report->commands));
+	json_print(result);
+}
+
+void move_report_print(const struct move *move, bool has_stopped, bool wants_json)
+{
+	struct move_report report = { .move = move,
+		                      .notes = json_array(),
+		                      .commands = json_array() };
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		const struct move_object *object = &move->objects.list[i];
+		report.counts[object->outcome]++;
+		if (move_object_has_arrived(object) && portable_is_wrapped(&object->attributes)) {
+			report.keys++;
+			report.proved_keys += !(object->remarks & REMARK_UNPROVED);
+		}
+	}
+
+	move_report_add_remarks(move, ~0U, report.notes);
+	add_advice(&report);
+	add_commands(&report);
+
+	if (wants_json)
+		print_json(&report, has_stopped);
+	else
+		print_text(&report);
+	fflush(stdout);
+
+	json_decref(report.notes);
+	json_decref(report.commands);
+}

@@ -1,0 +1,132 @@
+/* craton key import --all */
+#include "common/wire/access_list.h"
+#include "tools/cli/key/import/from_token.h"
+#include "tools/cli/key/transfer/other_token.h"
+#include "tools/cli/slot/slots.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+/* Returns the code with which the slot would stop the move. A trial meets none of these limits. */
+static CK_RV predict_refusal(const struct move *move, const Craton__SlotInfo *slot)
+{
+	size_t count = 0;
+	bool has_key = false;
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		const struct move_object *object = &move->objects.list[i];
+		if (object->outcome == MOVE_CREATED) {
+			count++;
+			has_key |= portable_is_wrapped(&object->attributes);
+		}
+	}
+
+	if (count && (slot->own_rights == RIGHTS_SIGN || slot->own_rights == RIGHTS_USE))
+		return CKR_SESSION_READ_ONLY;
+	if (has_key && slot->refuses_software_keys)
+		return CKR_TOKEN_WRITE_PROTECTED;
+	if (count && slot->objects_max && slot->objects + count > slot->objects_max)
+		return CKR_DEVICE_MEMORY;
+	return CKR_OK;
+}
+
+static enum err check_limits(const struct move *move, struct complaint *complaint)
+{
+	/* A request changes only the client's view of the members. */
+	struct admin *client = (struct admin *)(uintptr_t)&move->target->settings.client;
+	const Craton__SlotInfo *slot = NULL;
+	Craton__Reply *reply = NULL;
+
+	enum err err = slots_fetch(client, &reply, complaint);
+	if (err == ERR_OK)
+		slot = slot_with_id(reply->slot_list, move->target->slot);
+	if (slot)
+		err = key_explain(predict_refusal(move, slot), complaint, "the move would stop");
+
+	reply_free(reply);
+	return err;
+}
+
+enum err import_run_move(struct move *move, const struct options *options,
+                         struct complaint *complaint)
+{
+	enum err err = move_run(move, complaint);
+	if (err == ERR_OK && move->is_dry_run)
+		err = check_limits(move, complaint);
+	move_report_print(move, err != ERR_OK, options->json);
+
+	size_t missing = move_report_count_missing(move);
+	if (err != ERR_OK || move->is_dry_run || !missing)
+		return err;
+	return complain(complaint, ERR_REFUSED, "the slot lacks %zu of the objects of \"%s\"",
+	                missing, move->source->slot_label);
+}
+
+static enum err close_keys(struct move *move, struct complaint *complaint)
+{
+	for (size_t i = 0; i < move->objects.count; i++) {
+		struct attribute_list *key = &move->objects.list[i].attributes;
+		if (!portable_is_wrapped(key))
+			continue;
+
+		if (attribute_list_set_bool(key, CKA_SENSITIVE, true) != ERR_OK ||
+		    attribute_list_set_bool(key, CKA_EXTRACTABLE, false) != ERR_OK)
+			return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	}
+	return ERR_OK;
+}
+
+/*
+ * Two moves at once store objects twice until they end, and cannot remove an object that is not
+ * destroyable. So the moves of one client take turns. Returns the lock's descriptor, or -1.
+ */
+static int lock_settings(const struct key_session *slot)
+{
+	const char *path = slot->settings.client.config.file;
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+		fprintf(stderr, "craton: waiting for another import, which has locked %s\n", path);
+		flock(fd, LOCK_EX);
+	}
+	return fd;
+}
+
+static enum err move_token(struct move *move, const struct options *options,
+                           struct complaint *complaint)
+{
+	enum err err = move_select_all(move, complaint);
+	if (err == ERR_OK && options->not_extractable)
+		err = close_keys(move, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	int lock = move->is_dry_run ? -1 : lock_settings(move->target);
+	err = import_run_move(move, options, complaint);
+	if (lock >= 0)
+		close(lock);
+	return err;
+}
+
+enum err import_whole_token(const struct options *options, struct complaint *complaint)
+{
+	struct key_session slot, source = { .p11 = NULL };
+	struct move move = {
+		.source = &source,
+		.target = &slot,
+		.is_dry_run = options->dry_run,
+		.sharing = options->force ? SHARING_ALWAYS : SHARING_AS_BEFORE,
+	};
+
+	enum err err = key_session_open(options, NULL, &slot, complaint);
+	if (err == ERR_OK)
+		err = other_token_open(options, &slot, &source, complaint);
+	if (err == ERR_OK)
+		err = move_token(&move, options, complaint);
+
+	move_finish(&move);
+	other_token_close(&source);
+	key_session_close(&slot);
+	return err;
+}
