@@ -14,7 +14,7 @@ if not has_mariadb
   subdir_done()
 endif
 
-mariadb_plugin = shared_module('craton', 'key_service.c', 'master_key.c', 'plugin.c', name_prefix: '',
+mariadb_plugin = shared_module('craton', 'key_service.c', 'master_key.c', 'plugin.c', 'server_client.c', name_prefix: '',
   c_args: ['-isystem', mariadb_headers, '-DMYSQL_DYNAMIC_PLUGIN',
     '-DCRATON_MODULE_PATH="@0@"'.format(get_option('prefix') / 'lib/craton/libcraton-pkcs11.so')],
   dependencies: [mariadb_keys_dep, p11kit_header, systemd, threads, cc.find_library('dl'), cc.find_library('mysqlservices', static: true)],

@@ -3,6 +3,7 @@
  * docs/databases.md. */
 #include "tools/mariadb/key_service.h"
 #include "tools/mariadb/prepare.h"
+#include "tools/mariadb/server_client.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -274,7 +275,7 @@ static int start_plugin(void *plugin)
 		.master = { .module = module,
 	                    .label = master_key,
 	                    .pin_file = pin_file,
-	                    .conf = conf,
+	                    .conf = *conf ? conf : server_client_find(key_file),
 	                    .slot = slot },
 		.key_file = key_file,
 		.data_directory = find_data_directory(),
