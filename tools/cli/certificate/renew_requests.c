@@ -139,7 +139,7 @@ static void advise_on_contest(const Craton__CertificateInfo *holder)
 	        "neither gets a certificate. Choose the rightful hosts, and give each its own new "
 	        "files:\n"
 	        "  craton %s --output %s.tar --force\n"
-	        "When they have unpacked them, shut out all other copies of the key:\n"
+	        "When they have installed them, shut out all other copies of the key:\n"
 	        "  craton certificate revoke %s/%s\n",
 	        holder->identity, command.text, identity.name, holder->identity,
 	        hex_format(holder->key.data, SHA256_SIZE).text);

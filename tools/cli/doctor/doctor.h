@@ -67,7 +67,7 @@ void doctor_print(FILE *out, const struct doctor *doctor);
 
 json_t *doctor_to_json(const struct doctor *doctor);
 
-/* Returns true if any finding is an error, also one of a further client. */
+/* Returns true if any finding is an error, including those of further clients. */
 bool doctor_has_errors(const struct doctor *doctor);
 
 /* Returns true if this user could use `client`, but `config` neither is nor lists its file. */

@@ -176,9 +176,9 @@ static enum err examine_as_user(struct client_install *job)
 	doctor_print(stdout, doctor);
 	fflush(stdout);
 	json_put(json_result(), "doctor", doctor_to_json(doctor));
-	bool has_errors = doctor_has_errors(doctor);
+	bool is_usable = doctor->is_usable;
 	doctor_destroy(doctor);
-	if (!has_errors)
+	if (is_usable)
 		return ERR_OK;
 
 	json_result_print();

@@ -110,8 +110,8 @@ enum err install_choose_server(struct client_install *job)
 	                                 "minutes for the cluster? (yes/no) [no]:",
 	                                 line);
 	if (!answer) {
-		printf("Assuming that it is not a server; with --server it would wait for the "
-		       "cluster.\n");
+		printf("Assuming that it is not a server. To let it wait for the cluster, repeat "
+		       "this with --replace --server.\n");
 		return ERR_OK;
 	}
 
