@@ -6,6 +6,7 @@
 #include "tools/cli/debug/archive.h"
 #include "tests/check.h"
 #include "tests/power/scenario.h"
+#include "tests/support/reserved_port.h"
 #include "tests/unit/cli/fake_renewal.h"
 #include "tests/unit/cli/fake_slot.h"
 #include "tests/unit/cli/fake_trail.h"
@@ -575,6 +576,69 @@ static void signing_request_survives_only_with_its_key(void)
 	                                         .check = check_request });
 }
 
+/* ---- an installed client */
+
+#define INSTALL "client install web.tar --folder web --server"
+
+/* No node listens on the port, so the doctor ends at once. */
+static void prepare_archive(void)
+{
+	static int port;
+	if (!port)
+		port = reserve_port();
+
+	prepare_authority();
+	struct path settings = path_format("[member a]\naddress = 127.0.0.1:%d\n[tls]\nauthority = "
+	                                   "missing\ncertificate = missing\nkey = missing\n",
+	                                   port);
+	runner_write("../conf", settings.text);
+	REQUIRE(runner_run(ISSUE "web.tar") == 0);
+}
+
+static bool run_install(const char *words)
+{
+	runner_run(words);
+	return strstr(runner_printed, "the client is installed") != NULL;
+}
+
+static void install_client(void)
+{
+	scenario_acknowledge(run_install(command));
+}
+
+static void check_whole_or_missing(unsigned acknowledged)
+{
+	if (!acknowledged && path_is_absent("web"))
+		CU_ASSERT_TRUE(run_install(INSTALL));
+
+	check_pair();
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_read("web/craton.conf"), "wait = 5m\n"));
+	CU_ASSERT_STRING_EQUAL(runner_list(".craton*"), "");
+}
+
+static void installed_client_is_whole_or_missing(void)
+{
+	run_everywhere(INSTALL, &(struct scenario){ .prepare = prepare_archive,
+	                                            .work = install_client,
+	                                            .check = check_whole_or_missing });
+}
+
+/* The installed files and the archive are of different authorities. */
+static void prepare_replacement(void)
+{
+	prepare_archive();
+	REQUIRE(runner_run(ISSUE "web") == 0 && rename("ca", "old-ca") == 0);
+	snprintf(old_key, sizeof old_key, "%s", runner_read("web/client-web.key"));
+	prepare_archive();
+}
+
+static void replaced_client_works_at_every_moment(void)
+{
+	run_everywhere(INSTALL " --replace", &(struct scenario){ .prepare = prepare_replacement,
+	                                                         .work = install_client,
+	                                                         .check = check_renewed });
+}
+
 /* ---- a renewed certificate */
 
 #define RENEW "client renew -c web/craton.conf"
@@ -640,4 +704,5 @@ TESTS_WITH("power: commands", scenario_set_up, tear_down, SAY(output_of_wrap_and
            SAY(replaced_key_and_certificate_are_old_or_new),
            SAY(renewed_key_and_certificate_are_a_pair_at_every_moment),
            SAY(new_folder_survives_with_all_files), SAY(bundle_is_old_or_new),
-           SAY(signing_request_survives_only_with_its_key))
+           SAY(signing_request_survives_only_with_its_key),
+           SAY(installed_client_is_whole_or_missing), SAY(replaced_client_works_at_every_moment))
