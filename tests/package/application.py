@@ -23,7 +23,8 @@ class Application:
         self.machine, self.keeps_first = machine, keeps_first
         self.calls, self.longest, self.failure, self.is_over = {"sign": 0, "make": 0}, 0, None, False
         shutil.copy(BUILD / "tests/system/teller", machine.get_path("/usr/bin"))
-        with open(machine.get_path("/etc/craton/craton.conf"), "a") as file:
+        installed = machine.get_path("/etc/craton/web/craton.conf")    # the pages of earlier releases unpack the archive by hand
+        with open(installed if installed.exists() else machine.get_path("/etc/craton/craton.conf"), "a") as file:
             file.write(settings)
         self.teller = Teller(machine.wrap_command(TELLER, is_root=False), ENVIRONMENT)
         self.call_slot("make", "key-0")
