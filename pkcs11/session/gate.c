@@ -207,6 +207,17 @@ CK_RV gate_enter(const struct slot_set **slots)
 	return gate_lock_mutex();
 }
 
+/* Ends the call with `rv_not_found` if `library` is NULL. */
+static CK_RV enter_if_found(struct call_gate *gate, const struct library *library,
+                            CK_RV rv_not_found)
+{
+	if (library)
+		return lock_or_end_call(gate, library->mutex);
+
+	end_call(gate);
+	return rv_not_found;
+}
+
 CK_RV gate_enter_slot(CK_SLOT_ID id, struct library **library)
 {
 	struct call_gate *gate = gate_get_current();
@@ -214,11 +225,7 @@ CK_RV gate_enter_slot(CK_SLOT_ID id, struct library **library)
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
 
 	*library = slot_set_find(gate->slots, id);
-	if (*library)
-		return lock_or_end_call(gate, (*library)->mutex);
-
-	end_call(gate);
-	return CKR_SLOT_ID_INVALID;
+	return enter_if_found(gate, *library, CKR_SLOT_ID_INVALID);
 }
 
 CK_RV gate_enter_session(CK_SESSION_HANDLE handle, struct library **library)
@@ -228,11 +235,7 @@ CK_RV gate_enter_session(CK_SESSION_HANDLE handle, struct library **library)
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
 
 	*library = gate->slots->list[handle & gate->slots->index_mask];
-	if (*library)
-		return lock_or_end_call(gate, (*library)->mutex);
-
-	end_call(gate);
-	return CKR_SESSION_HANDLE_INVALID;
+	return enter_if_found(gate, *library, CKR_SESSION_HANDLE_INVALID);
 }
 
 /* During a call the newest gate belongs to this process: gate_enter has checked it. */

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Several slots in one process; sourced. A test has the clusters `one` and `two`, each with one node. Each slot has a name, which is its label, the
 # label of its key pair, and the stem of its files. Its PIN is pin-NAME.
 . "$(dirname "${BASH_SOURCE[0]}")/../../system/lib.sh"

@@ -14,23 +14,26 @@ static struct {
 	const char *pin;
 	CK_ULONG generation;
 	unsigned tries, wrong_tries;
-	bool is_logged_in, is_down, has_bad_settings;
+	bool is_logged_in, is_down, has_bad_settings, has_second_slot;
 } token;
 
 static CK_RV get_slots(CK_BBOOL is_present, CK_SLOT_ID *slots, CK_ULONG *count)
 {
 	(void)is_present;
 	*slots = *count = 1;
+	if (token.has_second_slot)
+		slots[(*count)++] = 2;
 	return CKR_OK;
 }
 
 static CK_RV get_token(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 {
-	(void)slot;
 	*info = (CK_TOKEN_INFO){ .flags = token.wrong_tries == TRIES_MAX - 1
 		                                  ? CKF_USER_PIN_FINAL_TRY
 		                                  : 0 };
-	return token.is_down ? CKR_TOKEN_NOT_PRESENT : CKR_OK;
+	memset(info->label, ' ', sizeof info->label);
+	info->label[0] = 'a';
+	return token.is_down && slot == 1 ? CKR_TOKEN_NOT_PRESENT : CKR_OK;
 }
 
 static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify,
@@ -208,6 +211,28 @@ static void other_module_gets_no_second_pin(void)
 	CHECK_EQUAL(token.tries, 1);
 }
 
+static bool restart_with_label(const char *label)
+{
+	token.is_logged_in = false;
+	login = (struct slot_login){ .settings = { .pin_file = pin_file, .slot = label },
+		                     .slot = { &functions, &vendor, 0 } };
+	return login_open(&login, &failure);
+}
+
+static void second_slot_never_replaces_the_first(void)
+{
+	start_server(&vendor, 1);
+	token.has_second_slot = true;
+	CU_ASSERT(restart_with_label(""));
+
+	token.is_down = true;
+	CU_ASSERT_FALSE(restart_with_label(""));
+
+	token.is_down = false;
+	CU_ASSERT_FALSE(restart_with_label("a"));
+	CU_ASSERT_PTR_NOT_NULL(strstr(failure.text, "several slots are labelled 'a'"));
+}
+
 static void make_file(void)
 {
 	snprintf(pin_file, sizeof pin_file, "/tmp/craton-test-XXXXXX");
@@ -225,4 +250,4 @@ TESTS_WITH("mariadb login", make_file, remove_file,
            SAY(report_clears_when_the_slot_gets_the_pin_of_the_file), SAY(last_try_is_never_used),
            SAY(outage_keeps_the_login), SAY(broken_settings_are_reported),
            SAY(older_node_is_asked_on_request_and_in_the_next_hour),
-           SAY(other_module_gets_no_second_pin))
+           SAY(other_module_gets_no_second_pin), SAY(second_slot_never_replaces_the_first))

@@ -302,7 +302,10 @@ static void server_stops_waiting_once_one_cluster_is_up(void)
 
 /* ---- the application's mutexes */
 
-static pthread_mutex_t mutexes[3];
+/* One mutex for each slot, and one for the calls that name no slot. */
+#define MUTEXES 3
+
+static pthread_mutex_t mutexes[MUTEXES];
 static size_t mutex_count, mutex_limit;
 
 static CK_RV create_mutex(void **mutex)
@@ -352,7 +355,7 @@ static void waiting_call_holds_only_the_mutex_of_its_slot(void)
 	CK_RV rv = CKR_OK;
 	prepare_clusters(LONG_WAIT LIST, "");
 	node_stop(0);
-	EXPECT(initialize_with_mutexes(COUNT(mutexes)), CKR_OK);
+	EXPECT(initialize_with_mutexes(MUTEXES), CKR_OK);
 	pthread_create(&thread, NULL, count_first_mechanisms, &rv);
 	stepped_clock_settle();
 
@@ -370,7 +373,7 @@ static void waiting_call_holds_only_the_mutex_of_its_slot(void)
 static void failed_creation_of_a_mutex_leaves_none_behind(void)
 {
 	prepare_clusters(LIST, "");
-	for (size_t limit = 0; limit < COUNT(mutexes); limit++) {
+	for (size_t limit = 0; limit < MUTEXES; limit++) {
 		EXPECT(initialize_with_mutexes(limit), CKR_HOST_MEMORY);
 		CU_ASSERT_EQUAL(mutex_count, 0);
 		EXPECT(describe_token(SLOT), CKR_CRYPTOKI_NOT_INITIALIZED);
