@@ -190,29 +190,68 @@ static CK_RV remove_predecessors(const struct certificate_replacement *renewal,
 	return rv;
 }
 
-/* The predecessor goes last, so that the key always has a certificate. */
-static CK_RV store_chain(struct certificate_replacement *renewal)
+static bool has_step(const struct import *import, const X509 *certificate)
+{
+	for (size_t i = 0; i < import->step_count; i++)
+		if (import->steps[i].certificate &&
+		    X509_cmp(import->steps[i].certificate, certificate) == 0)
+			return true;
+	return false;
+}
+
+/* A certificate that has a step already was moved from another token, with its own attributes. */
+static CK_RV complete_chain(struct certificate_replacement *renewal)
 {
 	struct import *import = renewal->import;
-	struct import_step *own = &import->steps[import->step_count];
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < import->chain.count; i++) {
 		X509 *certificate = import->chain.certificates[i];
 		bool is_created = false;
-		rv = import_create_certificate(import, renewal->session, certificate,
-		                               i ? NULL : &renewal->label, &is_created);
-		import_add_step(import, i ? "authority" : "certificate", is_created, certificate);
+		if (!has_step(import, certificate)) {
+			rv = import_create_certificate(import, renewal->session, certificate,
+			                               i ? NULL : &renewal->label, &is_created);
+			import_add_step(import, i ? "authority" : "certificate", is_created,
+			                certificate);
+		}
 		if (!pki_is_valid_now(certificate))
 			import_say(import->notes,
 			           "the certificate of %s has expired, or is not valid yet",
 			           import_format_subject(certificate).text);
 	}
-	X509 *below = own->certificate;
+	X509 *below = import->chain.certificates[0];
 	for (size_t i = 0;
 	     rv == CKR_OK && i < import->chain.count && below && !chain_is_root(below);
 	     i++, below = chain_find_issuer(&import->chain, below))
 		rv = place_authority(renewal, below);
+	return rv;
+}
+
+/* The predecessor goes last, so that the key always has a certificate. */
+static CK_RV store_chain(struct certificate_replacement *renewal)
+{
+	struct import_step *own = &renewal->import->steps[renewal->import->step_count];
+	own->certificate = renewal->import->chain.certificates[0];
+
+	CK_RV rv = complete_chain(renewal);
 	return rv == CKR_OK ? remove_predecessors(renewal, own) : rv;
+}
+
+static enum err explain_chain(const struct import *import, CK_RV rv, struct complaint *complaint)
+{
+	return key_explain(rv, complaint,
+	                   "%s: the certificates are not all in place yet, and the same command "
+	                   "will complete them",
+	                   import->source);
+}
+
+enum err import_store_authorities(struct import *import, const struct key_session *session,
+                                  struct complaint *complaint)
+{
+	struct certificate_replacement renewal = { .import = import, .session = session };
+	CK_RV rv = complete_chain(&renewal);
+
+	neighbours_finish(&renewal.rivals);
+	return explain_chain(import, rv, complaint);
 }
 
 enum err import_store_certificates(struct import *import, const struct key_session *session,
@@ -244,10 +283,7 @@ enum err import_store_certificates(struct import *import, const struct key_sessi
 		                         "slot has a valid one");
 	}
 	if (err == ERR_OK)
-		err = key_explain(store_chain(&renewal), complaint,
-		                  "%s: the certificates are not all in place yet, and the same "
-		                  "command will complete them",
-		                  import->source);
+		err = explain_chain(import, store_chain(&renewal), complaint);
 	if (!key_label.size) /* the result names such a key by its certificate */
 		import->label = renewal.label;
 	neighbours_finish(&renewal.rivals);

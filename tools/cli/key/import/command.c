@@ -1,5 +1,5 @@
 /* craton key import: from a file, or with --from-module from another token. */
-#include "tools/cli/key/import/source_token.h"
+#include "tools/cli/key/import/from_token.h"
 #include "common/pki/key_name.h"
 #include "tools/cli/print.h"
 #include <openssl/x509.h>
@@ -10,7 +10,7 @@ struct import_command {
 	const struct options *options;
 	struct import import;
 	struct key_file file, extra; /* FILE and --certificate */
-	struct source_token token;
+	struct token_import token;
 	struct key_session session;
 	char label[KEY_LABEL_SIZE_MAX + 1];
 	struct key_id id; /* its size is that of --id */
@@ -187,40 +187,7 @@ static enum err prepare_secret(struct import_command *command, struct complaint 
 	return err == ERR_OK ? import_read_secret(import, command->options, complaint) : err;
 }
 
-/* A moved key keeps its label and id, by which its applications find it. */
-static enum err prepare_move(struct import_command *command, struct complaint *complaint)
-{
-	struct import *import = &command->import;
-	struct source_token *token = &command->token;
-	import->name.has_key = true;
-	enum err err = source_token_open(command->options, token, complaint);
-	if (err == ERR_OK)
-		err = source_token_export(token, import->source, &command->session, import,
-		                          complaint);
-	if (err != ERR_OK)
-		return err;
-	if (!import->name.is_label_given)
-		import->name.label = attribute_list_bytes(&token->key, CKA_LABEL);
-	if (!import->name.label.size)
-		return complain(complaint, ERR_CONFIG, "%s has no label; give one with --label",
-		                import->source);
-	if (!import->name.is_id_given)
-		import->name.id = attribute_list_bytes(&token->key, CKA_ID);
-	if (!import->name.id.size)
-		choose_id(command);
-	import->name.is_label_given = true;
-	import->name.is_id_given = import->name.id.size > 0;
-	return select_chain(command, &token->certificates, complaint);
-}
-
 /* ---- the result */
-
-static void print_sentences(FILE *out, const char *prefix, const json_t *list)
-{
-	fflush(stdout);
-	for (size_t i = 0; i < json_array_size(list); i++)
-		fprintf(out, "%s%s\n", prefix, json_string_value(json_array_get(list, i)));
-}
 
 static void print_json(const struct import_command *command, const char *label)
 {
@@ -265,7 +232,7 @@ static void print_text(const struct import_command *command, const char *label)
 		else
 			printf("  %-11s  %s\n", step->object, step->outcome);
 	}
-	print_sentences(stdout, "", import->changes);
+	import_print_sentences(stdout, "", import->changes);
 }
 
 static void note_left_out(struct import *import, const struct key_file *file)
@@ -284,7 +251,7 @@ static void print_result(struct import_command *command)
 	struct key_id id = { .size = import->id.size == VERSION_ID_SIZE ? VERSION_ID_SIZE : 0 };
 	if (id.size)
 		memcpy(id.bytes, import->id.data, id.size);
-	const char *text = (const char *)import->label.data;
+	const char *text = import->label.size ? import->label.data : "";
 	snprintf(label, sizeof label, "%.*s",
 	         (int)version_label_measure_name(text, import->label.size, &id), text);
 	if (key_file_has_key(&command->extra) &&
@@ -293,7 +260,7 @@ static void print_result(struct import_command *command)
 		key_file_note(&command->extra, "a private key");
 	note_left_out(import, &command->file);
 	note_left_out(import, &command->extra);
-	if (import->chain.left_out)
+	if (import->chain.left_out && (!command->options->from_module || command->extra.path))
 		import_say(import->notes,
 		           "certificates that are not in the key's chain were left out: %zu",
 		           import->chain.left_out);
@@ -314,8 +281,36 @@ static enum err prepare_files(struct import_command *command, struct complaint *
 	return err;
 }
 
-/* A file is checked before the PIN is asked for. The view is made current last, since the other
- * token's PIN may take long. */
+static enum err store_file(struct import_command *command, struct complaint *complaint)
+{
+	struct import *import = &command->import;
+	enum err err = ERR_OK;
+
+	if (command->file.value.set || command->options->type)
+		err = fetch_public_part(command, complaint);
+	if (err == ERR_OK)
+		err = key_session_require_current(&command->session, complaint);
+	if (err == ERR_OK && command->options->type)
+		err = import_place_version(import, &command->session, &command->id, complaint);
+	return err == ERR_OK ? import_store(import, &command->session, complaint) : err;
+}
+
+static enum err move_key(struct import_command *command, struct complaint *complaint)
+{
+	struct token_import *token = &command->token;
+	enum err err = token_import_select(token, command->options, &command->session,
+	                                   &command->import, complaint);
+	if (err == ERR_OK)
+		err = select_chain(command, &token->certificates, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	if (command->options->dry_run)
+		return import_run_move(&token->move, command->options, complaint);
+	return token_import_store(token, &command->import, complaint);
+}
+
+/* A file is checked before the PIN is asked for. */
 static enum err run_import(struct import_command *command, struct complaint *complaint)
 {
 	const struct options *options = command->options;
@@ -324,25 +319,41 @@ static enum err run_import(struct import_command *command, struct complaint *com
 	if (err != ERR_OK)
 		return err;
 	err = key_session_open(options, NULL, &command->session, complaint);
-	if (err == ERR_OK && options->from_module)
-		err = prepare_move(command, complaint);
-	if (err == ERR_OK && (command->file.value.set || options->type))
-		err = fetch_public_part(command, complaint);
 	if (err == ERR_OK)
-		err = key_session_require_current(&command->session, complaint);
-	if (err == ERR_OK &&
-	    attribute_list_ulong(&command->import.key, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY)
-		err = import_place_version(&command->import, &command->session, &command->id,
-		                           complaint);
-	if (err == ERR_OK)
-		err = import_store(&command->import, &command->session, complaint);
-	if (err == ERR_OK)
+		err = options->from_module ? move_key(command, complaint)
+		                           : store_file(command, complaint);
+	if (err == ERR_OK && !options->dry_run)
 		print_result(command);
 	else
-		print_sentences(stderr, "craton: ", command->import.changes);
-	print_sentences(stderr, "craton: ", command->import.notes);
+		import_print_sentences(stderr, "craton: ", command->import.changes);
+	import_print_sentences(stderr, "craton: ", command->import.notes);
 	key_session_close(&command->session);
 	return err;
+}
+
+/* Returns NULL if the options fit each other. */
+static const char *find_misuse(const struct options *options)
+{
+	bool needs_module = options->from_token || options->from_pin_file || options->from_config ||
+	                    options->all || options->dry_run;
+
+	if (!options->operand && !options->all)
+		return "key import: missing argument: FILE; with --from-module, name a key or give "
+		       "--all";
+	if (options->type ? options->certificate || options->from_module
+	                  : options->format || options->mechanisms)
+		return "the file of an AES or HMAC key, and no other source, takes --type, "
+		       "and with it --format and --mechanisms";
+	if (needs_module && !options->from_module)
+		return "--all, --dry-run, --from-config, --from-token and --from-pin-file need "
+		       "--from-module FILE, the other token's PKCS#11 module";
+	if (options->all &&
+	    (options->operand || options->label || options->id || options->certificate))
+		return "--all keeps each object as it is, and takes no key, --label, --id or "
+		       "--certificate";
+	if (options->extractable && options->not_extractable)
+		return "give either --extractable or --not-extractable";
+	return NULL;
 }
 
 COMMAND(key_import_run)(const struct options *options, struct complaint *complaint)
@@ -359,25 +370,20 @@ COMMAND(key_import_run)(const struct options *options, struct complaint *complai
 		           .passphrase_file = options->passphrase_file,
 		           .wanted_alias = options->label },
 	};
-	enum err err = parse_name(&command, complaint);
-	if (err == ERR_OK && (options->type ? options->certificate || options->from_module
-	                                    : options->format || options->mechanisms))
-		err = complain(complaint, ERR_CONFIG,
-		               "the file of an AES or HMAC key, and no other source, takes --type, "
-		               "and with it --format and --mechanisms");
-	if (err == ERR_OK && !options->from_module &&
-	    (options->from_token || options->from_pin_file))
-		err = complain(complaint, ERR_CONFIG,
-		               "--from-token and --from-pin-file need --from-module FILE, the "
-		               "other token's PKCS#11 module");
-	if (err != ERR_OK)
+	const char *misuse = find_misuse(options);
+	if (misuse)
+		return complain(complaint, ERR_USAGE, "%s", misuse);
+	if (options->all)
+		return import_whole_token(options, complaint);
+	if (parse_name(&command, complaint) != ERR_OK)
 		return ERR_USAGE;
+
 	command.import.changes = json_array();
 	command.import.notes = json_array();
-	err = run_import(&command, complaint);
+	enum err err = run_import(&command, complaint);
 	import_finish(&command.import);
 	key_file_finish(&command.file);
 	key_file_finish(&command.extra);
-	source_token_close(&command.token);
+	token_import_finish(&command.token);
 	return err;
 }

@@ -20,7 +20,6 @@ void import_finish(struct import *import)
 	attribute_list_finish(&import->key);
 	attribute_list_finish(&import->public_key);
 	secret_destroy(import->secrets.memory);
-	buf_finish(&import->wrapped.bytes);
 	neighbours_finish(&import->keys);
 	neighbours_finish(&import->certificates);
 	json_decref(import->changes);
@@ -35,6 +34,13 @@ void import_say(json_t *sentences, const char *format, ...)
 	vsnprintf(text, sizeof text, format, arguments);
 	va_end(arguments);
 	json_append(sentences, json_from_text(text));
+}
+
+void import_print_sentences(FILE *out, const char *prefix, const json_t *sentences)
+{
+	fflush(stdout);
+	for (size_t i = 0; i < json_array_size(sentences); i++)
+		fprintf(out, "%s%s\n", prefix, json_string_value(json_array_get(sentences, i)));
 }
 
 /* ---- looking */

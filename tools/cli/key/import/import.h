@@ -19,19 +19,6 @@
 /* The most objects in a result. A key from another token may have several chains. */
 #define IMPORT_STEPS_MAX 300
 
-/* A key that another token has wrapped, so that the slot can unwrap it. */
-struct wrapped_key {
-	struct buf bytes;
-
-	CK_MECHANISM_TYPE mechanism;
-
-	/*
-	 * The AES key that unwraps `bytes`, a session object in the slot. It is 0 if the imported
-	 * key comes from a file.
-	 */
-	CK_OBJECT_HANDLE transport_key;
-};
-
 /* The result for one object of an import, as the command reports it. */
 struct import_step {
 	/*
@@ -72,7 +59,6 @@ struct import {
 	struct attribute_list key;
 
 	struct key_secrets secrets;
-	struct wrapped_key wrapped;
 
 	/* The attributes of the public key. The list is empty if there is no known public key. */
 	struct attribute_list public_key;

@@ -3,22 +3,6 @@
 #include <openssl/x509.h>
 #include <stdlib.h>
 
-/* One at a time, since some modules stop at the first attribute that they lack. */
-CK_RV neighbours_read(const struct key_session *session, CK_OBJECT_HANDLE handle,
-                      const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out)
-{
-	CK_RV rv = CKR_OK;
-	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
-		struct attribute_list one;
-		rv = key_session_read(session, handle, &types[i], 1, &one);
-		if (rv == CKR_OK || rv == CKR_ATTRIBUTE_TYPE_INVALID ||
-		    rv == CKR_ATTRIBUTE_SENSITIVE)
-			rv = attribute_list_rv(attribute_list_set_all(out, &one));
-		attribute_list_finish(&one);
-	}
-	return rv;
-}
-
 CK_RV neighbours_read_object(const struct key_session *session, CK_OBJECT_HANDLE handle,
                              struct attribute_list *out)
 {
@@ -30,16 +14,16 @@ CK_RV neighbours_read_object(const struct key_session *session, CK_OBJECT_HANDLE
 				       of_public[] = { PUBLIC_KEY_ATTRIBUTES };
 	static const CK_ATTRIBUTE_TYPE of_private[] = { CKA_PUBLIC_KEY_INFO, CKA_MODULUS,
 		                                        CKA_PUBLIC_EXPONENT };
-	CK_RV rv = neighbours_read(session, handle, KEY_TEMPLATE(of_all), out);
+	CK_RV rv = key_session_read_each(session, handle, KEY_TEMPLATE(of_all), out);
 	switch (rv == CKR_OK ? attribute_list_ulong(out, CKA_CLASS, CKO_DATA) : CKO_DATA) {
 	case CKO_CERTIFICATE:
-		return neighbours_read(session, handle, KEY_TEMPLATE(of_certificate), out);
+		return key_session_read_each(session, handle, KEY_TEMPLATE(of_certificate), out);
 	case CKO_PUBLIC_KEY:
-		return neighbours_read(session, handle, KEY_TEMPLATE(of_public), out);
+		return key_session_read_each(session, handle, KEY_TEMPLATE(of_public), out);
 	case CKO_PRIVATE_KEY:
-		return neighbours_read(session, handle, KEY_TEMPLATE(of_private), out);
+		return key_session_read_each(session, handle, KEY_TEMPLATE(of_private), out);
 	case CKO_SECRET_KEY:
-		return neighbours_read(session, handle, KEY_TEMPLATE(of_secret), out);
+		return key_session_read_each(session, handle, KEY_TEMPLATE(of_secret), out);
 	default:
 		return rv;
 	}

@@ -16,14 +16,7 @@ struct neighbours {
 };
 
 /*
- * Reads the attributes `types` of an object and adds them to `out`. It skips attributes that are
- * missing or sensitive. It reads them one at a time, so that it works with any PKCS#11 module.
- */
-CK_RV neighbours_read(const struct key_session *session, CK_OBJECT_HANDLE handle,
-                      const CK_ATTRIBUTE_TYPE *types, size_t count, struct attribute_list *out);
-
-/*
- * Adds the object's class, label, id and public values to `out`, using neighbours_read. It never
+ * Adds the object's class, label, id and public values to `out`. It never
  * reads the value of a private or secret key.
  */
 CK_RV neighbours_read_object(const struct key_session *session, CK_OBJECT_HANDLE handle,

@@ -34,19 +34,24 @@ static CK_RV yield_to_older(const struct key_session *session, CK_OBJECT_HANDLE 
 
 /* ---- keys */
 
-/* Tokens that follow the drafts of PKCS#11 3.0, such as SoftHSM, give X25519 and X448 keys the type
- * of Edwards' curves. */
-static void adapt_key_type(struct object_template *template, const struct key_session *session)
+CK_KEY_TYPE import_adapt_key_type(const struct key_session *session, CK_KEY_TYPE type)
 {
 	CK_MECHANISM_INFO info;
+	if (type != CKK_EC_MONTGOMERY)
+		return type;
+
+	CK_RV rv = session->p11->C_GetMechanismInfo(session->slot, CKM_EC_MONTGOMERY_KEY_PAIR_GEN,
+	                                            &info);
+	return rv == CKR_MECHANISM_INVALID ? CKK_EC_EDWARDS : type;
+}
+
+static void adapt_key_type(struct object_template *template, const struct key_session *session)
+{
 	for (size_t i = 0; i < template->count; i++) {
-		CK_KEY_TYPE *type = template->list[i].type == CKA_KEY_TYPE
-		                            ? template->list[i].pValue
-		                            : NULL;
-		if (type && *type == CKK_EC_MONTGOMERY &&
-		    session->p11->C_GetMechanismInfo(session->slot, CKM_EC_MONTGOMERY_KEY_PAIR_GEN,
-		                                     &info) == CKR_MECHANISM_INVALID)
-			*type = CKK_EC_EDWARDS;
+		if (template->list[i].type == CKA_KEY_TYPE) {
+			CK_KEY_TYPE *type = template->list[i].pValue;
+			*type = import_adapt_key_type(session, *type);
+		}
 	}
 }
 
@@ -55,7 +60,6 @@ static CK_RV make_key(const struct import *import, const struct key_session *ses
                       const struct attribute_list *key, struct object_template *template,
                       CK_OBJECT_HANDLE *out)
 {
-	const struct wrapped_key *wrapped = &import->wrapped;
 	CK_ATTRIBUTE *own = NULL;
 	CK_ULONG count = 0;
 	unsigned char *subject = NULL;
@@ -73,12 +77,7 @@ static CK_RV make_key(const struct import *import, const struct key_session *ses
 	add_attributes(template, own, count);
 	add_attributes(template, name, subject_size > 0 ? 3 : 2);
 	adapt_key_type(template, session);
-	if (rv == CKR_OK && key == &import->key && wrapped->transport_key)
-		rv = session->p11->C_UnwrapKey(
-			session->handle, &(CK_MECHANISM){ wrapped->mechanism, NULL, 0 },
-			wrapped->transport_key, wrapped->bytes.data, wrapped->bytes.size,
-			template->list, template->count, out);
-	else if (rv == CKR_OK)
+	if (rv == CKR_OK)
 		rv = session->p11->C_CreateObject(session->handle, template->list, template->count,
 		                                  out);
 	OPENSSL_free(subject);

@@ -169,10 +169,8 @@ enum err import_place_version(struct import *import, const struct key_session *s
                               const struct key_id *id, struct complaint *complaint)
 {
 	struct key_versions versions;
-	uint32_t number = import->secrets.count && attribute_list_ulong(&import->key, CKA_KEY_TYPE,
-	                                                                0) == CKK_AES
-	                          ? version_id_number(id)
-	                          : 0;
+	bool is_aes = attribute_list_ulong(&import->key, CKA_KEY_TYPE, 0) == CKK_AES;
+	uint32_t number = is_aes ? version_id_number(id) : 0;
 	bool is_present = false;
 	take_label(import, import->name.label.data, import->name.label.size);
 	CK_RV rv = version_search(KEY_SLOT(session), import->version_label.text, VERSIONS_OF_MASTER,
