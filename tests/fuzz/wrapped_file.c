@@ -22,12 +22,12 @@ static void check_round_trip(const struct wrapped_file *file)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct complaint complaint;
-	struct escrow_recipient recipient;
+	struct key_recipient recipient;
 	struct wrapped_file file;
 	if (!wrapped_file_parse(data, size, &file) && !file.is_slot_secret)
 		check_round_trip(&file);
 	wrapped_file_finish(&file);
 	if (size && (data[0] == 0x30 || data[0] == '-')) /* OpenSSL's decoders are slow */
-		escrow_parse_recipient((struct bytes){ data, size }, "key", &recipient, &complaint);
+		recipient_parse_file((struct bytes){ data, size }, "key", &recipient, &complaint);
 	return 0;
 }

@@ -29,7 +29,7 @@ static const struct {
 	[KEY_FILE_FOR_REQUEST] = { 1U << KEY_FILE_REQUEST, "certificate request",
 	                           "`openssl req -new` makes one" },
 	[KEY_FILE_FOR_RECIPIENT] = { 1U << KEY_FILE_CERTIFICATE | 1U << KEY_FILE_PUBLIC_KEY,
-	                             "public key or certificate", "give that of the offline key" },
+	                             "public key or certificate", "give that of the recipient" },
 };
 
 void key_file_note(struct key_file *file, const char *format, ...)

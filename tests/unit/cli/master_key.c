@@ -6,7 +6,7 @@
 
 /* RSAPublicKey (RFC 8017, A.1.1) with a modulus of `bits` ones; `bits` is 2040 or more, and a
  * multiple of 8. */
-static enum err parse_rsa(size_t bits, uint8_t exponent_low, struct escrow_recipient *out)
+static enum err parse_rsa(size_t bits, uint8_t exponent_low, struct key_recipient *out)
 {
 	static uint8_t der[4096];
 	size_t size = bits / 8 + 1, all = size + 9;
@@ -16,18 +16,18 @@ static enum err parse_rsa(size_t bits, uint8_t exponent_low, struct escrow_recip
 	       9);
 	memset(der + 9, 0xff, size - 1);
 	memcpy(der + 8 + size, (uint8_t[]){ 0x02, 3, 1, 0, exponent_low }, 5);
-	return escrow_parse_recipient((struct bytes){ der, all + 4 }, "key", out, NULL);
+	return recipient_parse_file((struct bytes){ der, all + 4 }, "key", out, NULL);
 }
 
 static void weak_escrow_key_is_refused(void)
 {
-	struct escrow_recipient recipient = { .modulus_size = 0 };
+	struct key_recipient recipient = { .modulus_size = 0 };
 	CHECK_EQUAL(parse_rsa(2048, 1, &recipient), ERR_OK);
 	CHECK_EQUAL(recipient.modulus_size, 256);
 	CHECK_EQUAL(parse_rsa(2040, 1, &recipient), ERR_CONFIG);
 	CHECK_EQUAL(parse_rsa(2048, 0, &recipient), ERR_CONFIG);
 	CHECK_EQUAL(parse_rsa(2048, 2, &recipient), ERR_CONFIG);
-	CHECK_EQUAL(parse_rsa(ESCROW_BITS_MAX + 8, 1, &recipient), ERR_CONFIG);
+	CHECK_EQUAL(parse_rsa(RECIPIENT_BITS_MAX + 8, 1, &recipient), ERR_CONFIG);
 }
 
 static CK_RV accept_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count,

@@ -147,6 +147,7 @@ static void print_json(const struct key_create_task *creation, const struct key_
 	json_put(document, "escrow", file ? json_from_text(file->path) : json_null());
 	json_put(document, "escrow_recipient",
 	         file ? json_from_text(creation->escrow.recipient.description) : json_null());
+	json_put_bool(document, "extractable", creation->order.is_extractable);
 	json_put(document, "in_backup", json_boolean(is_in_backup(creation, version)));
 	json_print(document);
 }
@@ -186,6 +187,9 @@ static bool is_label_shared(const struct key_versions *versions)
 static void print_advice(const struct key_create_task *creation,
                          const struct key_versions *versions, const struct key_version *version)
 {
+	if (creation->order.is_extractable)
+		printf("The key is extractable: every client with the PIN and all rights can "
+		       "export it.\n");
 	if (version->type == CKK_AES && !is_in_backup(creation, version))
 		printf("Version %" PRIu32
 		       " is in no backup yet, so a restore would lose it. `craton backup save` or "
@@ -226,6 +230,24 @@ static void warn_of_resident_version(const struct key_create_task *creation,
 	}
 }
 
+/* A version that a client could have read must never replace another, so no rotation makes one. */
+static void warn_of_extractable_version(const struct key_create_task *creation)
+{
+	const struct key_version *previous = version_find_current(&creation->first);
+	if (!previous || !previous->number || previous->is_generated)
+		return;
+
+	CK_BBOOL is_extractable = CK_FALSE;
+	CK_ATTRIBUTE attribute = KEY_ATTRIBUTE(CKA_EXTRACTABLE, is_extractable);
+	key_slot_read(KEY_SLOT(&creation->session), previous->handle, &attribute, 1);
+	if (is_extractable)
+		fprintf(stderr,
+		        "craton: warning: version %" PRIu32
+		        " is extractable, but the new version is not; a rotation with --escrow "
+		        "keeps a copy outside the cluster\n",
+		        previous->number);
+}
+
 /* A master key's URI has no id, and so stays valid after a rotation. */
 static enum err print_result(struct key_create_task *creation, const struct key_versions *versions,
                              const struct key_version *version, struct complaint *complaint)
@@ -247,6 +269,8 @@ static enum err print_result(struct key_create_task *creation, const struct key_
 		print_advice(creation, versions, version);
 	warn_of_doubtful_keys(versions);
 	warn_of_resident_version(creation, versions);
+	if (creation->run.is_rotation && creation->first.list && !has_file)
+		warn_of_extractable_version(creation);
 	if (key_kind_is_post_quantum(&order->kind) && !creation->are_members_checked)
 		require_warn_of_members(choose_identity(creation), order->kind.example);
 	return ERR_OK;
@@ -320,6 +344,15 @@ static bool was_found_first(const struct key_create_task *creation,
 	return !creation->first.list;
 }
 
+/* An extractable AES key never counts as a generated version, so the search does not report it as
+ * pending. Of other runs' keys only the oldest is taken for pending, because no step destroys it.
+ */
+static bool is_unfinished(const struct key_version *version, const struct key_versions *versions)
+{
+	return version->state == VERSION_UNUSED && !version->is_started && !version->is_fixed &&
+	       (version->is_own || version == versions->list);
+}
+
 /* A version that has appeared during this run comes from a holder of the present PIN. An older one
  * may be a thief's, unless its attributes or this run's escrow file prove its origin. An own
  * version that is gone has lost against another run's, so its escrow file opens nothing. */
@@ -340,6 +373,8 @@ static void annotate_versions(const struct key_create_task *creation, struct key
 		version->is_suitable = version->is_own || (fits && has_file == wants_escrow);
 		version->is_trusted = !was_found_first(creation, version) ||
 		                      (fits && (has_file || version->is_proven));
+		if (order->is_extractable && is_unfinished(version, versions))
+			version->state = VERSION_PENDING;
 		has_own |= version->is_own;
 	}
 	if (wants_escrow && creation->own && !has_own)
@@ -412,7 +447,9 @@ static enum err read_options(struct key_create_task *creation, struct complaint 
 	                              complaint) != ERR_OK)
 		return ERR_CONFIG;
 	creation->order.mechanisms = creation->asked;
-	creation->order.marks_renaming = creation->order.kind.type == CKK_AES;
+	creation->order.is_extractable = options->extractable;
+	creation->order.marks_renaming = creation->order.kind.type == CKK_AES &&
+	                                 !options->extractable;
 	if (options->require && strcmp(options->require, "all") != 0)
 		return complain(complaint, ERR_CONFIG, "--require %s: the only value is all",
 		                options->require);

@@ -4,39 +4,12 @@
  * can open it.
  */
 #pragma once
-#include "tools/cli/key/module/session.h"
+#include "tools/cli/key/recipient.h"
 #include "tools/keys/version.h"
 #include <limits.h>
 
-#define ESCROW_BITS_MIN 2048
-#define ESCROW_BITS_MAX 16384
-
-/* The RSA public key for which escrow files are wrapped. */
-struct escrow_recipient {
-	uint8_t modulus[ESCROW_BITS_MAX / 8], exponent[8];
-
-	size_t modulus_size, exponent_size;
-
-	/* The SHA-256 hash of the key's SubjectPublicKeyInfo. */
-	uint8_t hash[SHA256_SIZE];
-
-	/* A description for the operator, such as "CN=Escrow (RSA, 4096 bits, SHA-256 8f3a…)". */
-	char description[384];
-
-	/* A reason why this may be the wrong recipient, or empty. escrow_open prints it. */
-	struct complaint warning;
-};
-
-/*
- * Parses `content`, which is an RSA public key or a chain of certificates in any order. Of a chain,
- * the leaf is the recipient. `source` names the file in the complaint. Returns ERR_CONFIG if the
- * content is unusable, which includes a weak key, a private key, and several recipients.
- */
-enum err escrow_parse_recipient(struct bytes content, const char *source,
-                                struct escrow_recipient *out, struct complaint *complaint);
-
 struct escrow {
-	struct escrow_recipient recipient;
+	struct key_recipient recipient;
 
 	/* The absolute path of the folder for the escrow files. */
 	char folder[PATH_MAX];

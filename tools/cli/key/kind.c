@@ -135,6 +135,7 @@ enum err key_kind_parse_mechanisms(const struct key_kind *kind, const char *text
 
 #define OFF(type) KEY_ATTRIBUTE_BOOL(type, false)
 #define ON(type) KEY_ATTRIBUTE_BOOL(type, true)
+#define EXTRACTABLE(order) KEY_ATTRIBUTE_BOOL(CKA_EXTRACTABLE, (order)->is_extractable)
 #define NAME(order) \
 	KEY_ATTRIBUTE_TEXT(CKA_LABEL, (order)->label), \
 	{ \
@@ -158,7 +159,7 @@ static CK_RV generate_secret(const struct key_session *session, const struct key
 		ON(CKA_PRIVATE),
 		ON(CKA_SENSITIVE),
 		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, !exportable),
-		KEY_ATTRIBUTE_BOOL(CKA_EXTRACTABLE, exportable),
+		KEY_ATTRIBUTE_BOOL(CKA_EXTRACTABLE, exportable || order->is_extractable),
 		KEY_ATTRIBUTE_BOOL(CKA_COPYABLE, exportable),
 		KEY_ATTRIBUTE(CKA_WRAP_TEMPLATE, wrappable),
 		OFF(CKA_ENCRYPT),
@@ -206,9 +207,9 @@ static CK_RV generate_pair(const struct key_session *session, const struct key_o
 		ON(CKA_ENCAPSULATE),
 	};
 	CK_ATTRIBUTE private_template[] = {
-		NAME(order),          ON(CKA_TOKEN),   ON(CKA_PRIVATE), ON(CKA_SENSITIVE),
-		OFF(CKA_EXTRACTABLE), LIMITS(order),   OFF(CKA_SIGN),   OFF(CKA_SIGN_RECOVER),
-		OFF(CKA_DECRYPT),     OFF(CKA_UNWRAP), OFF(CKA_DERIVE), OFF(CKA_DECAPSULATE),
+		NAME(order),        ON(CKA_TOKEN),   ON(CKA_PRIVATE), ON(CKA_SENSITIVE),
+		EXTRACTABLE(order), LIMITS(order),   OFF(CKA_SIGN),   OFF(CKA_SIGN_RECOVER),
+		OFF(CKA_DECRYPT),   OFF(CKA_UNWRAP), OFF(CKA_DERIVE), OFF(CKA_DECAPSULATE),
 	};
 	CK_ULONG left_out = is_kem ? 0 : 1;
 	return session->p11->C_GenerateKeyPair(
@@ -226,7 +227,7 @@ CK_RV key_kind_generate(const struct key_session *session, const struct key_orde
 CK_RV key_kind_store(const struct key_session *session, const struct key_order *order,
                      CK_OBJECT_HANDLE exportable, CK_OBJECT_HANDLE *out)
 {
-	CK_ATTRIBUTE template[] = { ON(CKA_TOKEN), OFF(CKA_EXTRACTABLE), OFF(CKA_COPYABLE),
+	CK_ATTRIBUTE template[] = { ON(CKA_TOKEN), EXTRACTABLE(order), OFF(CKA_COPYABLE),
 		                    KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED,
 		                                       order->marks_renaming) };
 	return session->p11->C_CopyObject(session->handle, exportable, KEY_TEMPLATE(template), out);

@@ -69,6 +69,9 @@ struct key_order {
 	 * key is marked with CKA_WRAP_WITH_TRUSTED.
 	 */
 	bool marks_renaming;
+
+	/* True if the stored key may be wrapped. `marks_renaming` would prevent that. */
+	bool is_extractable;
 };
 
 /*
@@ -80,8 +83,8 @@ CK_RV key_kind_generate(const struct key_session *session, const struct key_orde
                         bool is_exportable, CK_OBJECT_HANDLE *out);
 
 /*
- * Copies `exportable`, a session object from key_kind_generate, to a token object that is not
- * extractable. `*out` is the copy.
+ * Copies `exportable`, a session object from key_kind_generate, to a token object that is
+ * extractable only if `order` says so. `*out` is the copy.
  */
 CK_RV key_kind_store(const struct key_session *session, const struct key_order *order,
                      CK_OBJECT_HANDLE exportable, CK_OBJECT_HANDLE *out);

@@ -75,11 +75,12 @@ static struct key_text format_date(const struct key_object *object, CK_ATTRIBUTE
 }
 
 /* `craton key create --escrow` makes the only keys with such an id that were generated in a token
- * and have been extractable. */
+ * and are no longer extractable. */
 static bool is_escrowed(const struct key_object *object)
 {
 	return key_object_version(object) &&
 	       attribute_list_bool(&object->attributes, CKA_LOCAL, false) &&
+	       !attribute_list_bool(&object->attributes, CKA_EXTRACTABLE, false) &&
 	       !attribute_list_bool(&object->attributes, CKA_NEVER_EXTRACTABLE, true);
 }
 

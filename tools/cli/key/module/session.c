@@ -3,6 +3,7 @@
 #include "common/base/secret_text.h"
 #include "common/cryptoki/resident_key.h"
 #include "common/wire/host_names.h"
+#include "tools/cli/key/module/wait_notice.h"
 #include "tools/cli/slot/slots.h"
 #include <stdlib.h>
 #include <string.h>
@@ -98,11 +99,14 @@ enum err key_session_open(const struct options *options, const struct key_name *
 	                                    &out->settings, complaint);
 	if (err == ERR_OK)
 		err = other_side_add_slot(options, &out->settings, complaint);
-	if (err == ERR_OK)
-		err = key_module_load(options->module, &out->settings, &out->p11, &out->craton,
-		                      complaint);
+	if (err != ERR_OK)
+		return err;
+
+	wait_notice_begin(&out->settings.client.config);
+	err = key_module_load(options->module, &out->settings, &out->p11, &out->craton, complaint);
 	if (err == ERR_OK)
 		err = open_slot(out, complaint);
+	wait_notice_end();
 	if (err != ERR_OK)
 		return err;
 	if (name && !key_name_fits_slot(name, out->slot, out->slot_label, out->serial))

@@ -116,7 +116,7 @@ static enum err take_second_slot(struct key_session *token, const struct key_ses
 
 	CK_SLOT_ID slots[2];
 	CK_ULONG count = 2;
-	if (token->p11->C_GetSlotList(CK_TRUE, slots, &count) != CKR_OK || count != 2)
+	if (token->p11->C_GetSlotList(CK_FALSE, slots, &count) != CKR_OK || count != 2)
 		return complain(complaint, ERR_CONFIG,
 		                "the library has only one slot; upgrade " LIBRARY_NAME);
 
@@ -135,7 +135,7 @@ static enum err take_second_slot(struct key_session *token, const struct key_ses
 		return complain(
 			complaint, ERR_REFUSED,
 			"the client has only the rights `%s` in the slot \"%s\", and moving keys "
-		        "needs `all`; name another client's craton.conf with %s-config",
+			"needs `all`; name another client's craton.conf with %s-config",
 			rights_name(rights), token->slot_label, side->prefix);
 	return ERR_OK;
 }

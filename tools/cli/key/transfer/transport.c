@@ -44,23 +44,28 @@ static bool is_template_refusal(CK_RV rv)
 	       rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT;
 }
 
-/* A stated length removes the zeros with which SoftHSM pads a secret. Some tokens need it, and
- * others refuse it. `template` has space for one more attribute. */
+/* `template` has space for one more attribute, the length of a secret key.
+ *
+ * A slot uses the length to remove the zeros with which SoftHSM pads a secret. Other tokens get it
+ * only if they need it, because SoftHSM refuses it and then keeps a broken object. */
 static CK_RV unwrap_key(const struct key_session *target, CK_MECHANISM mechanism,
                         CK_OBJECT_HANDLE unwrapping_key, const struct packed_key *key,
                         CK_ATTRIBUTE *template, size_t count, CK_OBJECT_HANDLE *out)
 {
 	const struct buf *wrapped = &key->wrapped;
-	if (key->length) {
-		template[count] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_VALUE_LEN, key->length);
+	bool is_slot = target->craton || !target->is_other;
+	bool is_padded = key->format == WRAP_RFC3394 && key->length % 8;
+
+	if (!key->length || (!is_slot && !is_padded)) {
 		CK_RV rv = target->p11->C_UnwrapKey(target->handle, &mechanism, unwrapping_key,
-		                                    wrapped->data, wrapped->size, template,
-		                                    count + 1, out);
-		bool is_padded = key->format == WRAP_RFC3394 && key->length % 8;
-		if (!is_template_refusal(rv) || is_padded)
+		                                    wrapped->data, wrapped->size, template, count,
+		                                    out);
+		bool may_need_length = is_template_refusal(rv) || rv == CKR_TEMPLATE_INCOMPLETE;
+		if (!key->length || !may_need_length)
 			return rv;
 	}
 
+	template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_VALUE_LEN, key->length);
 	return target->p11->C_UnwrapKey(target->handle, &mechanism, unwrapping_key, wrapped->data,
 	                                wrapped->size, template, count, out);
 }

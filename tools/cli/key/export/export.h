@@ -1,0 +1,33 @@
+/*
+ * `craton key export` gives a copy of an extractable key to another system, as an encrypted file
+ * (file.c) or as objects of another token (token.c). The key stays in the slot.
+ *
+ * The command is an ordinary client. The nodes decide on each C_WrapKey, and record it.
+ */
+#pragma once
+#include "tools/cli/key/describe.h"
+
+/* A private or secret key that the command has found. */
+struct exported_key {
+	const struct options *options;
+	const struct key_session *session;
+	const struct found_key *found;
+	const struct key_object *object;
+};
+
+/*
+ * Finds the key that `search` names, with the arguments of a key_command. Returns ERR_REFUSED if
+ * its attributes or the client's rights forbid an export. The audit trail then has that refusal.
+ */
+enum err export_find_key(const struct options *options, struct catalog *catalog,
+                         struct key_search *search, struct found_keys *keys,
+                         struct exported_key *out, struct complaint *complaint);
+
+/* Adds the key to the JSON result, and tells on `out` that the slot still has it. */
+void export_report_key(const struct exported_key *key, FILE *out);
+
+/* The command's bodies for --for and for --to-module. */
+key_command export_write_file, export_copy_to_token;
+
+/* Checks the hash and the place of the file, before the PIN is read and the key is wrapped. */
+enum err export_check_file_options(const struct options *options, struct complaint *complaint);

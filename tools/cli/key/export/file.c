@@ -1,0 +1,189 @@
+/* `craton key export --for` writes the wrapped key to a file, to stdout, or into the JSON result.
+ */
+#include "common/base/file.h"
+#include "common/base/path.h"
+#include "common/base/terminal/output.h"
+#include "common/base/text/json_result.h"
+#include "tools/cli/key/export/export.h"
+#include "tools/cli/key/export/rsa_aes.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- Options */
+
+/* The default never depends on the tokens, because the recipient must be told the hash. SHA-1 is
+ * the only one that SoftHSM has, and OAEP does not rely on resistance to collisions. */
+static const struct oaep_hash *find_hash(const char *name)
+{
+	if (!name)
+		return &oaep_hashes[OAEP_SHA1];
+
+	for (size_t i = 0; i < OAEP_HASH_COUNT; i++)
+		if (strcasecmp(name, oaep_hashes[i].name) == 0)
+			return &oaep_hashes[i];
+	return NULL;
+}
+
+static bool has_file(const struct options *options)
+{
+	const char *path = options->output;
+	return path && strcmp(path, "-") != 0 && strcmp(path, "/dev/stdout") != 0;
+}
+
+static enum err report_file_error(const char *path, int number, struct complaint *complaint)
+{
+	if (number == EEXIST)
+		return complain(complaint, ERR_CONFIG,
+		                "%s exists; choose another --output, or replace it with --force",
+		                path);
+	return complain(complaint, ERR_IO, "%s cannot be written: %s; choose another --output",
+	                path, strerror(number));
+}
+
+static enum err check_file(const char *path, bool may_replace, struct complaint *complaint)
+{
+	struct stat status;
+	bool exists = lstat(path, &status) == 0;
+	if (exists && !S_ISREG(status.st_mode))
+		return complain(
+			complaint, ERR_CONFIG,
+			"%s is not a regular file; give --output a file's name, or redirect stdout",
+			path);
+	if (exists && !may_replace)
+		return report_file_error(path, EEXIST, complaint);
+
+	struct path folder = path_format("%s", path);
+	if (access(dirname(folder.text), W_OK | X_OK) != 0)
+		return report_file_error(path, errno, complaint);
+	return ERR_OK;
+}
+
+enum err export_check_file_options(const struct options *options, struct complaint *complaint)
+{
+	if (!find_hash(options->oaep_hash))
+		return complain(complaint, ERR_USAGE,
+		                "--oaep-hash %s: give sha1, sha256, sha384 or sha512",
+		                options->oaep_hash);
+
+	if (has_file(options))
+		return check_file(options->output, options->force, complaint);
+	if (!options->json && isatty(STDOUT_FILENO))
+		return complain(
+			complaint, ERR_USAGE,
+			"the encrypted key is binary; give --output FILE, or redirect stdout");
+	return ERR_OK;
+}
+
+/* ---- Writing */
+
+/* A file that has appeared since the first check stays too. NFS has only the second call. */
+static bool give_name(const char *part, const char *path, bool may_replace)
+{
+	if (renameat2(AT_FDCWD, part, AT_FDCWD, path, may_replace ? 0 : RENAME_NOREPLACE) == 0)
+		return true;
+	return errno == EINVAL && link(part, path) == 0 && unlink(part) == 0;
+}
+
+static enum err write_file(const char *path, bool may_replace, const struct buf *content,
+                           struct complaint *complaint)
+{
+	struct path part = path_format("%s.XXXXXX", path);
+	int fd = mkostemp(part.text, O_CLOEXEC);
+	if (fd < 0)
+		return report_file_error(path, errno, complaint);
+
+	bool is_written = file_fill(fd, content->data, content->size, 0600, (uid_t)-1, (gid_t)-1) &&
+	                  give_name(part.text, path, may_replace) && output_sync(fd, path);
+	int number = errno;
+	close(fd);
+	if (is_written)
+		return ERR_OK;
+
+	unlink(part.text);
+	return report_file_error(path, number, complaint);
+}
+
+static enum err put_base64(const struct buf *content, struct complaint *complaint)
+{
+	char *text = malloc(EVP_ENCODE_LENGTH(content->size));
+	if (!text)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	EVP_EncodeBlock((unsigned char *)text, content->data, (int)content->size);
+	json_put_text(json_result(), "wrapped", text);
+	free(text);
+	return ERR_OK;
+}
+
+static enum err write_content(const struct options *options, const struct buf *content,
+                              struct complaint *complaint)
+{
+	if (has_file(options))
+		return write_file(options->output, options->force, content, complaint);
+	if (options->json)
+		return put_base64(content, complaint);
+
+	if (!file_write_all(STDOUT_FILENO, content->data, content->size) ||
+	    !output_sync(STDOUT_FILENO, "/dev/stdout"))
+		return report_file_error("stdout", errno, complaint);
+	return ERR_OK;
+}
+
+static void report_file(const struct exported_key *key, const struct rsa_aes_request *request)
+{
+	const char *path = has_file(key->options) ? key->options->output : NULL;
+	FILE *out = path ? stdout : stderr;
+
+	fprintf(out, "exported the %s key %s to %s\n", key_describe_type(key->found).text,
+	        key_describe_label(key->object).text, path ? path : "stdout");
+	fprintf(out, "  for:    %s\n", request->recipient->description);
+	fprintf(out, "  format: CKM_RSA_AES_KEY_WRAP with AES-256, and %s for OAEP and MGF1\n",
+	        request->hash->name);
+	if (request->is_on_host)
+		fprintf(out,
+		        "Because of --oaep-on-host, the key was exposed to this host's memory.\n");
+	export_report_key(key, out);
+
+	json_t *result = json_result();
+	json_put(result, "output", path ? json_from_text(path) : json_null());
+	json_put_text(result, "recipient", request->recipient->description);
+	json_put_text(result, "oaep_hash", request->hash->name);
+	json_put_bool(result, "in_host_memory", request->is_on_host);
+}
+
+enum err export_write_file(const struct options *options, struct catalog *catalog,
+                           struct key_search *search, struct found_keys *keys,
+                           struct complaint *complaint)
+{
+	struct key_recipient recipient;
+	struct exported_key key;
+	enum err err = recipient_read_file(options->recipient, &recipient, complaint);
+	if (err == ERR_OK)
+		err = export_find_key(options, catalog, search, keys, &key, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	const struct rsa_aes_request request = {
+		.session = key.session,
+		.key = key.object->handle,
+		.is_private_key = key_object_class(key.object) == CKO_PRIVATE_KEY,
+		.recipient = &recipient,
+		.hash = find_hash(options->oaep_hash),
+		.is_on_host = options->oaep_on_host,
+	};
+	struct buf content = { .data = NULL };
+	err = rsa_aes_wrap_key(&request, &content, complaint);
+	if (err == ERR_OK)
+		err = write_content(options, &content, complaint);
+	if (err == ERR_OK)
+		report_file(&key, &request);
+
+	buf_finish(&content);
+	return err;
+}

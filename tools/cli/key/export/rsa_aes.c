@@ -1,0 +1,168 @@
+#include "tools/cli/key/export/rsa_aes.h"
+#include "common/base/id.h"
+#include "tools/cli/key/transfer/other_token.h"
+#include <openssl/asn1.h>
+#include <openssl/evp.h>
+
+struct rsa_aes_wrap {
+	const struct rsa_aes_request *request;
+	CK_OBJECT_HANDLE aes_key;
+
+	/* The AES key's value if this process has created it, and otherwise NULL. */
+	struct secret *aes_value;
+
+	/* The two halves of the result. */
+	struct buf wrapped_aes, wrapped_key;
+};
+
+/* ---- The AES key */
+
+static enum err make_aes_in_slot(struct rsa_aes_wrap *wrap, struct complaint *complaint)
+{
+	const struct rsa_aes_request *request = wrap->request;
+	CK_RV rv = wrapping_generate_aes(request->session, &wrap->aes_key);
+	if (rv != CKR_OK)
+		return key_explain(rv, complaint,
+		                   "the slot cannot generate an AES key for the export");
+
+	rv = recipient_wrap_key(request->recipient, request->session, request->hash, wrap->aes_key,
+	                        &wrap->wrapped_aes);
+	if (rv == CKR_OK || other_token_is_failure(rv))
+		return key_explain(rv, complaint, "the slot cannot wrap with RSA-OAEP");
+
+	return complain(
+		complaint, ERR_REFUSED,
+		"the cluster's tokens refuse RSA-OAEP with %s for a key of %zu bits (PKCS#11 code "
+	        "0x%lx), and SoftHSM has only sha1; choose another --oaep-hash that the recipient "
+	        "takes, or add --oaep-on-host, which exposes the key to this host's memory",
+		request->hash->name, 8 * request->recipient->modulus_size, rv);
+}
+
+static bool encrypt_aes_value(struct rsa_aes_wrap *wrap)
+{
+	const struct key_recipient *recipient = wrap->request->recipient;
+	struct bytes value = { wrap->aes_value->data, wrap->aes_value->size };
+	struct attribute_list key = { 0 };
+
+	buf_init(&wrap->wrapped_aes, recipient->modulus_size);
+	uint8_t *out = buf_extend(&wrap->wrapped_aes, recipient->modulus_size);
+	bool is_done = out && attribute_list_set_ulong(&key, CKA_KEY_TYPE, CKK_RSA) == ERR_OK &&
+	               attribute_list_set(&key, CKA_MODULUS, recipient->modulus,
+	                                  recipient->modulus_size) == ERR_OK &&
+	               attribute_list_set(&key, CKA_PUBLIC_EXPONENT, recipient->exponent,
+	                                  recipient->exponent_size) == ERR_OK &&
+	               wrapping_encrypt_on_host(&key, wrap->request->hash, value, out,
+	                                        &wrap->wrapped_aes.size);
+
+	attribute_list_finish(&key);
+	return is_done;
+}
+
+static enum err make_aes_on_host(struct rsa_aes_wrap *wrap, struct complaint *complaint)
+{
+	wrap->aes_value = secret_create(NULL, WRAPPING_KEY_SIZE);
+	if (!wrap->aes_value)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	random_bytes(wrap->aes_value->data, WRAPPING_KEY_SIZE);
+	if (!encrypt_aes_value(wrap))
+		return complain(complaint, ERR_REFUSED,
+		                "this host's OpenSSL refuses RSA-OAEP with %s for this key; choose "
+		                "another --oaep-hash",
+		                wrap->request->hash->name);
+
+	CK_RV rv = wrapping_import_aes(wrap->request->session, wrap->aes_value->data,
+	                               &wrap->aes_key);
+	return key_explain(rv, complaint, "the slot takes no AES key from this host");
+}
+
+/* ---- The exported key */
+
+/* Computes RFC 5649 in either direction. Returns the size of the result, or 0 on failure. */
+static size_t run_cipher(const struct secret *key, bool wraps, struct bytes input, uint8_t *out)
+{
+	EVP_CIPHER *cipher = EVP_CIPHER_fetch(digest_context(), "AES-256-WRAP-PAD", NULL);
+	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
+	int size = 0;
+	if (!cipher || !context ||
+	    EVP_CipherInit_ex2(context, cipher, key->data, NULL, wraps, NULL) != 1 ||
+	    EVP_CipherUpdate(context, out, &size, input.data, (int)input.size) != 1)
+		size = 0;
+
+	EVP_CIPHER_CTX_free(context);
+	EVP_CIPHER_free(cipher);
+	return (size_t)size;
+}
+
+/* Wraps the PKCS #8 structure again, without any bytes that follow it. */
+static CK_RV remove_padding(const struct secret *aes_value, struct buf *wrapped)
+{
+	struct secret *encoded = secret_create(NULL, wrapped->size);
+	if (!encoded)
+		return CKR_HOST_MEMORY;
+
+	size_t padded_size = run_cipher(
+		aes_value, false, (struct bytes){ wrapped->data, wrapped->size }, encoded->data);
+	const unsigned char *content = encoded->data;
+	long size = 0;
+	int tag = 0, class = 0;
+
+	wrapped->size = 0;
+	if (ASN1_get_object(&content, &size, &tag, &class, (long)padded_size) ==
+	    V_ASN1_CONSTRUCTED) {
+		struct bytes exact = { encoded->data, (size_t)(content + size - encoded->data) };
+		wrapped->size = run_cipher(aes_value, true, exact, wrapped->data);
+	}
+
+	secret_destroy(encoded);
+	return wrapped->size ? CKR_OK : CKR_WRAPPED_KEY_INVALID;
+}
+
+static enum err wrap_under_aes(struct rsa_aes_wrap *wrap, struct complaint *complaint)
+{
+	const struct rsa_aes_request *request = wrap->request;
+	CK_MECHANISM mechanism = { 0, NULL, 0 };
+	CK_RV rv = wrapping_find_mechanism(request->session, wrap->aes_key, WRAP_RFC5649,
+	                                   &mechanism.mechanism, &wrap->wrapped_key);
+	if (rv != CKR_OK)
+		return key_explain(rv, complaint, "the slot cannot wrap by RFC 5649");
+
+	rv = wrapping_wrap_key(request->session, mechanism, wrap->aes_key, request->key,
+	                       &wrap->wrapped_key);
+	if (rv == CKR_KEY_NOT_WRAPPABLE)
+		return complain(
+			complaint, ERR_REFUSED,
+			"the cluster's tokens cannot wrap a key of this type; `cratond extract` "
+		        "puts a slot's keys into a token of the domain (migrating.md)");
+
+	if (rv == CKR_OK && wrap->aes_value && request->is_private_key)
+		rv = remove_padding(wrap->aes_value, &wrap->wrapped_key);
+	return key_explain(rv, complaint, "the key cannot be wrapped");
+}
+
+/* The key is wrapped last, so that the audit trail has no export that another step prevented. */
+enum err rsa_aes_wrap_key(const struct rsa_aes_request *request, struct buf *out,
+                          struct complaint *complaint)
+{
+	struct rsa_aes_wrap wrap = { .request = request };
+	enum err err;
+	if (request->is_on_host)
+		err = make_aes_on_host(&wrap, complaint);
+	else
+		err = make_aes_in_slot(&wrap, complaint);
+	if (err == ERR_OK)
+		err = wrap_under_aes(&wrap, complaint);
+
+	if (err == ERR_OK) {
+		buf_init(out, wrap.wrapped_aes.size + wrap.wrapped_key.size);
+		buf_add(out, wrap.wrapped_aes.data, wrap.wrapped_aes.size);
+		buf_add(out, wrap.wrapped_key.data, wrap.wrapped_key.size);
+		if (out->failed)
+			err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+	}
+
+	secret_destroy(wrap.aes_value);
+	buf_finish(&wrap.wrapped_aes);
+	buf_finish(&wrap.wrapped_key);
+	return err;
+}
