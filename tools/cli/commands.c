@@ -24,6 +24,10 @@ const struct option_text command_option_texts[] = {
 	{ "key wrap", "force", NULL,
 	  "wrap without a majority, perhaps under a version that was replaced or destroyed" },
 	{ "key import", "all", NULL, "all keys, certificates and data of the other token" },
+	{ "key export", "force", NULL,
+	  "replace the output file, or store the key beside another of the same name" },
+	{ "key export", "output", "FILE", "the file for the encrypted key; default: stdout" },
+	{ "key export", "version", "N", "this version of a master key" },
 	{ "key import", "certificate", "FILE", "the key's certificate, its authorities, or both" },
 	{ "key import", "force", NULL,
 	  "replace the key's certificate by an older one, or by one that is not valid now; with "
@@ -164,7 +168,7 @@ const struct option_text command_option_texts[] = {
 	    "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the " \
 	    "terminal.") \
 	ROW(key_create_run, PLAIN, "key create", "LABEL", \
-	    KEY_OPTIONS " escrow folder mechanisms require type", \
+	    KEY_OPTIONS " escrow extractable folder mechanisms require type", \
 	    "create a master key, or a key of another type", \
 	    "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, " \
 	    "rsa-3072, rsa-4096;\n" \
@@ -172,7 +176,8 @@ const struct option_text command_option_texts[] = {
 	    "ml-dsa-87; ml-kem-512, ml-kem-768, ml-kem-1024;\n" \
 	    "slh-dsa-sha2-SIZE and slh-dsa-shake-SIZE, where SIZE is 128s, 128f, 192s, 192f, " \
 	    "256s or 256f.\n" \
-	    "The key is not extractable. A label that is in use is refused.") \
+	    "Without --extractable, the key can never be exported. A label that is in use is " \
+	    "refused.") \
 	ROW(key_rotate_run, PLAIN, "key rotate", "LABEL", \
 	    KEY_OPTIONS " escrow folder mechanisms require", \
 	    "give a master key a new version; the old ones go on decrypting", \
@@ -208,6 +213,12 @@ const struct option_text command_option_texts[] = {
 	    "With --all and --from-module, each object of the token is copied as it is; exits " \
 	    "with 1 unless the slot then has them all.\n" \
 	    "If the command is interrupted, run it again.") \
+	ROW(key_export_run, PLAIN, "key export", "KEY", \
+	    KEY_OPTIONS " for force oaep-hash oaep-on-host output to-config to-module " \
+	                "to-pin-file to-token version", \
+	    "encrypt an extractable key for an RSA key, or copy it into another token", \
+	    KEY_NAMES " The key stays in the slot.\nWith --for, the result has the form of " \
+	              "CKM_RSA_AES_KEY_WRAP, which cloud key services import.") \
 	ROW(key_offered_run, PLAIN, "key offered", NULL, "conf slot", \
 	    "list the keys that the members offer from their tokens", \
 	    "Root offers a key with `cratond offer`, on each node that holds it. For " \

@@ -13,6 +13,6 @@ cli_key_lib = static_library('cli-key',
   'transfer/transport.c', 'transfer/wrapping.c',
   'module/slot_search.c',
   'module/session.c', 'wrapped/locked_file.c', 'wrapped/rewrap.c', 'wrapped/wrap.c',
-  'wrapped/wrap_cipher.c', 'module/wait_notice.c', 'recipient.c', 'export/rsa_aes.c',
+  'wrapped/wrap_cipher.c', 'module/wait_notice.c', 'recipient.c', 'export/rsa_aes.c', 'export/command.c', 'export/file.c', 'export/token.c',
   dependencies: cli_key_deps, c_args: escaped_output)
 cli_key_dep = declare_dependency(link_with: cli_key_lib, dependencies: cli_key_deps)

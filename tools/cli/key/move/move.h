@@ -175,3 +175,6 @@ bool move_object_has_arrived(const struct move_object *object);
 
 /* Returns the object's X.509 certificate, which the caller frees, or NULL if it has none. */
 X509 *move_object_parse_certificate(const struct move_object *object);
+
+/* Returns true if a node uses the object's label for a domain key or a record in its token. */
+bool move_object_has_reserved_label(const struct move_object *object);

@@ -66,7 +66,7 @@ static enum err select_object(struct move *move, struct move_object *object)
 }
 
 /* A domain key would open the keys of every slot (docs/tokens.md, "Clearing a token"). */
-static bool is_object_of_node(const struct move *move, const struct move_object *object)
+bool move_object_has_reserved_label(const struct move_object *object)
 {
 	static const char *const prefixes[] = { "craton domain ", "craton-user-",
 		                                "craton-adopted-" };
@@ -79,7 +79,12 @@ static bool is_object_of_node(const struct move *move, const struct move_object 
 		is_reserved |= text_has_prefix(label.data, label.size, prefixes[i]);
 	for (size_t i = 0; i < COUNT(labels); i++)
 		is_reserved |= bytes_equal(label, (struct bytes){ labels[i], strlen(labels[i]) });
-	return is_reserved && !move->source->craton;
+	return is_reserved;
+}
+
+static bool is_object_of_node(const struct move *move, const struct move_object *object)
+{
+	return !move->source->craton && move_object_has_reserved_label(object);
 }
 
 /* ---- All objects */
