@@ -151,6 +151,8 @@ static CK_RV guard_key(struct object_draft *draft)
 	const struct placement *placement = draft->placement;
 	CK_BBOOL no = CK_FALSE;
 	CK_ATTRIBUTE unextractable = { CKA_EXTRACTABLE, &no, sizeof no };
+
+	draft->is_guarded_late = !placement->module->traits.unwraps_sensitive;
 	if (inspection_is_guarded(placement, draft->object, draft->handle))
 		return CKR_OK;
 
@@ -164,22 +166,55 @@ static CK_RV guard_key(struct object_draft *draft)
 	return CKR_OK;
 }
 
+/* NSS lets every EC key derive when it unwraps the key, whatever the template says. */
+static void correct_derivation(const struct object_draft *draft)
+{
+	CK_FUNCTION_LIST *p11 = draft->placement->module->p11;
+	CK_BBOOL derives = CK_FALSE;
+	CK_ATTRIBUTE flag = { CKA_DERIVE, &derives, sizeof derives };
+
+	p11->C_GetAttributeValue(draft->placement->session, draft->handle, &flag, 1);
+	if (derives && !object_flag(draft->object, CKA_DERIVE, false)) {
+		derives = CK_FALSE;
+		p11->C_SetAttributeValue(draft->placement->session, draft->handle, &flag, 1);
+	}
+}
+
+/* SoftHSM accepts the dates of a private object, but then fails every call that reads them. */
+static CK_RV check_dates(const struct object_draft *draft, const struct physical *template_)
+{
+	const struct placement *placement = draft->placement;
+	CK_RV rv = CKR_OK;
+
+	for (CK_ULONG i = 0; rv == CKR_OK && i < template_->count; i++) {
+		CK_DATE date;
+		CK_ATTRIBUTE attribute = { template_->list[i].type, &date, sizeof date };
+		if (attribute_shape(attribute.type) == SHAPE_DATE)
+			rv = placement->module->p11->C_GetAttributeValue(
+				placement->session, draft->handle, &attribute, 1);
+	}
+	return rv;
+}
+
 /* Replaces the draft's session object by one with this template. */
 static CK_RV try_template(struct object_draft *draft, struct physical template_)
 {
 	discard_object(draft);
 	CK_RV rv = create_object(draft, template_, &draft->handle);
-	if (!is_sealed_key(draft))
-		return rv;
-
-	draft->is_guarded_late = !draft->placement->module->traits.unwraps_sensitive;
 
 	/* The unwrap template of a trusted domain key demands an extractable key. */
-	if (answer_is_refusal(rv) && draft->object->sealed->kind == SEAL_CLOSED) {
+	if (answer_is_refusal(rv) && is_sealed_key(draft) &&
+	    draft->object->sealed->kind == SEAL_CLOSED) {
 		physical_set_flag(&template_, CKA_EXTRACTABLE, true);
 		rv = create_object(draft, template_, &draft->handle);
 	}
-	return rv == CKR_OK ? guard_key(draft) : rv;
+	if (rv == CKR_OK)
+		rv = check_dates(draft, &template_);
+	if (rv != CKR_OK || !is_sealed_key(draft))
+		return rv;
+
+	correct_derivation(draft);
+	return guard_key(draft);
 }
 
 /* Finds the optional attributes that the token accepts, one at a time. */
@@ -261,7 +296,7 @@ static CK_RV store_with_locks(struct object_draft *draft, unsigned mask, CK_OBJE
 	return create_object(draft, template_, out);
 }
 
-CK_RV draft_store(struct object_draft *draft, CK_OBJECT_HANDLE *out)
+static CK_RV store_with_most_locks(struct object_draft *draft, CK_OBJECT_HANDLE *out)
 {
 	unsigned wanted = 0;
 	for (size_t i = 0; i < COUNT(locks); i++)
@@ -274,6 +309,40 @@ CK_RV draft_store(struct object_draft *draft, CK_OBJECT_HANDLE *out)
 		if (!answer_is_refusal(rv) || !mask)
 			return rv;
 	}
+}
+
+/* Returns the template without its optional attribute at `index`, or without all of them if `index`
+ * is its length. Flags stay, because a missing flag could permit a use. */
+static struct physical shorten_template(const struct object_draft *draft,
+                                        const struct physical *whole, CK_ULONG index)
+{
+	struct physical shorter = *whole;
+	shorter.count = 0;
+
+	for (CK_ULONG i = 0; i < whole->count; i++) {
+		CK_ATTRIBUTE_TYPE type = whole->list[i].type;
+		bool is_optional = find_need(draft, type) == NEED_OPTIONAL &&
+		                   attribute_shape(type) != SHAPE_BOOL &&
+		                   object_get(draft->object, type);
+		if (!is_optional || (index != i && index != whole->count))
+			shorter.list[shorter.count++] = whole->list[i];
+	}
+	return shorter;
+}
+
+/* NSS accepts attributes for a session object that its database cannot hold. */
+CK_RV draft_store(struct object_draft *draft, CK_OBJECT_HANDLE *out)
+{
+	const struct physical whole = draft->accepted;
+	CK_RV rv = store_with_most_locks(draft, out);
+
+	for (CK_ULONG i = 0; answer_is_refusal(rv) && i <= whole.count; i++) {
+		draft->accepted = shorten_template(draft, &whole, i);
+		if (draft->accepted.count < whole.count &&
+		    try_template(draft, draft->accepted) == CKR_OK)
+			rv = store_with_most_locks(draft, out);
+	}
+	return rv;
 }
 
 void draft_finish(struct object_draft *draft)

@@ -81,7 +81,7 @@ static CK_RV check_object(struct placement_job *job)
 		return refuse_object(
 			job,
 			"it is a node-generated key, which would pass through this host's memory; "
-		        "to allow that, set node_generated under [token] as on the nodes");
+			"to allow that, set node_generated under [token] as on the nodes");
 	return CKR_OK;
 }
 

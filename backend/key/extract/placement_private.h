@@ -116,7 +116,7 @@ bool draft_omits(CK_ATTRIBUTE_TYPE type);
 CK_RV draft_make(const struct placement *placement, const Craton__Object *object,
                  struct object_draft *out);
 
-/* Stores the draft as a token object, with as many of its locks as the token accepts. */
+/* Stores the draft as a token object, with as many of its attributes as the token accepts. */
 CK_RV draft_store(struct object_draft *draft, CK_OBJECT_HANDLE *out);
 
 void draft_finish(struct object_draft *draft);
