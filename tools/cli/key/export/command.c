@@ -29,7 +29,7 @@ static enum err check_key(const struct exported_key *key, struct complaint *comp
 		return complain(
 			complaint, ERR_REFUSED,
 			"this client has only the rights `%s` in slot %lu, and an export needs "
-		        "`all`; use another client, as `craton client list` shows them",
+			"`all`; use another client, as `craton client list` shows them",
 			rights_name(rights), key->session->slot);
 
 	if (is_extractable)

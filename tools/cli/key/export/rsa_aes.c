@@ -33,8 +33,8 @@ static enum err make_aes_in_slot(struct rsa_aes_wrap *wrap, struct complaint *co
 	return complain(
 		complaint, ERR_REFUSED,
 		"the cluster's tokens refuse RSA-OAEP with %s for a key of %zu bits (PKCS#11 code "
-	        "0x%lx), and SoftHSM has only sha1; choose another --oaep-hash that the recipient "
-	        "takes, or add --oaep-on-host, which exposes the key to this host's memory",
+		"0x%lx), and SoftHSM has only sha1; choose another --oaep-hash that the recipient "
+		"takes, or add --oaep-on-host, which exposes the key to this host's memory",
 		request->hash->name, 8 * request->recipient->modulus_size, rv);
 }
 
@@ -46,7 +46,8 @@ static bool encrypt_aes_value(struct rsa_aes_wrap *wrap)
 
 	buf_init(&wrap->wrapped_aes, recipient->modulus_size);
 	uint8_t *out = buf_extend(&wrap->wrapped_aes, recipient->modulus_size);
-	bool is_done = out && attribute_list_set_ulong(&key, CKA_KEY_TYPE, CKK_RSA) == ERR_OK &&
+	bool is_done = out && attribute_list_set_ulong(&key, CKA_CLASS, CKO_PUBLIC_KEY) == ERR_OK &&
+	               attribute_list_set_ulong(&key, CKA_KEY_TYPE, CKK_RSA) == ERR_OK &&
 	               attribute_list_set(&key, CKA_MODULUS, recipient->modulus,
 	                                  recipient->modulus_size) == ERR_OK &&
 	               attribute_list_set(&key, CKA_PUBLIC_EXPONENT, recipient->exponent,
@@ -133,7 +134,7 @@ static enum err wrap_under_aes(struct rsa_aes_wrap *wrap, struct complaint *comp
 		return complain(
 			complaint, ERR_REFUSED,
 			"the cluster's tokens cannot wrap a key of this type; `cratond extract` "
-		        "puts a slot's keys into a token of the domain (migrating.md)");
+			"puts a slot's keys into a token of the domain (migrating.md)");
 
 	if (rv == CKR_OK && wrap->aes_value && request->is_private_key)
 		rv = remove_padding(wrap->aes_value, &wrap->wrapped_key);
