@@ -1,6 +1,5 @@
 #include "node/resident/offers.h"
-#include "backend/domain/ceremony.h"
-#include "backend/token/records.h"
+#include "backend/domain/own_objects.h"
 #include "common/base/array.h"
 #include "common/messages/bytes.h"
 #include <p11-kit/uri.h>
@@ -72,21 +71,7 @@ void offers_finish(struct key_offers *offers)
 
 static bool has_reserved_label(const struct attribute_list *attributes)
 {
-	struct bytes label = attribute_list_bytes(attributes, CKA_LABEL);
-	const char *const prefixes[] = {
-		domain_label_prefix(DOMAIN_TRUSTED),
-		domain_label_prefix(DOMAIN_USER),
-		domain_label_prefix(DOMAIN_ADOPTED),
-	};
-
-	for (size_t i = 0; i < COUNT(prefixes); i++) {
-		size_t size = strlen(prefixes[i]);
-		if (label.size >= size && memcmp(label.data, prefixes[i], size) == 0)
-			return true;
-	}
-
-	const struct bytes trial = { CEREMONY_TRIAL_LABEL, strlen(CEREMONY_TRIAL_LABEL) };
-	return token_record_has_label(label) || bytes_equal(label, trial);
+	return own_label_is_reserved(attribute_list_bytes(attributes, CKA_LABEL));
 }
 
 /* The sealed keys of all slots are in the token as session objects. */

@@ -13,6 +13,7 @@ fuzzers = {
   'enrolment_call': cratond_dep,
   'enrolment': [cratond_dep, certificates_support_dep, crypto],
   'envelope': wire_dep,
+  'extract_journal': backend_key_dep,
   'frame': wire_dep,
   'identity': wire_dep,
   'join_code': base_dep,
