@@ -7,7 +7,7 @@ store=(-keystore NONE -storetype PKCS11 -storepass:env PIN -providerClass sun.se
 configure() {
 	printf '%s\n' 'name = Token' "library = $MODULE" 'slotListIndex = 0' >java.cfg
 	is_extractable || return 0
-	printf 'attributes(generate, %s, *) = {\nCKA_SENSITIVE = true\nCKA_EXTRACTABLE = true\n}\n' CKO_PRIVATE_KEY CKO_SECRET_KEY >>java.cfg
+	printf 'attributes(*, %s, *) = {\nCKA_SENSITIVE = true\nCKA_EXTRACTABLE = true\n}\n' CKO_PRIVATE_KEY CKO_SECRET_KEY >>java.cfg
 }
 
 fill_token() {

@@ -4,7 +4,8 @@ PATH=$PATH:/usr/sbin
 skip_without ods-hsmutil ods-signerd kzonecheck
 
 configure() {
-	local extraction=
+	local port extraction=
+	reserve_port port
 	! is_extractable || extraction='<AllowExtraction/>'
 	cat >conf.xml <<-END
 		<Configuration>
@@ -13,7 +14,8 @@ configure() {
 		</RepositoryList>
 		<Common><PolicyFile>$PWD/unused</PolicyFile><ZoneListFile>$PWD/zones.xml</ZoneListFile></Common>
 		<Enforcer><Datastore><SQLite>$PWD/unused</SQLite></Datastore><WorkingDirectory>$PWD</WorkingDirectory></Enforcer>
-		<Signer><WorkingDirectory>$PWD/signer</WorkingDirectory></Signer>
+		<Signer><WorkingDirectory>$PWD/signer</WorkingDirectory>
+		<Listener><Interface><Address>127.0.0.1</Address><Port>$port</Port></Interface></Listener></Signer>
 		</Configuration>
 	END
 }
