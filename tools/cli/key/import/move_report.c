@@ -12,9 +12,11 @@
 /* The most objects of one outcome that the text lists, except in a dry run. */
 #define LISTED_MAX 20
 
-/* The most keys that get an offer of their own, and the longest URI of such an offer, in bytes. */
+/* With more keys of one class than this, one offer covers the class. */
 #define SINGLE_OFFERS_MAX 8
-#define SINGLE_OFFER_SIZE_MAX 800
+
+/* The longest label and id, in bytes, that fit together into the URI of an offer. */
+#define OFFERED_NAME_SIZE_MAX 280
 
 static const struct {
 	const char *word, *phrase;
@@ -163,50 +165,74 @@ static void add_advice(const struct move_report *report)
 
 /* ---- Commands for resident keys */
 
-static void add_offer(const struct move_report *report, const char *attributes)
+/* The URI omits the token, whose label may differ on each node. Its values are percent-encoded. */
+static void add_offer(const struct move_report *report, const struct attribute_list *key,
+                      CK_OBJECT_CLASS class)
 {
 	const struct key_session *slot = report->move->target;
+	struct bytes label = attribute_list_bytes(key, CKA_LABEL);
+	struct bytes id = attribute_list_bytes(key, CKA_ID);
 
-	/* A URI has no quote, because its values are percent-encoded. */
-	import_say(report->commands, "cratond offer 'pkcs11:%s' --slot %s --serial %s", attributes,
-	           shell_word_quote(slot->slot_label).text, shell_word_quote(slot->serial).text);
+	if (id.size > OFFERED_NAME_SIZE_MAX)
+		id.size = 0;
+	if (label.size + id.size > OFFERED_NAME_SIZE_MAX)
+		label.size = 0;
+
+	char *uri = key_name_format_uri("", label.data, label.size, id.data, id.size, class);
+	if (uri)
+		import_say(report->commands, "cratond offer 'pkcs11:%s' --slot %s --serial %s",
+		           uri + strlen("pkcs11:token=;"), shell_word_quote(slot->slot_label).text,
+		           shell_word_quote(slot->serial).text);
+	free(uri);
 }
 
-/* The URI omits the token, whose label may differ on each node. Returns false if it is too long. */
-static bool add_single_offer(const struct move_report *report, const struct move_object *key)
+/*
+ * `key attach --all` leaves out a moved key only if that is private and has a name. The tokens
+ * behind another slot may have keys that are not the source's.
+ */
+static bool may_offer_class(const struct move *move, CK_OBJECT_CLASS class)
 {
-	struct bytes label = attribute_list_bytes(&key->attributes, CKA_LABEL);
-	struct bytes id = attribute_list_bytes(&key->attributes, CKA_ID);
-	char *uri = key_name_format_uri("", label.data, label.size, id.data, id.size,
-	                                move_object_get_class(key));
+	size_t count = 0;
 
-	bool fits = uri && strlen(uri) <= SINGLE_OFFER_SIZE_MAX;
-	if (fits)
-		add_offer(report, uri + strlen("pkcs11:token=;"));
-	free(uri);
-	return fits;
+	for (size_t i = 0; i < move->objects.count; i++) {
+		const struct move_object *key = &move->objects.list[i];
+		if (move_object_get_class(key) != class || key->outcome == MOVE_UNSELECTED)
+			continue;
+
+		bool has_name = attribute_list_bytes(&key->attributes, CKA_LABEL).size ||
+		                attribute_list_bytes(&key->attributes, CKA_ID).size;
+		if (key->outcome == MOVE_STAYS)
+			count++;
+		else if (key->outcome == MOVE_CONFLICT || !has_name ||
+		         (key->remarks & REMARK_NOT_PRIVATE))
+			return false;
+	}
+	return count > SINGLE_OFFERS_MAX && !move->source->craton;
+}
+
+static void add_offers(const struct move_report *report, CK_OBJECT_CLASS class)
+{
+	const struct move *move = report->move;
+	if (may_offer_class(move, class)) {
+		add_offer(report, &(struct attribute_list){ 0 }, class);
+		return;
+	}
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		const struct move_object *key = &move->objects.list[i];
+		if (key->outcome == MOVE_STAYS && move_object_get_class(key) == class &&
+		    (key->is_resident || !move->source->craton))
+			add_offer(report, &key->attributes, class);
+	}
 }
 
 static void add_commands(const struct move_report *report)
 {
-	const struct move *move = report->move;
-
-	for (size_t i = 0; i < move->objects.count; i++) {
-		const struct move_object *key = &move->objects.list[i];
-		if (key->outcome != MOVE_STAYS || (move->source->craton && !key->is_resident))
-			continue;
-
-		if (json_array_size(report->commands) == SINGLE_OFFERS_MAX ||
-		    !add_single_offer(report, key)) {
-			json_array_clear(report->commands);
-			add_offer(report, "");
-			break;
-		}
-	}
-
+	add_offers(report, CKO_PRIVATE_KEY);
+	add_offers(report, CKO_SECRET_KEY);
 	if (json_array_size(report->commands))
 		import_say(report->commands, "craton key attach --all --slot %lu",
-		           move->target->slot);
+		           report->move->target->slot);
 }
 
 /* ---- Text */
@@ -331,7 +357,8 @@ void move_report_print(const struct move *move, bool has_stopped, bool wants_jso
 
 	move_report_add_remarks(move, ~0U, report.notes);
 	add_advice(&report);
-	add_commands(&report);
+	if (!report.counts[MOVE_PENDING] || move->key)
+		add_commands(&report);
 
 	if (wants_json)
 		print_json(&report, has_stopped);

@@ -69,8 +69,10 @@ static enum name_clash find_clash(const struct rival_indexes *rivals,
 	struct move_hashes hashes = move_hash_name(object, class);
 	bool has_label = attribute_list_bytes(&object->attributes, CKA_LABEL).size > 0;
 	bool has_id = move_object_get_id(object).size > 0;
+	bool has_twin = class == move_object_get_class(object) &&
+	                move_index_find(&rivals->names, BY_NAME, &hashes).count;
 
-	if ((has_label || has_id) && move_index_find(&rivals->names, BY_NAME, &hashes).count)
+	if (has_twin && (has_label || has_id))
 		return has_label ? CLASH_BOTH : CLASH_ID;
 	if (has_id && move_index_find(&rivals->ids, BY_ID, &hashes).count)
 		return CLASH_ID;
@@ -106,12 +108,14 @@ static enum name_clash find_obstacle(const struct conflict_search *search,
 		return CLASH_NONE;
 
 	enum name_clash clash = find_clash(&search->private, object, class);
-	if (clash == CLASH_LABEL && may_share_label(search, object))
-		return CLASH_NONE;
-	return clash;
+	if (clash > CLASH_LABEL || (clash == CLASH_LABEL && !may_share_label(search, object)))
+		return clash;
+
+	/* Java and `craton key` look for a name among the private and the secret keys together. */
+	CK_OBJECT_CLASS other = class == CKO_SECRET_KEY ? CKO_PRIVATE_KEY : CKO_SECRET_KEY;
+	return find_clash(&search->private, object, other);
 }
 
-/* Java and `craton key` look for a name among the private and the secret keys together. */
 static bool has_any_rival(const struct conflict_search *search, const struct move_object *object)
 {
 	if (!portable_is_wrapped(&object->attributes))

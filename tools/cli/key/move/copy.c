@@ -20,6 +20,9 @@ struct object_copy {
 	struct move_object *object;
 	struct packed_key packed;
 
+	/* True if the target has refused a trial with the uses that the key's type lacks. */
+	bool omits_foreign_uses;
+
 	/* The latest copy in the target, or 0, and the attributes that were read back from it. */
 	CK_OBJECT_HANDLE handle;
 	struct attribute_list arrived;
@@ -70,7 +73,7 @@ static enum err pack_key(struct object_copy *copy)
 		reason = move->transport_failure.text;
 	else if (attribute_list_bool(&key->attributes, CKA_WRAP_WITH_TRUSTED, false))
 		reason = "it has CKA_WRAP_WITH_TRUSTED, so only a key that its SO trusts can wrap "
-		         "it";
+			 "it";
 	return move_leave_object(move, key, MOVE_STAYS, reason);
 }
 
@@ -142,9 +145,13 @@ static enum err create_copy(struct object_copy *copy, enum copy_kind kind)
 	struct attribute_list template;
 
 	CK_RV rv = make_template(copy->object, kind, &template);
+	if (copy->omits_foreign_uses)
+		portable_remove_foreign_uses(&template);
 	if (rv == CKR_OK)
 		rv = create_object(copy, &template);
-	if (rv != CKR_OK && !target->craton && !other_token_is_failure(rv)) {
+
+	if (rv != CKR_OK && kind == COPY_TRIAL && !target->craton && !other_token_is_failure(rv)) {
+		copy->omits_foreign_uses = true;
 		portable_remove_foreign_uses(&template);
 		rv = create_object(copy, &template);
 	}
@@ -352,28 +359,34 @@ static enum err store_object(struct object_copy *copy)
 	return err;
 }
 
-/* A key has had its trial. The template stands for the attributes that the copy would have. */
-static enum err rehearse_object(struct object_copy *copy)
+/* SoftHSM keeps a broken object after it has refused a template, so a trial comes first. */
+static enum err try_object(struct object_copy *copy)
 {
-	enum err err = ERR_OK;
-	if (!portable_is_wrapped(&copy->object->attributes))
-		err = create_copy(copy, COPY_TRIAL);
-	destroy_copy(copy);
+	if (portable_is_wrapped(&copy->object->attributes))
+		return try_key(copy);
+	if (copy->move->target->craton && !copy->move->is_dry_run)
+		return ERR_OK;
 
-	if (err == ERR_OK && make_template(copy->object, COPY_TRIAL, &copy->arrived) != CKR_OK)
-		err = move_report_memory(copy->move);
+	enum err err = create_copy(copy, COPY_TRIAL);
+	destroy_copy(copy);
 	return err;
+}
+
+/* In a dry run, the template stands for the attributes that the copy would have. */
+static enum err predict_copy(struct object_copy *copy)
+{
+	if (make_template(copy->object, COPY_STORED, &copy->arrived) != CKR_OK)
+		return move_report_memory(copy->move);
+	return ERR_OK;
 }
 
 enum err move_copy_object(struct move *move, struct move_object *object)
 {
 	struct object_copy copy = { .move = move, .object = object };
-	enum err err = ERR_OK;
 
-	if (portable_is_wrapped(&object->attributes))
-		err = try_key(&copy);
+	enum err err = try_object(&copy);
 	if (is_under_way(&copy, err))
-		err = move->is_dry_run ? rehearse_object(&copy) : store_object(&copy);
+		err = move->is_dry_run ? predict_copy(&copy) : store_object(&copy);
 
 	if (is_under_way(&copy, err)) {
 		object->outcome = MOVE_CREATED;

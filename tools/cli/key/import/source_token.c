@@ -1,2 +1,0 @@
-/* tools/cli/key/transfer replaces this file. */
-#include "common/base/err.h"
