@@ -8,6 +8,7 @@ host_tests = {
   'access': ['access', [], ['manual', 'integration']],
   'audit': ['audit', [], ['manual', 'integration']],
   'keys': ['keys', [], ['manual', 'integration']],
+  'migrating': ['migrating', [], ['moving', 'integration']],
   'resident keys in HSMs': ['resident', ['hsms'], ['resident', 'integration']],
   'resident keys in TPMs': ['resident', ['tpms'], ['resident', 'integration']],
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
