@@ -84,9 +84,15 @@ static enum err check_record(struct setup *setup)
 	struct path serial = path_format(
 		"%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber),
 		token->serialNumber);
-	return setup->has_domain && strcmp(serial.text, setup->options->spare_serial) == 0
-	               ? ERR_OK
-	               : refuse_name(setup);
+	if (strcmp(serial.text, setup->options->spare_serial) != 0)
+		return refuse_name(setup);
+	if (setup->has_domain)
+		return ERR_OK;
+
+	return complain(&setup->complaint, ERR_CONFIG,
+	                "spare token %s exists already, but has no domain keys, as after `cratond "
+	                "extract`; run `craton spare remove %s`, and enrol another token",
+	                setup->name, setup->name);
 }
 
 static enum err prepare_token(struct setup *setup)

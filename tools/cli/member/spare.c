@@ -137,7 +137,8 @@ ADMIN_COMMAND(spare_remove_run)(struct admin *admin, const struct options *optio
 	enum err err = set_named(admin, options, true, complaint);
 	if (err == ERR_OK)
 		printf("Spare token %s is no longer registered. The keys in that token stay valid: "
-		       "with it and its PINs every backup can be opened.\n",
+		       "with it and its PINs every backup can be opened, unless `cratond extract` "
+		       "has removed them.\n",
 		       options->operand);
 	return err;
 }
