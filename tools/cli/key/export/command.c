@@ -65,6 +65,7 @@ enum err export_find_key(const struct options *options, struct catalog *catalog,
                          struct key_search *search, struct found_keys *keys,
                          struct exported_key *out, struct complaint *complaint)
 {
+	search->takes_versions = true;
 	enum err err = key_lookup(catalog, search, keys, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -73,7 +74,9 @@ enum err export_find_key(const struct options *options, struct catalog *catalog,
 		                      &keys->list->parts->object };
 	if (keys->count > 1)
 		return complain(complaint, ERR_CONFIG,
-		                "the command exports one version at a time; give --version N");
+		                "%s has %zu versions, which `craton key show` lists; export one at "
+		                "a time, with --version N",
+		                key_describe_label(out->object).text, keys->count);
 
 	CK_OBJECT_CLASS class = key_object_class(out->object);
 	if (class != CKO_PRIVATE_KEY && class != CKO_SECRET_KEY)

@@ -148,6 +148,9 @@ static void report_file(const struct exported_key *key, const struct rsa_aes_req
 	if (request->is_on_host)
 		fprintf(out,
 		        "Because of --oaep-on-host, the key was exposed to this host's memory.\n");
+	else if (request->is_private_key)
+		fprintf(out, "SoftHSM appends up to 7 zeros to a private key. If the recipient "
+		             "refuses them, add --oaep-on-host.\n");
 	export_report_key(key, out);
 
 	json_t *result = json_result();
