@@ -65,8 +65,10 @@ static const char *find_mismatch(const struct client_archive *archive,
 	if (!authority_list_has_any(present->authorities, archive->authorities) &&
 	    !has_common_member(&present->config, &archive->config))
 		return "a client of another cluster";
+
+	/* The start alone does not show the order, because short lifetimes are backdated less. */
 	if (installed.not_before_s > archive->description.not_before_s &&
-	    pki_is_valid_now(sk_X509_value(present->chain, 0)))
+	    installed.not_after_s >= archive->description.not_after_s)
 		return "a newer certificate than the archive";
 	return NULL;
 }
