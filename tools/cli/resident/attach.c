@@ -174,10 +174,14 @@ static enum err note_slot_object(void *context, struct key_object *object,
 
 	for (size_t i = 0; i < count; i++) {
 		struct attach_item *item = &job->items[named[i]->key - job->keys.list];
-		if (!identity.size)
-			item->is_imported |= may_be_same_key(object, named[i]->facts);
-		else if (!bytes_equal(identity, bytes_of_field(named[i]->facts->identity)))
-			item->has_attached_namesake = true;
+		if (identity.size) {
+			if (!bytes_equal(identity, bytes_of_field(named[i]->facts->identity)))
+				item->has_attached_namesake = true;
+		} else if (may_be_same_key(object, named[i]->facts)) {
+			item->is_imported = true;
+			item->is_import_private |= attribute_list_bool(&object->attributes,
+			                                               CKA_PRIVATE, false);
+		}
 	}
 	return ERR_OK;
 }
@@ -212,12 +216,10 @@ static enum err plan_items(struct attachment *job, bool wants_all, struct compla
 	if (!job->items)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 
-	/* Only private objects count, because a client needs no PIN to create a public one. */
 	const CK_ATTRIBUTE resident[] = { CATALOG_RESIDENT_KEYS };
-	const CK_ATTRIBUTE private[] = { KEY_ATTRIBUTE_BOOL(CKA_PRIVATE, true) };
 	struct catalog_query query = { job->slot, KEY_TEMPLATE(resident), false, 0 };
 	if (wants_all)
-		query = (struct catalog_query){ job->slot, KEY_TEMPLATE(private), false, 0 };
+		query.match_count = 0;
 
 	enum err err = catalog_walk(&job->catalog, &query, note_slot_object, job, complaint);
 

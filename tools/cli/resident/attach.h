@@ -35,6 +35,9 @@ struct attach_item {
 	/* True if a sealed key of the slot seems to be this key, which was then imported. */
 	bool is_imported;
 
+	/* True if that sealed key has CKA_PRIVATE, so that storing it took the PIN. */
+	bool is_import_private;
+
 	/* The attached key's object id and identity. */
 	struct id object;
 	struct hex_text identity;

@@ -132,6 +132,12 @@ static size_t report_item(const struct merged_keys *present, const struct attach
 	if (is_attached(item)) {
 		print_attached(item, &holders);
 		warn_of_non_holders(present, item, &holders);
+	} else if (item->state == ATTACH_IMPORTED && !item->is_import_private) {
+		fprintf(stderr,
+		        "craton: warning: key %s is left out, because the slot has a key of that "
+		        "name; but any client may have stored that one, without the PIN. `craton "
+		        "key import --all --dry-run` compares the two\n",
+		        offered_format_name(item->instance->facts).text);
 	} else if (*explain_failure(item)) {
 		fprintf(stderr, "craton: key %s (%.24s) is not attached: %s\n",
 		        offered_format_name(item->instance->facts).text, item->identity.text,
