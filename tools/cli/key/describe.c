@@ -388,8 +388,6 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 	json_put_text(object, "type", key_describe_type(key).text);
 	json_put_unsigned(object, "version", key_object_version(owner));
 	json_put_text(object, "state", name_state(key->state));
-	json_put_bool(object, "extractable",
-	              attribute_list_bool(&owner->attributes, CKA_EXTRACTABLE, false));
 	if (key_object_is_kmip(owner))
 		json_put_text(object, "kmip_state",
 		              kmip_state_name(key_object_find_kmip_state(owner)));
@@ -405,6 +403,8 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 	}
 	if (key_object_is_resident(owner))
 		put_resident_facts(object, owner);
+	json_put_bool(object, "extractable",
+	              attribute_list_bool(&owner->attributes, CKA_EXTRACTABLE, false));
 	return object;
 }
 

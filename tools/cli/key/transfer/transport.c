@@ -251,12 +251,12 @@ static enum err create_keys(struct transport *transport, struct transport_pair *
 static enum err move_transport_key(struct transport *transport, const struct transport_pair *pair,
                                    struct complaint *complaint)
 {
-	const struct oaep_hash *hashes[] = { &oaep_hashes[OAEP_SHA256], &oaep_hashes[OAEP_SHA1] };
+	static const size_t hashes[] = { OAEP_SHA256, OAEP_SHA1 };
 	CK_RV source_rv = CKR_OK, target_rv = CKR_OK;
 
 	for (size_t i = 0; i < COUNT(hashes); i++) {
 		struct packed_key key = { .length = WRAPPING_KEY_SIZE };
-		CK_MECHANISM oaep = wrapping_make_oaep(hashes[i]);
+		CK_MECHANISM oaep = wrapping_make_oaep(&oaep_hashes[hashes[i]]);
 		source_rv = wrapping_wrap_key(transport->source, oaep, pair->public_in_source,
 		                              transport->source_key, &key.wrapped);
 		if (source_rv == CKR_OK)
