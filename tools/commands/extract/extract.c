@@ -44,21 +44,30 @@ static enum err open_log(struct extraction *task)
 }
 
 /* Returns false if the file cannot be written. */
-static bool record_event(const struct extraction *task, const char *event, const char *details)
+static bool record_step(const struct extraction *task, const char *step, const char *reason)
 {
 	const char *slot = task->slot.label ? task->slot.label : task->options->slot;
-	char text[2048];
+	const char *backup = task->options->restore.backup;
+	const char *keys = task->is_domain_removed ? "removed" : "kept";
+	size_t placed = task->placed + task->found, missing = task->failed + task->resident;
 	if (task->options->is_dry_run)
 		return true;
 
-	struct path raw = path_format("%s slot=\"%s\" token=\"%s\" serial=\"%s\" client=uid:%u %s",
-	                              event, slot, task->token_label.text, task->token_serial.text,
-	                              getuid(), details);
-	escape_controls(text, sizeof text, raw.text);
 	report_to_syslog(true);
-	report_line(LOG_INFO_LINE, "audit", NULL, "%s", text);
+	report_line(LOG_INFO_LINE, "audit", NULL,
+	            "slot extraction step=%s slot=\"%s\" token=\"%s\" client=uid:%u placed=%zu "
+	            "missing=%zu domain_keys=%s reason=\"%s\"",
+	            step, slot, task->token_label.text, getuid(), placed, missing, keys, reason);
 	if (task->log_fd < 0)
 		return true;
+
+	struct path raw =
+		path_format("extraction %s client=uid:%u placed=%zu missing=%zu domain_keys=%s "
+	                    "token=\"%s\" serial=\"%s\" slot=\"%s\" backup=\"%s\" reason=\"%s\"",
+	                    step, getuid(), placed, missing, keys, task->token_label.text,
+	                    task->token_serial.text, slot, backup, reason);
+	char text[2048];
+	escape_controls(text, sizeof text, raw.text);
 
 	struct date_text now = date_format(clock_wall_ms(), "%Y-%m-%dT%H:%M:%SZ", "");
 	struct path line = path_format("%s %s\n", now.text, text);
@@ -197,9 +206,7 @@ static enum err confirm_extraction(struct extraction *task)
 	if (err != ERR_OK)
 		return err;
 
-	struct path details = path_format("backup=\"%s\" objects=%zu",
-	                                  task->options->restore.backup, task->slot.object_count);
-	if (!record_event(task, "extraction begun", details.text))
+	if (!record_step(task, "begun", ""))
 		return refuse_log(task);
 
 	task->is_confirmed = true;
@@ -324,12 +331,8 @@ static int report_ending(struct extraction *task, enum err err)
 	if (status == EX_OK && missing)
 		status = EXIT_INCOMPLETE;
 
-	struct path details = path_format(
-		"placed=%zu missing=%zu domain_keys=%s status=%d reason=\"%s\"",
-		task->placed + task->found, missing, task->is_domain_removed ? "removed" : "kept",
-		status, err == ERR_OK ? "" : task->complaint.text);
-	if (!record_event(task, task->is_confirmed ? "extraction ended" : "extraction refused",
-	                  details.text))
+	const char *reason = err == ERR_OK ? "" : task->complaint.text;
+	if (!record_step(task, task->is_confirmed ? "ended" : "refused", reason))
 		exit_report(refuse_log(task), &task->complaint);
 	extract_print_ending(task);
 
