@@ -270,6 +270,8 @@ static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 }
 
 /* The key's value, and zeros up to the size of the wrapping key's modulus. */
+#define KEY_WRAP_OVERHEAD 8
+
 static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
                       CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE *out,
                       CK_ULONG *size)
@@ -279,7 +281,8 @@ static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 	if (fake_slot_flag(key, CKA_EXTRACTABLE) != CK_TRUE ||
 	    (modulus && mechanism->mechanism != CKM_RSA_PKCS_OAEP))
 		return CKR_KEY_UNEXTRACTABLE;
-	*size = (modulus && modulus->size > FAKE_KEY_SIZE ? modulus->size : FAKE_KEY_SIZE) -
+	size_t least = modulus ? FAKE_KEY_SIZE : FAKE_KEY_SIZE + KEY_WRAP_OVERHEAD;
+	*size = (modulus && modulus->size > least ? modulus->size : least) -
 	        fake_slot->shortens_wrapped_keys;
 	memcpy(out, fake_slot_get(key, CKA_VALUE)->value, *size);
 	return CKR_OK;
@@ -289,7 +292,8 @@ static CK_RV unwrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
                         CK_OBJECT_HANDLE unwrapping_key, CK_BYTE *wrapped, CK_ULONG size,
                         CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
-	(void)mechanism;
+	if (mechanism->mechanism != CKM_RSA_PKCS_OAEP)
+		size -= KEY_WRAP_OVERHEAD;
 	CK_RV rv = fake_slot_flag(unwrapping_key, CKA_UNWRAP) == CK_TRUE
 	                   ? create_object(session, template, count, out)
 	                   : CKR_KEY_FUNCTION_NOT_PERMITTED;
@@ -401,6 +405,10 @@ static CK_RV get_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 {
 	memset(info, ' ', sizeof *info);
 	info->label[0] = info->serialNumber[0] = (unsigned char)('0' + slot);
+
+	/* A command opens another token after its login to the slot. */
+	if (fake_slot->has_source && fake_slot->logins[FAKE_SLOT])
+		info->serialNumber[0] = 'S';
 	info->flags = CKF_TOKEN_INITIALIZED;
 	return CKR_OK;
 }
@@ -478,8 +486,9 @@ CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_
 		                                     .synchronize = synchronize_view,
 		                                     .get_backup_state = get_backup_state };
 	static CK_INTERFACE interface = { vendor_name, &functions, 0 };
-	if (fake_slot->lacks_interface || !name || strcmp((const char *)name, vendor_name) != 0 ||
-	    flags || (version && version->major != 1))
+	if (fake_slot->lacks_interface || fake_slot->has_source || !name ||
+	    strcmp((const char *)name, vendor_name) != 0 || flags ||
+	    (version && version->major != 1))
 		return CKR_FUNCTION_FAILED;
 	*out = &interface;
 	return CKR_OK;

@@ -42,6 +42,10 @@ struct fake_slot {
 	const char *manufacturer;
 	enum fake_iv iv;
 	bool garbles_plaintext, shortens_wrapped_keys, has_two_sources;
+
+	/* The module also plays another maker's token, and so lacks Craton's interface. */
+	bool has_source;
+
 	/* 1: every creation, change and destruction fails; 0: none will */
 	unsigned changes_until_failure;
 	bool lacks_interface;      /* like the library of 0.3.0, it has no vendor interface */
