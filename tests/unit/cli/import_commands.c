@@ -61,6 +61,7 @@ static const char *compose_move(const char *options)
 	snprintf(words, sizeof words, "key import moved --from-module %s --from-pin-file pin%s",
 	         getenv("CRATON_MODULE"), options);
 	runner_write("pin", "1234");
+	fake_slot->has_source = true;
 	return words;
 }
 
@@ -73,6 +74,8 @@ static void moved_key_is_never_readable_on_its_way(void)
 		SOURCE_PUBLIC,
 		SOURCE_TRANSPORT,
 		SLOT_TRANSPORT,
+		SOURCE_SAMPLE,
+		SLOT_SAMPLE,
 		TRIAL,
 		STORED
 	};
