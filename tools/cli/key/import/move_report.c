@@ -285,7 +285,12 @@ static void print_text(const struct move_report *report)
 	print_summary(report);
 	import_print_sentences(stdout, "note: ", report->notes);
 
-	if (json_array_size(report->commands))
+	if (json_array_size(report->commands) && report->move->source->craton)
+		printf("The other slot's resident keys, but no others that stay, can serve this "
+		       "slot too.\n"
+		       "Offer them as root on each node that holds them, and attach them as an "
+		       "administrator:\n");
+	else if (json_array_size(report->commands))
 		printf("A key that must stay can serve as a resident key (see resident.md). After "
 		       "the move,\n"
 		       "offer it as root on each node that has its token, and attach it as an "

@@ -17,8 +17,12 @@ enum copy_kind {
 
 struct object_copy {
 	struct move *move;
+	struct move_thread *thread;
 	struct move_object *object;
 	struct packed_key packed;
+
+	/* The move's transport, with the thread's session as its target. */
+	struct transport transport;
 
 	/* True if the target has refused a trial with the uses that the key's type lacks. */
 	bool omits_foreign_uses;
@@ -107,7 +111,7 @@ static CK_RV make_template(const struct move_object *object, enum copy_kind kind
 
 static CK_RV create_object(struct object_copy *copy, const struct attribute_list *attributes)
 {
-	const struct key_session *target = copy->move->target;
+	const struct key_session *target = copy->thread->session;
 	CK_ATTRIBUTE *template = NULL;
 	CK_ULONG count = 0;
 
@@ -116,7 +120,7 @@ static CK_RV create_object(struct object_copy *copy, const struct attribute_list
 		return rv;
 
 	if (portable_is_wrapped(attributes))
-		rv = transport_unpack_key(&copy->move->transport, &copy->packed, template, count,
+		rv = transport_unpack_key(&copy->transport, &copy->packed, template, count,
 		                          &copy->handle);
 	else
 		rv = target->p11->C_CreateObject(target->handle, template, count, &copy->handle);
@@ -138,10 +142,10 @@ static bool is_unsupported_key(CK_RV rv)
 	       rv == CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
-static enum err create_copy(struct object_copy *copy, enum copy_kind kind)
+/* It runs unlocked. After an error, copy->handle is set if only the reading has failed. */
+static CK_RV create_and_read(struct object_copy *copy, enum copy_kind kind)
 {
-	struct move *move = copy->move;
-	const struct key_session *target = move->target;
+	const struct key_session *target = copy->thread->session;
 	struct attribute_list template;
 
 	CK_RV rv = make_template(copy->object, kind, &template);
@@ -156,7 +160,34 @@ static enum err create_copy(struct object_copy *copy, enum copy_kind kind)
 		rv = create_object(copy, &template);
 	}
 	attribute_list_finish(&template);
+	if (rv != CKR_OK)
+		return rv;
 
+	if (kind == COPY_STORED)
+		move_thread_pass_turn(copy->thread);
+	const struct portable_source created = { target->p11, target->handle, copy->handle };
+	return portable_read(&created, &copy->arrived, NULL);
+}
+
+static enum err create_copy(struct object_copy *copy, enum copy_kind kind)
+{
+	struct move *move = copy->move;
+	const struct key_session *target = move->target;
+	CK_RV rv = CKR_OK;
+
+	copy->transport = move->transport;
+	copy->transport.target = copy->thread->session;
+
+	move_thread_unlock(copy->thread);
+	enum err err = kind == COPY_STORED ? move_thread_await_turn(copy->thread) : ERR_OK;
+	if (err == ERR_OK)
+		rv = create_and_read(copy, kind);
+	move_thread_lock(copy->thread);
+
+	if (err != ERR_OK)
+		return err;
+	if (copy->handle)
+		return move_check_code(move, copy->object, target, rv, "does not show the copy");
 	if (target->craton && portable_is_wrapped(&copy->object->attributes) &&
 	    is_unsupported_key(rv))
 		return move_leave_object(
@@ -164,17 +195,12 @@ static enum err create_copy(struct object_copy *copy, enum copy_kind kind)
 			"the cluster's tokens cannot store a key of this type, size "
 			"or curve (see `craton status`; Edwards keys on SoftHSM "
 			"need node_generated)");
-	if (rv != CKR_OK)
-		return move_check_code(move, copy->object, target, rv, "cannot store the object");
-
-	const struct portable_source created = { target->p11, target->handle, copy->handle };
-	rv = portable_read(&created, &copy->arrived, NULL);
-	return move_check_code(move, copy->object, target, rv, "does not show the copy");
+	return move_check_code(move, copy->object, target, rv, "cannot store the object");
 }
 
 static CK_RV destroy_copy(struct object_copy *copy)
 {
-	const struct key_session *target = copy->move->target;
+	const struct key_session *target = copy->thread->session;
 	CK_RV rv = CKR_OK;
 
 	if (copy->handle)
@@ -190,7 +216,8 @@ static CK_RV destroy_copy(struct object_copy *copy)
 static enum err identify_key(struct move *move, struct move_object *key)
 {
 	struct move_object scratch = *key;
-	struct object_copy copy = { .move = move, .object = &scratch };
+	struct move_thread thread = { .session = move->target };
+	struct object_copy copy = { .move = move, .thread = &thread, .object = &scratch };
 	scratch.outcome = MOVE_PENDING;
 	scratch.reason = NULL;
 
@@ -380,9 +407,9 @@ static enum err predict_copy(struct object_copy *copy)
 	return ERR_OK;
 }
 
-enum err move_copy_object(struct move *move, struct move_object *object)
+enum err move_copy_object(struct move *move, struct move_thread *thread, struct move_object *object)
 {
-	struct object_copy copy = { .move = move, .object = object };
+	struct object_copy copy = { .move = move, .thread = thread, .object = object };
 
 	enum err err = try_object(&copy);
 	if (is_under_way(&copy, err))

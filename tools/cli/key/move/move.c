@@ -116,35 +116,14 @@ static size_t count_pending(const struct move *move)
 	return count;
 }
 
-/* Programs often take the first match of a search, so each class keeps the source's order. */
-static enum err copy_objects(struct move *move, bool takes_keys, size_t total)
-{
-	size_t done = total - count_pending(move);
-	enum err err = ERR_OK;
-
-	for (size_t i = 0; err == ERR_OK && i < move->objects.count; i++) {
-		struct move_object *object = &move->objects.list[i];
-		if (object->outcome != MOVE_PENDING ||
-		    portable_is_wrapped(&object->attributes) != takes_keys)
-			continue;
-
-		move_show_progress(move, move->is_dry_run ? "trying" : "moving", done++, total);
-		err = move_copy_object(move, object);
-	}
-	return err;
-}
-
 enum err move_run(struct move *move, struct complaint *complaint)
 {
 	enum err err = move->is_planned ? ERR_OK : move_plan(move, complaint);
 	size_t total = count_pending(move);
 	move->complaint = complaint;
 
-	/* The keys come first, so that a target which refuses keys is left unchanged. */
-	if (err == ERR_OK)
-		err = copy_objects(move, true, total);
-	if (err == ERR_OK && (!move->key || move_object_has_arrived(move->key)))
-		err = copy_objects(move, false, total);
+	if (err == ERR_OK && total)
+		err = move_copy_pending(move, total);
 
 	/* Only a slot returns objects in the order of their creation, on which two moves agree. */
 	if (err == ERR_OK && total && !move->is_dry_run && move->target->craton)

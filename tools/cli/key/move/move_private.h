@@ -82,6 +82,33 @@ enum err move_remove_surplus(struct move *move);
 /* Applies move->sharing to the pending objects, and remarks on names that are shared. */
 enum err move_find_conflicts(struct move *move);
 
+/* ---- pipeline.c */
+
+/* A thread that copies objects. `pipeline` is NULL for a trial outside move_copy_pending. */
+struct move_thread {
+	struct move_pipeline *pipeline;
+
+	/* The thread's own session of the target. */
+	const struct key_session *session;
+
+	/* The position of its present object in the order of storing. */
+	size_t ticket;
+};
+
+/* Copies the pending objects, of which there are `count`. */
+enum err move_copy_pending(struct move *move, size_t count);
+
+/* Between these two calls other threads run, and this one uses only its object and its session. */
+void move_thread_unlock(struct move_thread *thread);
+void move_thread_lock(struct move_thread *thread);
+
+/* Waits, unlocked, until all earlier objects are stored. Returns an error if the move has stopped.
+ */
+enum err move_thread_await_turn(struct move_thread *thread);
+
+/* Lets the next object be stored. A repeated call does nothing. */
+void move_thread_pass_turn(struct move_thread *thread);
+
 /* ---- copy.c */
 
 /*
@@ -97,4 +124,5 @@ enum err move_prove_key(struct move *move, const struct move_object *key, CK_OBJ
 void move_remark_on_copy(struct move_object *object, const struct attribute_list *copy);
 
 /* Copies one pending object, and sets its outcome. */
-enum err move_copy_object(struct move *move, struct move_object *object);
+enum err move_copy_object(struct move *move, struct move_thread *thread,
+                          struct move_object *object);
