@@ -111,6 +111,57 @@ enum err token_import_select(struct token_import *token, const struct options *o
 	return err;
 }
 
+/* ---- The id and the public key that every single key gets, as it does from a file */
+
+/* A key that is in the slot already keeps the id that it has there. */
+static enum err supply_id(struct move *move, const struct import *import,
+                          struct complaint *complaint)
+{
+	uint8_t hash[KEY_DEFAULT_ID_SIZE];
+	struct bytes id = { hash, sizeof hash };
+	if (attribute_list_bytes(&move->key->attributes, CKA_ID).size || !import->public_key.count)
+		return ERR_OK;
+
+	key_parts_choose_id(&import->public_key, hash);
+	for (size_t i = 0; i < move->existing.count; i++) {
+		const struct move_object *stored = &move->existing.list[i];
+		if (stored->is_matched && portable_is_wrapped(&stored->attributes))
+			id = attribute_list_bytes(&stored->attributes, CKA_ID);
+	}
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		struct move_object *object = &move->objects.list[i];
+		if (!is_part_of_key(object) ||
+		    attribute_list_bytes(&object->attributes, CKA_ID).size)
+			continue;
+
+		object->outcome = MOVE_PENDING;
+		object->remarks &= REMARK_LOST_DATES;
+		if (attribute_list_set(&object->attributes, CKA_ID, id.data, id.size) != ERR_OK)
+			return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	}
+	return move_plan(move, complaint);
+}
+
+static enum err supply_public_key(const struct move *move, struct import *import,
+                                  struct complaint *complaint)
+{
+	struct import named = *import;
+	struct bytes label = attribute_list_bytes(&move->key->attributes, CKA_LABEL);
+	CK_OBJECT_HANDLE created = 0;
+
+	named.key = move->key->attributes;
+	if (label.size)
+		named.label = label;
+
+	CK_RV rv = import_create_public_key(&named, move->target, &created);
+	import_add_step(import, "public key", created != 0, NULL);
+	return key_explain(
+		rv, complaint,
+		"%s: the public key is not stored yet, and the same command will complete it",
+		import->source);
+}
+
 /* ---- Certificates */
 
 /* Returns the source's certificate that equals `wanted`, or NULL. */
@@ -206,8 +257,6 @@ static void describe_result(const struct token_import *token, struct import *imp
 	const struct move_object *key = token->move.key;
 	bool is_extractable = key->remarks & REMARK_EXTRACTABLE;
 
-	add_steps(token, move_object_name_class(key), import);
-	add_steps(token, "public key", import);
 	add_steps(token, "certificate", import);
 	add_steps(token, "authority", import);
 
@@ -223,9 +272,12 @@ enum err token_import_store(struct token_import *token, struct import *import,
 	struct move *move = &token->move;
 	struct bytes key_label = attribute_list_bytes(&move->key->attributes, CKA_LABEL);
 	import->label = find_alias(move);
-	import->id = attribute_list_bytes(&move->key->attributes, CKA_ID);
 
 	enum err err = move_plan(move, complaint);
+	if (err == ERR_OK)
+		err = supply_id(move, import, complaint);
+	import->id = attribute_list_bytes(&move->key->attributes, CKA_ID);
+
 	bool renews = err == ERR_OK && is_renewal(token, import);
 	for (size_t i = 0; renews && i < move->objects.count; i++)
 		if (is_own_certificate(&move->objects.list[i]))
@@ -235,6 +287,13 @@ enum err token_import_store(struct token_import *token, struct import *import,
 		err = move_run(move, complaint);
 	if (err == ERR_OK)
 		err = check_outcomes(move, import, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	add_steps(token, move_object_name_class(move->key), import);
+	add_steps(token, "public key", import);
+	if (import->step_count == 1 && import->public_key.count)
+		err = supply_public_key(move, import, complaint);
 	if (err != ERR_OK)
 		return err;
 

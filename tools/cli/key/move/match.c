@@ -169,7 +169,7 @@ static enum err try_candidates(const struct match_pass *pass, struct move_object
 	return err;
 }
 
-/* Release 0.4.0 gave an id to a single key that had none, so any id may be that of its copy. */
+/* `key import` gives an id to a single key that has none, so its copy may have any id. */
 static enum err match_object(const struct match_pass *pass, struct move_object *object)
 {
 	bool takes_any_id = pass->move->key && !move_object_get_id(object).size;

@@ -82,7 +82,7 @@ struct move_object {
 	/* True for a certificate that move_select_key has selected as an issuer. */
 	bool is_authority;
 
-	/* The remaining fields are private to this folder. */
+	/* The remaining fields are written only in this folder. */
 	struct move_hashes hashes;
 	size_t place;
 	bool is_read, is_extractable, is_identified, is_kmip, is_resident;
