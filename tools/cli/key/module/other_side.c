@@ -68,6 +68,17 @@ static enum err judge_search(const struct other_side *side, const struct slot_se
 	                side->prefix, *search->labels ? search->labels : "none", side->prefix);
 }
 
+static bool has_common_address(const struct client_config *first,
+                               const struct client_config *second)
+{
+	for (size_t i = 0; i < first->member_count; i++)
+		for (size_t j = 0; j < second->member_count; j++)
+			if (strcmp(first->members[i].address_text,
+			           second->members[j].address_text) == 0)
+				return true;
+	return false;
+}
+
 static enum err add_settings(const struct other_side *side, const char *file, const char *slot_name,
                              struct module_settings *settings, struct complaint *complaint)
 {
@@ -80,7 +91,10 @@ static enum err add_settings(const struct other_side *side, const char *file, co
 	if (err != ERR_OK)
 		return complain(complaint, err, "the other slot cannot be reached with %s: %s",
 		                file, complaint->text);
-	if (strcmp(settings->other->serial, settings->serial) == 0)
+
+	/* A cluster that was restored from a backup has the same serials, but other members. */
+	if (strcmp(settings->other->serial, settings->serial) == 0 &&
+	    has_common_address(&settings->client.config, &settings->other->client.config))
 		return other_side_refuse_same(side, complaint);
 	return ERR_OK;
 }
