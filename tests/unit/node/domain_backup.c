@@ -1,5 +1,5 @@
 /* Whether a token opens the keys in a backup. A real token; the backup has no objects. */
-#include "tools/commands/domain/domain_private.h"
+#include "tools/commands/backup_check.h"
 #include "tests/unit/node/asks.h"
 #include <fcntl.h>
 #include <string.h>
@@ -11,7 +11,8 @@ static enum err show(void)
 {
 	const char *path = house_file(&house, "backup");
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
-	enum err err = domain_check_backup(house.node->domain, fd, path, &complaint);
+	uint8_t hash[SHA256_SIZE];
+	enum err err = backup_verify(house.node->domain, fd, path, hash, &complaint);
 	close(fd);
 	return err;
 }
