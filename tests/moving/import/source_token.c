@@ -1,14 +1,37 @@
 /*
- * SoftHSM with two faults, which the label of the key that is being wrapped selects. The key
- * "wrong" is exchanged for a new one. At the key "halt", the process gets the signal $HALT_SIGNAL.
+ * SoftHSM with faults that labels select. When it is wrapped, the key "wrong" is exchanged for a
+ * new one, and the key "halt" raises the signal $HALT_SIGNAL. The object "vendor" has a vendor's
+ * class.
  */
 #include <dlfcn.h>
 #include <p11-kit/pkcs11.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
 static CK_FUNCTION_LIST *softhsm, functions;
+
+static bool has_label(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, const char *wanted)
+{
+	char label[16] = "";
+	CK_ATTRIBUTE attribute = { CKA_LABEL, label, sizeof label - 1 };
+
+	softhsm->C_GetAttributeValue(session, object, &attribute, 1);
+	return strcmp(label, wanted) == 0;
+}
+
+static CK_RV get_values(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template,
+                        CK_ULONG count)
+{
+	CK_RV rv = softhsm->C_GetAttributeValue(session, object, template, count);
+
+	for (size_t i = 0; i < count; i++)
+		if (template[i].type == CKA_CLASS && template[i].pValue &&
+		    has_label(session, object, "vendor"))
+			*(CK_OBJECT_CLASS *)template[i].pValue = CKO_VENDOR_DEFINED | 1;
+	return rv;
+}
 
 static CK_OBJECT_HANDLE generate_key(CK_SESSION_HANDLE session)
 {
@@ -27,16 +50,13 @@ static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
                       CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE *out,
                       CK_ULONG *size)
 {
-	char label[16] = "";
 	const char *halt = getenv("HALT_SIGNAL");
-	softhsm->C_GetAttributeValue(session, key,
-	                             &(CK_ATTRIBUTE){ CKA_LABEL, label, sizeof label - 1 }, 1);
 
-	if (halt && strcmp(label, "halt") == 0) {
+	if (halt && has_label(session, key, "halt")) {
 		raise((int)strtol(halt, NULL, 10));
 		unsetenv("HALT_SIGNAL");
 	}
-	if (strcmp(label, "wrong") == 0)
+	if (has_label(session, key, "wrong"))
 		key = generate_key(session);
 	return softhsm->C_WrapKey(session, mechanism, wrapping_key, key, out, size);
 }
@@ -51,6 +71,7 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST 
 		return CKR_GENERAL_ERROR;
 
 	functions = *softhsm;
+	functions.C_GetAttributeValue = get_values;
 	functions.C_WrapKey = wrap_key;
 	*function_list = &functions;
 	return CKR_OK;

@@ -71,7 +71,7 @@ enum err move_search_target(struct move *move)
 
 struct match_pass {
 	struct move *move;
-	struct move_index existing;
+	struct move_index originals, existing;
 
 	/* For each entry of `existing`, the number of matched entries that are known to begin
 	 * there. */
@@ -103,13 +103,21 @@ static bool has_same_content(const struct move_object *a, const struct move_obje
 	       memcmp(a->hashes.content, b->hashes.content, SHA256_SIZE) == 0;
 }
 
-/* Without this, each repeated move would store a key that permits no proof once more. */
-static bool is_likely_copy(const struct move_object *copy, const struct move_object *key,
-                           bool is_exact)
+/*
+ * Decides on a key that permits no proof, so that a repeated move does not store it again. A name
+ * that several keys have is no evidence. An extractable copy would have matched in wrapped form.
+ */
+static bool is_likely_copy(const struct match_pass *pass, const struct move_object *copy,
+                           const struct move_object *key)
 {
-	if (copy->is_resident || (is_private(copy) && has_same_content(copy, key)))
+	if (has_same_content(copy, key))
+		return is_private(copy) || pass->is_exact;
+	if (move_index_find(&pass->originals, BY_NAME, &key->hashes).count > 1)
+		return false;
+	if (copy->is_resident)
 		return true;
-	return is_exact && key->is_extractable &&
+
+	return pass->is_exact && key->is_extractable && is_private(copy) && !copy->is_extractable &&
 	       !attribute_list_bool(&copy->attributes, CKA_LOCAL, false);
 }
 
@@ -149,8 +157,7 @@ static enum err try_candidate(const struct match_pass *pass, struct move_object 
 	enum err err = move_prove_key(pass->move, object, copy->handle, &proof);
 	if (proof == KEY_PROVED_SAME)
 		pair_objects(object, copy, 0);
-	else if (err == ERR_OK && proof == KEY_UNPROVED &&
-	         is_likely_copy(copy, object, pass->is_exact))
+	else if (err == ERR_OK && proof == KEY_UNPROVED && is_likely_copy(pass, copy, object))
 		pair_objects(object, copy, REMARK_UNPROVED);
 	return err;
 }
@@ -219,7 +226,8 @@ enum err move_match_objects(struct move *move)
 
 	size_t *skips = calloc(move->existing.count + 1, sizeof *skips);
 	struct match_pass pass = { .move = move, .skips = skips };
-	if (skips && move_index_build(&move->existing, NULL, BY_CONTENT, &pass.existing)) {
+	if (skips && move_index_build(&move->objects, NULL, BY_NAME, &pass.originals) &&
+	    move_index_build(&move->existing, NULL, BY_CONTENT, &pass.existing)) {
 		err = run_pass(&pass, true);
 		if (err == ERR_OK)
 			err = run_pass(&pass, false);
@@ -227,6 +235,7 @@ enum err move_match_objects(struct move *move)
 		err = move_report_memory(move);
 	}
 
+	free(pass.originals.list);
 	free(pass.existing.list);
 	free(skips);
 	return err;
