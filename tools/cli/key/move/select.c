@@ -1,8 +1,8 @@
 /* Chooses the source's objects that move: all of them, or one key with its companions. */
 #include "common/base/array.h"
-#include "common/base/text/format.h"
 #include "common/cryptoki/key_state.h"
 #include "common/cryptoki/key_types.h"
+#include "common/cryptoki/reserved_labels.h"
 #include "common/messages/bytes.h"
 #include "tools/cli/key/import/import.h"
 #include "tools/cli/key/move/move_private.h"
@@ -65,23 +65,12 @@ static enum err select_object(struct move *move, struct move_object *object)
 	return err == ERR_OK ? ERR_OK : move_report_memory(move);
 }
 
-/* A domain key would open the keys of every slot (docs/tokens.md, "Clearing a token"). */
 bool move_object_has_reserved_label(const struct move_object *object)
 {
-	static const char *const prefixes[] = { "craton domain ", "craton-user-",
-		                                "craton-adopted-" };
-	static const char *const labels[] = { "craton runs", "craton cluster", "craton era",
-		                              "craton-check" };
-	struct bytes label = attribute_list_bytes(&object->attributes, CKA_LABEL);
-	bool is_reserved = false;
-
-	for (size_t i = 0; i < COUNT(prefixes); i++)
-		is_reserved |= text_has_prefix(label.data, label.size, prefixes[i]);
-	for (size_t i = 0; i < COUNT(labels); i++)
-		is_reserved |= bytes_equal(label, (struct bytes){ labels[i], strlen(labels[i]) });
-	return is_reserved;
+	return reserved_labels_include(attribute_list_bytes(&object->attributes, CKA_LABEL));
 }
 
+/* These objects never move, because a domain key would open the keys of every slot. */
 static bool is_object_of_node(const struct move *move, const struct move_object *object)
 {
 	return !move->source->craton && move_object_has_reserved_label(object);
