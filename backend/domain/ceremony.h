@@ -5,9 +5,10 @@
 #pragma once
 #include "backend/domain/domain_keys.h"
 #include "common/base/crypto/digest.h"
+#include "common/cryptoki/reserved_labels.h"
 
 /* The label of the temporary token objects that ceremony_try_storage creates. */
-#define CEREMONY_TRIAL_LABEL "craton-check"
+#define CEREMONY_TRIAL_LABEL RESERVED_LABEL_TRIAL
 
 /* One session on a token, in which the SO and the user log in by turns to set up the domain
  * keys. */

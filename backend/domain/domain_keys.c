@@ -1,6 +1,7 @@
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
+#include "common/cryptoki/reserved_labels.h"
 #include <assert.h>
 
 CK_BBOOL template_true = CK_TRUE, template_false = CK_FALSE;
@@ -35,9 +36,9 @@ const char *domain_key_labels(enum domain_level level)
 
 const char *domain_label_prefix(enum domain_level level)
 {
-	static const char *const prefixes[] = { [DOMAIN_TRUSTED] = "craton domain ",
-		                                [DOMAIN_USER] = "craton-user-",
-		                                [DOMAIN_ADOPTED] = "craton-adopted-" };
+	static const char *const prefixes[] = { [DOMAIN_TRUSTED] = RESERVED_PREFIX_TRUSTED,
+		                                [DOMAIN_USER] = RESERVED_PREFIX_USER,
+		                                [DOMAIN_ADOPTED] = RESERVED_PREFIX_ADOPTED };
 	return prefixes[level];
 }
 

@@ -3,8 +3,6 @@
 #include "backend/domain/template.h"
 #include "backend/token/answer.h"
 #include "backend/token/records.h"
-#include "common/base/text/format.h"
-#include "common/messages/bytes.h"
 #include <stdlib.h>
 
 #define OWN_LABEL_COUNT (DOMAIN_LEVEL_COUNT * (DOMAIN_KEY_COUNT + 1) + TOKEN_RECORD_COUNT + 1)
@@ -20,16 +18,6 @@ static void list_labels(const char *out[OWN_LABEL_COUNT])
 	for (size_t i = 0; i < TOKEN_RECORD_COUNT; i++)
 		*out++ = token_record_labels[i];
 	*out = CEREMONY_TRIAL_LABEL;
-}
-
-bool own_label_is_reserved(struct bytes label)
-{
-	for (enum domain_level level = 0; level < DOMAIN_LEVEL_COUNT; level++)
-		if (text_has_prefix(label.data, label.size, domain_label_prefix(level)))
-			return true;
-
-	const struct bytes trial = { CEREMONY_TRIAL_LABEL, strlen(CEREMONY_TRIAL_LABEL) };
-	return token_record_has_label(label) || bytes_equal(label, trial);
 }
 
 typedef CK_RV object_action(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,

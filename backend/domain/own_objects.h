@@ -4,9 +4,6 @@
 #pragma once
 #include "backend/token/module.h"
 
-/* Returns true if Craton uses `label` itself, or if it begins like the label of a domain key. */
-bool own_label_is_reserved(struct bytes label);
-
 /* Returns ERR_REFUSED if the token marks one of Craton's objects as not destroyable. */
 enum err own_objects_check_removal(const struct module *module, CK_SESSION_HANDLE session,
                                    struct complaint *complaint);

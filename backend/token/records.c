@@ -2,13 +2,13 @@
 #include "backend/token/marker.h"
 #include "backend/token/token_private.h"
 #include "common/base/array.h"
-#include "common/messages/bytes.h"
+#include "common/cryptoki/reserved_labels.h"
 #include <stdio.h>
 #include <string.h>
 
 /* ---- runs */
 
-#define RUNS_LABEL "craton runs"
+#define RUNS_LABEL RESERVED_LABEL_RUNS
 
 enum err run_count_read(struct token *token, struct run_count *out, struct complaint *complaint)
 {
@@ -36,7 +36,7 @@ enum err run_count_write(struct token *token, const struct run_count *count,
 
 /* ---- the cluster */
 
-#define CLUSTER_LABEL "craton cluster" /* the marker's number counts the records, from 1 */
+#define CLUSTER_LABEL RESERVED_LABEL_CLUSTER /* the marker's number counts the records, from 1 */
 
 static const struct id unknown_cluster = { { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
 	                                     0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff } };
@@ -94,7 +94,7 @@ void cluster_record_text(const struct id *cluster, char text[ID_TEXT_SIZE])
 
 /* ---- the era */
 
-#define ERA_LABEL "craton era"
+#define ERA_LABEL RESERVED_LABEL_ERA
 /* a record above it is damaged, and would leave no room for the log */
 #define ERA_MAX (INT64_MAX / 4)
 
@@ -147,14 +147,4 @@ CK_RV token_records_find_service(struct token *token, CK_SESSION_HANDLE session,
 	/* A repeated `craton spare create` leaves a record without a cluster in a spare. */
 	*has_served = rv == CKR_OK && (runs.number || era.number || !id_is_zero(&cluster.id));
 	return rv;
-}
-
-bool token_record_has_label(struct bytes label)
-{
-	const char *const *labels = token_record_labels;
-
-	for (size_t i = 0; i < COUNT(token_record_labels); i++)
-		if (bytes_equal(label, (struct bytes){ labels[i], strlen(labels[i]) }))
-			return true;
-	return false;
 }

@@ -60,10 +60,6 @@ enum err era_record_read(struct token *token, uint64_t *era, struct complaint *c
  * it is higher than the number recorded there. The token must be in service (token_admit). */
 enum err era_record_raise(struct token *token, uint64_t era, struct complaint *complaint);
 
-/* Returns true if `label` is the CKA_LABEL of one of these records. In a token without data objects
- * they are secret keys. */
-bool token_record_has_label(struct bytes label);
-
 #define TOKEN_RECORD_COUNT 3
 extern const char *const token_record_labels[TOKEN_RECORD_COUNT];
 

@@ -1,6 +1,6 @@
 #include "node/resident/offers.h"
-#include "backend/domain/own_objects.h"
 #include "common/base/array.h"
+#include "common/cryptoki/reserved_labels.h"
 #include "common/messages/bytes.h"
 #include <p11-kit/uri.h>
 #include <stdlib.h>
@@ -71,7 +71,7 @@ void offers_finish(struct key_offers *offers)
 
 static bool has_reserved_label(const struct attribute_list *attributes)
 {
-	return own_label_is_reserved(attribute_list_bytes(attributes, CKA_LABEL));
+	return reserved_labels_include(attribute_list_bytes(attributes, CKA_LABEL));
 }
 
 /* The sealed keys of all slots are in the token as session objects. */

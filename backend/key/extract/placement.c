@@ -1,8 +1,8 @@
 #include "backend/domain/domain_private.h"
-#include "backend/domain/own_objects.h"
 #include "backend/key/extract/placement_private.h"
 #include "backend/key/held.h"
 #include "backend/token/answer.h"
+#include "common/cryptoki/reserved_labels.h"
 #include <stdlib.h>
 
 /* The most objects with the right name and value whose attributes are compared with one object. */
@@ -71,7 +71,7 @@ static CK_RV check_object(struct placement_job *job)
 		return refuse_object(job,
 		                     "it is a resident key, which is in your own tokens already");
 	}
-	if (own_label_is_reserved(attribute_list_bytes(&job->attributes, CKA_LABEL)))
+	if (reserved_labels_include(attribute_list_bytes(&job->attributes, CKA_LABEL)))
 		return refuse_object(job, "its label is reserved for Craton's own objects; rename "
 		                          "it in the slot, and take a new backup");
 
