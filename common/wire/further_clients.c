@@ -1,5 +1,6 @@
 #include "common/wire/further_clients.h"
 #include "common/wire/client_config_search.h"
+#include "common/wire/transport/tls_texts.h"
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -110,6 +111,15 @@ enum err further_clients_choose_id(const struct client_config *first, size_t ind
 
 /* ---- clients that cannot be used */
 
+bool further_clients_load_expired(const struct client_config *own, const struct tls_texts *texts,
+                                  struct tls **out)
+{
+	struct complaint ignored = { "" };
+	struct tls_source source = { own->authority_file, own->certificate_file, own->key_file,
+		                     .texts = texts };
+	return !own->is_required && tls_create_ignoring_dates(&source, out, &ignored) == ERR_OK;
+}
+
 enum err further_clients_explain(const struct client_config *config,
                                  const struct further_client *client, enum err err,
                                  struct complaint *complaint)
@@ -136,8 +146,12 @@ static enum err check_client(const struct client_config *config, size_t index, u
 	struct tls *tls = NULL;
 
 	enum err err = client_config_read(client->file, &own, &warnings, complaint);
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
 		err = client_config_tls(&own, &tls, complaint);
+		if (err != ERR_OK && further_clients_load_expired(&own, NULL, &tls))
+			err = ERR_OK;
+	}
+
 	if (err == ERR_OK)
 		err = further_clients_choose_id(config, index, &own, ids, complaint);
 	else

@@ -6,7 +6,7 @@
 /* A slot that cannot keep its cluster's id gets this number plus its index in the slot list. */
 #define SLOT_ID_BASE 1000
 
-/* Gives each further client without a file that of the installed client of its name. Returns
+/* Sets the file of each section that names none to /etc/craton/NAME/craton.conf. Returns
  * ERR_CONFIG if a file is listed twice, or lists itself. client_config_read calls this function. */
 enum err further_clients_locate(struct client_config *config, struct complaint *complaint);
 
@@ -18,8 +18,14 @@ enum err further_clients_choose_id(const struct client_config *first, size_t ind
                                    const struct client_config *own, uint32_t *ids,
                                    struct complaint *complaint);
 
-/* Extends `complaint`, which explains why the files of `client` cannot be used, by the place where
- * `config` lists that client and by a remedy. Returns `err`. */
+/* Creates the TLS context of a further client whose certificate is outside its dates. Its slot is
+ * then empty until the certificate is replaced, and the other slots stay in use. Returns false if
+ * the slot is required, or the files have another fault. `texts` may be NULL. */
+bool further_clients_load_expired(const struct client_config *own, const struct tls_texts *texts,
+                                  struct tls **out);
+
+/* `complaint` holds the reason why the files of `client` cannot be used. This function adds the
+ * line where `config` lists that client, and a remedy. Returns `err`. */
 enum err further_clients_explain(const struct client_config *config,
                                  const struct further_client *client, enum err err,
                                  struct complaint *complaint);

@@ -171,6 +171,19 @@ static enum err load_tls(struct kept_client *client, const struct kept_client *i
 	return err;
 }
 
+/* `why` holds the error of load_tls. */
+static bool load_expired_tls(struct kept_client *client, const struct kept_client *inherited,
+                             struct tls **out, const struct complaint *why)
+{
+	client->texts = read_texts(client->config, inherited ? inherited->texts : NULL);
+	if (!further_clients_load_expired(client->config, client->texts, out))
+		return false;
+
+	report_line(LOG_WARN_LINE, "settings", NULL, "client settings need attention reason=\"%s\"",
+	            why->text);
+	return true;
+}
+
 /* ---- all clients */
 
 /* Fills in `clients`. All settings must have been read before, because any of them may set the
@@ -185,10 +198,14 @@ static enum err open_clients(struct kept_clients *loaded, struct kept_clients *i
 	size_t i = 0;
 	for (; err == ERR_OK && i < loaded->count; i++) {
 		const struct client_config *config = loaded->list[i].config;
+		const struct kept_client *earlier = find_kept(inherited, config->file);
 		struct tls *tls = NULL;
 
-		err = load_tls(&loaded->list[i], find_kept(inherited, config->file), &tls,
-		               complaint);
+		err = load_tls(&loaded->list[i], earlier, &tls, complaint);
+		if (err != ERR_OK && i > 0 &&
+		    load_expired_tls(&loaded->list[i], earlier, &tls, complaint))
+			err = ERR_OK;
+
 		if (err == ERR_OK)
 			err = further_clients_choose_id(first, i, config, ids, complaint);
 		else if (i > 0)

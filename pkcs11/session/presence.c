@@ -39,7 +39,7 @@ static CK_RV treat_failure_as_absence(CK_RV rv)
 	return rv;
 }
 
-/* The recovery of a member ends the backoff. */
+/* A recovery ends the backoff. group_changes counts both the start and the end of each outage. */
 static bool is_known_absent(struct library *library)
 {
 	return clock_ms() < atomic_load(&library->presence.absent_until_ms) &&
@@ -83,8 +83,9 @@ static bool probe_other_slots(const struct library *library)
 	return false;
 }
 
-/* Slots of one cluster notice its start at slightly different times. So after an outage of all
- * slots, each gets one more round although another is available already. */
+/* Returns true if the slot should wait for another round, which it does while all others are down.
+ * When such an outage ends, each slot gets one last round, because the slots of one cluster
+ * reconnect at slightly different times. */
 static bool claim_round(struct library *library)
 {
 	if (probe_other_slots(library))

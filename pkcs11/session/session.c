@@ -8,8 +8,9 @@
 /* Not reset by C_Finalize, so that a stale handle never refers to another session. */
 static atomic_ulong handle_last;
 
-/* Takes as many numbers from the counter as the index bits have values, and returns the one that ends in the slot's index. A counter of 32 bits
- * can wrap around, so 0 and the handles of open sessions are skipped. */
+/* The low bits of a handle are the index of its slot. The function reserves mask + 1 consecutive
+ * numbers, of which exactly one has those bits. A counter of 32 bits can wrap around, so 0 and the
+ * handles of open sessions are skipped. */
 static CK_SESSION_HANDLE take_handle_locked(const struct library *library)
 {
 	CK_ULONG mask = library->slots->index_mask;

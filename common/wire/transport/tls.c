@@ -30,6 +30,7 @@ struct loading {
 	struct complaint *complaint;
 	bool is_alone;           /* a node that has no others to connect to */
 	const char *faulty_file; /* the file to blame if the current step fails */
+	bool ignores_dates;
 };
 
 #define CONFIG_ERROR(loading, ...) complain((loading)->complaint, ERR_CONFIG, __VA_ARGS__)
@@ -221,6 +222,8 @@ static enum err check_purpose(struct loading *l, const struct purpose *purpose)
 	                                l->certificate, l->chain);
 	if (good)
 		good = X509_STORE_CTX_set_default(check, purpose->name);
+	if (good && l->ignores_dates)
+		X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
 	if (good)
 		good = X509_verify_cert(check) == 1;
 
@@ -338,7 +341,7 @@ static enum err load_files(struct loading *l, const struct identity *expected)
 	}
 
 	separate_own_certificate(l);
-	err = check_dates(l);
+	err = l->ignores_dates ? ERR_OK : check_dates(l);
 	if (err == ERR_OK)
 		err = check_identity(l, expected);
 	if (err == ERR_OK)
@@ -369,11 +372,14 @@ static enum err load_all(struct loading *l, const struct identity *expected)
 	return err;
 }
 
-enum err tls_create_from(const struct tls_source *source, const struct identity *expected,
-                         struct tls **out, struct complaint *complaint)
+static enum err create_from_source(const struct tls_source *source, const struct identity *expected,
+                                   bool ignores_dates, struct tls **out,
+                                   struct complaint *complaint)
 {
-	struct loading l = { source->authority_file, source->certificate_file, source->key_file,
-		             .complaint = complaint, .is_alone = source->is_alone };
+	struct loading l = {
+		source->authority_file, source->certificate_file,     source->key_file,
+		.complaint = complaint, .is_alone = source->is_alone, .ignores_dates = ignores_dates
+	};
 	if (source->texts)
 		l.texts = *source->texts;
 
@@ -400,6 +406,18 @@ enum err tls_create_from(const struct tls_source *source, const struct identity 
 	}
 	*out = l.tls;
 	return ERR_OK;
+}
+
+enum err tls_create_from(const struct tls_source *source, const struct identity *expected,
+                         struct tls **out, struct complaint *complaint)
+{
+	return create_from_source(source, expected, false, out, complaint);
+}
+
+enum err tls_create_ignoring_dates(const struct tls_source *source, struct tls **out,
+                                   struct complaint *complaint)
+{
+	return create_from_source(source, NULL, true, out, complaint);
 }
 
 enum err tls_create(const char *authority_file, const char *certificate_file, const char *key_file,

@@ -219,6 +219,23 @@ static void child_inherits_the_renewed_certificate_of_a_further_client(void)
 	check_child_loads(7, false);
 }
 
+static void expired_further_client_loads_and_takes_its_next_certificate(void)
+{
+	load_as_parent();
+	list_further_client();
+	issue_certificate("further", -1);
+	CU_ASSERT_FATAL(load_slot(8));
+	CU_ASSERT(tls_seconds_left(tls) <= 0);
+
+	struct renewal *renewal = renewal_create(&config, tls);
+	issue_certificate("further", YEAR_S);
+	CU_ASSERT(connects_with_renewed());
+	renewal_destroy(renewal);
+
+	issue_certificate("app", -1);
+	CU_ASSERT_FALSE(load_slot(8));
+}
+
 static void child_leaves_out_a_new_client_whose_key_it_cannot_read(void)
 {
 	load_as_parent();
@@ -238,4 +255,5 @@ TESTS_WITH("ha: inheritance", create_authority, remove_all, SAY(child_goes_on_wi
            SAY(calls_on_open_connections_notice_a_renewed_certificate_once),
            SAY(other_file_names_are_followed_on_the_last_day),
            SAY(child_inherits_the_renewed_certificate_of_a_further_client),
+           SAY(expired_further_client_loads_and_takes_its_next_certificate),
            SAY(child_leaves_out_a_new_client_whose_key_it_cannot_read))
