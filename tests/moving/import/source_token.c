@@ -1,16 +1,38 @@
 /*
  * SoftHSM with faults that labels select. When it is wrapped, the key "wrong" is exchanged for a
  * new one, and the key "halt" raises the signal $HALT_SIGNAL. The object "vendor" has a vendor's
- * class.
+ * class. The module allows one session, and aborts if it wraps or reads in two threads at once.
  */
 #include <dlfcn.h>
 #include <p11-kit/pkcs11.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
 static CK_FUNCTION_LIST *softhsm, functions;
+static atomic_bool is_busy, has_session;
+
+static void begin_call(void)
+{
+	if (atomic_exchange(&is_busy, true))
+		abort();
+}
+
+static CK_RV end_call(CK_RV rv)
+{
+	is_busy = false;
+	return rv;
+}
+
+static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify,
+                          CK_SESSION_HANDLE *out)
+{
+	if (atomic_exchange(&has_session, true))
+		return CKR_SESSION_COUNT;
+	return softhsm->C_OpenSession(slot, flags, application, notify, out);
+}
 
 static bool has_label(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, const char *wanted)
 {
@@ -24,13 +46,14 @@ static bool has_label(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, const 
 static CK_RV get_values(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template,
                         CK_ULONG count)
 {
+	begin_call();
 	CK_RV rv = softhsm->C_GetAttributeValue(session, object, template, count);
 
 	for (size_t i = 0; i < count; i++)
 		if (template[i].type == CKA_CLASS && template[i].pValue &&
 		    has_label(session, object, "vendor"))
 			*(CK_OBJECT_CLASS *)template[i].pValue = CKO_VENDOR_DEFINED | 1;
-	return rv;
+	return end_call(rv);
 }
 
 static CK_OBJECT_HANDLE generate_key(CK_SESSION_HANDLE session)
@@ -52,13 +75,14 @@ static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 {
 	const char *halt = getenv("HALT_SIGNAL");
 
+	begin_call();
 	if (halt && has_label(session, key, "halt")) {
 		raise((int)strtol(halt, NULL, 10));
 		unsetenv("HALT_SIGNAL");
 	}
 	if (has_label(session, key, "wrong"))
 		key = generate_key(session);
-	return softhsm->C_WrapKey(session, mechanism, wrapping_key, key, out, size);
+	return end_call(softhsm->C_WrapKey(session, mechanism, wrapping_key, key, out, size));
 }
 
 __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST **function_list)
@@ -72,6 +96,7 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST 
 
 	functions = *softhsm;
 	functions.C_GetAttributeValue = get_values;
+	functions.C_OpenSession = open_session;
 	functions.C_WrapKey = wrap_key;
 	*function_list = &functions;
 	return CKR_OK;

@@ -1,5 +1,4 @@
-/* `craton key export --for` writes the wrapped key to a file, to stdout, or into the JSON result.
- */
+/* `craton key export --for` writes the wrapped key to a file, to stdout, or into the JSON. */
 #include "common/base/file.h"
 #include "common/base/path.h"
 #include "common/base/terminal/output.h"
@@ -82,7 +81,7 @@ enum err export_check_file_options(const struct options *options, struct complai
 
 /* ---- Writing */
 
-/* A file that has appeared since the first check stays too. NFS has only the second call. */
+/* The file may have appeared since check_file. NFS lacks RENAME_NOREPLACE, so it needs link. */
 static bool give_name(const char *part, const char *path, bool may_replace)
 {
 	if (renameat2(AT_FDCWD, part, AT_FDCWD, path, may_replace ? 0 : RENAME_NOREPLACE) == 0)

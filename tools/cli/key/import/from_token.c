@@ -18,7 +18,7 @@ static bool is_own_certificate(const struct move_object *object)
 
 /* ---- Selecting */
 
-/* An operator who names a key by its id, and not by its label, knows that others have the label. */
+/* A key that is named by its id may share its label, unless --label has given it a new one. */
 static enum move_sharing choose_sharing(const struct move_object *key, const struct import *import)
 {
 	struct bytes label = attribute_list_bytes(&key->attributes, CKA_LABEL);
@@ -136,7 +136,7 @@ static enum err supply_id(struct move *move, const struct import *import,
 			continue;
 
 		object->outcome = MOVE_PENDING;
-		object->remarks &= REMARK_LOST_DATES;
+		object->remarks &= REMARK_LOST_DATES | REMARK_BY_VALUE;
 		if (attribute_list_set(&object->attributes, CKA_ID, id.data, id.size) != ERR_OK)
 			return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
@@ -204,10 +204,27 @@ static struct bytes find_alias(const struct move *move)
 
 /* ---- The result */
 
+static bool is_stored_under_other_name(const struct move *move, const struct import *import)
+{
+	for (size_t i = 0; i < move->existing.count; i++) {
+		const struct attribute_list *stored = &move->existing.list[i].attributes;
+		if (portable_is_wrapped(stored) &&
+		    neighbours_compare(stored, &import->mark) == LIKENESS_SAME)
+			return true;
+	}
+	return false;
+}
+
 static enum err explain_object(const struct move *move, const struct move_object *object,
                                const struct import *import, struct complaint *complaint)
 {
 	const char *reason = object->reason, *name = import->source;
+	if (object->outcome == MOVE_CONFLICT && is_stored_under_other_name(move, import))
+		return complain(
+			complaint, ERR_REFUSED,
+			"%s: the key is in the slot with another label or id, which `craton key "
+			"list` shows; a second copy needs both another --label and another --id",
+			name);
 	if (object->outcome == MOVE_CONFLICT)
 		return complain(complaint, ERR_REFUSED, "%s: %s; give another --label or --id",
 		                name, reason);
@@ -260,7 +277,6 @@ static void describe_result(const struct token_import *token, struct import *imp
 	add_steps(token, "certificate", import);
 	add_steps(token, "authority", import);
 
-	move_report_add_remarks(&token->move, ~(unsigned)REMARK_EXTRACTABLE, import->notes);
 	if (is_extractable != import->is_extractable)
 		import_say(import->notes, "the key was in the slot before, and stays %s",
 		           is_extractable ? "extractable" : "not extractable");
@@ -285,6 +301,7 @@ enum err token_import_store(struct token_import *token, struct import *import,
 
 	if (err == ERR_OK)
 		err = move_run(move, complaint);
+	move_report_add_remarks(move, ~(unsigned)REMARK_EXTRACTABLE, import->notes);
 	if (err == ERR_OK)
 		err = check_outcomes(move, import, complaint);
 	if (err != ERR_OK)

@@ -35,9 +35,9 @@ static const struct remark_text {
 	const char *word, *text;
 } remark_texts[] = {
 	{ REMARK_UNPROVED, "unproved",
-	  "not proved, for lack of a use that both tokens permit; test with the application" },
+	  "not proved, because the key permits no test; try it with the application" },
 	{ REMARK_BY_VALUE, "by-value",
-	  "readable but not wrappable in the token, so carried through this host's memory" },
+	  "not sensitive and not wrappable, so its value has passed through this host's memory" },
 	{ REMARK_DIFFERS, "differs", "in the slot before, and left there with a different " },
 	{ REMARK_SHARES_NAME, "shares-name",
 	  "another object in the slot has the same label or id, and a program may take either" },
@@ -103,6 +103,13 @@ size_t move_report_count_missing(const struct move *move)
 
 /* ---- Notes */
 
+/* A key's value may have passed through this host even if the key has not arrived. */
+static bool has_remark(const struct move_object *object, enum move_remark remark)
+{
+	return (object->remarks & remark) &&
+	       (move_object_has_arrived(object) || remark == REMARK_BY_VALUE);
+}
+
 static void add_remark(const struct move *move, const struct remark_text *remark, json_t *notes)
 {
 	const struct move_object *first = NULL;
@@ -111,7 +118,7 @@ static void add_remark(const struct move *move, const struct remark_text *remark
 
 	for (size_t i = 0; i < move->objects.count; i++) {
 		const struct move_object *object = &move->objects.list[i];
-		if (!move_object_has_arrived(object) || !(object->remarks & remark->remark))
+		if (!has_remark(object, remark->remark))
 			continue;
 		if (!first)
 			first = object;
@@ -142,16 +149,18 @@ static void add_advice(const struct move_report *report)
 
 	if (counts[MOVE_UNSELECTED] && !move->key)
 		import_say(report->notes,
-		           "objects that belong to a node of Craton or describe the token itself "
-		           "never move: %zu",
+		           "objects left out because they describe the token itself, or have a "
+		           "label that Craton reserves for its nodes: %zu",
 		           counts[MOVE_UNSELECTED]);
 	if (counts[MOVE_STAYS] && move->source->craton)
-		import_say(report->notes, "a slot lets no key out to a client without the rights "
-		                          "`all`; a closed key, such as a master key, "
-		                          "leaves only with `cratond extract` (see migrating.md)");
+		import_say(report->notes,
+		           "a key that is not extractable, such as a master key, leaves a slot "
+		           "only with `cratond extract` (see migrating.md)");
 	if (counts[MOVE_CONFLICT] && !move->key)
-		import_say(report->notes, "for the objects in conflict, use another slot, or "
-		                          "--force to store them beside the slot's own");
+		import_say(report->notes,
+		           "if an object in conflict has changed since an earlier move, destroy "
+		           "its old copy in the slot and repeat the command; otherwise use "
+		           "another slot, or --force to have both");
 	if (move->is_dry_run)
 		return;
 
@@ -187,8 +196,9 @@ static void add_offer(const struct move_report *report, const struct attribute_l
 }
 
 /*
- * `key attach --all` leaves out a moved key only if that is private and has a name. The tokens
- * behind another slot may have keys that are not the source's.
+ * Returns true if one offer may cover the class. It would cover the moved keys too, which
+ * `key attach --all` skips only if they are private and have a name. If the source is a slot, it
+ * would also cover unrelated keys in that cluster's tokens.
  */
 static bool may_offer_class(const struct move *move, CK_OBJECT_CLASS class)
 {
@@ -286,8 +296,7 @@ static void print_text(const struct move_report *report)
 	import_print_sentences(stdout, "note: ", report->notes);
 
 	if (json_array_size(report->commands) && report->move->source->craton)
-		printf("The other slot's resident keys, but no others that stay, can serve this "
-		       "slot too.\n"
+		printf("The other slot's resident keys can serve this slot too.\n"
 		       "Offer them as root on each node that holds them, and attach them as an "
 		       "administrator:\n");
 	else if (json_array_size(report->commands))
@@ -314,8 +323,8 @@ static json_t *convert_object(const struct move *move, const struct move_object 
 		json_put_text(result, "reason", object->reason);
 
 	json_t *remarks = json_put(result, "remarks", json_array());
-	for (size_t i = 0; move_object_has_arrived(object) && i < COUNT(remark_texts); i++)
-		if (object->remarks & remark_texts[i].remark)
+	for (size_t i = 0; i < COUNT(remark_texts); i++)
+		if (has_remark(object, remark_texts[i].remark))
 			json_append(remarks, json_from_text(remark_texts[i].word));
 	return result;
 }

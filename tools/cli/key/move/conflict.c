@@ -14,7 +14,7 @@ struct rival_indexes {
 
 struct conflict_search {
 	struct move *move;
-	struct move_index originals;
+	struct move_index originals, undecided;
 	struct rival_indexes all, private;
 };
 
@@ -41,6 +41,11 @@ static bool is_private_rival(const struct move_object *object)
 static bool is_private_foreign_rival(const struct move_object *object)
 {
 	return is_foreign_rival(object) && is_private(object);
+}
+
+static bool is_undecided_rival(const struct move_object *object)
+{
+	return is_rival(object) && object->is_undecided;
 }
 
 static bool is_in_conflict(const struct move_object *object)
@@ -72,7 +77,8 @@ static enum name_clash find_clash(const struct rival_indexes *rivals,
 	bool has_twin = class == move_object_get_class(object) &&
 	                move_index_find(&rivals->names, BY_NAME, &hashes).count;
 
-	if (has_twin && (has_label || has_id))
+	/* A program finds a key without a name by its value, but such data only by its class. */
+	if (has_twin && (has_label || has_id || class == CKO_DATA))
 		return has_label ? CLASH_BOTH : CLASH_ID;
 	if (has_id && move_index_find(&rivals->ids, BY_ID, &hashes).count)
 		return CLASH_ID;
@@ -127,6 +133,14 @@ static bool has_any_rival(const struct conflict_search *search, const struct mov
 
 static enum err judge_object(const struct conflict_search *search, struct move_object *object)
 {
+	/* The rival may be this key's copy, and each repeated move would add another one. */
+	if (search->move->sharing != SHARING_ALWAYS &&
+	    move_index_find(&search->undecided, BY_NAME, &object->hashes).count)
+		return move_leave_object(
+			search->move, object, MOVE_CONFLICT,
+			"a key with this label and id is there already, and no test shows whether "
+			"it is the same");
+
 	enum name_clash clash = find_obstacle(search, object);
 	if (clash == CLASH_NONE) {
 		if (has_any_rival(search, object))
@@ -136,7 +150,7 @@ static enum err judge_object(const struct conflict_search *search, struct move_o
 
 	const char *reason = "another key or certificate has the label";
 	if (move_object_get_class(object) == CKO_DATA)
-		reason = "other data has the same name";
+		reason = "the slot has data of this name with another value";
 	else if (clash == CLASH_ID)
 		reason = "another key has the same id";
 	return move_leave_object(search->move, object, MOVE_CONFLICT, reason);
@@ -154,7 +168,8 @@ static enum err judge_objects(struct conflict_search *search)
 		rival->is_namesake =
 			move_index_find(&search->originals, BY_NAME, &rival->hashes).count > 0;
 	}
-	if (!index_rivals(existing, is_rival, is_foreign_rival, &search->all) ||
+	if (!move_index_build(existing, is_undecided_rival, BY_NAME, &search->undecided) ||
+	    !index_rivals(existing, is_rival, is_foreign_rival, &search->all) ||
 	    !index_rivals(existing, is_private_rival, is_private_foreign_rival, &search->private))
 		return move_report_memory(move);
 
@@ -165,7 +180,7 @@ static enum err judge_objects(struct conflict_search *search)
 	return err;
 }
 
-/* A program would pair the public key or certificate of a key in conflict with the key's rival. */
+/* The companions of a key in conflict stay too, or a program would pair them with its rival. */
 static enum err hold_companions(struct move *move, struct rival_indexes *keys)
 {
 	if (!index_rivals(&move->objects, is_in_conflict, is_in_conflict, keys))
@@ -198,6 +213,7 @@ enum err move_find_conflicts(struct move *move)
 		err = hold_companions(move, &keys);
 
 	free(search.originals.list);
+	free(search.undecided.list);
 	free_rivals(&search.all);
 	free_rivals(&search.private);
 	free_rivals(&keys);

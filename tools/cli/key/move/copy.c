@@ -69,6 +69,8 @@ static enum err pack_key(struct object_copy *copy)
 		return err;
 
 	CK_RV rv = transport_pack_key(&move->transport, key->handle, &copy->packed);
+	if (copy->packed.value)
+		key->remarks |= REMARK_BY_VALUE;
 	if (rv != CKR_KEY_UNEXTRACTABLE && rv != CKR_KEY_NOT_WRAPPABLE)
 		return move_check_code(move, key, move->source, rv, "cannot wrap the key");
 
@@ -222,6 +224,7 @@ static enum err identify_key(struct move *move, struct move_object *key)
 	scratch.reason = NULL;
 
 	enum err err = pack_key(&copy);
+	key->remarks = scratch.remarks;
 	if (is_under_way(&copy, err))
 		err = create_copy(&copy, COPY_TRIAL);
 
@@ -290,8 +293,6 @@ static enum err try_key(struct object_copy *copy)
 
 	if (proof != KEY_PROVED_SAME)
 		key->remarks |= REMARK_UNPROVED;
-	if (copy->packed.value)
-		key->remarks |= REMARK_BY_VALUE;
 	return err;
 }
 

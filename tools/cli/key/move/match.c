@@ -73,8 +73,7 @@ struct match_pass {
 	struct move *move;
 	struct move_index originals, existing;
 
-	/* For each entry of `existing`, the number of matched entries that are known to begin
-	 * there. */
+	/* A search that begins at entry i of `existing` can skip skips[i] matched entries. */
 	size_t *skips;
 
 	/* The first pass takes copies with equal attributes, and the second takes changed ones. */
@@ -86,7 +85,10 @@ static bool is_private(const struct move_object *object)
 	return attribute_list_bool(&object->attributes, CKA_PRIVATE, false);
 }
 
-/* Any client can plant an object that is not private, and KMIP clients can destroy theirs. */
+/*
+ * A private key or private data needs a private copy, because any client can create other objects.
+ * A KMIP object is never a copy, because a KMIP client can destroy it.
+ */
 static bool may_stand_for(const struct move_object *copy, const struct move_object *object)
 {
 	bool has_secret = portable_is_wrapped(&object->attributes) ||
@@ -104,21 +106,16 @@ static bool has_same_content(const struct move_object *a, const struct move_obje
 }
 
 /*
- * Decides on a key that permits no proof, so that a repeated move does not store it again. A name
- * that several keys have is no evidence. An extractable copy would have matched in wrapped form.
+ * Decides on a key that permits no proof, by its public key or check value. A name is enough only
+ * for a resident key, which an administrator has attached by that name.
  */
 static bool is_likely_copy(const struct match_pass *pass, const struct move_object *copy,
                            const struct move_object *key)
 {
 	if (has_same_content(copy, key))
 		return is_private(copy) || pass->is_exact;
-	if (move_index_find(&pass->originals, BY_NAME, &key->hashes).count > 1)
-		return false;
-	if (copy->is_resident)
-		return true;
-
-	return pass->is_exact && key->is_extractable && is_private(copy) && !copy->is_extractable &&
-	       !attribute_list_bool(&copy->attributes, CKA_LOCAL, false);
+	return copy->is_resident &&
+	       move_index_find(&pass->originals, BY_NAME, &key->hashes).count == 1;
 }
 
 static void pair_objects(struct move_object *object, struct move_object *copy, unsigned remarks)
@@ -159,6 +156,8 @@ static enum err try_candidate(const struct match_pass *pass, struct move_object 
 		pair_objects(object, copy, 0);
 	else if (err == ERR_OK && proof == KEY_UNPROVED && is_likely_copy(pass, copy, object))
 		pair_objects(object, copy, REMARK_UNPROVED);
+	else if (proof == KEY_UNPROVED && object->is_extractable)
+		copy->is_undecided = true;
 	return err;
 }
 
@@ -210,6 +209,26 @@ static enum err run_pass(struct match_pass *pass, bool is_exact)
 	return err;
 }
 
+/* Release 0.4.0 gave a moved key's label to its public key and its certificate. */
+static enum err match_relabelled(const struct match_pass *pass, struct move_object *object)
+{
+	struct move_hashes hashes = move_hash_name(pass->move->key, move_object_get_class(object));
+	enum err err = move_identify_object(pass->move, object);
+
+	return err == ERR_OK ? try_candidates(pass, object, BY_NAME, &hashes) : err;
+}
+
+static enum err match_companions(const struct match_pass *pass)
+{
+	const struct move_objects *objects = &pass->move->objects;
+	enum err err = ERR_OK;
+
+	for (size_t i = 0; err == ERR_OK && i < objects->count; i++)
+		if (objects->list[i].outcome == MOVE_PENDING)
+			err = match_relabelled(pass, &objects->list[i]);
+	return err;
+}
+
 enum err move_match_objects(struct move *move)
 {
 	enum err err = move_read_objects(move, move->target);
@@ -231,6 +250,8 @@ enum err move_match_objects(struct move *move)
 		err = run_pass(&pass, true);
 		if (err == ERR_OK)
 			err = run_pass(&pass, false);
+		if (err == ERR_OK && move->key && move->key->is_matched)
+			err = match_companions(&pass);
 	} else {
 		err = move_report_memory(move);
 	}

@@ -90,8 +90,11 @@ struct move_object {
 	/* True if the other token is known to have this object. */
 	bool is_matched;
 
-	/* True for an object of the target whose label and id an object of the source has. */
+	/* True for an object of the target if the source has one with the same label and id. */
 	bool is_namesake;
+
+	/* True for a key of the target that no test tells from a selected key of its name. */
+	bool is_undecided;
 
 	/* The copy that this move has stored, or 0. */
 	CK_OBJECT_HANDLE copy;
@@ -103,7 +106,7 @@ struct move_objects {
 	size_t count;
 };
 
-/* The rule for a key or data object whose label or id another object of the target has. */
+/* The rule for a key or data object whose label or id is already taken in the target. */
 enum move_sharing {
 	/* It moves if the source has the same ambiguity, or if it is one of several private keys
 	 * that have one label and differ in their ids. */

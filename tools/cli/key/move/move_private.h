@@ -102,8 +102,7 @@ enum err move_copy_pending(struct move *move, size_t count);
 void move_thread_unlock(struct move_thread *thread);
 void move_thread_lock(struct move_thread *thread);
 
-/* Waits, unlocked, until all earlier objects are stored. Returns an error if the move has stopped.
- */
+/* Waits, unlocked, until all earlier objects are stored. It fails if the move has stopped. */
 enum err move_thread_await_turn(struct move_thread *thread);
 
 /* Lets the next object be stored. A repeated call does nothing. */

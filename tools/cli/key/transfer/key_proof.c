@@ -158,17 +158,19 @@ static enum signature_verdict verify_with_object(struct key_comparison *comparis
 	return record_code(comparison, rv) ? SIGNATURE_RIGHT : SIGNATURE_UNCHECKED;
 }
 
+/* A key without a label or id is tried with the public keys that have no id either. */
 static void verify_in_source(struct key_comparison *comparison)
 {
 	const Craton__Attribute *link = key_find_link(&comparison->original.attributes);
-	if (!link)
-		return;
-
 	struct key_handles found;
 	CK_ATTRIBUTE template[] = {
 		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_PUBLIC_KEY),
-		{ link->type, link->value.data, link->value.len },
+		KEY_ATTRIBUTE_NUMBER(CKA_KEY_TYPE, find_family(&comparison->original)),
+		{ CKA_ID, "", 0 },
 	};
+	if (link)
+		template[2] = (CK_ATTRIBUTE){ link->type, link->value.data, link->value.len };
+
 	CK_RV rv = key_slot_find(KEY_SLOT(comparison->original.session), KEY_TEMPLATE(template),
 	                         &found);
 	record_code(comparison, rv);
@@ -192,7 +194,7 @@ static void verify_signatures(struct key_comparison *comparison)
 
 /* ---- Calls */
 
-/* Returns true if a further mechanism of this use could show no more than this one. */
+/* Returns false if the outputs cannot be compared, so that the next mechanism should be tried. */
 static bool judge_outputs(struct key_comparison *comparison)
 {
 	const struct buf *first = &comparison->original_output, *second = &comparison->copy_output;
@@ -257,7 +259,10 @@ static void try_use(struct key_comparison *comparison, const struct key_use_flag
 	}
 }
 
-/* Tokens encode private keys and pad secrets differently, so only a cipher's key must match. */
+/*
+ * Equal results prove any key. Unequal results count only for a key of a fixed size, such as AES,
+ * because tokens encode private keys and pad other secrets differently.
+ */
 static void compare_wrapped(struct key_comparison *comparison, struct transport *transport)
 {
 	const struct attribute_list *copy = &comparison->copy.attributes;

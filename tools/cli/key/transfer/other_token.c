@@ -128,8 +128,7 @@ static enum err take_second_slot(struct key_session *token, const struct key_ses
 		                "%s-token takes a slot's label, and that of slot %s is \"%s\"",
 		                side->prefix, side->token, token->slot_label);
 
-	/* Such a client sees all keys as not extractable, which would mislead the command's advice.
-	 */
+	/* With limited rights all keys look unextractable, so the report would mislead. */
 	enum rights rights = module_settings_fetch_rights(settings, settings->slot);
 	if (rights == RIGHTS_SIGN || rights == RIGHTS_USE)
 		return complain(

@@ -17,8 +17,7 @@ struct transport_format {
 struct transport {
 	const struct key_session *source, *target;
 
-	/* The transport key in each token. `target_key` is 0 if the key has not reached the target.
-	 */
+	/* The transport key in each token. `target_key` is 0 until the key has arrived. */
 	CK_OBJECT_HANDLE source_key, target_key;
 
 	struct transport_format formats[WRAP_FORMAT_COUNT];
