@@ -1,5 +1,6 @@
 /* The token is searched once, because many tokens look at every object in each search. */
 #include "backend/domain/ceremony.h"
+#include "backend/domain/own_objects.h"
 #include "backend/domain/template.h"
 #include "backend/key/extract/placement_private.h"
 #include "backend/token/answer.h"
@@ -60,7 +61,7 @@ void census_free(struct placement *placement)
 	tdestroy(placement->census, free_group);
 }
 
-/* ---- Tokens that overwrite objects. Each id that is taken has an empty group. */
+/* ---- Tokens that overwrite objects. An empty group in the census marks an id as taken. */
 
 /* Returns false if the object has no id. */
 static bool digest_id(const struct attribute_list *object, uint8_t out[SHA256_SIZE])
@@ -81,7 +82,8 @@ CK_RV census_note_id(struct placement *placement, const struct attribute_list *o
 	return CKR_OK;
 }
 
-/* If the process is killed, the two keys are later removed with Craton's other objects. */
+/* Stores two keys with one id, to find out whether the second replaces the first. If the process
+ * is killed, they are later removed with Craton's other objects. */
 static CK_RV try_overwriting(struct placement *placement)
 {
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
@@ -142,6 +144,10 @@ static CK_RV add_namesake(struct placement *placement, const struct attribute_li
 	if (!group ||
 	    !ARRAY_APPEND(group->list, group->count, (struct namesake){ .handle = handle }))
 		return CKR_HOST_MEMORY;
+
+	if (portable_is_wrapped(object) &&
+	    !own_label_is_reserved(attribute_list_bytes(object, CKA_LABEL)))
+		placement->other_keys++;
 	return census_note_id(placement, object);
 }
 
@@ -166,7 +172,7 @@ enum err census_take(struct placement *placement, struct complaint *complaint)
 	struct journal_entry fragments = { JOURNAL_FRAGMENTS, JOURNAL_BEGUN, 0 };
 	struct handle_list all;
 
-	/* Fragments are certainly a killed run's only if the token had none before. */
+	/* If the token had fragments before the first run, they may be the owner's, so all stay. */
 	bool removes = earlier.step == JOURNAL_BEGUN && !earlier.number && !placement->is_dry;
 
 	CK_RV rv = template_find_all(placement->module, placement->session, NULL, 0, &all);
@@ -184,4 +190,25 @@ enum err census_take(struct placement *placement, struct complaint *complaint)
 		return module_complain(placement->module, complaint, "its objects can't be listed",
 		                       rv);
 	return journal_add(placement->journal, fragments, true, complaint);
+}
+
+CK_RV placement_count_objects(struct token *token, size_t *out)
+{
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow(token, &session);
+	if (rv != CKR_OK)
+		return rv;
+
+	struct handle_list all;
+	rv = template_find_all(token_module(token), session, NULL, 0, &all);
+	*out = all.count;
+
+	free(all.handles);
+	token_return(token, session, rv);
+	return rv;
+}
+
+size_t placement_count_other_keys(const struct placement *placement)
+{
+	return placement->other_keys;
 }

@@ -5,7 +5,7 @@
 #include "common/cryptoki/key_types.h"
 #include <stdlib.h>
 
-/* The locks, from the least to the most important. */
+/* A lock is one of these flags set to false. The least important one comes first. */
 static const CK_ATTRIBUTE_TYPE locks[] = { CKA_COPYABLE, CKA_DESTROYABLE, CKA_MODIFIABLE };
 
 bool draft_omits(CK_ATTRIBUTE_TYPE type)

@@ -77,7 +77,7 @@ enum err journal_open(const char *path, bool is_writable, struct extract_journal
 	if (is_writable && flock(out->fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
 		return complain(
 			complaint, ERR_BUSY,
-			"another `cratond extract` is filling this token; wait for its end");
+			"another `cratond extract` is filling this token; wait until it ends");
 	if (!read_entries(out))
 		return complain(complaint, ERR_IO, "%s cannot be read: %s", path, strerror(errno));
 

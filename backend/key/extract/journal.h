@@ -12,21 +12,21 @@
 enum journal_step { JOURNAL_NONE = 0, JOURNAL_BEGUN = 1, JOURNAL_PLACED = 2 };
 
 struct journal_entry {
-	/* An object's id in the directory, the start of a backup's hash, or one of the ids below.
-	 */
+	/* An object's id, the start of a backup's hash, or one of the ids below. */
 	struct id id;
 
 	uint32_t step;
 
-	/* For an object, the untestable objects of its name that the token had before. For a
-	 * backup, the objects that were left out. */
+	/* In an object's entry, it counts the token's untestable objects of the same name before
+	 * this one was stored. In a backup's entry, it counts the objects that were not placed. */
 	uint32_t number;
 };
 
-/* The entry of the whole slot, whose id is its number. At JOURNAL_PLACED the removal begins. */
+/* This entry has the slot's id in `number`. JOURNAL_PLACED means that the removal of the domain
+ * keys may have begun. */
 #define JOURNAL_SLOT ((struct id){ { 1 } })
 
-/* Its number counts the token's half-written objects before the first run. */
+/* This entry counts the token's half-written objects before the first run. */
 #define JOURNAL_FRAGMENTS ((struct id){ { 2 } })
 
 struct extract_journal {

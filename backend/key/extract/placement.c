@@ -5,7 +5,7 @@
 #include "common/cryptoki/reserved_labels.h"
 #include <stdlib.h>
 
-/* The most objects with the right name and value whose attributes are compared with one object. */
+/* Limits the search among the token's objects that have the same name and value. */
 #define COMPARISONS_MAX 8
 
 /* The work on one object. */
@@ -85,7 +85,7 @@ static CK_RV check_object(struct placement_job *job)
 	return CKR_OK;
 }
 
-/* Returns the first dropped attribute without which the object must not stay, or NULL. */
+/* Returns the first dropped attribute that makes the copy unacceptable, or NULL. */
 static const struct dropped_attribute *find_vital_loss(const struct placement_job *job,
                                                        const struct dropped_attributes *dropped)
 {
@@ -133,7 +133,7 @@ static CK_RV prepare_draft(struct placement_job *job)
 	job->result->is_padded = job->draft.is_padded;
 	if (job->draft.is_padded && object_flag(job->object, CKA_DERIVE, false))
 		return refuse_object(
-			job, "the token would lengthen it, and so derive other keys from it");
+			job, "the token would append zeros to it, which changes the derived keys");
 	return examine_copy(job, job->draft.handle, true, &job->proof);
 }
 
@@ -169,9 +169,11 @@ static uint32_t count_unproved(const struct namesakes *group)
 	return count;
 }
 
-static void forget_namesake(struct namesakes *group, struct namesake *namesake)
+static void forget_namesake(struct placement_job *job, struct namesake *namesake)
 {
-	*namesake = group->list[--group->count];
+	*namesake = job->namesakes->list[--job->namesakes->count];
+	if (portable_is_wrapped(&job->attributes))
+		job->placement->other_keys--;
 }
 
 /* A run that was killed while it unwrapped a key may have left the key without its value. That key
@@ -189,7 +191,7 @@ static void discard_interrupted_key(struct placement_job *job)
 		struct namesake *key = &group->list[i];
 		if (!key->proof.is_known && placement->module->p11->C_DestroyObject(
 						    placement->session, key->handle) == CKR_OK)
-			forget_namesake(group, key);
+			forget_namesake(job, key);
 	}
 }
 
@@ -303,7 +305,7 @@ static CK_RV place_object(struct placement_job *job)
 		return rv;
 
 	if (existing)
-		forget_namesake(job->namesakes, existing);
+		forget_namesake(job, existing);
 	job->namesakes->unproved += !job->proof.is_known;
 
 	job->result->outcome = existing ? PLACEMENT_FOUND : PLACEMENT_DONE;

@@ -64,5 +64,12 @@ enum err placement_begin(struct domain *domain, struct extract_journal *journal,
 enum err placement_add(struct placement *placement, const Craton__Object *object,
                        struct placement_result *out, struct complaint *complaint);
 
+/* Counts the token's private and secret keys that are neither Craton's nor an added object's. They
+ * are the owner's, or an earlier run has placed them from another backup. */
+size_t placement_count_other_keys(const struct placement *placement);
+
+/* Counts all objects of a token, which needs no domain keys. */
+CK_RV placement_count_objects(struct token *token, size_t *out);
+
 /* Accepts NULL. */
 void placement_end(struct placement *placement);

@@ -21,6 +21,9 @@ struct placement {
 	/* The token's objects, as a tree of struct namesakes for tsearch(3). */
 	void *census;
 
+	/* The keys in the census that match no object of the slot so far, without Craton's own. */
+	size_t other_keys;
+
 	/* Whether a new key replaces one with the same id, once that has been tried. */
 	bool is_overwriting_known, overwrites;
 };
@@ -42,7 +45,7 @@ void inspection_prepare(struct placement *placement);
 CK_RV inspection_prove(struct placement *placement, const Craton__Object *object,
                        CK_OBJECT_HANDLE handle, struct value_proof *out);
 
-/* Two unknown proofs are equal too. */
+/* Compares two proofs. Two unknown proofs count as equal. */
 bool inspection_is_same_proof(const struct value_proof *first, const struct value_proof *second);
 
 /* Returns true if the key is as sensitive and as unextractable as `object` demands. */

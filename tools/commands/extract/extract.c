@@ -137,7 +137,7 @@ static enum err check_token(struct extraction *task)
 	return err;
 }
 
-/* Each token has its own journal, because the settings may come to name another token. */
+/* Each token has its own journal, because the settings can be edited to name another token. */
 static enum err open_journal(struct extraction *task)
 {
 	CK_TOKEN_INFO info = token_info(task->token);
@@ -147,8 +147,9 @@ static enum err open_journal(struct extraction *task)
 	sha256(parts, 2, digest);
 
 	struct path name = path_format("extract-%s.journal", hex_format(digest, 8).text);
-	return journal_open(locate_file(task, name.text).text, !task->options->is_dry_run,
-	                    &task->journal, &task->complaint);
+	task->journal_file = locate_file(task, name.text);
+	return journal_open(task->journal_file.text, !task->options->is_dry_run, &task->journal,
+	                    &task->complaint);
 }
 
 static enum err open_domain(struct extraction *task)
@@ -174,13 +175,45 @@ static struct journal_entry find_completion(const struct extraction *task)
 	return journal_find(&task->journal, id);
 }
 
-/* Without the domain keys, only the very same command can be continued. */
+/* The application's PIN would open the keys that an earlier run has left of another slot. */
+static enum err refuse_second_slot(struct extraction *task)
+{
+	struct journal_entry earlier = journal_find(&task->journal, JOURNAL_SLOT);
+	if (earlier.step == JOURNAL_NONE || earlier.number == task->slot.id)
+		return ERR_OK;
+
+	return complain(&task->complaint, ERR_REFUSED,
+	                "an earlier run has put keys of the slot with id %u into token %s, and "
+	                "each slot needs its own token; " EXTRACT_ADVICE_SPARE
+	                ". If you have erased those keys, delete %s",
+	                earlier.number, task->token_label.text, task->journal_file.text);
+}
+
+/* A token keeps its serial number, and so its journal, when it is initialised again. */
+static enum err refuse_emptied_token(struct extraction *task)
+{
+	size_t placed = task->slot.object_count - task->failed, count;
+	CK_RV rv = placement_count_objects(task->token, &count);
+	if (rv != CKR_OK)
+		return module_complain(token_module(task->token), &task->complaint,
+		                       "its objects can't be listed", rv);
+	if (count >= placed)
+		return ERR_OK;
+
+	return complain(&task->complaint, ERR_REFUSED,
+	                "token %s has lost objects since the extraction (%zu then, %zu now), and "
+	                "is no longer in a domain; " EXTRACT_ADVICE_SPARE,
+	                task->token_label.text, placed, count);
+}
+
+/* Once the removal of the domain keys has begun, a run needs the same backup as well as the same
+ * slot. */
 static enum err check_repetition(struct extraction *task)
 {
 	uint32_t earlier_slot = journal_find(&task->journal, JOURNAL_SLOT).number;
 	struct journal_entry completion = find_completion(task);
 	if (task->domain)
-		return ERR_OK;
+		return refuse_second_slot(task);
 
 	if (earlier_slot != task->slot.id || completion.step != JOURNAL_PLACED)
 		return complain(&task->complaint, ERR_REFUSED,
@@ -189,7 +222,7 @@ static enum err check_repetition(struct extraction *task)
 		                task->token_label.text, locate_file(task, EXTRACT_LOG_FILE).text);
 
 	task->failed = completion.number;
-	return ERR_OK;
+	return refuse_emptied_token(task);
 }
 
 static enum err confirm_extraction(struct extraction *task)
@@ -240,7 +273,7 @@ static enum err place_some(struct extraction *task, struct placement *placement,
 	return ERR_OK;
 }
 
-/* The keys go first, because a token that is nearly full should rather lack a public object. */
+/* The keys go first. If the token fills up, a public object is easier to replace. */
 static enum err place_objects(struct extraction *task)
 {
 	const struct journal_entry begun = { JOURNAL_SLOT, JOURNAL_BEGUN, task->slot.id };
@@ -260,10 +293,10 @@ static enum err place_objects(struct extraction *task)
 		err = place_some(task, placement, true);
 	if (err == ERR_OK)
 		err = place_some(task, placement, false);
-	placement_end(placement);
-
 	if (err == ERR_OK)
-		extract_print_totals(task);
+		extract_print_totals(task, placement_count_other_keys(placement));
+
+	placement_end(placement);
 	fflush(stdout);
 	return err;
 }

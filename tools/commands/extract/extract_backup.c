@@ -50,11 +50,12 @@ static enum err take_slot(struct extraction *task, const Craton__BackupSlot *rec
 	return slot->label ? ERR_OK : lack_memory(task);
 }
 
-/* The objects that C_InitToken has destroyed keep their slot's id, but their records do not. */
+/* The record's slot decides, because an object that C_InitToken has destroyed still names its
+ * former slot. */
 static enum err take_object(struct extraction *task, const Craton__BackupObject *record)
 {
 	struct backup_slot *slot = &task->slot;
-	if (!task->domain || !slot->label || record->slot != slot->id)
+	if (!slot->label || record->slot != slot->id)
 		return ERR_OK;
 	if (!ARRAY_RESERVE(slot->objects, slot->object_count + 1))
 		return lack_memory(task);

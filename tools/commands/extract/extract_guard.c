@@ -1,5 +1,6 @@
 /* A node writes records into its token at each start, so the token itself is the best evidence.
- * The other checks cover a node that has not started with its token yet. */
+ * The other checks cover a node that has not started with its token yet, and a node's second token,
+ * which gets no records. */
 #include "backend/token/module.h"
 #include "backend/token/records.h"
 #include "tools/commands/extract/extract_private.h"
@@ -19,10 +20,17 @@ static bool is_same_setting(const char *first, const char *second)
 	return strcmp(first, second) == 0;
 }
 
-/* This process has the environment with which it has opened the token. */
-static bool names_token(const struct extraction *task, const struct node_config *node)
+/* The settings that select one of a node's tokens. */
+struct token_selector {
+	const char *module, *init_arguments, *uri;
+	const struct node_variable *variables;
+	size_t variable_count;
+};
+
+/* The node's variables are compared with the environment, which has those of the spare. */
+static bool selects_token(const struct extraction *task, const struct token_selector *node)
 {
-	if (node->is_witness || !is_same_setting(node->module, task->config->module) ||
+	if (!is_same_setting(node->module, task->config->module) ||
 	    !is_same_setting(node->init_arguments, task->config->init_arguments))
 		return false;
 	for (size_t i = 0; i < node->variable_count; i++)
@@ -39,6 +47,18 @@ static bool names_token(const struct extraction *task, const struct node_config 
 		is_named = p11_kit_uri_get_slot_id(uri) == token_slot(task->token);
 	p11_kit_uri_free(uri);
 	return is_named;
+}
+
+static bool names_token(const struct extraction *task, const struct node_config *node)
+{
+	const struct node_second_token *resident = &node->resident;
+	const struct token_selector first = { node->module, node->init_arguments, node->uri,
+		                              node->variables, node->variable_count };
+	const struct token_selector second = { resident->module, resident->init_arguments,
+		                               resident->uri, resident->variables,
+		                               resident->variable_count };
+
+	return !node->is_witness && (selects_token(task, &first) || selects_token(task, &second));
 }
 
 static enum err check_settings(struct extraction *task, const char *file)

@@ -19,7 +19,7 @@ struct backup_slot {
 	Craton__Object **objects;
 	size_t object_count;
 
-	/* The spare tokens that the cluster knew. */
+	/* The spare tokens that the backup lists. */
 	Craton__SpareToken **spares;
 	size_t spare_count;
 };
@@ -40,9 +40,13 @@ struct extraction {
 
 	struct backup_slot slot;
 	struct extract_journal journal;
+	struct path journal_file;
 
-	/* The objects by their outcome. `proved` and `keys` count among `placed` and `found`. */
-	size_t placed, found, failed, resident, keys, proved;
+	/* The objects by their outcome. */
+	size_t placed, found, failed, resident;
+
+	/* The private and secret keys that were placed or found, and how many passed a test. */
+	size_t keys, proved;
 
 	/* The dropped attributes that restrict nothing, which are reported together. */
 	struct dropped_total {
@@ -57,8 +61,8 @@ struct extraction {
 
 /* ---- The backup (extract_backup.c) */
 
-/* Verifies the backup, and loads the slot that --slot names. Without task->domain nothing can be
- * verified, so no object is loaded. */
+/* Verifies the backup, and loads the slot that --slot names. Without task->domain the backup
+ * is not verified, and its objects may only be counted. */
 enum err extract_load_slot(struct extraction *task);
 
 void extract_free_slot(struct backup_slot *slot);
@@ -86,7 +90,8 @@ void extract_print_plan(const struct extraction *task);
 void extract_report_object(struct extraction *task, const Craton__Object *object,
                            const struct placement_result *result);
 
-void extract_print_totals(const struct extraction *task);
+/* `other_keys` is the result of placement_count_other_keys. */
+void extract_print_totals(const struct extraction *task, size_t other_keys);
 
 /* States whether the token still has the domain keys, and advises the next step. */
 void extract_print_ending(const struct extraction *task);

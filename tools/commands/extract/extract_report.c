@@ -39,27 +39,24 @@ static void print_other_tokens(const struct extraction *task)
 	for (size_t i = 0; i < task->slot.spare_count; i++)
 		if (task->slot.spares[i] != own)
 			printf("%s spare %s", count++ ? "," : "", task->slot.spares[i]->name);
-	printf("%s\n\n", count ? ". Make sure that one still works." : " none is known.");
+	printf("%s.\n", count ? "" : " none");
+	printf("Make sure that another token still has the domain keys. A spare that was used for "
+	       "an extraction does not.\n\n");
 }
 
 void extract_print_plan(const struct extraction *task)
 {
 	const struct backup_slot *slot = &task->slot;
-	struct journal_entry earlier = journal_find(&task->journal, JOURNAL_SLOT);
 
 	print_backup(task);
 	if (task->domain)
-		printf("slot:   %s (id %u), with %zu objects\n", slot->label, slot->id,
-		       slot->object_count);
+		printf("slot:   %s (id %u), with %zu object%s\n", slot->label, slot->id,
+		       slot->object_count, slot->object_count == 1 ? "" : "s");
 	else
 		printf("slot:   %s (id %u), which an earlier run has placed\n", slot->label,
 		       slot->id);
 	printf("token:  %s, serial %s\n\n", task->token_label.text, task->token_serial.text);
 
-	if (earlier.step != JOURNAL_NONE && earlier.number != slot->id)
-		printf("warning: an earlier run has put objects of the slot with id %u into this "
-		       "token. They stay there.\n",
-		       earlier.number);
 	printf("The token's PIN would open every slot, so the command ends by removing the token's "
 	       "domain keys.\n"
 	       "This must not be the domain's last token: without another one, all backups and the "
@@ -192,7 +189,7 @@ void extract_report_object(struct extraction *task, const Craton__Object *object
 
 /* ---- The end */
 
-void extract_print_totals(const struct extraction *task)
+void extract_print_totals(const struct extraction *task, size_t other_keys)
 {
 	for (size_t i = 0; i < task->dropped_count; i++)
 		printf("note: the token does not keep %s of %zu of the objects\n",
@@ -203,12 +200,18 @@ void extract_print_totals(const struct extraction *task)
 	if (task->found)
 		printf(", of which the token had %zu already", task->found);
 	printf("\nproved: %zu of %zu private and secret keys%s\n", task->proved, task->keys,
-	       task->proved < task->keys ? "; the types or uses of the others allow no test" : "");
+	       task->proved < task->keys ? "; the others cannot be tested" : "");
+	if (other_keys)
+		printf("warning: this slot of the backup lacks %zu of the token's private and "
+		       "secret "
+		       "keys. The application's PIN opens them too, so check them first.\n",
+		       other_keys);
 
 	json_put_unsigned(json_result(), "objects", task->slot.object_count);
 	json_put_unsigned(json_result(), "placed", task->placed + task->found);
 	json_put_unsigned(json_result(), "already_there", task->found);
 	json_put_unsigned(json_result(), "proved", task->proved);
+	json_put_unsigned(json_result(), "other_keys", other_keys);
 }
 
 void extract_print_ending(const struct extraction *task)
@@ -219,7 +222,7 @@ void extract_print_ending(const struct extraction *task)
 	if (task->is_domain_removed)
 		printf("The domain keys are removed, and token %s opens no backup any more. The "
 		       "application can now use it with the module %s.\n"
-		       "The cluster still counts it as a spare. If the cluster stays in use, run: "
+		       "If the cluster still lists it as a spare, run: "
 		       "craton spare remove %s\n",
 		       task->token_label.text, task->config->module,
 		       shell_word_quote(spare ? spare->name : task->config->name).text);
