@@ -106,7 +106,7 @@ static int try_access(const struct client_config *config)
 
 bool config_is_accessible(const struct client_config *config)
 {
-	return try_access(config) == 0;
+	return try_access(config) != EACCES;
 }
 
 /* ---- installed clients */

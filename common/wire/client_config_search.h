@@ -65,8 +65,8 @@ typedef void installed_visitor(void *context, const struct installed_client *cli
  * order. Settings count only if they belong to root or to the owner of their key. */
 void config_visit_installed(installed_visitor *visit, void *context);
 
-/* Returns true if this process has access to the key of `config`, or to one of its sockets if it
- * has no key. A missing key counts as accessible, because it is a mistake to be reported. */
+/* Returns false if this process is denied access to the key of `config`, or to all its sockets if
+ * it has no key. A missing key or socket counts as accessible, because it may come back. */
 bool config_is_accessible(const struct client_config *config);
 
 /* Writes the path of the craton.conf of `user`'s installed client to `file`. `found` holds the

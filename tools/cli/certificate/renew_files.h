@@ -3,7 +3,7 @@
 #include "common/base/path.h"
 #include "common/pki/certificate.h"
 
-/* Follows the links in `path`, so that a link stays one when its file is replaced. */
+/* Follows the links in `path`, so that a link's target is replaced and the link is kept. */
 struct path renew_resolve_path(const char *path);
 
 /*

@@ -160,6 +160,29 @@ void doctor_destroy(struct doctor *doctor)
 	destroy_result(doctor);
 }
 
+/* Returns true if it has added the warning to the findings of `later`. */
+static bool warn_of_equal_labels(const struct doctor *earlier, struct doctor *later)
+{
+	if (!earlier->slot || !later->slot || strcmp(earlier->slot->label, later->slot->label) != 0)
+		return false;
+
+	struct doctor_finding *finding = findings_add(&later->findings, "slot", "");
+	finding_set(finding, FINDING_WARNING,
+	            "the slot of %s has the label \"%s\" too; while that slot is down, a program "
+	            "that selects it by label sends its PIN to this one",
+	            earlier->config.file, later->slot->label);
+	finding_advise(finding,
+	               "Let programs select these tokens by serial number, slot id or index.");
+	return true;
+}
+
+static void check_token_label(const struct doctor *first, struct doctor *later)
+{
+	bool has_warned = warn_of_equal_labels(first, later);
+	for (size_t i = 0; !has_warned && i < first->further_count; i++)
+		has_warned = warn_of_equal_labels(first->further[i], later);
+}
+
 struct doctor *doctor_examine(const char *conf, const struct secret *pin)
 {
 	struct doctor *doctor = examine_client(conf, pin, false);
@@ -172,6 +195,8 @@ struct doctor *doctor_examine(const char *conf, const struct secret *pin)
 			doctor_destroy(doctor);
 			return NULL;
 		}
+
+		check_token_label(doctor, further);
 		doctor->further[doctor->further_count++] = further;
 	}
 	return doctor;

@@ -73,7 +73,7 @@ static enum err refuse_other_role(const struct client_archive *archive, const ch
 
 /* ---- settings */
 
-/* The endings keep these files apart from all others that a command of root's looks for. */
+/* With another ending, the user's key could be named like settings that root reads. */
 static bool is_tls_name(const char *name)
 {
 	return fnmatch("*.@(pem|crt|key)", name, FNM_EXTMATCH | FNM_PATHNAME | FNM_PERIOD) == 0;

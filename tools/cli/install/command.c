@@ -1,6 +1,7 @@
 /* craton client install: the order of its steps, the timer, and the report. */
 #include "common/base/file.h"
 #include "common/base/text/shell_word.h"
+#include "tools/cli/certificate/renew_files.h"
 #include "tools/cli/credentials/issue_output.h"
 #include "tools/cli/doctor/doctor.h"
 #include "tools/cli/install/install_private.h"
@@ -146,9 +147,28 @@ static void arrange_renewal(const struct client_install *job)
 
 /* ---- the user's view */
 
+/* Returns the craton.conf with which the application starts. */
+static const char *get_application_file(const struct client_install *job)
+{
+	return job->options->add_to ? job->listing_file.text : job->file.text;
+}
+
+static bool is_new_slot_usable(const struct client_install *job, const struct doctor *doctor)
+{
+	if (!job->options->add_to)
+		return doctor->is_usable;
+
+	for (size_t i = 0; i < doctor->further_count; i++) {
+		struct path file = renew_resolve_path(doctor->config.clients[i].file);
+		if (strcmp(file.text, job->file.text) == 0)
+			return doctor->further[i]->is_usable;
+	}
+	return false;
+}
+
 static void report_search(const struct client_install *job)
 {
-	const char *wanted = job->options->add_to ? job->listing_file.text : job->file.text;
+	const char *wanted = get_application_file(job);
 	struct path found = install_find_settings();
 	bool is_found = strcmp(found.text, wanted) == 0;
 	json_put_bool(json_result(), "found", is_found);
@@ -168,7 +188,7 @@ static enum err examine_as_user(struct client_install *job)
 {
 	report_search(job);
 	fflush(stdout);
-	struct doctor *doctor = doctor_examine(job->file.text, NULL);
+	struct doctor *doctor = doctor_examine(get_application_file(job), NULL);
 	if (!doctor)
 		return complain(job->complaint, ERR_NO_MEMORY, "out of memory");
 
@@ -176,7 +196,7 @@ static enum err examine_as_user(struct client_install *job)
 	doctor_print(stdout, doctor);
 	fflush(stdout);
 	json_put(json_result(), "doctor", doctor_to_json(doctor));
-	bool is_usable = doctor->is_usable;
+	bool is_usable = is_new_slot_usable(job, doctor);
 	doctor_destroy(doctor);
 	if (is_usable)
 		return ERR_OK;
@@ -185,7 +205,8 @@ static enum err examine_as_user(struct client_install *job)
 	return complain(job->complaint, ERR_CONFIG,
 	                "the client is installed; correct the errors above, then run as user %s: "
 	                "craton doctor -c %s",
-	                install_name_user(job->user).text, shell_word_quote(job->file.text).text);
+	                install_name_user(job->user).text,
+	                shell_word_quote(get_application_file(job)).text);
 }
 
 /* ---- the command */

@@ -31,28 +31,63 @@ struct path install_locate_system(void)
 	return resolve_folder(path_parent(config_system_file).text);
 }
 
-enum err install_check_protected(const char *path, struct complaint *complaint)
-{
-	if (geteuid() != 0)
-		return ERR_OK;
+/* The kernel's limit for the links in one path. */
+#define LINKS_MAX 40
 
+static bool is_protected(const char *path, const struct stat *status, bool is_replaced)
+{
+	/* The owner of a file cannot exchange it for a link, except in a folder like /tmp. */
+	struct stat parent;
+	if (is_replaced && S_ISREG(status->st_mode) && stat(path_parent(path).text, &parent) == 0)
+		return status->st_uid == 0 || !(parent.st_mode & S_ISVTX);
+
+	bool is_sticky = S_ISDIR(status->st_mode) && (status->st_mode & S_ISVTX);
+	bool is_shared = status->st_mode & (status->st_gid ? S_IWGRP | S_IWOTH : S_IWOTH);
+	return status->st_uid == 0 && (!is_shared || is_sticky || S_ISLNK(status->st_mode));
+}
+
+/* Checks each part of the absolute `path`, and of the targets of its links. */
+static enum err check_path(const char *path, bool is_replaced, unsigned *link_count,
+                           struct complaint *complaint)
+{
 	for (struct path at = path_format("%s", path); strlen(at.text) > 1;
 	     at = path_parent(at.text)) {
 		struct stat status;
 		if (lstat(at.text, &status) != 0)
 			continue;
-
-		bool is_sticky = S_ISDIR(status.st_mode) && (status.st_mode & S_ISVTX);
-		bool is_shared = status.st_mode & (status.st_gid ? S_IWGRP | S_IWOTH : S_IWOTH);
-		if (status.st_uid != 0 || (is_shared && !is_sticky))
+		if (!is_protected(at.text, &status, is_replaced))
 			return complain(
 				complaint, ERR_REFUSED,
 				"another user can change %s, and so redirect root's writes; "
 				"let only root write there, or run the command as that user "
 				"with --folder",
 				at.text);
+
+		struct path target = { "" };
+		if (readlink(at.text, target.text, sizeof target.text - 1) < 0)
+			continue;
+		if (++*link_count > LINKS_MAX)
+			return complain(complaint, ERR_REFUSED, "%s: %s", at.text, strerror(ELOOP));
+
+		if (*target.text != '/')
+			target = path_join(path_parent(at.text).text, target.text);
+		if (check_path(path_absolute(target.text).text, is_replaced, link_count,
+		               complaint) != ERR_OK)
+			return ERR_REFUSED;
 	}
 	return ERR_OK;
+}
+
+enum err install_check_protected(const char *path, struct complaint *complaint)
+{
+	unsigned link_count = 0;
+	return geteuid() == 0 ? check_path(path, false, &link_count, complaint) : ERR_OK;
+}
+
+enum err install_check_replaceable(const char *file, struct complaint *complaint)
+{
+	unsigned link_count = 0;
+	return geteuid() == 0 ? check_path(file, true, &link_count, complaint) : ERR_OK;
 }
 
 /* The search skips hidden folders, and the package craton-kmip has the folder kmip. */
@@ -150,7 +185,7 @@ enum err install_check_free(const struct client_install *job)
 	if (path_exists(path_join(folder, "cratond.conf")))
 		holder = "a node;";
 	else if (path_exists(path_join(folder, job->archive.config.certificate_file)))
-		holder = "a client of this name; give that new files with --replace, or";
+		holder = "a client of this name; replace its certificate with --replace, or";
 	else if (path_exists(job->file))
 		holder = "another client;";
 	return complain(job->complaint, ERR_CONFIG,
@@ -203,7 +238,7 @@ static enum err write_settings(const struct client_install *job, const char *dra
 	if (is_waiting != job->is_server && install_write_wait(job, file.text) != ERR_OK)
 		return ERR_IO;
 
-	/* The library checks more than the syntax. */
+	/* Only the syntax has been checked so far. Read the file as the library will. */
 	struct client_config config;
 	struct config_warnings warnings = { .count = 0 };
 	enum err err = client_config_read(file.text, &config, &warnings, job->complaint);
@@ -256,7 +291,7 @@ static enum err create_folder_locked(const struct client_install *job, const cha
 	if (err == ERR_OK && file_rename(draft.text, job->folder.text) != ERR_OK) {
 		err = report_unwritten(job);
 
-		/* If only the sync has failed, the folder is taken back. */
+		/* If the rename succeeded but its sync failed, undo the rename. */
 		if (!path_exists(draft))
 			rename(job->folder.text, draft.text);
 	}

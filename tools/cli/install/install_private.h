@@ -68,10 +68,13 @@ enum err install_choose_folder(struct client_install *job);
 /* Fails if this process is root's, and another user could change `path` or a folder above it. */
 enum err install_check_protected(const char *path, struct complaint *complaint);
 
+/* Works like install_check_protected, but the file itself may belong to another user. */
+enum err install_check_replaceable(const char *file, struct complaint *complaint);
+
 /* Fails unless job->folder is missing or empty. */
 enum err install_check_free(const struct client_install *job);
 
-/* Makes the settings in `file` wait for the cluster, or not, as job->is_server demands. */
+/* Sets [recovery] wait in `file` to 5 minutes for a server, and otherwise to 0. */
 enum err install_write_wait(const struct client_install *job, const char *file);
 
 /* Creates job->folder with all its files in one durable step. */

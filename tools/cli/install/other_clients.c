@@ -2,7 +2,9 @@
  * them may list the new client as a further slot. */
 #include "common/base/config/config_edit.h"
 #include "common/base/file.h"
+#include "common/base/text/shell_word.h"
 #include "common/wire/client_config_search.h"
+#include "common/wire/further_clients.h"
 #include "tools/cli/certificate/renew_files.h"
 #include "tools/cli/install/install_private.h"
 #include <errno.h>
@@ -18,7 +20,7 @@ struct path install_find_settings(void)
 	struct complaint ignored = { "" };
 	struct path file = { "" };
 
-	/* The search also stops at a file that has a mistake. */
+	/* A file with a mistake counts as found, because the search stops there. */
 	enum err err = client_config_read(NULL, &config, &warnings, &ignored);
 	if (config.file && (err != ERR_OK || config_is_accessible(&config)))
 		file = renew_resolve_path(config.file);
@@ -51,7 +53,16 @@ enum err install_keep_default(struct client_install *job)
 
 	/* The user's only client may lack the mark, for example if it was unpacked by hand. */
 	struct path mark = path_join(path_parent(own.text).text, CONFIG_DEFAULT_MARK);
-	if (path_exists(mark) || file_write(mark.text, "", 0, 0644) == ERR_OK)
+	if (path_exists(mark))
+		return ERR_OK;
+
+	if (install_check_protected(mark.text, &ignored) != ERR_OK)
+		return complain(
+			job->complaint, ERR_REFUSED,
+			"the user's present client must be marked as the default, but its folder "
+		        "is not root's alone; run `touch %s` as its owner, then repeat the command",
+			shell_word_quote(mark.text).text);
+	if (file_write(mark.text, "", 0, 0644) == ERR_OK)
 		return ERR_OK;
 	return complain(job->complaint, ERR_IO,
 	                "%s cannot be written: %s; without it the user's programs would no longer "
@@ -99,6 +110,14 @@ static enum err compose_section(struct client_install *job, const struct client_
 				"name",
 				config->file, name);
 	}
+
+	if (config->slot_label && !config->client_count && !job->options->force)
+		return complain(
+			job->complaint, ERR_REFUSED,
+			"%s names its slot by a label, so a further slot would change that slot's "
+		        "id to %d; write the id that `craton doctor` shows under [slot] instead, "
+		        "or add --force if no program selects the slot by its id",
+			config->file, SLOT_ID_BASE);
 	if (config->client_count + 1 == CLIENT_SLOTS_MAX)
 		return complain(
 			job->complaint, ERR_TOO_BIG,
@@ -172,5 +191,7 @@ enum err install_write_listing(struct client_install *job)
 			job->complaint->text);
 
 	printf("Listed it in %s. Those programs see its slot from their next start.\n", file);
+	printf("While one slot is available, a starting server does not wait for the others. If it "
+	       "needs a slot, write `required = yes` under [slot] in that client's settings.\n");
 	return ERR_OK;
 }

@@ -23,10 +23,7 @@ static enum err read_settings(struct client_install *job, struct present_client 
 			"with --folder",
 			job->folder.text);
 
-	enum err err = install_check_protected(job->folder.text, job->complaint);
-	if (err == ERR_OK)
-		err = install_check_protected(renew_resolve_path(job->file.text).text,
-		                              job->complaint);
+	enum err err = install_check_protected(job->file.text, job->complaint);
 	if (err == ERR_OK)
 		err = client_config_read(job->file.text, &present->config, &warnings,
 		                         job->complaint);
@@ -36,6 +33,12 @@ static enum err read_settings(struct client_install *job, struct present_client 
 		return complain(job->complaint, ERR_CONFIG,
 		                "%s has no [tls] section; name the client's folder with --folder",
 		                job->file.text);
+
+	const struct client_config *config = &present->config;
+	if (install_check_replaceable(config->authority_file, job->complaint) != ERR_OK ||
+	    install_check_replaceable(config->certificate_file, job->complaint) != ERR_OK ||
+	    install_check_replaceable(config->key_file, job->complaint) != ERR_OK)
+		return ERR_REFUSED;
 
 	present->authority_file = renew_resolve_path(present->config.authority_file);
 	present->certificate_file = renew_resolve_path(present->config.certificate_file);
@@ -66,7 +69,8 @@ static const char *find_mismatch(const struct client_archive *archive,
 	    !has_common_member(&present->config, &archive->config))
 		return "a client of another cluster";
 
-	/* The start alone does not show the order, because short lifetimes are backdated less. */
+	/* Both dates are compared, because a certificate with a short lifetime is backdated less,
+	 * and so may begin later than a newer one. */
 	if (installed.not_before_s > archive->description.not_before_s &&
 	    installed.not_after_s >= archive->description.not_after_s)
 		return "a newer certificate than the archive";
@@ -142,6 +146,12 @@ static enum err update_settings(struct client_install *job, const struct client_
 		        "craton: warning: the archive is for slot %lld, but %s keeps [slot] id = "
 		        "%lld\n",
 		        (long long)slot, job->file.text, (long long)present->slot);
+
+	if (!has_common_member(present, &job->archive.config))
+		fprintf(stderr,
+		        "craton: warning: %s has none of the archive's addresses; if the nodes "
+		        "have moved, copy the [member] sections from the archive's craton.conf\n",
+		        job->file.text);
 
 	bool is_waiting = present->recovery_wait_ms > 0;
 	job->is_server = job->options->server || (is_waiting && !job->options->no_server);

@@ -99,7 +99,7 @@ enum err install_choose_server(struct client_install *job)
 	if (job->options->server || job->options->no_server)
 		return ERR_OK;
 
-	/* A repacked archive may have a time of its own. */
+	/* A repacked archive may set [recovery] wait already. */
 	job->is_server = job->archive.config.recovery_wait_ms > 0;
 	if (job->is_server)
 		return ERR_OK;
