@@ -59,9 +59,10 @@ struct portable_source {
 };
 
 /*
- * Reads the attributes of portable_list_types into `out`, including empty ones and templates. It
- * skips those that the object lacks. The caller finishes `out`, which after an error has the
- * attributes read so far. Returns CKR_DATA_LEN_RANGE for a value over ATTRIBUTE_SIZE_MAX.
+ * Reads the attributes of portable_list_types into `out`, including empty ones, and nested ones
+ * such as CKA_WRAP_TEMPLATE. It skips those that the object lacks. The caller finishes `out`, which
+ * after an error has the attributes read so far. Returns CKR_DATA_LEN_RANGE for a value over
+ * ATTRIBUTE_SIZE_MAX.
  *
  * SoftHSM fails to return the dates of a private object. That is no error, but sets
  * `*has_unreadable_date`, unless the pointer is NULL.

@@ -3,7 +3,8 @@
 #pragma once
 #include "common/wire/client_config.h"
 
-/* A slot that cannot keep its cluster's id gets this number plus its index in the slot list. */
+/* If a slot's own id is taken by another slot, or is not in the settings, its CK_SLOT_ID is this
+ * number plus its index in the slot list. */
 #define SLOT_ID_BASE 1000
 
 /* Sets the file of each section that names none to /etc/craton/NAME/craton.conf. Returns

@@ -1,6 +1,6 @@
 /* The token is searched once, because many tokens look at every object in each search. */
 #include "backend/domain/ceremony.h"
-#include "backend/domain/own_objects.h"
+#include "common/cryptoki/reserved_labels.h"
 #include "backend/domain/template.h"
 #include "backend/key/extract/placement_private.h"
 #include "backend/token/answer.h"
@@ -146,7 +146,7 @@ static CK_RV add_namesake(struct placement *placement, const struct attribute_li
 		return CKR_HOST_MEMORY;
 
 	if (portable_is_wrapped(object) &&
-	    !own_label_is_reserved(attribute_list_bytes(object, CKA_LABEL)))
+	    !reserved_labels_include(attribute_list_bytes(object, CKA_LABEL)))
 		placement->other_keys++;
 	return census_note_id(placement, object);
 }

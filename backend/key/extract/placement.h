@@ -1,4 +1,4 @@
-/* Turns objects of the directory into ordinary objects of a token that has the domain keys.
+/* Turns the sealed objects of a slot into ordinary objects of a token that has the domain keys.
  *
  * Each object is first made as a session object, its draft. The draft shows which attributes the
  * token accepts, and gets its final protection before anything is stored. The stored object is
@@ -44,7 +44,8 @@ struct placement_result {
 	/* True if a secret key has got zeros at its end (backend/key/length.h). */
 	bool is_padded;
 
-	/* True if the key is sealed as a bare value, which has passed through this process. */
+	/* True if the key's value was in this process's memory, as that of a node-generated key is.
+	 */
 	bool was_in_memory;
 
 	/* True if the token had a different object with the same class, label and id. */

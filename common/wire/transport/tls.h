@@ -39,6 +39,10 @@ struct tls_source {
 };
 /* The same as tls_create. */
 enum err tls_create_from(const struct tls_source *source, const struct identity *expected, struct tls **out, struct complaint *complaint);
+/* Works like tls_create_from, but loads certificates that have expired or are not valid yet. Each
+ * handshake still checks the dates on both sides, and fails until tls_reload has valid files. */
+enum err tls_create_ignoring_dates(const struct tls_source *source, struct tls **out,
+                                   struct complaint *complaint);
 /* New connections of `tls` use the certificates and key of `fresh`, which has the same identity and is destroyed. From any thread. */
 void tls_replace(struct tls *tls, struct tls *fresh);
 /* The same files, or others, read anew, for the same identity: connections made from now on show and check what they say; those that

@@ -31,11 +31,3 @@ bool tls_texts_equal(const struct tls_texts *a, const struct tls_texts *b);
 
 /* Wipes the private key and frees `texts`. Accepts NULL. */
 void tls_texts_destroy(struct tls_texts *texts);
-
-struct tls;
-struct tls_source;
-
-/* Works like tls_create_from, but loads certificates that have expired or are not valid yet. Each
- * handshake still checks the dates on both sides, and fails until tls_reload has valid files. */
-enum err tls_create_ignoring_dates(const struct tls_source *source, struct tls **out,
-                                   struct complaint *complaint);

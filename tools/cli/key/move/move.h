@@ -32,7 +32,8 @@ enum move_outcome {
 	/* The key cannot leave the source, or the target cannot store it. */
 	MOVE_STAYS,
 
-	/* Another object of the target has its name, or that of its key. */
+	/* Another object of the target has this object's label or id. A certificate or public key
+	   is also in conflict if its private key is. */
 	MOVE_CONFLICT,
 
 	/* Objects of this kind cannot move. */
@@ -108,8 +109,8 @@ struct move_objects {
 
 /* The rule for a key or data object whose label or id is already taken in the target. */
 enum move_sharing {
-	/* It moves if the source has the same ambiguity, or if it is one of several private keys
-	 * that have one label and differ in their ids. */
+	/* The object moves if both objects are in the source too, or if it is one of several
+	 * private keys that have one label and differ in their ids. */
 	SHARING_AS_BEFORE,
 
 	/* Any private key with an id of its own moves too. */
@@ -137,7 +138,7 @@ struct move {
 	bool has_tried_transport, is_planned;
 	struct complaint transport_failure;
 
-	/* The complaint of the public function that is running. */
+	/* The caller's buffer for an error message. Each public function sets this pointer. */
 	struct complaint *complaint;
 
 	struct progress progress;

@@ -11,7 +11,7 @@
  *
  * `slot` comes from key_session_open with the same options. Returns ERR_CONFIG, before any PIN is
  * sent, if the options name that slot, or not exactly one token. If the token is a slot of Craton,
- * out->craton is set and the session's view is current.
+ * out->craton is set and the session sees all changes that its cluster has committed.
  *
  * The caller calls other_token_close also after an error, before or after it closes `slot`.
  */

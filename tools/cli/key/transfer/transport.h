@@ -1,5 +1,6 @@
 /*
- * Carries extractable keys from one session to another, without exposing them in the clear.
+ * Carries extractable keys from one session to another. They travel encrypted, except for a key
+ * that is not sensitive and that the source cannot wrap.
  *
  * The target generates an RSA key pair. The source generates an AES-256 transport key, and wraps it
  * for that pair. It then wraps any number of keys under the transport key, by RFC 5649 if both
@@ -8,7 +9,7 @@
 #pragma once
 #include "tools/cli/key/transfer/wrapping.h"
 
-/* The numbers by which the two tokens name one format. */
+/* One wrapping format. Its CKM_ value may differ between the two tokens. */
 struct transport_format {
 	bool is_tested, is_usable;
 	CK_MECHANISM_TYPE in_source, in_target;
