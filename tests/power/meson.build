@@ -1,15 +1,17 @@
 # Power failures (tests/fault/disk/power.h): of single modules at each of their syncs, and of real daemons.
 power_scenario = static_library('power-scenario', 'scenario.c', fault_power_sources, include_directories: top, dependencies: [base_dep, cunit])
+command_scenario_deps = [declare_dependency(sources: 'command_scenario.c'), cli_fakes_dep, cli_dep]
 power_programs = {
   'model': [],
   'files': [cli_dep],
-  'commands': [cli_fakes_dep, cli_dep],
+  'commands': command_scenario_deps,
+  'certificates': command_scenario_deps,
   'log': [raft_log_dep],
   'directory': [store_dep, sqlite, declare_dependency(link_with: store_world)],
 }
 foreach name, modules : power_programs
   test('power: ' + name, executable('test-power-' + name, name + '.c', include_directories: top, link_whole: power_scenario,
-    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name in ['commands', 'directory'] ? ['long', 'no-asan'] : []), timeout: 300)
+    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name in ['commands', 'certificates', 'directory'] ? ['long', 'no-asan'] : []), timeout: 300)
 endforeach
 
 power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'restore', 'recovery', 'founding']
