@@ -34,6 +34,7 @@ static const char *parse_line(const char *prefix, const char *line)
 
 static void option_that_would_change_the_meaning_is_refused(void)
 {
+	CHECK_LINE("restore backup --dry-run", "refused");
 	CHECK_LINE("recover --copy --yes", "refused");
 	CU_ASSERT_STRING_EQUAL(
 		messages,
@@ -54,8 +55,9 @@ static void harmless_option_of_another_command_causes_a_warning(void)
 {
 	CHECK_LINE("domain create --yes", "warned");
 	CU_ASSERT_STRING_EQUAL(
-		messages, "cratond: warning: --yes is an option of found, offer, withdraw, recover "
-			  "and restore, not of this command; it is ignored\n");
+		messages,
+		"cratond: warning: --yes is an option of found, offer, withdraw, recover, "
+		"restore and extract, not of this command; it is ignored\n");
 	CHECK_LINE("restore backup --so-pin-file so --level user", "warned");
 	CHECK_LINE("domain admit --json", "warned");
 	CHECK_LINE("domain admit --level user", "warned");
