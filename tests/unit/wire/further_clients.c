@@ -65,7 +65,7 @@ static void unusable_client_is_named_with_its_reason(void)
 	check_refusal(
 		"[client web]",
 		"a.conf:1: [client web]: installed/web/craton.conf: cannot be read: No such file "
-	        "or directory; install that client, or write file = PATH, or remove the section");
+		"or directory; install that client, or write file = PATH, or remove the section");
 
 	write_settings("b.conf", "[nonsense]");
 	check_refusal("[client b]\nfile = b.conf",

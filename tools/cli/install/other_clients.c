@@ -60,7 +60,7 @@ enum err install_keep_default(struct client_install *job)
 		return complain(
 			job->complaint, ERR_REFUSED,
 			"the user's present client must be marked as the default, but its folder "
-		        "is not root's alone; run `touch %s` as its owner, then repeat the command",
+			"is not root's alone; run `touch %s` as its owner, then repeat the command",
 			shell_word_quote(mark.text).text);
 	if (file_write(mark.text, "", 0, 0644) == ERR_OK)
 		return ERR_OK;
@@ -115,8 +115,8 @@ static enum err compose_section(struct client_install *job, const struct client_
 		return complain(
 			job->complaint, ERR_REFUSED,
 			"%s names its slot by a label, so a further slot would change that slot's "
-		        "id to %d; write the id that `craton doctor` shows under [slot] instead, "
-		        "or add --force if no program selects the slot by its id",
+			"id to %d; write the id that `craton doctor` shows under [slot] instead, "
+			"or add --force if no program selects the slot by its id",
 			config->file, SLOT_ID_BASE);
 	if (config->client_count + 1 == CLIENT_SLOTS_MAX)
 		return complain(
