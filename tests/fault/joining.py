@@ -160,7 +160,8 @@ class Hosts:
         addresses = self.cluster.network.addresses
         with open("%s/a/%s" % (self.cluster.folder, file)) as text:
             text = text.read().replace(self.cluster.folder + "/a/", "%s/%s/" % (self.cluster.folder, name))
-        return text.replace("craton-a", "craton-" + name).replace("name = a\n", "name = %s\n" % name).replace(addresses["a"] + ":", addresses[name] + ":")
+        text = text.replace("token=craton-a", "token=craton-" + name)
+        return text.replace("name = a\n", "name = %s\n" % name).replace(addresses["a"] + ":", addresses[name] + ":")
 
     def write_craton_conf(self, name):
         """An application's that knows only this member."""
