@@ -120,7 +120,12 @@ static const char *find_service_settings(const struct kmip_setup *setup, struct 
 	if (!setup->service_uid || getenv("CRATON_CONF"))
 		return NULL;
 
-	if (config_find_installed(setup->service_uid, NULL, installed->text, &ignored) == ERR_OK)
+	if (config_find_installed(setup->service_uid, NULL, installed->text, &ignored) != ERR_OK)
+		return CONFIG_SYSTEM_FILE;
+
+	/* A folder that was made by hand has no mark, and does not displace the system's file. */
+	struct path mark = path_join(path_parent(installed->text).text, CONFIG_DEFAULT_MARK);
+	if (path_exists(mark) || path_is_absent(CONFIG_SYSTEM_FILE))
 		return installed->text;
 	return CONFIG_SYSTEM_FILE;
 }
