@@ -167,7 +167,8 @@ static enum err find_user(struct setup *setup)
 static enum err check_no_client(struct setup *setup)
 {
 	struct path settings = setup_file(setup, "craton.conf");
-	if (path_exists(setup->file) || !config_find(settings.text, "tls", "key", NULL, 0))
+	if (path_exists(setup->file) || !path_exists(setup_file(setup, "authority.pem")) ||
+	    !config_find(settings.text, "tls", "key", NULL, 0))
 		return ERR_OK;
 
 	return complain(&setup->complaint, ERR_CONFIG,
