@@ -269,9 +269,9 @@ static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 	return CKR_OK;
 }
 
-/* The key's value, and zeros up to the size of the wrapping key's modulus. */
 #define KEY_WRAP_OVERHEAD 8
 
+/* The key's value, and zeros up to the size of the wrapping key's modulus. */
 static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
                       CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE *out,
                       CK_ULONG *size)

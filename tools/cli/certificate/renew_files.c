@@ -23,6 +23,7 @@ enum err renew_lock_file(const char *path, int *lock, struct complaint *complain
 	deadline_ms deadline = deadline_in(LOCK_WAIT_MS);
 	*lock = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 
+	/* The loop polls, because flock has no timeout. */
 	while (*lock >= 0 && flock(*lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
 		if (deadline_passed(deadline))
 			return complain(
