@@ -17,6 +17,10 @@ struct filter {
 };
 
 struct locate_search {
+	/* The encoded attributes of the request. Their hash identifies the search. */
+	struct bytes given[REQUEST_ATTRIBUTES_MAX];
+	size_t given_count;
+
 	struct filter filters[REQUEST_ATTRIBUTES_MAX];
 	size_t filter_count;
 	CK_ATTRIBUTE template[3]; /* the filters that the index knows */
@@ -121,11 +125,14 @@ static size_t count_fields(struct ttlv value)
 	return count;
 }
 
-static enum reason plan_search(struct batch_item *call, struct locate_search *search)
+static enum reason add_filters(struct batch_item *call, struct ttlv parent,
+                               struct locate_search *search)
 {
-	if (ttlv_count(call->payload, TAG_ATTRIBUTE) > REQUEST_ATTRIBUTES_MAX)
-		return call_fail(call, REASON_INVALID_FIELD, TOO_MANY_ATTRIBUTES);
-	ATTRIBUTE_FOR_EACH (each, call->payload) {
+	ATTRIBUTE_FOR_EACH (each, parent) {
+		if (search->given_count == REQUEST_ATTRIBUTES_MAX)
+			return call_fail(call, REASON_INVALID_FIELD, TOO_MANY_ATTRIBUTES);
+		search->given[search->given_count++] = each.item.value;
+
 		const struct kmip_attribute_rule *rule = NULL;
 		enum reason reason = admission_check(call, each, &rule);
 		if (reason)
@@ -139,6 +146,16 @@ static enum reason plan_search(struct batch_item *call, struct locate_search *se
 		add_filter(search, each, kind);
 	}
 	return REASON_NONE;
+}
+
+/* FortiGate puts its filters inside a Template-Attribute, which the standard does not provide. */
+static enum reason plan_search(struct batch_item *call, struct locate_search *search)
+{
+	enum reason reason = add_filters(call, call->payload, search);
+	if (reason)
+		return reason;
+
+	return add_filters(call, ttlv_find(call->payload, TAG_TEMPLATE_ATTRIBUTE), search);
 }
 
 static enum reason examine_candidate(struct batch_item *call, const struct locate_search *search,
@@ -179,15 +196,6 @@ static enum reason run_search(struct batch_item *call, const struct locate_searc
 
 /* ---- pages */
 
-static void hash_filters(struct ttlv payload, uint8_t hash[SHA256_SIZE])
-{
-	struct bytes parts[REQUEST_ATTRIBUTES_MAX];
-	size_t count = 0;
-	ATTRIBUTE_FOR_EACH (each, payload)
-		parts[count++] = each.item.value;
-	sha256(parts, count, hash);
-}
-
 static void write_page(struct batch_item *call, size_t offset, size_t count_max)
 {
 	struct located *located = &call->session->located;
@@ -222,7 +230,7 @@ enum reason operation_locate(struct batch_item *call, struct kmip_object *object
 	enum reason reason = plan_search(call, &search);
 	if (reason || (storage && !(storage & STORAGE_ONLINE)))
 		return reason;
-	hash_filters(call->payload, filter);
+	sha256(search.given, search.given_count, filter);
 	bool is_next_page = offset && (size_t)offset == located->next &&
 	                    located->next < located->count &&
 	                    memcmp(filter, located->filter, sizeof filter) == 0;
