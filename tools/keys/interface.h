@@ -14,6 +14,9 @@
 /* Another KMIP object in the slot already has this label. */
 #define CKR_CRATON_NAME_TAKEN (CKR_VENDOR_DEFINED | 0x43720002UL)
 
+/* Another object in the slot already has this KMIP identifier. */
+#define CKR_CRATON_ID_TAKEN (CKR_VENDOR_DEFINED | 0x43720003UL)
+
 /* A result of get_backup_state: the cluster or the library cannot tell whether the latest backup
  * contains the object. */
 #define CK_CRATON_BACKUP_UNKNOWN 0UL

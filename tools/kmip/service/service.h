@@ -66,6 +66,24 @@ struct service_peer {
  * Returns NULL if memory runs out. */
 struct service_session *service_session_create(struct service *service, struct service_peer peer);
 
+/* The length of the longest name of a KMIP client or of a group, in bytes. */
+#define SERVICE_NAME_SIZE_MAX 64
+
+/* The KMIP client that sends a session's requests. */
+struct service_client {
+	/* The client's name, for the audit trail and the log. It is empty for an operator's
+	 * command. */
+	char name[SERVICE_NAME_SIZE_MAX + 1];
+
+	/* The group that owns the client's new objects. The client cannot see the objects of other
+	 * groups. If this is empty, it sees all objects, and its new objects have no owner. */
+	char group[SERVICE_NAME_SIZE_MAX + 1];
+};
+
+/* Sets the client of the session's next requests. A new session has an empty name and group. */
+void service_session_set_client(struct service_session *session,
+                                const struct service_client *client);
+
 /* Closes the connection's PKCS#11 session and frees `session`. Accepts NULL. */
 void service_session_destroy(struct service_session *session);
 

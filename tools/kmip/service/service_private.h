@@ -92,6 +92,7 @@ struct known_object {
 struct service_session {
 	struct service *service;
 	struct service_peer peer;
+	struct service_client client;
 
 	/* The connection's own PKCS#11 session, which is opened when it is first needed. */
 	struct key_slot slot;

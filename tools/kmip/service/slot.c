@@ -167,6 +167,12 @@ struct service_session *service_session_create(struct service *service, struct s
 	return session;
 }
 
+void service_session_set_client(struct service_session *session,
+                                const struct service_client *client)
+{
+	session->client = *client;
+}
+
 void service_session_destroy(struct service_session *session)
 {
 	if (!session)
