@@ -205,7 +205,8 @@ static void full_record_can_still_be_revoked(void)
 	CHECK_REPLY(ACTIVATE, ID(1), ID(1));
 	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE, ID(1));
 	snprintf(payload, sizeof payload,
-	         ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=2 RESULT_MESSAGE=%01000d}", 0);
+	         ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=2 REVOCATION_MESSAGE=%01000d}",
+	         0);
 	CHECK_REPLY(REVOKE, payload, ID(1));
 }
 
@@ -218,7 +219,7 @@ static void changes_of_state_need_no_further_quota(void)
 	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE, ID(1));
 	CHECK_REPLY(REVOKE,
 	            ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=2 "
-	                  "RESULT_MESSAGE=The_host_of_the_database_was_stolen}",
+	                  "REVOCATION_MESSAGE=The_host_of_the_database_was_stolen}",
 	            ID(1));
 	CHECK_EQUAL(attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP).size, size);
 }

@@ -1,7 +1,7 @@
 /* Messages and batches (KMIP 1.4, 6 and 7). A reply has the version of its request, and no optional
  * field: strict clients refuse those that they do not know. */
-#include "common/base/array.h"
 #include "common/base/clock.h"
+#include "tools/kmip/service/fields.h"
 #include "tools/kmip/service/service_private.h"
 #include <endian.h>
 #include <string.h>
@@ -78,27 +78,10 @@ static bool refuse_message(struct batch *batch, enum reason reason, const char *
 
 /* ---- the request */
 
-#define FIELD_TYPE(name, number, type) [number] = TTLV_##type,
-
-/* The value of a custom attribute is the client's own. The recursion ends at TTLV_DEPTH_MAX. */
-static bool has_standard_types(struct ttlv item)
-{
-	static const uint8_t types[] = { KMIP_FIELDS(FIELD_TYPE) };
-	uint32_t number = item.tag - TAG_BASE;
-	if (number < COUNT(types) && types[number] && types[number] != item.type)
-		return false;
-	bool is_custom = item.tag == TAG_ATTRIBUTE &&
-	                 attribute_is_custom(ttlv_find(item, TAG_ATTRIBUTE_NAME));
-	TTLV_FOR_EACH (child, item)
-		if (!(is_custom && child.tag == TAG_ATTRIBUTE_VALUE) && !has_standard_types(child))
-			return false;
-	return true;
-}
-
 static enum reason run_item(struct batch_item *call, struct ttlv item)
 {
-	if (!has_standard_types(item))
-		return call_fail(call, REASON_INVALID_FIELD, "a field has the wrong type");
+	if (!fields_check_item(item, &call->refusal))
+		return call_fail(call, REASON_INVALID_FIELD, call->refusal.text);
 	if (!ttlv_find(item, TAG_OPERATION).type || !call->payload.type)
 		return call_fail(call, REASON_INVALID_MESSAGE,
 		                 "a batch item needs an Operation and a Request Payload");
@@ -181,9 +164,12 @@ bool service_answer(struct service_session *session, struct bytes request, struc
 	batch.minor = major > 1 || minor > VERSION_MINOR_MAX ? VERSION_MINOR_MAX
 	              : minor < 0                            ? 0
 	                                                     : (int)minor;
-	if (!has_standard_types(header) || major != 1 || minor < 0)
+	if (major != 1 || minor < 0)
 		return refuse_message(&batch, REASON_INVALID_MESSAGE,
 		                      "the request needs a valid header of KMIP 1.0 to 1.4");
+	struct complaint refusal;
+	if (!fields_check_message(message, &refusal))
+		return refuse_message(&batch, REASON_INVALID_MESSAGE, refusal.text);
 	if (!count || count > BATCH_ITEMS_MAX ||
 	    count != ttlv_find_number(header, TAG_BATCH_COUNT, 0))
 		return refuse_message(

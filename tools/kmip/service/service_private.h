@@ -129,6 +129,9 @@ struct batch_item {
 	/* The Result Message for the client if the operation fails. call_fail sets it. */
 	const char *message;
 
+	/* Storage for a `message` that is not a constant text. */
+	struct complaint refusal;
+
 	/* A random id that is stored in each object record that this operation writes. A later
 	 * attempt recognises by it that the change has been made already. */
 	struct id change;
