@@ -1,15 +1,24 @@
 #include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/key_types.h"
 
-#define FORMAT 1
+#define FORMAT_BASIC 1
+#define FORMAT_EXTENDED 2
+
+/* A TTLV item begins with a tag of three bytes, a type of one, and a length of four (KMIP 1.4,
+ * 9.1.1). */
+#define ITEM_HEADER_SIZE 8
+#define ITEM_TYPE_TEXT 7
 
 bool kmip_head_parse(struct bytes record, struct kmip_head *out)
 {
 	struct cursor cursor = cursor_over(record.data, record.size);
 	uint32_t format = cursor_u32(&cursor), state = cursor_u32(&cursor);
-	if (record.size < KMIP_HEAD_SIZE || format != FORMAT || state < KMIP_PRE_ACTIVE ||
+	bool is_known_format = format == FORMAT_BASIC || format == FORMAT_EXTENDED;
+	if (record.size < KMIP_HEAD_SIZE || !is_known_format || state < KMIP_PRE_ACTIVE ||
 	    state > KMIP_COMPROMISED)
 		return false;
+
+	out->is_extended = format == FORMAT_EXTENDED;
 	out->state = (enum kmip_state)state;
 	out->revision = cursor_u64(&cursor);
 	out->activation_s = (int64_t)cursor_u64(&cursor);
@@ -17,28 +26,79 @@ bool kmip_head_parse(struct bytes record, struct kmip_head *out)
 	return id_from_bytes(&out->change, cursor_bytes(&cursor, ID_SIZE), ID_SIZE);
 }
 
-static bool may_have_record(const struct attribute_list *object)
+static bool is_supported_kind(const struct attribute_list *object, bool is_extended)
 {
-	CK_OBJECT_CLASS class = attribute_list_ulong(object, CKA_CLASS, CK_UNAVAILABLE_INFORMATION);
-	enum key_layout layout = key_type_of(object)->layout;
-	bool is_known_secret = class == CKO_SECRET_KEY && (layout == KEY_LAYOUT_SIZED_SECRET ||
-	                                                   layout == KEY_LAYOUT_FIXED_SECRET);
-	return (class == CKO_DATA || is_known_secret) &&
+	const struct key_type *type = key_type_of(object);
+
+	switch (attribute_list_ulong(object, CKA_CLASS, CK_UNAVAILABLE_INFORMATION)) {
+	case CKO_DATA:
+		return true;
+	case CKO_SECRET_KEY:
+		return type->layout == KEY_LAYOUT_SIZED_SECRET ||
+		       type->layout == KEY_LAYOUT_FIXED_SECRET;
+	case CKO_PRIVATE_KEY:
+	case CKO_PUBLIC_KEY:
+		return is_extended && (type->layout == KEY_LAYOUT_RSA || type->type == CKK_EC);
+	default:
+		return false;
+	}
+}
+
+static bool may_have_record(const struct attribute_list *object, bool is_extended)
+{
+	return is_supported_kind(object, is_extended) &&
 	       attribute_list_bool(object, CKA_TOKEN, false) &&
 	       attribute_list_bool(object, CKA_PRIVATE, false);
 }
 
 bool kmip_head_of_object(const struct attribute_list *object, struct kmip_head *out)
 {
-	struct kmip_head unused;
+	struct kmip_head head;
 	struct bytes record = attribute_list_bytes(object, CKA_CRATON_KMIP);
-	return record.size && record.size <= KMIP_RECORD_SIZE_MAX && may_have_record(object) &&
-	       kmip_head_parse(record, out ? out : &unused);
+	if (!record.size || record.size > KMIP_RECORD_SIZE_MAX || !kmip_head_parse(record, &head) ||
+	    !may_have_record(object, head.is_extended))
+		return false;
+
+	if (out)
+		*out = head;
+	return true;
+}
+
+struct bytes kmip_record_get_owner(struct bytes record)
+{
+	struct cursor cursor = cursor_over(record.data, record.size);
+	cursor_bytes(&cursor, KMIP_HEAD_SIZE + ITEM_HEADER_SIZE);
+
+	size_t size = 0;
+	uint32_t tag_and_type = cursor_u32(&cursor);
+	const uint8_t *name = cursor_block(&cursor, &size);
+	if (cursor.failed || tag_and_type != (KMIP_OWNER_TAG << 8 | ITEM_TYPE_TEXT) ||
+	    size > KMIP_OWNER_SIZE_MAX)
+		return (struct bytes){ NULL, 0 };
+
+	return (struct bytes){ name, size };
+}
+
+struct bytes kmip_owner_of_object(const struct attribute_list *object)
+{
+	if (!kmip_head_of_object(object, NULL))
+		return (struct bytes){ NULL, 0 };
+
+	return kmip_record_get_owner(attribute_list_bytes(object, CKA_CRATON_KMIP));
+}
+
+struct bytes kmip_id_of_object(const struct attribute_list *object)
+{
+	struct kmip_head head;
+	if (!kmip_head_of_object(object, &head) || !head.is_extended)
+		return (struct bytes){ NULL, 0 };
+
+	return attribute_list_bytes(object, CKA_CRATON_KMIP_ID);
 }
 
 void kmip_head_encode(const struct kmip_head *head, struct buf *out)
 {
-	buf_add_u32(out, FORMAT);
+	buf_add_u32(out, head->is_extended ? FORMAT_EXTENDED : FORMAT_BASIC);
 	buf_add_u32(out, head->state);
 	buf_add_u64(out, head->revision);
 	buf_add_u64(out, (uint64_t)head->activation_s);

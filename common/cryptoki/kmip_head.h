@@ -1,7 +1,7 @@
 /* The fixed-size head of a KMIP record (docs/disk-format.md). An object that craton-kmip manages
  * keeps its KMIP state in such a record, which is the value of its attribute CKA_CRATON_KMIP. The
- * nodes and `craton key` read only the head. The object's KMIP attributes follow the head in KMIP's
- * TTLV encoding, for craton-kmip. */
+ * nodes and `craton key` read only the head and the owner. The object's KMIP attributes follow the
+ * head as one structure in KMIP's TTLV encoding, for craton-kmip. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
@@ -11,9 +11,24 @@
 /* The vendor attribute that holds an object's KMIP record: its KMIP state, dates and attributes. */
 #define CKA_CRATON_KMIP (CKA_VENDOR_DEFINED | 0x03720010UL)
 
+/* The vendor attribute that holds the identifier which an imported object had on another KMIP
+ * server. Only an object with an extended record can have it, and only from its creation on. It
+ * differs from all other such identifiers and from every CKA_UNIQUE_ID in the slot. */
+#define CKA_CRATON_KMIP_ID (CKA_VENDOR_DEFINED | 0x03720011UL)
+
+/* The size of the longest CKA_CRATON_KMIP_ID, in bytes. The value is not empty, and has no NUL. */
+#define KMIP_ID_SIZE_MAX 255
+
+/* The TTLV tag of an object's owner, which is the name of a group of KMIP clients. If there is an
+ * owner, it is the first field of the record's structure, as a Text String. */
+#define KMIP_OWNER_TAG 0x540001
+
+/* The size of the longest name of an owner, in bytes. */
+#define KMIP_OWNER_SIZE_MAX 64
+
 /* The size in bytes of the fixed header (the head) at the start of an object's CKA_CRATON_KMIP
- * value. The head begins with the format number 1 as a u32. The fields of struct kmip_head follow
- * in their order, big endian. */
+ * value. The head begins with the format number, 1 or 2, as a u32. The fields of struct kmip_head
+ * from `state` to `change` follow in their order, big endian. */
 #define KMIP_HEAD_SIZE 48
 
 /* The size of the largest KMIP record, including its head, in bytes. */
@@ -41,6 +56,10 @@ struct kmip_head {
 	/* A random id of the last change. If the reply to a change is lost, the writer reads this
 	 * id to learn whether its change was made. */
 	struct id change;
+
+	/* An extended record has the format number 2, so craton-kmip 0.4.0 ignores its object. It
+	 * is for all objects which that release would mishandle. A record keeps its format. */
+	bool is_extended;
 };
 
 /* Decodes the head at the start of `record` into `out`. Returns false if `record` does not begin
@@ -49,9 +68,22 @@ bool kmip_head_parse(struct bytes record, struct kmip_head *out);
 
 /* Returns true if `object` is a KMIP object, and decodes the header of its CKA_CRATON_KMIP value
  * into `out` unless that is NULL. A KMIP object is a token object with CKA_PRIVATE true and a valid
- * CKA_CRATON_KMIP. It must be a data object or a secret key. Key types that only the token knows
- * (KEY_LAYOUT_OPAQUE) are excluded, because earlier releases let such keys store any attribute. */
+ * CKA_CRATON_KMIP. It must be a data object, a secret key or, with an extended record, a private or
+ * public RSA or EC key. Key types that only the token knows (KEY_LAYOUT_OPAQUE) are excluded,
+ * because earlier releases let such keys store any attribute. */
 bool kmip_head_of_object(const struct attribute_list *object, struct kmip_head *out);
+
+/* Returns the owner's name, which points into `record`. The result is empty if the record has no
+ * valid owner. `record` includes the head, and may end directly after the name. */
+struct bytes kmip_record_get_owner(struct bytes record);
+
+/* Returns the name of the owner of `object`, without copying it. The result is empty if the object
+ * has no owner or is not a KMIP object. */
+struct bytes kmip_owner_of_object(const struct attribute_list *object);
+
+/* Returns the CKA_CRATON_KMIP_ID of `object`, without copying it. The result is empty if the object
+ * has none or is not a KMIP object with an extended record. */
+struct bytes kmip_id_of_object(const struct attribute_list *object);
 
 /* Appends the KMIP_HEAD_SIZE bytes of the encoded `head` to `out`. */
 void kmip_head_encode(const struct kmip_head *head, struct buf *out);
