@@ -199,3 +199,7 @@
 /* From this cluster level (format version) on, one approval covers all steps of a member's
  * replacement. */
 #define REPLACEMENT_LEVEL 5
+
+/* From this cluster level (format version) on, objects can have an extended KMIP record and an
+ * imported identifier, and KMIP names are unique for each owner (common/cryptoki/kmip_head.h). */
+#define KMIP_EXTENDED_LEVEL 5
