@@ -111,6 +111,11 @@ static CK_RV continue_search(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *out, C
 	return accept_session(session);
 }
 
+static bool is_secret(CK_ATTRIBUTE_TYPE type)
+{
+	return type == CKA_VALUE || (type >= CKA_PRIVATE_EXPONENT && type <= CKA_COEFFICIENT);
+}
+
 static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
                             CK_ATTRIBUTE *template, CK_ULONG count)
 {
@@ -124,9 +129,9 @@ static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
 	for (CK_ATTRIBUTE *each = template; each < template + count; each++) {
 		const Craton__Attribute *attribute = attribute_list_get(&fake.objects[handle],
 		                                                        each->type);
-		bool is_hidden = each->type == CKA_VALUE &&
+		bool is_hidden = is_secret(each->type) &&
 		                 attribute_list_bool(&fake.objects[handle], CKA_SENSITIVE, false);
-		fake.value_reads += each->type == CKA_VALUE;
+		fake.value_reads += each->type == CKA_VALUE || each->type == CKA_PRIVATE_EXPONENT;
 		if (!attribute || is_hidden ||
 		    attribute_to_application(attribute, each) != CKR_OK) {
 			each->ulValueLen = CK_UNAVAILABLE_INFORMATION;
@@ -161,42 +166,148 @@ static uint64_t read_revision(const struct attribute_list *object)
 	                                                                             : 0;
 }
 
-static CK_RV apply_template(CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE *template, CK_ULONG count)
+static bool has_extended_record(const struct attribute_list *object)
+{
+	struct kmip_head head;
+
+	return kmip_head_parse(attribute_list_bytes(object, CKA_CRATON_KMIP), &head) &&
+	       head.is_extended;
+}
+
+static bool is_pair(const struct attribute_list *public_key,
+                    const struct attribute_list *private_key)
+{
+	return attribute_list_ulong(public_key, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY &&
+	       attribute_list_ulong(private_key, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY;
+}
+
+static bool may_share_name(const struct attribute_list *a, const struct attribute_list *b)
+{
+	if (fake.is_at_level_4)
+		return false;
+
+	struct bytes owner_a = kmip_owner_of_object(a), owner_b = kmip_owner_of_object(b);
+	if (owner_a.size && owner_b.size && !bytes_equal(owner_a, owner_b))
+		return true;
+
+	return is_pair(a, b) || is_pair(b, a);
+}
+
+/* Applies the nodes' rules to `object`, which is to be stored under `handle`. */
+static CK_RV check_rules(CK_OBJECT_HANDLE handle, const struct attribute_list *object)
+{
+	struct bytes label = attribute_list_bytes(object, CKA_LABEL);
+	struct bytes id = attribute_list_bytes(object, CKA_CRATON_KMIP_ID);
+	const struct attribute_list *old = &fake.objects[handle];
+	bool is_extended = has_extended_record(object);
+
+	if (fake.is_at_level_4 && (is_extended || id.size))
+		return CKR_ATTRIBUTE_TYPE_INVALID;
+	if (read_revision(object) != read_revision(old) + 1 || !kmip_head_of_object(object, NULL))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	if ((id.size && !is_extended) || (old->count && is_extended != has_extended_record(old)))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	if (old->count && !bytes_equal(id, attribute_list_bytes(old, CKA_CRATON_KMIP_ID)))
+		return CKR_ATTRIBUTE_READ_ONLY;
+
+	CK_RV rv = CKR_OK;
+	for (size_t i = 1; i <= fake.count; i++) {
+		const struct attribute_list *other = &fake.objects[i];
+		if (i == handle)
+			continue;
+
+		if (id.size && (bytes_equal(id, kmip_id_of_object(other)) ||
+		                bytes_equal(id, attribute_list_bytes(other, CKA_UNIQUE_ID))))
+			return CKR_CRATON_ID_TAKEN;
+		if (label.size && read_revision(other) && !may_share_name(object, other) &&
+		    bytes_equal(label, attribute_list_bytes(other, CKA_LABEL)))
+			rv = CKR_CRATON_NAME_TAKEN;
+	}
+
+	return rv;
+}
+
+static CK_RV merge_template(struct attribute_list *object, const CK_ATTRIBUTE *template,
+                            CK_ULONG count)
 {
 	struct attribute_list changes = { NULL, 0 };
 	CK_RV rv = attributes_from_template(template, count, &changes);
-	struct bytes label = attribute_list_bytes(&changes, CKA_LABEL);
-	if (rv == CKR_OK && read_revision(&changes) != read_revision(&fake.objects[handle]) + 1)
-		rv = CKR_ATTRIBUTE_VALUE_INVALID;
-	for (CK_OBJECT_HANDLE other = 1; rv == CKR_OK && label.size && other <= fake.count; other++)
-		if (other != handle && read_revision(&fake.objects[other]) &&
-		    bytes_equal(label, attribute_list_bytes(&fake.objects[other], CKA_LABEL)))
-			rv = CKR_CRATON_NAME_TAKEN;
 	if (rv == CKR_OK)
-		rv = attribute_list_rv(attribute_list_set_all(&fake.objects[handle], &changes));
+		rv = attribute_list_rv(attribute_list_set_all(object, &changes));
+
 	attribute_list_finish(&changes);
 	return rv;
+}
+
+static CK_RV apply_template(CK_OBJECT_HANDLE handle, const CK_ATTRIBUTE *template, CK_ULONG count)
+{
+	struct attribute_list next = { NULL, 0 };
+	CK_RV rv = attribute_list_rv(attribute_list_set_all(&next, &fake.objects[handle]));
+	if (rv == CKR_OK)
+		rv = merge_template(&next, template, count);
+	if (rv == CKR_OK)
+		rv = check_rules(handle, &next);
+	if (rv == CKR_OK)
+		rv = merge_template(&fake.objects[handle], template, count);
+
+	attribute_list_finish(&next);
+	return rv;
+}
+
+static CK_RV add_object(const CK_ATTRIBUTE *template, CK_ULONG count, CK_OBJECT_HANDLE *handle)
+{
+	static const char generated[] = "gggggggggggggggggggggggggggggggg";
+	if (fake.count == FAKE_OBJECTS_MAX)
+		return CKR_DEVICE_MEMORY;
+
+	CK_RV rv = apply_template(fake.count + 1, template, count);
+	if (rv != CKR_OK)
+		return rv;
+
+	*handle = ++fake.count;
+	struct attribute_list *object = &fake.objects[*handle];
+	char id[ID_TEXT_SIZE];
+	snprintf(id, sizeof id, "%032lu", *handle);
+	attribute_list_set(object, CKA_UNIQUE_ID, id, strlen(id));
+
+	if (attribute_list_ulong(object, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY &&
+	    !attribute_list_get(object, CKA_VALUE))
+		attribute_list_set(object, CKA_VALUE, generated,
+		                   attribute_list_ulong(object, CKA_VALUE_LEN, 0) == 16 ? 16 : 32);
+
+	return CKR_OK;
 }
 
 static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count,
                            CK_OBJECT_HANDLE *handle)
 {
-	static const char generated[] = "gggggggggggggggggggggggggggggggg";
-	char id[ID_TEXT_SIZE];
-	CK_RV rv = begin_mutation();
 	(void)session;
+	CK_RV rv = begin_mutation();
 	if (rv == CKR_OK)
-		rv = fake.count < FAKE_OBJECTS_MAX ? apply_template(fake.count + 1, template, count)
-		                                   : CKR_DEVICE_MEMORY;
+		rv = add_object(template, count, handle);
+
+	return end_mutation(rv);
+}
+
+/* The public key gets the lower handle. A refusal leaves neither half. */
+static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                           CK_ATTRIBUTE *public_template, CK_ULONG public_count,
+                           CK_ATTRIBUTE *private_template, CK_ULONG private_count,
+                           CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
+{
+	(void)session, (void)mechanism;
+	CK_RV rv = begin_mutation();
+	if (rv == CKR_OK)
+		rv = add_object(public_template, public_count, public_key);
 	if (rv != CKR_OK)
 		return rv;
-	*handle = ++fake.count;
-	struct attribute_list *object = &fake.objects[*handle];
-	snprintf(id, sizeof id, "%032lu", *handle);
-	attribute_list_set(object, CKA_UNIQUE_ID, id, strlen(id));
-	if (!attribute_list_get(object, CKA_VALUE))
-		attribute_list_set(object, CKA_VALUE, generated,
-		                   attribute_list_ulong(object, CKA_VALUE_LEN, 0) == 16 ? 16 : 32);
+
+	rv = add_object(private_template, private_count, private_key);
+	if (rv != CKR_OK) {
+		attribute_list_finish(&fake.objects[fake.count--]);
+		return rv;
+	}
+
 	return end_mutation(CKR_OK);
 }
 
@@ -282,6 +393,7 @@ void fake_slot_reset(void)
 		.C_GetAttributeValue = get_attributes,
 		.C_CreateObject = create_object,
 		.C_GenerateKey = generate_key,
+		.C_GenerateKeyPair = generate_pair,
 		.C_SetAttributeValue = set_attributes,
 		.C_EncryptInit = begin_cipher,
 		.C_DecryptInit = begin_cipher,

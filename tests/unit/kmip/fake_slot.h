@@ -15,6 +15,9 @@ struct fake_slot {
 	unsigned logins, barriers, value_reads;
 	CK_ULONG pin_generation;
 
+	/* At level 4, extended records are refused, and names are unique in the whole slot. */
+	bool is_at_level_4;
+
 	bool lacks_majority;
 	/* without a majority, the member lacks this many of the newest objects */
 	size_t missed_count;
