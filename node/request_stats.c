@@ -38,6 +38,7 @@ static enum stats_result classify_rv(CK_RV rv)
 	case CKR_OK:
 		return STATS_OK;
 	case CKR_CRATON_NAME_TAKEN:
+	case CKR_CRATON_ID_TAKEN:
 		return STATS_REJECTED;
 	case CKR_GENERAL_ERROR:
 	case CKR_FUNCTION_FAILED:

@@ -138,6 +138,7 @@ static const struct code {
 	CODE(CKR_PARAMETER_SET_NOT_SUPPORTED, ANSWER_CALL,
 	     "the token does not have this parameter set"),
 	CODE(CKR_CRATON_NAME_TAKEN, ANSWER_CALL, "another KMIP object of the slot has this label"),
+	CODE(CKR_CRATON_ID_TAKEN, ANSWER_CALL, "another object of the slot has this identifier"),
 };
 
 /* NULL for a code that is not in the standard. */

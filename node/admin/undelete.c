@@ -15,6 +15,9 @@ static const char *explain_refusal(const Craton__Undelete *body, enum outcome ou
 	if (outcome == OUTCOME_NAME_TAKEN)
 		return "two KMIP objects would have the same name; first rename the other one with "
 		       "a KMIP client, or destroy it";
+	if (outcome == OUTCOME_ID_TAKEN)
+		return "two objects would have the same KMIP identifier; undelete only one of "
+		       "them, or first destroy the one that exists";
 	if (outcome == OUTCOME_NEEDS_ROOT)
 		return "it would bring back the PINs from before C_InitToken, and resident keys "
 		       "are offered to this slot; run the command as root on a node's Unix socket";

@@ -390,13 +390,40 @@ static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done
 	return CKR_OK;
 }
 
+/* Returns the level that the KMIP attributes of a template need, or 0 if it has none. */
+static uint32_t get_kmip_level(const struct attribute_list *wanted)
+{
+	const Craton__Attribute *record = attribute_list_get(wanted, CKA_CRATON_KMIP);
+	struct kmip_head head;
+
+	bool is_extended = record && kmip_head_parse(attribute_bytes(record), &head) &&
+	                   head.is_extended;
+	if (is_extended || attribute_list_get(wanted, CKA_CRATON_KMIP_ID))
+		return KMIP_EXTENDED_LEVEL;
+	return record ? KMIP_LEVEL : 0;
+}
+
+/* The node catches up before it refuses, because it may have missed the opening of the gate. */
+static CK_RV require_level(struct context *context, uint32_t level)
+{
+	struct directory *directory = context->node->directory;
+	if (!level || directory_level(directory) >= level)
+		return CKR_OK;
+
+	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the cluster's level");
+	return directory_level(directory) < level ? CKR_ATTRIBUTE_TYPE_INVALID : CKR_OK;
+}
+
 static CK_RV make_usable(struct creation *creation, creation_step *make_objects)
 {
-	if (attribute_list_get(&creation->templates[0], CKA_CRATON_KMIP) &&
-	    directory_level(creation->context->node->directory) < KMIP_LEVEL)
-		return CKR_ATTRIBUTE_TYPE_INVALID;
+	CK_RV rv = CKR_OK;
+	for (size_t i = 0; rv == CKR_OK && i < COUNT(creation->templates); i++)
+		rv = require_level(creation->context, get_kmip_level(&creation->templates[i]));
 
-	CK_RV rv = make_objects(creation);
+	if (rv == CKR_OK)
+		rv = make_objects(creation);
 	for (size_t i = 0; rv == CKR_OK && i < creation->count; i++)
 		rv = check_usable(creation->context, creation->objects[i]);
 	return rv;

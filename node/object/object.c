@@ -28,8 +28,13 @@ void object_destroy(Craton__Object *object)
 
 uint32_t object_get_level(const struct context *context, const Craton__Object *object)
 {
+	struct attribute_list view = object_list(object);
+	struct kmip_head head;
 	if (!object_get(object, CKA_CRATON_KMIP))
 		return 0;
+
+	if (kmip_head_of_object(&view, &head) && head.is_extended)
+		return KMIP_EXTENDED_LEVEL;
 	return directory_level(context->node->directory) >= KMIP_LEVEL ? KMIP_LEVEL : 0;
 }
 

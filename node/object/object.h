@@ -20,7 +20,8 @@ Craton__Object *object_create(uint32_t slot, const struct id *id,
 void object_destroy(Craton__Object *object);
 
 /* Returns the format level that a node must know to apply an event which stores `object`, for
- * Event.level. It is KMIP_LEVEL for a KMIP object in a cluster of that level, and otherwise 0. */
+ * Event.level. It is KMIP_EXTENDED_LEVEL for an object with an extended KMIP record, KMIP_LEVEL for
+ * another KMIP object in a cluster of that level, and otherwise 0. */
 uint32_t object_get_level(const struct context *context, const Craton__Object *object);
 
 /* Checks the `count` attributes of a template in a request, and copies them to `out`, sorted. The

@@ -215,6 +215,8 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 		return CKR_SESSION_READ_ONLY;
 	case OUTCOME_NAME_TAKEN:
 		return CKR_CRATON_NAME_TAKEN;
+	case OUTCOME_ID_TAKEN:
+		return CKR_CRATON_ID_TAKEN;
 	case OUTCOME_SOFTWARE_KEY:
 		return CKR_TOKEN_WRITE_PROTECTED;
 	case OUTCOME_NEEDS_ROOT:

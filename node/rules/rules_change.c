@@ -18,6 +18,8 @@ static CK_RV check_one(const struct asker *asker, const struct family *family, c
 	const Craton__Attribute *was = attribute_list_get(before, wanted->type);
 	if (wanted->type == CKA_CRATON_KMIP && !copies && kmip_head_of_object(before, NULL))
 		return CKR_OK;
+	if (wanted->type == CKA_CRATON_KMIP_ID && was)
+		return CKR_ATTRIBUTE_READ_ONLY;
 	if (!rule)
 		return family->open && was ? CKR_ATTRIBUTE_READ_ONLY : CKR_ATTRIBUTE_TYPE_INVALID;
 	if (copies && attribute_matches(before, wanted))
@@ -66,7 +68,7 @@ static CK_RV check_kmip_change(const struct attribute_list *before, const struct
 	struct kmip_head old, now;
 	if (!kmip_head_of_object(before, &old))
 		return CKR_OK;
-	if (!kmip_head_of_object(after, &now))
+	if (!kmip_head_of_object(after, &now) || now.is_extended != old.is_extended)
 		return CKR_TEMPLATE_INCONSISTENT;
 	if (attribute_list_get(changes, CKA_CRATON_KMIP))
 		return now.revision == old.revision + 1 ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
@@ -104,6 +106,7 @@ CK_RV rules_copy(const struct asker *asker, const struct attribute_list *before,
 	if (rv == CKR_OK)
 		rv = apply(asker, before, wanted, true, out);
 	attribute_list_remove(out, CKA_CRATON_KMIP);
+	attribute_list_remove(out, CKA_CRATON_KMIP_ID);
 	/* What was private stays so. */
 	if (rv == CKR_OK && attribute_list_bool(before, CKA_PRIVATE, false) && !attribute_list_bool(out, CKA_PRIVATE, false))
 		rv = CKR_TEMPLATE_INCONSISTENT;

@@ -11,7 +11,8 @@ static const struct origin created = { .must = N1, .must_not = N2, .takes_kmip_r
 
 static bool may_be_unlisted(const struct origin *origin, const struct family *family, CK_ATTRIBUTE_TYPE type)
 {
-	return type == CKA_CRATON_KMIP ? origin->takes_kmip_record : family->open && type != CKA_CRATON_COPY_SOURCE;
+	bool is_kmip = type == CKA_CRATON_KMIP || type == CKA_CRATON_KMIP_ID;
+	return is_kmip ? origin->takes_kmip_record : family->open && type != CKA_CRATON_COPY_SOURCE;
 }
 
 /* Every attribute of the template (and of the template of the key it comes from): does such an object have it, and may it be said? */
@@ -114,6 +115,17 @@ static CK_RV check_first_record(const struct attribute_list *object)
 	return kmip_head_of_object(object, &head) && head.revision == 1 ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
 }
 
+static CK_RV check_kmip_id(const struct attribute_list *object)
+{
+	const Craton__Attribute *id = attribute_list_get(object, CKA_CRATON_KMIP_ID);
+	if (!id)
+		return CKR_OK;
+
+	if (!id->value.len || id->value.len > KMIP_ID_SIZE_MAX || memchr(id->value.data, 0, id->value.len))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return kmip_id_of_object(object).size ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
+}
+
 /* `out` has the wanted attributes and the class and kind by now. */
 static CK_RV make(const struct asker *asker, const struct origin *origin, const struct id *id, struct attribute_list *out)
 {
@@ -129,6 +141,8 @@ static CK_RV make(const struct asker *asker, const struct origin *origin, const 
 		rv = complete(origin, family, out);
 	if (rv == CKR_OK)
 		rv = check_first_record(out);
+	if (rv == CKR_OK)
+		rv = check_kmip_id(out);
 	if (rv == CKR_OK && family->class == CKO_PRIVATE_KEY && family->kind == KEY_LAYOUT_RSA)
 		remove_zero_parts(out);
 	if (rv == CKR_OK && family->class == CKO_PRIVATE_KEY && family->kind == KEY_LAYOUT_PARAMETER_SET)
@@ -232,8 +246,7 @@ static CK_RV generate(const struct asker *asker, CK_MECHANISM_TYPE mechanism, CK
                       const struct attribute_list *wanted, const struct id *id, struct attribute_list *out)
 {
 	/* A private key gets its parameters from the public one, so none are asked for. */
-	struct origin origin = { .must = class == CKO_PRIVATE_KEY ? 0 : N3, .must_not = N4, .takes_kmip_record = use == CKF_GENERATE,
-	                         .generated_by = mechanism };
+	struct origin origin = { .must = class == CKO_PRIVATE_KEY ? 0 : N3, .must_not = N4, .takes_kmip_record = true, .generated_by = mechanism };
 	memset(out, 0, sizeof *out);
 	CK_RV rv = rules_add_all(out, wanted);
 	if (rv == CKR_OK)
@@ -279,6 +292,8 @@ CK_RV rules_generate_pair(const struct asker *asker, CK_MECHANISM_TYPE mechanism
 	CK_RV rv = generate(asker, mechanism, CKF_GENERATE_KEY_PAIR, CKO_PUBLIC_KEY, public_wanted, public_id, public_out);
 	if (rv == CKR_OK)
 		rv = generate(asker, mechanism, CKF_GENERATE_KEY_PAIR, CKO_PRIVATE_KEY, private_wanted, private_id, private_out);
+	if (rv == CKR_OK && kmip_head_of_object(public_out, NULL) != kmip_head_of_object(private_out, NULL))
+		rv = CKR_TEMPLATE_INCONSISTENT;
 	if (rv == CKR_OK)
 		rv = share_parameters(public_out, private_out);
 	made(rv, public_out);

@@ -85,7 +85,8 @@ static const char *explain_reply(const struct request *request, const Craton__Re
 		return explain_fault(reply->fault);
 	if (reply->rv == CKR_SLOT_ID_INVALID)
 		return "the slot does not exist, or this client may not use it";
-	if (reply->rv >= CKR_VENDOR_DEFINED && reply->rv != CKR_CRATON_NAME_TAKEN)
+	if (reply->rv >= CKR_VENDOR_DEFINED && reply->rv != CKR_CRATON_NAME_TAKEN &&
+	    reply->rv != CKR_CRATON_ID_TAKEN)
 		return FROM_TOKEN;
 	return code ? code->reason : NULL;
 }

@@ -7,7 +7,6 @@
 #include "store/destroyed_private.h"
 #include "store/history.h"
 #include "store/resident_private.h"
-#include "store/sql/search.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -163,19 +162,6 @@ static enum err check_object(struct directory *directory, const Craton__Destroye
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Sets hashes[count], and compares it with the earlier ones: two destroyed KMIP objects may have
- * had the same name. */
-static enum err check_name(struct directory *directory, const Craton__Object *object,
-                           uint64_t *hashes, size_t count, struct request_record *record)
-{
-	struct bytes name = kmip_name_get(directory, object);
-	hashes[count] = name.size ? search_hash(name) : 0;
-	for (size_t i = 0; name.size && i < count; i++)
-		if (hashes[i] == hashes[count])
-			record->outcome = OUTCOME_NAME_TAKEN;
-	return kmip_name_check(directory, object, record);
-}
-
 static enum err restore_object(struct directory *directory, uint64_t index, uint64_t number,
                                const struct id *id)
 {
@@ -200,7 +186,7 @@ static enum err undelete_objects(struct directory *directory, uint64_t index,
                                  const Craton__Undelete *event, struct request_record *record)
 {
 	struct id ids[UNDELETE_NUMBERS_MAX];
-	uint64_t name_hashes[UNDELETE_NUMBERS_MAX];
+	struct kmip_names names[UNDELETE_NUMBERS_MAX];
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers;
 	     i++) {
@@ -209,7 +195,7 @@ static enum err undelete_objects(struct directory *directory, uint64_t index,
 		if (destroyed)
 			err = check_object(directory, destroyed, ids, i, record);
 		if (destroyed && err == ERR_OK && record->outcome == OUTCOME_DONE)
-			err = check_name(directory, destroyed->object, name_hashes, i, record);
+			err = kmip_names_check_new(directory, destroyed->object, names, i, record);
 		craton__destroyed__free_unpacked(destroyed, NULL);
 	}
 	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers;
@@ -302,13 +288,26 @@ static enum err undelete_slot(struct directory *directory, uint64_t index,
 	return err;
 }
 
+static const char *name_refusal(enum outcome outcome)
+{
+	switch (outcome) {
+	case OUTCOME_NOT_FOUND:
+		return "not-found";
+	case OUTCOME_NAME_TAKEN:
+		return "name-taken";
+	case OUTCOME_ID_TAKEN:
+		return "id-taken";
+	case OUTCOME_NEEDS_ROOT:
+		return "needs-root";
+	default:
+		return "conflict";
+	}
+}
+
 static enum err record_refusal(struct directory *directory, const Craton__Undelete *event,
                                enum outcome outcome)
 {
-	const char *word = outcome == OUTCOME_NOT_FOUND    ? "not-found"
-	                   : outcome == OUTCOME_NAME_TAKEN ? "name-taken"
-	                   : outcome == OUTCOME_NEEDS_ROOT ? "needs-root"
-	                                                   : "conflict";
+	const char *word = name_refusal(outcome);
 	return audit_append_change(
 		directory, &(struct audit_change){ .action = event->is_slot ? "slot.undelete"
 	                                                                    : "object.undelete",
@@ -318,7 +317,7 @@ static enum err record_refusal(struct directory *directory, const Craton__Undele
 
 /* OUTCOME_NOT_FOUND: not kept any more. OUTCOME_STALE: the slot of an object is gone, or in another
  * life; the id of a slot is in use. OUTCOME_CONFLICT: the id of an object, or the label of a slot,
- * is taken. OUTCOME_NAME_TAKEN. OUTCOME_NEEDS_ROOT. */
+ * is taken. OUTCOME_NAME_TAKEN. OUTCOME_ID_TAKEN. OUTCOME_NEEDS_ROOT. */
 static enum err apply_undelete(struct directory *directory, const Craton__Event *event,
                                struct request_record *record)
 {

@@ -1,40 +1,135 @@
 #include "store/apply/kmip_names.h"
 #include "store/sql/search.h"
 #include "common/messages/bytes.h"
+#include "common/cryptoki/cryptoki3.h"
 #include "common/cryptoki/kmip_head.h"
 
-struct bytes kmip_name_get(const struct directory *directory, const Craton__Object *object)
+/* The check of one object against the others of its slot. */
+struct name_check {
+	struct directory *directory;
+	const Craton__Object *object;
+	struct kmip_names names;
+	struct request_record *record;
+};
+
+static uint64_t hash_value(struct bytes value)
 {
-	struct attribute_list attributes = object_list(object);
-	bool has_name = directory->level >= KMIP_LEVEL && kmip_head_of_object(&attributes, NULL);
-	return has_name ? attribute_list_bytes(&attributes, CKA_LABEL) : (struct bytes){ NULL, 0 };
+	return value.size ? search_hash(value) : 0;
 }
 
-enum err kmip_name_check(struct directory *directory, const Craton__Object *object,
-                         struct request_record *record)
+static struct kmip_names read_names(const struct directory *directory, const Craton__Object *object)
 {
-	struct bytes name = kmip_name_get(directory, object);
-	if (!name.size)
+	struct attribute_list attributes = object_list(object);
+	struct kmip_names names = { .class = CKO_DATA };
+	struct kmip_head head;
+
+	if (kmip_head_of_object(&attributes, &head) &&
+	    directory->level >= (head.is_extended ? KMIP_EXTENDED_LEVEL : KMIP_LEVEL)) {
+		names.name = hash_value(attribute_list_bytes(&attributes, CKA_LABEL));
+		names.class = attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA);
+	}
+
+	if (directory->level >= KMIP_EXTENDED_LEVEL) {
+		names.owner = hash_value(kmip_owner_of_object(&attributes));
+		names.imported_id = hash_value(kmip_id_of_object(&attributes));
+		names.unique_id = hash_value(attribute_list_bytes(&attributes, CKA_UNIQUE_ID));
+	}
+	return names;
+}
+
+static bool has_identifier(const struct kmip_names *names, uint64_t id)
+{
+	return id && (id == names->imported_id || id == names->unique_id);
+}
+
+/* Every group sees an object without an owner, so its name conflicts with those of all groups. */
+static bool has_name_conflict(const struct kmip_names *a, const struct kmip_names *b)
+{
+	bool has_other_owner = a->owner && b->owner && a->owner != b->owner;
+	bool is_pair = (a->class == CKO_PRIVATE_KEY && b->class == CKO_PUBLIC_KEY) ||
+	               (a->class == CKO_PUBLIC_KEY && b->class == CKO_PRIVATE_KEY);
+
+	return a->name && a->name == b->name && !has_other_owner && !is_pair;
+}
+
+static void compare_names(struct name_check *check, const struct kmip_names *other)
+{
+	const struct kmip_names *own = &check->names;
+
+	if (has_identifier(other, own->imported_id) || has_identifier(own, other->imported_id))
+		check->record->outcome = OUTCOME_ID_TAKEN;
+	else if (has_name_conflict(own, other) && check->record->outcome != OUTCOME_ID_TAKEN)
+		check->record->outcome = OUTCOME_NAME_TAKEN;
+}
+
+static struct bytes get_label(const Craton__Object *object)
+{
+	struct attribute_list attributes = object_list(object);
+	return attribute_list_bytes(&attributes, CKA_LABEL);
+}
+
+static void compare_stored(struct name_check *check, const Craton__Object *other)
+{
+	if (bytes_equal(bytes_of_field(other->id), bytes_of_field(check->object->id)))
+		return;
+
+	/* Two labels can have the same hash. */
+	struct kmip_names names = read_names(check->directory, other);
+	if (!bytes_equal(get_label(other), get_label(check->object)))
+		names.name = 0;
+
+	compare_names(check, &names);
+}
+
+/* Compares the object with all that the search index lists under `type` and `hash`. */
+static enum err compare_indexed(struct name_check *check, CK_ATTRIBUTE_TYPE type, uint64_t hash)
+{
+	if (!hash)
 		return ERR_OK;
 
-	sqlite3_stmt *statement = DATABASE_BIND(&directory->writer, SEARCH_FROM,
-	                                        SQL_INT(object->slot), SQL_INT(CKA_LABEL),
-	                                        SQL_INT(search_hash(name)), SQL_BLOB(NULL, 0));
+	struct database *writer = &check->directory->writer;
+	sqlite3_stmt *statement = DATABASE_BIND(writer, SEARCH_FROM, SQL_INT(check->object->slot),
+	                                        SQL_INT(type), SQL_INT(hash), SQL_BLOB(NULL, 0));
 	enum err err = ERR_OK;
 	while (err == ERR_OK) {
-		err = database_step(&directory->writer, statement);
+		err = database_step(writer, statement);
 		if (err != ERR_OK)
 			break;
 
 		Craton__Object *other = column_unpack(statement, 1, &craton__object__descriptor);
-		if (!other)
+		if (other)
+			compare_stored(check, other);
+		else
 			err = ERR_NO_MEMORY;
-		else if (bytes_equal(kmip_name_get(directory, other), name) &&
-		         !bytes_equal(bytes_of_field(other->id), bytes_of_field(object->id)))
-			record->outcome = OUTCOME_NAME_TAKEN;
 		craton__object__free_unpacked(other, NULL);
 	}
 
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+enum err kmip_names_check_new(struct directory *directory, const Craton__Object *object,
+                              struct kmip_names *names, size_t count, struct request_record *record)
+{
+	struct name_check check = { directory, object, read_names(directory, object), record };
+
+	names[count] = check.names;
+	for (size_t i = 0; i < count; i++)
+		compare_names(&check, &names[i]);
+
+	enum err err = compare_indexed(&check, CKA_LABEL, check.names.name);
+	if (err == ERR_OK)
+		err = compare_indexed(&check, CKA_CRATON_KMIP_ID, check.names.imported_id);
+	if (err == ERR_OK)
+		err = compare_indexed(&check, CKA_UNIQUE_ID, check.names.imported_id);
+	if (err == ERR_OK)
+		err = compare_indexed(&check, CKA_CRATON_KMIP_ID, check.names.unique_id);
+	return err;
+}
+
+enum err kmip_names_check_changed(struct directory *directory, const Craton__Object *object,
+                                  struct request_record *record)
+{
+	struct name_check check = { directory, object, read_names(directory, object), record };
+	return compare_indexed(&check, CKA_LABEL, check.names.name);
 }

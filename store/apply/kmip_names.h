@@ -1,15 +1,34 @@
-/* Ensures that no two KMIP objects of a slot have the same name, once the cluster has reached
- * KMIP_LEVEL. Only the Raft thread calls these functions, while it applies a batch of log
- * entries. */
+/* Keeps the names and the identifiers of a slot's KMIP objects unique. Only the Raft thread calls
+ * these functions, while it applies a batch of log entries.
+ *
+ * From KMIP_LEVEL on, no two KMIP objects of a slot have the same non-empty CKA_LABEL. From
+ * KMIP_EXTENDED_LEVEL on, there are two exceptions: objects of two different owners, and a private
+ * key and a public key. Also, each CKA_CRATON_KMIP_ID differs from all others in the slot, and from
+ * the CKA_UNIQUE_ID of every other object. */
 #pragma once
 #include "store/parts.h"
 
-/* Returns the name of a KMIP object, which is its CKA_LABEL, without copying it. The result is
- * empty for any other object, and while the cluster is below KMIP_LEVEL. */
-struct bytes kmip_name_get(const struct directory *directory, const Craton__Object *object);
+/* The values of one object that can conflict with those of another, as hashes (search_hash). A hash
+ * is 0 if the object lacks the value, or if the cluster's level does not compare it. */
+struct kmip_names {
+	uint64_t name, owner, imported_id, unique_id;
 
-/* Sets record->outcome to OUTCOME_NAME_TAKEN if another KMIP object in the same slot has the name
- * of `object`. It reads only the objects with that label. A taken name still returns ERR_OK, and an
- * error means that the search failed. */
-enum err kmip_name_check(struct directory *directory, const Craton__Object *object,
-                         struct request_record *record);
+	/* The object's class if it is a KMIP object, and otherwise CKO_DATA. */
+	CK_OBJECT_CLASS class;
+};
+
+/* Checks an object that an event adds to its slot, against the stored objects and against the
+ * event's earlier objects. `names` has `count` elements for those, and the function fills in
+ * names[count] for `object`.
+ *
+ * A conflict sets record->outcome to OUTCOME_ID_TAKEN or, if only the name is taken, to
+ * OUTCOME_NAME_TAKEN. It still returns ERR_OK, and an error means that a search failed. The
+ * function reads only the objects with the same label or identifier. */
+enum err kmip_names_check_new(struct directory *directory, const Craton__Object *object,
+                              struct kmip_names *names, size_t count,
+                              struct request_record *record);
+
+/* Works like kmip_names_check_new for the new state of a stored object. It checks only the name,
+ * because an identifier cannot change. */
+enum err kmip_names_check_changed(struct directory *directory, const Craton__Object *object,
+                                  struct request_record *record);

@@ -63,6 +63,22 @@ static enum err check_slot(struct directory *directory, const Craton__ObjectCrea
 	return err;
 }
 
+/* Release 0.4.0 does not compare the objects of one event with each other. */
+static enum err check_kmip_names(struct directory *directory, const Craton__ObjectCreated *event,
+                                 struct request_record *record)
+{
+	struct kmip_names names[OBJECTS_PER_EVENT_MAX];
+
+	for (size_t i = 0; record->outcome == OUTCOME_DONE && i < event->n_objects; i++) {
+		size_t earlier = directory->level >= KMIP_EXTENDED_LEVEL ? i : 0;
+		enum err err = kmip_names_check_new(directory, event->objects[i], names, earlier,
+		                                    record);
+		if (err != ERR_OK)
+			return err;
+	}
+	return ERR_OK;
+}
+
 static enum err add_all(struct directory *directory, uint64_t index,
                         const Craton__ObjectCreated *event)
 {
@@ -99,9 +115,8 @@ static enum err apply_object_created(struct directory *directory, const Craton__
 	else if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = check_slot(directory, change, record);
 
-	for (size_t i = 0;
-	     err == ERR_OK && record->outcome == OUTCOME_DONE && i < change->n_objects; i++)
-		err = kmip_name_check(directory, change->objects[i], record);
+	if (err == ERR_OK)
+		err = check_kmip_names(directory, change, record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = quota_charge(directory, change->objects[0]->slot, NULL,
 		                   quota_measure(change->objects, change->n_objects), record);
@@ -153,7 +168,7 @@ static enum err apply_object_updated(struct directory *directory, const Craton__
 	if (err == ERR_OK)
 		err = resident_judge_update(directory, &id, change->object, &record->outcome);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
-		err = kmip_name_check(directory, change->object, record);
+		err = kmip_names_check_changed(directory, change->object, record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = quota_charge(directory, change->object->slot, &id,
 		                   quota_measure(&change->object, 1), record);

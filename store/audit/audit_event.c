@@ -86,6 +86,8 @@ static const char *name_refusal(enum outcome outcome)
 		return "locked";
 	if (outcome == OUTCOME_NAME_TAKEN)
 		return "name-taken";
+	if (outcome == OUTCOME_ID_TAKEN)
+		return "id-taken";
 	if (outcome == OUTCOME_SOFTWARE_KEY)
 		return "software-key";
 	if (outcome == OUTCOME_NEEDS_ROOT)

@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/path.h"
+#include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/resident_key.h"
 #include "store/parts.h"
 
@@ -12,7 +13,8 @@ static const CK_ATTRIBUTE_TYPE searchable[] = {
 	CKA_OBJECT_ID, CKA_ISSUER,   CKA_APPLICATION,
 	CKA_KEY_TYPE,  CKA_CLASS,
 };
-_Static_assert(COUNT(searchable) < SEARCH_KEYS_MAX, "room for these and search_resident_key");
+_Static_assert(COUNT(searchable) + 2 <= SEARCH_KEYS_MAX,
+               "room for these, CKA_CRATON_KMIP_ID and search_resident_key");
 
 const struct search_key search_resident_key = { CKA_VENDOR_DEFINED, RESIDENT_SEAL_KIND };
 
@@ -27,9 +29,13 @@ uint64_t search_hash(struct bytes value)
 	return hash;
 }
 
-size_t search_keys(const struct attribute_list *attributes, struct search_key keys[SEARCH_KEYS_MAX])
+static size_t fill_keys(const struct attribute_list *attributes, struct bytes kmip_id,
+                        struct search_key keys[SEARCH_KEYS_MAX])
 {
 	size_t count = 0;
+	if (kmip_id.size)
+		keys[count++] = (struct search_key){ CKA_CRATON_KMIP_ID, search_hash(kmip_id) };
+
 	for (size_t i = 0; i < COUNT(searchable); i++) {
 		const Craton__Attribute *attribute = attribute_list_get(attributes, searchable[i]);
 		if (!attribute || !attribute->value.len)
@@ -41,10 +47,17 @@ size_t search_keys(const struct attribute_list *attributes, struct search_key ke
 	return count;
 }
 
+size_t search_keys(const struct attribute_list *attributes, struct search_key keys[SEARCH_KEYS_MAX])
+{
+	return fill_keys(attributes, attribute_list_bytes(attributes, CKA_CRATON_KMIP_ID), keys);
+}
+
+/* Earlier releases let a key of a vendor's type store any attribute, and wrote no row for it. So
+ * only a KMIP object is listed under its CKA_CRATON_KMIP_ID. */
 size_t search_object_keys(const Craton__Object *object, struct search_key keys[SEARCH_KEYS_MAX])
 {
 	struct attribute_list attributes = object_list(object);
-	size_t count = search_keys(&attributes, keys);
+	size_t count = fill_keys(&attributes, kmip_id_of_object(&attributes), keys);
 	if (object_is_resident(object))
 		keys[count++] = search_resident_key;
 	return count;

@@ -49,7 +49,7 @@ static void first_record_has_a_valid_head_and_revision_1(void)
 	            CKR_TEMPLATE_INCONSISTENT);
 	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, RECORD(KMIP_COMPROMISED + 1, 1)),
 	            CKR_TEMPLATE_INCONSISTENT);
-	large[3] = 2;
+	large[3] = 3;
 	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP, large, KMIP_HEAD_SIZE),
 	            CKR_TEMPLATE_INCONSISTENT);
 }
