@@ -27,8 +27,7 @@ enum reason admission_add(struct batch_item *call, struct buf *list, struct attr
                           enum reason exists)
 {
 	const struct kmip_attribute_rule *rule = attribute_find_rule(attribute->name);
-	bool is_unique_name = attribute_get_kind(rule) == ATTRIBUTE_NAME &&
-	                      attribute_get_unique_name(attribute->value).size;
+	bool is_unique_name = attribute_is_unique_name(ttlv_view_buffer(list), *attribute);
 	if (is_unique_name && attribute_find_unique_name(ttlv_view_buffer(list)).size)
 		return call_fail(call, REASON_INDEX_OUT_OF_BOUNDS,
 		                 "an object has only one name; use an Alternative Name");
@@ -36,13 +35,8 @@ enum reason admission_add(struct batch_item *call, struct buf *list, struct attr
 	    attribute_find(list, attribute->name, ATTRIBUTE_ANY_INDEX).item.type)
 		return call_fail(call, exists,
 		                 "the object has this attribute already, and cannot have a second");
-	if (attribute->index == ATTRIBUTE_ANY_INDEX) {
-		attribute->index = 0;
-		ATTRIBUTE_FOR_EACH (each, ttlv_view_buffer(list))
-			if (each.index >= attribute->index &&
-			    ttlv_is_equal(each.name, attribute->name))
-				attribute->index = each.index + 1;
-	}
+	if (attribute->index == ATTRIBUTE_ANY_INDEX)
+		attribute->index = attribute_find_free_index(list, attribute->name);
 	attribute_add(list, attribute->name, attribute->index, attribute->value);
 	return list->failed ? call_fail(call, REASON_INVALID_FIELD, ATTRIBUTES_TOO_LARGE)
 	                    : REASON_NONE;

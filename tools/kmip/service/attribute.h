@@ -38,6 +38,17 @@ enum attribute_kind {
 	ATTRIBUTE_SENSITIVE,
 	ATTRIBUTE_STATE,
 	ATTRIBUTE_USAGE_LIMITS,
+	ATTRIBUTE_LINK,
+	ATTRIBUTE_DOMAIN_PARAMETERS,
+	ATTRIBUTE_CERTIFICATE_TYPE,
+	ATTRIBUTE_CERTIFICATE_LENGTH,
+	ATTRIBUTE_CERTIFICATE_IDENTIFIER,
+	ATTRIBUTE_CERTIFICATE_SUBJECT,
+	ATTRIBUTE_CERTIFICATE_ISSUER,
+	ATTRIBUTE_X509_IDENTIFIER,
+	ATTRIBUTE_X509_SUBJECT,
+	ATTRIBUTE_X509_ISSUER,
+	ATTRIBUTE_SIGNATURE_ALGORITHM,
 
 	/* Any other attribute. The service stores it without interpreting it. */
 	ATTRIBUTE_OTHER,
@@ -87,8 +98,8 @@ struct attribute {
 	int64_t index;
 };
 
-/* Returns the rule for the attribute called `name`. All custom attributes, whose names begin with
- * "x-", share one rule. Returns NULL if `name` is neither custom nor a standard name that the
+/* Returns the rule for the attribute called `name`. The custom attributes share one rule for
+ * "x-" and one for "y-". Returns NULL if `name` is neither custom nor a standard name that the
  * service knows. */
 const struct kmip_attribute_rule *attribute_find_rule(struct ttlv name);
 
@@ -96,7 +107,15 @@ const struct kmip_attribute_rule *attribute_find_rule(struct ttlv name);
  * not interpret the attribute, or if `rule` is NULL. */
 enum attribute_kind attribute_get_kind(const struct kmip_attribute_rule *rule);
 
-/* Returns true if `name` begins with "x-", which marks an attribute that a client has defined. */
+/* Returns the rule of the standard attribute at `position`, or NULL past the last one. An
+ * attribute_kind other than ATTRIBUTE_OTHER is the position of its rule. */
+const struct kmip_attribute_rule *attribute_get_rule(size_t position);
+
+/* Returns true if `attribute` is an instance of `kind`, which must not be ATTRIBUTE_OTHER. */
+bool attribute_has_kind(struct attribute attribute, enum attribute_kind kind);
+
+/* Returns true if `name` begins with "x-" or "y-". These prefixes mark an attribute that a client
+ * or a server has defined. */
 bool attribute_is_custom(struct ttlv name);
 
 /* Returns the next Attribute structure after `previous` among the children of `parent`, or the
@@ -136,16 +155,41 @@ void attribute_set_value(struct buf *list, enum attribute_kind kind, struct byte
 /* Works like attribute_set_value, for an attribute whose value is a number, a boolean or a date. */
 void attribute_set_number(struct buf *list, enum attribute_kind kind, int64_t number);
 
+/* The offsets of the two structures that attribute_begin has opened. */
+struct attribute_frame {
+	size_t attribute, value;
+};
+
+/* Works like attribute_set_value, for a structure. The caller appends its fields to `list`, and
+ * calls attribute_end before it reads the list again. */
+struct attribute_frame attribute_begin(struct buf *list, enum attribute_kind kind);
+void attribute_end(struct buf *list, struct attribute_frame frame);
+
+/* Removes all instances of the attribute `kind` from `list`. */
+void attribute_remove_all(struct buf *list, enum attribute_kind kind);
+
+/* Returns the index that follows those of all instances of the attribute `name` in `list`. */
+int64_t attribute_find_free_index(const struct buf *list, struct ttlv name);
+
+/* Adds a Link to the object whose identifier is `target`. */
+void attribute_add_link(struct buf *list, enum link_type type, struct bytes target);
+
+/* Returns the first Link of `type` in `list`. If there is none, item.type is TTLV_NONE. */
+struct attribute attribute_find_link(const struct buf *list, enum link_type type);
+
 /* Sets the attribute Usage Limits in `list`. Its fields are the `total` use allowed, the `count`
  * that remains, and their `unit` (enum limit_unit). */
 void attribute_set_limits(struct buf *list, int64_t total, int64_t count, int64_t unit);
 
 /* Returns the text in `value`, the value of a Name attribute, which must be unique in the slot.
- * Returns an empty text for "Symmetric Key" and "Secret Data". PyKMIP gives these names to all
- * unnamed objects, so they are exempt from uniqueness. */
+ * Returns an empty text for "Symmetric Key", "Public Key" and the like. PyKMIP gives these
+ * names to all unnamed objects, so they can be exempt from uniqueness. */
 struct bytes attribute_get_unique_name(struct ttlv value);
 
+/* Returns true if `attribute` is a Name that must be unique for the Object Type in `list`. */
+bool attribute_is_unique_name(struct ttlv list, struct attribute attribute);
+
 /* Returns the text of the Name attribute in `list` that must be unique in the slot (see
- * attribute_get_unique_name). An object has at most one such name. Returns an empty text if it has
+ * attribute_is_unique_name). An object has at most one such name. Returns an empty text if it has
  * none. */
 struct bytes attribute_find_unique_name(struct ttlv list);
