@@ -124,6 +124,10 @@ static bool is_wanted(const CK_INTERFACE *interface, const CK_UTF8CHAR *name, co
 	const CK_VERSION *offered = interface->pFunctionList;
 	bool has_name = strcmp(name ? (const char *)name : interface_name, interface->pInterfaceName) == 0;
 	bool has_version = !version || (version->major == offered->major && version->minor == offered->minor);
+
+	/* The vendor interface only grows at its end, so it also serves its earlier versions. */
+	if (version && interface->pFunctionList == &vendor_functions)
+		has_version = version->major == offered->major && version->minor <= offered->minor;
 	return has_name && has_version && (flags & interface->flags) == flags;
 }
 

@@ -43,7 +43,7 @@ static CK_RV send_destroy_object(struct session *session, struct object *object,
 	body.kmip_revision = kmip_revision;
 	request.message.body_case = CRATON__REQUEST__BODY_DESTROY_OBJECT;
 	request.message.destroy_object = &body;
-	CK_RV rv = request_send(session->library, &request, ANY_BODY, &reply);
+	CK_RV rv = session_send(session, &request, ANY_BODY, &reply);
 	reply_free(reply);
 	return rv;
 }
@@ -139,7 +139,7 @@ static CK_RV get_object_size(struct session *session, struct object *object, CK_
 	body.object = &ref;
 	request.message.body_case = CRATON__REQUEST__BODY_OBJECT_SIZE;
 	request.message.object_size = &body;
-	CK_RV rv = request_send(session->library, &request, CRATON__REPLY__BODY_OBJECT_SIZE,
+	CK_RV rv = session_send(session, &request, CRATON__REPLY__BODY_OBJECT_SIZE,
 	                        &reply);
 	if (rv == CKR_OK)
 		*size = (CK_ULONG)reply->object_size->size;
@@ -302,7 +302,7 @@ static CK_RV send_set_attributes(struct session *session, struct object *object,
 	body.n_attributes = changes->count;
 	request.message.body_case = CRATON__REQUEST__BODY_SET_ATTRIBUTES;
 	request.message.set_attributes = &body;
-	CK_RV rv = request_send(session->library, &request, ANY_BODY, &reply);
+	CK_RV rv = session_send(session, &request, ANY_BODY, &reply);
 	enum err err = rv == CKR_OK ? store_changed_object(session, object, reply) : ERR_OK;
 	*is_done = err != ERR_BUSY;
 	reply_free(reply);

@@ -1,7 +1,11 @@
 #include "pkcs11/c_vendor.h"
 #include "pkcs11/session/request.h"
+#include "common/messages/bytes.h"
 #include "common/wire/further_clients.h"
 #include "common/wire/transport/tls.h"
+#include <string.h>
+
+#define REPORT_TIMEOUT_MS 2000
 
 static void raise_barrier_index(struct library *library, uint64_t index)
 {
@@ -96,12 +100,72 @@ static CK_RV vendor_check_settings(void)
 	return err == ERR_OK ? CKR_OK : CKR_GENERAL_ERROR;
 }
 
+static bool is_kmip_name(const char *name)
+{
+	return name && strlen(name) <= CK_CRATON_KMIP_NAME_MAX;
+}
+
+static CK_RV vendor_set_kmip_client(CK_SESSION_HANDLE handle, const char *client, const char *group)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	if (!is_kmip_name(client) || !is_kmip_name(group))
+		return session_leave(session, CKR_ARGUMENTS_BAD);
+
+	memcpy(session->kmip_client, client, strlen(client) + 1);
+	memcpy(session->kmip_group, group, strlen(group) + 1);
+	return session_leave(session, CKR_OK);
+}
+
+static CK_RV send_kmip_report(struct session *session, Craton__KmipReport *body)
+{
+	struct request request = REQUEST_INIT;
+	request.message.body_case = CRATON__REQUEST__BODY_KMIP_REPORT;
+	request.message.kmip_report = body;
+	request.is_look = true;
+	request.most_ms = REPORT_TIMEOUT_MS;
+
+	Craton__Reply *reply;
+	CK_RV rv = session_send(session, &request, CRATON__REPLY__BODY_DONE, &reply);
+	reply_free(reply);
+	return rv;
+}
+
+static CK_RV vendor_report_kmip_result(CK_SESSION_HANDLE handle, const char *operation,
+                                       CK_OBJECT_HANDLE object_handle, const char *refusal,
+                                       const char *detail)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	if (!operation || !refusal || !detail)
+		return session_leave(session, CKR_ARGUMENTS_BAD);
+
+	Craton__KmipReport body = CRATON__KMIP_REPORT__INIT;
+	body.operation = wire_text(operation);
+	body.refusal = wire_text(refusal);
+	body.detail = wire_text(detail);
+
+	struct object *object = session_object(session, object_handle);
+	if (object)
+		body.object = (ProtobufCBinaryData){ ID_SIZE, object->id.bytes };
+
+	rv = send_kmip_report(session, &body);
+	object_release(object);
+	return session_leave(session, rv);
+}
+
 struct craton_functions vendor_functions = {
-	{ 1, 0 },
+	{ 1, 1 },
 	vendor_synchronize,
 	vendor_get_backup_state,
 	vendor_get_pin_generation,
 	vendor_check_pin,
 	vendor_check_settings,
 	vendor_destroy_kmip_object,
+	vendor_set_kmip_client,
+	vendor_report_kmip_result,
 };

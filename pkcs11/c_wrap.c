@@ -64,7 +64,7 @@ static CK_RV send_wrap_key(struct session *session, const struct wrap_request *w
 	request.message.body_case = CRATON__REQUEST__BODY_WRAP_KEY;
 	request.message.wrap_key = &body;
 	return rv_for_key(
-		request_send(session->library, &request, CRATON__REPLY__BODY_CRYPT, reply));
+		session_send(session, &request, CRATON__REPLY__BODY_CRYPT, reply));
 }
 
 static Craton__Reply *take_kept_reply(struct session *session, const struct wrap_request *wrapping)

@@ -50,6 +50,8 @@
 	  LIBRARY(REQUEST_READ, STATS_READ), .demand = DEMAND_BY_READ) \
 	X(OBJECT_SIZE, answer_object_size, USES_OBJECTS, NOT_AUDITED, \
 	  LIBRARY(REQUEST_READ, STATS_READ)) \
+	X(KMIP_REPORT, answer_kmip_report, TOUCHES_SLOT | TAKES_TICKET, NOT_AUDITED, \
+	  LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(SET_ATTRIBUTES, answer_set_attributes, CHANGES_OBJECTS, audit_set_attributes, \
 	  LIBRARY(REQUEST_SHORT_MUTATION, STATS_CHANGE), .action = "object.change", \
 	  .demand = DEMAND_BY_TEMPLATE, TEMPLATE_IN(set_attributes)) \

@@ -341,3 +341,24 @@ CK_RV answer_object_size(struct context *context)
 	object_destroy(found.object);
 	return body ? CKR_OK : CKR_HOST_MEMORY;
 }
+
+/* The handler only finds the object. node/server/count.c counts the report, also if the object has
+ * been destroyed by now. */
+CK_RV answer_kmip_report(struct context *context)
+{
+	const ProtobufCBinaryData *named = &context->request->kmip_report->object;
+	if (!context_has_role(context, CRATON__ROLE__ROLE_USER))
+		return CKR_USER_NOT_LOGGED_IN;
+
+	Craton__Object *object = NULL;
+	uint64_t version;
+	struct id id;
+	if (id_from_bytes(&id, named->data, named->len) &&
+	    directory_object(context->node->directory, context->request->slot, &id, &object,
+	                     &version) == ERR_OK) {
+		usage_note_object(&context->client->usage, object);
+		object_destroy(object);
+	}
+
+	return context_set_done(context);
+}

@@ -46,6 +46,9 @@ struct usage_notes {
 	 * `was_denied_secret` is true if it got CKR_ATTRIBUTE_SENSITIVE for one. */
 	bool has_read_secret, was_denied_secret;
 
+	/* True if C_GetAttributeValue has read the digest of a secret (CKA_CRATON_KMIP_DIGEST). */
+	bool has_read_digest;
+
 	/* The audit trail's name for the multi-part operation that is open, or NULL if none is. */
 	const char *open_action;
 

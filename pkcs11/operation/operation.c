@@ -464,7 +464,7 @@ CK_RV operation_request(struct session *session, struct operation *operation,
 	request.message.body_case = CRATON__REQUEST__BODY_CRYPT;
 	request.message.crypt = &body;
 
-	rv = request_send(session->library, &request, CRATON__REPLY__BODY_CRYPT, &reply);
+	rv = session_send(session, &request, CRATON__REPLY__BODY_CRYPT, &reply);
 	if (rv != CKR_OK)
 		return rv_for_key(rv);
 

@@ -6,7 +6,7 @@ CK_RV session_create_objects(struct session *session, struct request *request,
                              Craton__Reply **reply)
 {
 	session->login_ends_before = login_ends(&session->library->login);
-	CK_RV rv = request_send(session->library, request, CRATON__REPLY__BODY_CREATED, reply);
+	CK_RV rv = session_send(session, request, CRATON__REPLY__BODY_CREATED, reply);
 	session->loaded_at = request->loaded_at;
 	return rv;
 }
@@ -133,7 +133,7 @@ CK_RV session_read_attributes(struct session *session, struct object *object, ui
 	request.message.body_case = CRATON__REQUEST__BODY_GET_ATTRIBUTES;
 	request.message.get_attributes = &body;
 
-	return request_send(session->library, &request, CRATON__REPLY__BODY_ATTRIBUTES, reply);
+	return session_send(session, &request, CRATON__REPLY__BODY_ATTRIBUTES, reply);
 }
 
 CK_RV session_read_value(struct session *session, struct object *key, uint64_t type,

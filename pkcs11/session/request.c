@@ -242,6 +242,20 @@ CK_RV request_send(struct library *library, struct request *request, Craton__Rep
 	return take_result(library, request, err, wanted, has_member, reply);
 }
 
+CK_RV session_send(struct session *session, struct request *request, Craton__Reply__BodyCase wanted,
+                   Craton__Reply **reply)
+{
+	Craton__KmipClaim claim = CRATON__KMIP_CLAIM__INIT;
+	claim.client = session->kmip_client;
+	claim.group = session->kmip_group;
+	if (*claim.client || *claim.group)
+		request->message.kmip_claim = &claim;
+
+	CK_RV rv = request_send(session->library, request, wanted, reply);
+	request->message.kmip_claim = NULL;
+	return rv;
+}
+
 CK_RV request_slot_info(struct library *library, bool is_barrier, bool is_look,
                         Craton__Reply **reply)
 {

@@ -123,6 +123,11 @@ CK_RV slot_leave(const struct library *library, CK_RV rv);
 CK_RV request_send(struct library *library, struct request *request, Craton__Reply__BodyCase wanted,
                    Craton__Reply **reply);
 
+/* Works like request_send, for a request that uses or changes an object. The request names the
+ * session's KMIP client, if there is one. */
+CK_RV session_send(struct session *session, struct request *request, Craton__Reply__BodyCase wanted,
+                   Craton__Reply **reply);
+
 /* Requests the slot's information (SlotInfo) with request_send. On CKR_OK, the caller frees
  * `*reply` with reply_free. With `is_barrier`, a majority of the nodes must confirm that the reply
  * is current. With `is_look`, the request does not wait for lost members to recover. */

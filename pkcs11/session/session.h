@@ -8,6 +8,7 @@
 #pragma once
 #include "pkcs11/session/library.h"
 #include "common/base/crypto/digest.h"
+#include "tools/keys/interface.h"
 #include <stdalign.h>
 #include <stdatomic.h>
 
@@ -67,6 +68,9 @@ struct session {
 	pthread_mutex_t lock;
 
 	struct kept_reply kept;
+
+	/* The names from the vendor function set_kmip_client. They are empty in a new session. */
+	char kmip_client[CK_CRATON_KMIP_NAME_MAX + 1], kmip_group[CK_CRATON_KMIP_NAME_MAX + 1];
 
 	/* The session's cryptographic operations and its search. The pointer refers to `memory`. */
 	struct operations *operations;

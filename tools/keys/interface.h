@@ -30,8 +30,16 @@
 /* The cluster's latest backup contains the object in its current state. */
 #define CK_CRATON_BACKUP_HAS 3UL
 
+/* A computed attribute of a KMIP object: the SHA-256 of its CKA_VALUE, or of an RSA private key in
+ * the DER of PKCS #1. It is empty for other private keys, and if the client may not read the value.
+ * Nodes of release 0.4.0 and earlier do not have it. */
+#define CKA_CRATON_KMIP_DIGEST (CKA_VENDOR_DEFINED | 0x03720018UL)
+
+/* The length of the longest name that set_kmip_client accepts, in bytes. */
+#define CK_CRATON_KMIP_NAME_MAX 64
+
 struct craton_functions {
-	/* The version of this interface, which is 1.0. */
+	/* The version of this interface, which is 1.1. */
 	CK_VERSION version;
 
 	/* Brings this process up to date. After CKR_OK, all its calls see every change that any
@@ -71,4 +79,20 @@ struct craton_functions {
 	 * CKR_ATTRIBUTE_VALUE_INVALID. A `revision` of 0 destroys any object without this check. */
 	CK_RV (*destroy_kmip_object)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
 	                             CK_ULONG revision);
+
+	/* ---- from version 1.1 on */
+
+	/* Names the KMIP client for which the session's next calls are made. The audit trail shows
+	 * `client` as the application's claim. If `group` is not empty, the secrets of another
+	 * group's KMIP objects appear as sensitive. Either name may be empty. The function sends no
+	 * request. It returns CKR_ARGUMENTS_BAD for a name that is NULL or too long. */
+	CK_RV (*set_kmip_client)(CK_SESSION_HANDLE session, const char *client, const char *group);
+
+	/* Has a member count the action kmip.`operation` in the audit trail, for the session's KMIP
+	 * client. `refusal` is the outcome, or empty for a success. `object` may be
+	 * CK_INVALID_HANDLE. The user must be logged in. The call needs no majority, and gives up
+	 * after two seconds. It fails on a node of release 0.4.0 or earlier. */
+	CK_RV (*report_kmip_result)(CK_SESSION_HANDLE session, const char *operation,
+	                            CK_OBJECT_HANDLE object, const char *refusal,
+	                            const char *detail);
 };
