@@ -118,6 +118,17 @@ static bool write_reply(struct kmip_connection *connection, const struct buf *re
 	return result > 0;
 }
 
+/* The clients' file can change while the connection is open. */
+static bool identify_client(struct kmip_connection *connection, struct service_session *session)
+{
+	struct service_client client;
+	const X509 *certificate = SSL_get0_peer_certificate(connection->ssl);
+	enum err err = kmip_trust_check_client(&connection->server->trust, certificate, &client,
+	                                       &connection->reason);
+	service_session_set_client(session, &client);
+	return err == ERR_OK;
+}
+
 static bool answer_request(struct kmip_connection *connection, struct service_session *session,
                            struct buf *request, struct buf *reply)
 {
@@ -133,9 +144,7 @@ static bool answer_request(struct kmip_connection *connection, struct service_se
 		return false;
 	}
 	return read_request(connection, request, size, deadline) &&
-	       kmip_trust_check_client(&connection->server->trust,
-	                               SSL_get0_peer_certificate(connection->ssl),
-	                               &connection->reason) == ERR_OK &&
+	       identify_client(connection, session) &&
 	       service_answer(session, (struct bytes){ request->data, request->size }, reply) &&
 	       write_reply(connection, reply);
 }

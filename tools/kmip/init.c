@@ -146,7 +146,8 @@ static enum err write_new_settings(const struct kmip_setup *setup)
 	struct path text = path_format(
 		"# See craton-kmip(8).\n[server]\nlisten = 127.0.0.1:5696\ncertificate = "
 		"server.pem\nkey = server.key\n"
-		"clients = clients.pem\n\n[slot]\nconf = %s\npin_file = pin\nkeys = readable\n",
+		"clients = clients.pem\ngroups = yes\n\n[slot]\nconf = %s\npin_file = pin\nkeys = "
+	        "readable\n",
 		path_exists(beside) ? "craton.conf" : path_absolute(config.file).text);
 	client_config_release(&config);
 	return save_file(setup->file.text, text.text, strlen(text.text), public_access,

@@ -4,6 +4,7 @@
 #pragma once
 #include "common/base/command/command.h"
 #include "common/base/file_stamp.h"
+#include "tools/kmip/client_file.h"
 #include "tools/kmip/roster.h"
 #include "tools/kmip/service/service.h"
 #include "common/pki/certificate.h"
@@ -36,6 +37,12 @@ struct kmip_settings {
 
 	/* The parsed form of `listen_text`. */
 	struct address listen;
+
+	/* The setting [server] groups: a client sees only the objects of its own group. */
+	bool has_groups;
+
+	/* The setting [server] cipher_suites, as an enum kmip_suites. */
+	int cipher_suites;
 
 	/* The settings of [slot]: the paths of craton.conf, of the PKCS#11 library, and of the file
 	 * with the user PIN. Each is NULL if it is not set. */
@@ -80,11 +87,14 @@ struct trust {
 	/* The path of the file that lists the accepted client certificates. */
 	const char *clients_file;
 
-	/* Guards `clients` and `stamp`. */
+	bool has_groups;
+
+	/* Guards the fields below. */
 	pthread_mutex_t lock;
 
-	/* The certificates in `clients_file`, or NULL while that file cannot be read. */
-	pki_certificates *clients;
+	/* The certificates in `clients_file`, which count only while `is_loaded` is true. */
+	struct client_file clients;
+	bool is_loaded;
 
 	/* The state of `clients_file` when it was last read. The file is read again when its stamp
 	 * changes. */
@@ -99,9 +109,9 @@ enum err trust_init(struct trust *trust, const struct kmip_settings *settings,
 /* Returns ERR_OK if `certificate` itself is listed in the clients' file and is within its validity
  * period. Listing an authority there does not admit the certificates that it has issued. The file
  * is read again if it has changed. Returns ERR_REFUSED for any other certificate, or the error from
- * reading the file. */
+ * reading the file. On success, `out` has the client's name, and its group if groups are on. */
 enum err kmip_trust_check_client(struct trust *trust, const X509 *certificate,
-                                 struct complaint *complaint);
+                                 struct service_client *out, struct complaint *complaint);
 
 /* ---- server.c and connection.c: the listening socket, and a thread for each connection */
 

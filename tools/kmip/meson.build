@@ -1,5 +1,8 @@
 subdir('service')
 kmip_lib = static_library('kmip-program',
+  'cipher_suites.c',
+  'client_file.c',
+  'client_file_save.c',
   'connection.c',
   'init.c',
   'roster.c',

@@ -2,6 +2,7 @@
 #include "common/wire/further_clients.h"
 #include "common/wire/host_names.h"
 #include "common/base/path.h"
+#include "tools/kmip/cipher_suites.h"
 #include "tools/kmip/kmip_private.h"
 #include "tools/loader/loader.h"
 #include "common/wire/client_config.h"
@@ -13,6 +14,9 @@
 	{ section, key, type, offsetof(struct kmip_settings, field), preset, __VA_ARGS__ }
 
 static const char *const key_choices[] = { [false] = "readable", [true] = "closed", NULL };
+static const char *const suite_choices[] = {
+	[KMIP_SUITES_MODERN] = "modern", [KMIP_SUITES_LEGACY] = "legacy", NULL
+};
 
 static const struct config_key keys[] = {
 	ROW("server", "listen", CONFIG_WORD, listen_text, "127.0.0.1:5696",
@@ -23,6 +27,9 @@ static const struct config_key keys[] = {
 	    .hint = "the file of the server's private key"),
 	ROW("server", "clients", CONFIG_PATH, clients_file, NULL, .required = true,
 	    .hint = "the file of the accepted client certificates"),
+	ROW("server", "groups", CONFIG_BOOL, has_groups, "no", .hint = "yes or no"),
+	ROW("server", "cipher_suites", CONFIG_CHOICE, cipher_suites, "modern",
+	    .choices = suite_choices, .hint = "modern or legacy"),
 	ROW("slot", "conf", CONFIG_PATH, conf_file, NULL, .hint = "the path of craton.conf"),
 	ROW("slot", "module", CONFIG_PATH, module, NULL, .hint = "the path of libcraton-pkcs11.so"),
 	ROW("slot", "pin_file", CONFIG_PATH, pin_file, NULL,

@@ -1,26 +1,34 @@
+#include "tools/kmip/cipher_suites.h"
 #include "tools/kmip/kmip_private.h"
 #include <openssl/ssl.h>
-
-#define TLS_1_2_SUITES "ECDHE+AESGCM:ECDHE+CHACHA20"
 
 static enum err refresh_clients_locked(struct trust *trust, struct complaint *complaint)
 {
 	struct file_stamp stamp = file_stamp_take(trust->clients_file);
-	if (trust->clients && file_stamp_equal(&stamp, &trust->stamp))
+	if (trust->is_loaded && file_stamp_equal(&stamp, &trust->stamp))
 		return ERR_OK;
-	pki_certificates_free(trust->clients);
+
+	client_file_finish(&trust->clients);
 	trust->stamp = stamp;
-	return pki_certificates_read(trust->clients_file, &trust->clients, complaint);
+	enum err err = client_file_read(trust->clients_file, &trust->clients, complaint);
+	trust->is_loaded = err == ERR_OK;
+	return err;
 }
 
 enum err kmip_trust_check_client(struct trust *trust, const X509 *certificate,
-                                 struct complaint *complaint)
+                                 struct service_client *out, struct complaint *complaint)
 {
 	char subject[200];
 	pthread_mutex_lock(&trust->lock);
 	enum err err = refresh_clients_locked(trust, complaint);
-	bool is_listed = pki_certificates_contain(trust->clients, certificate);
+	const struct client_entry *entry = client_file_find(&trust->clients, certificate);
+	bool is_listed = entry && entry->certificate;
+	*out = is_listed ? entry->client : (struct service_client){ "", "" };
 	pthread_mutex_unlock(&trust->lock);
+
+	if (!trust->has_groups)
+		out->group[0] = '\0';
+
 	bool is_valid = pki_is_valid_now(certificate);
 	if (err != ERR_OK || (is_listed && is_valid))
 		return err;
@@ -38,14 +46,16 @@ static int verify_client(X509_STORE_CTX *check, void *trust)
 	struct complaint *refusal = SSL_get_app_data(
 		X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx()));
 	const X509 *certificate = X509_STORE_CTX_get0_cert(check);
-	bool is_accepted = kmip_trust_check_client(trust, certificate, refusal) == ERR_OK &&
+	struct service_client client;
+	bool is_accepted = kmip_trust_check_client(trust, certificate, &client, refusal) ==
+	                           ERR_OK &&
 	                   pki_key_check(X509_get0_pubkey(certificate), "the client's certificate",
 	                                 refusal) == ERR_OK;
 	X509_STORE_CTX_set_error(check, is_accepted ? X509_V_OK : X509_V_ERR_CERT_REJECTED);
 	return is_accepted;
 }
 
-static bool set_policy(SSL_CTX *context)
+static bool set_policy(SSL_CTX *context, enum kmip_suites suites)
 {
 	SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_COMPRESSION |
 	                                     SSL_OP_NO_RENEGOTIATION | SSL_OP_CLEANSE_PLAINTEXT);
@@ -55,7 +65,7 @@ static bool set_policy(SSL_CTX *context)
 	SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
 	SSL_CTX_set_security_level(context, 2);
 	return SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) &&
-	       SSL_CTX_set_cipher_list(context, TLS_1_2_SUITES) && !tls_set_algorithms(context);
+	       kmip_suites_apply(context, suites) && !tls_set_algorithms(context);
 }
 
 static enum err load_identity(SSL_CTX *context, const struct kmip_settings *settings,
@@ -82,8 +92,10 @@ enum err trust_init(struct trust *trust, const struct kmip_settings *settings,
                     struct complaint *complaint)
 {
 	*trust = (struct trust){ SSL_CTX_new_ex(digest_context(), NULL, TLS_server_method()),
-		                 settings->clients_file, .lock = PTHREAD_MUTEX_INITIALIZER };
-	if (!trust->context || !set_policy(trust->context))
+		                 settings->clients_file, settings->has_groups,
+		                 .lock = PTHREAD_MUTEX_INITIALIZER };
+	if (!trust->context ||
+	    !set_policy(trust->context, (enum kmip_suites)settings->cipher_suites))
 		return complain(complaint, ERR_CONFIG,
 		                "TLS cannot be set up: OpenSSL's providers lack its algorithms; "
 		                "check openssl.cnf");
