@@ -1,4 +1,5 @@
 #include "common/cryptoki/der.h"
+#include "common/messages/bytes.h"
 #include <string.h>
 
 #define LENGTH_DIGITS_MAX 3
@@ -36,6 +37,17 @@ void der_prepend_value(struct der_writer *writer, uint8_t tag, struct bytes cont
 	if (tag == DER_BITS)
 		der_prepend_byte(writer, 0);
 	der_prepend_header(writer, tag, end);
+}
+
+void der_prepend_integer(struct der_writer *writer, const uint8_t *number, size_t size)
+{
+	struct bytes digits = bytes_skip_zeros((struct bytes){ number, size });
+	size_t end = writer->at;
+
+	der_prepend_bytes(writer, digits);
+	if (digits.size && *(const uint8_t *)digits.data >= 0x80)
+		der_prepend_byte(writer, 0);
+	der_prepend_header(writer, DER_INTEGER, end);
 }
 
 struct bytes der_get_written(const struct der_writer *writer, size_t end)

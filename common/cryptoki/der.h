@@ -53,6 +53,9 @@ void der_prepend_header(struct der_writer *writer, uint8_t tag, size_t end);
  * the function adds the byte that says that no bits are unused. */
 void der_prepend_value(struct der_writer *writer, uint8_t tag, struct bytes contents);
 
+/* Writes the positive big-endian `number` as an INTEGER. The writer fails if the number is 0. */
+void der_prepend_integer(struct der_writer *writer, const uint8_t *number, size_t size);
+
 /* Returns the written bytes, from the offset `writer->at` up to the offset `end`. The result is
  * empty if the writer has failed. */
 struct bytes der_get_written(const struct der_writer *writer, size_t end);

@@ -84,17 +84,6 @@ static enum signature_verdict check_pss(EVP_PKEY_CTX *context, const CK_MECHANIS
 }
 
 /* The writer fails on the number 0, which is in no valid signature. */
-static void prepend_integer(struct der_writer *writer, const uint8_t *number, size_t size)
-{
-	struct bytes digits = bytes_skip_zeros((struct bytes){ number, size });
-	size_t end = writer->at;
-
-	der_prepend_bytes(writer, digits);
-	if (digits.size && *(const uint8_t *)digits.data >= 0x80)
-		der_prepend_byte(writer, 0);
-	der_prepend_header(writer, DER_INTEGER, end);
-}
-
 /* PKCS#11 has r and s side by side, and OpenSSL takes them in DER. */
 static enum signature_verdict check_ecdsa(EVP_PKEY_CTX *context, struct bytes data,
                                           struct bytes signature)
@@ -107,8 +96,8 @@ static enum signature_verdict check_ecdsa(EVP_PKEY_CTX *context, struct bytes da
 	if (EVP_PKEY_verify_init(context) != 1)
 		return SIGNATURE_UNCHECKED;
 
-	prepend_integer(&writer, (const uint8_t *)signature.data + half, half);
-	prepend_integer(&writer, signature.data, half);
+	der_prepend_integer(&writer, (const uint8_t *)signature.data + half, half);
+	der_prepend_integer(&writer, signature.data, half);
 	der_prepend_header(&writer, DER_SEQUENCE, sizeof space);
 	struct bytes der = der_get_written(&writer, sizeof space);
 	if (!der.size)

@@ -19,7 +19,8 @@ void trail_note_object(struct batch_item *call, CK_OBJECT_HANDLE handle, bool is
 void trail_note_public_fetch(struct batch_item *call);
 
 /* Records the result of the KMIP operation `number`, which is 0 if the request names none. The
- * function needs no majority. If no member takes the report in time, only the log has it. */
+ * function needs no majority. If no member takes the report in time, only the log has it. It does
+ * nothing for an operator's command, which prints its own results. */
 void trail_record_result(struct batch_item *call, int64_t number, enum reason reason);
 
 /* Reads CKA_CRATON_KMIP_DIGEST of the object `handle`, which does not count as a read of its value.

@@ -1,0 +1,28 @@
+/* The KMIP client that an audit record names. A KMIP server claims this name, and no node can check
+ * it.
+ *
+ * The name is the pair kmip-client=NAME in the record's `detail`, so that every release can export
+ * and verify the record. The pair comes first, or directly after a leading class=CLASS. Other text
+ * in the detail, such as an old label, can therefore not pass for it. */
+#pragma once
+#include "common/audit/record.h"
+
+/* The number of bytes of a name that a record keeps. */
+#define AUDIT_CLAIM_NAME_MAX 64
+
+#define AUDIT_CLAIM_KEY "kmip-client="
+
+/* The pair kmip-client=NAME. Quotes, backslashes and unprintable bytes of the name are written as
+ * \xNN, and a name with blanks is in double quotes. */
+struct audit_claim {
+	char text[sizeof AUDIT_CLAIM_KEY + sizeof "\\xNN" * AUDIT_CLAIM_NAME_MAX];
+};
+
+/* Returns the pair for `name`, or an empty text if `name` is empty. */
+struct audit_claim audit_claim_format(const char *name);
+
+/* Fills `out` with `detail` and the pair for `name`. Either text may be empty. */
+void audit_claim_insert(struct audit_detail *out, const char *detail, const char *name);
+
+/* Returns the pair in a record's `detail`, or an empty text if the record names no KMIP client. */
+struct audit_claim audit_claim_find(const char *detail);
