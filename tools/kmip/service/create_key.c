@@ -1,6 +1,7 @@
 /* `craton-kmip create`: the request that a client would send. */
 #include "common/base/clock.h"
 #include "tools/kmip/service/service_private.h"
+#include <string.h>
 
 #define NAME_TYPE_TEXT 1 /* Uninterpreted Text String */
 
@@ -25,7 +26,7 @@ enum err service_create_key(struct service_session *session, const char *name,
                             char id[ID_TEXT_SIZE], struct complaint *complaint)
 {
 	struct buf request, reply;
-	struct id created = { { 0 } };
+	struct kmip_id created = { "" };
 	buf_init(&request, SERVICE_REQUEST_SIZE_MAX);
 	buf_init(&reply, SERVICE_REPLY_SIZE_MAX);
 	write_request(&request, name);
@@ -37,7 +38,7 @@ enum err service_create_key(struct service_session *session, const char *name,
 	enum reason reason = operation_run(&call, OPERATION_CREATE);
 	buf_finish(&request);
 	buf_finish(&reply);
-	id_text(&created, id);
+	memcpy(id, created.text, ID_TEXT_SIZE);
 	if (reason == REASON_RETRY)
 		return complain(
 			complaint, ERR_CLOSED,

@@ -83,8 +83,12 @@ static enum reason plan_key(struct batch_item *call, const struct buf *list,
 {
 	int64_t algorithm = attribute_get_number(list, ATTRIBUTE_ALGORITHM, 0),
 		bits = attribute_get_number(list, ATTRIBUTE_LENGTH, 0);
-	struct object_plan key = { CKO_SECRET_KEY,     CKK_AES,     CKM_AES_KEY_GEN,
-		                   (CK_ULONG)bits / 8, plan->value, plan->is_closed };
+	struct object_plan key = { .class = CKO_SECRET_KEY,
+		                   .key_type = CKK_AES,
+		                   .generation = CKM_AES_KEY_GEN,
+		                   .size = (CK_ULONG)bits / 8,
+		                   .value = plan->value,
+		                   .is_closed = plan->is_closed };
 	bool fits = bits == 128 || bits == 192 || bits == 256;
 	size_t size = key.size;
 	if (!algorithm || !bits)

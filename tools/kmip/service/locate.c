@@ -2,32 +2,42 @@
  * the other filters cost a request for each object. */
 #include "common/base/array.h"
 #include "tools/kmip/service/object.h"
-#include "common/cryptoki/cryptoki3.h"
 #include <stdlib.h>
 #include <string.h>
 
-#define STORAGE_ONLINE 1    /* a bit of the Storage Status Mask */
 #define PEER_CHECK_STEP 256 /* objects, over all searches of a connection */
 #define FILTER_FIELDS_MAX 16
+
+/* A bit of the Storage Status Mask. The other bits select storage in which no object ever is. */
+#define STORAGE_ONLINE 1
 
 struct filter {
 	struct attribute wanted;
 	enum attribute_kind kind;
 	int64_t first_s, last_s; /* the range, if the value is a date */
+	bool is_range;
 };
 
 struct locate_search {
-	/* The encoded attributes of the request. Their hash identifies the search. */
-	struct bytes given[REQUEST_ATTRIBUTES_MAX];
+	/* The encoded attributes of the request, with space for the client's group. Their hash
+	 * identifies the search. */
+	struct bytes given[REQUEST_ATTRIBUTES_MAX + 1];
 	size_t given_count;
 
 	struct filter filters[REQUEST_ATTRIBUTES_MAX];
 	size_t filter_count;
-	CK_ATTRIBUTE template[3]; /* the filters that the index knows */
-	size_t template_count;
-	CK_OBJECT_CLASS class;
-	bool is_unique; /* at most one object can match */
+
+	/* The values of the filters that the index serves. Each is empty if it was not given. */
+	struct ttlv id, type;
+	struct bytes name;
+
 	bool needs_computed, needs_value;
+
+	/* The owner of the last match, and the number of matches that are halves of key pairs. */
+	char owner[KMIP_OWNER_SIZE_MAX + 1];
+	size_t half_count;
+
+	bool has_several_owners;
 };
 
 /* ---- matching */
@@ -59,12 +69,17 @@ static bool is_value_matching(struct ttlv value, const struct filter *filter)
 	return true;
 }
 
+/* An Attribute Index selects one instance. The index 0 equals an absent one, which clients such as
+ * PyKMIP also use for "any instance". */
 static bool has_match(const struct kmip_object *object, const struct filter *filter)
 {
-	ATTRIBUTE_FOR_EACH (each, ttlv_view_buffer(&object->attributes))
-		if (ttlv_is_equal(each.name, filter->wanted.name) &&
+	ATTRIBUTE_FOR_EACH (each, ttlv_view_buffer(&object->attributes)) {
+		bool is_selected = !filter->wanted.index || filter->wanted.index == each.index;
+		if (is_selected && ttlv_is_equal(each.name, filter->wanted.name) &&
 		    is_value_matching(each.value, filter))
 			return true;
+	}
+
 	return false;
 }
 
@@ -76,45 +91,51 @@ static bool is_object_matching(const struct kmip_object *object, const struct lo
 	return true;
 }
 
-/* ---- searching */
+/* ---- filters */
 
-static void narrow_search(struct locate_search *search, CK_ATTRIBUTE_TYPE type, struct bytes value)
+/* Returns the earlier filter with which the date `wanted` forms a range, or NULL. */
+static struct filter *find_first_date(struct locate_search *search, struct attribute wanted)
 {
-	for (size_t i = 0; i < search->template_count; i++)
-		if (search->template[i].type == type)
-			return;
-	search->template[search->template_count++] = (CK_ATTRIBUTE){ type, (void *)value.data,
-		                                                     value.size };
-	search->is_unique |= type != CKA_CLASS;
+	for (size_t i = 0; wanted.value.type == TTLV_DATE && i < search->filter_count; i++) {
+		struct attribute other = search->filters[i].wanted;
+		if (other.value.type == TTLV_DATE && ttlv_is_equal(other.name, wanted.name))
+			return &search->filters[i];
+	}
+
+	return NULL;
 }
 
-/* Two dates for one attribute are a range. */
-static void add_filter(struct locate_search *search, struct attribute wanted,
-                       enum attribute_kind kind)
+static enum reason close_range(struct batch_item *call, struct filter *filter, int64_t date)
+{
+	if (filter->is_range && date != filter->first_s && date != filter->last_s)
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "a Locate has one date for an attribute, or two for a range");
+
+	filter->is_range = true;
+	if (date < filter->first_s)
+		filter->first_s = date;
+	if (date > filter->last_s)
+		filter->last_s = date;
+	return REASON_NONE;
+}
+
+static enum reason add_filter(struct batch_item *call, struct locate_search *search,
+                              struct attribute wanted, enum attribute_kind kind)
 {
 	int64_t date = ttlv_get_number(wanted.value, 0);
-	for (struct filter *other = search->filters;
-	     wanted.value.type == TTLV_DATE && other < search->filters + search->filter_count;
-	     other++) {
-		if (other->wanted.value.type != TTLV_DATE ||
-		    !ttlv_is_equal(other->wanted.name, wanted.name))
-			continue;
-		other->first_s = date < other->first_s ? date : other->first_s;
-		other->last_s = date > other->last_s ? date : other->last_s;
-		return;
-	}
-	search->filters[search->filter_count++] = (struct filter){ wanted, kind, date, date };
-	if (kind == ATTRIBUTE_NAME && attribute_get_unique_name(wanted.value).size)
-		narrow_search(search, CKA_LABEL, attribute_get_unique_name(wanted.value));
-	if (kind == ATTRIBUTE_UNIQUE_IDENTIFIER && wanted.value.value.size < ID_TEXT_SIZE)
-		narrow_search(search, CKA_UNIQUE_ID, wanted.value.value);
-	if (kind == ATTRIBUTE_OBJECT_TYPE) {
-		search->class = ttlv_get_number(wanted.value, 0) == OBJECT_SYMMETRIC_KEY
-		                        ? CKO_SECRET_KEY
-		                        : CKO_DATA;
-		narrow_search(search, CKA_CLASS,
-		              (struct bytes){ &search->class, sizeof search->class });
-	}
+	struct filter *first = find_first_date(search, wanted);
+	if (first)
+		return close_range(call, first, date);
+
+	search->filters[search->filter_count++] = (struct filter){ wanted, kind, date, date,
+		                                                   false };
+	if (kind == ATTRIBUTE_NAME && !search->name.size)
+		search->name = attribute_get_unique_name(wanted.value);
+	if (kind == ATTRIBUTE_UNIQUE_IDENTIFIER)
+		search->id = wanted.value;
+	if (kind == ATTRIBUTE_OBJECT_TYPE)
+		search->type = wanted.value;
+	return REASON_NONE;
 }
 
 static size_t count_fields(struct ttlv value)
@@ -143,7 +164,10 @@ static enum reason add_filters(struct batch_item *call, struct ttlv parent,
 		enum attribute_kind kind = attribute_get_kind(rule);
 		search->needs_value |= kind == ATTRIBUTE_DIGEST;
 		search->needs_computed |= kind == ATTRIBUTE_DIGEST || (rule->flags & RULE_COMPUTED);
-		add_filter(search, each, kind);
+
+		reason = add_filter(call, search, each, kind);
+		if (reason)
+			return reason;
 	}
 	return REASON_NONE;
 }
@@ -158,85 +182,219 @@ static enum reason plan_search(struct batch_item *call, struct locate_search *se
 	return add_filters(call, ttlv_find(call->payload, TAG_TEMPLATE_ATTRIBUTE), search);
 }
 
-static enum reason examine_candidate(struct batch_item *call, const struct locate_search *search,
-                                     CK_OBJECT_HANDLE handle, struct kmip_object *object)
+/* ---- the kept result */
+
+/* A packed identifier is a byte with its length, and its text. The usual 32 hex digits take half
+ * the space: the length 0 and the bytes that they spell. */
+static void pack_id(struct buf *out, const struct kmip_id *id)
 {
-	struct located *located = &call->session->located;
-	enum reason reason = object_read(call, handle, search->needs_value, object);
-	if (!reason && search->needs_computed)
-		reason = object_add_computed(call, object);
-	if (reason)
-		return reason == REASON_ITEM_NOT_FOUND ? REASON_NONE : reason;
-	bool is_out_of_memory = is_object_matching(object, search) &&
-	                        !ARRAY_APPEND(located->ids, located->count, object->id);
-	return slot_check_read(call, is_out_of_memory ? CKR_HOST_MEMORY : CKR_OK);
+	struct id parsed;
+	uint8_t size = (uint8_t)strlen(id->text);
+	if (strspn(id->text, "0123456789abcdef") == size && id_parse(&parsed, id->text)) {
+		buf_add_u8(out, 0);
+		buf_add(out, parsed.bytes, ID_SIZE);
+	} else {
+		buf_add_u8(out, size);
+		buf_add(out, id->text, size);
+	}
 }
 
-/* Without a majority, only the one object that has a name or an identifier is a complete result. */
-static enum reason run_search(struct batch_item *call, const struct locate_search *search,
-                              struct kmip_object *object)
+static void unpack_id(struct cursor *cursor, struct kmip_id *out)
+{
+	struct id packed;
+	size_t size = cursor_u8(cursor);
+	if (size)
+		object_parse_id((struct bytes){ cursor_bytes(cursor, size), size }, out);
+	else if (id_from_bytes(&packed, cursor_bytes(cursor, ID_SIZE), ID_SIZE))
+		id_text(&packed, out->text);
+}
+
+static void drop_result(struct located *located)
+{
+	buf_finish(&located->ids);
+	buf_init(&located->ids, SIZE_MAX);
+	located->count = located->next = 0;
+}
+
+/* ---- searching */
+
+/* Adds `object` to the result if it matches. Its value is read only now, when it is certain that
+ * the client may see the object. */
+static enum reason examine_object(struct batch_item *call, struct locate_search *search,
+                                  struct kmip_object *object)
+{
+	struct located *located = &call->session->located;
+	enum reason reason = REASON_NONE;
+	if (search->needs_value)
+		reason = object_read(call, object->handle, true, object);
+	if (!reason && search->needs_computed)
+		reason = object_add_computed(call, object);
+	if (reason || !is_object_matching(object, search))
+		return reason;
+
+	search->has_several_owners |= located->count && strcmp(search->owner, object->owner) != 0;
+	search->half_count += object_is_half(object);
+	memcpy(search->owner, object->owner, sizeof search->owner);
+
+	located->count++;
+	pack_id(&located->ids, &object->id);
+	return slot_check_read(call, located->ids.failed ? CKR_HOST_MEMORY : CKR_OK);
+}
+
+static enum reason examine_candidate(struct batch_item *call, struct locate_search *search,
+                                     CK_OBJECT_HANDLE handle, struct kmip_object *object)
 {
 	struct service_session *session = call->session;
-	struct key_handles found = { NULL, 0 };
-	session->located.count = session->located.next = 0;
-	enum reason reason = search->is_unique ? REASON_NONE : slot_require_current(call);
+	bool is_check_due = ++session->located.examined % PEER_CHECK_STEP == 0;
+	if (is_check_due && !session->peer.wait(session->peer.context, 0))
+		return REASON_RETRY;
+
+	enum reason reason = object_read(call, handle, false, object);
 	if (!reason)
-		reason = object_search(call, search->template, search->template_count, &found);
-	for (size_t i = 0; !reason && i < found.count; i++) {
-		bool has_peer = ++session->located.examined % PEER_CHECK_STEP ||
-		                session->peer.wait(session->peer.context, 0);
-		reason = has_peer ? examine_candidate(call, search, found.list[i], object)
-		                  : REASON_RETRY;
-	}
+		reason = examine_object(call, search, object);
+	return reason == REASON_ITEM_NOT_FOUND ? REASON_NONE : reason;
+}
+
+static enum reason search_by_id(struct batch_item *call, struct locate_search *search,
+                                struct kmip_object *object)
+{
+	enum reason reason = object_find_by_id(call, search->id.value, false, object);
+	if (!reason)
+		reason = examine_object(call, search, object);
+
+	return reason == REASON_ITEM_NOT_FOUND ? REASON_NONE : reason;
+}
+
+static enum reason search_by_index(struct batch_item *call, struct locate_search *search,
+                                   struct kmip_object *object)
+{
+	CK_OBJECT_CLASS class = object_class_of_type(ttlv_get_number(search->type, 0));
+	CK_ATTRIBUTE template[2];
+	size_t count = 0;
+	if (search->name.size)
+		template[count++] = (CK_ATTRIBUTE){ CKA_LABEL, (void *)search->name.data,
+			                            search->name.size };
+	if (search->type.type)
+		template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_CLASS, class);
+
+	struct key_handles found = { NULL, 0 };
+	enum reason reason = search->name.size ? REASON_NONE : slot_require_current(call);
+	if (!reason)
+		reason = object_search(call, template, count, &found);
+	for (size_t i = 0; !reason && i < found.count; i++)
+		reason = examine_candidate(call, search, found.list[i], object);
+
 	free(found.list);
-	return reason || (search->is_unique && session->located.count)
-	               ? reason
-	               : slot_require_complete(call);
+	return reason;
+}
+
+/* Returns true if the matches exclude any further one, so that the result needs no majority. A name
+ * is unique within a group, except that the halves of a key pair may share it. The name of an
+ * object without an owner is unique in the slot. */
+static bool is_exhaustive(const struct batch_item *call, const struct locate_search *search)
+{
+	if (!call->session->located.count)
+		return false;
+	if (search->id.type)
+		return true;
+
+	bool may_miss_group = *search->owner && !*call->session->client.group;
+	bool may_miss_half = search->half_count == 1 && !search->type.type;
+	return search->name.size && !may_miss_group && !may_miss_half;
+}
+
+static enum reason run_search(struct batch_item *call, struct locate_search *search,
+                              struct kmip_object *object)
+{
+	struct located *located = &call->session->located;
+	drop_result(located);
+
+	enum reason reason = search->id.type ? search_by_id(call, search, object)
+	                                     : search_by_index(call, search, object);
+	located->rest = cursor_over(located->ids.data, located->ids.size);
+	if (reason || is_exhaustive(call, search))
+		return reason;
+
+	return slot_require_complete(call);
 }
 
 /* ---- pages */
 
+/* Records the search as the connection's last one. Returns true if the kept result belongs to the
+ * same filters and group, and continues at `offset`. */
+static bool resume_search(struct batch_item *call, struct locate_search *search, size_t offset)
+{
+	struct located *located = &call->session->located;
+	const char *group = call->session->client.group;
+	uint8_t filter[SHA256_SIZE];
+	search->given[search->given_count] = (struct bytes){ group, strlen(group) };
+	sha256(search->given, search->given_count + 1, filter);
+
+	bool is_same = memcmp(filter, located->filter, sizeof filter) == 0;
+	memcpy(located->filter, filter, sizeof filter);
+	return is_same && offset && offset == located->next;
+}
+
 static void write_page(struct batch_item *call, size_t offset, size_t count_max)
 {
 	struct located *located = &call->session->located;
-	size_t left = offset < located->count ? located->count - offset : 0,
-	       count = left < count_max ? left : count_max;
 	if (call->minor >= 3 && ttlv_find(call->payload, TAG_OFFSET_ITEMS).type)
 		ttlv_add_number(call->reply, TAG_LOCATED_ITEMS, TTLV_INTEGER,
 		                (int64_t)located->count);
-	for (size_t i = 0; i < count; i++)
-		object_write_id(call, &located->ids[offset + i]);
-	*call->placeholder = count == 1 ? located->ids[offset] : (struct id){ { 0 } };
-	located->next = offset + count;
+
+	struct kmip_id id = { "" };
+	while (located->next < located->count && located->next < offset + count_max) {
+		unpack_id(&located->rest, &id);
+		if (located->next++ >= offset)
+			object_write_id(call, &id);
+	}
+
+	if (located->next == offset + 1)
+		*call->placeholder = id;
 }
 
-/* Offset Items belongs to 1.3, but Percona's MySQL sends it in 1.0. The pages of one list come from
- * one search, so none skips an object. */
-enum reason operation_locate(struct batch_item *call, struct kmip_object *object)
+/* The pages of one list come from one search, so none skips an object. */
+static enum reason answer_page(struct batch_item *call, struct locate_search *search, size_t offset,
+                               size_t count_max, struct kmip_object *object)
 {
 	struct located *located = &call->session->located;
-	struct locate_search search = { .filter_count = 0 };
-	uint8_t filter[SHA256_SIZE];
-	int64_t offset = ttlv_find_number(call->payload, TAG_OFFSET_ITEMS, 0),
-		count_max = ttlv_find_number(call->payload, TAG_MAXIMUM_ITEMS, INT32_MAX);
+	bool is_next_page = resume_search(call, search, offset);
+	enum reason reason = is_next_page ? REASON_NONE : run_search(call, search, object);
+
+	bool is_ambiguous = search->name.size && search->has_several_owners &&
+	                    !*call->session->client.group;
+	if (!reason && is_ambiguous && count_max == 1)
+		reason = call_fail(call, REASON_ILLEGAL_OPERATION,
+		                   "several groups have an object with this name; set "
+		                   "`groups = yes` on this server, or use the identifier");
+
+	if (!reason)
+		write_page(call, offset, count_max);
+	if (reason || located->next == located->count)
+		drop_result(located);
+	return reason;
+}
+
+/* Offset Items belongs to 1.3, but Percona's MySQL sends it in 1.0. A Storage Status Mask of 0
+ * counts as absent. */
+enum reason operation_locate(struct batch_item *call, struct kmip_object *object)
+{
+	int64_t offset = ttlv_find_number(call->payload, TAG_OFFSET_ITEMS, 0);
+	int64_t count_max = ttlv_find_number(call->payload, TAG_MAXIMUM_ITEMS, INT32_MAX);
 	int64_t storage = ttlv_find_number(call->payload, TAG_STORAGE_STATUS_MASK, 0);
-	*call->placeholder = (struct id){ { 0 } };
+	*call->placeholder = (struct kmip_id){ "" };
+
 	if (offset < 0 || count_max < 0)
 		return call_fail(call, REASON_INVALID_FIELD,
 		                 "Offset Items and Maximum Items cannot be negative");
 	if (ttlv_find(call->payload, TAG_OBJECT_GROUP_MEMBER).type)
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
 		                 "this server has no fresh or default members of a group");
+
+	struct locate_search search = { .filter_count = 0 };
 	enum reason reason = plan_search(call, &search);
 	if (reason || (storage && !(storage & STORAGE_ONLINE)))
 		return reason;
-	sha256(search.given, search.given_count, filter);
-	bool is_next_page = offset && (size_t)offset == located->next &&
-	                    located->next < located->count &&
-	                    memcmp(filter, located->filter, sizeof filter) == 0;
-	memcpy(located->filter, filter, sizeof filter);
-	reason = is_next_page ? REASON_NONE : run_search(call, &search, object);
-	if (!reason)
-		write_page(call, (size_t)offset, (size_t)count_max);
-	return reason;
+
+	return answer_page(call, &search, (size_t)offset, (size_t)count_max, object);
 }

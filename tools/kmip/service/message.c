@@ -22,7 +22,7 @@ struct batch {
 	size_t size_max;
 	uint32_t count;
 	int minor;
-	struct id placeholder;
+	struct kmip_id placeholder;
 };
 
 /* ---- the reply */
@@ -116,7 +116,7 @@ static enum reason answer_item(struct batch *batch, struct ttlv item)
 		ttlv_truncate(reply, before);
 		write_failure(reply, item, reason, call.message);
 		/* so that the next item does not act on an earlier item's object */
-		batch->placeholder = (struct id){ { 0 } };
+		batch->placeholder = (struct kmip_id){ "" };
 	}
 	batch->count++;
 	return reason;

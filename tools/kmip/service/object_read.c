@@ -3,28 +3,79 @@
 #include "common/base/log/log.h"
 #include "tools/kmip/service/object.h"
 #include "common/cryptoki/cryptoki3.h"
+#include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define HASH_SHA256 6 /* Hashing Algorithm */
+
+#define UNKNOWN_IDENTIFIER "no object has this identifier"
 
 void object_init(struct kmip_object *object)
 {
 	*object = (struct kmip_object){ .handle = CK_INVALID_HANDLE };
 	buf_init(&object->attributes, (size_t)2 * KMIP_RECORD_SIZE_MAX);
 	buf_init(&object->value, OBJECT_VALUE_SIZE_MAX);
+	buf_init(&object->private_scalar, OBJECT_VALUE_SIZE_MAX);
 }
 
 void object_finish(struct kmip_object *object)
 {
 	buf_finish(&object->attributes);
 	buf_finish(&object->value);
+	buf_finish(&object->private_scalar);
+}
+
+int64_t object_get_type(const struct kmip_object *object)
+{
+	return attribute_get_number(&object->attributes, ATTRIBUTE_OBJECT_TYPE, 0);
 }
 
 bool object_is_key(const struct kmip_object *object)
 {
-	return attribute_get_number(&object->attributes, ATTRIBUTE_OBJECT_TYPE, 0) ==
-	       OBJECT_SYMMETRIC_KEY;
+	return object_get_type(object) == OBJECT_SYMMETRIC_KEY;
+}
+
+bool object_is_half(const struct kmip_object *object)
+{
+	int64_t type = object_get_type(object);
+
+	return type == OBJECT_PRIVATE_KEY || type == OBJECT_PUBLIC_KEY;
+}
+
+CK_OBJECT_CLASS object_class_of_type(int64_t type)
+{
+	switch (type) {
+	case OBJECT_SYMMETRIC_KEY:
+		return CKO_SECRET_KEY;
+	case OBJECT_PRIVATE_KEY:
+		return CKO_PRIVATE_KEY;
+	case OBJECT_PUBLIC_KEY:
+		return CKO_PUBLIC_KEY;
+	default:
+		return CKO_DATA;
+	}
+}
+
+/* Copies `text` to the string `out`, which holds `size_max` bytes and a NUL. */
+static bool copy_text(struct bytes text, char *out, size_t size_max)
+{
+	if (!text.size || text.size > size_max || memchr(text.data, '\0', text.size))
+		return false;
+
+	memcpy(out, text.data, text.size);
+	out[text.size] = '\0';
+	return true;
+}
+
+bool object_parse_id(struct bytes text, struct kmip_id *out)
+{
+	return copy_text(text, out->text, KMIP_ID_SIZE_MAX);
+}
+
+static struct bytes view_id(const struct kmip_id *id)
+{
+	return (struct bytes){ id->text, strlen(id->text) };
 }
 
 /* No search can ask for the presence of a record. But few other objects forbid copies, so the node
@@ -39,117 +90,282 @@ enum reason object_search(struct batch_item *call, const CK_ATTRIBUTE *filter, s
 	return slot_check_read(call, key_slot_find(&call->session->slot, template, 3 + count, out));
 }
 
-static struct known_object *find_known(struct batch_item *call, const struct id *id)
+/* ---- the cache of handles */
+
+/* Returns the one entry that can hold `id`, and sets `hash` to the value that it then has. */
+static struct known_object *find_known(struct batch_item *call, const struct kmip_id *id,
+                                       struct id *hash)
 {
-	return &call->session->known[(id->bytes[ID_SIZE - 2] << 8 | id->bytes[ID_SIZE - 1]) %
-	                             KNOWN_OBJECTS_MAX];
+	uint8_t digest[SHA256_SIZE];
+	struct bytes text = view_id(id);
+	sha256(&text, 1, digest);
+	memcpy(hash->bytes, digest, ID_SIZE);
+
+	return &call->session->known[(digest[0] << 8 | digest[1]) % KNOWN_OBJECTS_MAX];
 }
 
-static enum reason parse_record(struct batch_item *call, struct bytes record, const char *id,
-                                struct kmip_object *out)
+static void cache_handle(struct batch_item *call, const struct kmip_object *object)
+{
+	struct id hash;
+	struct known_object *known = find_known(call, &object->id, &hash);
+
+	*known = (struct known_object){ hash, object->handle };
+}
+
+/* ---- reading one object */
+
+static void clear_object(struct kmip_object *object)
+{
+	object_finish(object);
+	object_init(object);
+}
+
+static bool decode_record(struct bytes record, struct kmip_object *out)
 {
 	struct ttlv list;
+	if (!kmip_head_parse(record, &out->head))
+		return false;
+
+	struct bytes rest = { (const uint8_t *)record.data + KMIP_HEAD_SIZE,
+		              record.size - KMIP_HEAD_SIZE };
+	if (!ttlv_parse(rest, &list) || list.type != TTLV_STRUCTURE)
+		return false;
+
+	buf_add(&out->attributes, list.value.data, list.value.size);
+	struct ttlv first = ttlv_find_next(ttlv_view_buffer(&out->attributes), NULL);
+	if (first.tag != KMIP_OWNER_TAG)
+		return true;
+
+	ttlv_remove(&out->attributes, first);
+	return copy_text(kmip_record_get_owner(record), out->owner, KMIP_OWNER_SIZE_MAX);
+}
+
+/* Earlier releases stored any attribute with a key of a vendor's type, so its record is void. */
+static bool is_known_key_type(CK_KEY_TYPE type)
+{
+	return type == CKK_AES || type == CKK_DES2 || type == CKK_DES3 ||
+	       type == CKK_GENERIC_SECRET || type == CKK_RSA || type == CKK_EC;
+}
+
+static enum reason parse_record(struct batch_item *call, struct bytes record,
+                                struct kmip_object *out)
+{
 	unsigned untold = 0;
-	if (record.size == CK_UNAVAILABLE_INFORMATION)
+	if (record.size == CK_UNAVAILABLE_INFORMATION || !is_known_key_type(out->key_type))
 		return REASON_ITEM_NOT_FOUND;
-	if (!id_parse(&out->id, id) || !kmip_head_parse(record, &out->head) ||
-	    !ttlv_parse((struct bytes){ (const uint8_t *)record.data + KMIP_HEAD_SIZE,
-	                                record.size - KMIP_HEAD_SIZE },
-	                &list) ||
-	    list.type != TTLV_STRUCTURE) {
+
+	if (!*out->id.text || !decode_record(record, out)) {
 		if (seldom_may_tell(&call->session->service->record_lines, &untold))
-			log_warn("kmip", "object with invalid record ignored object=%s", id);
+			log_warn("kmip", "object with invalid record ignored object=%s",
+			         out->id.text);
 		return REASON_ITEM_NOT_FOUND;
 	}
-	*find_known(call, &out->id) = (struct known_object){ out->id, out->handle };
+
 	out->head.state = kmip_head_find_state(&out->head, call->now_s);
-	buf_add(&out->attributes, list.value.data, list.value.size);
 	return slot_check_read(call, out->attributes.failed ? CKR_HOST_MEMORY : CKR_OK);
 }
 
-enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
-                        struct kmip_object *out)
+/* Reads the object in one round trip, whatever its owner is. */
+static enum reason fetch_object(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
+                                struct kmip_object *out)
 {
 	uint8_t record[KMIP_RECORD_SIZE_MAX];
-	char id[ID_TEXT_SIZE] = "";
-	CK_KEY_TYPE type = CKK_GENERIC_SECRET;
-	object_finish(out);
+	struct kmip_id imported = { "" };
+	clear_object(out);
 	out->handle = handle;
-	/* for a data object, which has no such flags */
-	out->is_sensitive = out->was_always_sensitive = out->was_never_extractable = CK_FALSE;
+
+	/* A data object has neither of these attributes. */
+	out->key_type = CKK_GENERIC_SECRET;
 	out->is_extractable = CK_TRUE;
-	uint8_t *value = wants_value && !call->session->service->settings->closes_keys
-	                         ? buf_extend(&out->value, OBJECT_VALUE_SIZE_MAX)
-	                         : NULL;
+
+	uint8_t *value = wants_value ? buf_extend(&out->value, OBJECT_VALUE_SIZE_MAX) : NULL;
+	if (out->value.failed)
+		return slot_check_read(call, CKR_HOST_MEMORY);
+
 	CK_ATTRIBUTE template[] = {
-		/* first, so that the library prefers the members in contact */
+		/* The record comes first, so that the library prefers the members in contact. */
 		KEY_ATTRIBUTE(CKA_CRATON_KMIP, record),
-		{ CKA_UNIQUE_ID, id, sizeof id - 1 },
-		KEY_ATTRIBUTE(CKA_KEY_TYPE, type),
+		{ CKA_UNIQUE_ID, out->id.text, ID_TEXT_SIZE - 1 },
+		{ CKA_CRATON_KMIP_ID, imported.text, KMIP_ID_SIZE_MAX },
+		KEY_ATTRIBUTE(CKA_KEY_TYPE, out->key_type),
 		KEY_ATTRIBUTE(CKA_SENSITIVE, out->is_sensitive),
 		KEY_ATTRIBUTE(CKA_ALWAYS_SENSITIVE, out->was_always_sensitive),
 		KEY_ATTRIBUTE(CKA_EXTRACTABLE, out->is_extractable),
 		KEY_ATTRIBUTE(CKA_NEVER_EXTRACTABLE, out->was_never_extractable),
 		{ CKA_VALUE, value, OBJECT_VALUE_SIZE_MAX },
 	};
-	CK_RV rv = out->value.failed ? CKR_HOST_MEMORY
-	                             : key_slot_read(&call->session->slot, handle, template,
-	                                             COUNT(template) - !value);
-	CK_ULONG value_size = template[COUNT(template) - 1].ulValueLen;
-	out->value.size = rv == CKR_OK && value && value_size != CK_UNAVAILABLE_INFORMATION
-	                          ? value_size
-	                          : 0;
+	CK_RV rv = key_slot_read(&call->session->slot, handle, template, COUNT(template) - !value);
 	if (rv != CKR_OK)
 		return rv == CKR_OBJECT_HANDLE_INVALID ? REASON_ITEM_NOT_FOUND
 		                                       : slot_check_read(call, rv);
-	if (type != CKK_AES && type != CKK_DES2 && type != CKK_DES3 && type != CKK_GENERIC_SECRET)
-		/* earlier releases stored any attribute with a key of a vendor's type */
-		return REASON_ITEM_NOT_FOUND;
-	return parse_record(call, (struct bytes){ record, template[0].ulValueLen }, id, out);
+
+	CK_ULONG value_size = template[COUNT(template) - 1].ulValueLen;
+	out->value.size = value && value_size != CK_UNAVAILABLE_INFORMATION ? value_size : 0;
+	if (out->key_type == CKK_EC) {
+		out->private_scalar = out->value;
+		buf_init(&out->value, OBJECT_VALUE_SIZE_MAX);
+	}
+
+	enum reason reason = parse_record(call, (struct bytes){ record, template[0].ulValueLen },
+	                                  out);
+	if (*imported.text)
+		out->id = imported;
+	return reason;
+}
+
+static bool is_visible(const struct batch_item *call, const struct kmip_object *object)
+{
+	const char *group = call->session->client.group;
+
+	return !*group || !*object->owner || strcmp(group, object->owner) == 0;
+}
+
+/* A closed server requests a value only after the record has shown that it is a certificate. */
+enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
+                        struct kmip_object *out)
+{
+	bool reads_at_once = wants_value && !call->session->service->settings->closes_keys;
+	enum reason reason = fetch_object(call, handle, reads_at_once, out);
+	if (!reason && wants_value && !reads_at_once && out->head.is_extended &&
+	    object_get_type(out) == OBJECT_CERTIFICATE)
+		reason = fetch_object(call, handle, true, out);
+
+	if (!reason && !is_visible(call, out))
+		reason = REASON_ITEM_NOT_FOUND;
+
+	if (reason)
+		clear_object(out);
+	else
+		cache_handle(call, out);
+	return reason;
+}
+
+/* ---- finding one object */
+
+/* The result REASON_ITEM_NOT_FOUND is not certain before confirm_absence has passed it. */
+static enum reason read_first_match(struct batch_item *call, const CK_ATTRIBUTE *filter,
+                                    size_t count, bool wants_value, struct kmip_object *out)
+{
+	struct key_handles found;
+	enum reason reason = object_search(call, filter, count, &found);
+	if (reason)
+		return reason;
+
+	reason = REASON_ITEM_NOT_FOUND;
+	for (size_t i = 0; reason == REASON_ITEM_NOT_FOUND && i < found.count; i++)
+		reason = object_read(call, found.list[i], wants_value, out);
+
+	free(found.list);
+	return reason;
+}
+
+static enum reason confirm_absence(struct batch_item *call, enum reason reason)
+{
+	if (reason != REASON_ITEM_NOT_FOUND)
+		return reason;
+
+	reason = slot_require_complete(call);
+	return reason ? reason : call_fail(call, REASON_ITEM_NOT_FOUND, UNKNOWN_IDENTIFIER);
 }
 
 enum reason kmip_object_find(struct batch_item *call, CK_ATTRIBUTE filter, bool wants_value,
                              struct kmip_object *out)
 {
-	struct key_handles found;
-	if (object_search(call, &filter, 1, &found))
-		return REASON_RETRY;
-	enum reason reason = REASON_ITEM_NOT_FOUND;
-	for (size_t i = 0; reason == REASON_ITEM_NOT_FOUND && i < found.count; i++)
-		reason = object_read(call, found.list[i], wants_value, out);
-	free(found.list);
-	if (reason != REASON_ITEM_NOT_FOUND)
+	return confirm_absence(call, read_first_match(call, &filter, 1, wants_value, out));
+}
+
+enum reason object_find_in_class(struct batch_item *call, CK_ATTRIBUTE filter,
+                                 CK_OBJECT_CLASS class, struct kmip_object *out)
+{
+	CK_ATTRIBUTE filters[] = { filter, KEY_ATTRIBUTE(CKA_CLASS, class) };
+
+	return confirm_absence(call, read_first_match(call, KEY_TEMPLATE(filters), false, out));
+}
+
+enum reason object_find_namesake(struct batch_item *call, const struct kmip_object *object,
+                                 bool wants_value, struct kmip_object *out)
+{
+	struct bytes name = attribute_find_unique_name(ttlv_view_buffer(&object->attributes));
+	CK_ATTRIBUTE label = { CKA_LABEL, (void *)name.data, name.size };
+	CK_OBJECT_CLASS class = object_class_of_type(object_get_type(object));
+
+	enum reason reason = object_find_in_class(call, label, class, out);
+	if (reason || !wants_value)
 		return reason;
-	return slot_require_complete(call)
-	               ? REASON_RETRY
-	               : call_fail(call, REASON_ITEM_NOT_FOUND, "no object has this identifier");
+
+	return confirm_absence(call, object_read(call, out->handle, true, out));
+}
+
+/* Searches for `id` in the attribute `type`. An object with an imported identifier does not answer
+ * to its CKA_UNIQUE_ID. */
+static enum reason search_id(struct batch_item *call, CK_ATTRIBUTE_TYPE type, const char *id,
+                             bool wants_value, struct kmip_object *out)
+{
+	CK_ATTRIBUTE filter = KEY_ATTRIBUTE_TEXT(type, id);
+	enum reason reason = read_first_match(call, &filter, 1, wants_value, out);
+	if (reason || strcmp(out->id.text, id) == 0)
+		return reason;
+
+	clear_object(out);
+	return REASON_ITEM_NOT_FOUND;
+}
+
+/* An identifier that the nodes have chosen costs one search. It may also be written in capitals,
+ * unless an imported identifier has exactly that spelling. */
+static enum reason search_both_ids(struct batch_item *call, const char *id, bool wants_value,
+                                   struct kmip_object *out)
+{
+	struct id parsed;
+	char native[ID_TEXT_SIZE] = "";
+	if (id_parse(&parsed, id))
+		id_text(&parsed, native);
+	bool has_native_form = strcmp(native, id) == 0;
+
+	enum reason reason = REASON_ITEM_NOT_FOUND;
+	if (has_native_form)
+		reason = search_id(call, CKA_UNIQUE_ID, id, wants_value, out);
+	if (reason == REASON_ITEM_NOT_FOUND)
+		reason = search_id(call, CKA_CRATON_KMIP_ID, id, wants_value, out);
+	if (reason == REASON_ITEM_NOT_FOUND && *native && !has_native_form)
+		reason = search_id(call, CKA_UNIQUE_ID, native, wants_value, out);
+
+	return reason;
+}
+
+enum reason object_find_by_id(struct batch_item *call, struct bytes text, bool wants_value,
+                              struct kmip_object *out)
+{
+	struct kmip_id id;
+	if (!object_parse_id(text, &id))
+		return call_fail(call, REASON_ITEM_NOT_FOUND,
+		                 "an identifier has 1 to 255 bytes, and no NUL");
+
+	struct id hash;
+	const struct known_object *known = find_known(call, &id, &hash);
+	enum reason reason = REASON_ITEM_NOT_FOUND;
+	if (known->handle && id_equal(&known->hash, &hash))
+		reason = object_read(call, known->handle, wants_value, out);
+	if (reason == REASON_ITEM_NOT_FOUND)
+		reason = search_both_ids(call, id.text, wants_value, out);
+
+	return confirm_absence(call, reason);
 }
 
 enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_object *out)
 {
 	struct ttlv given = ttlv_find(call->payload, TAG_UNIQUE_IDENTIFIER);
-	struct id id = *call->placeholder;
-	char text[ID_TEXT_SIZE] = "";
-	if (!given.type && id_is_zero(&id))
+	if (given.type)
+		return object_find_by_id(call, given.value, wants_value, out);
+
+	if (!*call->placeholder->text)
 		return call_fail(
 			call, REASON_ITEM_NOT_FOUND,
 			"the request has no Unique Identifier, and the ID Placeholder is empty");
-	if (given.value.size == sizeof text - 1)
-		memcpy(text, given.value.data, given.value.size);
-	if (given.type && !id_parse(&id, text))
-		return call_fail(call, REASON_ITEM_NOT_FOUND,
-		                 "the identifiers of this server have 32 hex digits");
-	const struct known_object *known = find_known(call, &id);
-	enum reason reason = known->handle && id_equal(&known->id, &id)
-	                             ? object_read(call, known->handle, wants_value, out)
-	                             : REASON_ITEM_NOT_FOUND;
-	id_text(&id, text);
-	return reason == REASON_ITEM_NOT_FOUND
-	               ? kmip_object_find(call,
-	                                  (CK_ATTRIBUTE){ CKA_UNIQUE_ID, text, sizeof text - 1 },
-	                                  wants_value, out)
-	               : reason;
+
+	return object_find_by_id(call, view_id(call->placeholder), wants_value, out);
 }
+
+/* ---- computed attributes */
 
 void object_set_digest(struct kmip_object *object, struct bytes value)
 {
@@ -175,9 +391,7 @@ void object_set_digest(struct kmip_object *object, struct bytes value)
 enum reason object_add_computed(struct batch_item *call, struct kmip_object *object)
 {
 	struct buf *list = &object->attributes;
-	char id[ID_TEXT_SIZE];
-	id_text(&object->id, id);
-	attribute_set_value(list, ATTRIBUTE_UNIQUE_IDENTIFIER, (struct bytes){ id, sizeof id - 1 });
+	attribute_set_value(list, ATTRIBUTE_UNIQUE_IDENTIFIER, view_id(&object->id));
 	attribute_set_number(list, ATTRIBUTE_STATE, object->head.state);
 	attribute_set_number(list, ATTRIBUTE_LEASE_TIME, 0);
 	attribute_set_number(list, ATTRIBUTE_FRESH, object->was_never_extractable);
@@ -186,13 +400,11 @@ enum reason object_add_computed(struct batch_item *call, struct kmip_object *obj
 	attribute_set_number(list, ATTRIBUTE_EXTRACTABLE, object->is_extractable);
 	attribute_set_number(list, ATTRIBUTE_NEVER_EXTRACTABLE, object->was_never_extractable);
 	if (object->value.size)
-		object_set_digest(object, (struct bytes){ object->value.data, object->value.size });
+		object_set_digest(object, bytes_of_buf(&object->value));
 	return slot_check_read(call, list->failed ? CKR_HOST_MEMORY : CKR_OK);
 }
 
-void object_write_id(struct batch_item *call, const struct id *id)
+void object_write_id(struct batch_item *call, const struct kmip_id *id)
 {
-	char text[ID_TEXT_SIZE];
-	id_text(id, text);
-	ttlv_add_text(call->reply, TAG_UNIQUE_IDENTIFIER, text);
+	ttlv_add_text(call->reply, TAG_UNIQUE_IDENTIFIER, id->text);
 }

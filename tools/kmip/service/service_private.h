@@ -9,6 +9,7 @@
  * exist. */
 #pragma once
 #include "common/base/log/reminder.h"
+#include "common/cryptoki/kmip_head.h"
 #include "tools/keys/slot.h"
 #include "tools/kmip/service/attribute.h"
 #include "tools/kmip/service/service.h"
@@ -60,6 +61,11 @@ struct service {
 	struct seldom wait_lines, refusal_lines, login_lines, record_lines;
 };
 
+/* A KMIP Unique Identifier. An empty text stands for none. */
+struct kmip_id {
+	char text[KMIP_ID_SIZE_MAX + 1];
+};
+
 /* The result of a connection's last Locate. It is kept so that a request for the next page needs no
  * new search. */
 struct located {
@@ -67,8 +73,12 @@ struct located {
 	 * search. */
 	uint8_t filter[SHA256_SIZE];
 
-	/* The identifiers of all objects that matched. The session owns the array. */
-	struct id *ids;
+	/* The identifiers of all objects that matched, in the packed form of locate.c. They are
+	 * freed with the last page. */
+	struct buf ids;
+
+	/* The part of `ids` that follows the last page. */
+	struct cursor rest;
 
 	/* The number of `ids`, and the offset at which the next page begins. */
 	size_t count, next;
@@ -84,7 +94,9 @@ struct located {
 /* The cached PKCS#11 handle of an object that the connection has read before. It saves a search
  * when the client names the same identifier again. */
 struct known_object {
-	struct id id;
+	/* The first half of the SHA-256 of the identifier. */
+	struct id hash;
+
 	CK_OBJECT_HANDLE handle;
 };
 
@@ -99,7 +111,7 @@ struct service_session {
 
 	struct located located;
 
-	/* The cache of object handles, indexed by the last two bytes of an object's id. */
+	/* The cache of object handles, indexed by the first two bytes of an entry's hash. */
 	struct known_object known[KNOWN_OBJECTS_MAX];
 };
 
@@ -116,8 +128,8 @@ struct batch_item {
 	struct ttlv payload;
 
 	/* The batch's ID Placeholder, which passes an object's identifier on to the following
-	 * items. An id of all zeros means that it is empty. */
-	struct id *placeholder;
+	 * items. */
+	struct kmip_id *placeholder;
 
 	/* The response message. The operation appends the fields of its Response Payload to it. */
 	struct buf *reply;

@@ -179,7 +179,7 @@ void service_session_destroy(struct service_session *session)
 		return;
 	if (session->slot.session != CK_INVALID_HANDLE)
 		session->slot.p11->C_CloseSession(session->slot.session);
-	free(session->located.ids);
+	buf_finish(&session->located.ids);
 	free(session);
 }
 
