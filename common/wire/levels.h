@@ -203,3 +203,7 @@
 /* From this cluster level (format version) on, objects can have an extended KMIP record and an
  * imported identifier, and KMIP names are unique for each owner (common/cryptoki/kmip_head.h). */
 #define KMIP_EXTENDED_LEVEL 5
+
+/* From this cluster level (format version) on, the audit record of a change names the KMIP client
+ * that a KMIP server claims for it (common/audit/claim.h). */
+#define KMIP_CLAIM_LEVEL 5

@@ -13,6 +13,7 @@ kmip_service_lib = static_library('kmip-service',
   'operation.c',
   'retrieval.c',
   'slot.c',
+  'trail.c',
   'ttlv.c',
   include_directories: top, dependencies: [keys_dep, loader_dep, pki_dep, wire_dep])
 kmip_service_dep = declare_dependency(link_with: kmip_service_lib, include_directories: top, dependencies: [keys_dep, loader_dep, pki_dep, wire_dep])

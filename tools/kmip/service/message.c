@@ -2,7 +2,7 @@
  * field: strict clients refuse those that they do not know. */
 #include "common/base/clock.h"
 #include "tools/kmip/service/fields.h"
-#include "tools/kmip/service/service_private.h"
+#include "tools/kmip/service/trail.h"
 #include <endian.h>
 #include <string.h>
 
@@ -70,6 +70,11 @@ static void write_failure(struct buf *reply, struct ttlv item, enum reason reaso
 
 static bool refuse_message(struct batch *batch, enum reason reason, const char *message)
 {
+	struct batch_item call = { .session = batch->session };
+	complain(&call.refusal, ERR_MALFORMED, "%s", message);
+	if (call.session)
+		trail_record_result(&call, 0, call_fail(&call, reason, call.refusal.text));
+
 	begin_reply(batch);
 	write_failure(batch->reply, (struct ttlv){ .type = TTLV_NONE }, reason, message);
 	batch->count = 1;
@@ -112,6 +117,8 @@ static enum reason answer_item(struct batch *batch, struct ttlv item)
 	ttlv_end(reply, start);
 	if (!reason && (reply->failed || reply->size > batch->size_max))
 		reason = call_fail(&call, REASON_RESPONSE_TOO_LARGE, REPLY_TOO_LARGE);
+
+	trail_record_result(&call, ttlv_find_number(item, TAG_OPERATION, 0), reason);
 	if (reason > REASON_NONE) {
 		ttlv_truncate(reply, before);
 		write_failure(reply, item, reason, call.message);

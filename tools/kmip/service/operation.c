@@ -2,6 +2,7 @@
  * of attempts. */
 #include "common/base/array.h"
 #include "tools/kmip/service/object.h"
+#include "tools/kmip/service/trail.h"
 
 #define PAUSE_MIN_MS 2
 #define PAUSE_MAX_MS 250
@@ -94,6 +95,9 @@ static enum reason make_attempt(struct batch_item *call, const struct kmip_opera
 	enum reason reason = operation->need == NEEDS_NOTHING ? REASON_NONE : slot_begin(call);
 	if (!reason && operation->need == NEEDS_CURRENT)
 		reason = slot_require_current(call);
+	if (!reason && operation->need != NEEDS_NOTHING)
+		trail_claim_session(call->session);
+
 	object_init(&object);
 	if (!reason)
 		reason = operation->attempt(call, &object);

@@ -92,6 +92,10 @@ void service_session_destroy(struct service_session *session);
  * holds an error reply, and the caller must close the connection after sending it. */
 size_t service_measure_request(const uint8_t prefix[SERVICE_PREFIX_SIZE], struct buf *reply);
 
+/* Records in the log and the audit trail that service_measure_request has refused a request of the
+ * session's client. */
+void service_record_unreadable(struct service_session *session);
+
 /* Performs `request` and writes the KMIP reply into `reply`, which must be empty and have the limit
  * SERVICE_REPLY_SIZE_MAX. Both messages may contain keys. Returns false if the client has
  * disconnected or memory has run out. The caller must then close the connection without a reply. */

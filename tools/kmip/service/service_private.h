@@ -109,6 +109,9 @@ struct service_session {
 	/* The connection's own PKCS#11 session, which is opened when it is first needed. */
 	struct key_slot slot;
 
+	/* The earliest time for the next report to the audit trail, on the clock of clock_ms. */
+	int64_t next_report_ms;
+
 	struct located located;
 
 	/* The cache of object handles, indexed by the first two bytes of an entry's hash. */
@@ -143,6 +146,10 @@ struct batch_item {
 
 	/* Storage for a `message` that is not a constant text. */
 	struct complaint refusal;
+
+	/* The notes for the audit trail, from trail_note_object and trail_note_public_fetch. */
+	CK_OBJECT_HANDLE noted_object;
+	bool is_object_foreign, has_fetched_public;
 
 	/* A random id that is stored in each object record that this operation writes. A later
 	 * attempt recognises by it that the change has been made already. */
