@@ -1,7 +1,7 @@
 /* The table of operations, the two that describe it (KMIP 1.4, 4.25 and 4.26), and the repetition
  * of attempts. */
 #include "common/base/array.h"
-#include "tools/kmip/service/object.h"
+#include "tools/kmip/service/managed_type.h"
 #include "tools/kmip/service/trail.h"
 
 #define PAUSE_MIN_MS 2
@@ -55,11 +55,8 @@ static enum reason answer_query(struct batch_item *call, struct kmip_object *obj
 		if (operations[i].since_minor <= call->minor)
 			ttlv_add_number(call->reply, TAG_OPERATION, TTLV_ENUMERATION,
 			                operations[i].number);
-	if (has_function(call, QUERY_OBJECTS)) {
-		ttlv_add_number(call->reply, TAG_OBJECT_TYPE, TTLV_ENUMERATION,
-		                OBJECT_SYMMETRIC_KEY);
-		ttlv_add_number(call->reply, TAG_OBJECT_TYPE, TTLV_ENUMERATION, OBJECT_SECRET_DATA);
-	}
+	if (has_function(call, QUERY_OBJECTS))
+		managed_type_write_all(call->reply);
 	if (has_function(call, QUERY_SERVER_INFORMATION)) {
 		ttlv_add_text(call->reply, TAG_VENDOR_IDENTIFICATION, "Craton HA " CRATON_VERSION);
 		ttlv_end(call->reply, ttlv_begin(call->reply, TAG_SERVER_INFORMATION));
