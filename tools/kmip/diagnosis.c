@@ -1,0 +1,201 @@
+#include "tools/kmip/diagnosis.h"
+#include "common/wire/access_list.h"
+#include "tools/admin/admin.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* The time in which an election ends, or a node loads a renewed certificate. */
+#define SETTLING_MS 3000
+
+/* The library's longest pause between two probes of a member, in [recovery] intervals. */
+#define PROBE_INTERVALS_MAX 8
+
+#define NEW_FILES "`craton client add NAME`, and `craton client install FILE --replace` here"
+
+/* Like the library, the program keeps the members and the slot of its start, and the last TLS files
+ * that it could load. */
+static struct client_config library_config;
+static struct tls *library_tls;
+
+/* ---- the conclusion */
+
+/* A member that is out of contact may lack the change that admits this server. */
+static bool has_current_slots(const struct member_exam *exam)
+{
+	return exam->slots && !exam->slots->may_be_stale && exam->health &&
+	       exam->health->in_contact;
+}
+
+static bool is_serving(const struct member_exam *exam)
+{
+	return has_current_slots(exam) && exam->slot && exam->reach.problem.level != FINDING_ERROR;
+}
+
+static bool lacks_slot(const struct member_exam *exam)
+{
+	return exam->slots && exam->slots_matching != 1;
+}
+
+static bool refuses_for_cluster(const struct member_exam *exam)
+{
+	return exam->is_revoked || (has_current_slots(exam) && lacks_slot(exam));
+}
+
+static struct complaint explain_refusal(const struct client_config *config,
+                                        const struct member_exam *exam)
+{
+	struct complaint cause;
+	char number[24];
+	snprintf(number, sizeof number, "%" PRId64, config->slot);
+	const char *slot = config->slot_label ? config->slot_label : number;
+
+	if (!lacks_slot(exam))
+		complain(&cause, ERR_REFUSED, "%s. %s", exam->reach.problem.text,
+		         exam->reach.problem.remedy);
+	else if (exam->slots_matching)
+		complain(&cause, ERR_REFUSED,
+		         "several slots have the label %s; write [slot] id into %s, and restart "
+		         "craton-kmip",
+		         slot, config->file);
+	else
+		complain(&cause, ERR_REFUSED,
+		         "member %s refuses access to the slot %s: %s is not on its access list, or "
+		         "the slot does not exist; see `craton slot list`, then run `craton slot "
+		         "access SLOT --add CLIENT` or `craton slot undelete SLOT`",
+		         exam->member.name, slot,
+		         exam->health ? exam->health->client : "this client");
+	return cause;
+}
+
+/* A member that is down may be the only one that can read an object, so a request then gets more
+ * time. */
+static struct service_diagnosis conclude_serving(const struct client_config *config,
+                                                 const struct member_exam *exams,
+                                                 const Craton__SlotInfo *slot)
+{
+	struct service_diagnosis diagnosis = {
+		.state = SERVICE_CLUSTER_SERVES,
+		.patience_ms = SETTLING_MS + 2 * config->recovery_interval_ms,
+		.lacks_rights = slot->own_rights != RIGHTS_NONE && slot->own_rights < RIGHTS_ALL,
+	};
+
+	for (size_t i = 0; i < config->member_count; i++)
+		if (!is_serving(&exams[i]))
+			diagnosis.patience_ms = config->command_ms +
+			                        PROBE_INTERVALS_MAX * config->recovery_interval_ms;
+	return diagnosis;
+}
+
+/* A member may refuse for a reason of its own, such as its clock or its certificate. The others can
+ * serve without it when they are back, as long as they can form a majority. */
+static struct service_diagnosis conclude_from_count(const struct client_config *config,
+                                                    const struct member_exam *exams)
+{
+	struct service_diagnosis diagnosis = { .state = SERVICE_CLUSTER_IS_DOWN };
+	size_t refusals = 0;
+	for (size_t i = 0; i < config->member_count; i++) {
+		if (!refusals && (exams[i].reach.is_refused || lacks_slot(&exams[i])))
+			diagnosis.cause = explain_refusal(config, &exams[i]);
+		refusals += exams[i].reach.is_refused;
+	}
+
+	if (2 * refusals > config->member_count) {
+		diagnosis.state = SERVICE_CLUSTER_REFUSES;
+		diagnosis.patience_ms = SETTLING_MS;
+	}
+	return diagnosis;
+}
+
+struct service_diagnosis diagnosis_conclude(const struct client_config *config,
+                                            const struct member_exam *exams)
+{
+	for (size_t i = 0; i < config->member_count; i++)
+		if (is_serving(&exams[i]))
+			return conclude_serving(config, exams, exams[i].slot->slot_info);
+
+	for (size_t i = 0; i < config->member_count; i++)
+		if (refuses_for_cluster(&exams[i]))
+			return (struct service_diagnosis){
+				.state = SERVICE_CLUSTER_REFUSES,
+				.cause = explain_refusal(config, &exams[i]),
+			};
+
+	return conclude_from_count(config, exams);
+}
+
+/* ---- the examination */
+
+static void reload_certificates(void)
+{
+	struct client_config config;
+	struct config_warnings warnings = { .count = 0 };
+	struct complaint ignored;
+	enum err err = client_config_read(library_config.file, &config, &warnings, &ignored);
+	if (err == ERR_OK && config.authority_file)
+		tls_reload(library_tls, config.authority_file, config.certificate_file,
+		           config.key_file, NULL, &ignored);
+	client_config_release(&config);
+}
+
+/* No member accepts an expired certificate, so this refusal is certain even while all are down. */
+static enum err check_expiry(struct complaint *cause)
+{
+	if (!library_tls || !client_config_has_remote(&library_config))
+		return ERR_OK;
+
+	reload_certificates();
+	if (tls_issuer_seconds_left(library_tls) <= 0)
+		return complain(cause, ERR_REFUSED,
+		                "the cluster's authority in %s has expired; if `date` is right here, "
+		                "see Expired certificates in certificates.md",
+		                library_config.authority_file);
+	if (tls_seconds_left(library_tls) <= 0)
+		return complain(cause, ERR_REFUSED,
+		                "this server's certificate for the cluster, %s, has expired; if "
+		                "`date` is right here, renew it with " NEW_FILES,
+		                library_config.certificate_file);
+	return ERR_OK;
+}
+
+static struct service_diagnosis diagnose_cluster(void)
+{
+	struct service_diagnosis diagnosis = { .state = SERVICE_CLUSTER_REFUSES };
+	if (check_expiry(&diagnosis.cause) != ERR_OK)
+		return diagnosis;
+
+	size_t count = library_config.member_count;
+	struct member_exam *exams = calloc(count, sizeof *exams);
+	if (!exams)
+		return (struct service_diagnosis){ .state = SERVICE_CLUSTER_IS_DOWN };
+
+	for (size_t i = 0; i < count; i++) {
+		exams[i].config = &library_config;
+		exams[i].member = library_config.members[i];
+		exams[i].reach.tls = library_tls;
+	}
+	admin_run_parallel(exam_run, exams, count, sizeof *exams);
+	diagnosis = diagnosis_conclude(&library_config, exams);
+
+	for (size_t i = 0; i < count; i++)
+		exam_finish(&exams[i]);
+	free(exams);
+	return diagnosis;
+}
+
+enum err diagnosis_attach(struct service_settings *settings, struct complaint *complaint)
+{
+	struct config_warnings warnings = { .count = 0 };
+	tls_destroy(library_tls);
+	library_tls = NULL;
+	client_config_release(&library_config);
+
+	enum err err = client_config_read(NULL, &library_config, &warnings, complaint);
+	if (err == ERR_OK)
+		err = client_config_tls(&library_config, &library_tls, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	settings->diagnose = diagnose_cluster;
+	settings->waits_for_members = library_config.recovery_wait_ms > 0;
+	return ERR_OK;
+}

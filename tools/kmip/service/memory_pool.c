@@ -1,0 +1,126 @@
+#include "tools/kmip/service/memory_pool.h"
+#include "common/base/wait.h"
+
+void memory_pool_init(struct memory_pool *pool, size_t size)
+{
+	*pool = (struct memory_pool){ PTHREAD_MUTEX_INITIALIZER, PTHREAD_COND_INITIALIZER,
+		                      .free_size = size };
+}
+
+static void append_share(struct memory_pool *pool, struct memory_share *share)
+{
+	struct memory_share **link = &pool->shares;
+	share->client_size = 0;
+	for (; *link; link = &(*link)->next)
+		if ((*link)->client == share->client)
+			share->client_size = (*link)->client_size;
+
+	share->next = NULL;
+	*link = share;
+}
+
+static void remove_share(struct memory_pool *pool, const struct memory_share *share)
+{
+	struct memory_share **link = &pool->shares;
+	while (*link && *link != share)
+		link = &(*link)->next;
+	if (*link)
+		*link = share->next;
+}
+
+static void resize_share(struct memory_pool *pool, struct memory_share *share, size_t size)
+{
+	for (struct memory_share *each = pool->shares; each; each = each->next)
+		if (each->client == share->client)
+			each->client_size = each->client_size - share->size + size;
+
+	pool->free_size = pool->free_size + share->size - size;
+	share->size = size;
+	share->is_waiting = false;
+	if (!size)
+		remove_share(pool, share);
+}
+
+static bool fits_grant(const struct memory_pool *pool, const struct memory_share *share)
+{
+	size_t held_by_others = share->client_size - share->size;
+	return held_by_others + MEMORY_GRANT_SIZE <= pool->free_size + share->size;
+}
+
+static struct memory_share *choose_waiting(const struct memory_pool *pool)
+{
+	struct memory_share *chosen = NULL;
+	for (struct memory_share *each = pool->shares; each; each = each->next) {
+		if (!each->is_waiting)
+			continue;
+
+		bool is_better = !chosen || each->client_size < chosen->client_size;
+		if (is_better || (pool->prefers_newest && each->client_size == chosen->client_size))
+			chosen = each;
+	}
+	return chosen;
+}
+
+static void serve_queue(struct memory_pool *pool)
+{
+	for (;;) {
+		struct memory_share *share = choose_waiting(pool);
+		if (!share || !fits_grant(pool, share))
+			return;
+
+		resize_share(pool, share, MEMORY_GRANT_SIZE);
+		pool->prefers_newest = false;
+		pthread_cond_broadcast(&pool->granted);
+	}
+}
+
+bool memory_pool_try(struct memory_pool *pool, struct memory_share *share)
+{
+	if (share->size == MEMORY_GRANT_SIZE)
+		return true;
+
+	pthread_mutex_lock(&pool->lock);
+	if (!share->size)
+		append_share(pool, share);
+	bool is_granted = fits_grant(pool, share);
+	resize_share(pool, share, is_granted ? MEMORY_GRANT_SIZE : share->size);
+	pthread_mutex_unlock(&pool->lock);
+	return is_granted;
+}
+
+void memory_pool_enqueue(struct memory_pool *pool, struct memory_share *share)
+{
+	pthread_mutex_lock(&pool->lock);
+	append_share(pool, share);
+	share->is_waiting = true;
+	serve_queue(pool);
+	pthread_mutex_unlock(&pool->lock);
+}
+
+bool memory_pool_await(struct memory_pool *pool, struct memory_share *share, deadline_ms deadline)
+{
+	pthread_mutex_lock(&pool->lock);
+	while (share->is_waiting && wait_until(&pool->granted, &pool->lock, deadline))
+		;
+	bool is_granted = !share->is_waiting;
+	pthread_mutex_unlock(&pool->lock);
+	return is_granted;
+}
+
+void memory_pool_shrink(struct memory_pool *pool, struct memory_share *share, size_t size)
+{
+	pthread_mutex_lock(&pool->lock);
+	resize_share(pool, share, size < share->size ? size : share->size);
+	serve_queue(pool);
+	pthread_mutex_unlock(&pool->lock);
+}
+
+bool memory_pool_report_stall(struct memory_pool *pool, const struct memory_share *share)
+{
+	pthread_mutex_lock(&pool->lock);
+	const struct memory_share *waiting = choose_waiting(pool);
+	bool must_yield = share->size && waiting && waiting->client_size <= share->client_size;
+	pool->prefers_newest |= must_yield;
+	pthread_mutex_unlock(&pool->lock);
+	return must_yield;
+}

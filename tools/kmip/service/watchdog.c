@@ -1,0 +1,283 @@
+#include "common/base/log/log.h"
+#include "common/base/routine.h"
+#include "tools/kmip/service/service_private.h"
+#include "tools/loader/loader.h"
+#include <stdio.h>
+
+/* An operation without an error counts as stalled after this time without progress. */
+#define STALL_MS 1000
+
+/* The pauses after a diagnosis. During a refusal, each new request waits for the next one. */
+#define PAUSE_MS 1000
+#define REFUSAL_PAUSE_MS 250
+#define RIGHTS_PAUSE_MS 10000
+
+/* ---- the decision */
+
+static bool is_stalled(const struct operation_progress *progress, int64_t now_ms)
+{
+	if (!progress->advanced_ms || progress->advanced_ms > now_ms)
+		return false;
+	return progress->rv != CKR_OK || now_ms - progress->advanced_ms >= STALL_MS;
+}
+
+bool watchdog_judge(struct operation_progress *progress, const struct service_diagnosis *diagnosis,
+                    int64_t now_ms)
+{
+	if (!is_stalled(progress, now_ms))
+		return false;
+
+	if (!progress->diagnosed_ms || progress->state != diagnosis->state) {
+		progress->state = diagnosis->state;
+		progress->diagnosed_ms = now_ms;
+	}
+
+	int64_t due_ms = progress->diagnosed_ms + diagnosis->patience_ms;
+	if (diagnosis->state == SERVICE_CLUSTER_IS_DOWN || now_ms < due_ms)
+		return false;
+	if (diagnosis->state == SERVICE_CLUSTER_REFUSES)
+		return true;
+
+	/* The cluster serves. A slow call goes on, but one that keeps failing has no prospect. */
+	if (progress->rv == CKR_OK || progress->rv == CKR_CRATON_NOT_CURRENT)
+		due_ms += WATCHDOG_CONTENTION_MS;
+	return progress->failed_ms >= due_ms;
+}
+
+/* Explains an operation that keeps failing although the cluster serves. */
+static struct complaint explain_failure(const struct watchdog_entry *entry)
+{
+	struct complaint cause;
+	CK_RV rv = entry->progress.rv;
+
+	if (rv == CKR_DEVICE_REMOVED || rv == CKR_TOKEN_NOT_PRESENT)
+		complain(&cause, ERR_REFUSED,
+		         "the members serve, but not the cluster or the slot with which this server "
+		         "began; if it was replaced on purpose, restart craton-kmip");
+	else if (*entry->object)
+		complain(&cause, ERR_DAMAGED,
+		         "the cluster serves, but no member can read the object %s (PKCS#11 code "
+		         "0x%lx); see `craton status` and the nodes' logs",
+		         entry->object, rv);
+	else if (rv != CKR_OK)
+		complain(&cause, ERR_REFUSED,
+		         "the cluster serves, but the request keeps failing (PKCS#11 code 0x%lx); see "
+		         "`craton status` and the nodes' logs",
+		         rv);
+	else
+		complain(&cause, ERR_REFUSED,
+		         "the cluster serves, but keeps rejecting the change or ending the login; see "
+		         "the audit trail");
+	return cause;
+}
+
+/* ---- the thread */
+
+static void abandon_locked(struct service_session *session, const struct complaint *cause)
+{
+	struct watchdog_entry *entry = &session->watched;
+	if (atomic_load(&entry->is_abandoned))
+		return;
+
+	entry->cause = *cause;
+	entry->progress.advanced_ms = 0;
+	atomic_store(&entry->is_abandoned, true);
+	if (session->hang_up)
+		session->hang_up(session->peer.context, cause->text);
+}
+
+/* Returns true if an operation stalls, and sets *rv to its last error. */
+static bool find_stalled(struct kmip_watchdog *watchdog, int64_t now_ms, CK_RV *rv)
+{
+	bool is_found = false;
+	pthread_mutex_lock(&watchdog->lock);
+	for (struct service_session *session = watchdog->sessions; session && !is_found;
+	     session = session->watched.next) {
+		pthread_mutex_lock(&session->watched.lock);
+		is_found = is_stalled(&session->watched.progress, now_ms);
+		*rv = session->watched.progress.rv;
+		pthread_mutex_unlock(&session->watched.lock);
+	}
+	pthread_mutex_unlock(&watchdog->lock);
+	return is_found;
+}
+
+static void judge_session(struct service_session *session,
+                          const struct service_diagnosis *diagnosis, int64_t now_ms)
+{
+	struct watchdog_entry *entry = &session->watched;
+	pthread_mutex_lock(&entry->lock);
+	if (watchdog_judge(&entry->progress, diagnosis, now_ms)) {
+		struct complaint cause = diagnosis->cause;
+		if (diagnosis->state == SERVICE_CLUSTER_SERVES)
+			cause = explain_failure(entry);
+		abandon_locked(session, &cause);
+	}
+	pthread_mutex_unlock(&entry->lock);
+}
+
+static void report_outage(struct kmip_watchdog *watchdog, const struct service_diagnosis *diagnosis,
+                          int64_t now_ms)
+{
+	struct complaint reason;
+	CK_RV rv = CKR_OK;
+	if (diagnosis->state != SERVICE_CLUSTER_IS_DOWN || !find_stalled(watchdog, now_ms, &rv))
+		return;
+
+	if (*diagnosis->cause.text)
+		complain(&reason, ERR_CLOSED, "the other members are down or out of date, and %s",
+		         diagnosis->cause.text);
+	else
+		key_explain(rv == CKR_OK ? CKR_DEVICE_ERROR : rv, &reason, "slot");
+
+	if (reminder_is_due(&watchdog->outage_line, reason.text))
+		log_warn("kmip", "request waits for the cluster reason=\"%s\"", reason.text);
+}
+
+static void report_rights(struct kmip_watchdog *watchdog, const struct service_diagnosis *diagnosis)
+{
+	const char *reason = "this server's rights in the slot allow neither fetching a key nor a "
+			     "change; run `craton slot access SLOT --add CLIENT=all`";
+	watchdog->next_rights_check = deadline_in(RIGHTS_PAUSE_MS);
+
+	if (!diagnosis->lacks_rights)
+		reminder_reset(&watchdog->rights_line);
+	else if (reminder_is_due(&watchdog->rights_line, reason))
+		log_warn("kmip", "request refused by the slot reason=\"%s\"", reason);
+}
+
+static int64_t check_sessions(void *context)
+{
+	struct service *service = context;
+	struct kmip_watchdog *watchdog = &service->watchdog;
+	int64_t now_ms = clock_ms();
+	if (now_ms < watchdog->next_diagnosis)
+		return watchdog->next_diagnosis - now_ms;
+
+	bool checks_rights = now_ms >= watchdog->next_rights_check &&
+	                     atomic_exchange(&watchdog->doubts_rights, false);
+	if (!checks_rights && !find_stalled(watchdog, now_ms, &(CK_RV){ CKR_OK })) {
+		reminder_reset(&watchdog->outage_line);
+		return STALL_MS;
+	}
+
+	struct service_diagnosis diagnosis = service->settings->diagnose();
+	report_outage(watchdog, &diagnosis, now_ms);
+	if (checks_rights)
+		report_rights(watchdog, &diagnosis);
+
+	pthread_mutex_lock(&watchdog->lock);
+	for (struct service_session *each = watchdog->sessions; each; each = each->watched.next)
+		judge_session(each, &diagnosis, now_ms);
+	pthread_mutex_unlock(&watchdog->lock);
+
+	int64_t pause_ms = diagnosis.state == SERVICE_CLUSTER_REFUSES ? REFUSAL_PAUSE_MS : PAUSE_MS;
+	watchdog->next_diagnosis = deadline_in(pause_ms);
+	return pause_ms;
+}
+
+bool watchdog_start(struct service *service)
+{
+	if (!service->settings->diagnose)
+		return true;
+
+	service->watchdog.routine = routine_create("watchdog", check_sessions, service);
+	return service->watchdog.routine && routine_start(service->watchdog.routine);
+}
+
+void watchdog_stop(struct service *service)
+{
+	routine_stop(service->watchdog.routine);
+	routine_destroy(service->watchdog.routine);
+}
+
+/* ---- the sessions' side */
+
+void watchdog_add_session(struct service_session *session)
+{
+	struct kmip_watchdog *watchdog = &session->service->watchdog;
+	pthread_mutex_init(&session->watched.lock, NULL);
+
+	pthread_mutex_lock(&watchdog->lock);
+	session->watched.next = watchdog->sessions;
+	watchdog->sessions = session;
+	pthread_mutex_unlock(&watchdog->lock);
+}
+
+void watchdog_remove_session(struct service_session *session)
+{
+	struct kmip_watchdog *watchdog = &session->service->watchdog;
+	pthread_mutex_lock(&watchdog->lock);
+	struct service_session **link = &watchdog->sessions;
+	while (*link != session)
+		link = &(*link)->watched.next;
+	*link = session->watched.next;
+	pthread_mutex_unlock(&watchdog->lock);
+
+	pthread_mutex_destroy(&session->watched.lock);
+}
+
+static void reset_progress(struct watchdog_entry *entry, int64_t advanced_ms)
+{
+	pthread_mutex_lock(&entry->lock);
+	entry->progress = (struct operation_progress){ .advanced_ms = advanced_ms };
+	*entry->object = '\0';
+	pthread_mutex_unlock(&entry->lock);
+}
+
+void watchdog_begin_operation(struct service_session *session)
+{
+	reset_progress(&session->watched, clock_ms());
+}
+
+void watchdog_end_operation(struct service_session *session, bool is_denied)
+{
+	reset_progress(&session->watched, 0);
+	if (is_denied)
+		atomic_store(&session->service->watchdog.doubts_rights, true);
+}
+
+void watchdog_note_result(struct service_session *session, CK_RV rv)
+{
+	struct operation_progress *progress = &session->watched.progress;
+	struct routine *routine = session->service->watchdog.routine;
+
+	pthread_mutex_lock(&session->watched.lock);
+	bool is_first_error = rv != CKR_OK && progress->rv == CKR_OK;
+	if (rv != CKR_OK)
+		progress->rv = rv;
+	else if (progress->advanced_ms && !progress->failed_ms)
+		*progress = (struct operation_progress){ .advanced_ms = clock_ms() };
+	pthread_mutex_unlock(&session->watched.lock);
+
+	if (is_first_error && routine)
+		routine_wake(routine);
+}
+
+void watchdog_note_object(struct service_session *session, const char *id)
+{
+	pthread_mutex_lock(&session->watched.lock);
+	snprintf(session->watched.object, sizeof session->watched.object, "%s", id);
+	pthread_mutex_unlock(&session->watched.lock);
+}
+
+bool watchdog_note_retry(struct service_session *session)
+{
+	pthread_mutex_lock(&session->watched.lock);
+	session->watched.progress.failed_ms = clock_ms();
+	pthread_mutex_unlock(&session->watched.lock);
+
+	return !atomic_load(&session->watched.is_abandoned);
+}
+
+void watchdog_abandon(struct service_session *session, const struct complaint *cause)
+{
+	pthread_mutex_lock(&session->watched.lock);
+	abandon_locked(session, cause);
+	pthread_mutex_unlock(&session->watched.lock);
+}
+
+const char *service_session_get_refusal(struct service_session *session)
+{
+	return atomic_load(&session->watched.is_abandoned) ? session->watched.cause.text : NULL;
+}
