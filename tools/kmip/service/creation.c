@@ -1,16 +1,36 @@
-/* Create and Register (KMIP 1.4, 4.1 and 4.3). */
+/* The steps of creation.h, and Create and Register (KMIP 1.4, 4.1 and 4.3). */
 #include "common/base/secret.h"
-#include "tools/kmip/service/object.h"
-#include <string.h>
+#include "tools/kmip/service/managed_type.h"
+#include <stdlib.h>
 
-#define RNG_UNSPECIFIED 1 /* RNG Algorithm: the tokens do not tell theirs */
-#define HMAC_BITS_MAX 8192
+/* The RNG Algorithm of all generated keys, because PKCS#11 does not report a token's. */
+#define RNG_UNSPECIFIED 1
+
+#define NO_OBJECT "the request has no complete object of its Object Type"
+
+enum reason creation_begin(struct batch_item *call, int64_t type, struct kmip_object *object,
+                           struct kmip_draft *out)
+{
+	*out = (struct kmip_draft){ .object = object, .type = managed_type_find(type) };
+	if (!type)
+		return call_fail(call, REASON_INVALID_FIELD, NO_OBJECT);
+	if (!out->type)
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+		                 "this server does not store that Object Type; Query lists "
+		                 "those that it stores");
+
+	object->head.state = KMIP_PRE_ACTIVE;
+	object->head.is_extended = type != OBJECT_SYMMETRIC_KEY && type != OBJECT_SECRET_DATA;
+	attribute_set_number(&object->attributes, ATTRIBUTE_OBJECT_TYPE, type);
+	attribute_set_number(&object->attributes, ATTRIBUTE_INITIAL_DATE, call->now_s);
+
+	return REASON_NONE;
+}
 
 /* ---- attributes */
 
-/* A request may repeat an attribute with the same value, in its template and in its Key Block. */
-static enum reason take_attribute(struct batch_item *call, struct attribute attribute,
-                                  struct buf *list)
+enum reason creation_take_attribute(struct batch_item *call, struct attribute attribute,
+                                    struct buf *list)
 {
 	const struct kmip_attribute_rule *rule = NULL;
 	enum reason reason = admission_check(call, attribute, &rule);
@@ -19,278 +39,300 @@ static enum reason take_attribute(struct batch_item *call, struct attribute attr
 	if (!(rule->flags & RULE_INITIAL))
 		return call_fail(call, REASON_INVALID_FIELD,
 		                 "the request has an attribute that only the server sets");
-	if (ttlv_is_equal(attribute_find(list, attribute.name, ATTRIBUTE_ANY_INDEX).value,
-	                  attribute.value))
+
+	struct attribute first = attribute_find(list, attribute.name, ATTRIBUTE_ANY_INDEX);
+	if (ttlv_is_equal(first.value, attribute.value))
 		return REASON_NONE;
+
 	attribute.index = ATTRIBUTE_ANY_INDEX;
+
 	return admission_add(call, list, &attribute, REASON_INVALID_FIELD);
 }
 
-static enum reason take_attributes(struct batch_item *call, struct ttlv parent, struct buf *list)
+enum reason creation_take_template(struct batch_item *call, struct ttlv template, struct buf *list)
 {
-	ATTRIBUTE_FOR_EACH (each, parent) {
-		enum reason reason = take_attribute(call, each, list);
+	if (ttlv_find(template, TAG_NAME).type)
+		return call_fail(call, REASON_ITEM_NOT_FOUND,
+		                 "this server has no templates; give the name as an attribute");
+
+	ATTRIBUTE_FOR_EACH (each, template) {
+		enum reason reason = creation_take_attribute(call, each, list);
 		if (reason)
 			return reason;
 	}
-	return REASON_NONE;
-}
 
-/* A field that is also an attribute. */
-static enum reason take_field(struct batch_item *call, struct ttlv field, enum attribute_kind kind,
-                              struct buf *list)
-{
-	struct ttlv present = attribute_get_value(list, kind);
-	if (field.type && present.type && !ttlv_is_equal(field, present))
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "an attribute contradicts the object's type, algorithm or length");
-	if (field.type)
-		attribute_set_value(list, kind, field.value);
 	return REASON_NONE;
 }
 
 static enum reason start_usage_limits(struct batch_item *call, struct buf *list)
 {
 	struct ttlv limits = attribute_get_value(list, ATTRIBUTE_USAGE_LIMITS);
-	int64_t total = ttlv_find_number(limits, TAG_USAGE_LIMITS_TOTAL, -1),
-		unit = ttlv_find_number(limits, TAG_USAGE_LIMITS_UNIT, 0);
 	if (!limits.type)
 		return REASON_NONE;
+
+	int64_t total = ttlv_find_number(limits, TAG_USAGE_LIMITS_TOTAL, -1);
+	int64_t count = ttlv_find_number(limits, TAG_USAGE_LIMITS_COUNT, total);
+	int64_t unit = ttlv_find_number(limits, TAG_USAGE_LIMITS_UNIT, 0);
 	if (total < 0 || (unit != LIMIT_UNIT_BYTE && unit != LIMIT_UNIT_OBJECT))
 		return call_fail(call, REASON_INVALID_FIELD,
 		                 "Usage Limits need a total and a unit");
-	attribute_set_limits(list, total, total, unit);
+	if (count < 0 || count > total)
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "the Usage Limits Count must be between 0 and the total");
+
+	TTLV_FOR_EACH (field, limits)
+		if (field.tag < TAG_USAGE_LIMITS_COUNT || field.tag > TAG_USAGE_LIMITS_UNIT ||
+		    !ttlv_is_equal(field, ttlv_find(limits, field.tag)))
+			return call_fail(call, REASON_INVALID_FIELD,
+			                 "Usage Limits have one total, one count and one unit");
+
+	attribute_set_limits(list, total, count, unit);
+
 	return REASON_NONE;
 }
 
-static enum reason take_template(struct batch_item *call, struct kmip_object *object)
-{
-	struct ttlv template = ttlv_find(call->payload, TAG_TEMPLATE_ATTRIBUTE);
-	if (ttlv_find(template, TAG_NAME).type)
-		return call_fail(call, REASON_ITEM_NOT_FOUND,
-		                 "this server has no templates; give the name as an attribute");
-	enum reason reason = take_attributes(call, template, &object->attributes);
-	return reason ? reason
-	              : take_field(call, ttlv_find(call->payload, TAG_OBJECT_TYPE),
-	                           ATTRIBUTE_OBJECT_TYPE, &object->attributes);
-}
+/* ---- the plan */
 
-/* ---- the object */
-
-/* A length of 3DES may count the parity bits or not. */
-static enum reason plan_key(struct batch_item *call, const struct buf *list,
-                            struct object_plan *plan)
+/* The service wraps no keys, so either of the two attributes closes an object completely. */
+static enum reason decide_closedness(struct batch_item *call, struct kmip_draft *draft)
 {
-	int64_t algorithm = attribute_get_number(list, ATTRIBUTE_ALGORITHM, 0),
-		bits = attribute_get_number(list, ATTRIBUTE_LENGTH, 0);
-	struct object_plan key = { .class = CKO_SECRET_KEY,
-		                   .key_type = CKK_AES,
-		                   .generation = CKM_AES_KEY_GEN,
-		                   .size = (CK_ULONG)bits / 8,
-		                   .value = plan->value,
-		                   .is_closed = plan->is_closed };
-	bool fits = bits == 128 || bits == 192 || bits == 256;
-	size_t size = key.size;
-	if (!algorithm || !bits)
-		return call_fail(
-			call, REASON_INVALID_FIELD,
-			"a key needs a Cryptographic Algorithm and a Cryptographic Length");
-	if (algorithm == ALGORITHM_DES3) {
-		fits = bits == 112 || bits == 128 || bits == 168 || bits == 192;
-		size = bits > 128 ? 24 : 16;
-		key.key_type = bits > 128 ? CKK_DES3 : CKK_DES2;
-		key.generation = bits > 128 ? CKM_DES3_KEY_GEN : CKM_DES2_KEY_GEN;
-		key.size = 0;
-	} else if (algorithm >= ALGORITHM_HMAC_SHA1 && algorithm <= ALGORITHM_HMAC_SHA512) {
-		fits = bits > 0 && bits <= HMAC_BITS_MAX && bits % 8 == 0;
-		key.key_type = CKK_GENERIC_SECRET;
-		key.generation = CKM_GENERIC_SECRET_KEY_GEN;
-	} else if (algorithm != ALGORITHM_AES) {
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
-		                 "this server has keys for AES, 3DES and HMAC");
-	}
-	if (!fits || (plan->value.size && plan->value.size != size))
-		return call_fail(
-			call, REASON_INVALID_FIELD,
-			"the Cryptographic Length does not fit the algorithm or the Key Material");
-	*plan = key;
+	const struct buf *list = &draft->object->attributes;
+	struct ttlv sensitive = attribute_get_value(list, ATTRIBUTE_SENSITIVE);
+	struct ttlv extractable = attribute_get_value(list, ATTRIBUTE_EXTRACTABLE);
+	bool must_be_closed = ttlv_get_number(sensitive, false) ||
+	                      !ttlv_get_number(extractable, true);
+	bool must_be_readable = !must_be_closed && (sensitive.type || extractable.type);
+
+	if (draft->type->is_public && must_be_closed)
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "a certificate or a public key is never Sensitive, and always "
+		                 "Extractable");
+	if (draft->type->is_public)
+		return REASON_NONE;
+
+	draft->plan.is_closed = must_be_closed || call->session->service->settings->closes_keys;
+	if (draft->plan.is_closed && must_be_readable)
+		return call_fail(call, REASON_PERMISSION_DENIED,
+		                 "this server is closed; an object that is Extractable or not "
+		                 "Sensitive needs `keys = readable`");
+
 	return REASON_NONE;
 }
 
-static enum reason plan_object(struct batch_item *call, struct kmip_object *object,
-                               struct object_plan *plan)
+static enum reason complete_record(struct batch_item *call, struct kmip_object *object)
 {
-	struct buf *list = &object->attributes;
-	plan->is_closed = call->session->service->settings->closes_keys ||
-	                  attribute_get_number(list, ATTRIBUTE_SENSITIVE, false) ||
-	                  !attribute_get_number(list, ATTRIBUTE_EXTRACTABLE, true);
-	if (!object_is_key(object))
-		return plan->is_closed ? call_fail(call, REASON_PERMISSION_DENIED,
-		                                   "closed Secret Data could never be read; it "
-		                                   "needs `keys = readable`")
-		                       : REASON_NONE;
-	attribute_set_number(list, ATTRIBUTE_USAGE_MASK,
-	                     attribute_get_number(list, ATTRIBUTE_USAGE_MASK,
-	                                          USAGE_BIT_ENCRYPT | USAGE_BIT_DECRYPT));
-	if (plan->is_closed && plan->value.size) /* the only way to recognise a repeated Register */
-		object_set_digest(object, plan->value);
-	return plan_key(call, list, plan);
+	enum reason reason = start_usage_limits(call, &object->attributes);
+	if (reason)
+		return reason;
+
+	object_set_reserve(object, OBJECT_RESERVE_SIZE);
+	if (object->attributes.failed || object->attributes.size > OBJECT_ATTRIBUTES_SIZE_MAX)
+		return call_fail(call, REASON_INVALID_FIELD, ATTRIBUTES_TOO_LARGE);
+
+	return REASON_NONE;
 }
 
-static bool compare_secrets(struct kmip_object *found, struct kmip_object *object,
-                            struct bytes value)
+enum reason creation_take_object(struct batch_item *call, struct ttlv parent,
+                                 struct kmip_draft *draft)
 {
-	if (found->value.size)
-		object_set_digest(found, (struct bytes){ found->value.data, found->value.size });
-	object_set_digest(object, value);
-	struct bytes a = attribute_get_value(&found->attributes, ATTRIBUTE_DIGEST).value,
-		     b = attribute_get_value(&object->attributes, ATTRIBUTE_DIGEST).value;
-	return a.size && secret_equal(a.data, a.size, b.data, b.size) &&
-	       object_is_key(found) == object_is_key(object) &&
-	       attribute_get_number(&found->attributes, ATTRIBUTE_ALGORITHM, 0) ==
-	               attribute_get_number(&object->attributes, ATTRIBUTE_ALGORITHM, 0);
+	struct ttlv given = ttlv_find(parent, draft->type->tag);
+	if (!given.type)
+		return call_fail(call, REASON_INVALID_FIELD, NO_OBJECT);
+
+	/* The attributes inside a Key Value can close the object, too. */
+	struct ttlv key_value = ttlv_find(ttlv_find(given, TAG_KEY_BLOCK), TAG_KEY_VALUE);
+	enum reason reason = creation_take_template(call, key_value, &draft->object->attributes);
+	if (!reason)
+		reason = decide_closedness(call, draft);
+	if (!reason)
+		reason = draft->type->take(call, given, draft);
+	if (reason)
+		return reason;
+
+	/* Only the Digest identifies a closed key when its Register is repeated. */
+	if (draft->plan.is_closed && draft->plan.value.size)
+		object_set_digest(draft->object, draft->plan.value);
+
+	return complete_record(call, draft->object);
 }
 
-/* After a refusal. The name may belong to an earlier attempt's object, or to that of a Register
- * whose reply the client has lost. Such an object may also have filled the quota. */
-static enum reason adopt_namesake(struct batch_item *call, struct kmip_object *object,
-                                  const struct object_plan *plan, enum reason refusal)
+static enum reason describe_generation(struct batch_item *call, struct buf *list)
 {
-	struct bytes value = plan->value;
-	struct bytes name = attribute_find_unique_name(ttlv_view_buffer(&object->attributes));
-	const char *message = call->message;
+	struct ttlv requested = attribute_get_value(list, ATTRIBUTE_RANDOM_NUMBER_GENERATOR);
+	TTLV_FOR_EACH (field, requested)
+		if (field.tag != TAG_RNG_ALGORITHM || ttlv_get_number(field, 0) != RNG_UNSPECIFIED)
+			return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+			                 "a request cannot choose the Random Number Generator");
+
+	struct attribute_frame frame = attribute_begin(list, ATTRIBUTE_RANDOM_NUMBER_GENERATOR);
+	ttlv_add_number(list, TAG_RNG_ALGORITHM, TTLV_ENUMERATION, RNG_UNSPECIFIED);
+	attribute_end(list, frame);
+
+	if (!attribute_get_value(list, ATTRIBUTE_ORIGINAL_CREATION_DATE).type)
+		attribute_set_number(list, ATTRIBUTE_ORIGINAL_CREATION_DATE, call->now_s);
+
+	return REASON_NONE;
+}
+
+enum reason creation_plan_generation(struct batch_item *call, struct kmip_draft *draft)
+{
+	draft->is_generated = true;
+
+	enum reason reason = describe_generation(call, &draft->object->attributes);
+	if (!reason)
+		reason = decide_closedness(call, draft);
+	if (!reason && draft->type == &managed_symmetric_key)
+		reason = symmetric_plan_key(call, draft);
+	if (reason)
+		return reason;
+
+	return complete_record(call, draft->object);
+}
+
+/* ---- storing */
+
+static bool has_same_kind(const struct buf *a, const struct buf *b)
+{
+	return ttlv_is_equal(attribute_get_value(a, ATTRIBUTE_OBJECT_TYPE),
+	                     attribute_get_value(b, ATTRIBUTE_OBJECT_TYPE)) &&
+	       ttlv_is_equal(attribute_get_value(a, ATTRIBUTE_ALGORITHM),
+	                     attribute_get_value(b, ATTRIBUTE_ALGORITHM));
+}
+
+enum reason creation_compare_value(struct batch_item *call, const struct kmip_draft *draft,
+                                   struct kmip_object *found, bool *is_same)
+{
+	*is_same = false;
+	if (!has_same_kind(&found->attributes, &draft->object->attributes))
+		return REASON_NONE;
+	if (draft->type->compare)
+		return draft->type->compare(call, draft, found, is_same);
+
+	if (object_read(call, found->handle, true, found) || object_add_computed(call, found))
+		return REASON_RETRY;
+
+	uint8_t digest[SHA256_SIZE];
+	struct ttlv fields = attribute_get_value(&found->attributes, ATTRIBUTE_DIGEST);
+	struct bytes stored = ttlv_find(fields, TAG_DIGEST_VALUE).value;
+
+	sha256(&draft->plan.value, 1, digest);
+	*is_same = secret_equal(stored.data, stored.size, digest, sizeof digest);
+
+	return REASON_NONE;
+}
+
+/* Takes the identifier of the object `handle` if an earlier attempt has created it, or a Register
+ * whose reply the client has lost. Returns REASON_ITEM_NOT_FOUND for any other object. */
+static enum reason adopt_repetition(struct batch_item *call, struct kmip_draft *draft,
+                                    CK_OBJECT_HANDLE handle)
+{
 	struct kmip_object found;
+	object_init(&found);
+
+	enum reason reason = object_read(call, handle, false, &found);
+	bool is_same = !reason && object_has_change(call, &found);
+	bool may_be_repeat = !draft->is_generated && found.head.state <= KMIP_ACTIVE &&
+	                     found.is_sensitive == draft->plan.is_closed;
+	if (!reason && !is_same && may_be_repeat)
+		reason = creation_compare_value(call, draft, &found, &is_same);
+
+	if (is_same)
+		draft->object->id = found.id;
+	else if (!reason)
+		reason = REASON_ITEM_NOT_FOUND;
+
+	object_finish(&found);
+
+	return reason;
+}
+
+/* Examines the objects with the draft's name after the slot's `refusal`. The first object of a
+ * repeated request holds the name, and may also have filled the quota. */
+static enum reason adopt_namesake(struct batch_item *call, struct kmip_draft *draft,
+                                  enum reason refusal)
+{
+	struct bytes name =
+		attribute_find_unique_name(ttlv_view_buffer(&draft->object->attributes));
+	CK_ATTRIBUTE label = { CKA_LABEL, (void *)name.data, name.size };
+	const char *message = call->message;
+	struct key_handles found;
+
 	if (!name.size)
 		return refusal;
-	object_init(&found);
-	enum reason reason = slot_synchronize(call);
-	if (!reason)
-		reason = kmip_object_find(call,
-		                          (CK_ATTRIBUTE){ CKA_LABEL, (void *)name.data, name.size },
-		                          value.size > 0, &found);
-	bool may_be_repeat = value.size && found.head.state <= KMIP_ACTIVE &&
-	                     found.is_sensitive == plan->is_closed;
-	if (!reason && (object_has_change(call, &found) ||
-	                (may_be_repeat && compare_secrets(&found, object, value))))
-		object->id = found.id;
-	else if (reason != REASON_RETRY)
-		reason = call_fail(
-			call, refusal == REASON_ILLEGAL_OPERATION ? REASON_INVALID_FIELD : refusal,
-			message);
-	object_finish(&found);
-	return reason;
+	if (slot_synchronize(call) || object_search(call, &label, 1, &found))
+		return REASON_RETRY;
+
+	enum reason reason = REASON_ITEM_NOT_FOUND;
+	for (size_t i = 0; reason == REASON_ITEM_NOT_FOUND && i < found.count; i++)
+		reason = adopt_repetition(call, draft, found.list[i]);
+	free(found.list);
+
+	if (reason != REASON_ITEM_NOT_FOUND)
+		return reason;
+	if (slot_require_complete(call))
+		return REASON_RETRY;
+	if (refusal == REASON_ILLEGAL_OPERATION)
+		refusal = REASON_INVALID_FIELD;
+
+	return call_fail(call, refusal, message);
 }
 
-/* An empty `value` generates a key. */
-static enum reason store_object(struct batch_item *call, struct kmip_object *object,
-                                struct bytes value)
+enum reason creation_store(struct batch_item *call, struct kmip_draft *draft)
 {
-	struct object_plan plan = { .class = CKO_DATA, .value = value };
-	object->head.state = KMIP_PRE_ACTIVE;
-	object_set_reserve(object, OBJECT_RESERVE_SIZE);
-	attribute_set_number(&object->attributes, ATTRIBUTE_INITIAL_DATE, call->now_s);
-	enum reason reason = start_usage_limits(call, &object->attributes);
-	if (!reason)
-		reason = plan_object(call, object, &plan);
-	if (!reason && object->attributes.size > OBJECT_ATTRIBUTES_SIZE_MAX)
-		reason = call_fail(call, REASON_INVALID_FIELD, ATTRIBUTES_TOO_LARGE);
-	if (!reason)
-		reason = kmip_object_create(call, object, &plan);
+	enum reason reason = kmip_object_create(call, draft->object, &draft->plan);
 	if (reason == REASON_ILLEGAL_OPERATION || reason == REASON_GENERAL_FAILURE)
-		reason = adopt_namesake(call, object, &plan, reason);
+		reason = adopt_namesake(call, draft, reason);
 	if (!reason)
-		*call->placeholder = object->id;
+		*call->placeholder = draft->object->id;
+
 	return reason;
 }
 
-/* ---- Create */
+/* ---- the operations */
 
-static void describe_generation(struct batch_item *call, struct buf *list)
+static enum reason begin_from_request(struct batch_item *call, struct kmip_object *object,
+                                      struct kmip_draft *out)
 {
-	struct buf generator;
-	buf_init(&generator, KMIP_RECORD_SIZE_MAX);
-	ttlv_add_number(&generator, TAG_RNG_ALGORITHM, TTLV_ENUMERATION, RNG_UNSPECIFIED);
-	list->failed |= generator.failed;
-	attribute_set_value(list, ATTRIBUTE_RANDOM_NUMBER_GENERATOR,
-	                    (struct bytes){ generator.data, generator.size });
-	attribute_set_number(list, ATTRIBUTE_ORIGINAL_CREATION_DATE, call->now_s);
-	buf_finish(&generator);
+	int64_t type = ttlv_find_number(call->payload, TAG_OBJECT_TYPE, 0);
+	enum reason reason = creation_begin(call, type, object, out);
+	if (reason)
+		return reason;
+
+	return creation_take_template(call, ttlv_find(call->payload, TAG_TEMPLATE_ATTRIBUTE),
+	                              &object->attributes);
 }
 
 enum reason operation_create(struct batch_item *call, struct kmip_object *object)
 {
 	if (ttlv_find_number(call->payload, TAG_OBJECT_TYPE, 0) != OBJECT_SYMMETRIC_KEY)
 		return call_fail(call, REASON_INVALID_FIELD, "Create makes only symmetric keys");
-	enum reason reason = take_template(call, object);
+
+	struct kmip_draft draft;
+	enum reason reason = begin_from_request(call, object, &draft);
+	if (!reason)
+		reason = creation_plan_generation(call, &draft);
+	if (!reason)
+		reason = creation_store(call, &draft);
 	if (reason)
 		return reason;
-	describe_generation(call, &object->attributes);
-	reason = store_object(call, object, (struct bytes){ NULL, 0 });
-	if (reason)
-		return reason;
+
 	ttlv_add_number(call->reply, TAG_OBJECT_TYPE, TTLV_ENUMERATION, OBJECT_SYMMETRIC_KEY);
 	object_write_id(call, &object->id);
+
 	return REASON_NONE;
-}
-
-/* ---- Register */
-
-static enum reason read_material(struct batch_item *call, struct ttlv block, bool is_key,
-                                 struct bytes *out)
-{
-	struct ttlv material = ttlv_find(ttlv_find(block, TAG_KEY_VALUE), TAG_KEY_MATERIAL);
-	int64_t format = ttlv_find_number(block, TAG_KEY_FORMAT, 0);
-	if (ttlv_find(block, TAG_KEY_WRAPPING_DATA).type)
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
-		                 "this server takes no wrapped keys");
-	if (format != KEY_FORMAT_RAW &&
-	    format != (is_key ? KEY_FORMAT_TRANSPARENT : KEY_FORMAT_OPAQUE))
-		return call_fail(call, REASON_KEY_FORMAT_NOT_SUPPORTED, KEY_FORMATS);
-	if (format == KEY_FORMAT_TRANSPARENT)
-		material = ttlv_find(material, TAG_KEY);
-	if (material.type != TTLV_BYTES || !material.value.size ||
-	    material.value.size > OBJECT_VALUE_SIZE_MAX)
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "the Key Material must have 1 to 65536 bytes");
-	*out = material.value;
-	return REASON_NONE;
-}
-
-static enum reason take_key_block(struct batch_item *call, struct ttlv block, struct buf *list)
-{
-	enum reason reason = take_attributes(call, ttlv_find(block, TAG_KEY_VALUE), list);
-	if (!reason)
-		reason = take_field(call, ttlv_find(block, TAG_ALGORITHM), ATTRIBUTE_ALGORITHM,
-		                    list);
-	return reason ? reason
-	              : take_field(call, ttlv_find(block, TAG_LENGTH), ATTRIBUTE_LENGTH, list);
 }
 
 enum reason operation_register(struct batch_item *call, struct kmip_object *object)
 {
-	int64_t type = ttlv_find_number(call->payload, TAG_OBJECT_TYPE, 0);
-	bool is_key = type == OBJECT_SYMMETRIC_KEY;
-	struct ttlv given = ttlv_find(call->payload, is_key ? TAG_SYMMETRIC_KEY : TAG_SECRET_DATA),
-		    block = ttlv_find(given, TAG_KEY_BLOCK);
-	struct bytes value = { NULL, 0 };
-	if (type && !is_key && type != OBJECT_SECRET_DATA)
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
-		                 "this server stores only symmetric keys and secret data");
-	if (!type || !block.type || (!is_key && !ttlv_find(given, TAG_SECRET_DATA_TYPE).type))
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "the request has no complete object of its Object Type");
-	if (!is_key) {
-		ttlv_add_item(&object->attributes, ttlv_find(given, TAG_SECRET_DATA_TYPE));
-		ttlv_add_item(&object->attributes, ttlv_find(block, TAG_KEY_FORMAT));
-	}
-	enum reason reason = read_material(call, block, is_key, &value);
+	struct kmip_draft draft;
+
+	enum reason reason = begin_from_request(call, object, &draft);
 	if (!reason)
-		reason = take_template(call, object);
+		reason = creation_take_object(call, call->payload, &draft);
 	if (!reason)
-		reason = take_key_block(call, block, &object->attributes);
-	if (!reason)
-		reason = store_object(call, object, value);
+		reason = creation_store(call, &draft);
 	if (!reason)
 		object_write_id(call, &object->id);
+
 	return reason;
 }

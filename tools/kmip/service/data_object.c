@@ -30,15 +30,17 @@ static enum reason plan_data(struct batch_item *call, struct ttlv data_type, str
 }
 
 /* Checks that the Get can be answered, and writes the data type, which has `tag`. */
-static enum reason begin_data(struct batch_item *call, const struct kmip_object *object,
-                              uint32_t tag)
+static enum reason begin_data(struct batch_item *call, struct kmip_object *object, uint32_t tag)
 {
-	if (!object->value.size)
-		return managed_type_refuse_reading(call, object);
+	enum reason reason = check_format(call, key_block_choose_format(call, object));
+	if (!reason)
+		reason = managed_type_require_value(call, object);
+	if (reason)
+		return reason;
 
 	ttlv_add_item(call->reply, ttlv_find(ttlv_view_buffer(&object->attributes), tag));
 
-	return check_format(call, key_block_choose_format(call, object));
+	return REASON_NONE;
 }
 
 /* ---- Secret Data */

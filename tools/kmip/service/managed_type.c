@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 
 static const struct managed_type *const types[] = {
+	&managed_certificate,
 	&managed_symmetric_key,
 	&managed_secret_data,
 	&managed_opaque_object,
@@ -44,4 +45,15 @@ enum reason managed_type_refuse_reading(struct batch_item *call, const struct km
 	return call_fail(call, reason,
 	                 "the key or this server is closed, or the server's rights in the "
 	                 "slot allow no reading");
+}
+
+enum reason managed_type_require_value(struct batch_item *call, struct kmip_object *object)
+{
+	/* If the object has just been destroyed, the next attempt reports that. */
+	if (!object->value.size && object_read(call, object->handle, true, object))
+		return REASON_RETRY;
+	if (!object->value.size)
+		return managed_type_refuse_reading(call, object);
+
+	return REASON_NONE;
 }

@@ -18,7 +18,8 @@ struct managed_type {
 	enum reason (*take)(struct batch_item *call, struct ttlv given, struct kmip_draft *draft);
 
 	/* Appends the fields of the object's structure to the reply, in the format that the request
-	 * names. `object` was read with its value. The value is empty if it is not readable. */
+	 * names. The audit trail counts each read of a value, so this function checks the request
+	 * before it calls managed_type_require_value. */
 	enum reason (*write)(struct batch_item *call, struct kmip_object *object);
 
 	/* Sets *is_same to whether `found` has the value of `draft`. If this is NULL, the Digest of
@@ -42,6 +43,9 @@ enum reason managed_type_take_value(struct batch_item *call, struct ttlv field,
 
 /* Returns the refusal of a Get for an object whose value is not readable. */
 enum reason managed_type_refuse_reading(struct batch_item *call, const struct kmip_object *object);
+
+/* Reads object->value unless it has been read. Refuses the Get if it is not readable. */
+enum reason managed_type_require_value(struct batch_item *call, struct kmip_object *object);
 
 /* Plans a Symmetric Key by the algorithm, the length and the value of `draft`, if it has one. */
 enum reason symmetric_plan_key(struct batch_item *call, struct kmip_draft *draft);

@@ -1,58 +1,44 @@
 /* Get, GetAttributes and GetAttributeList (KMIP 1.4, 4.11 to 4.13). They need no majority. */
-#include "tools/kmip/service/object.h"
+#include "tools/kmip/service/managed_type.h"
 
-static void write_key_block(struct buf *out, const struct kmip_object *object, int64_t format)
+enum key_wrap_type { KEY_WRAP_NOT_WRAPPED = 1, KEY_WRAP_AS_REGISTERED };
+
+/* No object is registered wrapped, so the two Key Wrap Types mean the same. */
+static bool is_wrapping_requested(struct ttlv payload)
 {
-	struct bytes value = { object->value.data, object->value.size };
-	struct ttlv algorithm = attribute_get_value(&object->attributes, ATTRIBUTE_ALGORITHM),
-		    length = attribute_get_value(&object->attributes, ATTRIBUTE_LENGTH);
-	size_t block = ttlv_begin(out, TAG_KEY_BLOCK);
-	ttlv_add_number(out, TAG_KEY_FORMAT, TTLV_ENUMERATION, format);
-	size_t key_value = ttlv_begin(out, TAG_KEY_VALUE);
-	if (format == KEY_FORMAT_TRANSPARENT) {
-		size_t material = ttlv_begin(out, TAG_KEY_MATERIAL);
-		ttlv_add_bytes(out, TAG_KEY, TTLV_BYTES, value);
-		ttlv_end(out, material);
-	} else {
-		ttlv_add_bytes(out, TAG_KEY_MATERIAL, TTLV_BYTES, value);
-	}
-	ttlv_end(out, key_value);
-	algorithm.tag = TAG_ALGORITHM;
-	length.tag = TAG_LENGTH;
-	ttlv_add_item(out, algorithm);
-	ttlv_add_item(out, length);
-	ttlv_end(out, block);
+	int64_t type = ttlv_find_number(payload, TAG_KEY_WRAP_TYPE, KEY_WRAP_NOT_WRAPPED);
+
+	return ttlv_find(payload, TAG_KEY_WRAPPING_SPECIFICATION).type ||
+	       type > KEY_WRAP_AS_REGISTERED;
 }
 
+/* A Key Compression Type concerns only EC public keys, and changes nothing for other objects. */
 enum reason operation_get(struct batch_item *call, struct kmip_object *object)
 {
-	if (ttlv_find(call->payload, TAG_KEY_WRAPPING_SPECIFICATION).type)
+	if (is_wrapping_requested(call->payload))
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED, "this server wraps no keys");
-	enum reason reason = object_load(call, true, object);
+
+	/* The usual Get takes one read. Another format is checked before the value is read. */
+	int64_t format = ttlv_find_number(call->payload, TAG_KEY_FORMAT, KEY_FORMAT_RAW);
+	enum reason reason = object_load(call, format == KEY_FORMAT_RAW, object);
 	if (reason)
 		return reason;
-	if (!object->value.size)
-		return call_fail(call,
-		                 call->minor >= 4 && !object->is_extractable
-		                         ? REASON_NOT_EXTRACTABLE
-		                         : REASON_PERMISSION_DENIED,
-		                 "the key or this server is closed, or the server's rights in the "
-		                 "slot allow no reading");
-	bool is_key = object_is_key(object);
-	struct ttlv stored = ttlv_view_buffer(&object->attributes);
-	int64_t format = ttlv_find_number(call->payload, TAG_KEY_FORMAT,
-	                                  ttlv_find_number(stored, TAG_KEY_FORMAT, KEY_FORMAT_RAW));
-	if (format != KEY_FORMAT_RAW &&
-	    format != (is_key ? KEY_FORMAT_TRANSPARENT : KEY_FORMAT_OPAQUE))
-		return call_fail(call, REASON_KEY_FORMAT_NOT_SUPPORTED, KEY_FORMATS);
-	ttlv_add_number(call->reply, TAG_OBJECT_TYPE, TTLV_ENUMERATION,
-	                is_key ? OBJECT_SYMMETRIC_KEY : OBJECT_SECRET_DATA);
+
+	int64_t number = attribute_get_number(&object->attributes, ATTRIBUTE_OBJECT_TYPE, 0);
+	const struct managed_type *type = managed_type_find(number);
+	if (!type)
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+		                 "this server cannot return an object of that type");
+
+	ttlv_truncate(call->reply, call->reply_start);
+	ttlv_add_number(call->reply, TAG_OBJECT_TYPE, TTLV_ENUMERATION, number);
 	object_write_id(call, &object->id);
-	size_t start = ttlv_begin(call->reply, is_key ? TAG_SYMMETRIC_KEY : TAG_SECRET_DATA);
-	ttlv_add_item(call->reply, ttlv_find(stored, TAG_SECRET_DATA_TYPE));
-	write_key_block(call->reply, object, format);
+
+	size_t start = ttlv_begin(call->reply, type->tag);
+	reason = type->write(call, object);
 	ttlv_end(call->reply, start);
-	return REASON_NONE;
+
+	return reason;
 }
 
 /* ---- attributes */

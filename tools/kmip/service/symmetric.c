@@ -140,20 +140,19 @@ static enum reason take_symmetric_key(struct batch_item *call, struct ttlv given
 
 static enum reason write_symmetric_key(struct batch_item *call, struct kmip_object *object)
 {
-	struct key_block block = key_block_view_value(call, object);
+	int64_t format = key_block_choose_format(call, object);
 	int64_t stored = ttlv_find_number(ttlv_view_buffer(&object->attributes), TAG_KEY_FORMAT,
 	                                  KEY_FORMAT_RAW);
 
-	if (!object->value.size)
-		return managed_type_refuse_reading(call, object);
-	if (block.format != KEY_FORMAT_RAW && block.format != KEY_FORMAT_TRANSPARENT &&
-	    block.format != stored)
+	if (format != KEY_FORMAT_RAW && format != KEY_FORMAT_TRANSPARENT && format != stored)
 		return call_fail(call, REASON_KEY_FORMAT_NOT_SUPPORTED,
 		                 "a symmetric key is returned Raw, transparent or as registered");
 
-	key_block_write(call->reply, object, block);
+	enum reason reason = managed_type_require_value(call, object);
+	if (!reason)
+		key_block_write(call->reply, object, key_block_view_value(call, object));
 
-	return REASON_NONE;
+	return reason;
 }
 
 const struct managed_type managed_symmetric_key = {
