@@ -52,7 +52,7 @@ foreach module : [
   'common/audit', 'common/pki', 'common/status', 'common/backup',
   'raft', 'store', 'backend', 'node',
   'ha', 'pkcs11',
-  'tools/keys', 'tools/loader', 'tools/admin',
+  'tools/keys', 'tools/loader', 'tools/admin', 'tools/exam',
   'tools/setup', 'tools/commands', 'tools/cli', 'tools/kmip',
 ]
   subdir(module)

@@ -10,5 +10,5 @@ kmip_lib = static_library('kmip-program',
   'settings.c',
   'trust.c',
   include_directories: top,
-  dependencies: [command_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd], c_args: escaped_output)
-kmip_dep = declare_dependency(link_with: kmip_lib, dependencies: [command_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd])
+  dependencies: [command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd], c_args: escaped_output)
+kmip_dep = declare_dependency(link_with: kmip_lib, dependencies: [command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd])

@@ -4,7 +4,7 @@
  */
 #pragma once
 #include "tools/cli/command.h"
-#include "tools/cli/doctor/exam.h"
+#include "tools/exam/exam.h"
 #include "common/status/findings.h"
 #include "common/wire/client_config_search.h"
 

@@ -1,4 +1,4 @@
-#include "tools/cli/doctor/findings.h"
+#include "tools/exam/findings.h"
 #include "common/base/escape.h"
 #include <assert.h>
 #include <stdarg.h>

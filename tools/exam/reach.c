@@ -1,4 +1,4 @@
-#include "tools/cli/doctor/reach.h"
+#include "tools/exam/reach.h"
 #include "common/base/text/shell_word.h"
 #include "common/wire/transport/dial.h"
 #include <errno.h>
@@ -40,6 +40,8 @@ bool reach_fail_silent(struct reach *reach, enum err err)
 
 bool reach_fail_misnamed(struct reach *reach, const char *name)
 {
+	reach->is_refused = true;
+
 	finding_set(&reach->problem, FINDING_ERROR, "the node at %s is called %s, not %s",
 	            reach->member->address_text, name, reach->member->name);
 	finding_advise(&reach->problem,
@@ -136,7 +138,9 @@ static bool fail_connecting(struct reach *reach, int error)
 		return reach_fail_silent(reach, ERR_TIMEOUT);
 	finding_set(problem, FINDING_ERROR, "cannot connect to %s: %s", member->address_text,
 	            strerror(error));
-	if (member->address.is_unix && error == EACCES)
+
+	reach->is_refused = member->address.is_unix && error == EACCES;
+	if (reach->is_refused)
 		finding_advise(problem,
 		               "This user needs write access to the socket ([listen] unix_mode in "
 		               "cratond.conf) and search access to its folders: "
@@ -188,6 +192,8 @@ static void note_alert(const SSL *ssl, int where, int value)
 
 static bool fail_node_certificate(struct reach *reach, long verdict, const char *issuer)
 {
+	reach->is_refused = true;
+
 	const char *name = reach->member->name;
 	struct doctor_finding *problem = &reach->problem;
 	finding_set(problem, FINDING_ERROR,
@@ -210,6 +216,8 @@ static bool fail_node_certificate(struct reach *reach, long verdict, const char 
 
 static bool fail_client_certificate(struct reach *reach, int alert)
 {
+	reach->is_refused = true;
+
 	finding_set(&reach->problem, FINDING_ERROR,
 	            "the node at %s rejects this client's certificate: %s",
 	            reach->member->address_text, SSL_alert_desc_string_long(alert));
@@ -282,6 +290,8 @@ bool reach_inspect(struct reach *reach)
 
 static void fail_socket_owner(struct reach *reach)
 {
+	reach->is_refused = true;
+
 	finding_set(&reach->problem, FINDING_ERROR,
 	            "%s is not trusted: its process runs neither as root, nor as this user, nor as "
 	            "the owner of the "

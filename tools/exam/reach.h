@@ -3,7 +3,7 @@
  * lookup, the socket or the TLS handshake. The functions may run in any thread.
  */
 #pragma once
-#include "tools/cli/doctor/findings.h"
+#include "tools/exam/findings.h"
 #include "common/wire/transport/channel.h"
 #include "common/wire/client_config.h"
 #include "common/wire/transport/socket.h"
@@ -25,6 +25,9 @@ struct reach {
 
 	/* The level, text and remedy of the failure, once a step has failed. */
 	struct doctor_finding problem;
+
+	/* True if the failure is no outage: one side does not accept the other. */
+	bool is_refused;
 };
 
 /*

@@ -4,7 +4,7 @@
  */
 #pragma once
 #include "common/base/secret.h"
-#include "tools/cli/doctor/reach.h"
+#include "tools/exam/reach.h"
 #include "common/wire/transport/call.h"
 
 struct member_exam {
@@ -19,6 +19,9 @@ struct member_exam {
 	bool is_learned;
 
 	struct reach reach;
+
+	/* True if the member reports that the whole cluster refuses the client's certificate. */
+	bool is_revoked;
 
 	/* The connection to the member, or NULL if it was never made or has broken. */
 	struct channel *channel;

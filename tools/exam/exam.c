@@ -1,4 +1,4 @@
-#include "tools/cli/doctor/exam.h"
+#include "tools/exam/exam.h"
 #include "common/base/array.h"
 #include "tools/admin/request.h"
 #include "common/status/vitals.h"
@@ -36,13 +36,16 @@ static bool check_greeting(struct member_exam *exam, const Craton__Reply *reply)
 	if (err == ERR_OK)
 		return strcmp(reply->hello->node, name) == 0 ||
 		       reach_fail_misnamed(&exam->reach, reply->hello->node);
+
+	exam->reach.is_refused = err == ERR_REFUSED || err == ERR_MALFORMED;
+	exam->is_revoked = reply->revocation != CRATON__REVOCATION__NOT_REVOKED;
 	finding_set(problem, FINDING_ERROR, "the node at %s refuses this client: %s",
 	            exam->member.address_text, reply->complaint);
 	if (err == ERR_BUSY)
 		finding_advise(problem,
 		               "Raise [limits] connections in its cratond.conf, then restart %s.",
 		               name);
-	else if (reply->revocation != CRATON__REVOCATION__NOT_REVOKED)
+	else if (exam->is_revoked)
 		finding_advise(problem, "Install a certificate with a new key, which an "
 		                        "administrator makes with `craton client add NAME`.");
 	else if (err == ERR_REFUSED && exam->member.address.is_unix)
