@@ -1,13 +1,14 @@
 /* Objects as such: destroyed, read, measured, found. */
 #include "backend/key/physical.h"
-#include "backend/key/use/operate.h"
 #include "common/cryptoki/resident_key.h"
 #include "node/holders.h"
 #include "node/object/object.h"
+#include "node/object/secret_read.h"
 #include "node/request/audit.h"
 #include "store/find.h"
 #include "store/history.h"
 #include "common/cryptoki/kmip_head.h"
+#include "tools/keys/interface.h"
 #include <stdlib.h>
 
 /* With a revision, the event destroys only the version that has it. */
@@ -80,32 +81,6 @@ void audit_destroy_object(struct audit *audit)
 	          target->slot, target->label, target->id, target->class, target->object);
 }
 
-/* Some KMIP clients fetch their key for each use, so it stays in the key cache. False after any
- * error, which unsealing it will then find and classify. */
-static bool read_cached_value(struct context *context, const Craton__Object *object,
-                              struct buf *out)
-{
-	struct key_cache *cache = context->node->key_cache;
-	struct attribute_list view = object_list(object);
-	struct id id;
-	if (object_class(object) != CKO_SECRET_KEY || !kmip_head_of_object(&view, NULL) ||
-	    !id_from_bytes(&id, object->id.data, object->id.len))
-		return false;
-	struct loaded_key *key = key_cache_borrow(cache, &id);
-	if (!key) {
-		uint64_t version, epoch = key_cache_epoch(cache);
-		Craton__Object *stored = NULL;
-		if (directory_object(context->node->directory, object->slot, &id, &stored,
-		                     &version) != ERR_OK ||
-		    key_cache_load(cache, epoch, stored, &key) != CKR_OK)
-			return false;
-	}
-	bool is_read = key->object->slot == object->slot &&
-	               operate_read_value(context->node->token, key, out) == CKR_OK;
-	key_cache_return(cache, key);
-	return is_read;
-}
-
 /* Gives `answer` the value of CKA_CRATON_RESIDENT, which no object stores. */
 static CK_RV answer_residence(struct context *context, const Craton__Object *object,
                               Craton__AttributeAnswer *answer)
@@ -132,27 +107,37 @@ static CK_RV answer_residence(struct context *context, const Craton__Object *obj
 	return is_set ? CKR_OK : CKR_HOST_MEMORY;
 }
 
+static CK_RV read_attribute(struct context *context, const Craton__Object *object,
+                            CK_ATTRIBUTE_TYPE type, struct buf *out)
+{
+	struct attribute_list view = object_list(object);
+	if (type == CKA_CRATON_KMIP_DIGEST && kmip_head_of_object(&view, NULL))
+		return secret_read_digest(context, object, out);
+
+	const Craton__Attribute *found = NULL;
+	CK_RV rv = rights_read(context->client->rights, &view, type, &found);
+	context->client->usage.was_denied_secret |= rv == CKR_ATTRIBUTE_SENSITIVE;
+	if (rv != CKR_OK)
+		return rv;
+
+	if (type == CKA_CHECK_VALUE && check_value_is_deferred(object))
+		return deferred_check_read(context, object, out);
+	if (!found)
+		return secret_read_value(context, object, type, out);
+
+	buf_add(out, found->value.data, found->value.len);
+	return CKR_OK;
+}
+
 static CK_RV answer_value(struct context *context, const Craton__Object *object,
                           CK_ATTRIBUTE_TYPE type, Craton__AttributeAnswer *answer)
 {
-	struct attribute_list view = object_list(object);
-	const Craton__Attribute *found = NULL;
-	struct buf value;
 	if (type == CKA_CRATON_RESIDENT)
 		return answer_residence(context, object, answer);
 
-	CK_RV rv = rights_read(context->client->rights, &view, type, &found);
-	context->client->usage.was_denied_secret |= rv == CKR_ATTRIBUTE_SENSITIVE;
-	context->client->usage.has_read_secret |= rv == CKR_OK && !found;
-	if (rv != CKR_OK)
-		return rv;
+	struct buf value;
 	buf_init(&value, ATTRIBUTE_SIZE_MAX);
-	if (type == CKA_CHECK_VALUE && check_value_is_deferred(object))
-		rv = deferred_check_read(context, object, &value);
-	else if (found)
-		buf_add(&value, found->value.data, found->value.len);
-	else if (type != CKA_VALUE || !read_cached_value(context, object, &value))
-		rv = unseal_value(context->node->domain, object, type, &value);
+	CK_RV rv = read_attribute(context, object, type, &value);
 	if (rv == CKR_OK && value.failed)
 		rv = CKR_HOST_MEMORY;
 	if (rv == CKR_OK) {

@@ -1,5 +1,15 @@
 #include "node/request/source.h"
 #include "common/messages/bytes.h"
+#include <stdio.h>
+
+char *source_read_claim(const struct context *context, char out[AUDIT_CLAIM_NAME_MAX + 1])
+{
+	const Craton__KmipClaim *claim = context->request->kmip_claim;
+	*out = '\0';
+	if (claim && context_has_role(context, CRATON__ROLE__ROLE_USER))
+		snprintf(out, AUDIT_CLAIM_NAME_MAX + 1, "%s", claim->client);
+	return out;
+}
 
 static void describe_creation(const Craton__Request *request, struct request_source *out)
 {
@@ -24,6 +34,8 @@ Craton__EventSource *source_describe(const struct context *context, struct reque
 	source->is_authenticated = client->may_administer ||
 	                           !context_has_role(context, CRATON__ROLE__ROLE_NONE);
 	source->is_local = client->identity.kind == IDENTITY_LOCAL_USER;
+	if (directory_level(context->node->directory) >= KMIP_CLAIM_LEVEL)
+		source->kmip_client = source_read_claim(context, out->kmip_client);
 
 	if (request_type(context->request)->creation)
 		describe_creation(context->request, out);

@@ -1,5 +1,6 @@
 #include "node/server/dispatch.h"
 #include "backend/token/answer.h"
+#include "node/request/source.h"
 #include "node/usage/usage.h"
 #include <stdio.h>
 #include <string.h>
@@ -50,6 +51,11 @@ static void count_object(struct node *node, struct usage_call call,
 	if (object && object->is_copy && !call.detail)
 		call.detail = AUDIT_DETAIL_COPY;
 
+	/* `craton key` finds the users of copies by that exact detail, which a claim would
+	 * change. */
+	if (object && object->is_copy)
+		call.kmip_client = NULL;
+
 	usage_count(node->usage, &call);
 }
 
@@ -72,6 +78,7 @@ static void count_open_operation(struct node *node, struct client *client, const
 {
 	struct usage_notes *notes = &client->usage;
 	struct usage_call call = begin_call(client, notes->open_slot);
+	call.kmip_client = notes->open_kmip_client;
 	call.failure = failure;
 	call.detail = detail;
 
@@ -93,6 +100,7 @@ static void count_crypt(const struct context *context, const struct usage_call *
 	if (goes_on && is_first) {
 		notes->open_action = stats_kind_name(request_get_metric(context->request));
 		notes->open_slot = call->slot;
+		source_read_claim(context, notes->open_kmip_client);
 	} else if (!goes_on && !is_first) {
 		count_open_operation(context->node, context->client,
 		                     is_final ? call->failure : NULL, is_final ? NULL : UNFINISHED);
@@ -150,6 +158,13 @@ static void count_unwrap(const struct context *context, struct usage_call call)
 static void count_read(const struct context *context, struct usage_call call)
 {
 	const struct usage_notes *notes = &context->client->usage;
+
+	/* A digest is no use of the key. But it allows guessing a password, so it leaves a
+	 * record. */
+	call.action = "digest";
+	if (notes->has_read_digest && notes->count)
+		count_object(context->node, call, &notes->objects[0]);
+
 	if (!notes->has_read_secret && !notes->was_denied_secret)
 		return;
 
@@ -216,6 +231,26 @@ static void count_refusal(const struct context *context, struct usage_call call)
 	count_object(context->node, call, notes->count ? &notes->objects[0] : NULL);
 }
 
+/* The prefix keeps a client's report from passing for an action that the node has seen. */
+static void count_kmip_report(const struct context *context, struct usage_call call)
+{
+	const Craton__KmipReport *report = context->request->kmip_report;
+	const struct usage_notes *notes = &context->client->usage;
+	char action[AUDIT_WORD_SIZE], refusal[AUDIT_WORD_SIZE], detail[AUDIT_NAME_SIZE];
+	if (call.failure)
+		return;
+
+	snprintf(action, sizeof action, "kmip.%s", report->operation);
+	audit_escape_text(refusal, sizeof refusal, report->refusal, strlen(report->refusal));
+	audit_escape_text(detail, sizeof detail, report->detail, strlen(report->detail));
+
+	call.action = action;
+	call.failure = refusal;
+	call.detail = detail;
+	call.is_reported = true;
+	count_object(context->node, call, notes->count ? &notes->objects[0] : NULL);
+}
+
 /* ---- requests */
 
 void count_begin_request(struct client *client)
@@ -225,7 +260,7 @@ void count_begin_request(struct client *client)
 		return;
 
 	notes->count = 0;
-	notes->has_read_secret = notes->was_denied_secret = false;
+	notes->has_read_secret = notes->was_denied_secret = notes->has_read_digest = false;
 	notes->open_action = NULL;
 }
 
@@ -242,6 +277,8 @@ static void count_result(const struct context *context, const struct usage_call 
 		count_unwrap(context, *call);
 	else if (request->body_case == BODY(GET_ATTRIBUTES))
 		count_read(context, *call);
+	else if (request->body_case == BODY(KMIP_REPORT))
+		count_kmip_report(context, *call);
 	else if (request->body_case == BODY(LOGIN))
 		count_login(context, *call, request->login->role);
 	else if (request->body_case == BODY(SLOT_PIN) && !request->slot_pin->new_pin.len)
@@ -255,6 +292,9 @@ void count_end_request(const struct context *context)
 	struct usage_call call = begin_call(context->client, context->request->slot);
 	struct answer_text name;
 	bool is_final = describe_failure(context->reply, &name, &call.failure);
+
+	char kmip_client[AUDIT_CLAIM_NAME_MAX + 1];
+	call.kmip_client = source_read_claim(context, kmip_client);
 
 	if (context->request->body_case == BODY(CRYPT))
 		count_crypt(context, &call, is_final);

@@ -2,7 +2,6 @@
 #include "common/base/array.h"
 #include "common/base/text/format.h"
 #include "common/messages/bytes.h"
-#include <stdio.h>
 #include <stdlib.h>
 
 #define EVENT_SUMS_MAX 256 /* applying an event delays other changes for a few milliseconds */
@@ -11,7 +10,7 @@
 struct sum_message {
 	Craton__UsageSum sum;
 	Craton__AuditRecord record;
-	char detail[AUDIT_DETAIL_SIZE];
+	struct audit_detail detail;
 };
 
 static Craton__UsageCounted begin_batch(void)
@@ -28,14 +27,17 @@ static void add_event(struct buf *out, Craton__UsageCounted *event)
 	wire_pack_into(&event->base, out);
 }
 
-static char *describe_sum(const struct sum *sum, char text[AUDIT_DETAIL_SIZE])
+static char *describe_sum(const struct sum *sum, struct audit_detail *out)
 {
+	audit_claim_insert(out, sum->detail, sum->kmip_client);
 	if (sum->is_use_only || sum->first_ms / MINUTE_MS == sum->last_ms / MINUTE_MS)
-		return sum->detail;
+		return out->text;
+
+	if (out->size)
+		audit_detail_add(out, "%s", *sum->detail ? "; " : " ");
 	struct date_text until = date_format(sum->last_ms, "%Y-%m-%dT%H:%M:%SZ", "");
-	snprintf(text, AUDIT_DETAIL_SIZE, "%s%smerged: until %s", sum->detail,
-	         *sum->detail ? "; " : "", until.text);
-	return text;
+	audit_detail_add(out, "merged: until %s", until.text);
+	return out->text;
 }
 
 static Craton__UsageSum *make_message(struct sum *sum, struct sum_message *out)
@@ -53,7 +55,7 @@ static Craton__UsageSum *make_message(struct sum *sum, struct sum_message *out)
 	record->object = (ProtobufCBinaryData){ sum->has_object ? ID_SIZE : 0, sum->object.bytes };
 	record->label = sum->label;
 	record->key_id = (ProtobufCBinaryData){ sum->key_id_size, sum->key_id };
-	record->detail = describe_sum(sum, out->detail);
+	record->detail = describe_sum(sum, &out->detail);
 	record->outcome = sum->failure;
 	record->count = sum->count;
 	out->sum.record = record;

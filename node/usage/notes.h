@@ -2,7 +2,7 @@
  * each object that they look up, and the server counts the operation when it has ended
  * (node/server/count.c). The connection's thread owns the notes. */
 #pragma once
-#include "common/audit/record.h"
+#include "common/audit/claim.h"
 #include "common/cryptoki/attributes.h"
 #include "common/cryptoki/mechanism.h"
 
@@ -54,6 +54,9 @@ struct usage_notes {
 
 	/* The slot of the multi-part operation that is open. */
 	uint32_t open_slot;
+
+	/* The KMIP client that was claimed for that operation, or an empty text. */
+	char open_kmip_client[AUDIT_CLAIM_NAME_MAX + 1];
 };
 
 /* Fills `out` with the facts that the audit trail needs about the object with this `id` and these

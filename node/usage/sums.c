@@ -1,4 +1,5 @@
 #include "node/usage/sums.h"
+#include "node/usage/claims.h"
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -22,8 +23,9 @@ struct sums {
 	uint64_t seed;
 	struct stripe stripes[STRIPE_COUNT];
 	atomic_size_t count, last_use_count;
-	/* the sums of each client, as a count-min sketch */
+	/* the sums of each client and of each of its KMIP clients, as a count-min sketch */
 	atomic_uint shares[SHARE_ROWS][SHARE_COUNTERS];
+	struct claims claims;
 	atomic_bool is_crowded;
 	_Atomic uint64_t merged;
 };
@@ -33,7 +35,7 @@ struct sum_key {
 	struct usage_call call;
 	enum sum_kind kind;
 	uint64_t hash;
-	uint64_t share;
+	uint64_t share, claim_share;
 };
 
 struct sums *sums_create(void)
@@ -43,6 +45,7 @@ struct sums *sums_create(void)
 		return NULL;
 
 	random_bytes(&sums->seed, sizeof sums->seed);
+	pthread_mutex_init(&sums->claims.lock, NULL);
 	for (size_t i = 0; i < STRIPE_COUNT; i++)
 		pthread_mutex_init(&sums->stripes[i].lock, NULL);
 	return sums;
@@ -60,6 +63,7 @@ void sums_destroy(struct sums *sums)
 
 	for (size_t i = 0; i < STRIPE_COUNT; i++)
 		pthread_mutex_destroy(&sums->stripes[i].lock);
+	pthread_mutex_destroy(&sums->claims.lock);
 	free(sums);
 }
 
@@ -80,14 +84,14 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 
 static void reduce_call(struct usage_call *call, enum sum_kind kind)
 {
-	const char **texts[] = { &call->client, &call->origin, &call->program,
-		                 &call->action, &call->detail, &call->failure };
+	const char **texts[] = { &call->client, &call->origin,  &call->program,    &call->action,
+		                 &call->detail, &call->failure, &call->kmip_client };
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		if (!*texts[i])
 			*texts[i] = "";
 
 	if (kind == SUM_LAST_USE)
-		call->origin = call->program = call->detail = "";
+		call->origin = call->program = call->detail = call->kmip_client = "";
 	if (kind == SUM_FULL || kind == SUM_LAST_USE)
 		return;
 
@@ -99,9 +103,17 @@ static void reduce_call(struct usage_call *call, enum sum_kind kind)
 
 	call->detail = kind == SUM_NO_SLOT ? "merged: any slot" : "merged: any client";
 	call->slot = 0;
+	call->kmip_client = "";
+	if (call->is_reported)
+		call->action = "kmip";
 	call->failure = *call->failure ? "failed" : "";
 	if (kind == SUM_NO_CLIENT)
 		call->client = call->origin = call->program = "";
+}
+
+static bool has_small_share(const struct usage_call *call)
+{
+	return *call->failure || call->is_reported;
 }
 
 static struct sum_key make_key(const struct sums *sums, const struct usage_call *call,
@@ -114,8 +126,10 @@ static struct sum_key make_key(const struct sums *sums, const struct usage_call 
 		memcpy(&object, key.call.object->id.bytes, sizeof object);
 
 	uint64_t hash = hash_text(sums->seed, key.call.client);
-	key.share = hash_number(hash, *key.call.failure != '\0');
+	key.share = hash_number(hash, has_small_share(&key.call));
+	key.claim_share = hash_text(key.share, key.call.kmip_client);
 
+	hash = hash_text(hash, key.call.kmip_client);
 	hash = hash_text(hash, key.call.action);
 	hash = hash_text(hash, key.call.detail);
 	hash = hash_text(hash, key.call.failure);
@@ -133,6 +147,9 @@ static bool has_key(const struct sum *sum, const struct sum_key *key)
 	if (!call->object && sum->has_object)
 		return false;
 	if (call->object && (!sum->has_object || !id_equal(&sum->object, &call->object->id)))
+		return false;
+
+	if (strcmp(sum->kmip_client, call->kmip_client) != 0)
 		return false;
 
 	return strcmp(sum->client, call->client) == 0 && strcmp(sum->action, call->action) == 0 &&
@@ -160,7 +177,13 @@ static bool has_room(struct sums *sums, const struct sum_key *key, enum sum_kind
 {
 	size_t count = atomic_load(&sums->count);
 	size_t room = count < SUMS_MAX ? SUMS_MAX - count : 0;
-	size_t taken = count_share(sums, key->share) * (*key->call.failure ? REFUSAL_WEIGHT : 1);
+	size_t taken = count_share(sums, key->share);
+
+	/* The own sums of a KMIP client weigh more, so it runs out of room before the others. */
+	if (*key->call.kmip_client)
+		taken += count_share(sums, key->claim_share) / 2;
+	if (has_small_share(&key->call))
+		taken *= REFUSAL_WEIGHT;
 
 	switch (kind) {
 	case SUM_FULL:
@@ -182,6 +205,8 @@ static void take_room(struct sums *sums, const struct sum *sum)
 	atomic_fetch_add(sum->is_use_only ? &sums->last_use_count : &sums->count, 1);
 	for (unsigned row = 0; row < SHARE_ROWS && !sum->is_use_only; row++)
 		atomic_fetch_add(find_counter(sums, sum->share, row), 1);
+	for (unsigned row = 0; row < SHARE_ROWS && *sum->kmip_client; row++)
+		atomic_fetch_add(find_counter(sums, sum->claim_share, row), 1);
 }
 
 static void release_room(struct sums *sums, const struct sum *sum)
@@ -189,6 +214,8 @@ static void release_room(struct sums *sums, const struct sum *sum)
 	atomic_fetch_sub(sum->is_use_only ? &sums->last_use_count : &sums->count, 1);
 	for (unsigned row = 0; row < SHARE_ROWS && !sum->is_use_only; row++)
 		atomic_fetch_sub(find_counter(sums, sum->share, row), 1);
+	for (unsigned row = 0; row < SHARE_ROWS && *sum->kmip_client; row++)
+		atomic_fetch_sub(find_counter(sums, sum->claim_share, row), 1);
 }
 
 /* ---- one sum */
@@ -196,8 +223,8 @@ static void release_room(struct sums *sums, const struct sum *sum)
 static struct sum *allocate_sum(const struct usage_call *call, const char *label,
                                 struct bytes key_id)
 {
-	const char *texts[] = { call->client, call->action, call->detail, call->failure,
-		                label,        call->origin, call->program };
+	const char *texts[] = { call->client, call->action, call->detail,  call->failure,
+		                label,        call->origin, call->program, call->kmip_client };
 	size_t size = sizeof(struct sum) + key_id.size;
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		size += strlen(texts[i]) + 1;
@@ -207,8 +234,8 @@ static struct sum *allocate_sum(const struct usage_call *call, const char *label
 		return NULL;
 
 	char *end = sum->texts;
-	char **copies[] = { &sum->client, &sum->action, &sum->detail, &sum->failure,
-		            &sum->label,  &sum->origin, &sum->program };
+	char **copies[] = { &sum->client, &sum->action, &sum->detail,  &sum->failure,
+		            &sum->label,  &sum->origin, &sum->program, &sum->kmip_client };
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
 		*copies[i] = end;
 		end = stpcpy(end, texts[i]) + 1;
@@ -235,6 +262,7 @@ static struct sum *create_sum(const struct sum_key *key, int64_t now_ms)
 
 	sum->hash = key->hash;
 	sum->share = key->share;
+	sum->claim_share = key->claim_share;
 	sum->first_ms = sum->last_ms = now_ms;
 	sum->count = 1;
 	sum->slot = key->call.slot;
@@ -330,7 +358,7 @@ static enum add_result add_as(struct sums *sums, const struct usage_call *call, 
 	return result;
 }
 
-bool sums_add(struct sums *sums, const struct usage_call *call, int64_t now_ms)
+static bool add_or_merge(struct sums *sums, const struct usage_call *call, int64_t now_ms)
 {
 	enum add_result result = add_as(sums, call, SUM_FULL, now_ms);
 	if (result != ADD_EXACT)
@@ -351,6 +379,21 @@ bool sums_add(struct sums *sums, const struct usage_call *call, int64_t now_ms)
 		return false;
 	bool was_crowded = atomic_exchange(&sums->is_crowded, true);
 	return !was_crowded;
+}
+
+bool sums_add(struct sums *sums, const struct usage_call *call, int64_t now_ms)
+{
+	struct usage_call bounded = *call;
+	reduce_call(&bounded, SUM_FULL);
+
+	if (*bounded.kmip_client) {
+		uint64_t client = hash_text(sums->seed, bounded.client);
+		uint64_t name = hash_text(client, bounded.kmip_client);
+		if (!claims_admit(&sums->claims, client, name, now_ms / MINUTE_MS))
+			bounded.kmip_client = OTHER_KMIP_CLIENTS;
+	}
+
+	return add_or_merge(sums, &bounded, now_ms);
 }
 
 static void take_bucket_locked(struct sums *sums, struct sum **place, int64_t keep_ms,

@@ -1,5 +1,5 @@
 /* Counts clients' calls for the audit trail, in bounded memory. A sum counts the calls with the
- * same client, slot, object, action, detail, outcome and minute.
+ * same client, KMIP client, slot, object, action, detail, outcome and minute.
  *
  * A client gets a further sum only while it has fewer sums than are still free. So it never takes
  * more than half of the room that the other clients have left. Its refused calls have a smaller
@@ -8,8 +8,11 @@
  *
  *   1. The same sum of an earlier minute.
  *   2. A sum without object and detail. The object's last use is then recorded separately.
- *   3. A sum that also lacks the slot and the reason of a failure.
+ *   3. A sum that also lacks the KMIP client, the slot and the reason of a failure.
  *   4. A sum that also lacks the client, if the table is full.
+ *
+ * All KMIP clients of a client count against its share, and each leaves a part of it to the others.
+ * Names beyond the limit of claims.h are counted together, under the name OTHER_KMIP_CLIENTS.
  *
  * Any thread may call these functions. Counting a call takes one of many locks, and allocates
  * memory only if it begins a new sum. */
@@ -23,11 +26,15 @@
 #define LAST_USES_MAX 65536
 
 #define MINUTE_MS 60000
+#define OTHER_KMIP_CLIENTS "*"
 
 /* One call of a client that is to be counted. A NULL string counts as an empty one. */
 struct usage_call {
 	/* The client's name, its address or process id, and the name of its program. */
 	const char *client, *origin, *program;
+
+	/* The KMIP client for which the client claims to have made the call. */
+	const char *kmip_client;
 
 	/* The operation's name in the audit trail, and further details about it. */
 	const char *action, *detail;
@@ -42,6 +49,10 @@ struct usage_call {
 
 	/* True if the call, when it succeeds, updates the object's time of last use. */
 	bool is_use;
+
+	/* True if the client has chosen the texts. Such calls have the smaller share of refused
+	 * calls. */
+	bool is_reported;
 };
 
 /* The count of similar calls, usually within one minute. It becomes one audit record. */
@@ -51,6 +62,9 @@ struct sum {
 	/* `hash` places the sum in the table. `share` is the hash of the client against whose share
 	 * of the table the sum counts. */
 	uint64_t hash, share;
+
+	/* The like hash for the KMIP client's part of that share. */
+	uint64_t claim_share;
 
 	/* The wall clock times of the first and the last counted call, in milliseconds. */
 	int64_t first_ms, last_ms;
@@ -67,7 +81,7 @@ struct sum {
 	bool is_use_only;
 
 	struct id object;
-	char *client, *action, *detail, *failure, *label;
+	char *client, *kmip_client, *action, *detail, *failure, *label;
 
 	/* The origin and the program, as far as all counted calls have them in common. The origin
 	 * may be reduced to a host, and either may be empty. */

@@ -1,5 +1,6 @@
 /* Appending to the audit trail, and keeping it within its bounds. */
 #include "store/audit/audit_trail.h"
+#include "common/audit/claim.h"
 #include "common/base/array.h"
 #include "store/parts.h"
 #include "store/cluster_setting.h"
@@ -102,6 +103,13 @@ enum err audit_append_change(struct directory *directory, const struct audit_cha
 		record.origin = source->origin;
 		record.program = source->program;
 		record.node = source->node;
+	}
+
+	struct audit_detail detail;
+	if (source && *source->kmip_client && directory->level >= KMIP_CLAIM_LEVEL) {
+		audit_claim_insert(&detail, change->detail ? change->detail : "",
+		                   source->kmip_client);
+		record.detail = detail.text;
 	}
 
 	return audit_append(directory, &record);

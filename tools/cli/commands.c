@@ -438,7 +438,8 @@ const struct option_text command_option_texts[] = {
 	    "add a certificate that was issued elsewhere to the cluster's list", \
 	    "Under an identity that was revoked, only certificates with a new key that are " \
 	    "recorded afterwards are accepted.") \
-	ROW(audit_run, PLAIN, "audit", NULL, "client conf follow key since slot until", \
+	ROW(audit_run, PLAIN, "audit", NULL, \
+	    "client conf follow key kmip-client since slot until", \
 	    "show who has changed or used keys, and who has administered the cluster", \
 	    "Uses are sums for each minute. Times are in UTC, also in options without a zone or " \
 	    "a month's name.\n" \

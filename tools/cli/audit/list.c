@@ -1,4 +1,5 @@
 /* craton audit. */
+#include "common/audit/claim.h"
 #include "tools/cli/audit/line.h"
 #include "tools/cli/audit/selection.h"
 #include "tools/cli/audit/reader.h"
@@ -82,6 +83,17 @@ static void drop_oldest(struct timeline_window *window, size_t count)
 	        window->count * sizeof(Craton__AuditRecord *));
 }
 
+/* The nodes do not filter by the KMIP client, so this works with every release. */
+static bool is_selected(const struct audit_listing *listing, const Craton__AuditRecord *record)
+{
+	const char *name = listing->selection.options->kmip_client;
+	if (name &&
+	    strcmp(audit_claim_find(record->detail).text, audit_claim_format(name).text) != 0)
+		return false;
+
+	return selection_accepts(&listing->selection, record);
+}
+
 /* Reads to the end of the pass. Each selected record that it has taken is shown, also if reading
  * fails. */
 static enum err show_pass(struct audit_listing *listing, struct audit_reader *reader,
@@ -92,7 +104,7 @@ static enum err show_pass(struct audit_listing *listing, struct audit_reader *re
 	enum err read_err = ERR_OK, show_err = ERR_OK;
 	while (show_err == ERR_OK &&
 	       (read_err = take_earliest(reader, &record, complaint)) == ERR_OK && record) {
-		if (selection_accepts(&listing->selection, record))
+		if (is_selected(listing, record))
 			insert_record(&window, record);
 		else
 			craton__audit_record__free_unpacked(record, NULL);

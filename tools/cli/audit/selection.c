@@ -72,6 +72,9 @@ enum err selection_parse(struct audit_selection *selection, const struct options
 	if ((options->client && !*options->client) || (options->slot && !*options->slot))
 		return complain(complaint, ERR_CONFIG,
 		                "--client and --slot need a name; leave the option out to see all");
+	if (options->kmip_client && !*options->kmip_client)
+		return complain(complaint, ERR_CONFIG,
+		                "--kmip-client needs a name; leave the option out to see all");
 	if (options->until && options->follow)
 		return complain(complaint, ERR_CONFIG, "--follow has no end; leave out --until");
 	if (options->client)

@@ -1,4 +1,5 @@
 #include "tools/cli/audit/text.h"
+#include "common/audit/claim.h"
 #include "common/base/escape.h"
 #include "common/base/text/format.h"
 #include "tools/cli/audit/times.h"
@@ -94,6 +95,19 @@ static void fill_row(const Craton__AuditRecord *record, struct audit_table_row *
 	         record->origin, *record->origin && *record->detail ? " " : "", record->detail);
 }
 
+/* A terminal cuts the detail, so there the KMIP client also follows the client's name. */
+static void show_claim(const struct audit_table *table, const Craton__AuditRecord *record,
+                       struct audit_table_row *row)
+{
+	struct audit_claim claim = audit_claim_find(record->detail);
+	char *cell = row->cells[CELL_CLIENT];
+	size_t size = strlen(cell);
+
+	if (table->line_width && *claim.text)
+		snprintf(cell + size, CELL_SIZE - size, "(%s)",
+		         claim.text + strlen(AUDIT_CLAIM_KEY));
+}
+
 static void widen_columns(struct audit_table *table, const struct audit_table_row *row)
 {
 	for (size_t i = 0; i < CELL_DETAIL; i++) {
@@ -163,6 +177,7 @@ void audit_table_print(struct audit_table *table, Craton__AuditRecord *const *re
 	widen_columns(table, &titles);
 	for (size_t i = 0; i < count; i++) {
 		fill_row(records[i], &row);
+		show_claim(table, records[i], &row);
 		widen_columns(table, &row);
 	}
 	narrow_names(table);
@@ -171,6 +186,7 @@ void audit_table_print(struct audit_table *table, Craton__AuditRecord *const *re
 	table->has_titles = true;
 	for (size_t i = 0; i < count; i++) {
 		fill_row(records[i], &row);
+		show_claim(table, records[i], &row);
 		print_row(table, &row);
 	}
 }
