@@ -9,14 +9,34 @@
 #define PIECE_SIZE 16384 /* bytes of a request for which memory is taken at a time */
 #define LINGER_MS 1000
 
+/* A client that neither reads nor sends for this time loses the memory for which others wait. */
+#define SILENCE_MS 2000
+
 struct kmip_connection {
 	struct kmip_server *server;
 	struct roster_entry *entry;
 	int fd;
 	SSL *ssl;
+	struct service_session *session; /* NULL during the handshake */
 	char peer[ADDRESS_TEXT_SIZE];
 	struct complaint reason; /* why the server ends it; empty if the client has */
 };
+
+/* Works like socket_wait. Returns ERR_BUSY if the connection must end to free its memory. */
+static enum err await_client(struct kmip_connection *connection, short events, deadline_ms deadline,
+                             bool is_idle)
+{
+	struct service_session *session = connection->session;
+	while (session && service_holds_memory(session) && deadline_in(SILENCE_MS) < deadline) {
+		enum err err = socket_wait(connection->fd, events, deadline_in(SILENCE_MS));
+		if (err != ERR_TIMEOUT)
+			return err;
+		if (service_yield_memory(session, is_idle))
+			return ERR_BUSY;
+	}
+
+	return socket_wait(connection->fd, events, deadline);
+}
 
 /* After an SSL call has returned `result`: waits until it can be repeated. False if the connection
  * has ended, or `what` is late. */
@@ -26,13 +46,19 @@ static bool await_retry(struct kmip_connection *connection, int result, deadline
 	int error = SSL_get_error(connection->ssl, result);
 	if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
 		return false;
-	if (!deadline_passed(deadline) &&
-	    socket_wait(connection->fd, error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT,
-	                deadline) == ERR_OK)
-		return true;
-	complain(&connection->reason, ERR_TIMEOUT, "the %s took longer than [limits] transfer",
-	         what);
-	return false;
+
+	short events = error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT;
+	enum err err = ERR_TIMEOUT;
+	if (!deadline_passed(deadline))
+		err = await_client(connection, events, deadline, false);
+
+	if (err == ERR_BUSY)
+		complain(&connection->reason, err,
+		         "the client stalled a large %s while others waited for memory", what);
+	else if (err != ERR_OK)
+		complain(&connection->reason, err, "the %s took longer than [limits] transfer",
+		         what);
+	return err == ERR_OK;
 }
 
 static bool shake_hands(struct kmip_connection *connection)
@@ -85,6 +111,20 @@ static bool wait_while_open(void *context, int ms)
 	}
 }
 
+/* The connection's own thread may be blocked in the library, so this cannot use TLS. */
+static void hang_up(void *context, const char *cause)
+{
+	static struct seldom seldom;
+	const struct kmip_connection *connection = context;
+	unsigned suppressed;
+	if (seldom_may_tell(&seldom, &suppressed))
+		log_error("kmip",
+		          "connection closed without a reply origin=%s reason=\"%s\" suppressed=%u",
+		          connection->peer, cause, suppressed);
+
+	shutdown(connection->fd, SHUT_RDWR);
+}
+
 /* Until `request` has `size` bytes. */
 static bool read_request(struct kmip_connection *connection, struct buf *request, size_t size,
                          deadline_ms deadline)
@@ -104,6 +144,20 @@ static bool read_request(struct kmip_connection *connection, struct buf *request
 		}
 	}
 	return true;
+}
+
+/* A prefix alone reserves nothing. The wait for memory does not count as the client's time. */
+static bool read_body(struct kmip_connection *connection, struct buf *request, size_t size,
+                      deadline_ms deadline)
+{
+	if (size <= SERVICE_SMALL_REQUEST_SIZE)
+		return read_request(connection, request, size, deadline);
+	if (!read_request(connection, request, SERVICE_SMALL_REQUEST_SIZE, deadline))
+		return false;
+
+	int64_t left_ms = deadline - clock_ms();
+	return service_reserve_memory(connection->session) &&
+	       read_request(connection, request, size, deadline_in(left_ms));
 }
 
 /* One write makes one record of a short reply; libkmip reads only once. */
@@ -139,31 +193,50 @@ static bool answer_request(struct kmip_connection *connection, struct service_se
 	size_t size = service_measure_request(request->data, reply);
 	if (!size) {
 		write_reply(connection, reply);
+		if (identify_client(connection, session))
+			service_record_unreadable(session);
 		complain(&connection->reason, ERR_MALFORMED,
 		         "not a KMIP request of at most %d bytes", SERVICE_REQUEST_SIZE_MAX);
 		return false;
 	}
-	return read_request(connection, request, size, deadline) &&
-	       identify_client(connection, session) &&
-	       service_answer(session, (struct bytes){ request->data, request->size }, reply) &&
-	       write_reply(connection, reply);
+
+	if (!read_body(connection, request, size, deadline) ||
+	    !identify_client(connection, session))
+		return false;
+	if (!service_answer(session, (struct bytes){ request->data, request->size }, reply))
+		return false;
+
+	buf_finish(request);
+	service_release_memory(session, reply->capacity);
+	return write_reply(connection, reply);
+}
+
+static bool await_request(struct kmip_connection *connection)
+{
+	deadline_ms deadline = deadline_in(connection->server->settings.idle_ms);
+	return SSL_has_pending(connection->ssl) ||
+	       await_client(connection, POLLIN, deadline, true) == ERR_OK;
 }
 
 static void serve_requests(struct kmip_connection *connection)
 {
-	struct kmip_server *server = connection->server;
 	struct service_session *session = service_session_create(
-		server->service, (struct service_peer){ wait_while_open, connection });
-	bool is_open = session != NULL;
-	while (is_open && (SSL_has_pending(connection->ssl) ||
-	                   socket_wait(connection->fd, POLLIN,
-	                               deadline_in(server->settings.idle_ms)) == ERR_OK)) {
+		connection->server->service, (struct service_peer){ wait_while_open, connection });
+	if (!session)
+		return;
+
+	connection->session = session;
+	service_session_set_connection(session, connection->entry->owner, hang_up);
+
+	bool is_open = true;
+	while (is_open && await_request(connection)) {
 		struct buf request = { .size_max = SERVICE_REQUEST_SIZE_MAX },
 			   reply = { .size_max = SERVICE_REPLY_SIZE_MAX };
 		connection->entry->idle_ms = DEADLINE_NEVER;
 		is_open = answer_request(connection, session, &request, &reply);
 		buf_finish(&request);
 		buf_finish(&reply);
+		service_release_memory(session, 0);
 		connection->entry->idle_ms = clock_ms();
 	}
 	service_session_destroy(session);
@@ -203,7 +276,7 @@ static void *run_connection(void *context)
 	connection.ssl = SSL_new(connection.server->trust.context);
 	if (connection.ssl && SSL_set_fd(connection.ssl, connection.fd) &&
 	    SSL_set_app_data(connection.ssl, &connection.reason) && shake_hands(&connection) &&
-	    admit_client(&connection))
+	    connection.server->service && admit_client(&connection))
 		serve_requests(&connection);
 	end_connection(&connection);
 	return NULL;

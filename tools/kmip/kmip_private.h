@@ -131,6 +131,10 @@ struct kmip_server {
 enum err kmip_server_run(struct kmip_server *server, const struct service_settings *library,
                          struct complaint *complaint);
 
+/* Closes the connections that wait at systemd's socket, for a server that cannot open the library.
+ * They would otherwise wait through all its restarts. The caller has filled server->settings. */
+void kmip_server_turn_away(struct kmip_server *server);
+
 /* Starts the thread that serves the socket of `entry`. `peer` is the client's address, for the log.
  * The thread removes `entry` from the server's roster when the connection ends. If no thread can be
  * started, the connection is closed at once. */

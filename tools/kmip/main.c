@@ -38,9 +38,20 @@ static int run_serve(const struct options *options)
 	signal(SIGHUP, SIG_IGN); /* the clients' file is reloaded without it */
 	log_to_stderr(LOG_INFO_LINE);
 	log_drop_when_stuck();
-	enum err err = open_library(options);
+
+	enum err err = kmip_settings_load(options->conf, &server.settings, &failure);
+	if (err != ERR_OK)
+		return (int)err;
+
+	err = kmip_settings_open_library(&server.settings, &library, &failure);
+	if (err != ERR_OK) {
+		kmip_server_turn_away(&server);
+		return (int)err;
+	}
+
 	library.refusals_folder = choose_refusals_folder(options);
-	return (int)(err == ERR_OK ? kmip_server_run(&server, &library, &failure) : err);
+	library.outlasts_refusals = true;
+	return (int)kmip_server_run(&server, &library, &failure);
 }
 
 static bool wait_before_deadline(void *deadline, int ms)

@@ -107,6 +107,14 @@ void roster_leave(struct roster *roster, struct roster_entry *entry)
 	pthread_mutex_unlock(&roster->lock);
 }
 
+bool roster_is_empty(struct roster *roster)
+{
+	pthread_mutex_lock(&roster->lock);
+	bool is_empty = roster->counts[ROSTER_FREE] == roster->capacity;
+	pthread_mutex_unlock(&roster->lock);
+	return is_empty;
+}
+
 bool roster_drain(struct roster *roster, deadline_ms deadline)
 {
 	pthread_mutex_lock(&roster->lock);

@@ -82,6 +82,8 @@ bool roster_admit(struct roster *roster, struct roster_entry *entry, uint64_t ce
 /* Closes the socket of `entry`, and makes the entry available for another connection. */
 void roster_leave(struct roster *roster, struct roster_entry *entry);
 
+bool roster_is_empty(struct roster *roster);
+
 /* Shuts down the receiving side of all connections, and waits until they have left the roster.
  * Returns false if a connection is still there at `deadline`. */
 bool roster_drain(struct roster *roster, deadline_ms deadline);

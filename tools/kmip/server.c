@@ -2,6 +2,7 @@
 #include "tools/kmip/kmip_private.h"
 #include "common/wire/eviction.h"
 #include "common/wire/transport/channel.h"
+#include <malloc.h>
 #include <netdb.h>
 #include <signal.h>
 #include <sys/eventfd.h>
@@ -14,6 +15,11 @@
 #define PAUSE_MS 10  /* while there is no place or descriptor for a connection */
 #define FILES_SPARE (ROSTER_SPARE + 64)
 #define FILES_PER_CONNECTION 4 /* its socket, and the library's to the members */
+
+/* The kernel would otherwise buffer megabytes for each client that reads nothing. */
+#define SOCKET_BUFFER_SIZE (128 << 10)
+
+#define TURN_AWAY_MS 2000 /* for the handshakes of a server that cannot start */
 
 static int stop_fd = -1;
 
@@ -45,6 +51,15 @@ static void lock_memory(void)
 		return;
 	munlockall();
 	log_warn("kmip", "KMIP limit too low of=MEMLOCK");
+}
+
+/* By default, glibc has eight arenas for each processor, and each keeps the large blocks that were
+ * freed in it. */
+static void limit_allocator(void)
+{
+	mallopt(M_ARENA_MAX, 8);
+	mallopt(M_MMAP_THRESHOLD, 256 << 10);
+	mallopt(M_TRIM_THRESHOLD, 1 << 20);
 }
 
 static size_t fit_connections(size_t wanted)
@@ -93,7 +108,11 @@ static void accept_connection(struct kmip_server *server, int listener)
 		await_stop(PAUSE_MS);
 		return;
 	}
+
 	socket_tune(fd);
+	setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &(int){ SOCKET_BUFFER_SIZE }, sizeof(int));
+	setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &(int){ SOCKET_BUFFER_SIZE }, sizeof(int));
+
 	while (!(entry = roster_enter(&server->roster, fd,
 	                              eviction_source_of_address(&place.name))) &&
 	       !await_stop(PAUSE_MS))
@@ -121,6 +140,32 @@ static void serve_until_stop(struct kmip_server *server, int listener)
 		_exit(0);
 }
 
+/* Each waiting client gets its handshake before its connection is closed, because Ceph's request
+ * hangs after a failed one. */
+static void close_backlog(struct kmip_server *server, int listener)
+{
+	deadline_ms deadline = deadline_in(TURN_AWAY_MS);
+	socket_tune(listener);
+	roster_init(&server->roster, 1);
+
+	do {
+		if (socket_wait(listener, POLLIN, deadline_in(PAUSE_MS)) == ERR_OK)
+			accept_connection(server, listener);
+		else if (roster_is_empty(&server->roster))
+			return;
+	} while (!deadline_passed(deadline));
+
+	roster_drain(&server->roster, deadline_in(STOP_MS));
+}
+
+void kmip_server_turn_away(struct kmip_server *server)
+{
+	struct complaint ignored;
+	if (sd_listen_fds(1) > 0 &&
+	    trust_init(&server->trust, &server->settings, &ignored) == ERR_OK)
+		close_backlog(server, SD_LISTEN_FDS_START);
+}
+
 enum err kmip_server_run(struct kmip_server *server, const struct service_settings *library,
                          struct complaint *complaint)
 {
@@ -128,11 +173,17 @@ enum err kmip_server_run(struct kmip_server *server, const struct service_settin
 	enum err err = trust_init(&server->trust, &server->settings, complaint);
 	if (err == ERR_OK && sd_listen_fds(1) < 1)
 		err = address_listen(&server->settings.listen, 0, &listener, complaint);
-	/* a cluster that does not answer delays this; connections then wait in the backlog */
-	if (err == ERR_OK)
-		err = service_create(library, &server->service, complaint);
 	if (err != ERR_OK)
 		return err;
+
+	/* A cluster that does not answer delays this. Connections then wait in the backlog. */
+	limit_allocator();
+	err = service_create(library, &server->service, complaint);
+	if (err != ERR_OK) {
+		close_backlog(server, listener);
+		return err;
+	}
+
 	if ((stop_fd = eventfd(0, EFD_CLOEXEC)) < 0)
 		return complain(complaint, ERR_IO, "no file descriptor is left");
 	socket_tune(listener); /* systemd's would block */

@@ -3,6 +3,7 @@
 #include "common/wire/host_names.h"
 #include "common/base/path.h"
 #include "tools/kmip/cipher_suites.h"
+#include "tools/kmip/diagnosis.h"
 #include "tools/kmip/kmip_private.h"
 #include "tools/loader/loader.h"
 #include "common/wire/client_config.h"
@@ -112,6 +113,8 @@ enum err kmip_settings_open_library(const struct kmip_settings *settings,
 	*out = (struct service_settings){ .pin_file = settings->pin_file,
 		                          .closes_keys = settings->closes_keys };
 	enum err err = check_conf(settings->conf_file, complaint);
+	if (err == ERR_OK)
+		err = diagnosis_attach(out, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (key_module_open(path, &out->p11, &out->craton, complaint) != ERR_OK)

@@ -1,12 +1,14 @@
 /* Locate (KMIP 1.4, 4.9). The directory's index narrows the search by name, identifier and type;
  * the other filters cost a request for each object. */
 #include "common/base/array.h"
+#include "tools/kmip/service/memory.h"
 #include "tools/kmip/service/object.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define PEER_CHECK_STEP 256 /* objects, over all searches of a connection */
 #define FILTER_FIELDS_MAX 16
+#define ID_FIELD_SIZE 40 /* bytes in a reply, unless the identifier is imported */
 
 /* A bit of the Storage Status Mask. The other bits select storage in which no object ever is. */
 #define STORAGE_ONLINE 1
@@ -278,9 +280,12 @@ static enum reason search_by_index(struct batch_item *call, struct locate_search
 		template[count++] = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_CLASS, class);
 
 	struct key_handles found = { NULL, 0 };
-	enum reason reason = search->name.size ? REASON_NONE : slot_require_current(call);
-	if (!reason)
+	enum reason reason = REASON_RETRY;
+	if (search->name.size)
 		reason = object_search(call, template, count, &found);
+	else if (!slot_require_current(call))
+		reason = memory_search_objects(call, template, count, &found);
+
 	for (size_t i = 0; !reason && i < found.count; i++)
 		reason = examine_candidate(call, search, found.list[i], object);
 
@@ -358,6 +363,11 @@ static enum reason answer_page(struct batch_item *call, struct locate_search *se
                                size_t count_max, struct kmip_object *object)
 {
 	struct located *located = &call->session->located;
+	size_t left = located->count - located->next;
+	if (offset &&
+	    memory_expect_reply(call, (left < count_max ? left : count_max) * ID_FIELD_SIZE))
+		return REASON_RETRY;
+
 	bool is_next_page = resume_search(call, search, offset);
 	enum reason reason = is_next_page ? REASON_NONE : run_search(call, search, object);
 

@@ -197,7 +197,7 @@ static enum reason fetch_object(struct batch_item *call, CK_OBJECT_HANDLE handle
 	CK_RV rv = key_slot_read(&call->session->slot, handle, template, COUNT(template) - !value);
 	if (rv != CKR_OK)
 		return rv == CKR_OBJECT_HANDLE_INVALID ? REASON_ITEM_NOT_FOUND
-		                                       : slot_check_read(call, rv);
+		                                       : slot_fail_object(call, handle, rv);
 
 	CK_ULONG value_size = template[COUNT(template) - 1].ulValueLen;
 	out->value.size = value && value_size != CK_UNAVAILABLE_INFORMATION ? value_size : 0;

@@ -1,6 +1,7 @@
 /* The table of operations, the two that describe it (KMIP 1.4, 4.25 and 4.26), and the repetition
  * of attempts. */
 #include "common/base/array.h"
+#include "tools/kmip/service/memory.h"
 #include "tools/kmip/service/managed_type.h"
 #include "tools/kmip/service/trail.h"
 
@@ -102,9 +103,26 @@ static enum reason make_attempt(struct batch_item *call, const struct kmip_opera
 	return reason;
 }
 
-enum reason operation_run(struct batch_item *call, int64_t number)
+static enum reason repeat_attempts(struct batch_item *call, const struct kmip_operation *operation)
 {
 	const struct service_peer *peer = &call->session->peer;
+	for (int pause_ms = PAUSE_MIN_MS;;
+	     pause_ms = pause_ms < PAUSE_MAX_MS / 2 ? 2 * pause_ms : PAUSE_MAX_MS) {
+		bool had_barrier = call->needs_current;
+		enum reason reason = make_attempt(call, operation);
+		if (reason != REASON_RETRY)
+			return reason;
+
+		bool lacked_barrier = call->needs_current && !had_barrier;
+		if (lacked_barrier)
+			continue;
+		if (!watchdog_note_retry(call->session) || !peer->wait(peer->context, pause_ms))
+			return REASON_RETRY;
+	}
+}
+
+enum reason operation_run(struct batch_item *call, int64_t number)
+{
 	const struct kmip_operation *operation = operations;
 	while (operation->number != number)
 		if (++operation == operations + COUNT(operations))
@@ -114,13 +132,12 @@ enum reason operation_run(struct batch_item *call, int64_t number)
 	call->change = id_random();
 	call->reply_start = call->reply->size;
 	call->needs_current = operation->need == NEEDS_CURRENT;
-	for (int pause_ms = PAUSE_MIN_MS;;
-	     pause_ms = pause_ms < PAUSE_MAX_MS / 2 ? 2 * pause_ms : PAUSE_MAX_MS) {
-		bool had_barrier = call->needs_current;
-		enum reason reason = make_attempt(call, operation);
-		bool lacked_barrier = call->needs_current && !had_barrier;
-		if (reason != REASON_RETRY ||
-		    (!lacked_barrier && !peer->wait(peer->context, pause_ms)))
-			return reason;
-	}
+	if (memory_expect_reply(call, 0))
+		return REASON_RETRY;
+
+	watchdog_begin_operation(call->session);
+	enum reason reason = repeat_attempts(call, operation);
+	bool is_denied = reason == REASON_PERMISSION_DENIED || reason == REASON_NOT_EXTRACTABLE;
+	watchdog_end_operation(call->session, is_denied);
+	return reason;
 }

@@ -1,4 +1,5 @@
 /* Get, GetAttributes and GetAttributeList (KMIP 1.4, 4.11 to 4.13). They need no majority. */
+#include "tools/kmip/service/memory.h"
 #include "tools/kmip/service/managed_type.h"
 
 enum key_wrap_type { KEY_WRAP_NOT_WRAPPED = 1, KEY_WRAP_AS_REGISTERED };
@@ -100,9 +101,13 @@ enum reason operation_get_attributes(struct batch_item *call, struct kmip_object
 	if (reason)
 		return reason;
 	struct ttlv list = ttlv_view_buffer(&object->attributes);
-	TTLV_FOR_EACH (name, call->payload)
+	TTLV_FOR_EACH (name, call->payload) {
+		if (memory_expect_reply(call, 0))
+			return REASON_RETRY;
 		if (name.tag == TAG_ATTRIBUTE_NAME)
 			write_instances(call, list, name);
+	}
+
 	ATTRIBUTE_FOR_EACH (each, list)
 		if (!count && is_shown(call, each, RULE_BY_NAME) && !is_old_digest(call, each))
 			write_attribute(call, each);

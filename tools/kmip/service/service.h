@@ -3,7 +3,8 @@
  * nothing outside the slot.
  *
  * While the cluster cannot give an answer that a client may rely on, the service waits and retries
- * for as long as the client's connection lasts. */
+ * for as long as the client's connection lasts. If the cause cannot pass by itself, it has the
+ * connection closed without a reply, because some clients take an error reply for absence. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
@@ -21,6 +22,30 @@
 #define SERVICE_REPLY_SIZE_MAX (8 << 20)
 
 struct service;
+
+enum service_cluster_state {
+	/* No member serves with a current view, but that can pass by itself. */
+	SERVICE_CLUSTER_IS_DOWN,
+
+	SERVICE_CLUSTER_SERVES,
+
+	/* The cluster will not serve this server until an operator acts. */
+	SERVICE_CLUSTER_REFUSES,
+};
+
+/* The result of an examination of the cluster's members. */
+struct service_diagnosis {
+	enum service_cluster_state state;
+
+	/* The time for which `state` must last before a failing request is given up. */
+	int64_t patience_ms;
+
+	/* The reason for a member's refusal, with its remedy. It is empty if none refuses. */
+	struct complaint cause;
+
+	/* True if the cluster serves, but this server has less than all rights in the slot. */
+	bool lacks_rights;
+};
 
 struct service_settings {
 	/* The PKCS#11 library. The caller has initialised it for several threads, and calls
@@ -41,10 +66,21 @@ struct service_settings {
 	/* True for the setting `keys = closed`. The service then creates only keys that are
 	 * sensitive and not extractable, and never reads the value of an object. */
 	bool closes_keys;
+
+	/* Examines the members without the library. One thread at a time calls it. If this is NULL,
+	 * each failure of the slot counts as an outage. */
+	struct service_diagnosis (*diagnose)(void);
+
+	/* True if the library's calls wait while no member accepts a connection. */
+	bool waits_for_members;
+
+	/* True if service_create succeeds although the cluster refuses the server. */
+	bool outlasts_refusals;
 };
 
 /* Creates the service and tries once to log in to the slot. `settings` must outlive the service.
- * Returns ERR_CONFIG if the PIN is missing or wrong, or ERR_NO_MEMORY. A cluster that does not
+ * Returns ERR_CONFIG if the PIN is missing or wrong, ERR_REFUSED if the cluster refuses the
+ * server, or ERR_NO_MEMORY. A cluster that does not
  * answer is no error, because later requests retry the login. */
 enum err service_create(const struct service_settings *settings, struct service **out,
                         struct complaint *complaint);
@@ -65,6 +101,19 @@ struct service_peer {
 /* Creates the state for one client connection. Only one thread at a time may use the session.
  * Returns NULL if memory runs out. */
 struct service_session *service_session_create(struct service *service, struct service_peer peer);
+
+/* Ends a connection whose request can get no reply, because of `cause`. Any thread may call it, and
+ * it must not block. `context` is that of the session's peer. */
+typedef void service_hang_up(void *context, const char *cause);
+
+/* Describes the session's connection, before its first request. Sessions with the same hash of a
+ * `certificate` share one client's part of the memory. */
+void service_session_set_connection(struct service_session *session, uint64_t certificate,
+                                    service_hang_up *hang_up);
+
+/* Returns the cause and the remedy if the session's last operation was given up because its failure
+ * would last. Otherwise returns NULL. The text belongs to the session. */
+const char *service_session_get_refusal(struct service_session *session);
 
 /* The length of the longest name of a KMIP client or of a group, in bytes. */
 #define SERVICE_NAME_SIZE_MAX 64
@@ -95,6 +144,23 @@ size_t service_measure_request(const uint8_t prefix[SERVICE_PREFIX_SIZE], struct
 /* Records in the log and the audit trail that service_measure_request has refused a request of the
  * session's client. */
 void service_record_unreadable(struct service_session *session);
+
+/* The number of bytes of a request that may be read without service_reserve_memory. */
+#define SERVICE_SMALL_REQUEST_SIZE (32 << 10)
+
+/* Waits until there is memory for any request and its reply. service_answer does that by itself for
+ * a large reply. Returns false if the connection has ended. */
+bool service_reserve_memory(struct service_session *session);
+
+/* Gives the reserved memory back, except for `reply_size` bytes and for the rest of a Locate. */
+void service_release_memory(struct service_session *session, size_t reply_size);
+
+bool service_holds_memory(const struct service_session *session);
+
+/* Reports that the client is silent while the session holds memory. If other requests need that
+ * memory, an idle session drops the rest of its Locate. For a session that is not idle, the
+ * function then returns true, and the caller must close the connection. */
+bool service_yield_memory(struct service_session *session, bool is_idle);
 
 /* Performs `request` and writes the KMIP reply into `reply`, which must be empty and have the limit
  * SERVICE_REPLY_SIZE_MAX. Both messages may contain keys. Returns false if the client has

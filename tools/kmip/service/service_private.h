@@ -12,7 +12,9 @@
 #include "common/cryptoki/kmip_head.h"
 #include "tools/keys/slot.h"
 #include "tools/kmip/service/attribute.h"
+#include "tools/kmip/service/memory_pool.h"
 #include "tools/kmip/service/service.h"
+#include "tools/kmip/service/watchdog.h"
 #include <stdatomic.h>
 
 /* The largest number of attributes that a Locate may filter by, or that a GetAttributes may
@@ -56,9 +58,14 @@ struct service {
 	 * clock of clock_ms. */
 	int64_t next_login_ms;
 
-	/* The rate limiters for four log lines: a request waits for the cluster, the slot refuses a
+	/* The rate limiters for four log lines: a request waits for memory, the slot refuses a
 	 * request, a login fails, and an object's record is invalid. */
-	struct seldom wait_lines, refusal_lines, login_lines, record_lines;
+	struct seldom memory_lines, refusal_lines, login_lines, record_lines;
+
+	struct kmip_watchdog watchdog;
+
+	/* The memory for large messages, and for searches inside the library (memory.h). */
+	struct memory_pool message_pool, search_pool;
 };
 
 /* A KMIP Unique Identifier. An empty text stands for none. */
@@ -105,6 +112,14 @@ struct service_session {
 	struct service *service;
 	struct service_peer peer;
 	struct service_client client;
+
+	/* The function that ends the connection, or NULL for an operator's command. */
+	service_hang_up *hang_up;
+
+	struct watchdog_entry watched;
+
+	/* The connection's part of service->message_pool. */
+	struct memory_share share;
 
 	/* The connection's own PKCS#11 session, which is opened when it is first needed. */
 	struct key_slot slot;
@@ -206,8 +221,11 @@ enum reason slot_require_complete(struct batch_item *call);
 
 /* Translates the return code `rv` of a PKCS#11 search or read. CKR_OK becomes REASON_NONE. Every
  * error becomes REASON_RETRY, because some KMIP clients take any failure to mean that the object
- * does not exist. */
+ * does not exist. The watchdog ends the retries if the error lasts. */
 enum reason slot_check_read(struct batch_item *call, CK_RV rv);
+
+/* Works like slot_check_read for the error `rv` in reading an object, which the log then names. */
+enum reason slot_fail_object(struct batch_item *call, CK_OBJECT_HANDLE handle, CK_RV rv);
 
 /* Translates the return code `rv` of a PKCS#11 call that is not a search or a read. CKR_OK becomes
  * REASON_NONE. A failure of the cluster, a lost login or an outdated handle becomes REASON_RETRY.
@@ -244,8 +262,9 @@ operation_attempt operation_create, operation_register, operation_locate, operat
 	operation_revoke, operation_destroy, operation_encrypt, operation_decrypt;
 
 /* Performs the KMIP operation `number`, and repeats it with growing pauses until an attempt
- * succeeds or fails for good. Returns REASON_RETRY only if the client has disconnected or the
- * server is stopping. Returns REASON_OPERATION_NOT_SUPPORTED for an unknown `number`. */
+ * succeeds or fails for good. Returns REASON_RETRY only if the client has disconnected, the
+ * server is stopping, or the watchdog has given the operation up. Returns
+ * REASON_OPERATION_NOT_SUPPORTED for an unknown `number`. */
 enum reason operation_run(struct batch_item *call, int64_t number);
 
 /* Appends a Protocol Version structure for KMIP 1.`minor` to `out`. */

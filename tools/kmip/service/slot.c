@@ -4,7 +4,7 @@
 #include "common/base/log/log.h"
 #include "common/base/secret_text.h"
 #include "common/pki/refused_pin.h"
-#include "tools/kmip/service/service_private.h"
+#include "tools/kmip/service/memory.h"
 #include "tools/loader/loader.h"
 #include "common/cryptoki/cryptoki3.h"
 #include <stdlib.h>
@@ -41,11 +41,24 @@ static CK_RV open_keeper(struct service *service)
 	return CKR_OK;
 }
 
+static bool is_session_closed(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE handle)
+{
+	CK_SESSION_INFO info;
+	return handle == CK_INVALID_HANDLE || p11->C_GetSessionInfo(handle, &info) != CKR_OK;
+}
+
+/* With [recovery] mode = basic, the library closes all sessions in an outage. */
 static CK_RV open_session(struct service_session *session)
 {
 	struct service *service = session->service;
-	if (session->slot.session != CK_INVALID_HANDLE)
+	if (!is_session_closed(session->slot.p11, session->slot.session))
 		return CKR_OK;
+
+	session->slot.session = CK_INVALID_HANDLE;
+	CK_ULONG keeper = atomic_load(&service->keeper);
+	if (is_session_closed(session->slot.p11, keeper))
+		atomic_compare_exchange_strong(&service->keeper, &keeper, CK_INVALID_HANDLE);
+
 	CK_RV rv = atomic_load(&service->keeper) == CK_INVALID_HANDLE ? open_keeper(service)
 	                                                              : CKR_OK;
 	if (rv != CKR_OK)
@@ -58,7 +71,8 @@ static CK_RV open_session(struct service_session *session)
 static bool is_logged_in(const struct key_slot *slot)
 {
 	CK_SESSION_INFO info;
-	return slot->p11->C_GetSessionInfo(slot->session, &info) == CKR_OK &&
+	return slot->session != CK_INVALID_HANDLE &&
+	       slot->p11->C_GetSessionInfo(slot->session, &info) == CKR_OK &&
 	       info.state == CKS_RW_USER_FUNCTIONS;
 }
 
@@ -111,13 +125,14 @@ static CK_RV send_pin(struct service *service, const struct key_slot *slot,
 	return CKR_PIN_INCORRECT;
 }
 
-/* ERR_CONFIG if the PIN is missing or wrong, otherwise ERR_CLOSED. */
+/* Returns ERR_NOT_FOUND if the PIN is missing, ERR_CONFIG if it is wrong, and ERR_REFUSED if the
+ * slot takes no PIN at present. Any other failure gives ERR_CLOSED. */
 static enum err log_in(struct service_session *session, struct complaint *complaint)
 {
 	struct secret *pin = NULL;
 	if (secret_text_load(session->service->settings->pin_file, "CRATON_PIN", "pin", 1,
 	                     PIN_SIZE_MAX, &pin, complaint) != ERR_OK)
-		return ERR_CONFIG;
+		return ERR_NOT_FOUND;
 
 	struct complaint refusal = { "" };
 	CK_RV rv = open_session(session);
@@ -131,8 +146,13 @@ static enum err log_in(struct service_session *session, struct complaint *compla
 		err = complain(complaint, ERR_CONFIG,
 		               "the PIN is wrong%s; give the slot's user PIN",
 		               secret_name_origin(pin).text);
+	else if (rv == CKR_PIN_LOCKED || rv == CKR_USER_PIN_NOT_INITIALIZED)
+		err = complain(complaint, ERR_REFUSED, "%s", explain_code(rv).text);
 	else if (rv != CKR_OK)
 		err = complain(complaint, ERR_CLOSED, "%s", explain_code(rv).text);
+
+	if (err == ERR_CLOSED)
+		watchdog_note_result(session, rv);
 	secret_destroy(pin);
 	return err;
 }
@@ -144,27 +164,54 @@ static void report_login_failure(struct service *service, const struct complaint
 		log_warn("kmip", "slot login failed reason=\"%s\"", complaint->text);
 }
 
+/* A member that is out of date may refuse the right PIN. So the refusal counts only if it is
+ * repeated with a current view. send_pin does not send a refused PIN again for that. */
+static enum err confirm_refusal(struct service_session *session, struct complaint *complaint)
+{
+	CK_RV rv = key_slot_synchronize(&session->slot, false);
+	if (rv == CKR_OK)
+		return log_in(session, complaint);
+
+	report_login_failure(session->service, complaint);
+	watchdog_note_result(session, rv);
+	return ERR_CLOSED;
+}
+
 /* One thread logs in for all. */
 static void restore_login(struct service_session *session)
 {
 	struct complaint complaint;
 	if (atomic_exchange(&session->service->is_logging_in, true))
 		return;
-	if (log_in(session, &complaint) != ERR_OK)
-		report_login_failure(session->service, &complaint);
+
+	enum err err = log_in(session, &complaint);
+	if (err == ERR_CONFIG || err == ERR_REFUSED)
+		err = confirm_refusal(session, &complaint);
 	atomic_store(&session->service->is_logging_in, false);
+
+	if (err != ERR_OK && err != ERR_CLOSED)
+		watchdog_abandon(session, &complaint);
 }
 
 struct service_session *service_session_create(struct service *service, struct service_peer peer)
 {
-	struct service_session *session = malloc(sizeof *session);
-	if (session)
-		*session = (struct service_session){ .service = service,
-			                             .peer = peer,
-			                             .slot = { service->settings->p11,
-			                                       service->settings->craton,
-			                                       CK_INVALID_HANDLE } };
+	const struct service_settings *settings = service->settings;
+	struct service_session *session = calloc(1, sizeof *session);
+	if (!session)
+		return NULL;
+
+	session->service = service;
+	session->peer = peer;
+	session->slot = (struct key_slot){ settings->p11, settings->craton, CK_INVALID_HANDLE };
+	watchdog_add_session(session);
 	return session;
+}
+
+void service_session_set_connection(struct service_session *session, uint64_t certificate,
+                                    service_hang_up *hang_up)
+{
+	session->share.client = certificate;
+	session->hang_up = hang_up;
 }
 
 void service_session_set_client(struct service_session *session,
@@ -179,36 +226,77 @@ void service_session_destroy(struct service_session *session)
 		return;
 	if (session->slot.session != CK_INVALID_HANDLE)
 		session->slot.p11->C_CloseSession(session->slot.session);
-	buf_finish(&session->located.ids);
+
+	watchdog_remove_session(session);
+	memory_release_all(session);
 	free(session);
+}
+
+/* Returns true, and fills `cause`, if the cluster refuses this server. */
+static bool detect_refusal(const struct service_settings *settings, struct complaint *cause)
+{
+	if (!settings->diagnose)
+		return false;
+
+	struct service_diagnosis diagnosis = settings->diagnose();
+	if (diagnosis.state == SERVICE_CLUSTER_REFUSES)
+		*cause = diagnosis.cause;
+	return diagnosis.state == SERVICE_CLUSTER_REFUSES;
+}
+
+static enum err make_first_login(struct service *service, struct complaint *complaint)
+{
+	const struct service_settings *settings = service->settings;
+	if (settings->waits_for_members && detect_refusal(settings, complaint))
+		return ERR_REFUSED;
+
+	struct service_session *session =
+		service_session_create(service, (struct service_peer){ .wait = NULL });
+	if (!session)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	enum err err = log_in(session, complaint);
+	service_session_destroy(session);
+
+	if (err == ERR_CLOSED && detect_refusal(settings, complaint))
+		return ERR_REFUSED;
+	return err == ERR_NOT_FOUND ? ERR_CONFIG : err;
 }
 
 enum err service_create(const struct service_settings *settings, struct service **out,
                         struct complaint *complaint)
 {
 	struct service *service = calloc(1, sizeof *service);
-	struct service_session *session = NULL;
-	struct complaint why = { "out of memory" };
-	if (service) {
-		service->settings = settings;
-		session = service_session_create(service, (struct service_peer){ .wait = NULL });
-	}
-	enum err err = session ? log_in(session, &why) : ERR_NO_MEMORY;
-	service_session_destroy(session);
-	if (err == ERR_CLOSED)
+	if (!service)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	service->settings = settings;
+	pthread_mutex_init(&service->watchdog.lock, NULL);
+	memory_init_pools(service);
+
+	struct complaint why;
+	enum err err = make_first_login(service, &why);
+	if (err == ERR_CLOSED || (err == ERR_REFUSED && settings->outlasts_refusals)) {
 		report_login_failure(service, &why);
-	if (err == ERR_OK || err == ERR_CLOSED) {
-		*out = service;
-		return ERR_OK;
+		err = ERR_OK;
 	}
-	service_destroy(service);
-	return complain(complaint, err, "%s", why.text);
+	if (err == ERR_OK && !watchdog_start(service))
+		err = complain(&why, ERR_NO_MEMORY, "no thread can be started");
+	if (err != ERR_OK) {
+		service_destroy(service);
+		return complain(complaint, err, "%s", why.text);
+	}
+
+	*out = service;
+	return ERR_OK;
 }
 
 void service_destroy(struct service *service)
 {
 	if (!service)
 		return;
+
+	watchdog_stop(service);
 	if (atomic_load(&service->keeper) != CK_INVALID_HANDLE)
 		service->settings->p11->C_CloseSession(atomic_load(&service->keeper));
 	secret_destroy(service->wrong_pin);
@@ -219,14 +307,20 @@ void service_destroy(struct service *service)
 
 enum reason slot_check_read(struct batch_item *call, CK_RV rv)
 {
-	unsigned untold = 0;
-	if (rv == CKR_OK)
-		return REASON_NONE;
-	if (rv != CKR_USER_NOT_LOGGED_IN &&
-	    seldom_may_tell(&call->session->service->wait_lines, &untold))
-		log_warn("kmip", "request waits for the cluster reason=\"%s\"",
-		         explain_code(rv).text);
-	return REASON_RETRY;
+	if (rv != CKR_USER_NOT_LOGGED_IN)
+		watchdog_note_result(call->session, rv);
+	return rv == CKR_OK ? REASON_NONE : REASON_RETRY;
+}
+
+/* The library has the unique id from its search, so this sends no request. */
+enum reason slot_fail_object(struct batch_item *call, CK_OBJECT_HANDLE handle, CK_RV rv)
+{
+	char id[ID_TEXT_SIZE] = "";
+	CK_ATTRIBUTE wanted = { CKA_UNIQUE_ID, id, sizeof id - 1 };
+	if (key_slot_read(&call->session->slot, handle, &wanted, 1) == CKR_OK)
+		watchdog_note_object(call->session, id);
+
+	return slot_check_read(call, rv);
 }
 
 enum reason slot_synchronize(struct batch_item *call)
@@ -240,15 +334,18 @@ enum reason slot_synchronize(struct batch_item *call)
 enum reason slot_begin(struct batch_item *call)
 {
 	struct service_session *session = call->session;
-	enum reason reason = slot_check_read(call, open_session(session));
-	if (reason)
-		return reason;
-	if (!is_logged_in(&session->slot))
-		restore_login(session);
+	if (!is_logged_in(&session->slot)) {
+		if (slot_check_read(call, open_session(session)))
+			return REASON_RETRY;
+		if (!is_logged_in(&session->slot))
+			restore_login(session);
+	}
+
 	call->login_count = atomic_load(&session->service->login_count);
 	if (!is_logged_in(&session->slot))
 		return REASON_RETRY;
-	reason = call->needs_current ? slot_synchronize(call) : REASON_NONE;
+
+	enum reason reason = call->needs_current ? slot_synchronize(call) : REASON_NONE;
 	call->now_s = clock_wall_ms() / 1000;
 	return reason;
 }
@@ -278,6 +375,8 @@ enum reason slot_check_result(struct batch_item *call, CK_RV rv)
 	case CKR_SLOT_ID_INVALID:
 	case CKR_FUNCTION_FAILED:
 	case CKR_HOST_MEMORY:
+	case CKR_SESSION_HANDLE_INVALID:
+	case CKR_SESSION_CLOSED:
 	case CKR_CRYPTOKI_NOT_INITIALIZED:
 		return slot_check_read(call, rv);
 	case CKR_USER_NOT_LOGGED_IN:
@@ -285,9 +384,13 @@ enum reason slot_check_result(struct batch_item *call, CK_RV rv)
 	case CKR_KEY_HANDLE_INVALID:
 		return REASON_RETRY;
 	case CKR_ATTRIBUTE_TYPE_INVALID:
-		return call_fail(call, REASON_GENERAL_FAILURE,
-		                 "the cluster cannot store KMIP objects yet; upgrade all nodes, "
-		                 "and run `craton cluster upgrade`");
+		return call_fail(
+			call, REASON_GENERAL_FAILURE,
+			"the cluster cannot store this kind of KMIP object yet; upgrade all nodes, "
+			"and run `craton cluster upgrade`");
+	case CKR_CRATON_ID_TAKEN:
+		return call_fail(call, REASON_OBJECT_ALREADY_EXISTS,
+		                 "another object has this identifier");
 	case CKR_DEVICE_MEMORY:
 		return call_fail(
 			call, REASON_GENERAL_FAILURE,

@@ -51,9 +51,10 @@ static struct complaint explain_failure(const struct watchdog_entry *entry)
 	CK_RV rv = entry->progress.rv;
 
 	if (rv == CKR_DEVICE_REMOVED || rv == CKR_TOKEN_NOT_PRESENT)
-		complain(&cause, ERR_REFUSED,
-		         "the members serve, but not the cluster or the slot with which this server "
-		         "began; if it was replaced on purpose, restart craton-kmip");
+		complain(
+			&cause, ERR_REFUSED,
+			"the members serve, but not the cluster or the slot with which this server "
+			"began; if it was replaced on purpose, restart craton-kmip");
 	else if (*entry->object)
 		complain(&cause, ERR_DAMAGED,
 		         "the cluster serves, but no member can read the object %s (PKCS#11 code "
@@ -61,12 +62,14 @@ static struct complaint explain_failure(const struct watchdog_entry *entry)
 		         entry->object, rv);
 	else if (rv != CKR_OK)
 		complain(&cause, ERR_REFUSED,
-		         "the cluster serves, but the request keeps failing (PKCS#11 code 0x%lx); see "
+		         "the cluster serves, but the request keeps failing (PKCS#11 code 0x%lx); "
+		         "see "
 		         "`craton status` and the nodes' logs",
 		         rv);
 	else
 		complain(&cause, ERR_REFUSED,
-		         "the cluster serves, but keeps rejecting the change or ending the login; see "
+		         "the cluster serves, but keeps rejecting the change or ending the login; "
+		         "see "
 		         "the audit trail");
 	return cause;
 }
@@ -227,6 +230,7 @@ static void reset_progress(struct watchdog_entry *entry, int64_t advanced_ms)
 
 void watchdog_begin_operation(struct service_session *session)
 {
+	atomic_store(&session->watched.is_abandoned, false);
 	reset_progress(&session->watched, clock_ms());
 }
 

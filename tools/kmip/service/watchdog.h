@@ -48,7 +48,7 @@ struct watchdog_entry {
 	/* The unique id of the object that the operation could not read, or an empty text. */
 	char object[ID_TEXT_SIZE];
 
-	/* True once the session has been given up. `cause` no longer changes then. */
+	/* True if the last operation has been given up. `cause` does not change then. */
 	atomic_bool is_abandoned;
 	struct complaint cause;
 };
@@ -90,8 +90,8 @@ void watchdog_note_result(struct service_session *session, CK_RV rv);
 /* Records the unique id of an object that could not be read, for the log. */
 void watchdog_note_object(struct service_session *session, const char *id);
 
-/* Records a failed attempt. Returns false if the session has been given up. */
+/* Records a failed attempt. Returns false if the operation has been given up. */
 bool watchdog_note_retry(struct service_session *session);
 
-/* Gives the session up, and has its connection closed. */
+/* Gives the session's operation up, and has its connection closed. */
 void watchdog_abandon(struct service_session *session, const struct complaint *cause);
