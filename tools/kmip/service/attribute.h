@@ -9,6 +9,10 @@
 /* The length of the longest value of a Name attribute, in bytes. */
 #define NAME_SIZE_MAX 1024
 
+/* The tag of a plain field in the attribute lists of both keys of a ReKey. In the new key, its
+ * value is a hash of the request. */
+#define REKEY_TAG 0x540010
+
 /* The KMIP attributes that the service itself reads or sets. */
 enum attribute_kind {
 	ATTRIBUTE_UNIQUE_IDENTIFIER,

@@ -1,7 +1,6 @@
 /* The steps of creation.h, and Create and Register (KMIP 1.4, 4.1 and 4.3). */
 #include "common/base/secret.h"
 #include "tools/kmip/service/managed_type.h"
-#include <stdlib.h>
 
 /* The RNG Algorithm of all generated keys, because PKCS#11 does not report a token's. */
 #define RNG_UNSPECIFIED 1
@@ -221,15 +220,17 @@ enum reason creation_compare_value(struct batch_item *call, const struct kmip_dr
 	return REASON_NONE;
 }
 
-/* Takes the identifier of the object `handle` if an earlier attempt has created it, or a Register
- * whose reply the client has lost. Returns REASON_ITEM_NOT_FOUND for any other object. */
-static enum reason adopt_repetition(struct batch_item *call, struct kmip_draft *draft,
-                                    CK_OBJECT_HANDLE handle)
+/* Takes the identifier of the object with the draft's name if an earlier attempt has created it, or
+ * a Register whose reply the client has lost. Returns REASON_ITEM_NOT_FOUND otherwise. */
+static enum reason adopt_namesake(struct batch_item *call, struct kmip_draft *draft)
 {
 	struct kmip_object found;
 	object_init(&found);
 
-	enum reason reason = object_read(call, handle, false, &found);
+	enum reason reason = slot_synchronize(call);
+	if (!reason)
+		reason = object_find_namesake(call, draft->object, false, &found);
+
 	bool is_same = !reason && object_has_change(call, &found);
 	bool may_be_repeat = !draft->is_generated && found.head.state <= KMIP_ACTIVE &&
 	                     found.is_sensitive == draft->plan.is_closed;
@@ -246,31 +247,17 @@ static enum reason adopt_repetition(struct batch_item *call, struct kmip_draft *
 	return reason;
 }
 
-/* Examines the objects with the draft's name after the slot's `refusal`. The first object of a
- * repeated request holds the name, and may also have filled the quota. */
-static enum reason adopt_namesake(struct batch_item *call, struct kmip_draft *draft,
+/* The first object of a repeated request holds the name, and may also have filled the quota. */
+static enum reason review_refusal(struct batch_item *call, struct kmip_draft *draft,
                                   enum reason refusal)
 {
-	struct bytes name =
-		attribute_find_unique_name(ttlv_view_buffer(&draft->object->attributes));
-	CK_ATTRIBUTE label = { CKA_LABEL, (void *)name.data, name.size };
 	const char *message = call->message;
-	struct key_handles found;
-
-	if (!name.size)
+	if (!attribute_find_unique_name(ttlv_view_buffer(&draft->object->attributes)).size)
 		return refusal;
-	if (slot_synchronize(call) || object_search(call, &label, 1, &found))
-		return REASON_RETRY;
 
-	enum reason reason = REASON_ITEM_NOT_FOUND;
-	for (size_t i = 0; reason == REASON_ITEM_NOT_FOUND && i < found.count; i++)
-		reason = adopt_repetition(call, draft, found.list[i]);
-	free(found.list);
-
+	enum reason reason = adopt_namesake(call, draft);
 	if (reason != REASON_ITEM_NOT_FOUND)
 		return reason;
-	if (slot_require_complete(call))
-		return REASON_RETRY;
 	if (refusal == REASON_ILLEGAL_OPERATION)
 		refusal = REASON_INVALID_FIELD;
 
@@ -281,7 +268,7 @@ enum reason creation_store(struct batch_item *call, struct kmip_draft *draft)
 {
 	enum reason reason = kmip_object_create(call, draft->object, &draft->plan);
 	if (reason == REASON_ILLEGAL_OPERATION || reason == REASON_GENERAL_FAILURE)
-		reason = adopt_namesake(call, draft, reason);
+		reason = review_refusal(call, draft, reason);
 	if (!reason)
 		*call->placeholder = draft->object->id;
 

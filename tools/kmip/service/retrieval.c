@@ -60,6 +60,15 @@ static bool is_old_digest(const struct batch_item *call, struct attribute attrib
 	       attribute_get_kind(attribute_find_rule(attribute.name)) == ATTRIBUTE_DIGEST;
 }
 
+/* PyKMIP cannot parse a Link. So an object that the server may have linked returns its links only
+ * by name. The links of other objects come from clients that can parse them. */
+static bool is_server_link(const struct kmip_object *object, struct attribute attribute)
+{
+	return attribute_has_kind(attribute, ATTRIBUTE_LINK) &&
+	       (object->head.is_extended ||
+	        ttlv_find(ttlv_view_buffer(&object->attributes), REKEY_TAG).type);
+}
+
 static void write_attribute(struct batch_item *call, struct attribute attribute)
 {
 	struct ttlv format = ttlv_find(attribute.value, TAG_KEY_FORMAT);
@@ -109,7 +118,8 @@ enum reason operation_get_attributes(struct batch_item *call, struct kmip_object
 	}
 
 	ATTRIBUTE_FOR_EACH (each, list)
-		if (!count && is_shown(call, each, RULE_BY_NAME) && !is_old_digest(call, each))
+		if (!count && is_shown(call, each, RULE_BY_NAME) && !is_old_digest(call, each) &&
+		    !is_server_link(object, each))
 			write_attribute(call, each);
 	return REASON_NONE;
 }
