@@ -96,6 +96,16 @@ struct bytes kmip_id_of_object(const struct attribute_list *object)
 	return attribute_list_bytes(object, CKA_CRATON_KMIP_ID);
 }
 
+struct bytes kmip_predecessor_of_object(const struct attribute_list *object)
+{
+	struct bytes id = attribute_list_bytes(object, CKA_ID);
+	const char *text = id.data;
+	if (!id.size || *text != KMIP_SUCCESSOR_PREFIX)
+		return (struct bytes){ NULL, 0 };
+
+	return (struct bytes){ text + 1, id.size - 1 };
+}
+
 void kmip_head_encode(const struct kmip_head *head, struct buf *out)
 {
 	buf_add_u32(out, head->is_extended ? FORMAT_EXTENDED : FORMAT_BASIC);

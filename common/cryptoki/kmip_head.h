@@ -85,6 +85,13 @@ struct bytes kmip_owner_of_object(const struct attribute_list *object);
  * has none or is not a KMIP object with an extended record. */
 struct bytes kmip_id_of_object(const struct attribute_list *object);
 
+/* The first byte of the CKA_ID of a key that ReKey has made. The KMIP identifier of the replaced
+ * key, its predecessor, follows. */
+#define KMIP_SUCCESSOR_PREFIX 'r'
+
+/* Returns the identifier of the predecessor of `object`, without copying it, or an empty value. */
+struct bytes kmip_predecessor_of_object(const struct attribute_list *object);
+
 /* Appends the KMIP_HEAD_SIZE bytes of the encoded `head` to `out`. */
 void kmip_head_encode(const struct kmip_head *head, struct buf *out);
 

@@ -10,6 +10,12 @@ struct name_check {
 	const Craton__Object *object;
 	struct kmip_names names;
 	struct request_record *record;
+
+	/* True if the object's predecessor or successor has the name. */
+	bool shares_name;
+
+	/* True if the stored version of the object has the name already. */
+	bool keeps_name;
 };
 
 static uint64_t hash_value(struct bytes value)
@@ -31,6 +37,7 @@ static struct kmip_names read_names(const struct directory *directory, const Cra
 
 	if (directory->level >= KMIP_EXTENDED_LEVEL) {
 		names.owner = hash_value(kmip_owner_of_object(&attributes));
+		names.predecessor = hash_value(kmip_predecessor_of_object(&attributes));
 		names.imported_id = hash_value(kmip_id_of_object(&attributes));
 		names.unique_id = hash_value(attribute_list_bytes(&attributes, CKA_UNIQUE_ID));
 	}
@@ -58,6 +65,8 @@ static void compare_names(struct name_check *check, const struct kmip_names *oth
 
 	if (has_identifier(other, own->imported_id) || has_identifier(own, other->imported_id))
 		check->record->outcome = OUTCOME_ID_TAKEN;
+	else if (has_identifier(other, own->predecessor) || has_identifier(own, other->predecessor))
+		check->shares_name |= has_name_conflict(own, other);
 	else if (has_name_conflict(own, other) && check->record->outcome != OUTCOME_ID_TAKEN)
 		check->record->outcome = OUTCOME_NAME_TAKEN;
 }
@@ -70,8 +79,10 @@ static struct bytes get_label(const Craton__Object *object)
 
 static void compare_stored(struct name_check *check, const Craton__Object *other)
 {
-	if (bytes_equal(bytes_of_field(other->id), bytes_of_field(check->object->id)))
+	if (bytes_equal(bytes_of_field(other->id), bytes_of_field(check->object->id))) {
+		check->keeps_name = true;
 		return;
+	}
 
 	/* Two labels can have the same hash. */
 	struct kmip_names names = read_names(check->directory, other);
@@ -111,7 +122,10 @@ static enum err compare_indexed(struct name_check *check, CK_ATTRIBUTE_TYPE type
 enum err kmip_names_check_new(struct directory *directory, const Craton__Object *object,
                               struct kmip_names *names, size_t count, struct request_record *record)
 {
-	struct name_check check = { directory, object, read_names(directory, object), record };
+	struct name_check check = { .directory = directory,
+		                    .object = object,
+		                    .names = read_names(directory, object),
+		                    .record = record };
 
 	names[count] = check.names;
 	for (size_t i = 0; i < count; i++)
@@ -130,6 +144,13 @@ enum err kmip_names_check_new(struct directory *directory, const Craton__Object 
 enum err kmip_names_check_changed(struct directory *directory, const Craton__Object *object,
                                   struct request_record *record)
 {
-	struct name_check check = { directory, object, read_names(directory, object), record };
-	return compare_indexed(&check, CKA_LABEL, check.names.name);
+	struct name_check check = { .directory = directory,
+		                    .object = object,
+		                    .names = read_names(directory, object),
+		                    .record = record };
+
+	enum err err = compare_indexed(&check, CKA_LABEL, check.names.name);
+	if (check.shares_name && !check.keeps_name)
+		record->outcome = OUTCOME_NAME_TAKEN;
+	return err;
 }

@@ -4,14 +4,17 @@
  * From KMIP_LEVEL on, no two KMIP objects of a slot have the same non-empty CKA_LABEL. From
  * KMIP_EXTENDED_LEVEL on, there are two exceptions: objects of two different owners, and a private
  * key and a public key. Also, each CKA_CRATON_KMIP_ID differs from all others in the slot, and from
- * the CKA_UNIQUE_ID of every other object. */
+ * the CKA_UNIQUE_ID of every other object.
+ *
+ * From that level on, a new key may also have the name of its predecessor, so that ReKey never
+ * leaves the name free. Both may keep the shared name, but neither can get it by a change. */
 #pragma once
 #include "store/parts.h"
 
 /* The values of one object that can conflict with those of another, as hashes (search_hash). A hash
  * is 0 if the object lacks the value, or if the cluster's level does not compare it. */
 struct kmip_names {
-	uint64_t name, owner, imported_id, unique_id;
+	uint64_t name, owner, imported_id, unique_id, predecessor;
 
 	/* The object's class if it is a KMIP object, and otherwise CKO_DATA. */
 	CK_OBJECT_CLASS class;

@@ -181,6 +181,14 @@ static bool is_pair(const struct attribute_list *public_key,
 	       attribute_list_ulong(private_key, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY;
 }
 
+static bool is_successor(const struct attribute_list *key, const struct attribute_list *old)
+{
+	struct bytes id = kmip_predecessor_of_object(key);
+
+	return id.size && (bytes_equal(id, attribute_list_bytes(old, CKA_UNIQUE_ID)) ||
+	                   bytes_equal(id, kmip_id_of_object(old)));
+}
+
 static bool may_share_name(const struct attribute_list *a, const struct attribute_list *b)
 {
 	if (fake.is_at_level_4)
@@ -190,7 +198,7 @@ static bool may_share_name(const struct attribute_list *a, const struct attribut
 	if (owner_a.size && owner_b.size && !bytes_equal(owner_a, owner_b))
 		return true;
 
-	return is_pair(a, b) || is_pair(b, a);
+	return is_pair(a, b) || is_pair(b, a) || is_successor(a, b) || is_successor(b, a);
 }
 
 /* Applies the nodes' rules to `object`, which is to be stored under `handle`. */

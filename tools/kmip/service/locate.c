@@ -40,6 +40,7 @@ struct locate_search {
 	size_t half_count;
 
 	bool has_several_owners;
+	struct kmip_id last_match;
 };
 
 /* ---- matching */
@@ -220,6 +221,34 @@ static void drop_result(struct located *located)
 
 /* ---- searching */
 
+/* Until a ReKey is complete, both of its keys have the name, and only the older one counts. */
+static bool is_early_successor(const struct locate_search *search, const struct kmip_object *object)
+{
+	if (!search->name.size || !*search->last_match.text || !object_is_key(object))
+		return false;
+
+	struct attribute link = attribute_find_link(&object->attributes, LINK_REPLACED);
+	struct kmip_id old;
+	return object_parse_id(ttlv_find(link.value, TAG_LINKED_OBJECT_IDENTIFIER).value, &old) &&
+	       strcmp(old.text, search->last_match.text) == 0;
+}
+
+/* A ReKey can move a name between the search and the reading of its `candidates`. The function
+ * returns REASON_RETRY if the same search now has another result. */
+static enum reason confirm_candidates(struct batch_item *call, const CK_ATTRIBUTE *template,
+                                      size_t count, struct key_handles candidates)
+{
+	struct key_handles again = { NULL, 0 };
+	enum reason reason = object_search(call, template, count, &again);
+	if (reason)
+		return reason;
+
+	bool is_same = again.count == candidates.count &&
+	               memcmp(again.list, candidates.list, again.count * sizeof *again.list) == 0;
+	free(again.list);
+	return is_same ? REASON_NONE : REASON_RETRY;
+}
+
 /* Adds `object` to the result if it matches. Its value is read only now, when it is certain that
  * the client may see the object. */
 static enum reason examine_object(struct batch_item *call, struct locate_search *search,
@@ -234,6 +263,10 @@ static enum reason examine_object(struct batch_item *call, struct locate_search 
 	if (reason || !is_object_matching(object, search))
 		return reason;
 
+	if (is_early_successor(search, object))
+		return REASON_NONE;
+
+	search->last_match = object->id;
 	search->has_several_owners |= located->count && strcmp(search->owner, object->owner) != 0;
 	search->half_count += object_is_half(object);
 	memcpy(search->owner, object->owner, sizeof search->owner);
@@ -288,6 +321,8 @@ static enum reason search_by_index(struct batch_item *call, struct locate_search
 
 	for (size_t i = 0; !reason && i < found.count; i++)
 		reason = examine_candidate(call, search, found.list[i], object);
+	if (!reason && search->name.size && found.count && !call->session->located.count)
+		reason = confirm_candidates(call, template, count, found);
 
 	free(found.list);
 	return reason;

@@ -17,11 +17,13 @@ kmip_service_lib = static_library('kmip-service',
   'object_read.c',
   'object_write.c',
   'operation.c',
+  'rekey.c',
   'retrieval.c',
   'slot.c',
   'symmetric.c',
   'trail.c',
   'ttlv.c',
+  'usage_check.c',
   'watchdog.c',
   include_directories: top, dependencies: [keys_dep, loader_dep, pki_dep, wire_dep])
 kmip_service_dep = declare_dependency(link_with: kmip_service_lib, include_directories: top, dependencies: [keys_dep, loader_dep, pki_dep, wire_dep])

@@ -90,6 +90,9 @@ struct object_plan {
 
 	/* True if the caller has set object->owner. Otherwise the client's group is the owner. */
 	bool keeps_owner;
+
+	/* The CKA_ID of a key. If it is empty, it is derived from call->change. */
+	struct bytes mark;
 };
 
 /* Initialises an empty `object`. The caller releases it with object_finish. */

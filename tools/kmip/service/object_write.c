@@ -155,6 +155,9 @@ struct object_draft {
 /* Returns an indexed attribute by which a later attempt finds the object of this call. */
 static CK_ATTRIBUTE make_mark(const struct batch_item *call, struct object_draft *draft)
 {
+	if (draft->plan->mark.size)
+		return BYTES_ATTRIBUTE(CKA_ID, draft->plan->mark);
+
 	draft->mark = call->change;
 	draft->mark.bytes[0] = 'k'; /* the id of a master key's version begins with 'c' */
 	if (draft->plan->class != CKO_DATA)

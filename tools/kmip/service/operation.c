@@ -35,6 +35,8 @@ static const struct kmip_operation {
 	{ OPERATION_DELETE_ATTRIBUTE, 0, NEEDS_CURRENT, operation_delete_attribute },
 	{ OPERATION_ACTIVATE, 0, NEEDS_CURRENT, operation_activate },
 	{ OPERATION_REVOKE, 0, NEEDS_CURRENT, operation_revoke },
+	{ OPERATION_REKEY, 0, NEEDS_CURRENT, operation_rekey },
+	{ OPERATION_CHECK, 0, NEEDS_MEMBER, operation_check },
 	{ OPERATION_DISCOVER_VERSIONS, 1, NEEDS_NOTHING, discover_versions },
 	{ OPERATION_ENCRYPT, 2, NEEDS_MEMBER, operation_encrypt },
 	{ OPERATION_DECRYPT, 2, NEEDS_MEMBER, operation_decrypt },
