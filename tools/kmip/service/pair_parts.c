@@ -190,7 +190,47 @@ static BIGNUM *convert_number(const struct pair_parts *parts, size_t position)
 	return number;
 }
 
-/* The nodes check the other numbers of a private key. */
+/* Returns true if a * b is 1 modulo `modulus`. */
+static bool is_inverse(const BIGNUM *a, const BIGNUM *b, const BIGNUM *modulus, BN_CTX *context)
+{
+	BIGNUM *product = BN_CTX_get(context);
+
+	return product && BN_mod_mul(product, a, b, modulus, context) && BN_is_one(product);
+}
+
+static bool has_fitting_exponents(BIGNUM *const numbers[], size_t prime, size_t exponent,
+                                  BN_CTX *context)
+{
+	BIGNUM *order = BN_CTX_get(context);
+	BIGNUM *rest = BN_CTX_get(context);
+
+	return rest && BN_sub(order, numbers[prime], BN_value_one()) &&
+	       BN_mod(rest, numbers[PAIR_PRIVATE_EXPONENT], order, context) &&
+	       BN_cmp(rest, numbers[exponent]) == 0 &&
+	       is_inverse(numbers[PAIR_PUBLIC_EXPONENT], rest, order, context);
+}
+
+/* Checks the equations of RFC 8017, 3.2. */
+static bool has_fitting_secrets(BIGNUM *const numbers[])
+{
+	BN_CTX *context = BN_CTX_secure_new_ex(digest_context());
+	if (!context)
+		return false;
+
+	BN_CTX_start(context);
+	const BIGNUM *p = numbers[PAIR_PRIME_1], *q = numbers[PAIR_PRIME_2];
+	BIGNUM *product = BN_CTX_get(context);
+	bool fits = product && BN_mul(product, p, q, context) &&
+	            BN_cmp(product, numbers[PAIR_MODULUS]) == 0 &&
+	            has_fitting_exponents(numbers, PAIR_PRIME_1, PAIR_EXPONENT_1, context) &&
+	            has_fitting_exponents(numbers, PAIR_PRIME_2, PAIR_EXPONENT_2, context) &&
+	            is_inverse(q, numbers[PAIR_COEFFICIENT], p, context);
+
+	BN_CTX_end(context);
+	BN_CTX_free(context);
+	return fits;
+}
+
 static bool has_fitting_numbers(BIGNUM *const numbers[], bool is_private)
 {
 	const BIGNUM *modulus = numbers[PAIR_MODULUS], *exponent = numbers[PAIR_PUBLIC_EXPONENT];
@@ -199,18 +239,8 @@ static bool has_fitting_numbers(BIGNUM *const numbers[], bool is_private)
 	if (BN_num_bits(exponent) > EXPONENT_BITS_MAX || !BN_is_odd(exponent) ||
 	    BN_is_one(exponent))
 		return false;
-	if (!is_private)
-		return true;
 
-	BN_CTX *context = BN_CTX_secure_new_ex(digest_context());
-	BIGNUM *product = BN_new();
-	bool fits = context && product &&
-	            BN_mul(product, numbers[PAIR_PRIME_1], numbers[PAIR_PRIME_2], context) &&
-	            BN_cmp(product, modulus) == 0;
-
-	BN_clear_free(product);
-	BN_CTX_free(context);
-	return fits;
+	return !is_private || has_fitting_secrets(numbers);
 }
 
 static EVP_PKEY *build_rsa_key(const struct pair_parts *parts)

@@ -73,7 +73,7 @@ bool pair_parts_set(struct pair_parts *parts, size_t position, struct bytes valu
 bool pair_parts_set_on_curve(struct pair_parts *parts, const struct pair_curve *curve,
                              struct bytes value);
 
-/* Returns the curve of an EC key, or NULL if the service lacks it. */
+/* Returns the curve of an EC key, or NULL for an RSA key or an unsupported curve. */
 const struct pair_curve *pair_parts_get_curve(const struct pair_parts *parts);
 
 /* Fills the initialised `parts` from `key`. Returns false if `key` lacks a part, or if a part is
