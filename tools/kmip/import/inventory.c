@@ -6,7 +6,7 @@
 /* Pages are large, because many servers repeat the whole search for each. */
 #define PAGE_ITEMS_MAX 100000
 
-/* The highest values of Object Type and of State in KMIP 1.4. */
+/* The highest Object Type from KMIP 1.2 on, and the highest State. */
 #define OBJECT_TYPE_LAST 9
 #define STATE_LAST 6
 
@@ -181,7 +181,8 @@ static struct inventory_result split_search(struct inventory_work *work, int typ
                                             struct inventory_result whole)
 {
 	struct inventory_result sum = { .is_answered = whole.is_answered, .is_complete = true };
-	int last = type ? STATE_LAST : OBJECT_TYPE_LAST;
+	int last_type = work->source->minor >= 2 ? OBJECT_TYPE_LAST : OBJECT_OPAQUE;
+	int last = type ? STATE_LAST : last_type;
 
 	for (int value = 1; value <= last; value++) {
 		struct inventory_search search = { .type = value };
