@@ -11,6 +11,9 @@ struct kmip_original {
 
 	/* The managed object, such as a Symmetric Key structure, with its value. */
 	struct buf object;
+
+	/* The Object Type of `object`, or 0 before it is fetched. */
+	int64_t type;
 };
 
 /* Adds a note about something that the copy has in another form. If `is_loss` is true, the copy
@@ -25,7 +28,7 @@ enum err kmip_original_fetch_attributes(struct kmip_remote *source, struct kmip_
 
 /* Reads the managed object, and adds any attributes that come with it. After an error,
  * source->failure describes it. */
-enum err kmip_original_fetch_object(struct kmip_remote *source, const struct kmip_copy *copy,
+enum err kmip_original_fetch_object(struct kmip_remote *source, struct kmip_copy *copy,
                                     struct kmip_original *original);
 
 /* Returns the managed object in the Response Payload of a Get, or an absent item. */
@@ -39,3 +42,7 @@ struct bytes kmip_adaptation_find_name(const struct kmip_original *original);
  * kmip_adaptation_find_name. The caller has noted that. */
 void kmip_adaptation_write(const struct kmip_original *original, bool keeps_name,
                            struct kmip_copy *copy, struct buf *out);
+
+/* Returns true if this server derives the attribute `name` by itself, so that the source's value
+ * is not needed. */
+bool kmip_adaptation_is_derived(struct ttlv name);

@@ -70,7 +70,7 @@ static enum err read_refusal(struct kmip_remote *remote, struct ttlv item)
 		                "the server does not accept this client: \"%s\"; check --certificate, --username and --password-file",
 		                message.text);
 
-	return complain(&remote->failure, ERR_REFUSED, "\"%s\" (Result Reason %" PRId64 ")",
+	return complain(&remote->failure, ERR_REFUSED, "%s (Result Reason %" PRId64 ")",
 	                message.text, remote->reason);
 }
 
