@@ -1,6 +1,7 @@
 /* Any bytes as lines of an export, as a head and as a time. A line that parses reads the same after
  * it is written in either format. */
 #include "tools/cli/audit/check.h"
+#include "common/audit/claim.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -21,6 +22,18 @@ static void check_round_trip(const struct export_line *line, enum line_format fo
 	free(text);
 }
 
+/* Any name of a KMIP client is found again in any detail. */
+static void check_claim(const char *text)
+{
+	struct audit_detail detail;
+	audit_claim_find(text);
+	if (!*text || strlen(text) >= AUDIT_DETAIL_SIZE)
+		return;
+
+	audit_claim_insert(&detail, text, text);
+	assert(strcmp(audit_claim_find(detail.text).text, audit_claim_format(text).text) == 0);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static char text[LINE_SIZE_MAX + 2];
@@ -35,6 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	head_init(&head);
 	check_begin(&check, &head, NULL, size % 2);
 	for (size_t length; (length = line_read(in, text)) != 0; place.line++) {
+		check_claim(text);
 		if (head_parse(text, length, &parsed, &complaint) == ERR_OK) {
 			head = parsed;
 			check_begin(&check, &head, NULL, size % 2);

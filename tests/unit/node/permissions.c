@@ -38,6 +38,7 @@ static const struct permission {
 	{ "get_attributes", READS_OBJECTS },
 	{ "find", READS_OBJECTS },
 	{ "object_size", READS_OBJECTS },
+	{ "kmip_report", SLOT | CURRENT | TICKET },
 	{ "crypt", READS_OBJECTS },
 	{ "wrap_key", READS_OBJECTS },
 	{ "create_object", WRITES_OBJECTS },

@@ -210,6 +210,7 @@ static const struct request_case request_cases[] = {
 	{ BODY(MECHANISM_LIST), BOTH(OK), .object = NO_OBJECT },
 	{ BODY(RANDOM), BOTH(OK), .object = NO_OBJECT },
 	{ BODY(FIND), BOTH(OK), .object = NO_OBJECT },
+	{ BODY(KMIP_REPORT), BOTH(OK), .object = NO_OBJECT },
 	{ BODY(OBJECT_SIZE), BOTH(OK), .object = AES },
 	{ BODY(LOGIN), BOTH(OK), .number = CRATON__ROLE__ROLE_USER },
 	{ BODY(LOGIN), BOTH(CKR_SESSION_READ_ONLY_EXISTS), .number = CRATON__ROLE__ROLE_SO },
@@ -377,6 +378,9 @@ static Craton__Reply *send_case(const struct request_case *test)
 		return SEND(&officer, InitPin, init_pin, .pin = TEXT("another-pin"));
 	case BODY(INIT_TOKEN):
 		return SEND(&talk, InitToken, init_token, .so_pin = TEXT(SO_PIN), .label = "anew");
+	case BODY(KMIP_REPORT):
+		return SEND(&talk, KmipReport, kmip_report, .operation = "get", .refusal = "",
+		            .detail = "");
 	case BODY(OBJECT_SIZE):
 		return SEND(&talk, ObjectSize, object_size, .object = object);
 	case BODY(GET_ATTRIBUTES):

@@ -1,0 +1,180 @@
+"""The parts about KMIP clients in the audit trail and in the server's log."""
+import collections
+import hashlib
+import json
+import os
+import shutil
+import signal
+
+import ttlv
+from clusters import must, read, run, write
+from part_slot import LATEST_RELEASE, build_release, open_gate, replace_node
+from ttlv import (BYTES, ENUMERATION, ITEM_NOT_FOUND, PASSWORD, act, aes_attributes, field, must_equal, must_refuse, named, register_key,
+                  register_secret)
+from world import BUILD, passed
+
+ANY_REASON = range(1, 0x101)
+PKCS_8 = 4  # a Key Format Type
+FLOOD = 100
+
+
+def add_client(server, name, group):
+    """Returns a connection of the new client."""
+    run([server.program, "client", "add", name, "--group", group, "-c", server.path("kmip.conf")])
+    files = ttlv.TlsFiles(server.files.ca, server.path(f"clients/{name}.pem"), server.path(f"clients/{name}.key"))
+    return ttlv.Connection(ttlv.make_tls_context(files), server.port)
+
+
+def read_trail(world, *options):
+    return [json.loads(line) for line in world.admin("audit", "--json", *options).splitlines() if line.startswith("{")]
+
+
+def count_calls(world, client):
+    """Counts by action, label and outcome. A call that the library has sent to two members counts twice."""
+    counts = collections.Counter()
+    for record in read_trail(world, "--kmip-client", client):
+        counts[record["action"], record["label"], record["outcome"]] += record["count"]
+    return counts
+
+
+def check_trail(world, client, *expected):
+    must_equal(sorted(count_calls(world, client)), sorted(expected), f"the records of {client}")
+
+
+def read_digest(kmip, uid):
+    return next(each.value for each in kmip.attributes(uid)["Digest"].value if each.kind == BYTES)
+
+
+def check_export(world, *builds):
+    """Each program verifies the exports of each."""
+    path = f"{world.folder}/export"
+    for writer in builds:
+        for form in ("json", "csv"):
+            run([f"{writer}/craton", "-c", f"{world.cluster.folder}/admin.conf", "audit", "export", "--format", form,
+                 "--output", path, "--head", f"{path}.head"])
+            for verifier in builds:
+                run([f"{verifier}/craton", "audit", "verify", path, "--head", f"{path}.head"])
+
+            text = read(path)
+            write(path, text.replace("kmip-client=db", "kmip-client=xy"))
+            run([f"{BUILD}/craton", "audit", "verify", path, "--head", f"{path}.head"], succeeds=False)
+            os.remove(path)
+            os.remove(f"{path}.head")
+
+
+def check_fetches(world, db, replica):
+    value = os.urandom(32)
+    registration = register_key(value, aes_attributes(), named("master"))
+    uid, secret = db.make(registration), db.make(register_secret(b"hunter2", PASSWORD, named("password")))
+
+    must_equal(read_digest(db, uid), hashlib.sha256(value).digest(), "the key's Digest")
+    must_equal(read_digest(db, secret), hashlib.sha256(b"hunter2").digest(), "the password's Digest")
+    db.call(act("GetAttributeList", uid))
+    must_equal(db.make(registration), uid, "a repeated Register")
+    must_refuse(ANY_REASON, db.call, act("Get", uid, field("KeyFormatType", ENUMERATION, PKCS_8)))
+    check_trail(world, "db", ("object.import", "master", "ok"), ("object.import", "password", "ok"), ("object.import", "master", "name-taken"),
+                ("digest", "master", "ok"), ("digest", "password", "ok"), ("kmip.get", "master", "format-not-supported"))
+    passed("attributes, a repeated Register and a Get in a wrong format are no reads")
+
+    must_equal((db.get(uid), replica.get(uid), replica.get(secret)), (value, value, b"hunter2"), "the values")
+    replica.call(act("Activate", uid))
+    must_refuse(ANY_REASON, replica.call, act("Destroy", uid))
+    replica.call(act("Destroy", secret))
+    must(count_calls(world, "db")["read", "master", "ok"], "the first client's fetch is missing")
+    check_trail(world, "replica", ("read", "master", "ok"), ("read", "password", "ok"), ("object.change", "master", "ok"),
+                ("kmip.destroy", "master", "permission-denied"), ("object.destroy", "password", "ok"))
+    passed("two clients' fetches, changes and refusals are recorded apart")
+    return uid
+
+
+def check_refusals(world, array, uid):
+    for operation in ("Get", "GetAttributes", "Destroy"):
+        must_refuse([ITEM_NOT_FOUND], array.call, act(operation, uid))
+    for number in range(FLOOD):
+        must_refuse([ITEM_NOT_FOUND], array.get, f"{number:032x}")
+    array.socket.sendall(b"not KMIP")
+    array.receive()
+
+    check_trail(world, "array", ("kmip.get", "master", "other-group"), ("kmip.get-attributes", "master", "other-group"),
+                ("kmip.destroy", "master", "other-group"), ("kmip.get", "", "not-found"), ("kmip.request", "", "invalid-message"))
+    counts = [record["count"] for record in read_trail(world, "--kmip-client", "array") if record["outcome"] == "not-found"]
+    must(sum(counts) >= FLOOD > 4 * len(counts), f"the flood has these records: {counts}")
+    passed("another group's requests are recorded with their true cause and read nothing, and a flood is counted")
+
+
+def trail(world):
+    world.found()
+    server = world.add_server()
+    with server.connect() as db, add_client(server, "replica", "db") as replica, add_client(server, "array", "array") as array:
+        uid = check_fetches(world, db, replica)
+        check_refusals(world, array, uid)
+
+    for line in (f"object changed client=replica operation=activate object={uid}",
+                 f"operation refused client=array operation=get object={uid} outcome=other-group"):
+        must(line in server.log(), f"the log lacks: {line}")
+    check_export(world, BUILD)
+    passed("the log names the clients, and an export with a changed name fails to verify")
+
+
+def check_life(server, name):
+    """Takes a key from Register to Destroy, with one refusal."""
+    value = os.urandom(32)
+    with server.connect() as kmip:
+        uid = kmip.make(register_key(value, aes_attributes(), named(name)))
+        must_equal((kmip.get(uid), read_digest(kmip, uid)), (value, hashlib.sha256(value).digest()), "the value and its Digest")
+        kmip.call(act("Destroy", uid))
+        must_refuse([ITEM_NOT_FOUND], kmip.get, uid)
+
+    for line in (f"client=db operation=destroy object={uid}", f"client=db operation=get object={uid} outcome=not-found"):
+        must(line in server.log(), f"the log lacks: {line}")
+
+
+def list_actions(world, name):
+    return sorted(action for action, label, _ in count_calls(world, "db") if label == name)
+
+
+def check_minority(world, server):
+    cluster = world.cluster
+    with server.connect() as kmip:
+        uid = kmip.make(register_key(os.urandom(32), aes_attributes(), named("minority")))
+        cluster.settle()
+        for node in cluster.nodes[1:]:
+            node.end(signal.SIGKILL)
+        must_refuse(ANY_REASON, kmip.call, act("Get", uid, field("KeyFormatType", ENUMERATION, PKCS_8)))
+
+    for node in cluster.nodes[1:]:
+        node.start()
+    cluster.settle()
+    must_equal(list_actions(world, "minority"), ["kmip.get", "object.import"], "the records")
+    passed("a refusal needs no majority, and reaches the trail afterwards")
+
+
+def trail_upgrade(world):
+    released = build_release(LATEST_RELEASE)
+    cluster = world.found(released)
+    server = world.add_server()
+    check_life(server, "old-nodes")
+    check_trail(world, "db")
+    passed(f"with nodes of {LATEST_RELEASE}, the log names the client")
+
+    for node in cluster.nodes:
+        replace_node(cluster, node, BUILD)
+    check_life(server, "closed-gate")
+    must_equal(list_actions(world, "closed-gate"), ["digest", "read"], "the named records before the upgrade")
+
+    open_gate(cluster)
+    check_life(server, "open-gate")
+    must_equal(list_actions(world, "open-gate"), ["digest", "object.destroy", "object.import", "read"], "the named records after it")
+    check_export(world, BUILD, released)
+    passed("changes name the client after the upgrade, and both releases verify each other's exports")
+
+    # The server prefers the library beside it.
+    mixed = f"{world.folder}/mixed"
+    os.mkdir(mixed)
+    shutil.copy(f"{BUILD}/craton-kmip", mixed)
+    shutil.copy(f"{released}/libcraton-pkcs11.so", mixed)
+    check_life(world.add_server(build=mixed), "old-library")
+    must_equal(list_actions(world, "old-library"), [], "the named records")
+    passed(f"the server works with the library of {LATEST_RELEASE}")
+
+    check_minority(world, server)
