@@ -79,8 +79,8 @@ enum err history_remove(struct directory *directory, uint32_t slot, const struct
 enum err history_remove_all(struct directory *directory, uint32_t slot);
 
 /* ---- The inventory lists token objects with their histories. Of each object it shows only the
- * attributes KEY_INVENTORY_ATTRIBUTES (common/cryptoki/key_state.h) and the head of its KMIP
- * record. Any thread may read it. */
+ * attributes KEY_INVENTORY_ATTRIBUTES (common/cryptoki/key_state.h), CKA_CRATON_KMIP_ID, and the
+ * summary of its KMIP record (kmip_record_summarize). Any thread may read it. */
 
 /* The maximum number of entries on one page of the inventory, the listing of objects that
  * directory_inventory reads. */

@@ -1,5 +1,6 @@
 #include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/key_types.h"
+#include <string.h>
 
 #define FORMAT_BASIC 1
 #define FORMAT_EXTENDED 2
@@ -8,6 +9,18 @@
  * 9.1.1). */
 #define ITEM_HEADER_SIZE 8
 #define ITEM_TYPE_TEXT 7
+#define ITEM_ALIGNMENT 8
+
+/* The tag and type of the record's structure, which is a Template-Attribute. */
+#define STRUCTURE_TAG_AND_TYPE 0x42009101
+
+/* The encoding of the attribute Object Type up to its value: the Attribute's header, the Attribute
+ * Name, and the header of the Attribute Value. */
+#define TYPE_PREFIX \
+	"\x42\x00\x08\x01\0\0\0\x28" \
+	"\x42\x00\x0a\x07\0\0\0\x0bObject Type\0\0\0\0\0" \
+	"\x42\x00\x0b\x05\0\0\0\x04"
+#define TYPE_PREFIX_SIZE (sizeof TYPE_PREFIX - 1)
 
 bool kmip_head_parse(struct bytes record, struct kmip_head *out)
 {
@@ -64,10 +77,53 @@ bool kmip_head_of_object(const struct attribute_list *object, struct kmip_head *
 	return true;
 }
 
-struct bytes kmip_record_get_owner(struct bytes record)
+/* Returns a cursor at the first field of the record's structure. */
+static struct cursor open_fields(struct bytes record)
 {
 	struct cursor cursor = cursor_over(record.data, record.size);
 	cursor_bytes(&cursor, KMIP_HEAD_SIZE + ITEM_HEADER_SIZE);
+	return cursor;
+}
+
+/* Returns the next field with its header and padding. The result is empty if no whole field is
+ * left. */
+static struct bytes read_field(struct cursor *cursor)
+{
+	const struct cursor start = *cursor;
+	size_t size = 0;
+
+	cursor_u32(cursor);
+	cursor_block(cursor, &size);
+	cursor_bytes(cursor, (ITEM_ALIGNMENT - size % ITEM_ALIGNMENT) % ITEM_ALIGNMENT);
+	if (cursor->failed)
+		return (struct bytes){ "", 0 };
+
+	return (struct bytes){ start.data, start.size - cursor->size };
+}
+
+static struct bytes read_first_field(struct bytes record)
+{
+	struct cursor cursor = open_fields(record);
+	return read_field(&cursor);
+}
+
+static struct bytes find_type_field(struct bytes record)
+{
+	struct cursor cursor = open_fields(record);
+
+	for (;;) {
+		struct bytes field = read_field(&cursor);
+		bool is_type = field.size > TYPE_PREFIX_SIZE &&
+		               memcmp(field.data, TYPE_PREFIX, TYPE_PREFIX_SIZE) == 0;
+		if (is_type || !field.size)
+			return field;
+	}
+}
+
+struct bytes kmip_record_get_owner(struct bytes record)
+{
+	struct bytes field = read_first_field(record);
+	struct cursor cursor = cursor_over(field.data, field.size);
 
 	size_t size = 0;
 	uint32_t tag_and_type = cursor_u32(&cursor);
@@ -77,6 +133,39 @@ struct bytes kmip_record_get_owner(struct bytes record)
 		return (struct bytes){ NULL, 0 };
 
 	return (struct bytes){ name, size };
+}
+
+uint32_t kmip_record_get_type(struct bytes record)
+{
+	struct bytes field = find_type_field(record);
+	struct cursor cursor = cursor_over(field.data, field.size);
+
+	cursor_bytes(&cursor, TYPE_PREFIX_SIZE);
+	return cursor_u32(&cursor);
+}
+
+void kmip_record_summarize(struct bytes record, const struct kmip_head *head, struct buf *out)
+{
+	struct bytes type = find_type_field(record);
+	struct bytes owner = read_first_field(record);
+	if (!kmip_record_get_owner(record).size)
+		owner.size = 0;
+
+	kmip_head_encode(head, out);
+	if (!owner.size && !type.size)
+		return;
+
+	buf_add_u32(out, STRUCTURE_TAG_AND_TYPE);
+	buf_add_u32(out, (uint32_t)(owner.size + type.size));
+	buf_add(out, owner.data, owner.size);
+	buf_add(out, type.data, type.size);
+}
+
+bool kmip_needs_revision_to_destroy(const struct attribute_list *object)
+{
+	struct kmip_head head;
+	return kmip_head_of_object(object, &head) && head.is_extended &&
+	       key_type_of(object)->type == CKK_AES && attribute_list_bytes(object, CKA_LABEL).size;
 }
 
 struct bytes kmip_owner_of_object(const struct attribute_list *object)

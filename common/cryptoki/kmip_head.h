@@ -1,7 +1,7 @@
 /* The fixed-size head of a KMIP record (docs/disk-format.md). An object that craton-kmip manages
  * keeps its KMIP state in such a record, which is the value of its attribute CKA_CRATON_KMIP. The
- * nodes and `craton key` read only the head and the owner. The object's KMIP attributes follow the
- * head as one structure in KMIP's TTLV encoding, for craton-kmip. */
+ * nodes and `craton key` read only the head, the owner and the Object Type. The object's KMIP
+ * attributes follow the head as one structure in KMIP's TTLV encoding, for craton-kmip. */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
@@ -41,6 +41,9 @@
  * destroyed object has no record. */
 enum kmip_state { KMIP_PRE_ACTIVE = 1, KMIP_ACTIVE, KMIP_DEACTIVATED, KMIP_COMPROMISED };
 
+/* The Object Types that are stored as data objects (KMIP 1.4, 9.1.3.2.12). */
+enum kmip_data_type { KMIP_DATA_CERTIFICATE = 1, KMIP_DATA_SECRET = 7, KMIP_DATA_OPAQUE = 8 };
+
 struct kmip_head {
 	/* The object's state at its last change, encoded as a u32. kmip_head_find_state returns the
 	 * current state. */
@@ -74,8 +77,20 @@ bool kmip_head_parse(struct bytes record, struct kmip_head *out);
 bool kmip_head_of_object(const struct attribute_list *object, struct kmip_head *out);
 
 /* Returns the owner's name, which points into `record`. The result is empty if the record has no
- * valid owner. `record` includes the head, and may end directly after the name. */
+ * valid owner. `record` includes the head. */
 struct bytes kmip_record_get_owner(struct bytes record);
+
+/* Returns the value of the attribute Object Type in `record`, or 0 if it has none. */
+uint32_t kmip_record_get_type(struct bytes record);
+
+/* Appends a short form of `record` to `out`. It consists of `head`, and of a structure with only
+ * the owner and the Object Type. If the record has neither, the structure is left out. */
+void kmip_record_summarize(struct bytes record, const struct kmip_head *head, struct buf *out);
+
+/* Returns true if the nodes destroy `object` only for a request that names its revision. That holds
+ * for an AES key with a label and an extended record, because `craton key destroy --version all` of
+ * release 0.4.0 takes it for a version of the master key with that label. */
+bool kmip_needs_revision_to_destroy(const struct attribute_list *object);
 
 /* Returns the name of the owner of `object`, without copying it. The result is empty if the object
  * has no owner or is not a KMIP object. */

@@ -73,7 +73,8 @@ CK_RV rules_read(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type,
 /* Changing: `out` is the whole new list. CKR_ATTRIBUTE_READ_ONLY (also for a change back of a one-way attribute),
  * CKR_ACTION_PROHIBITED (CKA_MODIFIABLE false), CKR_SESSION_READ_ONLY, CKR_USER_NOT_LOGGED_IN,
  * CKR_ATTRIBUTE_TYPE_INVALID, CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT.
- * A KMIP record needs the next revision (CKR_ATTRIBUTE_VALUE_INVALID); label, uses and value change only with it (CKR_ACTION_PROHIBITED). */
+ * A KMIP record needs the next revision (CKR_ATTRIBUTE_VALUE_INVALID); label, uses and value change only with it (CKR_ACTION_PROHIBITED).
+ * The record keeps its format (CKR_TEMPLATE_INCONSISTENT), and CKA_CRATON_KMIP_ID is read-only. */
 CK_RV rules_change(const struct asker *asker, const struct attribute_list *before,
                    const struct attribute_list *changes, struct attribute_list *out);
 

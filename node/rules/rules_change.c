@@ -55,8 +55,12 @@ static CK_RV apply(const struct asker *asker, const struct attribute_list *befor
 }
 
 /* The record has a KMIP object's name, its state, which decides the uses, and facts about its value. */
-static bool follows_kmip_record(CK_ATTRIBUTE_TYPE type)
+static bool follows_kmip_record(const struct kmip_head *head, CK_ATTRIBUTE_TYPE type)
 {
+	/* `craton key retire` of 0.4.0 does not recognise an extended record, and would report a pre-active key as retired. */
+	if (type == CKA_END_DATE)
+		return head->is_extended;
+
 	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++)
 		if (key_use_flags[i].type == type)
 			return true;
@@ -73,7 +77,7 @@ static CK_RV check_kmip_change(const struct attribute_list *before, const struct
 	if (attribute_list_get(changes, CKA_CRATON_KMIP))
 		return now.revision == old.revision + 1 ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 	for (size_t i = 0; i < changes->count; i++)
-		if (follows_kmip_record(changes->items[i]->type) && !attribute_matches(before, changes->items[i]))
+		if (follows_kmip_record(&old, changes->items[i]->type) && !attribute_matches(before, changes->items[i]))
 			return CKR_ACTION_PROHIBITED;
 	return CKR_OK;
 }

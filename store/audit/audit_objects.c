@@ -5,6 +5,7 @@
 #include "store/event.h"
 #include "store/parts.h"
 #include "common/cryptoki/kmip_head.h"
+#include "common/messages/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -144,6 +145,37 @@ static void add_kmip_state(struct event_record *record, const Craton__Object *be
 		audit_detail_add(&record->detail, " kmip-state=%s", kmip_state_name(head.state));
 }
 
+/* Spaces are escaped too, so that a group's name cannot pass for further fields. */
+static void add_group(struct audit_detail *detail, const char *field, struct bytes name)
+{
+	char text[AUDIT_NAME_SIZE] = "";
+	if (name.size)
+		audit_escape_text(text, sizeof text, name.data, name.size);
+
+	audit_detail_add(detail, " %s=", field);
+	for (const char *at = text; *at; at++) {
+		if (*at == ' ')
+			audit_detail_add(detail, "\\x20");
+		else
+			audit_detail_add(detail, "%c", *at);
+	}
+}
+
+static void add_kmip_owners(struct event_record *record, const Craton__Object *before,
+                            const Craton__Object *after)
+{
+	struct attribute_list old = object_list(before);
+	struct attribute_list now = object_list(after);
+	struct bytes old_owner = kmip_owner_of_object(&old);
+	struct bytes owner = kmip_owner_of_object(&now);
+	if (record->directory->level < KMIP_EXTENDED_LEVEL || bytes_equal(owner, old_owner))
+		return;
+
+	add_group(&record->detail, "kmip-group", owner);
+	if (old_owner.size)
+		add_group(&record->detail, "old-kmip-group", old_owner);
+}
+
 /* The label is last, because it may hold blanks. */
 static void add_old_names(struct audit_detail *detail, const Craton__Object *before,
                           const Craton__Object *after)
@@ -173,6 +205,7 @@ enum err audit_record_update(struct event_record *record, const Craton__Event *e
 		add_changed_names(&record->detail, before, after);
 		if (!record->outcome) {
 			add_kmip_state(record, before, after);
+			add_kmip_owners(record, before, after);
 			add_old_names(&record->detail, before, after);
 		}
 	}

@@ -16,7 +16,7 @@
 #define PAGE_WORK_MAX 32768      /* a row of another slot counts 1 */
 #define OBJECT_WORK 8
 
-static const CK_ATTRIBUTE_TYPE shown_types[] = { KEY_INVENTORY_ATTRIBUTES };
+static const CK_ATTRIBUTE_TYPE shown_types[] = { KEY_INVENTORY_ATTRIBUTES, CKA_CRATON_KMIP_ID };
 
 struct inventory_query {
 	const Craton__InventoryRequest *request;
@@ -43,21 +43,33 @@ static bool is_shown(CK_ATTRIBUTE_TYPE type)
 
 /* The rest of the record belongs to the KMIP clients. With CKA_TOKEN, kmip_head_of_object accepts
  * the entry. */
-static enum err copy_kmip_head(const Craton__Object *object, struct attribute_list *shown)
+static enum err copy_kmip_summary(const Craton__Object *object, struct attribute_list *shown)
 {
 	struct attribute_list attributes = object_list(object);
-	if (!kmip_head_of_object(&attributes, NULL))
+	struct kmip_head head;
+	if (!kmip_head_of_object(&attributes, &head))
 		return ERR_OK;
-	enum err err = attribute_list_set(shown, CKA_CRATON_KMIP,
-	                                  attribute_list_bytes(&attributes, CKA_CRATON_KMIP).data,
-	                                  KMIP_HEAD_SIZE);
+
+	/* Release 0.4.0 of `craton key` would take a key with an extended record for a master key.
+	 */
+	if (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY)
+		head.is_extended = false;
+
+	struct buf summary;
+	buf_init(&summary, KMIP_RECORD_SIZE_MAX);
+	kmip_record_summarize(attribute_list_bytes(&attributes, CKA_CRATON_KMIP), &head, &summary);
+
+	enum err err = ERR_NO_MEMORY;
+	if (!summary.failed)
+		err = attribute_list_set(shown, CKA_CRATON_KMIP, summary.data, summary.size);
+	buf_finish(&summary);
 	return err == ERR_OK ? attribute_list_set_bool(shown, CKA_TOKEN, true) : err;
 }
 
 static enum err copy_shown(const Craton__Object *object, Craton__InventoryEntry *entry)
 {
 	struct attribute_list shown = { 0 };
-	enum err err = copy_kmip_head(object, &shown);
+	enum err err = copy_kmip_summary(object, &shown);
 	for (size_t i = 0; err == ERR_OK && i < object->n_attributes; i++) {
 		const Craton__Attribute *attribute = object->attributes[i];
 		if (is_shown(attribute->type))

@@ -42,11 +42,18 @@ void table_add(struct table *table, const char *format, ...)
 
 void table_add_rare(struct table *table, const char *title, const char *text)
 {
-	assert(table->filled == table->columns && table->columns < TABLE_COLUMNS_MAX);
-	table->has_rare_column = true;
-	snprintf(table->cells[table->rows - 1][table->columns], TABLE_CELL_SIZE, "%s", text);
+	size_t rare = 0;
+	while (rare < table->rare_columns && strcmp(table->rare_titles[rare], title) != 0)
+		rare++;
+
+	size_t column = table->columns + rare;
+	assert(table->filled == table->columns && column < TABLE_COLUMNS_MAX);
+	if (rare == table->rare_columns)
+		table->rare_titles[table->rare_columns++] = title;
+
+	snprintf(table->cells[table->rows - 1][column], TABLE_CELL_SIZE, "%s", text);
 	if (!table->has_printed)
-		snprintf(table->cells[0][table->columns], TABLE_CELL_SIZE, "%s", title);
+		snprintf(table->cells[0][column], TABLE_CELL_SIZE, "%s", title);
 }
 
 /* The columns that a cell takes on a terminal. Without the locale C.UTF-8, each character counts as
@@ -73,10 +80,10 @@ static void widen_column(struct table *table, size_t column)
 
 static void print_row(const struct table *table, size_t row, FILE *out)
 {
-	size_t columns = table->columns + table->has_rare_column;
+	size_t columns = table->columns + table->rare_columns;
 	for (size_t column = 0; column < columns; column++) {
 		const char *cell = table->cells[row][column];
-		if (column == table->columns && !*cell)
+		if (column >= table->columns && !*cell)
 			cell = "-";
 		escape_write(out, cell, strlen(cell), "");
 		if (column + 1 < columns)
@@ -88,7 +95,7 @@ static void print_row(const struct table *table, size_t row, FILE *out)
 void table_flush(struct table *table, FILE *out)
 {
 	locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0), before = uselocale(utf8);
-	for (size_t column = 0; column < table->columns; column++)
+	for (size_t column = 0; column < table->columns + table->rare_columns; column++)
 		widen_column(table, column);
 	for (size_t row = 0; row < table->rows; row++)
 		print_row(table, row, out);

@@ -12,7 +12,8 @@
 /* Cells are gathered, then printed in columns as wide as they need. */
 struct table {
 	size_t columns, rows, filled;
-	bool has_rare_column; /* true once table_add_rare was called */
+	size_t rare_columns; /* the number of columns that table_add_rare has added */
+	const char *rare_titles[TABLE_COLUMNS_MAX];
 	bool has_printed; /* true once the titles are printed */
 	int widths[TABLE_COLUMNS_MAX]; /* column widths of the rows that were printed */
 	char (*cells)[TABLE_COLUMNS_MAX][TABLE_CELL_SIZE];
@@ -21,7 +22,8 @@ struct table {
 void table_init(struct table *table, const char *titles);
 /* The next cell, from left to right, then the next row. A longer text is cut. Aborts without memory. */
 void table_add(struct table *table, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Adds a last cell to the complete row. Its column appears only if a row has such a cell, and other rows then show "-". */
+/* Adds a further cell to the complete row. Its column appears only if a row has such a cell, and other rows then show "-".
+ * `title` is not copied. */
 void table_add_rare(struct table *table, const char *title, const char *text);
 /* Prints the rows so far and forgets them, for a table of any length. Columns only get wider. */
 void table_flush(struct table *table, FILE *out);

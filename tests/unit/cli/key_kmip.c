@@ -106,7 +106,54 @@ static void secret_data_is_not_the_record_of_the_last_version(void)
 	CU_ASSERT_FALSE(fake_slot->objects[data].is_destroyed);
 }
 
+static CK_OBJECT_HANDLE add_owned(CK_OBJECT_CLASS class, uint32_t type, const char *group,
+                                  const char *id)
+{
+	CK_OBJECT_HANDLE object = add_key(FAKE_SLOT, "db", KMIP_ID);
+	fake_slot_set(object, CKA_CLASS, &class, sizeof class);
+	fake_slot_set(object, CKA_KEY_TYPE, &(CK_KEY_TYPE){ CKK_RSA }, sizeof(CK_KEY_TYPE));
+	fake_slot_set(object, CKA_CRATON_KMIP_ID, id, strlen(id));
+
+	struct buf record;
+	buf_init(&record, KMIP_RECORD_SIZE_MAX);
+	record_build(&record, 2, group, type);
+	fake_slot_set(object, CKA_CRATON_KMIP, record.data, record.size);
+	buf_finish(&record);
+	return object;
+}
+
+static void data_objects_show_their_type_group_and_identifier(void)
+{
+	begin_case();
+	add_owned(CKO_DATA, KMIP_DATA_CERTIFICATE, "sales", "first");
+	add_owned(CKO_DATA, KMIP_DATA_OPAQUE, "\033stock", "second");
+
+	runner_check("key list", 0, " certificate ");
+	runner_check("key list", 0, "  GROUP\n");
+	runner_check("key list --json", 0, "\"kmip_id\":\"first\",\"kmip_group\":\"sales\"");
+	runner_check("key show first", 0, "group:      sales");
+	runner_check("key show first --public", 1, "is a KMIP certificate");
+	runner_check("key show second", 0, "group:      \\x1bstock");
+	runner_check("key destroy second --yes", 0, "KMIP opaque object, group \\x1bstock");
+}
+
+static void public_key_of_another_group_is_no_part_of_a_pair(void)
+{
+	begin_case();
+	add_owned(CKO_PRIVATE_KEY, 4, "sales", "private");
+	add_owned(CKO_PUBLIC_KEY, 3, "sales", "public");
+	runner_check("key show db", 0, "kmip id:  public");
+
+	CK_OBJECT_HANDLE other = add_owned(CKO_PUBLIC_KEY, 3, "stock", "other");
+	runner_check("key destroy db --yes", 1, "is the name of 2 keys");
+	runner_check("key destroy private --yes", 0, "with its public key");
+	CHECK_EQUAL(fake_slot_count_stored(), 1);
+	CU_ASSERT_FALSE(fake_slot->objects[other].is_destroyed);
+}
+
 TESTS_WITH("cli: key_kmip", NULL, end_case, SAY(state_is_that_of_the_present_time),
            SAY(secret_data_is_listed_shown_and_destroyed), SAY(kmip_key_is_no_master_key),
            SAY(master_key_ignores_its_kmip_namesake),
-           SAY(secret_data_is_not_the_record_of_the_last_version))
+           SAY(secret_data_is_not_the_record_of_the_last_version),
+           SAY(data_objects_show_their_type_group_and_identifier),
+           SAY(public_key_of_another_group_is_no_part_of_a_pair))

@@ -131,8 +131,101 @@ static void opaque_key_of_an_earlier_release_is_no_kmip_object(void)
 	attribute_list_finish(&key);
 }
 
+/* ---- extended records */
+
+static struct attribute_list add_identifier(struct attribute_list wanted, const void *text,
+                                            size_t size)
+{
+	wanted = add_record(wanted);
+	set(&wanted, CKA_CRATON_KMIP, EXTENDED_RECORD(KMIP_PRE_ACTIVE, 1));
+	set(&wanted, CKA_CRATON_KMIP_ID, text, size);
+	return wanted;
+}
+
+static void identifier_is_a_short_text_beside_an_extended_record(void)
+{
+	char text[KMIP_ID_SIZE_MAX + 1];
+	memset(text, 'i', sizeof text);
+	CHECK_EQUAL(creating(&user, add_identifier(rsa_public_to_create(), text, sizeof text - 1)),
+	            CKR_OK);
+	CHECK_EQUAL(creating(&user, add_identifier(data_to_create(), text, sizeof text)),
+	            CKR_ATTRIBUTE_VALUE_INVALID);
+	CHECK_EQUAL(creating(&user, add_identifier(data_to_create(), "", 0)),
+	            CKR_ATTRIBUTE_VALUE_INVALID);
+	CHECK_EQUAL(creating(&user, add_identifier(data_to_create(), "a\0b", 3)),
+	            CKR_ATTRIBUTE_VALUE_INVALID);
+	CHECK_EQUAL(create_key_with(CKA_CRATON_KMIP_ID, "7", 1), CKR_TEMPLATE_INCONSISTENT);
+
+	struct attribute_list plain = data_to_create();
+	set(&plain, CKA_CRATON_KMIP_ID, "7", 1);
+	CHECK_EQUAL(creating(&user, plain), CKR_TEMPLATE_INCONSISTENT);
+}
+
+static void extended_key_keeps_its_format_identifier_and_uses(void)
+{
+	struct attribute_list key = object_of(add_identifier(ec_private_to_create(), "7", 1));
+	const Craton__Attribute *read = NULL;
+	CHECK_EQUAL(rules_read(&key, CKA_CRATON_KMIP_ID, &read), CKR_OK);
+	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP_ID, "8", 1), CKR_ATTRIBUTE_READ_ONLY);
+	CHECK_EQUAL(changing_bool(&user, &key, CKA_SIGN, !is_true(&key, CKA_SIGN)),
+	            CKR_ACTION_PROHIBITED);
+	CHECK_EQUAL(changing(&user, &key, CKA_END_DATE, "20300101", 8), CKR_ACTION_PROHIBITED);
+	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP, EXTENDED_RECORD(KMIP_ACTIVE, 2)),
+	            CKR_OK);
+	attribute_list_finish(&key);
+
+	key = object_of(add_identifier(aes_to_create(), "7", 1));
+	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP, RECORD(KMIP_ACTIVE, 2)),
+	            CKR_TEMPLATE_INCONSISTENT);
+	attribute_list_finish(&key);
+}
+
+static void basic_record_gets_no_extension_later(void)
+{
+	struct attribute_list key = object_of(add_record(aes_to_create()));
+	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP, EXTENDED_RECORD(KMIP_ACTIVE, 2)),
+	            CKR_TEMPLATE_INCONSISTENT);
+	CHECK_EQUAL(changing(&user, &key, CKA_CRATON_KMIP_ID, "7", 1), CKR_ATTRIBUTE_TYPE_INVALID);
+	CHECK_EQUAL(changing(&user, &key, CKA_END_DATE, "20300101", 8), CKR_OK);
+	attribute_list_finish(&key);
+}
+
+static void copy_has_no_identifier(void)
+{
+	struct attribute_list key = object_of(add_identifier(aes_to_create(), "7", 1));
+	struct attribute_list none = { 0 }, out;
+	CHECK_EQUAL(rules_copy(&user, &key, &none, &other_id, &out), CKR_OK);
+	CU_ASSERT_FALSE(has(&out, CKA_CRATON_KMIP_ID));
+	attribute_list_finish(&out);
+	attribute_list_finish(&key);
+}
+
+static void pair_has_a_record_on_both_halves_or_on_neither(void)
+{
+	for (unsigned records = 0; records < 4; records++) {
+		struct attribute_list wanted[2] = { { 0 } }, out[2];
+		set_ulong(&wanted[0], CKA_MODULUS_BITS, 2048);
+		for (unsigned half = 0; half < 2; half++)
+			if (records & 1U << half)
+				wanted[half] = add_identifier(wanted[half], "7", 1);
+
+		CK_RV rv = rules_generate_pair(&user, CKM_RSA_PKCS_KEY_PAIR_GEN, &wanted[0],
+		                               &other_id, &wanted[1], &other_id, &out[0], &out[1]);
+		CHECK_EQUAL(rv, records == 0 || records == 3 ? CKR_OK : CKR_TEMPLATE_INCONSISTENT);
+
+		for (unsigned half = 0; half < 2; half++) {
+			attribute_list_finish(&wanted[half]);
+			attribute_list_finish(&out[half]);
+		}
+	}
+}
+
 TESTS("node: rules_kmip", SAY(only_private_stored_secrets_and_data_have_a_record),
       SAY(first_record_has_a_valid_head_and_revision_1),
       SAY(unwrapping_deriving_and_copying_give_no_record), SAY(record_is_neither_added_nor_removed),
       SAY(change_needs_the_next_revision), SAY(label_uses_and_value_change_only_with_the_record),
-      SAY(opaque_key_of_an_earlier_release_is_no_kmip_object))
+      SAY(opaque_key_of_an_earlier_release_is_no_kmip_object),
+      SAY(identifier_is_a_short_text_beside_an_extended_record),
+      SAY(extended_key_keeps_its_format_identifier_and_uses),
+      SAY(basic_record_gets_no_extension_later), SAY(copy_has_no_identifier),
+      SAY(pair_has_a_record_on_both_halves_or_on_neither))

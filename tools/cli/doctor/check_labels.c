@@ -12,7 +12,7 @@ struct key_label_search {
 	deadline_ms deadline;
 	struct secret_key {
 		char *label;
-		bool is_master, is_version, is_kmip;
+		bool is_master, is_version, is_kmip, has_group;
 	} *keys;
 	size_t count;
 };
@@ -24,7 +24,8 @@ static enum err add_key(void *context, struct key_object *object, struct complai
 	struct bytes label = key_object_bytes(object, CKA_LABEL);
 	struct secret_key key = { .is_master = key_object_is_master(object),
 		                  .is_version = key_object_version(object),
-		                  .is_kmip = key_object_is_kmip(object) };
+		                  .is_kmip = key_object_is_kmip(object),
+		                  .has_group = key_object_group(object).size };
 	if (label.size && (!(key.label = strndup(label.data, label.size)) ||
 	                   !ARRAY_APPEND(search->keys, search->count, key))) {
 		free(key.label);
@@ -65,10 +66,20 @@ static int compare_keys(const void *a, const void *b)
 static void report_first_pair(const struct key_label_search *search, struct doctor_finding *finding)
 {
 	const struct secret_key *key = search->keys;
-	while (key + 1 < search->keys + search->count && strcmp(key[0].label, key[1].label) != 0)
-		key++;
+	for (; key + 1 < search->keys + search->count; key++) {
+		if (strcmp(key[0].label, key[1].label) != 0)
+			continue;
+		if (!key[0].has_group || !key[1].has_group)
+			break;
+
+		/* A slot that several groups share has such keys by design. */
+		finding_set(finding, FINDING_OK,
+		            "only KMIP keys of different groups share a label; Java programs need "
+		            "another slot");
+	}
 	if (key + 1 == search->keys + search->count)
 		return;
+
 	struct shell_word name = shell_word_quote(key->label);
 	finding_set(
 		finding, FINDING_WARNING,

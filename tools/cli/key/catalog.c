@@ -142,7 +142,8 @@ static enum err walk_inventory(struct catalog *catalog, const struct catalog_que
 static CK_RV read_object(const struct key_session *session, struct key_object *object)
 {
 	static const CK_ATTRIBUTE_TYPE types[] = { KEY_INVENTORY_ATTRIBUTES, CKA_TOKEN,
-		                                   CKA_CRATON_KMIP, CKA_CRATON_RESIDENT };
+		                                   CKA_CRATON_KMIP, CKA_CRATON_KMIP_ID,
+		                                   CKA_CRATON_RESIDENT };
 	char text[ID_TEXT_SIZE] = "";
 	CK_RV rv = CKR_BUFFER_TOO_SMALL;
 	/* a value has grown since its size was read, as the label does in a rotation */

@@ -24,13 +24,22 @@ struct key_text key_describe_id(const struct key_object *object, bool wants_obje
 	return out;
 }
 
-struct key_text key_describe_label(const struct key_object *object)
+static struct key_text escape_name(struct bytes name)
 {
 	struct key_text out = { "-" };
-	struct bytes label = key_object_name(object);
-	if (label.size)
-		audit_escape_text(out.text, sizeof out.text, label.data, label.size);
+	if (name.size)
+		audit_escape_text(out.text, sizeof out.text, name.data, name.size);
 	return out;
+}
+
+struct key_text key_describe_label(const struct key_object *object)
+{
+	return escape_name(key_object_name(object));
+}
+
+struct key_text key_describe_group(const struct key_object *object)
+{
+	return escape_name(key_object_group(object));
 }
 
 /* ---- types */
@@ -101,9 +110,27 @@ static bool name_parameter_set(const struct attribute_list *key, struct key_text
 	return true;
 }
 
-static bool is_secret_data(const struct key_object *object)
+static bool is_kmip_data(const struct key_object *object)
 {
 	return key_object_class(object) == CKO_DATA && key_object_is_kmip(object);
+}
+
+struct data_words {
+	struct key_text type;
+	const char *class;
+};
+
+/* The inventory of 0.4.0 has no Object Type, but that release stores only Secret Data. */
+static struct data_words name_kmip_data(const struct key_object *object)
+{
+	switch (kmip_record_get_type(key_object_bytes(object, CKA_CRATON_KMIP))) {
+	case KMIP_DATA_CERTIFICATE:
+		return (struct data_words){ { "certificate" }, "certificate" };
+	case KMIP_DATA_OPAQUE:
+		return (struct data_words){ { "opaque" }, "opaque object" };
+	default:
+		return (struct data_words){ { "secret-data" }, "secret data" };
+	}
 }
 
 struct key_text key_describe_bare_type(uint64_t type, uint64_t bits, struct bytes curve)
@@ -130,8 +157,8 @@ struct key_text key_describe_type(const struct found_key *key)
 	uint64_t size = type == CKK_RSA ? key_modulus_size(attributes)
 	                                : attribute_list_ulong(attributes, CKA_VALUE_LEN, 0);
 	struct key_text out = { "-" };
-	if (is_secret_data(&key->parts[0].object))
-		return (struct key_text){ "secret-data" };
+	if (is_kmip_data(&key->parts[0].object))
+		return name_kmip_data(&key->parts[0].object).type;
 	if (!key_object_is_key(&key->parts[0].object))
 		return out;
 	for (size_t i = 0; i < key->count; i++)
@@ -157,8 +184,8 @@ const char *key_describe_class(const struct key_object *object)
 		[CKO_PUBLIC_KEY] = "public key", [CKO_PRIVATE_KEY] = "private key",
 		[CKO_SECRET_KEY] = "secret key",
 	};
-	if (is_secret_data(object))
-		return "secret data";
+	if (is_kmip_data(object))
+		return name_kmip_data(object).class;
 	return words[key_object_class(object) < COUNT(words) ? key_object_class(object) : CKO_DATA];
 }
 
@@ -304,6 +331,8 @@ void key_describe_add_row(struct table *table, const struct catalog *catalog,
 	table_add(table, "%s", owner->is_destroyed ? "-" : key_describe_backup(owner));
 	if (key_object_is_resident(owner))
 		add_holders_cell(table, key_object_holders(owner));
+	if (key_object_group(owner).size)
+		table_add_rare(table, "GROUP", key_describe_group(owner).text);
 }
 
 void key_describe_print_table(FILE *out, const struct catalog *catalog,
@@ -371,6 +400,18 @@ static void put_resident_facts(json_t *object, const struct key_object *owner)
 	}
 }
 
+void key_describe_put_kmip(json_t *out, const struct key_object *object)
+{
+	if (!key_object_is_kmip(object))
+		return;
+
+	struct bytes group = key_object_group(object);
+	json_put_text(out, "kmip_state", kmip_state_name(key_object_find_kmip_state(object)));
+	json_put(out, "kmip_id", key_describe_label_json(key_object_kmip_id(object)));
+	if (group.size)
+		json_put(out, "kmip_group", key_describe_label_json(group));
+}
+
 json_t *key_describe_json(const struct catalog *catalog, const struct found_key *key)
 {
 	const struct key_object *owner = &key->parts[0].object;
@@ -388,9 +429,7 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 	json_put_text(object, "type", key_describe_type(key).text);
 	json_put_unsigned(object, "version", key_object_version(owner));
 	json_put_text(object, "state", name_state(key->state));
-	if (key_object_is_kmip(owner))
-		json_put_text(object, "kmip_state",
-		              kmip_state_name(key_object_find_kmip_state(owner)));
+	key_describe_put_kmip(object, owner);
 	json_put(object, "created", convert_step(find_creation(key)));
 	json_put(object, "last_use", convert_step(key_find_last_use(key)));
 	json_put(object, "retired", convert_step(owner->history ? owner->history->retired : NULL));

@@ -22,6 +22,13 @@ struct key_text key_describe_id(const struct key_object *object, bool wants_obje
  */
 struct key_text key_describe_label(const struct key_object *object);
 
+/* Returns the group of a KMIP object as printable text, or "-" if it has none. */
+struct key_text key_describe_group(const struct key_object *object);
+
+/* Adds the state, the identifier and the group of a KMIP object to the JSON object `out`. It adds
+ * nothing for any other object. */
+void key_describe_put_kmip(json_t *out, const struct key_object *object);
+
 /*
  * Returns the key's type, such as "aes-256", "rsa-3072" or "ec-p256". It uses the names of `craton
  * key create --type` where they exist.

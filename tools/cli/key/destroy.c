@@ -161,8 +161,12 @@ static enum err read_grace_period(struct key_session *session, int64_t *period_m
 static void print_key(const struct found_key *key)
 {
 	const struct key_object *owner = &key->parts[0].object;
-	printf("%s: %s %s, ", key_describe_label(owner).text, key_describe_type(key).text,
+	bool is_data = key_object_class(owner) == CKO_DATA;
+	struct key_text type = key_describe_type(key);
+	printf("%s: %s %s, ", key_describe_label(owner).text, is_data ? "KMIP" : type.text,
 	       key_describe_class(owner));
+	if (key_object_group(owner).size)
+		printf("group %s, ", key_describe_group(owner).text);
 	if (key_object_version(owner))
 		printf("version %" PRIu32 ", ", key_object_version(owner));
 	printf("%s, id %s\n", key_describe_state(key).text, key_describe_id(owner, false).text);
@@ -208,10 +212,26 @@ static enum err confirm_destruction(const struct options *options,
 
 /* ---- destroying */
 
+static CK_RV send_destruction(const struct key_session *session, const struct key_object *object)
+{
+	struct kmip_head head;
+	if (session->craton && kmip_head_of_object(&object->attributes, &head) &&
+	    kmip_needs_revision_to_destroy(&object->attributes))
+		return session->craton->destroy_kmip_object(session->handle, object->handle,
+		                                            (CK_ULONG)head.revision);
+
+	return session->p11->C_DestroyObject(session->handle, object->handle);
+}
+
 static enum err destroy_object(const struct key_session *session, const struct key_object *object,
                                struct complaint *complaint)
 {
-	CK_RV rv = session->p11->C_DestroyObject(session->handle, object->handle);
+	CK_RV rv = send_destruction(session, object);
+	if (rv == CKR_ATTRIBUTE_VALUE_INVALID)
+		return complain(complaint, ERR_REFUSED,
+		                "a KMIP client has just changed the key %s, so it is not "
+		                "destroyed; run the command again",
+		                key_describe_label(object).text);
 	if (rv == CKR_OBJECT_HANDLE_INVALID) /* another run has destroyed it */
 		return ERR_OK;
 	return key_explain(rv, complaint, "the %s %s cannot be destroyed",

@@ -129,8 +129,7 @@ static enum err list_object(void *context, struct key_object *object, struct com
 	if (is_pair(&listing->parts[0].object, object))
 		return print_pair(listing, object, complaint);
 	enum err err = print_waiting_half(listing, complaint);
-	if (err == ERR_OK &&
-	    (key_object_class(object) == CKO_SECRET_KEY || key_object_is_kmip(object)))
+	if (err == ERR_OK && !key_object_is_half(object))
 		return print_key(listing, &(struct key_member){ .object = *object }, 1, complaint);
 	listing->parts[0].object = key_object_move(object);
 	return err;

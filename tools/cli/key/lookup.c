@@ -106,7 +106,7 @@ static enum err add_match(void *context, struct key_object *object, struct compl
 	struct lookup *lookup = context;
 	CK_OBJECT_CLASS class = key_object_class(object);
 	bool is_owner = class == CKO_SECRET_KEY || class == CKO_PRIVATE_KEY ||
-	                key_object_is_kmip(object);
+	                (class == CKO_DATA && key_object_is_kmip(object));
 	bool is_wanted = key_object_is_key(object) || lookup->search->is_destroyed ||
 	                 (lookup->takes_certificates && class == CKO_CERTIFICATE);
 	if (!is_wanted || (lookup->search->version && key_object_is_kmip(object)))
@@ -185,6 +185,29 @@ static enum err walk_renamed(struct lookup *lookup, struct complaint *complaint)
 	                     : err;
 }
 
+/* Nodes of 0.4.0 have no imported identifiers, and their inventory refuses a search for one. */
+static enum err walk_kmip_id(struct lookup *lookup, struct complaint *complaint)
+{
+	const struct key_search *search = lookup->search;
+	const CK_ATTRIBUTE match = KEY_ATTRIBUTE_TEXT(CKA_CRATON_KMIP_ID, search->name->text);
+	const struct catalog_query query = { search->slot, &match, 1, search->is_destroyed, 0 };
+
+	enum err err = catalog_walk(lookup->catalog, &query, add_match, lookup, complaint);
+	return err == ERR_REFUSED && lookup->catalog->is_inventory ? ERR_OK : err;
+}
+
+static void keep_keys(struct found_keys *keys, bool (*is_kept)(const struct key_object *))
+{
+	size_t kept = 0;
+	for (size_t i = 0; i < keys->count; i++) {
+		if (is_kept(&keys->list[i].parts[0].object))
+			keys->list[kept++] = keys->list[i];
+		else
+			finish_key(&keys->list[i]);
+	}
+	keys->count = kept;
+}
+
 static enum err find_matches(struct lookup *lookup, struct complaint *complaint)
 {
 	const struct key_name *name = lookup->search->name;
@@ -203,8 +226,15 @@ static enum err find_matches(struct lookup *lookup, struct complaint *complaint)
 		lookup->takes_certificates = true;
 		err = walk_filters(lookup, 0, false, complaint);
 	}
+	if (err == ERR_OK && !lookup->keys->count && !lookup->others.count) {
+		lookup->takes_certificates = false;
+		err = walk_kmip_id(lookup, complaint);
+	}
+
+	/* A KMIP public key stays a candidate, because it may be another group's key of this name.
+	 */
 	if (lookup->keys->count)
-		found_keys_finish(&lookup->others);
+		keep_keys(&lookup->others, key_object_is_kmip);
 	err = lookup->is_cut ? ERR_OK : err;
 	lookup->is_cut |= lookup->others.count == PUBLIC_MATCHES_MAX;
 	return err;
@@ -367,8 +397,7 @@ static enum err complete_key(const struct lookup *lookup, struct found_key *key,
 	/* a view: the array of parts moves as it grows */
 	const struct key_object owner = key->parts[0].object;
 	enum err err = ERR_OK;
-	if (key_object_class(&owner) == CKO_PRIVATE_KEY ||
-	    key_object_class(&owner) == CKO_PUBLIC_KEY)
+	if (key_object_is_half(&owner))
 		err = key_lookup_relatives(lookup->catalog, &owner, 0, add_owned_part, key,
 		                           complaint);
 	qsort(key->parts + 1, key->count - 1, sizeof *key->parts, compare_parts);
@@ -451,17 +480,8 @@ static void prefer_resident_keys(struct found_keys *keys)
 	bool has_resident = false;
 	for (size_t i = 0; i < keys->count; i++)
 		has_resident |= key_object_is_resident(&keys->list[i].parts[0].object);
-	if (!has_resident)
-		return;
-
-	size_t kept = 0;
-	for (size_t i = 0; i < keys->count; i++) {
-		if (key_object_is_resident(&keys->list[i].parts[0].object))
-			keys->list[kept++] = keys->list[i];
-		else
-			finish_key(&keys->list[i]);
-	}
-	keys->count = kept;
+	if (has_resident)
+		keep_keys(keys, key_object_is_resident);
 }
 
 static enum err find_keys(struct lookup *lookup, struct complaint *complaint)

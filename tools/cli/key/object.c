@@ -32,9 +32,26 @@ bool key_object_is_key(const struct key_object *object)
 	       key_object_is_kmip(object);
 }
 
+bool key_object_is_half(const struct key_object *object)
+{
+	CK_OBJECT_CLASS class = key_object_class(object);
+	return class == CKO_PRIVATE_KEY || class == CKO_PUBLIC_KEY;
+}
+
 bool key_object_is_kmip(const struct key_object *object)
 {
 	return kmip_head_of_object(&object->attributes, NULL);
+}
+
+struct bytes key_object_group(const struct key_object *object)
+{
+	return kmip_owner_of_object(&object->attributes);
+}
+
+struct bytes key_object_kmip_id(const struct key_object *object)
+{
+	struct bytes imported = key_object_bytes(object, CKA_CRATON_KMIP_ID);
+	return imported.size ? imported : key_object_bytes(object, CKA_UNIQUE_ID);
 }
 
 enum kmip_state key_object_find_kmip_state(const struct key_object *object)
@@ -115,6 +132,9 @@ bool key_object_owns(const struct key_object *owner, const struct key_object *pa
 {
 	if (owner->slot != part->slot || owner->is_destroyed != part->is_destroyed ||
 	    !may_own(key_object_class(owner), key_object_class(part)))
+		return false;
+	if (key_object_is_kmip(owner) != key_object_is_kmip(part) ||
+	    !bytes_equal(key_object_group(owner), key_object_group(part)))
 		return false;
 	if (is_created_after(part, owner) || is_created_after(owner, part))
 		return false;

@@ -22,8 +22,8 @@ struct key_object {
 	CK_OBJECT_HANDLE handle;
 
 	/*
-	 * The attributes in KEY_INVENTORY_ATTRIBUTES. A KMIP object also has at least the head of
-	 * its KMIP record here, and a resident key has CKA_CRATON_RESIDENT.
+	 * The attributes in KEY_INVENTORY_ATTRIBUTES. A KMIP object also has at least the summary
+	 * of its KMIP record here, and a resident key has CKA_CRATON_RESIDENT.
 	 */
 	struct attribute_list attributes;
 
@@ -60,10 +60,19 @@ struct key_object key_object_move(struct key_object *object);
 
 CK_OBJECT_CLASS key_object_class(const struct key_object *object);
 
-/* Returns true for a secret, private or public key, and for KMIP's Secret Data. */
+/* Returns true for a secret, private or public key, and for every KMIP object. */
 bool key_object_is_key(const struct key_object *object);
 
+/* Returns true for a private or public key. */
+bool key_object_is_half(const struct key_object *object);
+
 bool key_object_is_kmip(const struct key_object *object);
+
+/* Returns the name of the group that owns a KMIP object. It is empty if there is none. */
+struct bytes key_object_group(const struct key_object *object);
+
+/* Returns the Unique Identifier that KMIP clients use for a KMIP object. */
+struct bytes key_object_kmip_id(const struct key_object *object);
 
 /* Returns true for a key that stays in its owner's tokens (docs/resident.md). */
 bool key_object_is_resident(const struct key_object *object);
@@ -88,7 +97,7 @@ struct bytes key_object_bytes(const struct key_object *object, CK_ATTRIBUTE_TYPE
  *
  * The two must have the same CKA_ID, or the same label if they have no id. Their public values must
  * not differ, and they must have existed at the same time. This proves nothing, because any client
- * can create an object that passes.
+ * can create an object that passes. A KMIP object belongs only to a KMIP object of its own group.
  */
 bool key_object_owns(const struct key_object *owner, const struct key_object *part);
 

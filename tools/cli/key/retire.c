@@ -26,7 +26,7 @@ static enum err check_key(const struct found_key *key, struct complaint *complai
 	if (key_object_is_kmip(owner))
 		return complain(complaint, ERR_REFUSED,
 		                "%s (id %s) is a KMIP key, so its KMIP state decides its uses; "
-		                "revoke it with a KMIP client",
+		                "revoke it with a KMIP client or `craton-kmip revoke`",
 		                key_describe_label(owner).text, key_describe_id(owner, false).text);
 	if (key_is_producing(&owner->attributes) && !is_modifiable(owner))
 		return complain(complaint, ERR_REFUSED,

@@ -129,6 +129,8 @@ static void print_names(const struct catalog *catalog, const struct key_object *
 	printf("%s\n", id.size ? "" : "none");
 	printf("%-12s%" PRIu32 " %s\n", "slot:", owner->slot,
 	       catalog_get_slot_label(catalog, owner->slot));
+	if (key_object_group(owner).size)
+		print_label("group:", key_object_group(owner));
 	if (uri && (label.size || id.size))
 		printf("%-12s%s\n", "uri:", uri);
 	free(uri);
@@ -161,6 +163,11 @@ static void print_part(const struct key_object *object)
 {
 	printf("\n%s %s, object %s\n", key_describe_class(object), key_describe_label(object).text,
 	       key_describe_id(object, true).text);
+	if (key_object_is_kmip(object))
+		print_label("  kmip id:", key_object_kmip_id(object));
+	if (key_object_is_kmip(object) && key_object_is_half(object) && !object->is_destroyed)
+		printf("%-12skmip:%s\n",
+		       "  state:", kmip_state_name(key_object_find_kmip_state(object)));
 	if (key_object_is_key(object))
 		print_flags("  uses:", object, use_flags, COUNT(use_flags));
 	print_flags("  flags:", object, other_flags, COUNT(other_flags));
@@ -241,6 +248,7 @@ static json_t *convert_part(const struct key_object *object)
 	json_put(part, "object", json_from_bytes(object->id.bytes, ID_SIZE));
 	json_put(part, "uses", convert_flags(object, use_flags, COUNT(use_flags)));
 	json_put(part, "flags", convert_flags(object, other_flags, COUNT(other_flags)));
+	key_describe_put_kmip(part, object);
 	return part;
 }
 

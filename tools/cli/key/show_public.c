@@ -142,12 +142,18 @@ enum err show_public(struct catalog *catalog, const struct options *options,
                      struct complaint *complaint)
 {
 	const struct key_object *owner = &key->parts[0].object;
-	if (key_object_class(owner) == CKO_SECRET_KEY || key_object_is_kmip(owner))
+	uint32_t kmip_type = kmip_record_get_type(key_object_bytes(owner, CKA_CRATON_KMIP));
+	if (kmip_type == KMIP_DATA_CERTIFICATE || kmip_type == KMIP_DATA_OPAQUE)
+		return complain(complaint, ERR_CONFIG,
+		                "%s is a KMIP %s, not a key; fetch it with a KMIP client",
+		                key_describe_label(owner).text, key_describe_class(owner));
+	if (!key_object_is_half(owner))
 		return complain(complaint, ERR_CONFIG, "%s is %s, which has no public part",
 		                key_describe_label(owner).text,
 		                key_object_class(owner) == CKO_DATA ? "secret data"
 		                                                    : "a secret key");
-	if (!attribute_list_bool(&owner->attributes, CKA_PRIVATE, false) || key->is_named_by_part)
+	if (!attribute_list_bool(&owner->attributes, CKA_PRIVATE, false) ||
+	    (key->is_named_by_part && !key_object_is_kmip(owner)))
 		fprintf(stderr, "craton: warning: no private key that needs the PIN has this name, "
 		                "so any client of the slot may have chosen this key\n");
 	enum err err = print_half(options, owner, complaint);

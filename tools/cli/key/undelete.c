@@ -47,6 +47,11 @@ static enum err warn_of_namesake(void *context, struct key_object *object,
 	(void)complaint;
 	if (id_equal(&object->id, &owner->id))
 		return ERR_OK;
+
+	/* The nodes let two KMIP objects share a name only if their groups differ. */
+	if (key_object_is_kmip(object) && key_object_is_kmip(owner))
+		return ERR_OK;
+
 	bool is_version = key_object_shares_versions(owner, object) &&
 	                  (key_object_version(object) || key_object_version(owner));
 	namesakes->has_version |= is_version;
@@ -180,6 +185,11 @@ static enum err undelete_key(struct catalog *catalog, const struct found_key *ke
 		err = undelete_parts(catalog, &chosen, complaint);
 	if (err != ERR_REFUSED || chosen.count < 2)
 		return err;
+
+	/* The public half of a KMIP pair has its own name and identifier, which may be taken. */
+	if (key_object_is_kmip(&key->parts[0].object))
+		return err;
+
 	/* a request takes all or none, and another client's part may have expired meanwhile */
 	chosen.count = 1;
 	return undelete_parts(catalog, &chosen, complaint);

@@ -98,6 +98,8 @@ static struct path name_attribute(CK_ATTRIBUTE_TYPE type)
 {
 	if (type == CKA_CRATON_KMIP)
 		return path_format("CKA_CRATON_KMIP");
+	if (type == CKA_CRATON_KMIP_ID)
+		return path_format("CKA_CRATON_KMIP_ID");
 	if (type == CKA_VALUE_LEN)
 		return path_format("CKA_VALUE_LEN");
 	if (type >= CKA_VENDOR_DEFINED)

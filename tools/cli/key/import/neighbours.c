@@ -75,7 +75,7 @@ static CK_RV add_neighbour(struct neighbours *neighbours, const struct key_sessi
 	enum likeness likeness = neighbours_compare(&object, mark);
 	/* its clients may revoke or destroy it, so it cannot stand in for the imported key */
 	bool is_kmip = false;
-	if (rv == CKR_OK && class == CKO_SECRET_KEY && likeness == LIKENESS_SAME)
+	if (rv == CKR_OK && class != CKO_CERTIFICATE && likeness == LIKENESS_SAME)
 		rv = key_slot_detect_kmip(KEY_SLOT(session), handle, &is_kmip);
 	if (rv != CKR_OK || class < CKO_CERTIFICATE || class > CKO_SECRET_KEY) {
 		attribute_list_finish(&object);

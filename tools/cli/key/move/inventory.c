@@ -102,8 +102,7 @@ static CK_RV read_object(const struct key_session *side, struct move_object *obj
 	if (!attribute_list_bool(&object->attributes, CKA_DESTROYABLE, true))
 		object->is_resident = key_session_is_resident(side, object->handle);
 
-	CK_OBJECT_CLASS class = move_object_get_class(object);
-	if (class == CKO_SECRET_KEY || class == CKO_DATA)
+	if (move_object_get_class(object) != CKO_CERTIFICATE)
 		rv = key_slot_detect_kmip(KEY_SLOT(side), object->handle, &object->is_kmip);
 	return rv;
 }

@@ -97,7 +97,7 @@ enum err move_select_all(struct move *move, struct complaint *complaint)
 		if (object->is_kmip)
 			err = move_leave_object(move, object, MOVE_UNSUPPORTED,
 			                        "a copy would lack its KMIP state and identifier; "
-			                        "move it with a KMIP client");
+			                        "copy it with `craton-kmip import`");
 		else if (!is_object_of_node(move, object) && !is_description_of_token(object))
 			err = select_object(move, object);
 	}
