@@ -5,19 +5,8 @@
 
 #define REVOCATION_SIZE_MAX 1024 /* bytes of a Revocation Reason */
 
-enum revocation_code { REVOCATION_KEY_COMPROMISE = 2, REVOCATION_CA_COMPROMISE };
-
 /* Changes the object in memory, and writes the rest of the reply. */
 typedef enum reason object_edit(struct batch_item *call, struct kmip_object *object);
-
-/* Brings the attributes back to `size`, as far as the reserve lasts. */
-static void draw_on_reserve(struct kmip_object *object, size_t size)
-{
-	size_t reserve = ttlv_find(ttlv_view_buffer(&object->attributes), TAG_DATA).value.size;
-	object_set_reserve(object, size + reserve > object->attributes.size
-	                                   ? size + reserve - object->attributes.size
-	                                   : 0);
-}
 
 /* If an earlier attempt turns out to have worked, its reply stands. */
 static enum reason change_object(struct batch_item *call, struct kmip_object *object,
@@ -32,7 +21,7 @@ static enum reason change_object(struct batch_item *call, struct kmip_object *ob
 	enum kmip_state state = object->head.state;
 	reason = edit(call, object);
 	if (!reason && object->head.state != state)
-		draw_on_reserve(object, size);
+		object_draw_on_reserve(object, size);
 	if (!reason && call->reply->size > call->reply_size_max)
 		reason = call_fail(call, REASON_RESPONSE_TOO_LARGE, REPLY_TOO_LARGE);
 	return reason ? reason : object_save(call, object);
@@ -51,35 +40,63 @@ static enum reason activate_object(struct batch_item *call, struct kmip_object *
 	return REASON_NONE;
 }
 
-/* A repeated revocation succeeds, and keeps the first dates. */
+/* Sets *out to the state that the Revocation Reason `why` leads to. An unknown code is refused,
+ * because it might stand for a compromise. */
+static enum reason read_revocation(struct batch_item *call, struct ttlv why, enum kmip_state *out)
+{
+	int64_t code = ttlv_find_number(why, TAG_REVOCATION_REASON_CODE, 0);
+	bool is_compromise = code == REVOCATION_KEY_COMPROMISE || code == REVOCATION_CA_COMPROMISE;
+	*out = is_compromise ? KMIP_COMPROMISED : KMIP_DEACTIVATED;
+
+	if (!code || why.value.size > REVOCATION_SIZE_MAX)
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "Revoke needs a Revocation Reason of at most 1024 bytes");
+	if (code < REVOCATION_UNSPECIFIED || code > REVOCATION_PRIVILEGE_WITHDRAWN)
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "the Revocation Reason Code is not one of the standard's");
+	return REASON_NONE;
+}
+
+/* The request's Compromise Occurrence Date is stored with any reason, unless the object has an
+ * earlier one. A compromise without that date counts from the object's creation. */
+static void record_occurrence(const struct batch_item *call, struct buf *list,
+                              bool is_new_compromise)
+{
+	int64_t default_s = KMIP_NO_DATE;
+	if (is_new_compromise)
+		default_s = attribute_get_number(list, ATTRIBUTE_INITIAL_DATE, 0);
+
+	int64_t given_s = ttlv_find_number(call->payload, TAG_COMPROMISE_OCCURRENCE_DATE,
+	                                   default_s);
+	if (given_s <
+	    attribute_get_number(list, ATTRIBUTE_COMPROMISE_OCCURRENCE_DATE, KMIP_NO_DATE))
+		attribute_set_number(list, ATTRIBUTE_COMPROMISE_OCCURRENCE_DATE, given_s);
+}
+
+/* A repeated revocation succeeds, and keeps the first reason and its date. */
 static enum reason revoke_object(struct batch_item *call, struct kmip_object *object)
 {
 	struct buf *list = &object->attributes;
 	struct ttlv why = ttlv_find(call->payload, TAG_REVOCATION_REASON);
-	int64_t code = ttlv_find_number(why, TAG_REVOCATION_REASON_CODE, 0);
-	enum kmip_state state = code == REVOCATION_KEY_COMPROMISE ||
-	                                        code == REVOCATION_CA_COMPROMISE
-	                                ? KMIP_COMPROMISED
-	                                : KMIP_DEACTIVATED;
-	if (!code || why.value.size > REVOCATION_SIZE_MAX)
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "Revoke needs a Revocation Reason of at most 1024 bytes");
-	if (object->head.state == state)
+	enum kmip_state state;
+	enum reason reason = read_revocation(call, why, &state);
+	if (reason)
+		return reason;
+
+	bool is_repeated = object->head.state == state;
+	record_occurrence(call, list, state == KMIP_COMPROMISED && !is_repeated);
+	if (is_repeated)
 		return REASON_NONE;
 	if (state == KMIP_DEACTIVATED && object->head.state != KMIP_ACTIVE)
 		return call_fail(call, REASON_PERMISSION_DENIED,
 		                 "only an active object can be deactivated");
+
 	object->head.state = state;
 	attribute_set_value(list, ATTRIBUTE_REVOCATION_REASON, why.value);
-	attribute_set_number(list,
-	                     state == KMIP_COMPROMISED ? ATTRIBUTE_COMPROMISE_DATE
-	                                               : ATTRIBUTE_DEACTIVATION_DATE,
-	                     call->now_s);
-	int64_t occurred_s =
-		ttlv_find_number(call->payload, TAG_COMPROMISE_OCCURRENCE_DATE,
-	                         attribute_get_number(list, ATTRIBUTE_INITIAL_DATE, 0));
 	if (state == KMIP_COMPROMISED)
-		attribute_set_number(list, ATTRIBUTE_COMPROMISE_OCCURRENCE_DATE, occurred_s);
+		attribute_set_number(list, ATTRIBUTE_COMPROMISE_DATE, call->now_s);
+	else
+		attribute_set_number(list, ATTRIBUTE_DEACTIVATION_DATE, call->now_s);
 	return REASON_NONE;
 }
 
@@ -147,22 +164,31 @@ static enum reason read_attribute(struct batch_item *call, const struct kmip_obj
 }
 
 static enum reason insert_attribute(struct batch_item *call, struct kmip_object *object,
-                                    struct attribute attribute)
+                                    struct attribute *attribute)
 {
-	enum reason reason = admission_add(call, &object->attributes, &attribute,
+	enum reason reason = admission_add(call, &object->attributes, attribute,
 	                                   REASON_ILLEGAL_OPERATION);
 	if (!reason && object->attributes.size > OBJECT_ATTRIBUTES_SIZE_MAX)
 		reason = call_fail(call, REASON_INVALID_FIELD, ATTRIBUTES_TOO_LARGE);
-	attribute_add(call->reply, attribute.name, attribute.index, attribute.value);
+	attribute_add(call->reply, attribute->name, attribute->index, attribute->value);
 	return reason;
 }
 
+/* The server chooses the index. An Attribute Index of 0 equals an absent one. */
 static enum reason add_attribute(struct batch_item *call, struct kmip_object *object)
 {
 	struct attribute attribute;
 	enum reason reason = read_attribute(call, object, &attribute);
+	if (reason)
+		return reason;
+
+	int64_t given_index = attribute.index;
 	attribute.index = ATTRIBUTE_ANY_INDEX;
-	return reason ? reason : insert_attribute(call, object, attribute);
+	reason = insert_attribute(call, object, &attribute);
+	if (!reason && given_index && given_index != attribute.index)
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "a new attribute gets the next Attribute Index; leave it out");
+	return reason;
 }
 
 static enum reason modify_attribute(struct batch_item *call, struct kmip_object *object)
@@ -180,7 +206,7 @@ static enum reason modify_attribute(struct batch_item *call, struct kmip_object 
 		return call_fail(call, REASON_INVALID_FIELD,
 		                 "the object does not have this attribute; use AddAttribute");
 	ttlv_remove(&object->attributes, old.item);
-	return insert_attribute(call, object, attribute);
+	return insert_attribute(call, object, &attribute);
 }
 
 static enum reason delete_attribute(struct batch_item *call, struct kmip_object *object)

@@ -10,8 +10,8 @@
 #define FILTER_FIELDS_MAX 16
 #define ID_FIELD_SIZE 40 /* bytes in a reply, unless the identifier is imported */
 
-/* A bit of the Storage Status Mask. The other bits select storage in which no object ever is. */
-#define STORAGE_ONLINE 1
+/* The bits of the Storage Status Mask. Every object of this server is online. */
+enum storage_bit { STORAGE_ONLINE = 1, STORAGE_ARCHIVAL = 2 };
 
 struct filter {
 	struct attribute wanted;
@@ -33,7 +33,7 @@ struct locate_search {
 	struct ttlv id, type;
 	struct bytes name;
 
-	bool needs_computed, needs_value;
+	bool needs_computed, needs_digest;
 
 	/* The owner of the last match, and the number of matches that are halves of key pairs. */
 	char owner[KMIP_OWNER_SIZE_MAX + 1];
@@ -101,7 +101,8 @@ static struct filter *find_first_date(struct locate_search *search, struct attri
 {
 	for (size_t i = 0; wanted.value.type == TTLV_DATE && i < search->filter_count; i++) {
 		struct attribute other = search->filters[i].wanted;
-		if (other.value.type == TTLV_DATE && ttlv_is_equal(other.name, wanted.name))
+		if (other.value.type == TTLV_DATE && other.index == wanted.index &&
+		    ttlv_is_equal(other.name, wanted.name))
 			return &search->filters[i];
 	}
 
@@ -165,8 +166,8 @@ static enum reason add_filters(struct batch_item *call, struct ttlv parent,
 			return call_fail(call, REASON_INVALID_FIELD,
 			                 "a structure in a Locate has at most 16 fields");
 		enum attribute_kind kind = attribute_get_kind(rule);
-		search->needs_value |= kind == ATTRIBUTE_DIGEST;
-		search->needs_computed |= kind == ATTRIBUTE_DIGEST || (rule->flags & RULE_COMPUTED);
+		search->needs_digest |= kind == ATTRIBUTE_DIGEST;
+		search->needs_computed |= (rule->flags & RULE_COMPUTED) != 0;
 
 		reason = add_filter(call, search, each, kind);
 		if (reason)
@@ -226,6 +227,8 @@ static bool is_early_successor(const struct locate_search *search, const struct 
 {
 	if (!search->name.size || !*search->last_match.text || !object_is_key(object))
 		return false;
+	if (strcmp(search->owner, object->owner) != 0)
+		return false;
 
 	struct attribute link = attribute_find_link(&object->attributes, LINK_REPLACED);
 	struct kmip_id old;
@@ -249,15 +252,14 @@ static enum reason confirm_candidates(struct batch_item *call, const CK_ATTRIBUT
 	return is_same ? REASON_NONE : REASON_RETRY;
 }
 
-/* Adds `object` to the result if it matches. Its value is read only now, when it is certain that
- * the client may see the object. */
+/* Adds `object` to the result if it matches. */
 static enum reason examine_object(struct batch_item *call, struct locate_search *search,
                                   struct kmip_object *object)
 {
 	struct located *located = &call->session->located;
 	enum reason reason = REASON_NONE;
-	if (search->needs_value)
-		reason = object_read(call, object->handle, true, object);
+	if (search->needs_digest)
+		reason = object_add_digest(call, object);
 	if (!reason && search->needs_computed)
 		reason = object_add_computed(call, object);
 	if (reason || !is_object_matching(object, search))
@@ -435,6 +437,10 @@ enum reason operation_locate(struct batch_item *call, struct kmip_object *object
 	if (ttlv_find(call->payload, TAG_OBJECT_GROUP_MEMBER).type)
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
 		                 "this server has no fresh or default members of a group");
+	if (storage && !(storage & (STORAGE_ONLINE | STORAGE_ARCHIVAL)))
+		return call_fail(
+			call, REASON_INVALID_FIELD,
+			"the Storage Status Mask has neither On-line nor Archival storage");
 
 	struct locate_search search = { .filter_count = 0 };
 	enum reason reason = plan_search(call, &search);

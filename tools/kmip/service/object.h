@@ -22,6 +22,14 @@
  * full quota or disk would refuse a record that grows. */
 #define OBJECT_RESERVE_SIZE 384
 
+/* Values of KMIP's Revocation Reason Code. The first and the last are the ends of its range. */
+enum revocation_code {
+	REVOCATION_UNSPECIFIED = 1,
+	REVOCATION_KEY_COMPROMISE,
+	REVOCATION_CA_COMPROMISE,
+	REVOCATION_PRIVILEGE_WITHDRAWN = 7,
+};
+
 /* A KMIP object in memory, which was read from the slot or is about to be stored there. */
 struct kmip_object {
 	CK_OBJECT_HANDLE handle;
@@ -161,6 +169,11 @@ enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_o
  * afterwards, because the Digest must never be stored. */
 enum reason object_add_computed(struct batch_item *call, struct kmip_object *object);
 
+/* Adds the Digest to object->attributes, unless one is stored or the value is closed. The node
+ * computes it, so the value does not count as read. The caller must not save the object
+ * afterwards. */
+enum reason object_add_digest(struct batch_item *call, struct kmip_object *object);
+
 /* Sets the Digest attribute of `object` to the SHA-256 of `value`. */
 void object_set_digest(struct kmip_object *object, struct bytes value);
 
@@ -170,6 +183,10 @@ void object_write_id(struct batch_item *call, const struct kmip_id *id);
 /* Sets the padding in the record of `object` to `size` bytes, but to at most
  * OBJECT_RESERVE_SIZE. */
 void object_set_reserve(struct kmip_object *object, size_t size);
+
+/* Shrinks the padding until the attributes of `object` have `size` bytes, or until it is used up.
+ */
+void object_draw_on_reserve(struct kmip_object *object, size_t size);
 
 /* Creates `object` in the slot as `plan` describes, and sets its id, handle and owner. If an
  * earlier attempt of the same `call` has created the object already, no duplicate is made. The

@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/log/log.h"
 #include "tools/kmip/service/object.h"
+#include "tools/kmip/service/trail.h"
 #include "common/cryptoki/cryptoki3.h"
 #include "common/messages/bytes.h"
 #include <stdlib.h>
@@ -220,16 +221,23 @@ static bool is_visible(const struct batch_item *call, const struct kmip_object *
 	return !*group || !*object->owner || strcmp(group, object->owner) == 0;
 }
 
+static bool is_certificate(const struct kmip_object *object)
+{
+	return object_get_type(object) == OBJECT_CERTIFICATE;
+}
+
 /* A closed server requests a value only after the record has shown that it is a certificate. */
 enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
                         struct kmip_object *out)
 {
 	bool reads_at_once = wants_value && !call->session->service->settings->closes_keys;
 	enum reason reason = fetch_object(call, handle, reads_at_once, out);
-	if (!reason && wants_value && !reads_at_once && out->head.is_extended &&
-	    object_get_type(out) == OBJECT_CERTIFICATE)
+	if (!reason && wants_value && !reads_at_once && is_certificate(out) &&
+	    is_visible(call, out))
 		reason = fetch_object(call, handle, true, out);
 
+	if (!reason)
+		trail_note_object(call, handle, !is_visible(call, out));
 	if (!reason && !is_visible(call, out))
 		reason = REASON_ITEM_NOT_FOUND;
 
@@ -367,15 +375,13 @@ enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_o
 
 /* ---- computed attributes */
 
-void object_set_digest(struct kmip_object *object, struct bytes value)
+static void write_digest(struct kmip_object *object, const uint8_t digest[SHA256_SIZE])
 {
-	uint8_t digest[SHA256_SIZE];
 	struct buf fields;
-	sha256(&value, 1, digest);
 	buf_init(&fields, KMIP_RECORD_SIZE_MAX);
 	ttlv_add_number(&fields, TAG_HASHING_ALGORITHM, TTLV_ENUMERATION, HASH_SHA256);
 	ttlv_add_bytes(&fields, TAG_DIGEST_VALUE, TTLV_BYTES,
-	               (struct bytes){ digest, sizeof digest });
+	               (struct bytes){ digest, SHA256_SIZE });
 	ttlv_add_number(&fields, TAG_KEY_FORMAT, TTLV_ENUMERATION,
 	                ttlv_find_number(ttlv_view_buffer(&object->attributes), TAG_KEY_FORMAT,
 	                                 KEY_FORMAT_RAW));
@@ -385,9 +391,33 @@ void object_set_digest(struct kmip_object *object, struct bytes value)
 	buf_finish(&fields);
 }
 
+void object_set_digest(struct kmip_object *object, struct bytes value)
+{
+	uint8_t digest[SHA256_SIZE];
+	sha256(&value, 1, digest);
+	write_digest(object, digest);
+}
+
+/* The Digest is not stored, because a stolen disk would allow guessing a password with it. */
+enum reason object_add_digest(struct batch_item *call, struct kmip_object *object)
+{
+	bool is_withheld = call->session->service->settings->closes_keys && !is_certificate(object);
+	if (is_withheld || object->is_sensitive ||
+	    attribute_get_value(&object->attributes, ATTRIBUTE_DIGEST).type)
+		return REASON_NONE;
+
+	uint8_t digest[SHA256_SIZE];
+	bool has_digest = false;
+	enum reason reason = trail_read_digest(call, object->handle, digest, &has_digest);
+	if (reason || !has_digest)
+		return reason;
+
+	write_digest(object, digest);
+	return slot_check_read(call, object->attributes.failed ? CKR_HOST_MEMORY : CKR_OK);
+}
+
 /* Get writes nothing, so an object counts as fresh only if it was never readable. The Lease Time 0
- * means that no lease applies. The Digest is not stored, because a stolen disk would allow guessing
- * a password with it. */
+ * means that no lease applies. */
 enum reason object_add_computed(struct batch_item *call, struct kmip_object *object)
 {
 	struct buf *list = &object->attributes;

@@ -134,6 +134,14 @@ void object_set_reserve(struct kmip_object *object, size_t size)
 	               (struct bytes){ zeros, size < sizeof zeros ? size : sizeof zeros });
 }
 
+void object_draw_on_reserve(struct kmip_object *object, size_t size)
+{
+	size_t reserve = ttlv_find(ttlv_view_buffer(&object->attributes), TAG_DATA).value.size;
+	size_t needed = object->attributes.size - reserve;
+
+	object_set_reserve(object, size > needed ? size - needed : 0);
+}
+
 bool object_has_change(const struct batch_item *call, const struct kmip_object *object)
 {
 	return id_equal(&object->head.change, &call->change);
@@ -142,7 +150,7 @@ bool object_has_change(const struct batch_item *call, const struct kmip_object *
 /* ---- new objects */
 
 /* An object that is being created. A key pair is an array of two, with the private key first. */
-struct object_draft {
+struct pending_object {
 	struct kmip_object *object;
 	const struct object_plan *plan;
 	struct revision revision;
@@ -153,18 +161,18 @@ struct object_draft {
 };
 
 /* Returns an indexed attribute by which a later attempt finds the object of this call. */
-static CK_ATTRIBUTE make_mark(const struct batch_item *call, struct object_draft *draft)
+static CK_ATTRIBUTE make_mark(const struct batch_item *call, struct pending_object *pending)
 {
-	if (draft->plan->mark.size)
-		return BYTES_ATTRIBUTE(CKA_ID, draft->plan->mark);
+	if (pending->plan->mark.size)
+		return BYTES_ATTRIBUTE(CKA_ID, pending->plan->mark);
 
-	draft->mark = call->change;
-	draft->mark.bytes[0] = 'k'; /* the id of a master key's version begins with 'c' */
-	if (draft->plan->class != CKO_DATA)
-		return (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_ID, draft->mark.bytes);
+	pending->mark = call->change;
+	pending->mark.bytes[0] = 'k'; /* the id of a master key's version begins with 'c' */
+	if (pending->plan->class != CKO_DATA)
+		return (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_ID, pending->mark.bytes);
 
-	id_text(&draft->mark, draft->mark_text);
-	return (CK_ATTRIBUTE)KEY_ATTRIBUTE_TEXT(CKA_APPLICATION, draft->mark_text);
+	id_text(&pending->mark, pending->mark_text);
+	return (CK_ATTRIBUTE)KEY_ATTRIBUTE_TEXT(CKA_APPLICATION, pending->mark_text);
 }
 
 /* Release 0.4.0 handles only Secret Data and symmetric keys, under their CKA_UNIQUE_ID. Its only
@@ -229,27 +237,27 @@ static void describe_plan(const struct object_plan *plan, struct revision *out)
 		add_entry(out, plan->extra[i]);
 }
 
-static enum reason prepare_creation(struct batch_item *call, struct object_draft *draft)
+static enum reason prepare_creation(struct batch_item *call, struct pending_object *pending)
 {
-	struct kmip_object *object = draft->object;
+	struct kmip_object *object = pending->object;
 	_Static_assert(sizeof object->owner == sizeof call->session->client.group,
 	               "a group's name");
-	if (!draft->plan->keeps_owner)
+	if (!pending->plan->keeps_owner)
 		memcpy(object->owner, call->session->client.group, sizeof object->owner);
-	object->key_type = draft->plan->class == CKO_DATA ? CKK_GENERIC_SECRET
-	                                                  : draft->plan->key_type;
-	object->head.is_extended |= needs_extended_record(object, draft->plan);
+	object->key_type = pending->plan->class == CKO_DATA ? CKK_GENERIC_SECRET
+	                                                    : pending->plan->key_type;
+	object->head.is_extended |= needs_extended_record(object, pending->plan);
 
-	enum reason reason = prepare_revision(call, object, &draft->revision);
+	enum reason reason = prepare_revision(call, object, &pending->revision);
 	if (reason)
 		return reason;
 
-	add_entry(&draft->revision, make_mark(call, draft));
-	describe_plan(draft->plan, &draft->revision);
+	add_entry(&pending->revision, make_mark(call, pending));
+	describe_plan(pending->plan, &pending->revision);
 	return REASON_NONE;
 }
 
-static CK_RV send_creation(const struct key_slot *slot, struct object_draft *list, size_t count)
+static CK_RV send_creation(const struct key_slot *slot, struct pending_object *list, size_t count)
 {
 	CK_MECHANISM mechanism = { .mechanism = list[0].plan->generation };
 	struct revision *first = &list[0].revision;
@@ -267,10 +275,10 @@ static CK_RV send_creation(const struct key_slot *slot, struct object_draft *lis
 	return slot->p11->C_CreateObject(slot->session, first->template, first->count, handle);
 }
 
-static enum reason read_id(struct batch_item *call, struct object_draft *draft)
+static enum reason read_id(struct batch_item *call, struct pending_object *pending)
 {
-	struct kmip_object *object = draft->object;
-	object->id = draft->plan->id;
+	struct kmip_object *object = pending->object;
+	object->id = pending->plan->id;
 	if (*object->id.text)
 		return REASON_NONE;
 
@@ -280,7 +288,7 @@ static enum reason read_id(struct batch_item *call, struct object_draft *draft)
 	return slot_check_read(call, rv == CKR_OK && !*object->id.text ? CKR_GENERAL_ERROR : rv);
 }
 
-static enum reason store_new_objects(struct batch_item *call, struct object_draft *list,
+static enum reason store_new_objects(struct batch_item *call, struct pending_object *list,
                                      size_t count)
 {
 	CK_RV rv = send_creation(&call->session->slot, list, count);
@@ -299,17 +307,17 @@ static enum reason store_new_objects(struct batch_item *call, struct object_draf
 }
 
 /* Takes over the objects of an earlier attempt. Returns REASON_ITEM_NOT_FOUND if it made none. */
-static enum reason adopt_earlier(struct batch_item *call, struct object_draft *list, size_t count)
+static enum reason adopt_earlier(struct batch_item *call, struct pending_object *list, size_t count)
 {
 	enum reason reason = REASON_NONE;
 	struct kmip_object earlier;
 	object_init(&earlier);
 
-	for (struct object_draft *draft = list; !reason && draft < list + count; draft++) {
-		reason = object_find_in_class(call, make_mark(call, draft), draft->plan->class,
+	for (struct pending_object *pending = list; !reason && pending < list + count; pending++) {
+		reason = object_find_in_class(call, make_mark(call, pending), pending->plan->class,
 		                              &earlier);
-		draft->object->id = earlier.id;
-		draft->object->handle = earlier.handle;
+		pending->object->id = earlier.id;
+		pending->object->handle = earlier.handle;
 	}
 
 	object_finish(&earlier);
@@ -318,7 +326,8 @@ static enum reason adopt_earlier(struct batch_item *call, struct object_draft *l
 
 /* An earlier attempt's mutation may be applied after the search for its objects. The name or the
  * identifier is then taken by this call's own object. */
-static enum reason repeat_creation(struct batch_item *call, struct object_draft *list, size_t count)
+static enum reason repeat_creation(struct batch_item *call, struct pending_object *list,
+                                   size_t count)
 {
 	enum reason reason = adopt_earlier(call, list, count);
 	if (reason != REASON_ITEM_NOT_FOUND)
@@ -335,7 +344,8 @@ static enum reason repeat_creation(struct batch_item *call, struct object_draft 
 	return reason == REASON_ITEM_NOT_FOUND ? call_fail(call, result, message) : reason;
 }
 
-static enum reason create_objects(struct batch_item *call, struct object_draft *list, size_t count)
+static enum reason create_objects(struct batch_item *call, struct pending_object *list,
+                                  size_t count)
 {
 	enum reason reason = REASON_NONE;
 	for (size_t i = 0; !reason && i < count; i++)
@@ -353,9 +363,9 @@ static enum reason create_objects(struct batch_item *call, struct object_draft *
 enum reason kmip_object_create(struct batch_item *call, struct kmip_object *object,
                                const struct object_plan *plan)
 {
-	struct object_draft draft = { .object = object, .plan = plan };
+	struct pending_object pending = { .object = object, .plan = plan };
 
-	return create_objects(call, &draft, 1);
+	return create_objects(call, &pending, 1);
 }
 
 enum reason object_create_pair(struct batch_item *call, struct kmip_object *private_key,
@@ -363,8 +373,8 @@ enum reason object_create_pair(struct batch_item *call, struct kmip_object *priv
                                struct kmip_object *public_key,
                                const struct object_plan *public_plan)
 {
-	struct object_draft halves[] = { { .object = private_key, .plan = private_plan },
-		                         { .object = public_key, .plan = public_plan } };
+	struct pending_object halves[] = { { .object = private_key, .plan = private_plan },
+		                           { .object = public_key, .plan = public_plan } };
 
 	return create_objects(call, halves, COUNT(halves));
 }

@@ -1,0 +1,125 @@
+#include "tools/kmip/command_session.h"
+#include "common/base/text/shell_word.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define OPERATION_WAIT_MS 20000
+
+static bool wait_before_deadline(void *context, int ms)
+{
+	const struct command_session *command = context;
+	poll(NULL, 0, ms);
+
+	return !deadline_passed(command->deadline);
+}
+
+enum err command_session_open(const struct kmip_settings *settings, struct command_session *out,
+                              struct complaint *complaint)
+{
+	*out = (struct command_session){ .service = NULL };
+	enum err err = kmip_settings_open_library(settings, &out->library, complaint);
+	if (err == ERR_OK)
+		err = service_create(&out->library, &out->service, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct service_peer peer = { .wait = wait_before_deadline, .context = out };
+	out->session = service_session_create(out->service, peer);
+	return out->session ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
+}
+
+void command_session_close(struct command_session *command)
+{
+	service_session_destroy(command->session);
+	service_destroy(command->service);
+	if (command->library.craton)
+		command->library.p11->C_Finalize(NULL);
+}
+
+struct service_session *command_session_renew(struct command_session *command)
+{
+	command->deadline = deadline_in(OPERATION_WAIT_MS);
+
+	return command->session;
+}
+
+struct complaint command_session_name_program(const struct options *options)
+{
+	struct complaint words = { "craton-kmip" };
+	if (strcmp(options->conf, KMIP_FOLDER "/kmip.conf") != 0)
+		complain(&words, ERR_OK, "craton-kmip -c %s", shell_word_quote(options->conf).text);
+
+	return words;
+}
+
+/* ---- groups */
+
+static enum err require_client(const struct options *options, const struct kmip_settings *settings,
+                               struct complaint *complaint)
+{
+	struct kmip_groups groups;
+	enum err err = client_file_read_groups(settings->clients_file, &groups, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	bool is_known = kmip_groups_contain(&groups, options->group);
+	free(groups.names);
+	if (is_known)
+		return ERR_OK;
+
+	return complain(complaint, ERR_REFUSED,
+	                "no client of this server is in the group %s; `%s client list` shows the "
+	                "groups, and --force accepts another one",
+	                shell_word_quote(options->group).text,
+	                command_session_name_program(options).text);
+}
+
+enum err command_session_check_group(const struct options *options,
+                                     const struct kmip_settings *settings,
+                                     struct complaint *complaint)
+{
+	if (!client_file_is_name(options->group))
+		return complain(complaint, ERR_USAGE,
+		                "--group: a group's name has 1 to 64 bytes of printable text");
+
+	enum err err = options->force ? ERR_OK : require_client(options, settings, complaint);
+	if (err == ERR_OK && !settings->has_groups)
+		fprintf(stderr,
+		        "warning: this server shows all objects to all clients until %s has "
+		        "`groups = yes`\n",
+		        options->conf);
+	return err;
+}
+
+/* Scripts for release 0.4.0 give no group, so its absence is never an error. */
+static void choose_only_group(const struct kmip_settings *settings, struct service_client *out)
+{
+	struct kmip_groups groups = { NULL, 0 };
+	struct complaint why = { "" };
+	if (client_file_read_groups(settings->clients_file, &groups, &why) == ERR_OK)
+		complain(&why, ERR_OK, "this server has %zu groups", groups.count);
+
+	if (groups.count == 1)
+		memcpy(out->group, groups.names[0], sizeof out->group);
+	else
+		fprintf(stderr,
+		        "warning: %s; without --group, a new object has no group, and every client "
+		        "can use and destroy it until `craton-kmip assign` gives it one\n",
+		        why.text);
+	free(groups.names);
+}
+
+enum err command_session_choose_group(const struct options *options,
+                                      const struct kmip_settings *settings,
+                                      struct service_client *out, struct complaint *complaint)
+{
+	*out = (struct service_client){ .name = "" };
+	if (options->group) {
+		snprintf(out->group, sizeof out->group, "%s", options->group);
+		return command_session_check_group(options, settings, complaint);
+	}
+
+	if (settings->has_groups)
+		choose_only_group(settings, out);
+	return ERR_OK;
+}
