@@ -7,6 +7,7 @@ import ssl
 
 import ttlv
 from clusters import must
+from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from ttlv import (ACTIVE, AES, BIG, BOOLEAN, BYTES, CBC, DATE, ENUMERATION, GCM, INTEGER, INTERVAL, ITEM_NOT_FOUND, LONG, OPERATIONS, PASSWORD, PKCS5,
                   SECRET_DATA, SEED, STRUCTURE, SYMMETRIC_KEY, TEXT, act, aes_attributes, attribute, create, field, get_attributes, must_equal, must_refuse,
@@ -36,9 +37,15 @@ def cipher_parameters(mode, *more):
     return structure("CryptographicParameters", field("BlockCipherMode", ENUMERATION, mode), *more)
 
 
+def register_passphrase(value, key_format, bits, *attributes):
+    """Registers `value` as an AES key of `bits`, whatever its size is."""
+    block = ttlv.key_block(key_format, value, field("CryptographicAlgorithm", ENUMERATION, AES), field("CryptographicLength", INTEGER, bits))
+    return "Register", field("ObjectType", ENUMERATION, SYMMETRIC_KEY) + structure("TemplateAttribute", *attributes) + structure("SymmetricKey", block)
+
+
 def check_query(payload, *operations):
     must({OPERATIONS[name] for name in operations} <= set(payload.all("Operation")), f"Query lacks one of {operations}: {payload}")
-    must_equal(sorted(payload.all("ObjectType")), [SYMMETRIC_KEY, SECRET_DATA], "Query's object types")
+    must({SYMMETRIC_KEY, SECRET_DATA} <= set(payload.all("ObjectType")), f"Query lacks an object type: {payload}")
 
 
 class Imitation:
@@ -419,5 +426,89 @@ class NetApp(Imitation):
         must_equal({each["AttributeName"]: (each.value[-1].kind, each["AttributeValue"]) for each in attributes.all("Attribute")}, self.OWN, "the attributes")
 
 
-READING = [PgTde, PerconaMySql, PerconaClient, PerconaMongoDb, LibmongocryptOpaque, MySqlKeyringOkv, ScyllaDb, TrueNas, VSphere, Synology, Db2, NetApp]
+class Rook(Imitation):
+    """It registers a disk's passphrase of 128 bytes as an Opaque AES-256 key."""
+    minor, habits = 4, {"is_numbered": True}
+    key_format, bits = ttlv.OPAQUE, 256
+    EXPORT = 0x40
+
+    def store(self):
+        value = os.urandom(128)
+        request = register_passphrase(value, self.key_format, self.bits, usage_mask(self.EXPORT))
+        with self.connect() as kmip:
+            kmip.call(act("Destroy", kmip.make(request)))
+            return kmip.make(request), value
+
+    def load(self, stored):
+        with self.connect() as kmip:
+            reply = kmip.call(act("Get", stored[0]))
+        block = reply["SymmetricKey"]["KeyBlock"]
+        must_equal((read_material(reply), block["KeyFormatType"], block["CryptographicLength"]), (stored[1], self.key_format, self.bits), "Get")
+
+
+class RookRaw(Rook):
+    key_format, bits = ttlv.RAW, 1024
+
+
+class Vast(Imitation):
+    """It names a key after Create, rotates it with ReKey, and tests it with Check."""
+    minor = 2
+
+    def store(self):
+        name = make_name("VAST_EKM_KEY")
+        with self.connect() as kmip:
+            old = kmip.make(create(aes_attributes()))
+            kmip.call(act("AddAttribute", old, named(name)))
+            kmip.call(act("Activate", old))
+            value = kmip.get(old)
+            new = kmip.make(act("ReKey", old))
+            must(kmip.get(new) != value, "ReKey has kept the value")
+            return name, new, {old: value, new: kmip.get(new)}
+
+    def load(self, stored):
+        name, new, values = stored
+        with self.connect() as kmip:
+            must_equal(kmip.locate(named(name)), [new], "Locate")
+            must_equal(kmip.make(act("Check", new, field("CryptographicUsageMask", INTEGER, ttlv.ENCRYPT_AND_DECRYPT))), new, "Check")
+            must_equal({uid: kmip.get(uid) for uid in values}, values, "both keys")
+
+
+class FortiGate(Imitation):
+    """It puts the filters of Locate into a Template-Attribute, and takes the first match."""
+
+    def find(self, kmip, name):
+        return kmip.locate(structure("TemplateAttribute", named(name)), maximum=1)
+
+    def store(self):
+        name = make_name("fortigate")
+        with self.connect() as kmip:
+            must_equal(self.find(kmip, name), [], "Locate of a new name")
+            return name, kmip.get(kmip.make(create(aes_attributes(), named(name))))
+
+    def load(self, stored):
+        with self.connect() as kmip:
+            must_equal([kmip.get(uid) for uid in self.find(kmip, stored[0])], [stored[1]], "Locate and Get")
+
+
+class Veeam(Imitation):
+    """It has the server generate an RSA key pair, and fetches both halves."""
+    minor = 4
+    RSA_2048 = attribute("Cryptographic Algorithm", ENUMERATION, 4) + attribute("Cryptographic Length", INTEGER, 2048)
+
+    def fetch(self, kmip, pair, half):
+        return kmip.call(act("Get", pair[half + "UniqueIdentifier"]))[half]["KeyBlock"]["KeyValue"]["KeyMaterial"]
+
+    def store(self):
+        with self.connect() as kmip:
+            pair = kmip.call(("CreateKeyPair", structure("CommonTemplateAttribute", self.RSA_2048)))
+            return pair, serialization.load_der_public_key(self.fetch(kmip, pair, "PublicKey")).public_numbers()
+
+    def load(self, stored):
+        with self.connect() as kmip:
+            private = serialization.load_der_private_key(self.fetch(kmip, stored[0], "PrivateKey"), None)
+        must_equal(private.public_key().public_numbers(), stored[1], "the public half of the private key")
+
+
+READING = [PgTde, PerconaMySql, PerconaClient, PerconaMongoDb, LibmongocryptOpaque, MySqlKeyringOkv, ScyllaDb, TrueNas, VSphere, Synology, Db2, NetApp,
+           Rook, RookRaw, Vast, FortiGate, Veeam]
 ENCRYPTING = [MongoDbDelegated, MongoDbEnterprise, EdbTde, OpenBao, OpenBao12]  # they never fetch a key

@@ -14,16 +14,20 @@ def real(world):
     world.found()
     server = world.add_server()
     barbican = real_clients.Barbican(server)
-    refusals = barbican.list_refusals()
-    must_equal(refusals.pop("pair"), "OPERATION_NOT_SUPPORTED", "Barbican's CreateKeyPair")
-    must(set(refusals.values()) <= {"INVALID_FIELD", "FEATURE_NOT_SUPPORTED"}, f"Barbican's other secrets: {refusals}")
-    passed(f"Barbican's key pairs and other secrets are refused: {refusals}")
+    secrets = barbican.store_other_kinds() + barbican.generate_pair(1024) + barbican.generate_pair(2048)
+    barbican.load(secrets)
+
     ceph = CephGateway(server)
     try:
         ceph.start()
         Clients([real_clients.PyKmip(server), real_clients.Libmongocrypt(server), barbican, ceph]).check_failures(world, server)
     finally:
         ceph.close()
+
+    barbican.load(secrets)
+    for _, metadata, _ in secrets:
+        barbican.plugin.delete_secret(metadata)
+    passed("Barbican's key pairs, certificate and opaque secret survive all that")
 
 
 def check_filters(server):

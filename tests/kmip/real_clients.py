@@ -11,7 +11,6 @@ from clusters import PATIENCE_SECONDS, Trouble, must, read, run, write
 from cryptography.hazmat.primitives import serialization
 from kmip.core import enums
 from kmip.pie import objects
-from kmip.pie.exceptions import KmipOperationFailure
 from ttlv import must_equal
 
 
@@ -69,23 +68,24 @@ class Barbican:
         for secret_type, metadata, value in stored:
             must_equal(self.get(secret_type, metadata), value, f"a secret of the type {secret_type}")
 
-    def find_refusal(self, call, *arguments):
-        try:
-            call(*arguments)
-        except self.api.SecretGeneralException as error:
-            must(isinstance(error.__context__, KmipOperationFailure), f"no refusal in KMIP, but {error.__context__!r}")
-            return error.__context__.reason.name
-        raise Trouble(f"not refused: {arguments[0]}")
+    def store_other_kinds(self):
+        """Stores a private key, a public key, a certificate and an opaque secret. The result is for load()."""
+        private = run(["openssl", "genpkey", "-quiet", "-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048"]).strip().encode() + b"\n"
+        secrets = [("private", private, "rsa", 2048), ("public", derive_public_key(private), "rsa", 2048),
+                   ("certificate", read(self.server.files.certificate).encode()), ("opaque", os.urandom(5000))]
+        return [(secret_type, self.put(secret_type, value, *spec), value) for secret_type, value, *spec in secrets]
 
-    def list_refusals(self):
-        """The Result Reason for each kind of secret that is not a symmetric key or a passphrase."""
-        private = run(["openssl", "genpkey", "-quiet", "-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:1024"]).encode()
-        public = serialization.load_pem_private_key(private, None).public_key().public_bytes(
-            serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
-        return {"pair": self.find_refusal(self.plugin.generate_asymmetric_key, self.api.KeySpec("rsa", 2048)),
-                "private": self.find_refusal(self.put, "private", private, "rsa", 1024), "public": self.find_refusal(self.put, "public", public, "rsa", 1024),
-                "certificate": self.find_refusal(self.put, "certificate", read(self.server.files.certificate).encode()),
-                "opaque": self.find_refusal(self.put, "opaque", b"opaque")}
+    def generate_pair(self, bits):
+        """The result is for load(), which then proves that the halves belong together."""
+        pair = self.plugin.generate_asymmetric_key(self.api.KeySpec("rsa", bits))
+        private = self.get("private", pair.private_key_meta)
+        return [("private", pair.private_key_meta, private), ("public", pair.public_key_meta, derive_public_key(private))]
+
+
+def derive_public_key(private):
+    """Both keys are in PEM."""
+    public = serialization.load_pem_private_key(private, None).public_key()
+    return public.public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
 
 
 def encode_bson(document):

@@ -207,8 +207,9 @@ enum reason creation_compare_value(struct batch_item *call, const struct kmip_dr
 	if (draft->type->compare)
 		return draft->type->compare(call, draft, found, is_same);
 
-	if (object_read(call, found->handle, true, found) || object_add_computed(call, found))
-		return REASON_RETRY;
+	enum reason reason = object_add_digest(call, found);
+	if (reason)
+		return reason;
 
 	uint8_t digest[SHA256_SIZE];
 	struct ttlv fields = attribute_get_value(&found->attributes, ATTRIBUTE_DIGEST);

@@ -82,7 +82,9 @@ static void write_attribute(struct batch_item *call, struct attribute attribute)
 static enum reason load_attributes(struct batch_item *call, bool wants_digest,
                                    struct kmip_object *object)
 {
-	enum reason reason = object_load(call, wants_digest, object);
+	enum reason reason = object_load(call, false, object);
+	if (!reason && wants_digest)
+		reason = object_add_digest(call, object);
 	if (!reason)
 		reason = object_add_computed(call, object);
 	if (!reason)

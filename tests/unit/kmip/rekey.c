@@ -1,0 +1,156 @@
+/* ReKey, also when it is interrupted or meets another request. */
+#include "tests/unit/kmip/client.h"
+
+#define NAME_AND_LINK " ATTRIBUTE_NAME=Name ATTRIBUTE_NAME=Link"
+#define REPLACED_BY(number) "[Link]{LINK_TYPE=262 LINKED_OBJECT_IDENTIFIER=#" #number "}"
+#define REPLACES(number) "[Link]{LINK_TYPE=263 LINKED_OBJECT_IDENTIFIER=#" #number "}"
+#define WITH(attributes) " TEMPLATE_ATTRIBUTE{" attributes "}"
+
+static void start_with_key(void)
+{
+	client_start();
+	CREATE_KEY(NAME("db") " " ACTIVE " [x-a]=1 [x-b]=1", 1);
+}
+
+static void check_name_has_moved(void)
+{
+	CHECK_EQUAL(fake.count, 2);
+	CHECK_REPLY(LOCATE, NAME("db"), ID(2));
+	CHECK_REPLY(GET_ATTRIBUTES, ID(1) NAME_AND_LINK, ID(1) " " REPLACED_BY(2));
+	CHECK_REPLY(GET_ATTRIBUTES, ID(2) NAME_AND_LINK, ID(2) " " NAME("db") " " REPLACES(1));
+}
+
+static void successor_takes_the_name_and_the_attributes(void)
+{
+	start_with_key();
+	CHECK_FAILURE(REKEY, ID(1) WITH(NAME("second")), INDEX_OUT_OF_BOUNDS);
+	CHECK_REPLY(REKEY, ID(1) WITH("[x-b]=2"), ID(2));
+
+	check_name_has_moved();
+	CHECK_REPLY(LOCATE, "[State]=2 [x-a]=1 [Cryptographic Length]=128", ID(1) " " ID(2));
+	CHECK_REPLY(GET_ATTRIBUTES, ID(2) " ATTRIBUTE_NAME=x-b", ID(2) " [x-b]=2");
+}
+
+static void offset_moves_all_dates(void)
+{
+	client_start();
+	CREATE_KEY("[Activation Date]=1000 [Deactivation Date]=9000", 1);
+	CHECK_FAILURE(REKEY, ID(1) " OFFSET=0" WITH(ACTIVE), INVALID_MESSAGE);
+	CHECK_REPLY(REKEY, ID(1) " OFFSET=5000", ID(2));
+
+	CHECK_REPLY(LOCATE, "[State]=1 [Activation Date]=+4000 [Activation Date]=+5000", ID(2));
+	CHECK_REPLY(LOCATE, "[Deactivation Date]=+12000 [Deactivation Date]=+13000", ID(2));
+}
+
+static void successor_starts_without_compromise_and_usage(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE
+	           " [Usage Limits]{USAGE_LIMITS_TOTAL=9 USAGE_LIMITS_COUNT=2 USAGE_LIMITS_UNIT=1}",
+	           1);
+	CHECK_REPLY(REVOKE, ID(1) COMPROMISE, ID(1));
+	CHECK_REPLY(REKEY, ID(1), ID(2));
+
+	CHECK_REPLY(CHECK, ID(2) " USAGE_LIMITS_COUNT=9", ID(2));
+	CHECK_REPLY(GET_ATTRIBUTES, ID(2) " ATTRIBUTE_NAME=Compromise_Date", ID(2));
+}
+
+static void successor_of_a_closed_key_is_closed(void)
+{
+	client_start();
+	CREATE_KEY("[Sensitive]=1", 1);
+
+	CHECK_FAILURE(REKEY, ID(1) WITH("[Sensitive]=0"), PERMISSION_DENIED);
+	CHECK_REPLY(REKEY, ID(1), ID(2));
+	CHECK_FAILURE(GET, ID(2), PERMISSION_DENIED);
+}
+
+static void repetition_gets_only_the_current_successor(void)
+{
+	start_with_key();
+	fake.lost_replies = 2;
+	CHECK_REPLY(REKEY, ID(1), ID(2));
+	CHECK_REPLY(REKEY, ID(1), ID(2));
+	CHECK_FAILURE(REKEY, ID(1) " OFFSET=60", ILLEGAL_OPERATION);
+	check_name_has_moved();
+
+	CHECK_REPLY(REKEY, ID(2), ID(3));
+	CHECK_FAILURE(REKEY, ID(1), ILLEGAL_OPERATION);
+	CHECK_REPLY(REVOKE, ID(3) COMPROMISE, ID(3));
+	CHECK_FAILURE(REKEY, ID(2), ILLEGAL_OPERATION);
+}
+
+static void (*second_change_event)(void);
+
+static void arm_second_change(void)
+{
+	fake.before_change = second_change_event;
+}
+
+static void run_before_second_change(void (*event)(void))
+{
+	second_change_event = event;
+	fake.before_change = arm_second_change;
+}
+
+static void lose_majority(void)
+{
+	fake.lacks_majority = true;
+}
+
+static void interrupted_rekey_keeps_the_name_and_is_completed(void)
+{
+	start_with_key();
+	run_before_second_change(lose_majority);
+	CHECK_REPLY(REKEY, ID(1), "closed");
+	fake.lacks_majority = false;
+
+	CHECK_EQUAL(fake.count, 2);
+	CHECK_REPLY(LOCATE, NAME("db"), ID(1));
+	CHECK_FAILURE(CREATE, NEW_KEY(NAME("db")), INVALID_FIELD);
+
+	CHECK_REPLY(REKEY, ID(1), ID(2));
+	check_name_has_moved();
+}
+
+static void rekey_on_other_server(void)
+{
+	CU_ASSERT_STRING_EQUAL(client_send_to_other(OPERATION_REKEY, ID(1)), ID(2));
+}
+
+static void concurrent_rekeys_agree_on_one_successor(void)
+{
+	start_with_key();
+	fake.before_change = rekey_on_other_server;
+	CHECK_REPLY(REKEY, ID(1), ID(2));
+	check_name_has_moved();
+
+	start_with_key();
+	run_before_second_change(rekey_on_other_server);
+	CHECK_REPLY(REKEY, ID(1), ID(2));
+	check_name_has_moved();
+
+	client_start();
+	CREATE_KEY("", 1);
+	fake.before_change = rekey_on_other_server;
+	CHECK_REPLY(REKEY, ID(1), ID(2));
+}
+
+static void refused_rekey_changes_nothing(void)
+{
+	start_with_key();
+	CHECK_REPLY(REGISTER, GIVEN_SECRET("", VALUE_A), ID(2));
+	CHECK_FAILURE(REKEY, ID(2), PERMISSION_DENIED);
+
+	fake.is_at_level_4 = true;
+	CHECK_FAILURE(REKEY, ID(1), ILLEGAL_OPERATION);
+	CHECK_REPLY(GET_ATTRIBUTES, ID(1) NAME_AND_LINK, ID(1) " " NAME("db"));
+	CHECK_EQUAL(fake.count, 2);
+}
+
+TESTS_WITH("rekey", NULL, client_stop, SAY(successor_takes_the_name_and_the_attributes),
+           SAY(offset_moves_all_dates), SAY(successor_starts_without_compromise_and_usage),
+           SAY(successor_of_a_closed_key_is_closed),
+           SAY(repetition_gets_only_the_current_successor),
+           SAY(interrupted_rekey_keeps_the_name_and_is_completed),
+           SAY(concurrent_rekeys_agree_on_one_successor), SAY(refused_rekey_changes_nothing))
