@@ -1,5 +1,4 @@
 /* The name that the two keys of a ReKey share. */
-#include "common/cryptoki/cryptoki3.h"
 #include "store/level.h"
 #include "tests/check.h"
 #include "tests/support/kmip_record.h"
