@@ -22,10 +22,14 @@ TAGS = {name: 0x420000 + number for name, number in dict(
     ResultMessage=0x7D, ResultReason=0x7E, ResultStatus=0x7F, RevocationMessage=0x80, RevocationReason=0x81, RevocationReasonCode=0x82, SecretData=0x85,
     SecretDataType=0x86, ServerInformation=0x88, StorageStatusMask=0x8E, SymmetricKey=0x8F, TemplateAttribute=0x91, TimeStamp=0x92, UniqueBatchItemID=0x93,
     UniqueIdentifier=0x94, Username=0x99, VendorIdentification=0x9D, Password=0xA1, Data=0xC2, RandomIV=0xC5, IVLength=0xCD, TagLength=0xCE, OffsetItems=0xD4,
-    LocatedItems=0xD5, AuthenticatedEncryptionAdditionalData=0xFE, AuthenticatedEncryptionTag=0xFF).items()}
+    LocatedItems=0xD5, AuthenticatedEncryptionAdditionalData=0xFE, AuthenticatedEncryptionTag=0xFF,
+    Certificate=0x13, CertificateType=0x1D, CertificateValue=0x1E, CommonTemplateAttribute=0x1F, CryptographicUsageMask=0x2C, LinkType=0x4B,
+    LinkedObjectIdentifier=0x4C, Offset=0x58, OpaqueDataType=0x59, OpaqueDataValue=0x5A, OpaqueObject=0x5B, PrivateKey=0x64, PrivateKeyUniqueIdentifier=0x66,
+    PublicKey=0x6D, PublicKeyUniqueIdentifier=0x6F, SubjectDistinguishedName=0xB4).items()}
 TAG_NAMES = {number: name for name, number in TAGS.items()}
 OPERATIONS = dict(Create=1, Register=3, Locate=8, Get=10, GetAttributes=11, GetAttributeList=12, AddAttribute=13, ModifyAttribute=14, DeleteAttribute=15,
-                  Activate=18, Revoke=19, Destroy=20, Query=24, DiscoverVersions=30, Encrypt=31, Decrypt=32)
+                  Activate=18, Revoke=19, Destroy=20, Query=24, DiscoverVersions=30, Encrypt=31, Decrypt=32,
+                  CreateKeyPair=2, ReKey=4, Check=9)
 STRUCTURE, INTEGER, LONG, BIG, ENUMERATION, BOOLEAN, TEXT, BYTES, DATE, INTERVAL = range(1, 11)
 NUMBER_FORMATS = {INTEGER: ">i", LONG: ">q", ENUMERATION: ">I", BOOLEAN: ">Q", DATE: ">q", INTERVAL: ">I"}
 
@@ -39,10 +43,11 @@ ITEM_NOT_FOUND, RESPONSE_TOO_LARGE, INVALID_FIELD, PERMISSION_DENIED, GENERAL_FA
 RECORD_SIZE_MAX = 16384
 ITEM_FIELDS = ("Operation", "UniqueBatchItemID", "ResultStatus", "ResultReason", "ResultMessage", "ResponsePayload")
 # The fields that a reply may have, in their order, and the minor version in which a later one came.
-PAYLOAD_FIELDS = dict.fromkeys(("Register", "Activate", "Revoke", "Destroy"), ("UniqueIdentifier",)) | dict.fromkeys(
+PAYLOAD_FIELDS = dict.fromkeys(("Register", "Activate", "Revoke", "Destroy", "ReKey", "Check"), ("UniqueIdentifier",)) | dict.fromkeys(
     ("GetAttributes", "AddAttribute", "ModifyAttribute", "DeleteAttribute"), ("UniqueIdentifier", "Attribute")) | {
     "Create": ("ObjectType", "UniqueIdentifier"), "Locate": ("LocatedItems", "UniqueIdentifier"), "DiscoverVersions": ("ProtocolVersion",),
-    "Get": ("ObjectType", "UniqueIdentifier", "SymmetricKey", "SecretData"), "GetAttributeList": ("UniqueIdentifier", "AttributeName"),
+    "Get": ("ObjectType", "UniqueIdentifier", "SymmetricKey", "SecretData", "Certificate", "OpaqueObject", "PrivateKey", "PublicKey"),
+    "CreateKeyPair": ("PrivateKeyUniqueIdentifier", "PublicKeyUniqueIdentifier"), "GetAttributeList": ("UniqueIdentifier", "AttributeName"),
     "Query": ("Operation", "ObjectType", "VendorIdentification", "ServerInformation"), "Decrypt": ("UniqueIdentifier", "Data"),
     "Encrypt": ("UniqueIdentifier", "Data", "IVCounterNonce", "AuthenticatedEncryptionTag")}
 FIELD_VERSIONS = {"LocatedItems": 3, "AuthenticatedEncryptionTag": 4}
