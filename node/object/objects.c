@@ -19,7 +19,7 @@ static CK_RV require_revision(struct context *context, const struct found_object
 	struct attribute_list view = object_list(found->object);
 	struct kmip_head head;
 	if (!revision)
-		return CKR_OK;
+		return kmip_needs_revision_to_destroy(&view) ? CKR_ACTION_PROHIBITED : CKR_OK;
 	event->object_destroyed->version = found->version;
 	event->level = object_get_level(context, found->object);
 	return event->level && kmip_head_of_object(&view, &head) && head.revision == revision
