@@ -23,6 +23,10 @@ struct options {
 	 * server's certificate. */
 	struct option_list names;
 
+	/* The options with these names, of the commands for objects. */
+	const char *group, *from_group;
+	bool ungrouped, by_id, compromised, force, yes;
+
 	/* True if the result is to be printed as JSON. */
 	bool json;
 };

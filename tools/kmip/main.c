@@ -3,25 +3,17 @@
 #include "common/base/path.h"
 #include "common/base/text/json_result.h"
 #include "tools/kmip/kmip_private.h"
+#include "tools/kmip/object_commands.h"
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sysexits.h>
-
-#define CREATE_WAIT_MS 20000
 
 enum { STATUS_OK, STATUS_FAILED, STATUS_USAGE }; /* as craton's */
 
 static struct kmip_server server;
 static struct service_settings library;
 static struct complaint failure;
-
-static enum err open_library(const struct options *options)
-{
-	enum err err = kmip_settings_load(options->conf, &server.settings, &failure);
-	return err == ERR_OK ? kmip_settings_open_library(&server.settings, &library, &failure)
-	                     : err;
-}
 
 /* After a wrong PIN, each connection to the socket unit starts the server again, and so does a
  * container's runtime. The unit's sandbox can write only to its runtime folder. */
@@ -54,34 +46,29 @@ static int run_serve(const struct options *options)
 	return (int)kmip_server_run(&server, &library, &failure);
 }
 
-static bool wait_before_deadline(void *deadline, int ms)
+static int run_list(const struct options *options)
 {
-	poll(NULL, 0, ms);
-	return !deadline_passed(*(deadline_ms *)deadline);
+	return (int)object_commands_list(options, &server.settings, &failure);
 }
 
 static int run_create(const struct options *options)
 {
-	char id[ID_TEXT_SIZE];
-	deadline_ms deadline = deadline_in(CREATE_WAIT_MS);
-	enum err err = open_library(options);
-	if (err != ERR_OK || (err = service_create(&library, &server.service, &failure)) != ERR_OK)
-		return (int)err;
-	struct service_session *session = service_session_create(
-		server.service, (struct service_peer){ wait_before_deadline, &deadline });
-	err = session ? service_create_key(session, options->operand, id, &failure)
-	              : complain(&failure, ERR_NO_MEMORY, "out of memory");
-	service_session_destroy(session);
-	if (err == ERR_CLOSED)
-		complain(&failure, err,
-		         "the cluster did not confirm the key in time; see `craton doctor`, then "
-		         "repeat the command");
-	if (err != ERR_OK)
-		return (int)err;
-	json_put_text(json_result(), "name", options->operand);
-	json_put_text(json_result(), "unique_id", id);
-	printf("%s\n", id);
-	return ERR_OK;
+	return (int)object_commands_create(options, &server.settings, &failure);
+}
+
+static int run_revoke(const struct options *options)
+{
+	return (int)object_commands_revoke(options, &server.settings, &failure);
+}
+
+static int run_destroy(const struct options *options)
+{
+	return (int)object_commands_destroy(options, &server.settings, &failure);
+}
+
+static int run_assign(const struct options *options)
+{
+	return (int)object_commands_assign(options, &server.settings, &failure);
 }
 
 static int run_init(const struct options *options)
@@ -113,6 +100,19 @@ static const struct option option_rows[] = {
 	  .is_list = true },
 	{ "keys", "readable|closed", offsetof(struct options, keys),
 	  .summary = "whether clients can fetch new keys; default readable" },
+	{ "group", "GROUP", offsetof(struct options, group),
+	  .summary = "a group of clients, which share their objects" },
+	{ "from-group", "GROUP", offsetof(struct options, from_group),
+	  .summary = "select all objects of this group" },
+	{ "ungrouped", NULL, offsetof(struct options, ungrouped),
+	  .summary = "select all objects without a group" },
+	{ "by-id", NULL, offsetof(struct options, by_id),
+	  .summary = "take the operand only as an identifier" },
+	{ "compromised", NULL, offsetof(struct options, compromised),
+	  .summary = "mark the object as compromised" },
+	{ "force", NULL, offsetof(struct options, force),
+	  .summary = "accept a group that has no client on this server" },
+	{ "yes", NULL, offsetof(struct options, yes), .summary = "do not ask for confirmation" },
 	{ "json", NULL, offsetof(struct options, json), .summary = "print the result as JSON" },
 	{ .name = NULL },
 };
@@ -126,8 +126,25 @@ static const struct command command_rows[] = {
 	  "for the slot's PIN unless $CRATON_PIN is set.\n"
 	  "It can be repeated, and overwrites no key.",
 	  .run = run_init },
-	{ "create", "NAME", "conf", "create an active AES-256 key, and print its Unique Identifier",
+	{ "list", NULL, "conf group ungrouped", "list the objects with their states and groups",
+	  "It needs a majority of the cluster, and reads no key.", .run = run_list },
+	{ "create", "NAME", "conf group force",
+	  "create an active AES-256 key, and print its Unique Identifier",
+	  "Without --group, the key belongs to the server's only group. If there are several, all "
+	  "clients see it.",
 	  .run = run_create },
+	{ "revoke", "ID|NAME", "conf compromised by-id",
+	  "deactivate an object, or mark it as compromised",
+	  "This cannot be undone. The key no longer encrypts or signs here, but clients can still "
+	  "fetch it. MongoDB stops when its key is not active.",
+	  .run = run_revoke },
+	{ "destroy", "ID|NAME", "conf by-id yes", "destroy an object that is not active",
+	  .run = run_destroy },
+	{ "assign", "[ID|NAME]", "conf group ungrouped from-group by-id force yes",
+	  "give objects to the group that --group names",
+	  "Name one object, or select many with --ungrouped or --from-group. The command asks "
+	  "first if other clients of this server lose access. It can be repeated.",
+	  .run = run_assign },
 	{ "address", NULL, "conf no-json", "print the address for the socket unit", .hidden = true,
 	  .run = run_address },
 	{ .name = NULL },

@@ -41,6 +41,11 @@ void client_start(void)
 	}
 }
 
+struct service_session *client_session_at(size_t index)
+{
+	return sessions[index];
+}
+
 static void print_item(struct ttlv message)
 {
 	struct ttlv item = ttlv_find(message, TAG_BATCH_ITEM);

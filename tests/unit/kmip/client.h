@@ -18,6 +18,8 @@ extern struct client client;
 /* An empty slot, two instances of the service, and version 1.2. */
 void client_start(void);
 void client_stop(void);
+/* Returns the session of client_send for 0, and that of client_send_to_other for 1. */
+struct service_session *client_session_at(size_t index);
 /* These return a text that is valid until the next call: the reply's fields, or "closed". */
 const char *client_send_bytes(struct bytes request);
 const char *client_send_message(const char *fields);

@@ -123,14 +123,8 @@ static enum reason repeat_attempts(struct batch_item *call, const struct kmip_op
 	}
 }
 
-enum reason operation_run(struct batch_item *call, int64_t number)
+static enum reason run_operation(struct batch_item *call, const struct kmip_operation *operation)
 {
-	const struct kmip_operation *operation = operations;
-	while (operation->number != number)
-		if (++operation == operations + COUNT(operations))
-			return call_fail(call, REASON_OPERATION_NOT_SUPPORTED,
-			                 "this server does not have that operation; Query lists "
-			                 "those that it has");
 	call->change = id_random();
 	call->reply_start = call->reply->size;
 	call->needs_current = operation->need == NEEDS_CURRENT;
@@ -142,4 +136,23 @@ enum reason operation_run(struct batch_item *call, int64_t number)
 	bool is_denied = reason == REASON_PERMISSION_DENIED || reason == REASON_NOT_EXTRACTABLE;
 	watchdog_end_operation(call->session, is_denied);
 	return reason;
+}
+
+enum reason operation_run(struct batch_item *call, int64_t number)
+{
+	const struct kmip_operation *operation = operations;
+	while (operation->number != number)
+		if (++operation == operations + COUNT(operations))
+			return call_fail(call, REASON_OPERATION_NOT_SUPPORTED,
+			                 "this server does not have that operation; Query lists "
+			                 "those that it has");
+
+	return run_operation(call, operation);
+}
+
+enum reason operation_run_attempts(struct batch_item *call, operation_attempt *attempt)
+{
+	struct kmip_operation operation = { .need = NEEDS_CURRENT, .attempt = attempt };
+
+	return run_operation(call, &operation);
 }

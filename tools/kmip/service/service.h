@@ -166,9 +166,3 @@ bool service_yield_memory(struct service_session *session, bool is_idle);
  * SERVICE_REPLY_SIZE_MAX. Both messages may contain keys. Returns false if the client has
  * disconnected or memory has run out. The caller must then close the connection without a reply. */
 bool service_answer(struct service_session *session, struct bytes request, struct buf *reply);
-
-/* Creates an active AES-256 key called `name`, as the KMIP operation Create does, and writes its
- * unique identifier to `id`. Returns ERR_REFUSED if the key cannot be created. Returns ERR_CLOSED
- * if the session's `wait` callback gave up before the cluster had confirmed the key. */
-enum err service_create_key(struct service_session *session, const char *name,
-                            char id[ID_TEXT_SIZE], struct complaint *complaint);

@@ -267,5 +267,9 @@ operation_attempt operation_create, operation_register, operation_locate, operat
  * REASON_OPERATION_NOT_SUPPORTED for an unknown `number`. */
 enum reason operation_run(struct batch_item *call, int64_t number);
 
+/* Works like operation_run for an operation that is not in KMIP. Each attempt has a current
+ * view. */
+enum reason operation_run_attempts(struct batch_item *call, operation_attempt *attempt);
+
 /* Appends a Protocol Version structure for KMIP 1.`minor` to `out`. */
 void operation_write_version(struct buf *out, int minor);
