@@ -63,7 +63,8 @@ static bool has_valid_limits(struct ttlv limits)
 	int64_t count = ttlv_find_number(limits, TAG_USAGE_LIMITS_COUNT, total);
 	int64_t unit = ttlv_find_number(limits, TAG_USAGE_LIMITS_UNIT, 0);
 
-	return count >= 0 && count <= total && (unit == LIMIT_UNIT_BYTE || unit == LIMIT_UNIT_OBJECT);
+	return count >= 0 && count <= total &&
+	       (unit == LIMIT_UNIT_BYTE || unit == LIMIT_UNIT_OBJECT);
 }
 
 static bool contradicts_block(const struct adaptation *work, enum attribute_kind kind,
@@ -72,7 +73,8 @@ static bool contradicts_block(const struct adaptation *work, enum attribute_kind
 	if (kind != ATTRIBUTE_ALGORITHM && kind != ATTRIBUTE_LENGTH)
 		return false;
 
-	struct ttlv field = ttlv_find(work->block, kind == ATTRIBUTE_LENGTH ? TAG_LENGTH : TAG_ALGORITHM);
+	struct ttlv field = ttlv_find(work->block,
+	                              kind == ATTRIBUTE_LENGTH ? TAG_LENGTH : TAG_ALGORITHM);
 
 	return field.type && !ttlv_is_equal(field, value);
 }
@@ -144,18 +146,22 @@ static void adapt_name(struct adaptation *work, struct attribute attribute)
 	add_as_custom(work, attribute);
 
 	if (!is_first)
-		kmip_copy_add_note(work->copy, false,
-		                   "the name \"%s\" is kept as x-Name: an object has only one name here",
-		                   remote_escape_text(text.value).text);
+		kmip_copy_add_note(
+			work->copy, false,
+			"the name \"%s\" is kept as x-Name: an object has only one name here",
+			remote_escape_text(text.value).text);
 }
 
 /* The source has handed the key out, so its clients may depend on fetching it. */
 static void note_protection(struct adaptation *work, struct attribute attribute)
 {
-	if ((attribute_has_kind(attribute, ATTRIBUTE_SENSITIVE) && ttlv_get_number(attribute.value, false)) ||
-	    (attribute_has_kind(attribute, ATTRIBUTE_EXTRACTABLE) && !ttlv_get_number(attribute.value, true)))
+	if ((attribute_has_kind(attribute, ATTRIBUTE_SENSITIVE) &&
+	     ttlv_get_number(attribute.value, false)) ||
+	    (attribute_has_kind(attribute, ATTRIBUTE_EXTRACTABLE) &&
+	     !ttlv_get_number(attribute.value, true)))
 		kmip_copy_add_note(work->copy, false,
-		                   "the attribute \"%s\" follows this server's setting `keys`: the source does not enforce it",
+		                   "the attribute \"%s\" follows this server's setting `keys`: the "
+		                   "source does not enforce it",
 		                   remote_escape_text(attribute.name.value).text);
 }
 
@@ -163,7 +169,9 @@ static void adapt_attribute(struct adaptation *work, struct attribute attribute)
 {
 	struct remote_text name = remote_escape_text(attribute.name.value);
 	if (work->out->size + attribute.item.value.size > ADAPTED_SIZE_MAX) {
-		kmip_copy_add_note(work->copy, true, "the attribute \"%s\" is missing: " ATTRIBUTES_TOO_LARGE, name.text);
+		kmip_copy_add_note(work->copy, true,
+		                   "the attribute \"%s\" is missing: " ATTRIBUTES_TOO_LARGE,
+		                   name.text);
 		return;
 	}
 
@@ -177,8 +185,8 @@ static void adapt_attribute(struct adaptation *work, struct attribute attribute)
 		return;
 
 	add_as_custom(work, attribute);
-	kmip_copy_add_note(work->copy, false, "the attribute \"%s\" is kept as \"x-%s\": %s", name.text,
-	                   name.text, obstacle ? obstacle : "it is a further instance");
+	kmip_copy_add_note(work->copy, false, "the attribute \"%s\" is kept as \"x-%s\": %s",
+	                   name.text, name.text, obstacle ? obstacle : "it is a further instance");
 }
 
 static enum adaptation_rank rank_attribute(struct attribute attribute)

@@ -50,18 +50,30 @@ static enum err fail_step(struct copy_work *work, enum err err, const char *step
 	return complain(&work->copy->reason, err, "%s: %s", step, remote->failure.text);
 }
 
-static enum err exchange_with_service(void *session, struct bytes request, struct buf *reply,
+static enum err exchange_with_service(void *context, struct bytes request, struct buf *reply,
                                       struct complaint *complaint)
 {
+	struct kmip_copier *copier = context;
+	if (copier->before_request)
+		copier->before_request(copier->context);
+
 	buf_init(reply, SERVICE_REPLY_SIZE_MAX);
-	if (service_answer(session, request, reply))
+	bool is_answered = service_answer(copier->session, request, reply);
+	service_release_memory(copier->session, 0);
+	if (is_answered)
 		return ERR_OK;
 
-	return complain(complaint, ERR_TIMEOUT, "the cluster gave no reliable answer; see `craton doctor`");
+	const char *refusal = service_session_get_refusal(copier->session);
+	if (refusal)
+		return complain(complaint, ERR_CONFIG, "%s", refusal);
+
+	return complain(complaint, ERR_TIMEOUT,
+	                "the cluster gave no reliable answer; see `craton doctor`");
 }
 
 /* Reads one attribute of the object `id` into remote->payload. */
-static enum err read_one_attribute(struct kmip_remote *remote, const char *id, enum attribute_kind kind)
+static enum err read_one_attribute(struct kmip_remote *remote, const char *id,
+                                   enum attribute_kind kind)
 {
 	struct buf name = { .size_max = REMOTE_REQUEST_SIZE_MAX };
 	ttlv_add_text(&name, TAG_ATTRIBUTE_NAME, attribute_get_rule(kind)->name);
@@ -84,19 +96,22 @@ static void plan_name(struct copy_work *work, struct bytes name, struct kmip_id 
 	size_t last = work->original.type != OBJECT_PRIVATE_KEY;
 
 	for (size_t i = first; i <= last; i++) {
-		snprintf(places[i], sizeof places[i], "%c%.*s", "01"[i], (int)name.size, (const char *)name.data);
+		snprintf(places[i], sizeof places[i], "%c%.*s", "01"[i], (int)name.size,
+		         (const char *)name.data);
 		const char *id = json_string_value(json_object_get(planned, places[i]));
 		if (id)
 			snprintf(holder->text, sizeof holder->text, "%s", id);
 	}
 
 	for (size_t i = first; i <= last && !*holder->text; i++)
-		json_object_set_new_nocheck(planned, places[i], json_string_nocheck(work->copy->id));
+		json_object_set_new_nocheck(planned, places[i],
+		                            json_string_nocheck(work->copy->id));
 }
 
 /* A name that the source has twice was ambiguous before. But if `holder` is not from the source, a
  * client that searches by name would now get another key. */
-static enum err note_taken_name(struct copy_work *work, struct bytes name, const struct kmip_id *holder)
+static enum err note_taken_name(struct copy_work *work, struct bytes name,
+                                const struct kmip_id *holder)
 {
 	struct kmip_remote *source = work->copier->source;
 	enum err err = read_one_attribute(source, holder->text, ATTRIBUTE_NAME);
@@ -105,12 +120,14 @@ static enum err note_taken_name(struct copy_work *work, struct bytes name, const
 
 	bool is_shared = false;
 	ATTRIBUTE_FOR_EACH (each, source->payload)
-		is_shared |= ttlv_is_equal(ttlv_find(each.value, TAG_NAME_VALUE), (struct ttlv){ 0, TTLV_TEXT, name });
+		is_shared |= ttlv_is_equal(ttlv_find(each.value, TAG_NAME_VALUE),
+		                           (struct ttlv){ 0, TTLV_TEXT, name });
 
-	kmip_copy_add_note(work->copy, !is_shared,
-	                   "its name is kept as x-Name: a search for it finds the object \"%s\", which %s",
-	                   holder->text,
-	                   is_shared ? "has the same name at the source" : "has that name only in the slot");
+	kmip_copy_add_note(
+		work->copy, !is_shared,
+		"its name is kept as x-Name: a search for it finds the object \"%s\", which %s",
+		holder->text,
+		is_shared ? "has the same name at the source" : "has that name only in the slot");
 
 	return ERR_OK;
 }
@@ -129,7 +146,8 @@ static enum err send_import(struct copy_work *work, struct import_job *job)
 	struct service_session *session = work->copier->session;
 
 	session->import_job = job;
-	enum err err = remote_call_on(&work->target, OPERATION_IMPORT, work->copy->id, &work->fields);
+	enum err err = remote_call_on(&work->target, OPERATION_IMPORT, work->copy->id,
+	                              &work->fields);
 	session->import_job = NULL;
 
 	return err;
@@ -213,7 +231,8 @@ static enum err check_copy(struct copy_work *work)
 
 	err = remote_call_on(target, OPERATION_GET, work->copy->id, NULL);
 	struct bytes fetched = find_value(kmip_original_find_object(target->payload));
-	struct bytes given = find_value(ttlv_find_next(ttlv_view_buffer(&work->original.object), NULL));
+	struct bytes given =
+		find_value(ttlv_find_next(ttlv_view_buffer(&work->original.object), NULL));
 	if (err != ERR_OK || secret_equal(fetched.data, fetched.size, given.data, given.size))
 		return err;
 
@@ -241,10 +260,13 @@ static enum err store_original(struct copy_work *work)
 	if (!job.is_trial && !job.was_present)
 		err = check_copy(work);
 	if (err != ERR_OK)
-		return fail_step(work, err, "the copy is stored, but its check failed", &work->target);
+		return fail_step(work, err, "the copy is stored, but its check failed",
+		                 &work->target);
 
 	if (job.is_inert)
-		kmip_copy_add_note(copy, false, "it can be fetched, but not used here: its algorithm or size fits no cipher of this server");
+		kmip_copy_add_note(copy, false,
+		                   "it can be fetched, but not used here: its algorithm or size "
+		                   "fits no cipher of this server");
 
 	copy->outcome = job.was_present ? COPY_PRESENT : COPY_CREATED;
 	if (copy->has_loss)
@@ -266,8 +288,9 @@ static enum err examine_destroyed(struct copy_work *work)
 
 	work->copy->outcome = COPY_CONFLICT;
 
-	return complain(&work->copy->reason, ERR_OK,
-	                "it is destroyed at the source, but the slot has an object with this identifier");
+	return complain(
+		&work->copy->reason, ERR_OK,
+		"it is destroyed at the source, but the slot has an object with this identifier");
 }
 
 static enum err run_steps(struct copy_work *work)
@@ -298,7 +321,7 @@ bool kmip_copy_object(struct kmip_copier *copier, struct kmip_copy *copy)
 	struct copy_work work = {
 		.copier = copier,
 		.copy = copy,
-		.target = { exchange_with_service, copier->session, .minor = VERSION_MINOR_MAX },
+		.target = { exchange_with_service, copier, .minor = VERSION_MINOR_MAX },
 		.original.attributes.size_max = REMOTE_REQUEST_SIZE_MAX,
 		.original.object.size_max = REMOTE_REQUEST_SIZE_MAX / 2,
 		.fields.size_max = REMOTE_REQUEST_SIZE_MAX,

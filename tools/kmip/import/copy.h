@@ -33,6 +33,10 @@ struct kmip_copier {
 	/* The session whose group gets the objects. */
 	struct service_session *session;
 
+	/* A function that is called before each request to the session, or NULL. */
+	void (*before_request)(void *context);
+	void *context;
+
 	bool is_dry_run;
 
 	/* A JSON object, in which a dry run records the names that it would have taken. The caller

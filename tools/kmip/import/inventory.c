@@ -49,7 +49,8 @@ struct inventory_result {
 bool kmip_inventory_add(json_t *ids, struct bytes id)
 {
 	if (!id.size || id.size > KMIP_ID_SIZE_MAX || memchr(id.data, '\0', id.size))
-		return json_object_set_new_nocheck(ids, remote_escape_text(id).text, json_false()) == 0;
+		return json_object_set_new_nocheck(ids, remote_escape_text(id).text,
+		                                   json_false()) == 0;
 
 	char text[KMIP_ID_SIZE_MAX + 1] = "";
 	memcpy(text, id.data, id.size);

@@ -128,7 +128,8 @@ static bool fetch_listed(struct attribute_fetch *fetch)
 	TTLV_FOR_EACH (name, names)
 		if (fetch->err == ERR_OK && !json_integer_value(find_mark(fetch, name)))
 			kmip_copy_add_note(fetch->copy, true,
-			                   "the attribute \"%s\" is missing: the source lists it, but does not return it",
+			                   "the attribute \"%s\" is missing: the source lists it, "
+			                   "but does not return it",
 			                   remote_escape_text(name.value).text);
 	buf_finish(&missing);
 
@@ -164,14 +165,16 @@ static void fetch_by_all_means(struct attribute_fetch *fetch)
 	fetch_standard(fetch, has_list);
 
 	if (!has_all && !has_list && fetch->reply_count)
-		kmip_copy_add_note(fetch->copy, true,
-		                   "custom attributes may be missing: the source does not list them");
+		kmip_copy_add_note(
+			fetch->copy, true,
+			"custom attributes may be missing: the source does not list them");
 }
 
 enum err kmip_original_fetch_attributes(struct kmip_remote *source, struct kmip_copy *copy,
                                         struct kmip_original *original)
 {
-	struct attribute_fetch fetch = { source, copy, &original->attributes, .names = json_object() };
+	struct attribute_fetch fetch = { source, copy, &original->attributes,
+		                         .names = json_object() };
 	fetch_by_all_means(&fetch);
 	json_decref(fetch.names);
 
@@ -187,7 +190,8 @@ enum err kmip_original_fetch_attributes(struct kmip_remote *source, struct kmip_
 
 struct ttlv kmip_original_find_object(struct ttlv payload)
 {
-	const struct managed_type *type = managed_type_find(ttlv_find_number(payload, TAG_OBJECT_TYPE, 0));
+	const struct managed_type *type =
+		managed_type_find(ttlv_find_number(payload, TAG_OBJECT_TYPE, 0));
 	if (!type)
 		return (struct ttlv){ .type = TTLV_NONE };
 
@@ -204,8 +208,10 @@ static void take_structure(struct ttlv structure, struct kmip_copy *copy,
 		if (field.tag == TAG_ATTRIBUTE)
 			ttlv_add_item(&original->attributes, field);
 		else if (field.tag >= VENDOR_TAG_FIRST)
-			kmip_copy_add_note(copy, true, "the vendor's field 0x%06X is missing: this server cannot store it",
-			                   (unsigned)field.tag);
+			kmip_copy_add_note(
+				copy, true,
+				"the vendor's field 0x%06X is missing: this server cannot store it",
+				(unsigned)field.tag);
 		else if (field.type == TTLV_STRUCTURE)
 			take_structure(field, copy, original);
 		else

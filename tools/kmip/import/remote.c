@@ -67,7 +67,8 @@ static enum err read_refusal(struct kmip_remote *remote, struct ttlv item)
 	remote->reason = ttlv_find_number(item, TAG_RESULT_REASON, REASON_GENERAL_FAILURE);
 	if (remote->reason == AUTHENTICATION_FAILED)
 		return complain(&remote->failure, ERR_CONFIG,
-		                "the server does not accept this client: \"%s\"; check --certificate, --username and --password-file",
+		                "the server does not accept this client: \"%s\"; check "
+		                "--certificate, --username and --password-file",
 		                message.text);
 
 	return complain(&remote->failure, ERR_REFUSED, "%s (Result Reason %" PRId64 ")",

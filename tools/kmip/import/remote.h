@@ -42,7 +42,8 @@ struct kmip_remote {
 };
 
 /* Performs `operation` with the fields in `payload`, and frees that buffer. Returns ERR_REFUSED if
- * the server reports a failure, ERR_MALFORMED for an invalid reply, or the error of the exchange. */
+ * the server reports a failure, ERR_MALFORMED for an invalid reply, or the error of the exchange.
+ */
 enum err remote_call(struct kmip_remote *remote, enum operation_number operation,
                      struct buf *payload);
 

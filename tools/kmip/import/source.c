@@ -33,7 +33,8 @@ static int verify_source(X509_STORE_CTX *store, void *context)
 	    !fingerprint_matches(&source->fingerprint, hash, sizeof hash)) {
 		X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
 		complain(&source->distrust, ERR_CONFIG,
-		         "the server's certificate has another fingerprint, %s; check --from and --fingerprint",
+		         "the server's certificate has another fingerprint, %s; check --from and "
+		         "--fingerprint",
 		         hex_format(hash, sizeof hash).text);
 		return false;
 	}
@@ -43,7 +44,8 @@ static int verify_source(X509_STORE_CTX *store, void *context)
 
 	int error = X509_STORE_CTX_get_error(store);
 	complain(&source->distrust, ERR_CONFIG,
-	         "the server's certificate is refused: %s; %s. Or confirm on the server that its SHA-256 is %s, and give that with --fingerprint instead of --authority",
+	         "the server's certificate is refused: %s; %s. Or confirm on the server that its "
+	         "SHA-256 is %s, and give that with --fingerprint instead of --authority",
 	         X509_verify_cert_error_string(error), advise_on_certificate(error),
 	         hex_format(hash, sizeof hash).text);
 
@@ -119,7 +121,8 @@ static enum err load_client(struct kmip_source *source, struct complaint *compla
 	err = pki_key_load(source->key_file, source->passphrase_file, &key, complaint);
 	if (err == ERR_OK && !SSL_CTX_use_cert_and_key(source->context, leaf, key, chain, 1))
 		err = complain(complaint, ERR_CONFIG,
-		               "%s: the first certificate does not belong to the key %s, or is so weak that it needs --old-tls",
+		               "%s: the first certificate does not belong to the key %s, or is so "
+		               "weak that it needs --old-tls",
 		               source->certificate_file, source->key_file);
 
 	EVP_PKEY_free(key);
@@ -140,7 +143,8 @@ enum err kmip_source_prepare(struct kmip_source *source, struct complaint *compl
 		err = load_authorities(source, complaint);
 	if (err == ERR_OK && socket_resolve(&source->address, &source->where) != ERR_OK)
 		err = complain(complaint, ERR_NOT_FOUND,
-		               "the host %s cannot be resolved; check --from", source->address.host);
+		               "the host %s cannot be resolved; check --from",
+		               source->address.host);
 
 	return err;
 }
@@ -168,13 +172,15 @@ static enum err await_source(struct kmip_source *source, int result, struct comp
 	if (error == SSL_ERROR_SSL) {
 		const char *cause = ERR_reason_error_string(ERR_peek_error());
 		return complain(complaint, ERR_IO,
-		                "TLS failed: %s; check that the server accepts --certificate, and whether it needs --old-tls",
+		                "TLS failed: %s; check that the server accepts --certificate, and "
+		                "whether it needs --old-tls",
 		                cause ? cause : "unknown error");
 	}
 
 	if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
 		return complain(complaint, ERR_CLOSED,
-		                "the server closed the connection; see its log, and check that it accepts --certificate");
+		                "the server closed the connection; see its log, and check that it "
+		                "accepts --certificate");
 
 	short events = error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT;
 	if (deadline_passed(source->deadline) ||

@@ -29,7 +29,8 @@ enum reason import_take_attribute(struct batch_item *call, struct attribute attr
 	if (reason)
 		return reason;
 
-	if (!(rule->flags & RULE_MULTIPLE) || attribute.index < 0 || attribute.index > KEPT_INDEX_MAX)
+	if (!(rule->flags & RULE_MULTIPLE) || attribute.index < 0 ||
+	    attribute.index > KEPT_INDEX_MAX)
 		attribute.index = 0;
 
 	struct attribute present = attribute_find(list, attribute.name, attribute.index);
@@ -82,13 +83,15 @@ static enum reason take_state(struct batch_item *call, struct kmip_object *objec
 
 	state = attribute_get_number(list, ATTRIBUTE_STATE, state);
 	if (state < KMIP_PRE_ACTIVE || state > KMIP_COMPROMISED)
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "the State must be Pre-Active, Active, Deactivated or Compromised");
+		return call_fail(
+			call, REASON_INVALID_FIELD,
+			"the State must be Pre-Active, Active, Deactivated or Compromised");
 
 	struct kmip_head *head = &object->head;
 	head->state = (enum kmip_state)state;
 	head->activation_s = attribute_get_number(list, ATTRIBUTE_ACTIVATION_DATE, KMIP_NO_DATE);
-	head->deactivation_s = attribute_get_number(list, ATTRIBUTE_DEACTIVATION_DATE, KMIP_NO_DATE);
+	head->deactivation_s = attribute_get_number(list, ATTRIBUTE_DEACTIVATION_DATE,
+	                                            KMIP_NO_DATE);
 	head->state = kmip_head_find_state(head, call->now_s);
 
 	return REASON_NONE;
@@ -98,10 +101,12 @@ static enum reason take_given_id(struct batch_item *call, struct kmip_draft *dra
 {
 	struct ttlv id = ttlv_find(call->payload, TAG_UNIQUE_IDENTIFIER);
 	if (!object_parse_id(id.value, &draft->plan.id))
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "Import needs a Unique Identifier of 1 to 255 bytes, without a NUL");
+		return call_fail(
+			call, REASON_INVALID_FIELD,
+			"Import needs a Unique Identifier of 1 to 255 bytes, without a NUL");
 
-	struct ttlv repeated = attribute_get_value(&draft->object->attributes, ATTRIBUTE_UNIQUE_IDENTIFIER);
+	struct ttlv repeated = attribute_get_value(&draft->object->attributes,
+	                                           ATTRIBUTE_UNIQUE_IDENTIFIER);
 	if (repeated.type && !ttlv_is_equal(id, repeated))
 		return call_fail(call, REASON_INVALID_FIELD,
 		                 "an attribute contradicts the Unique Identifier");
@@ -122,7 +127,8 @@ static enum reason check_digests(struct batch_item *call, const struct kmip_draf
 		struct bytes given = ttlv_find(each.value, TAG_DIGEST_VALUE).value;
 		if (attribute_has_kind(each, ATTRIBUTE_DIGEST) && given.size &&
 		    ttlv_find_number(each.value, TAG_HASHING_ALGORITHM, 0) == DIGEST_SHA256 &&
-		    ttlv_find_number(each.value, TAG_KEY_FORMAT, KEY_FORMAT_RAW) == KEY_FORMAT_RAW &&
+		    ttlv_find_number(each.value, TAG_KEY_FORMAT, KEY_FORMAT_RAW) ==
+		            KEY_FORMAT_RAW &&
 		    !secret_equal(given.data, given.size, digest, sizeof digest))
 			return call_fail(call, REASON_INVALID_FIELD,
 			                 "the Digest does not match the object's value");
@@ -175,7 +181,8 @@ static bool is_compared(struct attribute attribute, enum kmip_state state)
 static bool has_instance(const struct kmip_object *object, struct attribute wanted)
 {
 	ATTRIBUTE_FOR_EACH (each, ttlv_view_buffer(&object->attributes))
-		if (ttlv_is_equal(each.name, wanted.name) && ttlv_is_equal(each.value, wanted.value))
+		if (ttlv_is_equal(each.name, wanted.name) &&
+		    ttlv_is_equal(each.value, wanted.value))
 			return true;
 
 	return false;
@@ -191,7 +198,8 @@ static enum reason require_attributes(struct batch_item *call, const struct kmip
 
 		char name[100];
 		escape_prefix(name, sizeof name, each.name.value.data, each.name.value.size);
-		complain(&call->refusal, ERR_REFUSED, EXISTS "differs in the attribute \"%s\"", name);
+		complain(&call->refusal, ERR_REFUSED, EXISTS "differs in the attribute \"%s\"",
+		         name);
 
 		return call_fail(call, REASON_OBJECT_ALREADY_EXISTS, call->refusal.text);
 	}
@@ -236,7 +244,8 @@ static enum reason compare_objects(struct batch_item *call, const struct kmip_dr
 	if (found->head.state != draft->object->head.state) {
 		job->stored_state = found->head.state;
 		job->given_state = draft->object->head.state;
-		complain(&call->refusal, ERR_REFUSED, EXISTS "is %s", kmip_state_name(found->head.state));
+		complain(&call->refusal, ERR_REFUSED, EXISTS "is %s",
+		         kmip_state_name(found->head.state));
 
 		return call_fail(call, REASON_OBJECT_ALREADY_EXISTS, call->refusal.text);
 	}
@@ -275,10 +284,13 @@ static bool may_share_name(const struct kmip_object *a, const struct kmip_object
 static enum reason find_name_holder(struct batch_item *call, const struct kmip_draft *draft,
                                     struct kmip_id *out)
 {
-	struct bytes name = attribute_find_unique_name(ttlv_view_buffer(&draft->object->attributes));
+	struct bytes name =
+		attribute_find_unique_name(ttlv_view_buffer(&draft->object->attributes));
 	struct key_handles found = { NULL, 0 };
 	*out = (struct kmip_id){ "" };
-	if (name.size && object_search(call, &(CK_ATTRIBUTE){ CKA_LABEL, (void *)name.data, name.size }, 1, &found))
+	if (name.size &&
+	    object_search(call, &(CK_ATTRIBUTE){ CKA_LABEL, (void *)name.data, name.size }, 1,
+	                  &found))
 		return REASON_RETRY;
 
 	struct kmip_object other;
@@ -344,7 +356,8 @@ static enum reason store_draft(struct batch_item *call, struct kmip_draft *draft
 
 static bool is_inert_key(const struct kmip_draft *draft)
 {
-	int64_t algorithm = attribute_get_number(&draft->object->attributes, ATTRIBUTE_ALGORITHM, 0);
+	int64_t algorithm = attribute_get_number(&draft->object->attributes, ATTRIBUTE_ALGORITHM,
+	                                         0);
 
 	return object_is_key(draft->object) && draft->plan.key_type == CKK_GENERIC_SECRET &&
 	       (algorithm < ALGORITHM_HMAC_SHA1 || algorithm > ALGORITHM_HMAC_SHA512);
@@ -363,7 +376,8 @@ enum reason operation_import(struct batch_item *call, struct kmip_object *object
 	job->is_closed = draft.plan.is_closed;
 	job->is_inert = is_inert_key(&draft);
 
-	/* A long identifier may not fit the reply, which must be known before anything is stored. */
+	/* A long identifier may not fit the reply, which must be known before anything is stored.
+	 */
 	ttlv_truncate(call->reply, call->reply_start);
 	object_write_id(call, &draft.plan.id);
 	if (call->reply->failed || call->reply->size > call->reply_size_max)
