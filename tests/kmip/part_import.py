@@ -1,17 +1,17 @@
-"""The parts for `craton-kmip import`: from an imitation of odd servers, from PyKMIP's server, and from another craton-kmip."""
+"""The parts for `craton-kmip import` from an imitation of odd servers."""
 import hashlib
 import json
 import os
+import signal
 import ssl
 import subprocess
-import sys
 import threading
 
 import ttlv
 from clusters import PATIENCE_SECONDS, must, read, run, write
 from odd_server import OddServer, encode_key
 from ttlv import DATE, ENUMERATION, INTEGER, TEXT, attribute, must_equal, named
-from world import BUILD, World, passed
+from world import passed
 
 OBJECT_ALREADY_EXISTS, NOT_EXTRACTABLE, DESTROYED = 0x18, 0x17, 5
 VALUE = bytes(range(32))
@@ -180,8 +180,8 @@ def check_states(source, importer):
     source.add("1", encode_key(VALUE), state=ttlv.PRE_ACTIVE)
     importer.run()
     follow(ttlv.ACTIVE, "`craton-kmip destroy`", "destroy", "1", "--yes")
-    follow(ttlv.DEACTIVATED, "`craton-kmip revoke`", "revoke", "1", "--yes")
-    follow(ttlv.COMPROMISED, "`craton-kmip revoke --compromised`", "revoke", "1", "--compromised", "--yes")
+    follow(ttlv.DEACTIVATED, "`craton-kmip revoke`", "revoke", "1")
+    follow(ttlv.COMPROMISED, "`craton-kmip revoke --compromised`", "revoke", "1", "--compromised")
     source.add("1", encode_key(VALUE))
     importer.run(status=1, says="active at the source, but compromised in the slot")
     source.objects.clear()
@@ -209,7 +209,7 @@ def check_interruptions(world, source, importer):
     source.edit_reply = lambda _operation, _payload, reply: reply[:4] + b"\xff\xff\xff\xf8"
     importer.run(status=1, says="larger than 32 MiB")
     source.edit_reply = answer_all
-    world.cluster.leader().end(9)
+    world.cluster.leader().end(signal.SIGKILL)
     importer.run(says="5 created, 5 present")
     passed("an import that was killed or has timed out is completed by the next one, also without the leader")
 
