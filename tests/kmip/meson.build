@@ -5,3 +5,4 @@ foreach part : ['real', 'imitated', 'minority', 'restarts', 'logins', 'slot', 'r
   test('kmip: ' + part, find_program('run'), args: part, suite: ['kmip', 'integration'], kwargs: kmip_test_options)
 endforeach
 test('kmip: trail', find_program('run'), args: 'trail', suite: 'clients', kwargs: kmip_test_options)
+test('kmip: objects on nodes', find_program('run'), args: 'objects', suite: 'clients', kwargs: kmip_test_options)

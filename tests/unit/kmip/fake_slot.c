@@ -120,6 +120,7 @@ static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle,
                             CK_ATTRIBUTE *template, CK_ULONG count)
 {
 	CK_RV rv = accept_session(session);
+	run_once(&fake.before_read);
 	if (fake.failed_reads) {
 		fake.failed_reads--;
 		return CKR_DEVICE_ERROR;

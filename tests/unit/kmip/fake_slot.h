@@ -24,7 +24,8 @@ struct fake_slot {
 	unsigned lost_replies; /* this many mutations take effect, and return CKR_DEVICE_ERROR */
 	unsigned failed_reads; /* this many reads of attributes return CKR_DEVICE_ERROR */
 	CK_RV refusal;         /* the result of each mutation, unless it is CKR_OK */
-	void (*before_search)(void); /* these two run once */
+	void (*before_search)(void); /* each of these runs once */
+	void (*before_read)(void);
 	void (*before_change)(void);
 };
 
