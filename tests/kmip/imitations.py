@@ -244,7 +244,7 @@ class MySqlKeyringOkv(Imitation):
 class OpenBao(Imitation):
     """Its seal: GCM with its own IV. From KMIP 1.4 on the tag has a field, and there may be additional data."""
     minor = 4
-    PARAMETERS = cipher_parameters(GCM, field("CryptographicAlgorithm", ENUMERATION, AES), field("IVLength", INTEGER, 96), field("TagLength", INTEGER, 16))
+    PARAMETERS = cipher_parameters(GCM, field("CryptographicAlgorithm", ENUMERATION, AES), field("IVLength", INTEGER, 12), field("TagLength", INTEGER, 16))
 
     def __init__(self, server):
         super().__init__(server)

@@ -1,4 +1,5 @@
 #include "tests/unit/kmip/fake_slot.h"
+#include "tests/unit/kmip/fake_pairs.h"
 #include "common/cryptoki/cryptoki3.h"
 #include "common/cryptoki/attribute_match.h"
 #include "common/messages/bytes.h"
@@ -13,6 +14,7 @@ struct service_settings fake_settings;
 static CK_OBJECT_HANDLE found[FAKE_OBJECTS_MAX];
 static CK_ULONG found_count;
 static size_t tag_size;
+static bool uses_private_key;
 
 static void run_once(void (**hook)(void))
 {
@@ -317,6 +319,7 @@ static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 		return rv;
 	}
 
+	fake_pairs_generate(&fake.objects[*public_key], &fake.objects[*private_key]);
 	return end_mutation(CKR_OK);
 }
 
@@ -355,7 +358,11 @@ static CK_RV destroy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, 
 
 static CK_RV begin_cipher(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
-	(void)key;
+	uses_private_key = attribute_list_ulong(&fake.objects[key], CKA_CLASS, 0) ==
+	                   CKO_PRIVATE_KEY;
+	if (uses_private_key)
+		return fake_pairs_begin(mechanism, &fake.objects[key]);
+
 	tag_size = mechanism->mechanism == CKM_AES_GCM
 	                   ? ((const CK_GCM_PARAMS *)mechanism->pParameter)->ulTagBits / 8
 	                   : 0;
@@ -372,9 +379,19 @@ static CK_RV encrypt_data(CK_SESSION_HANDLE session, CK_BYTE *input, CK_ULONG si
 	return accept_session(session);
 }
 
+static CK_RV sign_data(CK_SESSION_HANDLE session, CK_BYTE *input, CK_ULONG size, CK_BYTE *output,
+                       CK_ULONG *output_size)
+{
+	(void)session;
+	return fake_pairs_sign((struct bytes){ input, size }, output, output_size);
+}
+
 static CK_RV decrypt_data(CK_SESSION_HANDLE session, CK_BYTE *input, CK_ULONG size, CK_BYTE *output,
                           CK_ULONG *output_size)
 {
+	if (uses_private_key)
+		return fake_pairs_decrypt((struct bytes){ input, size }, output, output_size);
+
 	if (size < tag_size)
 		return CKR_ENCRYPTED_DATA_LEN_RANGE;
 	*output_size = size - tag_size;
@@ -406,6 +423,8 @@ void fake_slot_reset(void)
 		.C_SetAttributeValue = set_attributes,
 		.C_EncryptInit = begin_cipher,
 		.C_DecryptInit = begin_cipher,
+		.C_SignInit = begin_cipher,
+		.C_Sign = sign_data,
 		.C_Encrypt = encrypt_data,
 		.C_Decrypt = decrypt_data,
 	};

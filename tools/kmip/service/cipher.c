@@ -1,6 +1,7 @@
 /* Encrypt and Decrypt (KMIP 1.4, 4.29 and 4.30), in a single part. The token runs the cipher; the
- * service pads, because tokens lack ECB with padding. */
-#include "tools/kmip/service/object.h"
+ * service pads, because tokens lack ECB with padding. RSA is in rsa_cipher.c. */
+#include "tools/kmip/service/key_use.h"
+#include "tools/kmip/service/rsa_cipher.h"
 #include <string.h>
 
 #define GCM_IV_SIZE 12 /* bytes, unless the request has an IV Length */
@@ -8,8 +9,9 @@
 #define GCM_TAG_SIZE_MAX 16
 #define IV_SIZE_MAX 128 /* bytes */
 
-enum cipher_mode { CIPHER_CBC = 1, CIPHER_ECB, CIPHER_GCM = 9 };
-enum padding_method { PADDING_NONE = 1, PADDING_PKCS5 = 3 };
+/* GCM's counter has 32 bits, and starts at 1 (NIST SP 800-38D, 7.1). */
+#define GCM_COUNTER_BITS 32
+#define GCM_COUNTER_START 1
 
 struct cipher {
 	bool encrypts, is_padded, has_own_iv;
@@ -19,46 +21,6 @@ struct cipher {
 	uint8_t iv[IV_SIZE_MAX];
 	struct buf input, output;
 };
-
-/* ---- the key */
-
-/* A revoked key still decrypts, so that its data can be moved to another key. */
-static enum reason check_use(struct batch_item *call, const struct kmip_object *key, bool encrypts)
-{
-	const struct buf *list = &key->attributes;
-	if (!object_is_key(key))
-		return call_fail(call, REASON_ILLEGAL_OPERATION, "the object is not a key");
-	if (!(attribute_get_number(list, ATTRIBUTE_USAGE_MASK, 0) &
-	      (encrypts ? USAGE_BIT_ENCRYPT : USAGE_BIT_DECRYPT)))
-		return call_fail(call, REASON_PERMISSION_DENIED,
-		                 "the key's Cryptographic Usage Mask does not allow that");
-	if (encrypts ? key->head.state != KMIP_ACTIVE : key->head.state == KMIP_PRE_ACTIVE)
-		return call_fail(call, REASON_PERMISSION_DENIED, "the key is not active");
-	if (encrypts ? attribute_get_number(list, ATTRIBUTE_PROTECT_STOP_DATE, KMIP_NO_DATE) <=
-	                       call->now_s
-	             : attribute_get_number(list, ATTRIBUTE_PROCESS_START_DATE, 0) > call->now_s)
-		return call_fail(call, REASON_PERMISSION_DENIED,
-		                 "the key's Protect Stop Date or Process Start Date does not allow "
-		                 "that now");
-	return REASON_NONE;
-}
-
-/* The count is committed before the ciphertext is returned, so such a key needs a majority. */
-static enum reason charge_usage(struct batch_item *call, struct kmip_object *key, size_t size)
-{
-	struct ttlv limits = attribute_get_value(&key->attributes, ATTRIBUTE_USAGE_LIMITS);
-	int64_t left = ttlv_find_number(limits, TAG_USAGE_LIMITS_COUNT, 0),
-		unit = ttlv_find_number(limits, TAG_USAGE_LIMITS_UNIT, 0);
-	int64_t cost = unit == LIMIT_UNIT_BYTE ? (int64_t)size : 1;
-	if (!limits.type || object_has_change(call, key))
-		return REASON_NONE;
-	if (cost > left)
-		return call_fail(call, REASON_PERMISSION_DENIED,
-		                 "the key's Usage Limits are reached");
-	attribute_set_limits(&key->attributes, ttlv_find_number(limits, TAG_USAGE_LIMITS_TOTAL, 0),
-	                     left - cost, unit);
-	return slot_require_current(call) ? REASON_RETRY : object_save(call, key);
-}
 
 /* ---- parameters */
 
@@ -76,6 +38,11 @@ static enum reason choose_mechanism(struct batch_item *call, const struct kmip_o
 	if (ttlv_find_number(parameters, TAG_ALGORITHM, algorithm) != algorithm ||
 	    (!is_aes && algorithm != ALGORITHM_DES3))
 		return call_fail(call, REASON_INVALID_FIELD, "the key is for another algorithm");
+	if (key->key_type == CKK_GENERIC_SECRET)
+		return call_fail(
+			call, REASON_ILLEGAL_OPERATION,
+			"the key's size does not fit its algorithm, so it can only be fetched");
+
 	if (cipher->mode == CIPHER_CBC)
 		cipher->mechanism = is_aes ? CKM_AES_CBC : CKM_DES3_CBC;
 	else if (cipher->mode == CIPHER_ECB)
@@ -93,30 +60,104 @@ static enum reason choose_mechanism(struct batch_item *call, const struct kmip_o
 	return REASON_NONE;
 }
 
-/* Encrypt makes an IV whenever the request has none: EDB expects that without Random IV. */
+/* Release 0.4.0 ignored a padding with GCM. Decrypt still does, so that its data stays readable. */
+static enum reason check_gcm_fields(struct batch_item *call, struct ttlv parameters,
+                                    const struct cipher *cipher)
+{
+	int64_t padding = ttlv_find_number(parameters, TAG_PADDING_METHOD, PADDING_NONE);
+	if (cipher->encrypts && padding != PADDING_NONE)
+		return call_fail(call, REASON_INVALID_FIELD, "GCM has no padding");
+	if (cipher->encrypts && ttlv_find(call->payload, TAG_AUTHENTICATION_TAG).value.size)
+		return call_fail(call, REASON_INVALID_FIELD, "only Decrypt takes a tag");
+
+	int64_t bits = ttlv_find_number(parameters, TAG_COUNTER_LENGTH, 0);
+	int64_t start = ttlv_find_number(parameters, TAG_INITIAL_COUNTER_VALUE, 0);
+	if ((bits && bits != GCM_COUNTER_BITS) || (start && start != GCM_COUNTER_START))
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+		                 "GCM has the Counter Length 32 and the Initial Counter Value 1");
+
+	/* The two field lengths can only describe an IV that the client has built. */
+	int64_t fixed = ttlv_find_number(parameters, TAG_FIXED_FIELD_LENGTH, 0);
+	int64_t invocation = ttlv_find_number(parameters, TAG_INVOCATION_FIELD_LENGTH, 0);
+	int64_t given = 8 * (int64_t)ttlv_find(call->payload, TAG_IV).value.size;
+	if (fixed < 0 || invocation < 0 || ((fixed || invocation) && fixed + invocation != given))
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+		                 "the Fixed and the Invocation Field Length must add up to an IV "
+		                 "in the request");
+
+	return key_use_check_features(call, parameters, USE_IV | USE_GCM);
+}
+
+static enum reason check_mode_fields(struct batch_item *call, struct ttlv parameters,
+                                     const struct cipher *cipher)
+{
+	if (cipher->mode == CIPHER_GCM)
+		return check_gcm_fields(call, parameters, cipher);
+
+	return key_use_check_features(call, parameters, cipher->mode == CIPHER_CBC ? USE_IV : 0);
+}
+
+static bool has_fitting_iv(const struct cipher *cipher, struct ttlv parameters)
+{
+	/* The IV Length counts bits, but OpenBao sends it in bytes. */
+	size_t length = (size_t)ttlv_find_number(parameters, TAG_IV_LENGTH, 0);
+	if (length && length != 8 * cipher->iv_size && length != cipher->iv_size)
+		return false;
+	if (cipher->mode == CIPHER_CBC)
+		return cipher->iv_size == cipher->block_size;
+
+	size_t size_min = cipher->has_own_iv ? GCM_IV_SIZE : 1;
+	return cipher->iv_size >= size_min && cipher->iv_size <= IV_SIZE_MAX;
+}
+
+/* Encrypt makes an IV also without Random IV, which EDB leaves out. An IV in the request takes
+ * precedence over Random IV in the key's parameters. */
+static enum reason check_iv_source(struct batch_item *call, struct ttlv parameters,
+                                   const struct cipher *cipher)
+{
+	if (cipher->has_own_iv && !cipher->encrypts)
+		return call_fail(call, REASON_INVALID_MESSAGE, "Decrypt needs the IV");
+	if (cipher->has_own_iv && !ttlv_find_number(parameters, TAG_RANDOM_IV, true))
+		return call_fail(call, REASON_MISSING_DATA,
+		                 "Random IV is false, but the request has no IV");
+
+	struct ttlv requested = ttlv_find(call->payload, TAG_PARAMETERS);
+	if (cipher->encrypts && !cipher->has_own_iv &&
+	    ttlv_find_number(requested, TAG_RANDOM_IV, false))
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "Random IV is true, but the request has an IV");
+
+	return REASON_NONE;
+}
+
 static enum reason choose_iv(struct batch_item *call, struct ttlv parameters, struct cipher *cipher)
 {
-	struct ttlv given = ttlv_find(call->payload, TAG_IV);
 	if (cipher->mode == CIPHER_ECB)
 		return REASON_NONE;
-	if (!given.type && !cipher->encrypts)
-		return call_fail(call, REASON_INVALID_MESSAGE, "Decrypt needs the IV");
-	size_t usual = cipher->mode == CIPHER_CBC
-	                       ? cipher->block_size
-	                       : (size_t)ttlv_find_number(parameters, TAG_IV_LENGTH,
-	                                                  (int64_t)8 * GCM_IV_SIZE) /
-	                                 8;
-	cipher->iv_size = given.type ? given.value.size : usual;
+
+	struct ttlv given = ttlv_find(call->payload, TAG_IV);
 	cipher->has_own_iv = !given.type;
-	if (cipher->mode == CIPHER_CBC ? cipher->iv_size != usual
-	                               : cipher->iv_size < (given.type ? 1 : GCM_IV_SIZE) ||
-	                                         cipher->iv_size > IV_SIZE_MAX)
+	enum reason reason = check_iv_source(call, parameters, cipher);
+	if (reason)
+		return reason;
+
+	size_t bits = (size_t)ttlv_find_number(parameters, TAG_IV_LENGTH, 0);
+	if (given.type)
+		cipher->iv_size = given.value.size;
+	else if (cipher->mode == CIPHER_CBC)
+		cipher->iv_size = cipher->block_size;
+	else
+		cipher->iv_size = bits ? bits / 8 : GCM_IV_SIZE;
+
+	if (!has_fitting_iv(cipher, parameters))
 		return call_fail(call, REASON_INVALID_FIELD,
-		                 "the length of the IV does not fit the mode");
+		                 "the length of the IV does not fit the mode or the IV Length");
+
 	if (given.type)
 		memcpy(cipher->iv, given.value.data, cipher->iv_size);
 	else
 		random_bytes(cipher->iv, cipher->iv_size);
+
 	return REASON_NONE;
 }
 
@@ -140,8 +181,7 @@ static enum reason prepare_input(struct batch_item *call, struct ttlv parameters
 		buf_add(&cipher->input, tag.value.data, tag.value.size);
 		return REASON_NONE;
 	}
-	if (tag.type || ttlv_find(call->payload, TAG_ADDITIONAL_DATA).value.size)
-		return call_fail(call, REASON_INVALID_FIELD, "only GCM authenticates data");
+
 	size_t padding = cipher->encrypts && cipher->is_padded
 	                         ? cipher->block_size - data.size % cipher->block_size
 	                         : 0;
@@ -210,10 +250,10 @@ static void write_result(struct batch_item *call, const struct kmip_object *key,
 static enum reason run_cipher(struct batch_item *call, struct kmip_object *key,
                               struct cipher *cipher)
 {
-	struct ttlv parameters = ttlv_find(call->payload, TAG_PARAMETERS);
-	if (!parameters.type)
-		parameters = attribute_get_value(&key->attributes, ATTRIBUTE_PARAMETERS);
+	struct ttlv parameters = key_use_find_parameters(call, key);
 	enum reason reason = choose_mechanism(call, key, parameters, cipher);
+	if (!reason)
+		reason = check_mode_fields(call, parameters, cipher);
 	if (!reason)
 		reason = choose_iv(call, parameters, cipher);
 	if (!reason)
@@ -221,7 +261,7 @@ static enum reason run_cipher(struct batch_item *call, struct kmip_object *key,
 	if (!reason)
 		reason = slot_check_result(call, call_token(call, key->handle, cipher));
 	if (!reason && cipher->encrypts)
-		reason = charge_usage(call, key, ttlv_find(call->payload, TAG_DATA).value.size);
+		reason = key_use_charge(call, key, ttlv_find(call->payload, TAG_DATA).value.size);
 	else if (!reason && cipher->is_padded)
 		reason = slot_check_result(call, remove_padding(cipher));
 	if (!reason)
@@ -231,24 +271,18 @@ static enum reason run_cipher(struct batch_item *call, struct kmip_object *key,
 
 static enum reason answer_cipher(struct batch_item *call, struct kmip_object *key, bool encrypts)
 {
+	enum reason reason = key_use_load(call, encrypts ? USAGE_BIT_ENCRYPT : USAGE_BIT_DECRYPT,
+	                                  key);
+	if (reason)
+		return reason;
+	if (object_is_half(key))
+		return rsa_cipher_run(call, key);
+
 	struct cipher cipher = { .encrypts = encrypts };
-	bool is_part = ttlv_find_number(call->payload, TAG_INIT_INDICATOR, false) !=
-	               ttlv_find_number(call->payload, TAG_FINAL_INDICATOR, false);
-	if (is_part || ttlv_find(call->payload, TAG_CORRELATION_VALUE).type)
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
-		                 "this server encrypts and decrypts only in a single part");
-	if (!ttlv_find(call->payload, TAG_DATA).type)
-		return call_fail(call, REASON_MISSING_DATA, "the request has no Data");
-	enum reason reason = object_load(call, false, key);
-	if (!reason)
-		reason = check_use(call, key, encrypts);
-	if (reason == REASON_PERMISSION_DENIED && key->head.state == KMIP_PRE_ACTIVE &&
-	    slot_require_current(call))
-		return REASON_RETRY; /* the majority may have activated it */
 	buf_init(&cipher.input, SERVICE_REPLY_SIZE_MAX);
 	buf_init(&cipher.output, SERVICE_REPLY_SIZE_MAX);
-	if (!reason)
-		reason = run_cipher(call, key, &cipher);
+	reason = run_cipher(call, key, &cipher);
+
 	buf_finish(&cipher.input);
 	buf_finish(&cipher.output);
 	return reason;

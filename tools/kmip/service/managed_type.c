@@ -2,10 +2,8 @@
 #include "common/base/array.h"
 
 static const struct managed_type *const types[] = {
-	&managed_certificate,
-	&managed_symmetric_key,
-	&managed_secret_data,
-	&managed_opaque_object,
+	&managed_certificate, &managed_symmetric_key, &managed_public_key,
+	&managed_private_key, &managed_secret_data,   &managed_opaque_object,
 };
 
 const struct managed_type *managed_type_find(int64_t number)

@@ -7,6 +7,7 @@
  * A function that returns enum reason returns REASON_NONE on success, and REASON_RETRY if the
  * operation must be attempted again. */
 #pragma once
+#include "tools/kmip/service/pair_parts.h"
 #include "tools/kmip/service/service_private.h"
 #include "common/cryptoki/kmip_head.h"
 
@@ -60,6 +61,9 @@ struct kmip_object {
 
 	/* The CKA_VALUE of a private EC key, under the same conditions as `value`. */
 	struct buf private_scalar;
+
+	/* The numbers of a private or public key that is being registered. */
+	struct pair_parts parts;
 
 	/* The values of CKA_SENSITIVE, CKA_ALWAYS_SENSITIVE, CKA_EXTRACTABLE and
 	 * CKA_NEVER_EXTRACTABLE. */

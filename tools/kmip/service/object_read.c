@@ -1,7 +1,7 @@
 /* Finding and reading KMIP objects. */
 #include "common/base/array.h"
 #include "common/base/log/log.h"
-#include "tools/kmip/service/object.h"
+#include "tools/kmip/service/pair_object.h"
 #include "tools/kmip/service/trail.h"
 #include "common/cryptoki/cryptoki3.h"
 #include "common/messages/bytes.h"
@@ -25,6 +25,7 @@ void object_finish(struct kmip_object *object)
 	buf_finish(&object->attributes);
 	buf_finish(&object->value);
 	buf_finish(&object->private_scalar);
+	pair_parts_finish(&object->parts);
 }
 
 int64_t object_get_type(const struct kmip_object *object)
@@ -401,6 +402,9 @@ void object_set_digest(struct kmip_object *object, struct bytes value)
 /* The Digest is not stored, because a stolen disk would allow guessing a password with it. */
 enum reason object_add_digest(struct batch_item *call, struct kmip_object *object)
 {
+	if (object_get_type(object) == OBJECT_PUBLIC_KEY)
+		return pair_add_public_digest(call, object);
+
 	bool is_withheld = call->session->service->settings->closes_keys && !is_certificate(object);
 	if (is_withheld || object->is_sensitive ||
 	    attribute_get_value(&object->attributes, ATTRIBUTE_DIGEST).type)

@@ -27,6 +27,7 @@ static const struct kmip_operation {
 	{ OPERATION_DESTROY, 0, NEEDS_CURRENT, operation_destroy },
 	{ OPERATION_GET, 0, NEEDS_MEMBER, operation_get },
 	{ OPERATION_CREATE, 0, NEEDS_MEMBER, operation_create },
+	{ OPERATION_CREATE_KEY_PAIR, 0, NEEDS_MEMBER, operation_create_key_pair },
 	{ OPERATION_REGISTER, 0, NEEDS_MEMBER, operation_register },
 	{ OPERATION_GET_ATTRIBUTES, 0, NEEDS_MEMBER, operation_get_attributes },
 	{ OPERATION_GET_ATTRIBUTE_LIST, 0, NEEDS_MEMBER, operation_get_attribute_list },
@@ -40,6 +41,8 @@ static const struct kmip_operation {
 	{ OPERATION_DISCOVER_VERSIONS, 1, NEEDS_NOTHING, discover_versions },
 	{ OPERATION_ENCRYPT, 2, NEEDS_MEMBER, operation_encrypt },
 	{ OPERATION_DECRYPT, 2, NEEDS_MEMBER, operation_decrypt },
+	{ OPERATION_SIGN, 2, NEEDS_MEMBER, operation_sign },
+	{ OPERATION_SIGNATURE_VERIFY, 2, NEEDS_MEMBER, operation_signature_verify },
 };
 
 static bool has_function(const struct batch_item *call, enum query_function function)

@@ -259,7 +259,8 @@ typedef enum reason operation_attempt(struct batch_item *call, struct kmip_objec
 operation_attempt operation_create, operation_register, operation_locate, operation_get,
 	operation_get_attributes, operation_get_attribute_list, operation_add_attribute,
 	operation_modify_attribute, operation_delete_attribute, operation_activate, operation_rekey,
-	operation_check, operation_revoke, operation_destroy, operation_encrypt, operation_decrypt;
+	operation_check, operation_revoke, operation_destroy, operation_encrypt, operation_decrypt,
+	operation_create_key_pair, operation_sign, operation_signature_verify;
 
 /* Performs the KMIP operation `number`, and repeats it with growing pauses until an attempt
  * succeeds or fails for good. Returns REASON_RETRY only if the client has disconnected, the
