@@ -97,7 +97,52 @@ static void usage_is_charged_once_for_each_request(void)
 	CHECK_REPLY(DECRYPT, ID(1) ECB VALUE_B, ID(1) " DATA=" VALUE_A);
 }
 
-TESTS_WITH("cipher", NULL, client_stop, SAY(padding_is_added_and_checked),
+#define MODE(parameters) ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=" parameters "} DATA=" VALUE_A
+#define NONCE " IV=123456789012"
+
+static void parameter_that_cannot_be_obeyed_is_refused(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE, 1);
+
+	CHECK_FAILURE(ENCRYPT, MODE("1 RANDOM_IV=1") " IV=" VALUE_A, INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("1 RANDOM_IV=0"), MISSING_DATA);
+	CHECK_FAILURE(ENCRYPT, MODE("1 IV_LENGTH=96"), INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("1 TAG_LENGTH=16"), INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("1 COUNTER_LENGTH=32"), INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("1 P_SOURCE=a"), INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("2") " IV=" VALUE_A, INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("2 RANDOM_IV=1"), INVALID_FIELD);
+
+	CHECK_FAILURE(ENCRYPT, MODE("9 IV_LENGTH=128") NONCE, INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("9 IV_LENGTH=100"), INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("9 PADDING_METHOD=3"), INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("9") " AUTHENTICATION_TAG=" TAG, INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("9 INITIAL_COUNTER_VALUE=5"), FEATURE_NOT_SUPPORTED);
+	CHECK_FAILURE(ENCRYPT, MODE("9 FIXED_FIELD_LENGTH=32"), FEATURE_NOT_SUPPORTED);
+}
+
+static void harmless_parameter_is_accepted(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE, 1);
+
+	CHECK_REPLY(ENCRYPT, MODE("2 RANDOM_IV=0 TAG_LENGTH=0 HASHING_ALGORITHM=4") " IV=",
+	            ID(1) " DATA=" VALUE_B);
+	CHECK_REPLY(ENCRYPT, MODE("9 TAG_LENGTH=12 IV_LENGTH=12") NONCE,
+	            ID(1) " DATA=" VALUE_B TAG);
+	CHECK_REPLY(ENCRYPT,
+	            MODE("9 TAG_LENGTH=12 IV_LENGTH=96 FIXED_FIELD_LENGTH=32 "
+	                 "INVOCATION_FIELD_LENGTH=64 COUNTER_LENGTH=32") NONCE,
+	            ID(1) " DATA=" VALUE_B TAG);
+	CHECK_REPLY(DECRYPT,
+	            ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=1 RANDOM_IV=1} IV=" VALUE_A
+	                  " DATA=" VALUE_B,
+	            ID(1) " DATA=" VALUE_A);
+}
+
+TESTS_WITH("cipher", NULL, client_stop, SAY(parameter_that_cannot_be_obeyed_is_refused),
+           SAY(harmless_parameter_is_accepted), SAY(padding_is_added_and_checked),
            SAY(encrypt_makes_a_new_iv_each_time), SAY(gcm_tag_has_its_own_field_from_1_4_on),
            SAY(default_parameters_are_those_with_the_lowest_index),
            SAY(state_mask_and_dates_limit_the_use), SAY(usage_is_charged_once_for_each_request))
