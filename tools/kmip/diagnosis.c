@@ -58,12 +58,13 @@ static struct complaint explain_refusal(const struct client_config *config,
 		         "craton-kmip",
 		         slot, config->file);
 	else
-		complain(&cause, ERR_REFUSED,
-		         "member %s refuses access to the slot %s: %s is not on its access list, or "
-		         "the slot does not exist; see `craton slot list`, then run `craton slot "
-		         "access SLOT --add CLIENT` or `craton slot undelete SLOT`",
-		         exam->member.name, slot,
-		         exam->health ? exam->health->client : "this client");
+		complain(
+			&cause, ERR_REFUSED,
+			"member %s refuses access to the slot %s: %s is not on its access list, or "
+			"the slot does not exist; see `craton slot list`, then run `craton slot "
+			"access SLOT --add CLIENT` or `craton slot undelete SLOT`",
+			exam->member.name, slot,
+			exam->health ? exam->health->client : "this client");
 	return cause;
 }
 
@@ -125,15 +126,22 @@ struct service_diagnosis diagnosis_conclude(const struct client_config *config,
 
 /* ---- the examination */
 
+/* The library may have loaded the files before they expired. */
 static void reload_certificates(void)
 {
 	struct client_config config;
 	struct config_warnings warnings = { .count = 0 };
 	struct complaint ignored;
 	enum err err = client_config_read(library_config.file, &config, &warnings, &ignored);
-	if (err == ERR_OK && config.authority_file)
-		tls_reload(library_tls, config.authority_file, config.certificate_file,
-		           config.key_file, NULL, &ignored);
+
+	struct tls *fresh = NULL;
+	struct tls_source source = { config.authority_file, config.certificate_file,
+		                     .key_file = config.key_file };
+	if (err == ERR_OK && config.authority_file &&
+	    tls_create_ignoring_dates(&source, &fresh, &ignored) == ERR_OK) {
+		tls_destroy(library_tls);
+		library_tls = fresh;
+	}
 	client_config_release(&config);
 }
 
@@ -145,10 +153,11 @@ static enum err check_expiry(struct complaint *cause)
 
 	reload_certificates();
 	if (tls_issuer_seconds_left(library_tls) <= 0)
-		return complain(cause, ERR_REFUSED,
-		                "the cluster's authority in %s has expired; if `date` is right here, "
-		                "see Expired certificates in certificates.md",
-		                library_config.authority_file);
+		return complain(
+			cause, ERR_REFUSED,
+			"the cluster's authority in %s has expired; if `date` is right here, "
+			"see Expired certificates in certificates.md",
+			library_config.authority_file);
 	if (tls_seconds_left(library_tls) <= 0)
 		return complain(cause, ERR_REFUSED,
 		                "this server's certificate for the cluster, %s, has expired; if "

@@ -38,6 +38,12 @@ static bool await_grant(struct service_session *session, struct memory_pool *poo
 	return true;
 }
 
+static void note_request(struct service_session *session)
+{
+	if (!session->share.begun_us)
+		session->share.begun_us = clock_us();
+}
+
 void memory_release_all(struct service_session *session)
 {
 	buf_finish(&session->located.ids);
@@ -53,11 +59,13 @@ bool service_reserve_memory(struct service_session *session)
 
 	if (session->share.size)
 		memory_release_all(session);
+	note_request(session);
 	return await_grant(session, pool, &session->share);
 }
 
 void service_release_memory(struct service_session *session, size_t reply_size)
 {
+	session->share.begun_us = 0;
 	if (session->share.size)
 		memory_pool_shrink(&session->service->message_pool, &session->share,
 		                   reply_size + session->located.ids.size);
@@ -70,7 +78,8 @@ bool service_holds_memory(const struct service_session *session)
 
 bool service_yield_memory(struct service_session *session, bool is_idle)
 {
-	bool must_yield = memory_pool_report_stall(&session->service->message_pool, &session->share);
+	bool must_yield = memory_pool_report_stall(&session->service->message_pool,
+	                                           &session->share);
 	if (must_yield && is_idle)
 		memory_release_all(session);
 	return must_yield && !is_idle;
@@ -78,6 +87,8 @@ bool service_yield_memory(struct service_session *session, bool is_idle)
 
 enum reason memory_expect_reply(struct batch_item *call, size_t size)
 {
+	note_request(call->session);
+
 	bool is_small = call->reply->size + size <= MEMORY_SMALL_REPLY_SIZE;
 	return is_small || service_reserve_memory(call->session) ? REASON_NONE : REASON_RETRY;
 }

@@ -47,17 +47,22 @@ static bool fits_grant(const struct memory_pool *pool, const struct memory_share
 	return held_by_others + MEMORY_GRANT_SIZE <= pool->free_size + share->size;
 }
 
+static bool is_served_before(const struct memory_pool *pool, const struct memory_share *share,
+                             const struct memory_share *other)
+{
+	if (share->client_size != other->client_size)
+		return share->client_size < other->client_size;
+	if (pool->newest_turns)
+		return share->begun_us > other->begun_us;
+	return share->begun_us < other->begun_us;
+}
+
 static struct memory_share *choose_waiting(const struct memory_pool *pool)
 {
 	struct memory_share *chosen = NULL;
-	for (struct memory_share *each = pool->shares; each; each = each->next) {
-		if (!each->is_waiting)
-			continue;
-
-		bool is_better = !chosen || each->client_size < chosen->client_size;
-		if (is_better || (pool->prefers_newest && each->client_size == chosen->client_size))
+	for (struct memory_share *each = pool->shares; each; each = each->next)
+		if (each->is_waiting && (!chosen || is_served_before(pool, each, chosen)))
 			chosen = each;
-	}
 	return chosen;
 }
 
@@ -65,11 +70,14 @@ static void serve_queue(struct memory_pool *pool)
 {
 	for (;;) {
 		struct memory_share *share = choose_waiting(pool);
+		if (!share)
+			pool->newest_turns = 0;
 		if (!share || !fits_grant(pool, share))
 			return;
 
 		resize_share(pool, share, MEMORY_GRANT_SIZE);
-		pool->prefers_newest = false;
+		if (pool->newest_turns)
+			pool->newest_turns--;
 		pthread_cond_broadcast(&pool->granted);
 	}
 }
@@ -120,7 +128,7 @@ bool memory_pool_report_stall(struct memory_pool *pool, const struct memory_shar
 	pthread_mutex_lock(&pool->lock);
 	const struct memory_share *waiting = choose_waiting(pool);
 	bool must_yield = share->size && waiting && waiting->client_size <= share->client_size;
-	pool->prefers_newest |= must_yield;
+	pool->newest_turns += must_yield;
 	pthread_mutex_unlock(&pool->lock);
 	return must_yield;
 }

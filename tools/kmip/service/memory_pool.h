@@ -21,6 +21,10 @@ struct memory_share {
 	/* The bytes that this connection holds, and that all connections of its client hold. */
 	size_t size, client_size;
 
+	/* The time at which the request began (clock_us), which decides its place in the queue. The
+	 * connection's thread sets it while it does not wait. */
+	int64_t begun_us;
+
 	bool is_waiting;
 	struct memory_share *next;
 };
@@ -30,12 +34,13 @@ struct memory_pool {
 	pthread_cond_t granted;
 	size_t free_size;
 
-	/* The shares that hold memory or wait for it, the oldest first. */
+	/* The shares that hold memory or wait for it. */
 	struct memory_share *shares;
 
-	/* True if a connection had to yield since the last grant. The older requests of its client
-	 * will probably stall too, so the next grant goes to the newest one. */
-	bool prefers_newest;
+	/* The number of grants that go to the newest request instead of the oldest. Each connection
+	 * that has to yield adds one, because the requests from its time will probably stall too.
+	 */
+	size_t newest_turns;
 };
 
 void memory_pool_init(struct memory_pool *pool, size_t size);

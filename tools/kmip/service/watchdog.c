@@ -51,10 +51,10 @@ static struct complaint explain_failure(const struct watchdog_entry *entry)
 	CK_RV rv = entry->progress.rv;
 
 	if (rv == CKR_DEVICE_REMOVED || rv == CKR_TOKEN_NOT_PRESENT)
-		complain(
-			&cause, ERR_REFUSED,
-			"the members serve, but not the cluster or the slot with which this server "
-			"began; if it was replaced on purpose, restart craton-kmip");
+		complain(&cause, ERR_REFUSED,
+		         "the members serve, but not the cluster, slot or client with which this "
+		         "server "
+		         "began; if it was replaced on purpose, restart craton-kmip");
 	else if (*entry->object)
 		complain(&cause, ERR_DAMAGED,
 		         "the cluster serves, but no member can read the object %s (PKCS#11 code "
