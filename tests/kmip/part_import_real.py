@@ -97,8 +97,7 @@ def move_from_craton(old, server, released):
         must_equal(Importer(server, sources[0].port, sources[0].files).outcomes(status=1)[closed], "failed", "a closed key")
 
     server.create_key("new")
-    for words in (["--dry-run"], []):
-        print(Importer(sources[1], server.port, server.files).run(*words, status=1, says="craton cluster upgrade"))
+    print(Importer(sources[1], server.port, server.files).run(status=1, says="craton cluster upgrade"))
     passed("a closed key stays, and an import into a cluster of the latest release is refused")
 
 

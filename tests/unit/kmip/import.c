@@ -97,8 +97,8 @@ static void digest_of_an_imported_secret_is_not_stored(void)
 	start_at_1_4();
 	CHECK_REPLY(IMPORT, OLD " OBJECT_TYPE=7 [Digest]{HASHING_ALGORITHM=4 DIGEST_VALUE=hash} " SECRET_BLOCK("pw"), OLD);
 
-	const CK_ATTRIBUTE *record = attribute_list_find(&fake.objects[1], CKA_CRATON_KMIP);
-	CU_ASSERT_PTR_NULL(memmem(record->pValue, record->ulValueLen, "Digest", 6));
+	struct bytes record = attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP);
+	CU_ASSERT_PTR_NULL(memmem(record.data, record.size, "Digest", 6));
 }
 
 static void closed_server_imports_closed_keys(void)

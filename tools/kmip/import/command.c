@@ -54,7 +54,7 @@ static const char *find_missing_option(const struct options *options)
 		return "--from must name the other server";
 	if (!options->certificate || !own->key)
 		return "--certificate and --key must name a client of the other server";
-	if (!own->authority && !own->fingerprint)
+	if (!own->authority && !options->fingerprint)
 		return "the other server must be verified, with --authority or --fingerprint";
 	if (own->password_file && !own->username)
 		return "--password-file needs --username";
@@ -76,8 +76,9 @@ static const char *parse_values(struct kmip_import *import)
 	    source->address.is_unix)
 		return "--from takes HOST or HOST:PORT";
 
-	if (own->fingerprint &&
-	    (fingerprint_parse(own->fingerprint, &source->fingerprint, NULL) != ERR_OK ||
+	const char *fingerprint = import->options->fingerprint;
+	if (fingerprint &&
+	    (fingerprint_parse(fingerprint, &source->fingerprint, NULL) != ERR_OK ||
 	     source->fingerprint.count != FINGERPRINT_DIGITS_MAX))
 		return "--fingerprint takes the SHA-256 of a certificate, as 64 hex digits";
 

@@ -8,7 +8,7 @@ struct options;
 
 /* The options that only `import` has. Each text is NULL if its option was not given. */
 struct kmip_import_options {
-	const char *from, *key, *passphrase_file, *authority, *server_name, *fingerprint;
+	const char *from, *key, *passphrase_file, *authority, *server_name;
 	const char *username, *password_file, *timeout, *count;
 	bool old_tls, dry_run;
 };
