@@ -23,6 +23,7 @@ TAGS = {name: 0x420000 + number for name, number in dict(
     SecretDataType=0x86, ServerInformation=0x88, StorageStatusMask=0x8E, SymmetricKey=0x8F, TemplateAttribute=0x91, TimeStamp=0x92, UniqueBatchItemID=0x93,
     UniqueIdentifier=0x94, Username=0x99, VendorIdentification=0x9D, Password=0xA1, Data=0xC2, RandomIV=0xC5, IVLength=0xCD, TagLength=0xCE, OffsetItems=0xD4,
     LocatedItems=0xD5, AuthenticatedEncryptionAdditionalData=0xFE, AuthenticatedEncryptionTag=0xFF,
+    MaskGenerator=0x101, MaskGeneratorHashingAlgorithm=0x102, PSource=0x103,
     Certificate=0x13, CertificateType=0x1D, CertificateValue=0x1E, CommonTemplateAttribute=0x1F, CryptographicUsageMask=0x2C, LinkType=0x4B,
     LinkedObjectIdentifier=0x4C, Offset=0x58, OpaqueDataType=0x59, OpaqueDataValue=0x5A, OpaqueObject=0x5B, PrivateKey=0x64, PrivateKeyUniqueIdentifier=0x66,
     PublicKey=0x6D, PublicKeyUniqueIdentifier=0x6F, SubjectDistinguishedName=0xB4).items()}

@@ -119,9 +119,10 @@ static void print_string(struct bytes string, struct buf *out)
 		buf_add_format(out, "#%d", 10 * (bytes[30] - '0') + bytes[31] - '0');
 		return;
 	}
-	for (size_t i = 0; i < string.size; i++)
-		buf_add_format(out, bytes[i] < ' ' || bytes[i] > '~' ? "%%%02x" : "%c",
-		               bytes[i] == ' ' ? '_' : bytes[i]);
+	for (size_t i = 0; i < string.size; i++) {
+		bool is_escaped = bytes[i] < ' ' || bytes[i] > '~' || strchr("#%_}", bytes[i]);
+		buf_add_format(out, is_escaped ? "%%%02x" : "%c", bytes[i] == ' ' ? '_' : bytes[i]);
+	}
 }
 
 static void print_value(struct ttlv item, enum ttlv_type usual, struct buf *out)
