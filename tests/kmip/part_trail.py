@@ -15,7 +15,8 @@ from world import BUILD, passed
 
 ANY_REASON = range(1, 0x101)
 PKCS_8 = 4  # a Key Format Type
-FLOOD = 100
+RSA, OPAQUE_OBJECT = 4, 8
+FLOOD = 200
 
 
 def add_client(server, name, group):
@@ -42,7 +43,7 @@ def check_trail(world, client, *expected):
 
 
 def read_digest(kmip, uid):
-    return next(each.value for each in kmip.attributes(uid)["Digest"].value if each.kind == BYTES)
+    return kmip.attributes(uid)["Digest"]["DigestValue"]
 
 
 def check_export(world, *builds):
@@ -99,7 +100,29 @@ def check_refusals(world, array, uid):
                 ("kmip.destroy", "master", "other-group"), ("kmip.get", "", "not-found"), ("kmip.request", "", "invalid-message"))
     counts = [record["count"] for record in read_trail(world, "--kmip-client", "array") if record["outcome"] == "not-found"]
     must(sum(counts) >= FLOOD > 4 * len(counts), f"the flood has these records: {counts}")
+    must(f"identifier={0:032x}" in world.admin("audit"), "the first unknown identifier is missing")
     passed("another group's requests are recorded with their true cause and read nothing, and a flood is counted")
+
+
+def check_other_types(world, kmip):
+    common = ttlv.structure("CommonTemplateAttribute", ttlv.attribute("Cryptographic Algorithm", ENUMERATION, RSA),
+                            ttlv.attribute("Cryptographic Length", ttlv.INTEGER, 2048), named("pair"))
+    pair = kmip.call(("CreateKeyPair", common))
+    private, public = pair["PrivateKeyUniqueIdentifier"], pair["PublicKeyUniqueIdentifier"]
+    blob = ttlv.structure("OpaqueObject", field("OpaqueDataType", ENUMERATION, 0x80000000), field("OpaqueDataValue", BYTES, b"blob"))
+    opaque = kmip.make(("Register", field("ObjectType", ENUMERATION, OPAQUE_OBJECT) + ttlv.structure("TemplateAttribute", named("blob")) + blob))
+
+    digest = kmip.attributes(private)["Digest"]
+    must_equal(kmip.locate(ttlv.attribute("Digest", ttlv.STRUCTURE, field("DigestValue", BYTES, read_digest(kmip, opaque)))), [opaque], "Locate")
+    unread = ("object.generate", "pair", "ok"), ("object.import", "blob", "ok"), ("digest", "pair", "ok"), ("digest", "blob", "ok")
+    must_equal(set(count_calls(world, "vault")) - {("object.change", "pair", "ok")}, set(unread), "the records before any Get")
+
+    block = kmip.call(act("Get", private, field("KeyFormatType", ENUMERATION, digest["KeyFormatType"])))["PrivateKey"]["KeyBlock"]
+    must_equal(digest["DigestValue"], hashlib.sha256(block["KeyValue"]["KeyMaterial"]).digest(), "the private key's Digest")
+    kmip.batch(act("Get", public), act("Get", opaque))
+    counts = count_calls(world, "vault")
+    must(counts["read", "pair", "ok"] and counts["read", "blob", "ok"] and counts["kmip.get", "pair", "ok"], f"a fetch is missing: {counts}")
+    passed("key pairs and opaque objects count as read only after a Get")
 
 
 def trail(world):
@@ -108,6 +131,8 @@ def trail(world):
     with server.connect() as db, add_client(server, "replica", "db") as replica, add_client(server, "array", "array") as array:
         uid = check_fetches(world, db, replica)
         check_refusals(world, array, uid)
+    with add_client(server, "vault", "vault") as vault:
+        check_other_types(world, vault)
 
     for line in (f"object changed client=replica operation=activate object={uid}",
                  f"operation refused client=array operation=get object={uid} outcome=other-group"):

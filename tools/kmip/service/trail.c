@@ -8,8 +8,11 @@
 /* The most lines about refusals that one client gets in a second. */
 #define REFUSAL_LINES_MAX 20
 
-/* Clients whose names have the same hash share one of these limits. */
-#define LINE_LIMIT_COUNT 61
+/* The most refusals of one client in a minute whose audit record has the request's identifier. */
+#define IDENTIFIERS_MAX 10
+
+/* Clients whose names have the same hash share their limits. */
+#define LIMITS_COUNT 61
 
 /* A report that fails after this time has met members that do not answer. The connection then sends
  * none for a while, so that a batch does not wait again for each of its items. */
@@ -164,30 +167,38 @@ static void log_change(const struct batch_item *call, const char *operation)
 	         call->session->client.name, operation, find_identifier(payload).text);
 }
 
-/* Returns true if a refusal of `client` may be logged now. Each client has its own limit, so that
- * its flood does not hide the refusals of the others. */
-static bool claim_line(const char *client, unsigned *suppressed)
+/* ---- floods */
+
+/* The number of events in the current second or minute. */
+struct period_count {
+	_Atomic int64_t period;
+	atomic_uint count;
+};
+
+/* Each client has its own limits, so that its flood does not hide the refusals of the others. */
+struct refusal_limits {
+	struct period_count lines, identifiers;
+	atomic_uint suppressed;
+};
+
+static struct refusal_limits *find_limits(const char *client)
 {
-	static struct line_limit {
-		_Atomic int64_t second;
-		atomic_uint logged, suppressed;
-	} limits[LINE_LIMIT_COUNT];
+	static struct refusal_limits limits[LIMITS_COUNT];
 
 	size_t hash = 0;
 	for (; *client; client++)
 		hash = hash * 31 + (uint8_t)*client;
-	struct line_limit *limit = &limits[hash % LINE_LIMIT_COUNT];
+	return &limits[hash % LIMITS_COUNT];
+}
 
-	int64_t second = clock_ms() / 1000;
-	if (atomic_exchange(&limit->second, second) != second)
-		atomic_store(&limit->logged, 0);
-	if (atomic_fetch_add(&limit->logged, 1) >= REFUSAL_LINES_MAX) {
-		atomic_fetch_add(&limit->suppressed, 1);
-		return false;
-	}
+/* Counts an event, and returns the number of earlier ones in its period. */
+static unsigned count_in_period(struct period_count *events, int64_t period_ms)
+{
+	int64_t period = clock_ms() / period_ms;
+	if (atomic_exchange(&events->period, period) != period)
+		atomic_store(&events->count, 0);
 
-	*suppressed = atomic_exchange(&limit->suppressed, 0);
-	return true;
+	return atomic_fetch_add(&events->count, 1);
 }
 
 /* ---- results */
@@ -202,17 +213,27 @@ static void record_refusal(const struct batch_item *call, const char *operation,
 		message = "the object belongs to another group";
 	}
 
-	unsigned suppressed = 0;
-	if (claim_line(client, &suppressed))
+	struct refusal_limits *limits = find_limits(client);
+	struct logged_id id = find_identifier(call->payload);
+	if (count_in_period(&limits->lines, 1000) < REFUSAL_LINES_MAX)
 		log_info("kmip",
 		         "operation refused client=%s operation=%s object=%s outcome=%s "
 		         "reason=\"%s\" suppressed=%u",
-		         client, operation, find_identifier(call->payload).text, outcome, message,
-		         suppressed);
+		         client, operation, id.text, outcome, message,
+		         atomic_exchange(&limits->suppressed, 0));
+	else
+		atomic_fetch_add(&limits->suppressed, 1);
 
-	/* A formatted message can differ for each request, and each would get its own record. */
-	bool is_formatted = message == call->refusal.text;
-	send_report(call, operation, outcome, is_formatted ? "" : message);
+	/* Each detail gets its own record. So the trail has no formatted message, and only a few of
+	 * the identifiers for which no object was read. */
+	char named[sizeof "identifier=" + sizeof id.text];
+	snprintf(named, sizeof named, "identifier=%s", id.text);
+	const char *detail = message == call->refusal.text ? "" : message;
+	if (*id.text && call->noted_object == CK_INVALID_HANDLE &&
+	    count_in_period(&limits->identifiers, 60000) < IDENTIFIERS_MAX)
+		detail = named;
+
+	send_report(call, operation, outcome, detail);
 }
 
 void trail_record_result(struct batch_item *call, int64_t number, enum reason reason)
