@@ -169,8 +169,8 @@ enum err authority_issue_files(const struct authority *authority, const struct i
 
 /* It has no keyUsage: without keyCertSign there, OpenSSL before 1.1.1h would not take it as its own
  * issuer. */
-enum err pki_save_self_signed(EVP_PKEY *key, const struct self_signed *wanted, const char *path,
-                              struct complaint *complaint)
+enum err pki_make_self_signed(EVP_PKEY *key, const struct self_signed *wanted,
+                              pki_certificates **out, struct complaint *complaint)
 {
 	pki_certificates *chain = begin_chain(key, AUTHORITY_LIFETIME_MAX_S);
 	X509 *certificate = sk_X509_value(chain, 0);
@@ -187,9 +187,18 @@ enum err pki_save_self_signed(EVP_PKEY *key, const struct self_signed *wanted, c
 	enum err err = is_filled ? authority_sign_certificate(&(struct authority){ .key = key },
 	                                                      chain, complaint)
 	                         : pki_report_openssl(complaint, "making a certificate");
+	X509_NAME_free(subject);
+	*out = chain;
+	return err;
+}
+
+enum err pki_save_self_signed(EVP_PKEY *key, const struct self_signed *wanted, const char *path,
+                              struct complaint *complaint)
+{
+	pki_certificates *chain = NULL;
+	enum err err = pki_make_self_signed(key, wanted, &chain, complaint);
 	if (err == ERR_OK)
 		err = pki_certificates_save(chain, path, complaint);
-	X509_NAME_free(subject);
 	pki_certificates_free(chain);
 	return err;
 }

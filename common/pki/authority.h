@@ -145,7 +145,11 @@ struct self_signed {
 	const char *common_name, *usage, *alternative_names;
 };
 
-/* Creates a self-signed certificate for `key`, and saves it at `path` in PEM form. It is valid for
- * AUTHORITY_LIFETIME_MAX_S, about 100 years. */
+/* Creates a self-signed certificate for `key`. It is valid for AUTHORITY_LIFETIME_MAX_S, about 100
+ * years. The caller frees *out, also after an error. */
+enum err pki_make_self_signed(EVP_PKEY *key, const struct self_signed *wanted,
+                              pki_certificates **out, struct complaint *complaint);
+
+/* Works like pki_make_self_signed, but saves the certificate at `path` in PEM form. */
 enum err pki_save_self_signed(EVP_PKEY *key, const struct self_signed *wanted, const char *path,
                               struct complaint *complaint);

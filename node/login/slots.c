@@ -140,6 +140,13 @@ CK_RV answer_slot_info(struct context *context)
 	return CKR_OK;
 }
 
+/* The caller counts even if it has access without an entry, as root on this node has. */
+static uint32_t count_clients(const struct slot_access *access, const char *name)
+{
+	return (uint32_t)access->count - slot_access_has(access, ACCESS_LIST_NONE) +
+	       !slot_access_has(access, name);
+}
+
 /* Another slot of the list, if this client may know of it. */
 static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 {
@@ -159,8 +166,11 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 		Craton__SlotInfo *info = err == ERR_OK ? MESSAGE_APPEND(body, list) : NULL;
 		if (err == ERR_OK && !describe_slot(info, slot, flags))
 			err = ERR_NO_MEMORY;
-		if (err == ERR_OK)
+		if (err == ERR_OK) {
 			info->own_rights = access_get_rights(&client->identity, name, &access);
+			info->is_open = access.count == 0;
+			info->client_count = count_clients(&access, name);
+		}
 		if (err == ERR_OK && client->may_administer)
 			err = tell_access(info, &access);
 	}

@@ -1,0 +1,245 @@
+"""The parts about a server's own files: `init`, `renew`, `client`, cipher suites and expiry."""
+import datetime
+import json
+import os
+import re
+import shlex
+import socket
+import ssl
+import subprocess
+
+import ttlv
+from clusters import PATIENCE_SECONDS, Trouble, must, read, run, until, write
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+from part_slot import LATEST_RELEASE
+from ttlv import aes_attributes, create, must_equal
+from world import BUILD, begin, passed
+
+PROGRAM = f"{BUILD}/craton-kmip"
+DAY = 86400
+LEGACY_SUITES = ("AES128-SHA", "AES128-SHA256", "AES256-SHA256", "AES256-GCM-SHA384", "ECDHE-RSA-AES128-SHA256", "ECDHE-RSA-AES256-SHA")
+
+
+def command(server, *words, status=0):
+    done = subprocess.run([PROGRAM, "-c", server.path("kmip.conf"), *words], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    must_equal(done.returncode, status, f"the status of {words}, with {done.stderr}")
+    return json.loads(done.stdout) if "--json" in words else done.stdout + done.stderr
+
+
+def follow_advice(text, start, file=None):
+    """Runs the first advised command that begins with `start`."""
+    found = re.search(re.escape(start) + "[^`\n]*", text)
+    must(found, f"no `{start}` in: {text}")
+    program, *words = shlex.split(found[0])
+    return run([f"{BUILD}/{program}", *(file if word == "FILE" else word for word in words)])
+
+
+def list_clients(server):
+    return [(each["name"], each["group"]) for each in command(server, "client", "list", "--json")["clients"]]
+
+
+def load_client(server, stem, trusted="server.pem"):
+    return ttlv.make_tls_context(ttlv.TlsFiles(server.path(trusted), server.path(stem + ".pem"), server.path(stem + ".key")))
+
+
+def find_keys(server, context, connection=None):
+    """None if the client is refused."""
+    try:
+        with connection or ttlv.Connection(context, server.port) as kmip:
+            return kmip.locate()
+    except (ssl.SSLError, ConnectionError, Trouble):
+        return None
+
+
+def make_certificate(server, stem, left_seconds=400 * DAY):
+    """Writes STEM.key, STEM.pem and STEM.der."""
+    key, now = ec.generate_private_key(ec.SECP256R1()), datetime.datetime.now(datetime.timezone.utc)
+    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, stem)])
+    draft = x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number()).not_valid_before(now - datetime.timedelta(days=9))
+    certificate = draft.not_valid_after(now + datetime.timedelta(seconds=left_seconds)).sign(key, hashes.SHA256())
+    pem = serialization.Encoding.PEM
+    for ending, content in (("key", key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())),
+                            ("pem", certificate.public_bytes(pem)), ("der", certificate.public_bytes(serialization.Encoding.DER))):
+        with open(server.path(f"{stem}.{ending}"), "wb") as file:
+            file.write(content)
+    return server.path(stem + ".der")
+
+
+def restart(server):
+    server.stop()
+    server.start()
+
+
+def edit_settings(server, pattern, replacement):
+    write(server.path("kmip.conf"), re.sub(pattern, replacement, read(server.path("kmip.conf"))))
+
+
+def check_additions(server, uid):
+    command(server, "init", "--client", "replica", "--group", "db")
+    write(server.path("clients.pem"), "\ufeff" + read(server.path("clients.pem")).replace("\n", "\r\n"))
+    os.chmod(server.path("clients.pem"), 0o640)
+    command(server, "client", "add", "nas", "--certificate", make_certificate(server, "box"))
+    must_equal(list_clients(server), [("db", "db"), ("replica", "db"), ("nas", "nas")], "the clients")
+    must_equal(os.stat(server.path("clients.pem")).st_mode & 0o777, 0o640, "the file's mode")
+    must_equal(find_keys(server, load_client(server, "box")), [], "the keys of a new group")
+
+    must("no longer sees" in command(server, "client", "add", "nas", "--group", "db"), "no warning of a move")
+    command(server, "client", "add", "array", "--certificate", server.path("box.pem"))
+    must_equal(find_keys(server, load_client(server, "box")), [uid], "the keys after a move and a new name")
+
+    old = load_client(server, "clients/replica")
+    said = command(server, "client", "add", "replica", "--renew")
+    new = load_client(server, "clients/replica")
+    must_equal([find_keys(server, old), find_keys(server, new)], [[uid], [uid]], "the keys during a renewal")
+    follow_advice(said, "craton-kmip client remove")
+    must_equal([find_keys(server, old), find_keys(server, new)], [None, [uid]], "the keys after a renewal")
+
+    for words in (["../up"], ["db.combined"], ["a\nb"], ["x", "--group", ""], ["x", "--key-type", "dsa"]):
+        command(server, "client", "add", *words, status=2)
+    command(server, "client", "add", "x", "--certificate", server.path("clients.pem"), status=1)
+    command(server, "client", "remove", "db", "--fingerprint", "", status=1)
+    passed("clients are added, moved, renamed and renewed")
+
+
+def check_removals(server, uid):
+    connection = server.connect()
+    must_equal(connection.locate(), [uid], "the keys before the removal")
+    for name, _ in list_clients(server):
+        command(server, "client", "remove", name)
+    must_equal(find_keys(server, None, connection), None, "the keys on a removed client's open connection")
+
+    said = command(server, "init")
+    must_equal(list_clients(server), [], "the clients after a repeated init")
+    restart(server)
+    follow_advice(said, "craton-kmip client add")
+    must_equal([find_keys(server, server.context), find_keys(server, load_client(server, "clients/db"))], [None, [uid]], "the removed and the new key")
+
+    for future in [begin(command, server, "client", "add", f"c{number}", "--group", "db") for number in range(8)]:
+        future.result()
+    must_equal(len(list_clients(server)), 9, "the clients after simultaneous commands")
+    passed("a removal holds at once and through init, and simultaneous commands lose nothing")
+
+
+def negotiate(server, suites):
+    """The suite of a handshake with TLS 1.2, or None."""
+    context = load_client(server, "clients/db")
+    context.maximum_version = ssl.TLSVersion.TLSv1_2
+    context.set_ciphers(suites)
+    try:
+        with context.wrap_socket(socket.create_connection(("127.0.0.1", server.port), PATIENCE_SECONDS), server_hostname="kms.example") as connection:
+            return connection.cipher()[0]
+    except ssl.SSLError:
+        return None
+
+
+def check_suites(server):
+    follow_advice(command(server, "init", "--name", "kms.example", status=1), "craton-kmip renew")
+    restart(server)
+    must_equal(negotiate(server, "AES128-SHA256:ECDHE-ECDSA-AES128-SHA256"), None, "the default's CBC suite")
+    until("the remedy is logged", lambda: "cipher_suites = legacy" in server.log())
+
+    follow_advice(command(server, "init", "--cipher-suites", "legacy"), "craton-kmip renew")
+    follow_advice(command(server, "client", "add", "db", "--key-type", "rsa", status=1), "craton-kmip client add")
+    write(server.path("both.pem"), read(server.path("server.pem.old")) + read(server.path("server.pem")))
+    both = load_client(server, "clients/db", "both.pem")
+    must(find_keys(server, both), "a client that trusts both certificates fails before the restart")
+    restart(server)
+    must(find_keys(server, both), "a client that trusts both certificates fails after the restart")
+
+    must_equal(tuple(negotiate(server, suite) for suite in LEGACY_SUITES), LEGACY_SUITES, "the legacy suites")
+    must_equal(negotiate(server, "AES128-SHA:ECDHE-RSA-AES128-GCM-SHA256"), "ECDHE-RSA-AES128-GCM-SHA256", "the preferred suite")
+    passed("the legacy suites need their setting, and come last")
+
+
+def check_closed(server):
+    for words in (["init", "--keys", "closed"], ["init"], ["client", "add", "bao"]):
+        said = command(server, *words)
+        must("OpenBao" in said and not re.search("pg_tde|keyring|mongod|rgw", said), f"{words} on a closed server: {said}")
+    uid = follow_advice(said, "craton-kmip create").strip()
+    must_equal(find_keys(server, load_client(server, "clients/bao")), [uid], "the advised key")
+    passed("a closed server prints no settings that need Get")
+
+
+def admin(world):
+    world.found()
+    server = world.add_server()
+    with server.connect() as kmip:
+        uid = kmip.make(create(*aes_attributes()))
+    check_additions(server, uid)
+    check_removals(server, uid)
+    check_suites(server)
+    check_closed(server)
+
+
+def check_expiry(server):
+    must("expire" not in server.log() + command(server, "init"), "a new server warns of an expiry")
+    command(server, "client", "add", "it's", "--certificate", make_certificate(server, "box", 10 * DAY))
+    command(server, "client", "add", "brief", "--certificate", make_certificate(server, "brief", 3))
+    until("the idle server warns", lambda: 'expires soon of=client client="it\'s" days=9' in server.log())
+    until("the idle server notices the expiry", lambda: 'has expired of=client client="brief"' in server.log())
+    must_equal([each["state"] for each in command(server, "client", "list", "--json")["clients"]], ["valid", "expiring", "expired"], "the states")
+
+    command(server, "client", "remove", "brief")
+    follow_advice(command(server, "init"), "craton-kmip client add", make_certificate(server, "box"))
+    follow_advice(command(server, "client", "list"), "craton-kmip client remove")
+    make_certificate(server, "server", -DAY)
+    restart(server)
+    follow_advice(server.log(), "craton-kmip renew")
+    must_equal(command(server, "init", "--json")["expiring"], [], "the warnings after their remedies")
+    passed("certificates are reported before and after their end, and the remedies work")
+
+
+def check_cluster_client(world, server):
+    def issue(*more):
+        world.admin("client", "add", "kms", "--slot", "1", "--authority", f"{world.cluster.folder}/tls", "--output", archive, *more)
+
+    archive, folder = f"{world.folder}/kms.tar", f"{world.folder}/kms"
+    issue("--lifetime", "48h")
+    os.mkdir(folder)
+    run(["tar", "-xf", archive, "-C", folder])
+    edit_settings(server, "conf = .*", f"conf = {folder}/craton.conf")
+    restart(server)
+    must("expires soon of=cluster" in server.log(), "the log lacks the certificate for the cluster")
+
+    must("open to all" in command(server, "init"), "no warning of an open slot")
+    world.admin("slot", "access", "1", "--allow", "client:kms,client:web=sign", "--yes")
+    must("warning: the slot has other clients" in command(server, "init"), "no warning of another client")
+    world.admin("slot", "access", "1", "--remove", "client:web", "--yes")
+    must("Secret Data" not in command(server, "init"), "a warning for the only client")
+    passed("init warns of the slot's other clients, and of the certificate for the cluster")
+
+
+def check_host_policy(world):
+    server = world.add_server(settings="[crypto]\npolicy = host\n")
+    command(server, "renew", "--key-type", "rsa", "--name", "kms.example")
+    command(server, "init", "--cipher-suites", "legacy")
+    write(server.path("openssl.cnf"), "openssl_conf = a\n[a]\nssl_conf = b\n[b]\nsystem_default = c\n[c]\nCipherString = DEFAULT:-kRSA\n")
+    os.environ["OPENSSL_CONF"] = server.path("openssl.cnf")
+    restart(server)
+    del os.environ["OPENSSL_CONF"]
+    must_equal([suite for suite in LEGACY_SUITES if negotiate(server, suite)], list(LEGACY_SUITES[-2:]), "the suites under the host's policy")
+    passed("the host's policy limits the legacy suites")
+
+
+def check_released_server(world):
+    server = world.add_server(build=f"{BUILD}/released-{LATEST_RELEASE}/build")
+    before = read(server.path("kmip.conf")), read(server.path("clients.pem"))
+    command(server, "init")
+    must_equal((read(server.path("kmip.conf")), read(server.path("clients.pem"))), before, "the files after a repeated init")
+    must("groups are off" in command(server, "client", "add", "second", "--group", "a b"), "no warning without groups")
+    must_equal(list_clients(server), [("db", "db"), ("second", "a b")], "the clients")
+
+    command(server, "client", "remove", "db")
+    must_equal([find_keys(server, server.context), find_keys(server, load_client(server, "clients/second"))], [None, []], "the older server's clients")
+    passed(f"a server of {LATEST_RELEASE} keeps its settings, and reads the annotated file")
+
+
+def upkeep(world):
+    world.found()
+    server = world.add_server()
+    check_expiry(server)
+    check_host_policy(world)
+    check_released_server(world)
+    check_cluster_client(world, server)

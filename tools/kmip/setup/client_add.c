@@ -1,0 +1,316 @@
+/* craton-kmip client add, and the same step of `init`. */
+#include "common/base/file.h"
+#include "common/base/text/shell_word.h"
+#include "tools/kmip/setup/advice.h"
+#include "tools/kmip/setup/expiry.h"
+#include "tools/kmip/setup/setup_private.h"
+#include <errno.h>
+#include <openssl/x509v3.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* ---- the list */
+
+/* Neither a renewal nor a new name takes a client's keys away. */
+static struct service_client choose_identity(const struct kmip_setup *setup, const char *name,
+                                             const struct client_entry *listed)
+{
+	const struct client_entry *model = client_file_find_name(&setup->clients, name);
+	if (listed && (!model || strcmp(listed->client.name, name) == 0))
+		model = listed;
+
+	const char *group = setup->options->group;
+	if (!group)
+		group = model ? model->client.group : name;
+
+	struct service_client client = { "", "" };
+	snprintf(client.name, sizeof client.name, "%s", name);
+	snprintf(client.group, sizeof client.group, "%s", group);
+	return client;
+}
+
+/* Moves all certificates of the client to its group. Sets `former` if one was in another group. */
+static void move_certificates(struct client_file *file, const struct service_client *client,
+                              struct service_client *former)
+{
+	for (size_t i = 0; i < file->count; i++) {
+		struct client_entry *entry = &file->entries[i];
+		if (!entry->certificate || strcmp(entry->client.name, client->name) != 0 ||
+		    strcmp(entry->client.group, client->group) == 0)
+			continue;
+
+		*former = entry->client;
+		entry->client = *client;
+	}
+}
+
+static void warn_of_move(const struct service_client *former, const struct service_client *client)
+{
+	fprintf(stderr,
+	        "craton-kmip: warning: \"%s\" has moved to the group \"%s\", and no longer sees "
+	        "the keys "
+	        "of the group \"%s\". If it still needs them, repeat this command with --group "
+	        "%s\n",
+	        client->name, client->group, former->group, shell_word_quote(former->group).text);
+}
+
+static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, const char *name)
+{
+	const struct client_entry *listed = client_file_find(&setup->clients, certificate);
+	if (listed && !listed->certificate)
+		listed = NULL;
+
+	struct service_client client = choose_identity(setup, name, listed);
+	struct service_client former = listed ? listed->client : client;
+	bool is_new = !listed || strcmp(former.name, client.name) != 0;
+	if (setup->options->group)
+		move_certificates(&setup->clients, &client, &former);
+	if (!client_file_put(&setup->clients, certificate, &client))
+		return complain(setup->complaint, ERR_NO_MEMORY, "out of memory");
+
+	setup->entry = client_file_find(&setup->clients, certificate);
+	bool has_moved = strcmp(former.group, client.group) != 0;
+	if (!is_new && !has_moved)
+		return ERR_OK;
+
+	enum err err = client_file_save(&setup->clients, setup->settings->clients_file,
+	                                setup->complaint);
+	if (err == ERR_OK && has_moved && setup->settings->has_groups)
+		warn_of_move(&former, &client);
+	return err;
+}
+
+/* ---- an appliance's certificate */
+
+static bool has_issued_another(const pki_certificates *chain, int index)
+{
+	const X509_NAME *subject = X509_get_subject_name(sk_X509_value(chain, index));
+	for (int i = 0; i < sk_X509_num(chain); i++)
+		if (i != index &&
+		    X509_NAME_cmp(subject, X509_get_issuer_name(sk_X509_value(chain, i))) == 0)
+			return true;
+	return false;
+}
+
+/* An exported chain can have any order. Returns NULL unless it has exactly one end. */
+static X509 *find_leaf(const pki_certificates *chain)
+{
+	X509 *leaf = NULL;
+	for (int i = 0; i < sk_X509_num(chain); i++) {
+		if (has_issued_another(chain, i))
+			continue;
+		if (leaf)
+			return NULL;
+		leaf = sk_X509_value(chain, i);
+	}
+	return leaf;
+}
+
+static enum err add_given_certificate(struct kmip_setup *setup)
+{
+	const char *path = setup->options->certificate;
+	pki_certificates *chain = NULL;
+	enum err err = pki_certificates_load_public(path, &chain, setup->complaint);
+	X509 *leaf = find_leaf(chain);
+	if (err == ERR_OK && !leaf)
+		err = complain(setup->complaint, ERR_CONFIG,
+		               "%s: holds several certificates that are not one chain; add each "
+		               "from a file of its own",
+		               path);
+
+	if (err == ERR_OK)
+		err = pki_key_check(X509_get0_pubkey(leaf), path, setup->complaint);
+	if (err == ERR_OK)
+		err = list_certificate(setup, leaf, setup->name);
+	pki_certificates_free(chain);
+	return err;
+}
+
+/* ---- generated files */
+
+static struct path name_client_file(const struct kmip_setup *setup, const char *ending)
+{
+	return path_format("%s/clients/%s.%s", setup->folder.text, setup->name, ending);
+}
+
+/* Returns the entry of clients/NAME.pem, which may be a removed one, or NULL. */
+static const struct client_entry *find_generated(const struct kmip_setup *setup)
+{
+	const struct client_entry *entry = NULL;
+	pki_certificates *chain = NULL;
+	struct complaint ignored;
+	if (kmip_is_file_name(setup->name) &&
+	    pki_certificates_read(name_client_file(setup, "pem").text, &chain, &ignored) == ERR_OK)
+		entry = client_file_find(&setup->clients, sk_X509_value(chain, 0));
+	pki_certificates_free(chain);
+	return entry;
+}
+
+static bool has_removed_certificate(const struct kmip_setup *setup)
+{
+	for (size_t i = 0; i < setup->clients.count; i++) {
+		const struct client_entry *entry = &setup->clients.entries[i];
+		if (!entry->certificate && strcmp(entry->client.name, setup->name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Gives the key to --user, and writes it with its certificate into one file, for MongoDB. */
+static enum err write_combined_file(const struct kmip_setup *setup, const pki_certificates *chain)
+{
+	const char *key = setup->key.text;
+	struct stat status;
+	if (lchown(key, setup->client_access.user, (gid_t)-1) != 0 || stat(key, &status) != 0)
+		return complain(setup->complaint, ERR_IO, "%s: its owner cannot be set: %s", key,
+		                strerror(errno));
+
+	struct buf text = { .size_max = PKI_CERTIFICATES_SIZE_MAX };
+	enum err err = file_read(key, &text);
+	if (err != ERR_OK || !text.size || memchr(text.data, 0, text.size))
+		err = complain(setup->complaint, ERR_CONFIG, "%s: cannot be read as PEM text", key);
+	buf_add_format(&text, "\n# %s\n", setup->name);
+	if (err == ERR_OK)
+		err = pki_certificates_encode(chain, &text, setup->complaint);
+
+	struct file_access access = { status.st_mode & ACCESSPERMS, status.st_uid, status.st_gid };
+	if (err == ERR_OK)
+		err = kmip_setup_save_file(setup, setup->combined.text,
+		                           (struct bytes){ text.data, text.size }, access);
+	buf_finish(&text);
+	return err;
+}
+
+/* A new certificate is listed before it replaces the files, which a running database may read. */
+static enum err generate_files(struct kmip_setup *setup, const char *listed_name, bool replaces)
+{
+	setup->key = name_client_file(setup, "key");
+	setup->certificate = name_client_file(setup, "pem");
+	setup->combined = name_client_file(setup, "combined.pem");
+	struct path folder = path_parent(setup->key.text);
+	if (file_make_folder(folder.text, 0755) != ERR_OK || access(folder.text, W_OK) != 0)
+		return complain(setup->complaint, ERR_IO,
+		                "%s: cannot be written: %s; run this as its owner", folder.text,
+		                strerror(errno));
+
+	struct kmip_tls_pair pair = {
+		.key_file = setup->key.text,
+		.certificate_file = setup->certificate.text,
+		.wanted = { setup->name, "clientAuth", NULL },
+		.access = setup->client_access,
+		.renewal = kmip_advise_client(setup->file.text, "add", setup->name, "--renew"),
+	};
+	enum err err = replaces ? kmip_tls_pair_prepare(setup, &pair)
+	                        : kmip_tls_pair_complete(setup, &pair);
+	if (err == ERR_OK)
+		err = list_certificate(setup, sk_X509_value(pair.chain, 0), listed_name);
+	if (err == ERR_OK && replaces)
+		err = kmip_tls_pair_install(setup, &pair, setup->options->renew);
+	if (err == ERR_OK)
+		err = write_combined_file(setup, pair.chain);
+
+	kmip_tls_pair_finish(&pair);
+	return err;
+}
+
+enum err kmip_setup_make_first_client(struct kmip_setup *setup)
+{
+	const struct client_entry *generated = find_generated(setup);
+	if (generated && generated->certificate) {
+		struct service_client client = generated->client;
+		return generate_files(setup, client.name, false);
+	}
+	if (!generated && !has_removed_certificate(setup))
+		return generate_files(setup, setup->name, false);
+
+	const struct client_entry *other = client_file_find_name(&setup->clients, setup->name);
+	if (other)
+		return list_certificate(setup, other->certificate, setup->name);
+
+	fprintf(stderr,
+	        "craton-kmip: warning: the client \"%s\" was removed, and stays so; `%s` gives it "
+	        "a new key\n",
+	        setup->name, kmip_advise_client(setup->file.text, "add", setup->name, "").text);
+	return ERR_OK;
+}
+
+/* ---- the command */
+
+static enum err check_addition(struct kmip_setup *setup)
+{
+	const struct options *options = setup->options;
+	if (!client_file_is_name(setup->name))
+		return complain(setup->complaint, ERR_USAGE,
+		                "\"%.100s\": a client's name has 1 to 64 bytes of printable text",
+		                setup->name);
+	if (options->certificate && (options->renew || options->user || options->key_type))
+		return complain(setup->complaint, ERR_USAGE,
+		                "--renew, --user and --key-type are for a generated key; leave "
+		                "them out with --certificate");
+	return ERR_OK;
+}
+
+static enum err add_client(struct kmip_setup *setup)
+{
+	const struct options *options = setup->options;
+	if (options->certificate)
+		return add_given_certificate(setup);
+
+	/* The key of a listed client may have been moved to its own host. */
+	const struct client_entry *listed = client_file_find_name(&setup->clients, setup->name);
+	const struct client_entry *generated = find_generated(setup);
+	bool is_in_use = generated && generated->certificate;
+	bool has_key = is_in_use && path_exists(name_client_file(setup, "key"));
+	if (listed && !has_key && !options->renew && !options->user && !options->key_type)
+		return list_certificate(setup, listed->certificate, setup->name);
+
+	if (!kmip_is_file_name(setup->name))
+		return complain(setup->complaint, ERR_USAGE,
+		                "\"%s\" cannot name a key's file; use letters, digits, dashes and "
+		                "underscores",
+		                setup->name);
+	if (is_in_use && strcmp(generated->client.name, setup->name) != 0)
+		return complain(setup->complaint, ERR_CONFIG,
+		                "%s belongs to the client \"%s\"; choose another name",
+		                name_client_file(setup, "pem").text, generated->client.name);
+	if (options->renew && !listed && !path_exists(name_client_file(setup, "pem")))
+		return complain(setup->complaint, ERR_NOT_FOUND,
+		                "there is no client \"%s\" to renew; see `%s`", setup->name,
+		                kmip_advise_command(setup->file.text, "client list").text);
+
+	/* A removed client's key may have been stolen, so it is never certified again. */
+	bool was_removed = !is_in_use && (generated || has_removed_certificate(setup));
+	return generate_files(setup, setup->name, options->renew || was_removed);
+}
+
+static enum err print_addition(struct kmip_setup *setup)
+{
+	kmip_setup_print_client(setup);
+	for (size_t i = 0; i < setup->clients.count; i++) {
+		const struct client_entry *other = &setup->clients.entries[i];
+		if (other->certificate && other < setup->entry &&
+		    strcmp(other->client.name, setup->name) == 0)
+			printf("An earlier certificate stays accepted. Once it is out of use, run: "
+			       "%s\n",
+			       kmip_advise_removal(setup->file.text, other).text);
+	}
+
+	kmip_expiry_print(setup->file.text, setup->settings);
+	return ERR_OK;
+}
+
+enum err kmip_run_client_add(const struct options *options, struct kmip_settings *settings,
+                             struct complaint *complaint)
+{
+	static kmip_setup_step *const steps[] = {
+		check_addition,
+		kmip_setup_load_settings,
+		kmip_setup_lock_folder,
+		kmip_setup_open_clients,
+		add_client,
+		print_addition,
+		NULL,
+	};
+	struct kmip_setup setup = { options, settings, complaint, .name = options->operand };
+	return kmip_setup_run(&setup, steps);
+}
