@@ -13,7 +13,7 @@ from clusters import PATIENCE_SECONDS, Trouble, must, read, run, until, write
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from part_slot import LATEST_RELEASE
+from part_slot import LATEST_RELEASE, build_release
 from ttlv import aes_attributes, create, must_equal
 from world import BUILD, begin, passed
 
@@ -193,7 +193,7 @@ def check_expiry(server):
 
 def check_cluster_client(world, server):
     def issue(*more):
-        world.admin("client", "add", "kms", "--slot", "1", "--authority", f"{world.cluster.folder}/tls", "--output", archive, *more)
+        world.admin("client", "add", "kms", "--slot", "1", "--authority", f"{world.cluster.folder}/certificates", "--output", archive, *more)
 
     archive, folder = f"{world.folder}/kms.tar", f"{world.folder}/kms"
     issue("--lifetime", "48h")
@@ -224,7 +224,7 @@ def check_host_policy(world):
 
 
 def check_released_server(world):
-    server = world.add_server(build=f"{BUILD}/released-{LATEST_RELEASE}/build")
+    server = world.add_server(build=build_release(LATEST_RELEASE))
     before = read(server.path("kmip.conf")), read(server.path("clients.pem"))
     command(server, "init")
     must_equal((read(server.path("kmip.conf")), read(server.path("clients.pem"))), before, "the files after a repeated init")

@@ -1,6 +1,7 @@
 /* craton-kmip client add, and the same step of `init`. */
 #include "common/base/file.h"
 #include "common/base/text/shell_word.h"
+#include "tools/kmip/object_commands.h"
 #include "tools/kmip/setup/advice.h"
 #include "tools/kmip/setup/expiry.h"
 #include "tools/kmip/setup/setup_private.h"
@@ -312,5 +313,8 @@ enum err kmip_run_client_add(const struct options *options, struct kmip_settings
 		NULL,
 	};
 	struct kmip_setup setup = { options, settings, complaint, .name = options->operand };
-	return kmip_setup_run(&setup, steps);
+	enum err err = kmip_setup_run(&setup, steps);
+	if (err == ERR_OK)
+		object_commands_warn_of_ungrouped(options, settings);
+	return err;
 }

@@ -3,6 +3,7 @@
 #include "common/base/text/shell_word.h"
 #include "common/wire/client_config.h"
 #include "common/wire/client_config_search.h"
+#include "tools/kmip/object_commands.h"
 #include "tools/kmip/setup/expiry.h"
 #include "tools/kmip/setup/setup_private.h"
 
@@ -100,6 +101,8 @@ enum err kmip_run_init(const struct options *options, struct kmip_settings *sett
 	struct kmip_setup setup = { options, settings, complaint,
 		                    .name = options->client ? options->client : "db" };
 	enum err err = kmip_setup_run(&setup, steps);
+	if (err == ERR_OK)
+		object_commands_warn_of_ungrouped(options, settings);
 
 	/* An expired certificate can be the cause of a failure. */
 	if (settings->listen.port)
