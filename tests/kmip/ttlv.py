@@ -30,7 +30,7 @@ TAGS = {name: 0x420000 + number for name, number in dict(
 TAG_NAMES = {number: name for name, number in TAGS.items()}
 OPERATIONS = dict(Create=1, Register=3, Locate=8, Get=10, GetAttributes=11, GetAttributeList=12, AddAttribute=13, ModifyAttribute=14, DeleteAttribute=15,
                   Activate=18, Revoke=19, Destroy=20, Query=24, DiscoverVersions=30, Encrypt=31, Decrypt=32,
-                  CreateKeyPair=2, ReKey=4, Check=9)
+                  CreateKeyPair=2, ReKey=4, Check=9, Import=0x2A)
 STRUCTURE, INTEGER, LONG, BIG, ENUMERATION, BOOLEAN, TEXT, BYTES, DATE, INTERVAL = range(1, 11)
 NUMBER_FORMATS = {INTEGER: ">i", LONG: ">q", ENUMERATION: ">I", BOOLEAN: ">Q", DATE: ">q", INTERVAL: ">I"}
 
@@ -44,7 +44,7 @@ ITEM_NOT_FOUND, RESPONSE_TOO_LARGE, INVALID_FIELD, PERMISSION_DENIED, GENERAL_FA
 RECORD_SIZE_MAX = 16384
 ITEM_FIELDS = ("Operation", "UniqueBatchItemID", "ResultStatus", "ResultReason", "ResultMessage", "ResponsePayload")
 # The fields that a reply may have, in their order, and the minor version in which a later one came.
-PAYLOAD_FIELDS = dict.fromkeys(("Register", "Activate", "Revoke", "Destroy", "ReKey", "Check"), ("UniqueIdentifier",)) | dict.fromkeys(
+PAYLOAD_FIELDS = dict.fromkeys(("Register", "Activate", "Revoke", "Destroy", "ReKey", "Check", "Import"), ("UniqueIdentifier",)) | dict.fromkeys(
     ("GetAttributes", "AddAttribute", "ModifyAttribute", "DeleteAttribute"), ("UniqueIdentifier", "Attribute")) | {
     "Create": ("ObjectType", "UniqueIdentifier"), "Locate": ("LocatedItems", "UniqueIdentifier"), "DiscoverVersions": ("ProtocolVersion",),
     "Get": ("ObjectType", "UniqueIdentifier", "SymmetricKey", "SecretData", "Certificate", "OpaqueObject", "PrivateKey", "PublicKey"),

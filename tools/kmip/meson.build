@@ -1,4 +1,5 @@
 subdir('service')
+subdir('import')
 kmip_lib = static_library('kmip-program',
   'cipher_suites.c',
   'client_file.c',

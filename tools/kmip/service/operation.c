@@ -43,6 +43,7 @@ static const struct kmip_operation {
 	{ OPERATION_DECRYPT, 2, NEEDS_MEMBER, operation_decrypt },
 	{ OPERATION_SIGN, 2, NEEDS_MEMBER, operation_sign },
 	{ OPERATION_SIGNATURE_VERIFY, 2, NEEDS_MEMBER, operation_signature_verify },
+	{ OPERATION_IMPORT, 4, NEEDS_CURRENT, operation_import },
 };
 
 static bool has_function(const struct batch_item *call, enum query_function function)

@@ -129,6 +129,9 @@ struct service_session {
 
 	struct located located;
 
+	/* The options and results of Import for `craton-kmip import` (import.h), or NULL. */
+	struct import_job *import_job;
+
 	/* The cache of object handles, indexed by the first two bytes of an entry's hash. */
 	struct known_object known[KNOWN_OBJECTS_MAX];
 };
@@ -256,11 +259,12 @@ struct kmip_object;
  * whether that succeeds or not. */
 typedef enum reason operation_attempt(struct batch_item *call, struct kmip_object *object);
 
-operation_attempt operation_create, operation_register, operation_locate, operation_get,
-	operation_get_attributes, operation_get_attribute_list, operation_add_attribute,
-	operation_modify_attribute, operation_delete_attribute, operation_activate, operation_rekey,
-	operation_check, operation_revoke, operation_destroy, operation_encrypt, operation_decrypt,
-	operation_create_key_pair, operation_sign, operation_signature_verify;
+operation_attempt operation_import, operation_create, operation_register, operation_locate,
+	operation_get, operation_get_attributes, operation_get_attribute_list,
+	operation_add_attribute, operation_modify_attribute, operation_delete_attribute,
+	operation_activate, operation_rekey, operation_check, operation_revoke, operation_destroy,
+	operation_encrypt, operation_decrypt, operation_create_key_pair, operation_sign,
+	operation_signature_verify;
 
 /* Performs the KMIP operation `number`, and repeats it with growing pauses until an attempt
  * succeeds or fails for good. Returns REASON_RETRY only if the client has disconnected, the
