@@ -19,6 +19,7 @@ fuzzers = {
   'join_code': base_dep,
   'key_name': cli_dep,
   'key_file': cli_dep,
+  'kmip_clients': kmip_dep,
   'kmip_head': wire_dep,
   'kmip_request': kmip_fake_slot_dep,
   'mariadb_keys': mariadb_keys_dep,

@@ -19,6 +19,10 @@ struct options {
 	 * was not given, except `conf`, which has a default. */
 	const char *conf, *listen, *keys, *client, *user, *operand;
 
+	/* The further options of the commands in setup/. */
+	const char *certificate, *key_type, *cipher_suites, *fingerprint;
+	bool renew;
+
 	/* The values of the repeatable option --name: further host names or addresses for the
 	 * server's certificate. */
 	struct option_list names;
@@ -144,11 +148,3 @@ void kmip_server_turn_away(struct kmip_server *server);
  * started, the connection is closed at once. */
 void kmip_connection_start(struct kmip_server *server, struct roster_entry *entry,
                            const struct address *peer);
-
-/* ---- init.c */
-
-/* Performs `craton-kmip init`. Writes the settings and the TLS files that are missing, and prints
- * the settings for the client database. It never overwrites a key, so it can be repeated, even
- * after it was killed. */
-enum err kmip_init(const struct options *options, struct kmip_settings *settings,
-                   struct complaint *complaint);

@@ -4,6 +4,8 @@
 #include "common/base/text/json_result.h"
 #include "tools/kmip/kmip_private.h"
 #include "tools/kmip/object_commands.h"
+#include "tools/kmip/setup/expiry.h"
+#include "tools/kmip/setup/setup.h"
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -13,6 +15,7 @@ enum { STATUS_OK, STATUS_FAILED, STATUS_USAGE }; /* as craton's */
 
 static struct kmip_server server;
 static struct service_settings library;
+static struct expiry_watch *expiry;
 static struct complaint failure;
 
 /* After a wrong PIN, each connection to the socket unit starts the server again, and so does a
@@ -36,6 +39,9 @@ static int run_serve(const struct options *options)
 		return (int)err;
 
 	err = kmip_settings_open_library(&server.settings, &library, &failure);
+	expiry = kmip_expiry_start_watch(options->conf, &server.settings);
+	if (err == ERR_OK && !expiry)
+		err = complain(&failure, ERR_NO_MEMORY, "no thread can be started");
 	if (err != ERR_OK) {
 		kmip_server_turn_away(&server);
 		return (int)err;
@@ -73,7 +79,27 @@ static int run_assign(const struct options *options)
 
 static int run_init(const struct options *options)
 {
-	return (int)kmip_init(options, &server.settings, &failure);
+	return (int)kmip_run_init(options, &server.settings, &failure);
+}
+
+static int run_renew(const struct options *options)
+{
+	return (int)kmip_run_renew(options, &server.settings, &failure);
+}
+
+static int run_client_add(const struct options *options)
+{
+	return (int)kmip_run_client_add(options, &server.settings, &failure);
+}
+
+static int run_client_list(const struct options *options)
+{
+	return (int)kmip_run_client_list(options, &server.settings, &failure);
+}
+
+static int run_client_remove(const struct options *options)
+{
+	return (int)kmip_run_client_remove(options, &server.settings, &failure);
 }
 
 static int run_address(const struct options *options)
@@ -113,6 +139,16 @@ static const struct option option_rows[] = {
 	{ "force", NULL, offsetof(struct options, force),
 	  .summary = "accept a group that has no client on this server" },
 	{ "yes", NULL, offsetof(struct options, yes), .summary = "do not ask for confirmation" },
+	{ "certificate", "FILE", offsetof(struct options, certificate),
+	  .summary = "the client's certificate, in PEM or DER" },
+	{ "cipher-suites", "modern|legacy", offsetof(struct options, cipher_suites),
+	  .summary = "legacy adds the RSA and CBC suites of older appliances; default modern" },
+	{ "key-type", "ec|rsa", offsetof(struct options, key_type),
+	  .summary = "the type of new TLS keys; default ec, or rsa with the legacy suites" },
+	{ "renew", NULL, offsetof(struct options, renew),
+	  .summary = "replace the client's generated key and certificate" },
+	{ "fingerprint", "HEX", offsetof(struct options, fingerprint),
+	  .summary = "remove only this certificate, as `client list` shows it" },
 	{ "json", NULL, offsetof(struct options, json), .summary = "print the result as JSON" },
 	{ .name = NULL },
 };
@@ -120,12 +156,27 @@ static const struct option option_rows[] = {
 static const struct command command_rows[] = {
 	{ "", NULL, "conf no-json", "the same as serve", .run = run_serve },
 	{ "serve", NULL, "conf no-json", "serve KMIP until SIGTERM", .run = run_serve },
-	{ "init", NULL, "conf user client listen name keys",
+	{ "init", NULL, "conf user client group listen name keys cipher-suites key-type",
 	  "write the settings and TLS files, and print the database's settings",
 	  "It uses the craton.conf beside the settings, or else that of any application. It asks "
 	  "for the slot's PIN unless $CRATON_PIN is set.\n"
 	  "It can be repeated, and overwrites no key.",
 	  .run = run_init },
+	{ "renew", NULL, "conf name key-type", "replace the server's key and certificate for KMIP",
+	  "The new certificate is self-signed, and keeps the names and the key type of the old "
+	  "one.\n"
+	  "The server presents it after a restart.",
+	  .run = run_renew },
+	{ "client add", "NAME", "conf group certificate user key-type renew",
+	  "accept a client, or a further certificate of one",
+	  "It makes a key and a certificate, unless --certificate gives the client's own.\n"
+	  "A new client's group is its name. A listed client keeps its group, unless --group moves "
+	  "it.",
+	  .run = run_client_add },
+	{ "client list", NULL, "conf", "list the clients, their groups and their certificates",
+	  .run = run_client_list },
+	{ "client remove", "NAME", "conf fingerprint", "refuse a client, also on open connections",
+	  .run = run_client_remove },
 	{ "list", NULL, "conf group ungrouped", "list the objects with their states and groups",
 	  "It needs a majority of the cluster, and reads no key.", .run = run_list },
 	{ "create", "NAME", "conf group force",
@@ -157,13 +208,15 @@ static const struct program program = {
 	.settings_option = "conf",
 	.commands = command_rows,
 	.options = option_rows,
-	.groups = (const struct command_group[]){ { .name = NULL } },
+	.groups = (const struct command_group[]){ { "client", "add, list and remove KMIP clients" },
+	                                          { .name = NULL } },
 };
 
 static int run_command(const struct command *command, const struct options *options)
 {
 	json_result_begin(options->json);
 	int err = command->run(options);
+	kmip_expiry_stop_watch(expiry);
 	service_destroy(server.service);
 	if (library.craton)
 		library.p11->C_Finalize(NULL);
