@@ -1,0 +1,58 @@
+/* Locate, Revoke and AddAttribute obey or refuse each value of their fields. */
+#include "tests/unit/kmip/client.h"
+
+#define OCCURRENCE " ATTRIBUTE_NAME=Compromise_Occurrence_Date"
+
+static void create_key(void)
+{
+	client_start();
+	CREATE_KEY("[Object Group]=one [Object Group]=two [Activation Date]=20", 1);
+}
+
+static void locate_obeys_an_attribute_index(void)
+{
+	create_key();
+	CHECK_REPLY(LOCATE, "[Object Group/1]=two", ID(1));
+	CHECK_REPLY(LOCATE, "[Object Group/1]=one", "");
+}
+
+static void locate_refuses_a_third_date_and_unknown_storage(void)
+{
+	create_key();
+	CHECK_FAILURE(LOCATE, "[Activation Date]=1 [Activation Date]=2 [Activation Date]=30",
+	              INVALID_FIELD);
+	CHECK_FAILURE(LOCATE, "STORAGE_STATUS_MASK=4", INVALID_FIELD);
+	CHECK_REPLY(LOCATE, "STORAGE_STATUS_MASK=3", ID(1));
+}
+
+static void added_attribute_gets_no_other_index_than_the_given_one(void)
+{
+	create_key();
+	CHECK_FAILURE(ADD_ATTRIBUTE, ID(1) " [Object Group/5]=three", INVALID_FIELD);
+	CHECK_REPLY(ADD_ATTRIBUTE, ID(1) " [Object Group/2]=three",
+	            ID(1) " [Object Group/2]=three");
+}
+
+static void unknown_revocation_code_is_refused(void)
+{
+	create_key();
+	CHECK_FAILURE(REVOKE, ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=8}", INVALID_FIELD);
+	CHECK_REPLY(REVOKE, ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=7}", ID(1));
+}
+
+static void earliest_occurrence_of_a_compromise_is_kept(void)
+{
+	create_key();
+	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE " COMPROMISE_OCCURRENCE_DATE=50", ID(1));
+	CHECK_REPLY(REVOKE, ID(1) COMPROMISE " COMPROMISE_OCCURRENCE_DATE=60", ID(1));
+	CHECK_REPLY(GET_ATTRIBUTES, ID(1) OCCURRENCE, ID(1) " [Compromise Occurrence Date]=50");
+
+	CHECK_REPLY(REVOKE, ID(1) COMPROMISE " COMPROMISE_OCCURRENCE_DATE=40", ID(1));
+	CHECK_REPLY(GET_ATTRIBUTES, ID(1) OCCURRENCE, ID(1) " [Compromise Occurrence Date]=40");
+}
+
+TESTS_WITH("field_values", NULL, client_stop, SAY(locate_obeys_an_attribute_index),
+           SAY(locate_refuses_a_third_date_and_unknown_storage),
+           SAY(added_attribute_gets_no_other_index_than_the_given_one),
+           SAY(unknown_revocation_code_is_refused),
+           SAY(earliest_occurrence_of_a_compromise_is_kept))
