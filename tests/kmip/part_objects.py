@@ -9,11 +9,12 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 from kmip.core import enums
 from kmip.pie.objects import OpaqueObject, X509Certificate
-from ttlv import BYTES, CBC, INVALID_FIELD, OPAQUE, PERMISSION_DENIED, STRUCTURE, act, aes_attributes, attribute, create, field, must_equal, must_refuse, named
+from ttlv import BYTES, CBC, INVALID_FIELD, OPAQUE, STRUCTURE, act, aes_attributes, attribute, create, field, must_equal, must_refuse, named
 from world import begin, passed
 
 VALUE_SIZE_MAX = 65536
 ROTATIONS = 8
+ILLEGAL_OPERATION = 11
 
 
 def list_attributes(client, uid):
@@ -50,7 +51,7 @@ def check_oversized_keys(server):
             must(kmip.get(uid) == value, f"a key of {size} bytes has changed")
 
         kmip.call(act("Activate", uid))
-        must_refuse([PERMISSION_DENIED], kmip.call, act("Encrypt", uid, imitations.cipher_parameters(CBC), field("Data", BYTES, bytes(16))))
+        must_refuse([ILLEGAL_OPERATION], kmip.call, act("Encrypt", uid, imitations.cipher_parameters(CBC), field("Data", BYTES, bytes(16))))
         must_refuse([INVALID_FIELD], kmip.call, imitations.register_passphrase(value + b"!", OPAQUE, 256))
     passed("keys that fit no cipher are returned, and do not encrypt")
 

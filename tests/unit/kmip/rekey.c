@@ -136,6 +136,34 @@ static void concurrent_rekeys_agree_on_one_successor(void)
 	CHECK_REPLY(REKEY, ID(1), ID(2));
 }
 
+/* Waits for the attempt that follows a barrier, because only that one may report no match. */
+static void rekey_after_barrier(void)
+{
+	if (fake.barriers)
+		client_send_to_other(OPERATION_REKEY, ID(1) WITH("[x-b]=2"));
+	else
+		fake.before_read = rekey_after_barrier;
+}
+
+static void locate_follows_a_name_that_moves_during_the_search(void)
+{
+	start_with_key();
+
+	fake.barriers = 0;
+	fake.before_read = rekey_after_barrier;
+	CHECK_REPLY(LOCATE, NAME("db") " [x-b]=2", ID(2));
+}
+
+static void successor_of_a_shared_key_is_shared(void)
+{
+	start_with_key();
+	service_session_set_client(client_session_at(0), &(struct service_client){ "a", "a" });
+	service_session_set_client(client_session_at(1), &(struct service_client){ "b", "b" });
+
+	rekey_on_other_server();
+	check_name_has_moved();
+}
+
 static void refused_rekey_changes_nothing(void)
 {
 	start_with_key();
@@ -153,4 +181,6 @@ TESTS_WITH("rekey", NULL, client_stop, SAY(successor_takes_the_name_and_the_attr
            SAY(successor_of_a_closed_key_is_closed),
            SAY(repetition_gets_only_the_current_successor),
            SAY(interrupted_rekey_keeps_the_name_and_is_completed),
-           SAY(concurrent_rekeys_agree_on_one_successor), SAY(refused_rekey_changes_nothing))
+           SAY(concurrent_rekeys_agree_on_one_successor),
+           SAY(locate_follows_a_name_that_moves_during_the_search),
+           SAY(successor_of_a_shared_key_is_shared), SAY(refused_rekey_changes_nothing))
