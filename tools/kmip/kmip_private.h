@@ -5,6 +5,7 @@
 #include "common/base/command/command.h"
 #include "common/base/file_stamp.h"
 #include "tools/kmip/client_file.h"
+#include "tools/kmip/import/command.h"
 #include "tools/kmip/roster.h"
 #include "tools/kmip/service/service.h"
 #include "common/pki/certificate.h"
@@ -30,6 +31,11 @@ struct options {
 	/* The options with these names, of the commands for objects. */
 	const char *group, *from_group;
 	bool ungrouped, by_id, compromised, force, yes;
+
+	/* All operands, followed by NULL. */
+	char *const *operands;
+
+	struct kmip_import_options import;
 
 	/* True if the result is to be printed as JSON. */
 	bool json;

@@ -102,6 +102,11 @@ static int run_client_remove(const struct options *options)
 	return (int)kmip_run_client_remove(options, &server.settings, &failure);
 }
 
+static int run_import(const struct options *options)
+{
+	return (int)kmip_import_run(options, &server.settings, &failure);
+}
+
 static int run_address(const struct options *options)
 {
 	char text[ADDRESS_TEXT_SIZE];
@@ -149,6 +154,28 @@ static const struct option option_rows[] = {
 	  .summary = "replace the client's generated key and certificate" },
 	{ "fingerprint", "HEX", offsetof(struct options, fingerprint),
 	  .summary = "remove only this certificate, as `client list` shows it" },
+	{ "from", "HOST[:PORT]", offsetof(struct options, import.from),
+	  .summary = "the other KMIP server; the default port is 5696" },
+	{ "key", "FILE", offsetof(struct options, import.key),
+	  .summary = "the private key of --certificate" },
+	{ "passphrase-file", "FILE", offsetof(struct options, import.passphrase_file),
+	  .summary = "the passphrase of an encrypted --key" },
+	{ "authority", "FILE", offsetof(struct options, import.authority),
+	  .summary = "the other server's authority, or its own certificate" },
+	{ "server-name", "NAME", offsetof(struct options, import.server_name),
+	  .summary = "the name in the other server's certificate; default HOST" },
+	{ "old-tls", NULL, offsetof(struct options, import.old_tls),
+	  .summary = "allow TLS 1.0 and 1.1, SHA-1 and short keys" },
+	{ "username", "NAME", offsetof(struct options, import.username),
+	  .summary = "the user on the other server, if it needs one" },
+	{ "password-file", "FILE", offsetof(struct options, import.password_file),
+	  .summary = "the password of --username" },
+	{ "timeout", "TIME", offsetof(struct options, import.timeout),
+	  .summary = "the longest wait for one reply; default 2m" },
+	{ "count", "N", offsetof(struct options, import.count),
+	  .summary = "the number of objects that the other server must list" },
+	{ "dry-run", NULL, offsetof(struct options, import.dry_run),
+	  .summary = "fetch and examine the objects, but store nothing" },
 	{ "json", NULL, offsetof(struct options, json), .summary = "print the result as JSON" },
 	{ .name = NULL },
 };
@@ -196,9 +223,26 @@ static const struct command command_rows[] = {
 	  "Name one object, or select many with --ungrouped or --from-group. The command asks "
 	  "first if other clients of this server lose access. It can be repeated.",
 	  .run = run_assign },
+	{ "import", "[ID...]",
+	  "conf from certificate key passphrase-file authority server-name fingerprint old-tls "
+	  "username password-file timeout count group force keys dry-run",
+	  "copy the objects of another KMIP server, with their identifiers",
+	  "It needs --from, --certificate, --key, and --authority or --fingerprint. Without an ID, "
+	  "it copies all objects that this client can fetch there.\n"
+	  "It changes nothing there, overwrites nothing here, and can be repeated. It exits with 0 "
+	  "only if the slot has every object.",
+	  .run = run_import },
 	{ "address", NULL, "conf no-json", "print the address for the socket unit", .hidden = true,
 	  .run = run_address },
 	{ .name = NULL },
+};
+
+static const struct option_text option_texts[] = {
+	{ "import", "certificate", "FILE", "the certificate of a client of the other server" },
+	{ "import", "fingerprint", "HEX", "the SHA-256 of the other server's certificate" },
+	{ "import", "group", "GROUP", "the group that gets the objects; default the only one" },
+	{ "import", "keys", "closed", "confirm that this server never hands the keys out" },
+	{ .command = NULL },
 };
 
 static const struct program program = {
@@ -208,6 +252,7 @@ static const struct program program = {
 	.settings_option = "conf",
 	.commands = command_rows,
 	.options = option_rows,
+	.option_texts = option_texts,
 	.groups = (const struct command_group[]){ { "client", "add, list and remove KMIP clients" },
 	                                          { .name = NULL } },
 };
@@ -240,6 +285,7 @@ int main(int argc, char **argv)
 	if (!command_parse(&program, argc, argv, stderr, &options, &line))
 		return STATUS_USAGE;
 	options.conf = options.conf ? options.conf : KMIP_FOLDER "/kmip.conf";
+	options.operands = line.operands;
 	options.operand = line.operands ? line.operands[0] : NULL;
 	return command_answer(&program, &line) ? STATUS_OK : run_command(line.command, &options);
 }

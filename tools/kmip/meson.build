@@ -7,6 +7,8 @@ kmip_lib = static_library('kmip-program',
   'command_session.c',
   'connection.c',
   'diagnosis.c',
+  'import/command.c',
+  'import/source.c',
   'object_commands.c',
   'object_table.c',
   'roster.c',
@@ -25,4 +27,4 @@ kmip_lib = static_library('kmip-program',
   'trust.c',
   include_directories: top,
   dependencies: [command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd], c_args: escaped_output)
-kmip_dep = declare_dependency(link_with: kmip_lib, dependencies: [command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd])
+kmip_dep = declare_dependency(link_with: kmip_lib, dependencies: [kmip_import_dep, command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd])
