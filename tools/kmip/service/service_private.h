@@ -21,11 +21,10 @@
  * name. */
 #define REQUEST_ATTRIBUTES_MAX 64
 
-/* The following four texts are Result Messages that several operations send when they fail. */
+/* The following texts are Result Messages that several operations send when they fail. */
 #define TOO_MANY_ATTRIBUTES "Locate and GetAttributes name at most 64 attributes"
 #define ATTRIBUTES_TOO_LARGE "the attributes of an object take at most 30 KiB"
 #define REPLY_TOO_LARGE "the reply would exceed the Maximum Response Size, or 8 MiB"
-#define KEY_FORMATS "a key is Raw or transparent, and Secret Data is Raw or Opaque"
 
 /* The state that all connections share. It is mainly the login to the slot. */
 struct service {
