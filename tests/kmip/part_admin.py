@@ -166,7 +166,7 @@ def admin(world):
     world.found()
     server = world.add_server()
     with server.connect() as kmip:
-        uid = kmip.make(create(*aes_attributes()))
+        uid = kmip.make(create(aes_attributes()))
     check_additions(server, uid)
     check_removals(server, uid)
     check_suites(server)
@@ -178,6 +178,7 @@ def check_expiry(server):
     command(server, "client", "add", "it's", "--certificate", make_certificate(server, "box", 10 * DAY))
     command(server, "client", "add", "brief", "--certificate", make_certificate(server, "brief", 3))
     until("the idle server warns", lambda: 'expires soon of=client client="it\'s" days=9' in server.log())
+    must("client add NAME " in server.log(), "the log advises a command whose quoting it has changed")
     until("the idle server notices the expiry", lambda: 'has expired of=client client="brief"' in server.log())
     must_equal([each["state"] for each in command(server, "client", "list", "--json")["clients"]], ["valid", "expiring", "expired"], "the states")
 
@@ -192,11 +193,8 @@ def check_expiry(server):
 
 
 def check_cluster_client(world, server):
-    def issue(*more):
-        world.admin("client", "add", "kms", "--slot", "1", "--authority", f"{world.cluster.folder}/certificates", "--output", archive, *more)
-
     archive, folder = f"{world.folder}/kms.tar", f"{world.folder}/kms"
-    issue("--lifetime", "48h")
+    world.run(f"{BUILD}/craton", "client", "add", "kms", "--slot", "1", "--lifetime", "48h", "--output", archive)
     os.mkdir(folder)
     run(["tar", "-xf", archive, "-C", folder])
     edit_settings(server, "conf = .*", f"conf = {folder}/craton.conf")

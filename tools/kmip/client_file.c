@@ -235,6 +235,16 @@ static bool parse_annotation(struct bytes words, struct client_entry *out)
 	return has_fingerprint && *out->client.name;
 }
 
+/* A renewal that was pasted into the file stays in its client's group. */
+static void pass_group_on(struct client_file *file, const struct service_client *client)
+{
+	for (size_t i = 0; i < file->count; i++) {
+		struct client_entry *entry = &file->entries[i];
+		if (!entry->is_annotated && strcmp(entry->client.name, client->name) == 0)
+			entry->client = *client;
+	}
+}
+
 /* A removed certificate that was appended again by hand gets its former name and group. */
 static enum err apply_annotation(struct client_file *file, struct bytes words,
                                  struct complaint *complaint)
@@ -246,6 +256,9 @@ static enum err apply_annotation(struct client_file *file, struct bytes words,
 		                "group=GROUP, with %%XX for a space or a byte outside ASCII");
 
 	bool is_removal = text_has_prefix(words.data, words.size, CLIENT_FILE_REMOVED);
+	if (!is_removal)
+		pass_group_on(file, &parsed.client);
+
 	struct client_entry *entry = find_fingerprint(file, parsed.fingerprint);
 	if (!entry && is_removal && !ARRAY_APPEND(file->entries, file->count, parsed))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");

@@ -6,7 +6,8 @@
  *
  * An annotation applies by its fingerprint and not by its place, so a line that an edit leaves
  * behind cannot pass its group to the next certificate. A value may have bytes in the form %XX.
- * A certificate without an annotation has its Common Name as its name and its group. */
+ * A certificate without an annotation has its Common Name as its name. Its group is that of the
+ * annotated client with this name, or else the name too. */
 #pragma once
 #include "common/pki/certificate.h"
 #include "tools/kmip/service/service.h"

@@ -75,18 +75,20 @@ static void common_name_is_the_default_name_and_group(void)
 	CU_ASSERT_STRING_EQUAL(file.entries[1].client.group, file.entries[3].client.group);
 }
 
-static void annotation_applies_only_to_its_own_certificate(void)
+static void annotation_applies_only_to_its_own_client(void)
 {
 	begin_file(BOM_UTF8);
 	struct hex_text first = append_certificate("one");
 	buf_add_format(&text, " #craton-kmip-client sha256=%s\tname=\"a\" group=b%%20c\r\n",
 	               first.text);
 	append_certificate("two");
-	expect_entries(2);
+	append_certificate("a");
+	expect_entries(3);
 
 	CU_ASSERT_STRING_EQUAL(file.entries[0].client.name, "a");
 	CU_ASSERT_STRING_EQUAL(file.entries[0].client.group, "b c");
 	CU_ASSERT_STRING_EQUAL(file.entries[1].client.group, "two");
+	CU_ASSERT_STRING_EQUAL(file.entries[2].client.group, "b c");
 
 	buf_add_format(&text, "# craton-kmip-client sha256=%s name=a group=d\n", first.text);
 	CHECK_EQUAL(parse_file(), ERR_CONFIG);
@@ -155,7 +157,7 @@ static void file_without_clients_differs_from_a_wrong_file(void)
 }
 
 TESTS("kmip: client_file", SAY(common_name_is_the_default_name_and_group),
-      SAY(annotation_applies_only_to_its_own_certificate), SAY(damaged_annotation_fails_the_file),
+      SAY(annotation_applies_only_to_its_own_client), SAY(damaged_annotation_fails_the_file),
       SAY(rewriting_keeps_comments_and_any_name),
       SAY(removal_finds_a_block_with_an_invisible_character),
       SAY(file_without_clients_differs_from_a_wrong_file))

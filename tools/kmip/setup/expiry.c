@@ -33,7 +33,9 @@ struct expiry_notice {
 struct expiry_watch {
 	const char *conf;
 	const struct kmip_settings *settings;
-	void (*report)(const struct expiry_notice *notice, int64_t left_ms);
+
+	/* True in the server, and false in a command. */
+	bool is_logged;
 
 	/* The paths of craton.conf and of its certificate. Both are empty without TLS. */
 	struct path cluster_conf, cluster_certificate;
@@ -96,6 +98,45 @@ static bool track_limits(struct expiry_watch *watch, int64_t end_ms, int64_t not
 	return is_soon && warning_ms > watch->since_ms;
 }
 
+/* ---- reports */
+
+static void print_notice(const struct expiry_notice *notice, int64_t left_ms)
+{
+	fprintf(stderr, "craton-kmip: warning: %s in %s %s on %s; %s\n", notice->subject.text,
+	        notice->file, left_ms > 0 ? "expires" : "expired",
+	        date_format(notice->end_ms, "%Y-%m-%d %H:%M UTC", "an unknown day").text,
+	        notice->remedy.text);
+
+	json_t *object = json_append(json_result_list("expiring"), json_object());
+	json_put_text(object, "of", notice->of);
+	json_put_text(object, "client", notice->client);
+	json_put_text(object, "file", notice->file);
+	json_put_signed(object, "expires_ms", notice->end_ms);
+	json_put_text(object, "remedy", notice->remedy.text);
+}
+
+static void log_notice(const struct expiry_notice *notice, int64_t left_ms)
+{
+	if (left_ms > 0)
+		log_warn("kmip",
+		         "KMIP certificate expires soon of=%s client=\"%s\" days=%lld file=\"%s\" "
+		         "do=\"%s\"",
+		         notice->of, notice->client, (long long)(left_ms / DAY_MS), notice->file,
+		         notice->remedy.text);
+	else
+		log_error("kmip",
+		          "KMIP certificate has expired of=%s client=\"%s\" file=\"%s\" do=\"%s\"",
+		          notice->of, notice->client, notice->file, notice->remedy.text);
+}
+
+static void report_notice(const struct expiry_watch *watch, const struct expiry_notice *notice)
+{
+	if (watch->is_logged)
+		log_notice(notice, notice->end_ms - watch->now_ms);
+	else
+		print_notice(notice, notice->end_ms - watch->now_ms);
+}
+
 /* ---- the three kinds */
 
 static void check_server(struct expiry_watch *watch)
@@ -109,7 +150,7 @@ static void check_server(struct expiry_watch *watch)
 	notice.remedy = path_format(
 		"put its authority's next one into that file, or run `%s`; then restart the server",
 		kmip_advise_command(watch->conf, "renew").text);
-	watch->report(&notice, notice.end_ms - watch->now_ms);
+	report_notice(watch, &notice);
 }
 
 static void check_cluster(struct expiry_watch *watch)
@@ -120,17 +161,12 @@ static void check_cluster(struct expiry_watch *watch)
 		return;
 
 	notice.subject = path_format("the server's certificate for the cluster");
-	if (notice.end_ms > watch->now_ms)
-		notice.remedy = path_format(
-			"run `craton client renew -c %s`, and again after an administrator's "
-			"`craton certificate renew --due`",
-			shell_word_quote(watch->cluster_conf.text).text);
-	else
-		notice.remedy = path_format(
-			"have an administrator repeat its `craton client add` with --force, and "
-			"run `craton client install FILE.tar --replace --folder %s`",
-			shell_word_quote(path_parent(watch->cluster_conf.text).text).text);
-	watch->report(&notice, notice.end_ms - watch->now_ms);
+	notice.remedy = path_format(
+		"%shave an administrator repeat its `craton client add` with --force, and run "
+		"`craton client install FILE.tar --replace --folder %s`",
+		notice.end_ms > watch->now_ms ? "unless craton-client-renew.timer renews it, " : "",
+		shell_word_quote(path_parent(watch->cluster_conf.text).text).text);
+	report_notice(watch, &notice);
 }
 
 static bool has_successor(const struct expiry_watch *watch, const struct client_file *file,
@@ -144,10 +180,15 @@ static struct path advise_on_client(const struct expiry_watch *watch,
                                     const struct client_file *file,
                                     const struct client_entry *entry)
 {
-	const char *name = entry->client.name;
+	/* The log doubles a backslash, which would undo the quoting of a pasted name. */
+	struct client_entry shown = *entry;
+	const char *name = shown.client.name;
+	if (watch->is_logged && strpbrk(shell_word_quote(name).text, "\\\""))
+		shown.client = (struct service_client){ .name = "NAME" };
+
 	if (has_successor(watch, file, entry))
 		return path_format("have the client use its newer one, and run `%s`",
-		                   kmip_advise_removal(watch->conf, entry).text);
+		                   kmip_advise_removal(watch->conf, &shown).text);
 
 	struct path key = path_format("%s/clients/%s.key", path_parent(watch->conf).text, name);
 	if (path_exists(key))
@@ -173,7 +214,7 @@ static void check_clients(struct expiry_watch *watch)
 			                        .end_ms = end_ms };
 		notice.subject = path_format("the certificate of the client \"%s\"", notice.client);
 		notice.remedy = advise_on_client(watch, &file, entry);
-		watch->report(&notice, end_ms - watch->now_ms);
+		report_notice(watch, &notice);
 	}
 	client_file_finish(&file);
 }
@@ -223,24 +264,9 @@ static void make_first_check(struct expiry_watch *watch)
 
 /* ---- commands */
 
-static void print_notice(const struct expiry_notice *notice, int64_t left_ms)
-{
-	fprintf(stderr, "craton-kmip: warning: %s in %s %s on %s; %s\n", notice->subject.text,
-	        notice->file, left_ms > 0 ? "expires" : "expired",
-	        date_format(notice->end_ms, "%Y-%m-%d %H:%M UTC", "an unknown day").text,
-	        notice->remedy.text);
-
-	json_t *object = json_append(json_result_list("expiring"), json_object());
-	json_put_text(object, "of", notice->of);
-	json_put_text(object, "client", notice->client);
-	json_put_text(object, "file", notice->file);
-	json_put_signed(object, "expires_ms", notice->end_ms);
-	json_put_text(object, "remedy", notice->remedy.text);
-}
-
 void kmip_expiry_print(const char *conf, const struct kmip_settings *settings)
 {
-	struct expiry_watch watch = { conf, settings, .report = print_notice };
+	struct expiry_watch watch = { conf, settings, .is_logged = false };
 	fflush(stdout);
 	json_result_list("expiring");
 	make_first_check(&watch);
@@ -248,27 +274,13 @@ void kmip_expiry_print(const char *conf, const struct kmip_settings *settings)
 
 /* ---- the server */
 
-static void log_notice(const struct expiry_notice *notice, int64_t left_ms)
-{
-	if (left_ms > 0)
-		log_warn("kmip",
-		         "KMIP certificate expires soon of=%s client=\"%s\" days=%lld file=\"%s\" "
-		         "do=\"%s\"",
-		         notice->of, notice->client, (long long)(left_ms / DAY_MS), notice->file,
-		         notice->remedy.text);
-	else
-		log_error("kmip",
-		          "KMIP certificate has expired of=%s client=\"%s\" file=\"%s\" do=\"%s\"",
-		          notice->of, notice->client, notice->file, notice->remedy.text);
-}
-
 struct expiry_watch *kmip_expiry_start_watch(const char *conf, const struct kmip_settings *settings)
 {
 	struct expiry_watch *watch = malloc(sizeof *watch);
 	if (!watch)
 		return NULL;
 
-	*watch = (struct expiry_watch){ conf, settings, .report = log_notice };
+	*watch = (struct expiry_watch){ conf, settings, .is_logged = true };
 	make_first_check(watch);
 	watch->routine = routine_create("expiry", check_certificates, watch);
 	if (watch->routine && routine_start(watch->routine))
