@@ -14,7 +14,7 @@ static const char *explain_refusal(const Craton__Undelete *body, enum outcome ou
 		                     : "an object with the same id exists";
 	if (outcome == OUTCOME_NAME_TAKEN)
 		return "two KMIP objects would have the same name; first rename the other one with "
-		       "a KMIP client, or destroy it";
+		       "a KMIP client, or destroy it with `craton-kmip destroy`";
 	if (outcome == OUTCOME_ID_TAKEN)
 		return "two objects would have the same KMIP identifier; undelete only one of "
 		       "them, or first destroy the one that exists";

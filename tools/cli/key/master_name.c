@@ -5,7 +5,7 @@
 
 #define RESTORE_HINT "A restore removes the keys that are newer than its backup"
 #define NO_MASTER \
-	"is a KMIP key, not a master key; manage it with a KMIP client, or make a master key of " \
+	"is a KMIP key, not a master key; manage it with `craton-kmip`, or make a master key of " \
 	"another label with `craton key create`"
 
 /* ---- versions */

@@ -230,7 +230,7 @@ static enum reason adopt_namesake(struct batch_item *call, struct kmip_draft *dr
 
 	enum reason reason = slot_synchronize(call);
 	if (!reason)
-		reason = object_find_namesake(call, draft->object, false, &found);
+		reason = object_find_namesake(call, draft->object, &found);
 
 	bool is_same = !reason && object_has_change(call, &found);
 	bool may_be_repeat = !draft->is_generated && found.head.state <= KMIP_ACTIVE &&

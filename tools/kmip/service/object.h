@@ -144,33 +144,28 @@ enum reason object_search(struct batch_item *call, const CK_ATTRIBUTE *filter, s
 enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
                         struct kmip_object *out);
 
-/* Reads the first KMIP object that has the PKCS#11 attribute `filter` into `out`, including its
- * value if `wants_value` is true. Returns REASON_ITEM_NOT_FOUND only if it is certain that no such
- * object exists, and REASON_RETRY while that is uncertain. */
-enum reason kmip_object_find(struct batch_item *call, CK_ATTRIBUTE filter, bool wants_value,
-                             struct kmip_object *out);
-
-/* Works like kmip_object_find among the objects of one PKCS#11 class, and reads no value. */
+/* Reads the first KMIP object of `class` that has the PKCS#11 attribute `filter` into `out`,
+ * without its value. This function and the next three return REASON_ITEM_NOT_FOUND only if it is
+ * certain that the client has no such object, and REASON_RETRY while that is uncertain. */
 enum reason object_find_in_class(struct batch_item *call, CK_ATTRIBUTE filter,
                                  CK_OBJECT_CLASS class, struct kmip_object *out);
 
-/* Reads the object with the identifier `text` into `out`, as kmip_object_find does. */
+/* Reads the object with the identifier `text` into `out`. */
 enum reason object_find_by_id(struct batch_item *call, struct bytes text, bool wants_value,
                               struct kmip_object *out);
 
-/* Reads the object that has the unique name and the PKCS#11 class of `object` into `out`, as
- * kmip_object_find does. It reads the value of no other object. */
+/* Reads the object that has the unique name and the PKCS#11 class of `object` into `out`, without
+ * its value. */
 enum reason object_find_namesake(struct batch_item *call, const struct kmip_object *object,
-                                 bool wants_value, struct kmip_object *out);
+                                 struct kmip_object *out);
 
-/* Reads the object that the request refers to into `out`, as kmip_object_find does. The object is
+/* Reads the object that the request refers to into `out`. The object is
  * named by the Unique Identifier in the request's payload, or else by the batch's ID
  * Placeholder. */
 enum reason object_load(struct batch_item *call, bool wants_value, struct kmip_object *out);
 
 /* Adds the attributes that are computed and not stored, such as State, to object->attributes for a
- * reply. Adds a Digest too if the object's value was read. The caller must not save the object
- * afterwards, because the Digest must never be stored. */
+ * reply. */
 enum reason object_add_computed(struct batch_item *call, struct kmip_object *object);
 
 /* Adds the Digest to object->attributes, unless one is stored or the value is closed. The node

@@ -4,7 +4,6 @@
 #include "tools/kmip/service/pair_object.h"
 #include "tools/kmip/service/trail.h"
 #include "common/cryptoki/cryptoki3.h"
-#include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -277,12 +276,6 @@ static enum reason confirm_absence(struct batch_item *call, enum reason reason)
 	return reason ? reason : call_fail(call, REASON_ITEM_NOT_FOUND, UNKNOWN_IDENTIFIER);
 }
 
-enum reason kmip_object_find(struct batch_item *call, CK_ATTRIBUTE filter, bool wants_value,
-                             struct kmip_object *out)
-{
-	return confirm_absence(call, read_first_match(call, &filter, 1, wants_value, out));
-}
-
 enum reason object_find_in_class(struct batch_item *call, CK_ATTRIBUTE filter,
                                  CK_OBJECT_CLASS class, struct kmip_object *out)
 {
@@ -292,17 +285,13 @@ enum reason object_find_in_class(struct batch_item *call, CK_ATTRIBUTE filter,
 }
 
 enum reason object_find_namesake(struct batch_item *call, const struct kmip_object *object,
-                                 bool wants_value, struct kmip_object *out)
+                                 struct kmip_object *out)
 {
 	struct bytes name = attribute_find_unique_name(ttlv_view_buffer(&object->attributes));
 	CK_ATTRIBUTE label = { CKA_LABEL, (void *)name.data, name.size };
 	CK_OBJECT_CLASS class = object_class_of_type(object_get_type(object));
 
-	enum reason reason = object_find_in_class(call, label, class, out);
-	if (reason || !wants_value)
-		return reason;
-
-	return confirm_absence(call, object_read(call, out->handle, true, out));
+	return object_find_in_class(call, label, class, out);
 }
 
 /* Searches for `id` in the attribute `type`. An object with an imported identifier does not answer
@@ -433,8 +422,6 @@ enum reason object_add_computed(struct batch_item *call, struct kmip_object *obj
 	attribute_set_number(list, ATTRIBUTE_ALWAYS_SENSITIVE, object->was_always_sensitive);
 	attribute_set_number(list, ATTRIBUTE_EXTRACTABLE, object->is_extractable);
 	attribute_set_number(list, ATTRIBUTE_NEVER_EXTRACTABLE, object->was_never_extractable);
-	if (object->value.size)
-		object_set_digest(object, bytes_of_buf(&object->value));
 	return slot_check_read(call, list->failed ? CKR_HOST_MEMORY : CKR_OK);
 }
 
