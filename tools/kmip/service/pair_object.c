@@ -114,7 +114,7 @@ static enum reason decode_block(struct batch_item *call, struct key_block block,
 
 	if (!pair_format_decode(block.material, is_private, out))
 		return call_fail(call, REASON_INVALID_FIELD,
-		                 "the Key Material is not a complete and valid key of its Object "
+		                 "the Key Material is not a valid, unencrypted key of its Object "
 		                 "Type; this server takes RSA with two primes and 1024 to 16384 "
 		                 "bits, and EC on P-192 to P-521 or secp256k1");
 

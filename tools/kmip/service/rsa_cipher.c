@@ -142,19 +142,32 @@ static CK_RV remove_oaep(struct rsa_job *job)
 	return CKR_OK;
 }
 
-/* SoftHSM has OAEP only with SHA-1 and no label. Such a token decrypts without padding. */
+static CK_RV decrypt_by_raw_rsa(const struct key_slot *slot, CK_OBJECT_HANDLE key,
+                                struct rsa_job *job)
+{
+	CK_RV rv = call_token(slot, key, (CK_MECHANISM){ .mechanism = CKM_RSA_X_509 }, job);
+
+	return rv == CKR_OK ? remove_oaep(job) : rv;
+}
+
+/* SoftHSM refuses OAEP with any hash but SHA-1, and ignores a label. So the service removes the
+ * padding after such a refusal, and leaves a label only to a token that lacks raw RSA. */
 static CK_RV decrypt_oaep(const struct key_slot *slot, CK_OBJECT_HANDLE key, struct rsa_job *job)
 {
+	CK_RV rv = CKR_MECHANISM_INVALID;
+	if (job->label.size)
+		rv = decrypt_by_raw_rsa(slot, key, job);
+	if (rv != CKR_MECHANISM_INVALID)
+		return rv;
+
 	CK_RSA_PKCS_OAEP_PARAMS oaep = { job->hash.facts->type, job->mask_hash.mask_generator,
 		                         CKZ_DATA_SPECIFIED, (void *)job->label.data,
 		                         job->label.size };
-	CK_RV rv = call_token(slot, key, (CK_MECHANISM){ CKM_RSA_PKCS_OAEP, &oaep, sizeof oaep },
-	                      job);
-	if (rv != CKR_MECHANISM_INVALID && rv != CKR_MECHANISM_PARAM_INVALID)
-		return rv;
+	rv = call_token(slot, key, (CK_MECHANISM){ CKM_RSA_PKCS_OAEP, &oaep, sizeof oaep }, job);
+	if (rv == CKR_MECHANISM_INVALID || rv == CKR_MECHANISM_PARAM_INVALID)
+		rv = decrypt_by_raw_rsa(slot, key, job);
 
-	rv = call_token(slot, key, (CK_MECHANISM){ .mechanism = CKM_RSA_X_509 }, job);
-	return rv == CKR_OK ? remove_oaep(job) : rv;
+	return rv;
 }
 
 static enum reason decrypt_data(struct batch_item *call, const struct kmip_object *key,
