@@ -38,8 +38,8 @@ static void offset_moves_all_dates(void)
 	CHECK_FAILURE(REKEY, ID(1) " OFFSET=0" WITH(ACTIVE), INVALID_MESSAGE);
 	CHECK_REPLY(REKEY, ID(1) " OFFSET=5000", ID(2));
 
-	CHECK_REPLY(LOCATE, "[State]=1 [Activation Date]=+4000 [Activation Date]=+5000", ID(2));
-	CHECK_REPLY(LOCATE, "[Deactivation Date]=+12000 [Deactivation Date]=+13000", ID(2));
+	CHECK_REPLY(LOCATE, "[State]=1 [Activation Date]=+4000 [Activation Date]=+6000", ID(2));
+	CHECK_REPLY(LOCATE, "[Deactivation Date]=+12000 [Deactivation Date]=+14000", ID(2));
 }
 
 static void successor_starts_without_compromise_and_usage(void)

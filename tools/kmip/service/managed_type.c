@@ -1,14 +1,18 @@
 #include "tools/kmip/service/managed_type.h"
-#include "common/base/array.h"
 
 static const struct managed_type *const types[] = {
-	&managed_certificate, &managed_symmetric_key, &managed_public_key,
-	&managed_private_key, &managed_secret_data,   &managed_opaque_object,
+	&managed_certificate,
+	&managed_symmetric_key,
+	&managed_public_key,
+	&managed_private_key,
+	&managed_secret_data,
+	&managed_opaque_object,
+	NULL,
 };
 
 const struct managed_type *managed_type_find(int64_t number)
 {
-	for (size_t i = 0; i < COUNT(types); i++)
+	for (size_t i = 0; types[i]; i++)
 		if (types[i]->number == number)
 			return types[i];
 
@@ -17,7 +21,7 @@ const struct managed_type *managed_type_find(int64_t number)
 
 void managed_type_write_all(struct buf *out)
 {
-	for (size_t i = 0; i < COUNT(types); i++)
+	for (size_t i = 0; types[i]; i++)
 		ttlv_add_number(out, TAG_OBJECT_TYPE, TTLV_ENUMERATION, types[i]->number);
 }
 
