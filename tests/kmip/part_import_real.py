@@ -28,7 +28,8 @@ def compare_objects(theirs, ours, uids):
     for uid in uids:
         names = sorted(set(theirs.call(ttlv.act("GetAttributeList", uid)).all("AttributeName")) - DERIVED)
         for item in (ttlv.act("Get", uid), ttlv.get_attributes(uid, *names)):
-            must_equal(repr(ours.call(item)), repr(theirs.call(item)), f"the reply to {item[0]} of {uid}")
+            copy, original = (repr(kmip.call(item)).replace("AttributeIndex=0, ", "") for kmip in (ours, theirs))  # 0 is the default
+            must_equal(copy, original, f"the reply to {item[0]} of {uid}")
 
 
 def move_from_pykmip(source, server):
@@ -38,6 +39,8 @@ def move_from_pykmip(source, server):
 
     barbican = Barbican(source)
     secrets, field = barbican.store() + barbican.store_other_kinds(), Libmongocrypt(source).store()
+    # Barbican passes on any length that its user states.
+    secrets += [(kind, barbican.put(kind, value, "rsa", 4096), value) for kind, _, value in secrets if kind in ("private", "public")]
     importer = Importer(server, source.port, source.files)
     with ttlv.Connection(server.context, source.port) as theirs, server.connect() as ours:
         states = fill_with_states(theirs)

@@ -14,12 +14,17 @@ static void start_at_1_4(void)
 static void imported_key_keeps_its_identifier_state_and_dates(void)
 {
 	start_at_1_4();
-	CHECK_REPLY(IMPORT, OLD_KEY("[State]=4 [Initial Date]=1000 [Last Change Date]=2000 [x-a/3]=b", VALUE_A), OLD);
+	CHECK_REPLY(
+		IMPORT,
+		OLD_KEY("[State]=4 [Initial Date]=1000 [Last Change Date]=2000 [x-a/3]=b", VALUE_A),
+		OLD);
 
 	CHECK_REPLY(GET, OLD, "OBJECT_TYPE=2 " OLD " " KEY_BLOCK(VALUE_A));
-	CHECK_REPLY(GET_ATTRIBUTES,
-	            OLD STATE " ATTRIBUTE_NAME=Initial_Date ATTRIBUTE_NAME=Last_Change_Date ATTRIBUTE_NAME=x-a",
-	            OLD " [State]=4 [Initial Date]=1000 [Last Change Date]=2000 [x-a/3]=b");
+	CHECK_REPLY(
+		GET_ATTRIBUTES,
+		OLD STATE
+		" ATTRIBUTE_NAME=Initial_Date ATTRIBUTE_NAME=Last_Change_Date ATTRIBUTE_NAME=x-a",
+		OLD " [State]=4 [Initial Date]=1000 [Last Change Date]=2000 [x-a/3]=b");
 	CHECK_EQUAL(attribute_list_bool(&fake.objects[1], CKA_ENCRYPT, true), false);
 }
 
@@ -46,7 +51,8 @@ static void different_object_is_never_replaced(void)
 	start_at_1_4();
 	CHECK_REPLY(IMPORT, OLD_KEY(NAME("a"), VALUE_A), OLD);
 
-	CHECK_FAILURE(IMPORT, OLD_KEY("REPLACE_EXISTING=1 " NAME("a"), VALUE_B), OBJECT_ALREADY_EXISTS);
+	CHECK_FAILURE(IMPORT, OLD_KEY("REPLACE_EXISTING=1 " NAME("a"), VALUE_B),
+	              OBJECT_ALREADY_EXISTS);
 	CHECK_FAILURE(IMPORT, OLD_KEY(NAME("a") " [x-a]=b", VALUE_A), OBJECT_ALREADY_EXISTS);
 	CHECK_FAILURE(IMPORT, OLD_KEY("", VALUE_A), OBJECT_ALREADY_EXISTS);
 	CHECK_FAILURE(IMPORT, OLD_KEY(NAME("a") " [Sensitive]=1", VALUE_A), OBJECT_ALREADY_EXISTS);
@@ -63,7 +69,8 @@ static void import_does_not_undo_a_revocation(void)
 	CHECK_REPLY(IMPORT, OLD_KEY("[State]=2", VALUE_A), OLD);
 	CHECK_REPLY(REVOKE, OLD DEACTIVATE, OLD);
 
-	CHECK_FAILURE(IMPORT, OLD_KEY("REPLACE_EXISTING=1 [State]=2", VALUE_A), OBJECT_ALREADY_EXISTS);
+	CHECK_FAILURE(IMPORT, OLD_KEY("REPLACE_EXISTING=1 [State]=2", VALUE_A),
+	              OBJECT_ALREADY_EXISTS);
 	CHECK_REPLY(IMPORT, OLD_KEY("[State]=3 [Deactivation Date]=1000", VALUE_A), OLD);
 }
 
@@ -85,9 +92,11 @@ static void invalid_imports_store_nothing(void)
 	CHECK_FAILURE(IMPORT, OLD_KEY("[State]=5", VALUE_A), INVALID_FIELD);
 	CHECK_FAILURE(IMPORT, OLD_KEY("[State]=2 [State]=3", VALUE_A), INVALID_FIELD);
 	CHECK_FAILURE(IMPORT, OLD_KEY("KEY_WRAP_TYPE=3", VALUE_A), INVALID_FIELD);
-	CHECK_FAILURE(IMPORT, OLD_KEY("[Digest]{HASHING_ALGORITHM=6 DIGEST_VALUE=a}", VALUE_A), INVALID_FIELD);
+	CHECK_FAILURE(IMPORT, OLD_KEY("[Digest]{HASHING_ALGORITHM=6 DIGEST_VALUE=a}", VALUE_A),
+	              INVALID_FIELD);
 	CHECK_FAILURE(IMPORT,
-	              OLD " OBJECT_TYPE=2 KEY_WRAP_TYPE=2 SYMMETRIC_KEY{KEY_BLOCK{KEY_FORMAT=1 KEY_VALUE{KEY_MATERIAL=" VALUE_A "} KEY_WRAPPING_DATA{}}}",
+	              OLD " OBJECT_TYPE=2 KEY_WRAP_TYPE=2 SYMMETRIC_KEY{KEY_BLOCK{KEY_FORMAT=1 "
+	                  "KEY_VALUE{KEY_MATERIAL=" VALUE_A "} KEY_WRAPPING_DATA{}}}",
 	              FEATURE_NOT_SUPPORTED);
 	CHECK_EQUAL(fake.count, 0);
 }
@@ -95,7 +104,11 @@ static void invalid_imports_store_nothing(void)
 static void digest_of_an_imported_secret_is_not_stored(void)
 {
 	start_at_1_4();
-	CHECK_REPLY(IMPORT, OLD " OBJECT_TYPE=7 [Digest]{HASHING_ALGORITHM=4 DIGEST_VALUE=hash} " SECRET_BLOCK("pw"), OLD);
+	CHECK_REPLY(IMPORT,
+	            OLD
+	            " OBJECT_TYPE=7 [Digest]{HASHING_ALGORITHM=4 DIGEST_VALUE=hash} " SECRET_BLOCK(
+			    "pw"),
+	            OLD);
 
 	struct bytes record = attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP);
 	CU_ASSERT_PTR_NULL(memmem(record.data, record.size, "Digest", 6));
@@ -118,6 +131,6 @@ static void closed_server_imports_closed_keys(void)
 TESTS_WITH("import", NULL, client_stop, SAY(imported_key_keeps_its_identifier_state_and_dates),
            SAY(object_type_may_be_an_attribute_and_dates_give_the_state),
            SAY(same_object_is_imported_only_once), SAY(different_object_is_never_replaced),
-           SAY(import_does_not_undo_a_revocation), SAY(imported_name_never_adopts_another_identifier),
-           SAY(invalid_imports_store_nothing), SAY(digest_of_an_imported_secret_is_not_stored),
-           SAY(closed_server_imports_closed_keys))
+           SAY(import_does_not_undo_a_revocation),
+           SAY(imported_name_never_adopts_another_identifier), SAY(invalid_imports_store_nothing),
+           SAY(digest_of_an_imported_secret_is_not_stored), SAY(closed_server_imports_closed_keys))

@@ -35,7 +35,8 @@ static bool is_match(const struct listed_server *server, struct ttlv request, in
 
 static void write_matches(const struct listed_server *server, struct ttlv request, struct buf *out)
 {
-	int64_t offset = server->ignores_offset ? 0 : ttlv_find_number(request, TAG_OFFSET_ITEMS, 0);
+	int64_t offset = server->ignores_offset ? 0
+	                                        : ttlv_find_number(request, TAG_OFFSET_ITEMS, 0);
 	int total = 0;
 
 	for (int number = server->first; number < server->count; number++) {
@@ -116,8 +117,10 @@ static void capped_list_is_never_complete(void)
 {
 	CHECK_LIST("at least 1", .count = 10, .ignores_offset = true, .cap = 1);
 	CHECK_LIST("at least 6", .count = 10, .ignores_offset = true, .cap = 4, .secret_count = 2);
-	CHECK_LIST("at least 4", .count = 10, .ignores_offset = true, .cap = 4, .states_total = true);
-	CHECK_LIST("at least 4", .count = 10, .ignores_offset = true, .cap = 4, .fails_filters = true);
+	CHECK_LIST("at least 4", .count = 10, .ignores_offset = true, .cap = 4,
+	           .states_total = true);
+	CHECK_LIST("at least 4", .count = 10, .ignores_offset = true, .cap = 4,
+	           .fails_filters = true);
 }
 
 static void server_that_needs_a_filter_is_listed_by_type(void)
@@ -127,5 +130,5 @@ static void server_that_needs_a_filter_is_listed_by_type(void)
 
 TESTS_WITH("inventory", NULL, NULL, SAY(pages_are_followed_to_their_end),
            SAY(destruction_between_pages_hides_no_object),
-           SAY(list_without_pages_is_complete_only_with_evidence), SAY(capped_list_is_never_complete),
-           SAY(server_that_needs_a_filter_is_listed_by_type))
+           SAY(list_without_pages_is_complete_only_with_evidence),
+           SAY(capped_list_is_never_complete), SAY(server_that_needs_a_filter_is_listed_by_type))

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #define SOURCE_PORT 5696
-#define DEFAULT_TIMEOUT "2m"
+#define DEFAULT_TIMEOUT "30s"
 #define PASSWORD_SIZE_MAX 4096
 
 struct kmip_import {
@@ -77,9 +77,8 @@ static const char *parse_values(struct kmip_import *import)
 		return "--from takes HOST or HOST:PORT";
 
 	const char *fingerprint = import->options->fingerprint;
-	if (fingerprint &&
-	    (fingerprint_parse(fingerprint, &source->fingerprint, NULL) != ERR_OK ||
-	     source->fingerprint.count != FINGERPRINT_DIGITS_MAX))
+	if (fingerprint && (fingerprint_parse(fingerprint, &source->fingerprint, NULL) != ERR_OK ||
+	                    source->fingerprint.count != FINGERPRINT_DIGITS_MAX))
 		return "--fingerprint takes the SHA-256 of a certificate, as 64 hex digits";
 
 	if (own->count && !quantity_parse(QUANTITY_COUNT, own->count, &import->expected_count))

@@ -136,7 +136,8 @@ static bool fetch_listed(struct attribute_fetch *fetch)
 	return true;
 }
 
-/* Some servers refuse the whole request if the object lacks one of the attributes. */
+/* Some servers refuse the whole request if the object lacks one of the attributes. The names are
+ * then requested singly, unless the list and the State are known. */
 static void fetch_standard(struct attribute_fetch *fetch, bool has_list)
 {
 	struct buf missing = { .size_max = REMOTE_REQUEST_SIZE_MAX };
@@ -148,7 +149,10 @@ static void fetch_standard(struct attribute_fetch *fetch, bool has_list)
 	}
 
 	fetch->attributes->failed |= missing.failed;
-	if (!request_in_groups(fetch, ttlv_view_buffer(&missing), NAMES_PER_REQUEST) && !has_list)
+	bool is_described = has_list &&
+	                    attribute_get_value(fetch->attributes, ATTRIBUTE_STATE).type;
+	if (!request_in_groups(fetch, ttlv_view_buffer(&missing), NAMES_PER_REQUEST) &&
+	    !is_described)
 		request_in_groups(fetch, ttlv_view_buffer(&missing), 1);
 
 	buf_finish(&missing);
