@@ -16,6 +16,7 @@ host_tests = {
   'upgrade from 0.4.0': ['upgrade', ['0.4.0'], ['package', 'integration']],
   'apparmor': ['apparmor', [], ['package', 'integration']],
   'kmip': ['kmip', [], ['package', 'integration']],
+  'kmip sharing': ['kmip-sharing', [], ['package', 'integration']],
   'kmip import': ['kmip-import', [], ['package', 'integration']],
   'setup': ['setup', [], ['package', 'integration']],
   'renewal': ['renewal', [], ['package', 'renewal', 'integration']],
