@@ -113,10 +113,11 @@ static void digest_of_a_secret_is_computed_and_not_stored(void)
 	CHECK_REPLY(GET_ATTRIBUTES, ID(1) STATE, ID(1) " [State]=1");
 	CHECK_EQUAL(fake.value_reads, 0);
 	client.minor = 0;
-	CHECK_REPLY(GET_ATTRIBUTES, ID(1) " ATTRIBUTE_NAME=Digest",
-	            ID(1) " [Digest]{HASHING_ALGORITHM=6 "
-	                  "DIGEST_VALUE=%bax%16%bf%8f%01%cf%eaAA@%de]%ae\"#%b0%03a%a3%96%17z%9c%b4%"
-	                  "10%ffa%f2%00%15%ad}");
+	CHECK_REPLY(
+		GET_ATTRIBUTES, ID(1) " ATTRIBUTE_NAME=Digest",
+		ID(1) " [Digest]{HASHING_ALGORITHM=6 "
+		      "DIGEST_VALUE=%bax%16%bf%8f%01%cf%eaAA@%de]%ae\"%23%b0%03a%a3%96%17z%9c%b4%"
+		      "10%ffa%f2%00%15%ad}");
 }
 
 static void states_follow_the_standard_and_set_the_uses(void)
