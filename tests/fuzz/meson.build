@@ -21,6 +21,7 @@ fuzzers = {
   'key_file': cli_dep,
   'kmip_clients': kmip_dep,
   'kmip_head': wire_dep,
+  'kmip_reply': [kmip_fake_slot_dep, kmip_import_dep],
   'kmip_request': kmip_fake_slot_dep,
   'mariadb_keys': mariadb_keys_dep,
   'mechanism': wire_dep,

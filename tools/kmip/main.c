@@ -171,7 +171,7 @@ static const struct option option_rows[] = {
 	{ "password-file", "FILE", offsetof(struct options, import.password_file),
 	  .summary = "the password of --username" },
 	{ "timeout", "TIME", offsetof(struct options, import.timeout),
-	  .summary = "the longest wait for one reply; default 2m" },
+	  .summary = "the longest wait for one reply; default 30s" },
 	{ "count", "N", offsetof(struct options, import.count),
 	  .summary = "the number of objects that the other server must list" },
 	{ "dry-run", NULL, offsetof(struct options, import.dry_run),
