@@ -140,6 +140,25 @@ static void events_carry_the_level(void)
 	reply_free(first.reply);
 }
 
+static void imported_key_needs_its_level_and_a_revision_to_destroy(void)
+{
+	struct template wanted = { .count = 0 };
+	begin();
+	aes_key(&wanted, true, FLAGS({ CKA_SENSITIVE, true }));
+	template_bytes(&wanted, CKA_LABEL, "imported", 8);
+	template_bytes(&wanted, CKA_CRATON_KMIP, EXTENDED_RECORD(KMIP_ACTIVE, 1));
+	template_bytes(&wanted, CKA_CRATON_KMIP_ID, "7", 1);
+
+	first.reply = generate_by(CKM_AES_KEY_GEN, &wanted);
+	first.ref = made_in(first.reply);
+	CHECK_EQUAL(fake_level(), KMIP_EXTENDED_LEVEL);
+	CHECK_EQUAL(rv_of(generate_by(CKM_AES_KEY_GEN, &wanted)), CKR_CRATON_ID_TAKEN);
+
+	CHECK_EQUAL(destroy_at_revision(0), CKR_ACTION_PROHIBITED);
+	CHECK_EQUAL(destroy_at_revision(1), CKR_OK);
+	reply_free(first.reply);
+}
+
 static void stop_node(void)
 {
 	house_close(&house);
@@ -150,4 +169,5 @@ TESTS_WITH("node: kmip", NULL, stop_node,
            SAY(repeated_change_is_no_conflict),
            SAY(destruction_at_a_revision_spares_a_changed_object),
            SAY(value_comes_from_the_key_cache_until_it_is_sensitive),
-           SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level))
+           SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level),
+           SAY(imported_key_needs_its_level_and_a_revision_to_destroy))
