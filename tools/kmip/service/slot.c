@@ -347,7 +347,9 @@ enum reason slot_begin(struct batch_item *call)
 
 	enum reason reason = call->needs_current ? slot_synchronize(call) : REASON_NONE;
 	call->now_s = clock_wall_ms() / 1000;
-	return reason;
+
+	/* The library may return long after the connection was closed. No change must follow. */
+	return service_session_get_refusal(session) ? REASON_RETRY : reason;
 }
 
 enum reason slot_require_current(struct batch_item *call)

@@ -230,7 +230,10 @@ static void reset_progress(struct watchdog_entry *entry, int64_t advanced_ms)
 
 void watchdog_begin_operation(struct service_session *session)
 {
-	atomic_store(&session->watched.is_abandoned, false);
+	/* A closed connection gets no further batch item. */
+	if (!session->hang_up)
+		atomic_store(&session->watched.is_abandoned, false);
+
 	reset_progress(&session->watched, clock_ms());
 }
 
