@@ -73,6 +73,15 @@ class CephGateway:
         until("the gateway listens", self.is_listening)
         self.request("PUT", "/bucket")
 
+    def restart_gateway(self):
+        self.processes[-1].kill()
+        self.processes.pop().wait()
+        self.start_daemon("radosgw")
+        until("the gateway listens", self.is_listening)
+
+    def log(self):
+        return read(f"{self.folder}/client.admin.log")
+
     def command(self, program, *words):
         return [program, "-c", f"{self.folder}/ceph.conf", *words]
 
@@ -111,10 +120,14 @@ class CephGateway:
         must(reply.status == 200, f"Ceph: {method} {path}: {reply.status} {data!r}")
         return data, reply.headers
 
+    def upload(self, name, data):
+        """`name` is that of the object and of its key."""
+        self.request("PUT", f"/bucket/{name}", data, {"x-amz-server-side-encryption": "aws:kms", "x-amz-server-side-encryption-aws-kms-key-id": name})
+
     def store(self):
         name, data = f"ceph-{os.urandom(6).hex()}", os.urandom(5000)
         self.server.create_key(name)
-        self.request("PUT", f"/bucket/{name}", data, {"x-amz-server-side-encryption": "aws:kms", "x-amz-server-side-encryption-aws-kms-key-id": name})
+        self.upload(name, data)
         return name, data
 
     def load(self, stored):

@@ -3,9 +3,9 @@ import os
 import select
 import signal
 
-from clusters import Trouble, must, until, write
+from clusters import Trouble, until
 from ttlv import ITEM_NOT_FOUND, INVALID_FIELD, act, aes_attributes, locate, must_equal, must_refuse, named, read_material, register_key, request
-from world import BUILD, begin, passed
+from world import begin, passed
 
 # The library gives up soon, so that the server's own waiting is tested.
 IMPATIENT = "\n[timeouts]\nconnect = 500ms\ncommand = 1s\n[recovery]\ninterval = 200ms\n"
@@ -200,34 +200,8 @@ def check_ended_logins(world, server, uid, value):
     passed("no Locate is empty while the slot's logins are ended 20 times")
 
 
-def check_changed_pin(world, server, uid):
-    world.admin("slot", "pin", "craton", "--reset", environment={"CRATON_NEW_PIN": "another-pin"})
-    waiting = {number: begin_request(server, locate(named("key"))) for number in range(12)}  # more than the wrong PINs that lock a client out
-    check_waiting(waiting)
-    write(server.path("pin"), "another-pin\n")
-    for kmip in waiting.values():
-        must_equal(end_request(kmip).all("UniqueIdentifier"), [uid], "Locate")
-    world.cluster.environment["CRATON_PIN"] = "another-pin"
-    passed("after a change of the PIN, requests wait until the file has the new one")
-
-
-def check_revoked_certificate(world, uid, value):
-    world.cluster.dev("client", "database")
-    server = world.add_server("certificates/client-database.conf", settings=IMPATIENT)
-    with server.connect() as kmip:
-        must_equal(kmip.get(uid), value, "Get")
-    world.admin("client", "remove", "database", "--yes", "--force")
-    check_waiting({what: begin_request(server, item) for what, item in (("Get", act("Get", uid)), ("Locate", locate(named("key"))), ("a list", locate()))})
-    must("craton doctor" in server.log(), "the server's log gives no advice")
-    said = world.run(f"{BUILD}/craton", "doctor", "-c", f"{world.cluster.folder}/certificates/client-database.conf", succeeds=False)
-    must("revoked" in said, f"`craton doctor` does not find the cause: {said}")
-    passed("with a revoked certificate the server gives no key, and no empty list")
-
-
 def logins(world):
     world.found()
     server = world.add_server(settings=IMPATIENT)
     uid, value = add_key(server, "key")
     check_ended_logins(world, server, uid, value)
-    check_changed_pin(world, server, uid)
-    check_revoked_certificate(world, uid, value)
