@@ -51,6 +51,10 @@ enum reason managed_type_refuse_reading(struct batch_item *call, const struct km
 
 enum reason managed_type_require_value(struct batch_item *call, struct kmip_object *object)
 {
+	/* The audit trail would count another request for a closed key's value. */
+	if (!object->value.size && object->is_sensitive)
+		return managed_type_refuse_reading(call, object);
+
 	/* If the object has just been destroyed, the next attempt reports that. */
 	if (!object->value.size && object_read(call, object->handle, true, object))
 		return REASON_RETRY;
