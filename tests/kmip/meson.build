@@ -2,13 +2,20 @@
 kmip_test_options = { 'depends': [craton, cratond, craton_pkcs11, craton_kmip, prime_pool], 'env': ['CRATON_BUILD=' + meson.project_build_root()], 'timeout': 600 }
 test('kmip: PyKMIP', find_program('pykmip'), suite: 'clients', kwargs: kmip_test_options)
 foreach part : ['real', 'imitated', 'minority', 'restarts', 'logins', 'refused_slot', 'refused_certificate', 'refused_ceph', 'memory',
-                'upkeep', 'slot', 'release', 'records', 'lost_disks', 'mixed', 'gate', 'groups_upgrade', 'rekey_upgrade', 'import_faults', 'import_pykmip', 'import_craton', 'pair_faults', 'trail_upgrade']
+                'upkeep', 'slot', 'release', 'records', 'lost_disks', 'mixed', 'gate', 'groups_upgrade',
+                'rekey_upgrade', 'import_faults', 'import_pykmip', 'import_craton', 'pair_faults', 'trail_upgrade']
   test('kmip: ' + part, find_program('run'), args: part, suite: ['kmip', 'integration'], kwargs: kmip_test_options)
 endforeach
-test('kmip: trail', find_program('run'), args: 'trail', suite: 'clients', kwargs: kmip_test_options)
-test('kmip: objects on nodes', find_program('run'), args: 'objects', suite: 'clients', kwargs: kmip_test_options)
-test('kmip: key pairs on nodes', find_program('run'), args: 'pairs', suite: 'clients', kwargs: kmip_test_options)
-test('kmip: admin', find_program('run'), args: 'admin', suite: 'clients', kwargs: kmip_test_options)
-test('kmip: imports', find_program('run'), args: 'imports', suite: 'clients', kwargs: kmip_test_options)
-test('kmip: groups and commands', find_program('run'), args: 'groups', suite: 'clients', kwargs: kmip_test_options)
-test('kmip: refusal', find_program('run'), args: 'refusal', suite: 'clients', kwargs: kmip_test_options)
+
+# The short parts. A test has another name than its part where a unit test has that name.
+foreach name, part : {
+  'admin': 'admin',
+  'groups and commands': 'groups',
+  'imports': 'imports',
+  'key pairs on nodes': 'pairs',
+  'objects on nodes': 'objects',
+  'refusal': 'refusal',
+  'trail': 'trail',
+}
+  test('kmip: ' + name, find_program('run'), args: part, suite: 'clients', kwargs: kmip_test_options)
+endforeach
