@@ -165,7 +165,6 @@ def imports(world):
     check_short_list(source, importer)
     check_trust(source, importer)
     check_closed(world)
-    check_groups(importer)
 
 
 # ---- failures, and changes between two runs
@@ -246,3 +245,4 @@ def import_faults(world):
     check_states(source, importer)
     check_old_appliance(world, importer.server)
     check_interruptions(world, source, importer)
+    check_groups(importer)
