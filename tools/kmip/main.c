@@ -211,7 +211,7 @@ static const struct command command_rows[] = {
 	  "Without --group, the key belongs to the server's only group. If there are several, all "
 	  "clients see it.",
 	  .run = run_create },
-	{ "revoke", "ID|NAME", "conf compromised by-id",
+	{ "revoke", "ID|NAME", "conf compromised by-id yes",
 	  "deactivate an object, or mark it as compromised",
 	  "This cannot be undone. The key no longer encrypts or signs here, but clients can still "
 	  "fetch it. MongoDB stops when its key is not active.",
@@ -221,7 +221,7 @@ static const struct command command_rows[] = {
 	{ "assign", "[ID|NAME]", "conf group ungrouped from-group by-id force yes",
 	  "give objects to the group that --group names",
 	  "Name one object, or select many with --ungrouped or --from-group. The command asks "
-	  "first if other clients of this server lose access. It can be repeated.",
+	  "first if the clients of another group lose access. It can be repeated.",
 	  .run = run_assign },
 	{ "import", "[ID...]",
 	  "conf from certificate key passphrase-file authority server-name fingerprint old-tls "
