@@ -89,6 +89,10 @@ struct located {
 	/* The number of `ids`, and the offset at which the next page begins. */
 	size_t count, next;
 
+	/* The end of the last page. If `ids` had to be freed for other requests, a new search
+	 * continues after this object. */
+	struct kmip_id last;
+
 	/* The number of objects that all searches of this connection have examined. It determines
 	 * when a long search checks that the client is still connected. */
 	size_t examined;
