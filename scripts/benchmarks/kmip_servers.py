@@ -172,5 +172,21 @@ def compare_sizes(layers: Layers, rounds: int) -> str:
     return tables.table(["one node, one connection", f"among {FEW} keys", f"among {MANY:,}", "ratio"], rows)
 
 
+def compare_builds(ours: Layers, theirs: Layers, rounds: int) -> str:
+    """Each build has its own server, library and three nodes. The builds take turns in going first."""
+    def measure_round(draw: Callable, connections: int, order: list[str]) -> dict[str, float]:
+        rates = {name: targets[name].measure(draw, connections)["rate"] for name in order}
+        return rates | {"ratio": rates["ours"] / rates["theirs"]}
+
+    def measure_row(title: str, draw: Callable, connections: int) -> list[str]:
+        found = tables.medians([measure_round(draw, connections, sorted(targets, reverse=number % 2 == 1)) for number in range(rounds)])
+        return [title, str(connections), tables.rate(found["ours"]), tables.rate(found["theirs"]), tables.ratio(found["ratio"])]
+
+    with contextlib.ExitStack() as stack:
+        targets = {"ours": start_craton(stack, ours, "kmip", 3, FEW), "theirs": start_craton(stack, theirs, "kmip", 3, FEW)}
+        rows = [measure_row(title, draw, connections) for title, draw in (("Get", Target.draw_get), ("Register", Target.draw_register)) for connections in (1, 4)]
+    return tables.table(["AES-256", "connections", "this build", "the other", "ratio"], rows)
+
+
 def measure(layers: Layers, rounds: int) -> str:
     return compare_servers(layers, rounds) + "\n" + compare_sizes(layers, rounds)
