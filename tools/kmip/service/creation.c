@@ -5,6 +5,9 @@
 /* The RNG Algorithm of all generated keys, because PKCS#11 does not report a token's. */
 #define RNG_UNSPECIFIED 1
 
+/* The tag of a plain field that replaces a secret Digest. Its value is the SHA-256 of that. */
+#define HASHED_DIGEST_TAG 0x540020
+
 #define NO_OBJECT "the request has no complete object of its Object Type"
 
 enum reason creation_begin(struct batch_item *call, int64_t type, struct kmip_object *object,
@@ -131,6 +134,21 @@ static enum reason complete_record(struct batch_item *call, struct kmip_object *
 	return REASON_NONE;
 }
 
+/* Only a hash identifies a closed key when its Register is repeated. */
+static void store_hash(struct kmip_draft *draft)
+{
+	if (!object_has_secret_digest(draft->object)) {
+		object_set_digest(draft->object, draft->plan.value);
+		return;
+	}
+
+	uint8_t digest[SHA256_SIZE];
+	struct bytes view = { digest, sizeof digest };
+	sha256(&draft->plan.value, 1, digest);
+	sha256(&view, 1, digest);
+	ttlv_add_bytes(&draft->object->attributes, HASHED_DIGEST_TAG, TTLV_BYTES, view);
+}
+
 enum reason creation_take_object(struct batch_item *call, struct ttlv parent,
                                  struct kmip_draft *draft)
 {
@@ -148,9 +166,8 @@ enum reason creation_take_object(struct batch_item *call, struct ttlv parent,
 	if (reason)
 		return reason;
 
-	/* Only the Digest identifies a closed key when its Register is repeated. */
 	if (draft->plan.is_closed && draft->plan.value.size)
-		object_set_digest(draft->object, draft->plan.value);
+		store_hash(draft);
 
 	return complete_record(call, draft->object);
 }
@@ -216,6 +233,12 @@ enum reason creation_compare_value(struct batch_item *call, const struct kmip_dr
 	struct bytes stored = ttlv_find(fields, TAG_DIGEST_VALUE).value;
 
 	sha256(&draft->plan.value, 1, digest);
+	struct ttlv hashed = ttlv_find(ttlv_view_buffer(&found->attributes), HASHED_DIGEST_TAG);
+	if (hashed.type) {
+		stored = hashed.value;
+		sha256(&(struct bytes){ digest, sizeof digest }, 1, digest);
+	}
+
 	*is_same = secret_equal(stored.data, stored.size, digest, sizeof digest);
 
 	return REASON_NONE;

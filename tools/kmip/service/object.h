@@ -176,6 +176,10 @@ enum reason object_add_digest(struct batch_item *call, struct kmip_object *objec
 /* Sets the Digest attribute of `object` to the SHA-256 of `value`. */
 void object_set_digest(struct kmip_object *object, struct bytes value);
 
+/* Returns true for a symmetric key whose Digest is as good as the key. HMAC replaces a key that is
+ * longer than a block with its hash (RFC 2104, 2). */
+bool object_has_secret_digest(const struct kmip_object *object);
+
 /* Appends `id` to the reply of `call` as a Unique Identifier field. */
 void object_write_id(struct batch_item *call, const struct kmip_id *id);
 

@@ -9,6 +9,8 @@
 
 #define HASH_SHA256 6 /* Hashing Algorithm */
 
+#define SHA256_BLOCK_BITS 512
+
 #define UNKNOWN_IDENTIFIER "no object has this identifier"
 
 void object_init(struct kmip_object *object)
@@ -381,6 +383,12 @@ static void write_digest(struct kmip_object *object, const uint8_t digest[SHA256
 	buf_finish(&fields);
 }
 
+bool object_has_secret_digest(const struct kmip_object *object)
+{
+	return object_is_key(object) &&
+	       attribute_get_number(&object->attributes, ATTRIBUTE_LENGTH, 0) > SHA256_BLOCK_BITS;
+}
+
 void object_set_digest(struct kmip_object *object, struct bytes value)
 {
 	uint8_t digest[SHA256_SIZE];
@@ -414,6 +422,11 @@ enum reason object_add_digest(struct batch_item *call, struct kmip_object *objec
 enum reason object_add_computed(struct batch_item *call, struct kmip_object *object)
 {
 	struct buf *list = &object->attributes;
+
+	/* Release 0.4.0 stored such a Digest. */
+	if (object->is_sensitive && object_has_secret_digest(object))
+		attribute_remove_all(list, ATTRIBUTE_DIGEST);
+
 	attribute_set_value(list, ATTRIBUTE_UNIQUE_IDENTIFIER, view_id(&object->id));
 	attribute_set_number(list, ATTRIBUTE_STATE, object->head.state);
 	attribute_set_number(list, ATTRIBUTE_LEASE_TIME, 0);
