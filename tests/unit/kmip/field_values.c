@@ -1,4 +1,4 @@
-/* Locate, Revoke and AddAttribute obey or refuse each value of their fields. */
+/* Create, Locate, Revoke and AddAttribute obey or refuse each value of their fields. */
 #include "tests/unit/kmip/client.h"
 
 #define OCCURRENCE " ATTRIBUTE_NAME=Compromise_Occurrence_Date"
@@ -16,12 +16,12 @@ static void locate_obeys_an_attribute_index(void)
 	CHECK_REPLY(LOCATE, "[Object Group/1]=one", "");
 }
 
-static void locate_refuses_a_third_date_and_unknown_storage(void)
+static void locate_refuses_a_third_date_and_obeys_the_storage(void)
 {
 	create_key();
 	CHECK_FAILURE(LOCATE, "[Activation Date]=1 [Activation Date]=2 [Activation Date]=30",
 	              INVALID_FIELD);
-	CHECK_FAILURE(LOCATE, "STORAGE_STATUS_MASK=4", INVALID_FIELD);
+	CHECK_REPLY(LOCATE, "STORAGE_STATUS_MASK=4", "");
 	CHECK_REPLY(LOCATE, "STORAGE_STATUS_MASK=3", ID(1));
 }
 
@@ -33,11 +33,19 @@ static void added_attribute_gets_no_other_index_than_the_given_one(void)
 	            ID(1) " [Object Group/2]=three");
 }
 
-static void unknown_revocation_code_is_refused(void)
+static void unknown_revocation_code_deactivates(void)
 {
 	create_key();
-	CHECK_FAILURE(REVOKE, ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=8}", INVALID_FIELD);
-	CHECK_REPLY(REVOKE, ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=7}", ID(1));
+	CHECK_REPLY(REVOKE, ID(1) " REVOCATION_REASON{REVOCATION_REASON_CODE=8}", ID(1));
+	CHECK_REPLY(LOCATE, "[State]=3", ID(1));
+}
+
+static void usage_count_of_0_starts_at_the_total(void)
+{
+	client_start();
+	CREATE_KEY("[Usage Limits]{USAGE_LIMITS_TOTAL=9 USAGE_LIMITS_COUNT=0 USAGE_LIMITS_UNIT=1}",
+	           1);
+	CHECK_REPLY(LOCATE, "[Usage Limits]{USAGE_LIMITS_COUNT=9}", ID(1));
 }
 
 static void earliest_occurrence_of_a_compromise_is_kept(void)
@@ -52,7 +60,7 @@ static void earliest_occurrence_of_a_compromise_is_kept(void)
 }
 
 TESTS_WITH("field_values", NULL, client_stop, SAY(locate_obeys_an_attribute_index),
-           SAY(locate_refuses_a_third_date_and_unknown_storage),
+           SAY(locate_refuses_a_third_date_and_obeys_the_storage),
            SAY(added_attribute_gets_no_other_index_than_the_given_one),
-           SAY(unknown_revocation_code_is_refused),
+           SAY(unknown_revocation_code_deactivates), SAY(usage_count_of_0_starts_at_the_total),
            SAY(earliest_occurrence_of_a_compromise_is_kept))

@@ -40,8 +40,7 @@ static enum reason activate_object(struct batch_item *call, struct kmip_object *
 	return REASON_NONE;
 }
 
-/* Sets *out to the state that the Revocation Reason `why` leads to. An unknown code is refused,
- * because it might stand for a compromise. */
+/* Sets *out to the state that the Revocation Reason `why` leads to. A vendor's code deactivates. */
 static enum reason read_revocation(struct batch_item *call, struct ttlv why, enum kmip_state *out)
 {
 	int64_t code = ttlv_find_number(why, TAG_REVOCATION_REASON_CODE, 0);
@@ -51,9 +50,6 @@ static enum reason read_revocation(struct batch_item *call, struct ttlv why, enu
 	if (!code || why.value.size > REVOCATION_SIZE_MAX)
 		return call_fail(call, REASON_INVALID_FIELD,
 		                 "Revoke needs a Revocation Reason of at most 1024 bytes");
-	if (code < REVOCATION_UNSPECIFIED || code > REVOCATION_PRIVILEGE_WITHDRAWN)
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "the Revocation Reason Code is not one of the standard's");
 	return REASON_NONE;
 }
 

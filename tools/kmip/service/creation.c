@@ -66,8 +66,9 @@ enum reason creation_take_template(struct batch_item *call, struct ttlv template
 	return REASON_NONE;
 }
 
-static enum reason start_usage_limits(struct batch_item *call, struct buf *list)
+static enum reason start_usage_limits(struct batch_item *call, struct kmip_draft *draft)
 {
+	struct buf *list = &draft->object->attributes;
 	struct ttlv limits = attribute_get_value(list, ATTRIBUTE_USAGE_LIMITS);
 	if (!limits.type)
 		return REASON_NONE;
@@ -87,6 +88,10 @@ static enum reason start_usage_limits(struct batch_item *call, struct buf *list)
 		    !ttlv_is_equal(field, ttlv_find(limits, field.tag)))
 			return call_fail(call, REASON_INVALID_FIELD,
 			                 "Usage Limits have one total, one count and one unit");
+
+	/* Only an imported key can be used up from the start. For any other, 0 means unset. */
+	if (!count && !draft->is_imported)
+		count = total;
 
 	attribute_set_limits(list, total, count, unit);
 
@@ -121,9 +126,10 @@ static enum reason decide_closedness(struct batch_item *call, struct kmip_draft 
 	return REASON_NONE;
 }
 
-static enum reason complete_record(struct batch_item *call, struct kmip_object *object)
+static enum reason complete_record(struct batch_item *call, struct kmip_draft *draft)
 {
-	enum reason reason = start_usage_limits(call, &object->attributes);
+	struct kmip_object *object = draft->object;
+	enum reason reason = start_usage_limits(call, draft);
 	if (reason)
 		return reason;
 
@@ -169,7 +175,7 @@ enum reason creation_take_object(struct batch_item *call, struct ttlv parent,
 	if (draft->plan.is_closed && draft->plan.value.size)
 		store_hash(draft);
 
-	return complete_record(call, draft->object);
+	return complete_record(call, draft);
 }
 
 static enum reason describe_generation(struct batch_item *call, struct buf *list)
@@ -202,7 +208,7 @@ enum reason creation_plan_generation(struct batch_item *call, struct kmip_draft 
 	if (reason)
 		return reason;
 
-	return complete_record(call, draft->object);
+	return complete_record(call, draft);
 }
 
 /* ---- storing */

@@ -10,8 +10,8 @@
 #define FILTER_FIELDS_MAX 16
 #define ID_FIELD_SIZE 40 /* bytes in a reply, unless the identifier is imported */
 
-/* The bits of the Storage Status Mask. Every object of this server is online. */
-enum storage_bit { STORAGE_ONLINE = 1, STORAGE_ARCHIVAL = 2 };
+/* A bit of the Storage Status Mask. Every object of this server is online. */
+#define STORAGE_ONLINE 1
 
 struct filter {
 	struct attribute wanted;
@@ -437,10 +437,6 @@ enum reason operation_locate(struct batch_item *call, struct kmip_object *object
 	if (ttlv_find(call->payload, TAG_OBJECT_GROUP_MEMBER).type)
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
 		                 "this server has no fresh or default members of a group");
-	if (storage && !(storage & (STORAGE_ONLINE | STORAGE_ARCHIVAL)))
-		return call_fail(
-			call, REASON_INVALID_FIELD,
-			"the Storage Status Mask has neither On-line nor Archival storage");
 
 	struct locate_search search = { .filter_count = 0 };
 	enum reason reason = plan_search(call, &search);

@@ -23,12 +23,11 @@
  * full quota or disk would refuse a record that grows. */
 #define OBJECT_RESERVE_SIZE 384
 
-/* Values of KMIP's Revocation Reason Code. The first and the last are the ends of its range. */
+/* Values of KMIP's Revocation Reason Code. */
 enum revocation_code {
 	REVOCATION_UNSPECIFIED = 1,
 	REVOCATION_KEY_COMPROMISE,
 	REVOCATION_CA_COMPROMISE,
-	REVOCATION_PRIVILEGE_WITHDRAWN = 7,
 };
 
 /* A KMIP object in memory, which was read from the slot or is about to be stored there. */
