@@ -99,6 +99,8 @@ static void usage_is_charged_once_for_each_request(void)
 
 #define MODE(parameters) ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=" parameters "} DATA=" VALUE_A
 #define NONCE " IV=123456789012"
+#define SURPLUS " TAG_LENGTH=12 IV_LENGTH=12 FIXED_FIELD_LENGTH=32 HASHING_ALGORITHM=4 P_SOURCE=a"
+#define CONTRARY " RANDOM_IV=1 COUNTER_LENGTH=64 INITIAL_COUNTER_VALUE=5"
 
 static void parameter_that_cannot_be_obeyed_is_refused(void)
 {
@@ -106,18 +108,12 @@ static void parameter_that_cannot_be_obeyed_is_refused(void)
 	CREATE_KEY(ACTIVE, 1);
 
 	CHECK_FAILURE(ENCRYPT, MODE("1 RANDOM_IV=1") " IV=" VALUE_A, INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, MODE("1 RANDOM_IV=0"), MISSING_DATA);
-	CHECK_FAILURE(ENCRYPT, MODE("1 IV_LENGTH=96"), INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, MODE("1 TAG_LENGTH=16"), INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, MODE("1 COUNTER_LENGTH=32"), INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, MODE("1 P_SOURCE=a"), INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, MODE("2") " IV=" VALUE_A, INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, MODE("2 RANDOM_IV=1"), INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("1 RANDOM_IV=0"), INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("1") " ADDITIONAL_DATA=a", INVALID_FIELD);
+	CHECK_FAILURE(DECRYPT, MODE("2") " AUTHENTICATION_TAG=" TAG, INVALID_FIELD);
 
-	CHECK_FAILURE(ENCRYPT, MODE("9 IV_LENGTH=128") NONCE, INVALID_FIELD);
 	CHECK_FAILURE(ENCRYPT, MODE("9 IV_LENGTH=100"), INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, MODE("9 PADDING_METHOD=3"), INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, MODE("9") " AUTHENTICATION_TAG=" TAG, INVALID_FIELD);
+	CHECK_FAILURE(ENCRYPT, MODE("9 COUNTER_LENGTH=64"), FEATURE_NOT_SUPPORTED);
 	CHECK_FAILURE(ENCRYPT, MODE("9 INITIAL_COUNTER_VALUE=5"), FEATURE_NOT_SUPPORTED);
 	CHECK_FAILURE(ENCRYPT, MODE("9 FIXED_FIELD_LENGTH=32"), FEATURE_NOT_SUPPORTED);
 }
@@ -127,22 +123,33 @@ static void harmless_parameter_is_accepted(void)
 	client_start();
 	CREATE_KEY(ACTIVE, 1);
 
-	CHECK_REPLY(ENCRYPT, MODE("2 RANDOM_IV=0 TAG_LENGTH=0 HASHING_ALGORITHM=4") " IV=",
-	            ID(1) " DATA=" VALUE_B);
-	CHECK_REPLY(ENCRYPT, MODE("9 TAG_LENGTH=12 IV_LENGTH=12") NONCE,
+	CHECK_REPLY(ENCRYPT, MODE("1" SURPLUS) " IV=" VALUE_A, ID(1) " DATA=" VALUE_B);
+	CHECK_REPLY(ENCRYPT, MODE("2" SURPLUS CONTRARY) NONCE, ID(1) " DATA=" VALUE_B);
+	CHECK_REPLY(ENCRYPT, MODE("9 PADDING_METHOD=3 COUNTER_LENGTH=32" SURPLUS) NONCE,
 	            ID(1) " DATA=" VALUE_B TAG);
-	CHECK_REPLY(ENCRYPT,
-	            MODE("9 TAG_LENGTH=12 IV_LENGTH=96 FIXED_FIELD_LENGTH=32 "
-	                 "INVOCATION_FIELD_LENGTH=64 COUNTER_LENGTH=32") NONCE,
-	            ID(1) " DATA=" VALUE_B TAG);
-	CHECK_REPLY(DECRYPT,
-	            ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=1 RANDOM_IV=1} IV=" VALUE_A
-	                  " DATA=" VALUE_B,
-	            ID(1) " DATA=" VALUE_A);
+
+	CREATE_KEY(ACTIVE " [Cryptographic Parameters]{BLOCK_CIPHER_MODE=1 RANDOM_IV=0" SURPLUS "}",
+	           2);
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(client_send(OPERATION_ENCRYPT, ID(2) " DATA=" VALUE_A), " IV="));
+}
+
+#define OLD_MODE(mode) ID(1) " PARAMETERS{BLOCK_CIPHER_MODE=" mode SURPLUS CONTRARY "} IV=" VALUE_A
+
+static void decrypt_accepts_the_parameters_that_0_4_0_accepted(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE, 1);
+
+	CHECK_REPLY(DECRYPT, OLD_MODE("1") " DATA=" VALUE_B, ID(1) " DATA=" VALUE_A);
+	CHECK_REPLY(DECRYPT, OLD_MODE("2") " DATA=" VALUE_B, ID(1) " DATA=" VALUE_A);
+	CHECK_REPLY(DECRYPT, OLD_MODE("9 PADDING_METHOD=3") " DATA=b" TAG, ID(1) " DATA=a");
 }
 
 TESTS_WITH("cipher", NULL, client_stop, SAY(parameter_that_cannot_be_obeyed_is_refused),
-           SAY(harmless_parameter_is_accepted), SAY(padding_is_added_and_checked),
-           SAY(encrypt_makes_a_new_iv_each_time), SAY(gcm_tag_has_its_own_field_from_1_4_on),
+           SAY(harmless_parameter_is_accepted),
+           SAY(decrypt_accepts_the_parameters_that_0_4_0_accepted),
+           SAY(padding_is_added_and_checked), SAY(encrypt_makes_a_new_iv_each_time),
+           SAY(gcm_tag_has_its_own_field_from_1_4_on),
            SAY(default_parameters_are_those_with_the_lowest_index),
            SAY(state_mask_and_dates_limit_the_use), SAY(usage_is_charged_once_for_each_request))

@@ -132,6 +132,19 @@ static void pair_is_created_once_or_not_at_all(void)
 	CU_ASSERT_EQUAL(fake.count, 2);
 }
 
+#define LIMITED_CREATION(size) \
+	"REQUEST_HEADER{VERSION{VERSION_MAJOR=1 VERSION_MINOR=4} MAXIMUM_RESPONSE_SIZE=" #size \
+	" BATCH_COUNT=1} BATCH_ITEM{OPERATION=2 REQUEST_PAYLOAD{" COMMON(EC) "}}"
+
+static void pair_is_not_created_if_its_reply_is_too_large(void)
+{
+	client_start();
+	check_has(client_send_message(LIMITED_CREATION(215)), "RESULT_REASON=2 ");
+	CU_ASSERT_EQUAL(fake.count, 0);
+
+	check_has(client_send_message(LIMITED_CREATION(216)), "RESULT_STATUS=0 ");
+}
+
 /* Each byte of `formats` is a Key Format Type. The first is the default one. */
 static void check_formats(const char *id, const char *formats)
 {
@@ -255,11 +268,16 @@ static void signature_is_valid_only_with_its_data_and_parameters(void)
 	check_signature(WITH(PSS "SALT_LENGTH=0"), WITH(PSS "SALT_LENGTH=1"), false);
 	check_signature(WITH("DIGITAL_SIGNATURE_ALGORITHM=5"), WITH(SHA256 "PADDING_METHOD=8"),
 	                true);
+	check_signature(WITH(SHA256 "SALT_LENGTH=8"), WITH(PSS "SALT_LENGTH=8"), true);
+	check_signature(WITH(SHA256 "PADDING_METHOD=8 SALT_LENGTH=8"), WITH(SHA256), true);
+	check_signature(WITH(PSS "BLOCK_CIPHER_MODE=1 TAG_LENGTH=16"), "DATA=a", true);
 	check_signature("DIGESTED_DATA=" SCALAR, "DIGESTED_DATA=" SCALAR, true);
 	check_signature("DIGESTED_DATA=" SCALAR, "DATA=" SCALAR, false);
 
 	create_pair(COMMON(EC ACTIVE));
 	check_signature(WITH("DIGITAL_SIGNATURE_ALGORITHM=14"), WITH("ALGORITHM=6"), true);
+	check_signature(WITH(PSS), WITH(SHA256), true);
+	CHECK_REFUSED(SIGN, private_id, WITH("DIGITAL_SIGNATURE_ALGORITHM=5"), INVALID_FIELD);
 	CHECK_HAS(SIGNATURE_VERIFY, public_id, WITH(SHA256) " SIGNATURE_DATA=x",
 	          "VALIDITY_INDICATOR=2");
 }
@@ -272,7 +290,6 @@ static void unfitting_parameters_are_refused(void)
 	CHECK_REFUSED(SIGN, private_id, WITH(PSS "DIGITAL_SIGNATURE_ALGORITHM=5"), INVALID_FIELD);
 	CHECK_REFUSED(SIGN, private_id, WITH("DIGITAL_SIGNATURE_ALGORITHM=14"), INVALID_FIELD);
 	CHECK_REFUSED(SIGN, private_id, WITH(SHA256 "ALGORITHM=6"), INVALID_FIELD);
-	CHECK_REFUSED(SIGN, private_id, WITH(SHA256 "SALT_LENGTH=8"), INVALID_FIELD);
 	CHECK_REFUSED(SIGN, private_id, WITH(PSS "SALT_LENGTH=95"), INVALID_FIELD);
 	CHECK_REFUSED(SIGN, private_id, WITH("HASHING_ALGORITHM=3"), FEATURE_NOT_SUPPORTED);
 	CHECK_REFUSED(SIGN, private_id, WITH(PSS) " DIGESTED_DATA=" SCALAR, INVALID_FIELD);
@@ -281,7 +298,6 @@ static void unfitting_parameters_are_refused(void)
 	CHECK_REFUSED(SIGN, public_id, WITH(PSS), ILLEGAL_OPERATION);
 
 	CHECK_REFUSED(DECRYPT, private_id, WITH("PADDING_METHOD=1"), FEATURE_NOT_SUPPORTED);
-	CHECK_REFUSED(ENCRYPT, public_id, WITH("PADDING_METHOD=8 P_SOURCE=a"), INVALID_FIELD);
 	CHECK_REFUSED(ENCRYPT, public_id, WITH(OAEP) " ADDITIONAL_DATA=a", INVALID_FIELD);
 	CHECK_REFUSED(ENCRYPT, public_id, WITH(OAEP) SCALAR SCALAR, CRYPTOGRAPHIC_FAILURE);
 }
@@ -322,6 +338,7 @@ static void rsa_decrypts_only_with_the_same_padding(void)
 	create_pair(COMMON(RSA ACTIVE));
 
 	check_has(encrypt_and_decrypt("PADDING_METHOD=8", "PADDING_METHOD=8"), " DATA=secret");
+	check_has(encrypt_and_decrypt(SHA256 "MASK_GENERATOR=1", OAEP), " DATA=secret");
 	check_has(encrypt_and_decrypt(OAEP "P_SOURCE=a", OAEP "P_SOURCE=a"), " DATA=secret");
 	check_has(encrypt_and_decrypt(OAEP "P_SOURCE=a", OAEP "P_SOURCE=b"), "failed 10");
 	check_has(encrypt_and_decrypt(OAEP, OAEP "MASK_GENERATOR_HASHING_ALGORITHM=4"),
@@ -329,7 +346,9 @@ static void rsa_decrypts_only_with_the_same_padding(void)
 }
 
 TESTS_WITH("pairs", NULL, client_stop, SAY(halves_inherit_common_attributes_and_are_linked),
-           SAY(pair_is_created_once_or_not_at_all), SAY(every_format_is_registered_and_returned),
+           SAY(pair_is_created_once_or_not_at_all),
+           SAY(pair_is_not_created_if_its_reply_is_too_large),
+           SAY(every_format_is_registered_and_returned),
            SAY(registered_bytes_return_but_stay_out_of_the_record),
            SAY(invalid_material_is_refused), SAY(closed_private_key_signs_but_is_not_returned),
            SAY(signature_is_valid_only_with_its_data_and_parameters),

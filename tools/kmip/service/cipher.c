@@ -1,5 +1,8 @@
 /* Encrypt and Decrypt (KMIP 1.4, 4.29 and 4.30), in a single part. The token runs the cipher; the
- * service pads, because tokens lack ECB with padding. RSA is in rsa_cipher.c. */
+ * service pads, because tokens lack ECB with padding. RSA is in rsa_cipher.c.
+ *
+ * A parameter that the mode does not use is ignored, such as a padding with GCM. Clients store
+ * their parameters with their data, so a stricter Decrypt would make that data unreadable. */
 #include "tools/kmip/service/key_use.h"
 #include "tools/kmip/service/rsa_cipher.h"
 #include <string.h>
@@ -60,76 +63,65 @@ static enum reason choose_mechanism(struct batch_item *call, const struct kmip_o
 	return REASON_NONE;
 }
 
-/* Release 0.4.0 ignored a padding with GCM. Decrypt still does, so that its data stays readable. */
-static enum reason check_gcm_fields(struct batch_item *call, struct ttlv parameters,
-                                    const struct cipher *cipher)
+/* Decrypt needs no such check, because the tag fails if the data was made with another counter. */
+static enum reason check_gcm_counter(struct batch_item *call, struct ttlv parameters)
 {
-	int64_t padding = ttlv_find_number(parameters, TAG_PADDING_METHOD, PADDING_NONE);
-	if (cipher->encrypts && padding != PADDING_NONE)
-		return call_fail(call, REASON_INVALID_FIELD, "GCM has no padding");
-	if (cipher->encrypts && ttlv_find(call->payload, TAG_AUTHENTICATION_TAG).value.size)
-		return call_fail(call, REASON_INVALID_FIELD, "only Decrypt takes a tag");
-
 	int64_t bits = ttlv_find_number(parameters, TAG_COUNTER_LENGTH, 0);
 	int64_t start = ttlv_find_number(parameters, TAG_INITIAL_COUNTER_VALUE, 0);
 	if ((bits && bits != GCM_COUNTER_BITS) || (start && start != GCM_COUNTER_START))
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
 		                 "GCM has the Counter Length 32 and the Initial Counter Value 1");
 
-	/* The two field lengths can only describe an IV that the client has built. */
-	int64_t fixed = ttlv_find_number(parameters, TAG_FIXED_FIELD_LENGTH, 0);
-	int64_t invocation = ttlv_find_number(parameters, TAG_INVOCATION_FIELD_LENGTH, 0);
-	int64_t given = 8 * (int64_t)ttlv_find(call->payload, TAG_IV).value.size;
-	if (fixed < 0 || invocation < 0 || ((fixed || invocation) && fixed + invocation != given))
-		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
-		                 "the Fixed and the Invocation Field Length must add up to an IV "
-		                 "in the request");
-
-	return key_use_check_features(call, parameters, USE_IV | USE_GCM);
+	return REASON_NONE;
 }
 
-static enum reason check_mode_fields(struct batch_item *call, struct ttlv parameters,
-                                     const struct cipher *cipher)
+/* The lengths in the parameters cannot change a given IV, so they are not compared with it. OpenBao
+ * counts the IV Length in bytes instead of bits. */
+static enum reason take_iv(struct batch_item *call, struct bytes given, struct cipher *cipher)
 {
+	bool fits = given.size == cipher->block_size;
 	if (cipher->mode == CIPHER_GCM)
-		return check_gcm_fields(call, parameters, cipher);
-
-	return key_use_check_features(call, parameters, cipher->mode == CIPHER_CBC ? USE_IV : 0);
-}
-
-static bool has_fitting_iv(const struct cipher *cipher, struct ttlv parameters)
-{
-	/* The IV Length counts bits, but OpenBao sends it in bytes. */
-	size_t length = (size_t)ttlv_find_number(parameters, TAG_IV_LENGTH, 0);
-	if (length && length != 8 * cipher->iv_size && length != cipher->iv_size)
-		return false;
-	if (cipher->mode == CIPHER_CBC)
-		return cipher->iv_size == cipher->block_size;
-
-	size_t size_min = cipher->has_own_iv ? GCM_IV_SIZE : 1;
-	return cipher->iv_size >= size_min && cipher->iv_size <= IV_SIZE_MAX;
-}
-
-/* Encrypt makes an IV also without Random IV, which EDB leaves out. An IV in the request takes
- * precedence over Random IV in the key's parameters. */
-static enum reason check_iv_source(struct batch_item *call, struct ttlv parameters,
-                                   const struct cipher *cipher)
-{
-	if (cipher->has_own_iv && !cipher->encrypts)
-		return call_fail(call, REASON_INVALID_MESSAGE, "Decrypt needs the IV");
-	if (cipher->has_own_iv && !ttlv_find_number(parameters, TAG_RANDOM_IV, true))
-		return call_fail(call, REASON_MISSING_DATA,
-		                 "Random IV is false, but the request has no IV");
-
-	struct ttlv requested = ttlv_find(call->payload, TAG_PARAMETERS);
-	if (cipher->encrypts && !cipher->has_own_iv &&
-	    ttlv_find_number(requested, TAG_RANDOM_IV, false))
+		fits = given.size > 0 && given.size <= IV_SIZE_MAX;
+	if (!fits)
 		return call_fail(call, REASON_INVALID_FIELD,
-		                 "Random IV is true, but the request has an IV");
+		                 "the length of the IV does not fit the mode");
+
+	cipher->iv_size = given.size;
+	memcpy(cipher->iv, given.data, given.size);
+	return REASON_NONE;
+}
+
+static enum reason choose_gcm_iv_size(struct batch_item *call, struct ttlv parameters, size_t *out)
+{
+	if (ttlv_find_number(parameters, TAG_FIXED_FIELD_LENGTH, 0) &&
+	    !ttlv_find_number(parameters, TAG_RANDOM_IV, false))
+		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
+		                 "this server makes no IV with a fixed field; send the IV");
+
+	size_t bits = (size_t)ttlv_find_number(parameters, TAG_IV_LENGTH, 0);
+	*out = bits ? bits / 8 : GCM_IV_SIZE;
+	if (bits % 8 || *out < GCM_IV_SIZE || *out > IV_SIZE_MAX)
+		return call_fail(call, REASON_INVALID_FIELD,
+		                 "a random IV needs an IV Length of 96 to 1024, in steps of 8");
 
 	return REASON_NONE;
 }
 
+static enum reason generate_iv(struct batch_item *call, struct ttlv parameters,
+                               struct cipher *cipher)
+{
+	enum reason reason = REASON_NONE;
+	cipher->iv_size = cipher->block_size;
+	if (cipher->mode == CIPHER_GCM)
+		reason = choose_gcm_iv_size(call, parameters, &cipher->iv_size);
+
+	if (!reason)
+		random_bytes(cipher->iv, cipher->iv_size);
+	return reason;
+}
+
+/* Encrypt makes an IV also without Random IV, which EDB leaves out. The key's own Random IV is only
+ * a default, so it never contradicts a request. */
 static enum reason choose_iv(struct batch_item *call, struct ttlv parameters, struct cipher *cipher)
 {
 	if (cipher->mode == CIPHER_ECB)
@@ -137,28 +129,18 @@ static enum reason choose_iv(struct batch_item *call, struct ttlv parameters, st
 
 	struct ttlv given = ttlv_find(call->payload, TAG_IV);
 	cipher->has_own_iv = !given.type;
-	enum reason reason = check_iv_source(call, parameters, cipher);
-	if (reason)
-		return reason;
+	if (cipher->has_own_iv && !cipher->encrypts)
+		return call_fail(call, REASON_INVALID_MESSAGE, "Decrypt needs the IV");
 
-	size_t bits = (size_t)ttlv_find_number(parameters, TAG_IV_LENGTH, 0);
-	if (given.type)
-		cipher->iv_size = given.value.size;
-	else if (cipher->mode == CIPHER_CBC)
-		cipher->iv_size = cipher->block_size;
-	else
-		cipher->iv_size = bits ? bits / 8 : GCM_IV_SIZE;
-
-	if (!has_fitting_iv(cipher, parameters))
+	struct ttlv requested = ttlv_find(call->payload, TAG_PARAMETERS);
+	bool is_random = ttlv_find_number(requested, TAG_RANDOM_IV, cipher->has_own_iv);
+	if (cipher->encrypts && is_random != cipher->has_own_iv)
 		return call_fail(call, REASON_INVALID_FIELD,
-		                 "the length of the IV does not fit the mode or the IV Length");
+		                 "Random IV must be false with an IV, and true without one");
 
-	if (given.type)
-		memcpy(cipher->iv, given.value.data, cipher->iv_size);
-	else
-		random_bytes(cipher->iv, cipher->iv_size);
-
-	return REASON_NONE;
+	if (cipher->has_own_iv)
+		return generate_iv(call, parameters, cipher);
+	return take_iv(call, given.value, cipher);
 }
 
 /* The token expects the tag after the ciphertext, where it also is in requests before 1.4. */
@@ -252,8 +234,10 @@ static enum reason run_cipher(struct batch_item *call, struct kmip_object *key,
 {
 	struct ttlv parameters = key_use_find_parameters(call, key);
 	enum reason reason = choose_mechanism(call, key, parameters, cipher);
-	if (!reason)
-		reason = check_mode_fields(call, parameters, cipher);
+	if (!reason && cipher->mode != CIPHER_GCM)
+		reason = key_use_check_unauthenticated(call, cipher->encrypts);
+	else if (!reason && cipher->encrypts)
+		reason = check_gcm_counter(call, parameters);
 	if (!reason)
 		reason = choose_iv(call, parameters, cipher);
 	if (!reason)

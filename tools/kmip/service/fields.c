@@ -422,8 +422,7 @@ static bool check_types(struct ttlv item, struct complaint *refusal)
 	return true;
 }
 
-/* A vendor's addition to the envelope cannot select an object, and neither can an empty template.
- */
+/* Neither a vendor's field in the envelope nor an empty template can select an object. */
 static bool is_harmless(struct ttlv parent, struct ttlv field)
 {
 	if (field.tag >> 16 == VENDOR_TAG_PREFIX)

@@ -1,5 +1,4 @@
 #include "tools/kmip/service/key_use.h"
-#include "common/base/array.h"
 #include "tools/kmip/service/pair_object.h"
 
 /* The only value of KMIP's Mask Generator. */
@@ -113,49 +112,17 @@ struct ttlv key_use_find_parameters(const struct batch_item *call, const struct 
 	return attribute_get_value(&key->attributes, ATTRIBUTE_PARAMETERS);
 }
 
-static bool has_value(struct ttlv parent, uint32_t tag)
+bool key_use_has_mask(struct ttlv parameters)
 {
-	struct ttlv field = ttlv_find(parent, tag);
-
-	return ttlv_get_number(field, (int64_t)field.value.size) != 0;
+	return ttlv_find_number(parameters, TAG_MASK_GENERATOR, 0) ||
+	       ttlv_find_number(parameters, TAG_MASK_GENERATOR_HASHING_ALGORITHM, 0);
 }
 
-enum reason key_use_check_features(struct batch_item *call, struct ttlv parameters,
-                                   unsigned features)
+enum reason key_use_check_unauthenticated(struct batch_item *call, bool encrypts)
 {
-	static const struct {
-		uint32_t tag;
-		enum use_feature feature;
-		const char *name;
-	} fields[] = {
-		{ TAG_IV, USE_IV, "IV" },
-		{ TAG_IV_LENGTH, USE_IV, "IV Length" },
-		{ TAG_RANDOM_IV, USE_IV, "Random IV" },
-		{ TAG_ADDITIONAL_DATA, USE_GCM, "additional data" },
-		{ TAG_AUTHENTICATION_TAG, USE_GCM, "tag" },
-		{ TAG_TAG_LENGTH, USE_GCM, "Tag Length" },
-		{ TAG_FIXED_FIELD_LENGTH, USE_GCM, "Fixed Field Length" },
-		{ TAG_INVOCATION_FIELD_LENGTH, USE_GCM, "Invocation Field Length" },
-		{ TAG_COUNTER_LENGTH, USE_GCM, "Counter Length" },
-		{ TAG_INITIAL_COUNTER_VALUE, USE_GCM, "Initial Counter Value" },
-		{ TAG_MASK_GENERATOR, USE_MASK, "Mask Generator" },
-		{ TAG_MASK_GENERATOR_HASHING_ALGORITHM, USE_MASK, "Mask Generator" },
-		{ TAG_SALT_LENGTH, USE_PSS, "Salt Length" },
-		{ TAG_TRAILER_FIELD, USE_PSS, "Trailer Field" },
-		{ TAG_P_SOURCE, USE_OAEP, "P Source" },
-	};
-
-	for (size_t i = 0; i < COUNT(fields); i++) {
-		if (features & fields[i].feature)
-			continue;
-		if (!has_value(parameters, fields[i].tag) &&
-		    !has_value(call->payload, fields[i].tag))
-			continue;
-
-		complain(&call->refusal, ERR_REFUSED, "this mode or padding has no %s",
-		         fields[i].name);
-		return call_fail(call, REASON_INVALID_FIELD, call->refusal.text);
-	}
+	bool has_tag = !encrypts && ttlv_find(call->payload, TAG_AUTHENTICATION_TAG).value.size;
+	if (has_tag || ttlv_find(call->payload, TAG_ADDITIONAL_DATA).value.size)
+		return call_fail(call, REASON_INVALID_FIELD, "only GCM authenticates data");
 
 	return REASON_NONE;
 }
@@ -166,11 +133,6 @@ enum reason key_use_check_pair_algorithm(struct batch_item *call, struct ttlv pa
 	struct ttlv algorithm = ttlv_find(parameters, TAG_ALGORITHM);
 	if (algorithm.type && pair_find_key_type(ttlv_get_number(algorithm, 0)) != key->key_type)
 		return call_fail(call, REASON_INVALID_FIELD, "the key is for another algorithm");
-
-	/* Java names the mode ECB for RSA. */
-	if (ttlv_find_number(parameters, TAG_BLOCK_CIPHER_MODE, CIPHER_ECB) != CIPHER_ECB)
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "RSA and EC have no Block Cipher Mode");
 
 	return REASON_NONE;
 }

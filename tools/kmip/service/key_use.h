@@ -25,24 +25,6 @@ enum hashing_algorithm {
 	HASHING_SHA512
 };
 
-/* The groups of fields that have a meaning only for some algorithms. */
-enum use_feature {
-	/* An IV, the IV Length and Random IV. */
-	USE_IV = 1,
-
-	/* A tag, additional data, the Tag Length, and the layout of the counter block. */
-	USE_GCM = 2,
-
-	/* The Mask Generator and its hash. */
-	USE_MASK = 4,
-
-	/* The Salt Length and the Trailer Field. */
-	USE_PSS = 8,
-
-	/* The P Source. */
-	USE_OAEP = 16,
-};
-
 /* A hash function, as PKCS#11 and OpenSSL name it. */
 struct use_hash {
 	const struct hash_facts *facts;
@@ -64,17 +46,18 @@ enum reason key_use_charge(struct batch_item *call, struct kmip_object *key, siz
 /* Returns the Cryptographic Parameters of the request, or else the first ones of `key`. */
 struct ttlv key_use_find_parameters(const struct batch_item *call, const struct kmip_object *key);
 
-/* Refuses a field of `parameters` or of the request that belongs to none of the `features`
- * (enum use_feature). A field that is 0, false or empty counts as absent. */
-enum reason key_use_check_features(struct batch_item *call, struct ttlv parameters,
-                                   unsigned features);
+/* Returns true if `parameters` describe a mask generator, which only OAEP and PSS have. */
+bool key_use_has_mask(struct ttlv parameters);
+
+/* Refuses additional data, and a tag in a Decrypt, for a cipher that cannot authenticate them. */
+enum reason key_use_check_unauthenticated(struct batch_item *call, bool encrypts);
 
 /* Refuses `parameters` that name another algorithm than that of the private or public `key`. */
 enum reason key_use_check_pair_algorithm(struct batch_item *call, struct ttlv parameters,
                                          const struct kmip_object *key);
 
 /* Sets `hash` for the Hashing Algorithm `number`, and `mask_hash` for the mask generator of
- * `parameters`. Its hash is the same unless they name another, which KMIP 1.3 and earlier cannot.
- */
+ * `parameters`. The two are the same by default. KMIP 1.4 makes SHA-1 the default for the mask, but
+ * its own test case CS-AC-M-2-14 and PyKMIP's server both use the main hash. */
 enum reason key_use_choose_hashes(struct batch_item *call, struct ttlv parameters, int64_t number,
                                   struct use_hash *hash, struct use_hash *mask_hash);

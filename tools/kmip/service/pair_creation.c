@@ -8,6 +8,9 @@
 /* A larger RSA key can occupy a token for longer than a client waits. */
 #define GENERATED_BITS_MAX 4096
 
+/* The size in bytes of the two identifiers in the reply. */
+#define PAIR_REPLY_SIZE 80
+
 struct pair_draft {
 	struct kmip_draft private_key, public_key;
 
@@ -205,6 +208,9 @@ static enum reason store_pair(struct batch_item *call, struct pair_draft *pair)
 
 enum reason operation_create_key_pair(struct batch_item *call, struct kmip_object *object)
 {
+	if (call->reply->size + PAIR_REPLY_SIZE > call->reply_size_max)
+		return call_fail(call, REASON_RESPONSE_TOO_LARGE, REPLY_TOO_LARGE);
+
 	struct pair_draft pair = { .bits = 0 };
 	struct kmip_object public_key;
 	object_init(&public_key);

@@ -26,19 +26,20 @@ static enum reason choose_padding(struct batch_item *call, struct ttlv parameter
                                   struct rsa_job *job)
 {
 	int64_t padding = ttlv_find_number(parameters, TAG_PADDING_METHOD, 0);
+
+	/* The OAEP parameters of the library kmip-go name only the mask. */
+	if (!padding && key_use_has_mask(parameters))
+		padding = PADDING_OAEP;
+
 	if (!padding)
 		return call_fail(call, REASON_MISSING_DATA,
 		                 "neither the request nor the key has Cryptographic Parameters "
 		                 "with a Padding Method");
 	if (padding == PADDING_PKCS1)
-		return key_use_check_features(call, parameters, 0);
+		return REASON_NONE;
 	if (padding != PADDING_OAEP)
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
 		                 "this server pads RSA only by OAEP or PKCS1 v1.5");
-
-	enum reason reason = key_use_check_features(call, parameters, USE_MASK | USE_OAEP);
-	if (reason)
-		return reason;
 
 	job->is_oaep = true;
 	job->label = ttlv_find(parameters, TAG_P_SOURCE).value;
@@ -189,13 +190,17 @@ enum reason rsa_cipher_run(struct batch_item *call, struct kmip_object *key)
 {
 	struct rsa_job job = { .input = ttlv_find(call->payload, TAG_DATA).value };
 	struct ttlv parameters = key_use_find_parameters(call, key);
+	bool encrypts = object_get_type(key) == OBJECT_PUBLIC_KEY;
+
 	enum reason reason = key_use_check_pair_algorithm(call, parameters, key);
+	if (!reason)
+		reason = key_use_check_unauthenticated(call, encrypts);
 	if (!reason)
 		reason = choose_padding(call, parameters, &job);
 	if (reason)
 		return reason;
 
-	if (object_get_type(key) == OBJECT_PUBLIC_KEY)
+	if (encrypts)
 		reason = encrypt_data(call, key, &job);
 	else
 		reason = decrypt_data(call, key, &job);

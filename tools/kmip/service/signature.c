@@ -60,7 +60,7 @@ static bool split_scheme(int64_t number, struct signature_scheme *out)
 	return out->padding != 0;
 }
 
-static enum reason read_scheme(struct batch_item *call, struct ttlv parameters,
+static enum reason read_scheme(struct batch_item *call, struct ttlv parameters, bool is_rsa,
                                struct signature_scheme *out)
 {
 	struct ttlv named = ttlv_find(parameters, TAG_DIGITAL_SIGNATURE_ALGORITHM);
@@ -69,7 +69,11 @@ static enum reason read_scheme(struct batch_item *call, struct ttlv parameters,
 		return call_fail(call, REASON_FEATURE_NOT_SUPPORTED,
 		                 "this server has RSA and ECDSA signatures with SHA-1 or SHA-2");
 
-	out->padding = ttlv_find_number(parameters, TAG_PADDING_METHOD, implied.padding);
+	/* A Padding Method has no effect on ECDSA. */
+	out->padding = implied.padding;
+	if (is_rsa)
+		out->padding = ttlv_find_number(parameters, TAG_PADDING_METHOD, implied.padding);
+
 	out->hash = ttlv_find_number(parameters, TAG_HASHING_ALGORITHM, implied.hash);
 	if ((implied.padding && out->padding != implied.padding) ||
 	    (implied.hash && out->hash != implied.hash))
@@ -84,17 +88,21 @@ static enum reason choose_scheme(struct batch_item *call, const struct kmip_obje
                                  struct ttlv parameters, struct signature_job *job)
 {
 	struct signature_scheme scheme;
-	enum reason reason = read_scheme(call, parameters, &scheme);
+	bool is_rsa = key->key_type == CKK_RSA;
+	enum reason reason = read_scheme(call, parameters, is_rsa, &scheme);
 	if (reason)
 		return reason;
 
-	bool is_rsa = key->key_type == CKK_RSA;
+	/* A mask or a salt selects PSS, unless the parameters name another padding. */
+	if (is_rsa && !scheme.padding &&
+	    (key_use_has_mask(parameters) || ttlv_find_number(parameters, TAG_SALT_LENGTH, 0)))
+		scheme.padding = PADDING_PSS;
+
 	int64_t usual_padding = is_rsa ? PADDING_PKCS1 : PADDING_NONE;
 	job->padding = scheme.padding ? scheme.padding : usual_padding;
 	if (job->padding != usual_padding && !(is_rsa && job->padding == PADDING_PSS))
 		return call_fail(call, REASON_INVALID_FIELD,
-		                 "an RSA key signs with PKCS1 v1.5 or PSS, and an EC key with "
-		                 "ECDSA and no padding");
+		                 "RSA keys sign with PKCS1 v1.5 or PSS, and EC keys with ECDSA");
 
 	/* OASIS's test cases give an EC key no hash. */
 	if (!scheme.hash && !is_rsa && parameters.type)
@@ -117,7 +125,7 @@ static enum reason choose_salt(struct batch_item *call, const struct kmip_object
                                struct ttlv parameters, struct signature_job *job)
 {
 	if (job->padding != PADDING_PSS)
-		return key_use_check_features(call, parameters, 0);
+		return REASON_NONE;
 
 	int64_t trailer = ttlv_find_number(parameters, TAG_TRAILER_FIELD, TRAILER_BYTE);
 	if (trailer != TRAILER_BYTE && trailer != TRAILER_NUMBER)
@@ -131,7 +139,7 @@ static enum reason choose_salt(struct batch_item *call, const struct kmip_object
 		                 "the Salt Length does not fit the key and the hash");
 
 	job->salt_size = (int)size;
-	return key_use_check_features(call, parameters, USE_MASK | USE_PSS);
+	return REASON_NONE;
 }
 
 static enum reason compute_digest(struct batch_item *call, struct signature_job *job)
