@@ -47,8 +47,8 @@ def start_odd_source(world, **how):
 
 
 def add_odd_objects(source):
-    source.add("1", encode_key(VALUE), named("master"), named("second", 1), attribute("x-shy", TEXT, "a"), attribute("y-owner", TEXT, "b"))
-    source.add("2", encode_key(VALUE[:16]), named("master"), attribute("Colour\x1b", TEXT, "red"), attribute("Initial Date", DATE, 1000),
+    source.add("1", encode_key(VALUE), named("master"), attribute("x-shy", TEXT, "a"), attribute("y-owner", TEXT, "b"))
+    source.add("2", encode_key(VALUE[:16]), named("retired"), attribute("Colour\x1b", TEXT, "red"), attribute("Initial Date", DATE, 1000),
                state=ttlv.COMPROMISED)
     source.add("a b\x1b", encode_key(VALUE[:5]), attribute("Deactivation Date", DATE, 0), attribute("Cryptographic Length", INTEGER, 256),
                attribute("Sensitive", ttlv.BOOLEAN, 1))
@@ -63,13 +63,13 @@ def check_odd_objects(source, importer, kmip):
     must_equal(kmip.locate(), [], "the slot after a dry run")
 
     planned = importer.report["objects"]
-    importer.outcomes(says='the name "second" is kept as x-Name')
+    importer.outcomes(says='is kept as "x-Deactivation Date"')
     must_equal(importer.report["objects"], planned, "the import after its dry run")
 
     must_equal([kmip.get(uid) for uid in ("1", "2", "a b\x1b")], [VALUE, VALUE[:16], VALUE[:5]], "the values")
-    must_equal(kmip.locate(named("master")), ["1"], "the holder of a repeated name")
-    for uid, attributes in {"1": {"State": ttlv.ACTIVE, "x-Name": "second", "x-shy": "a", "y-owner": "b"}, "a b\x1b": {"State": ttlv.ACTIVE},
-                            "2": {"State": ttlv.COMPROMISED, "x-Name": "master", "x-Colour\x1b": "red", "Initial Date": 1000}}.items():
+    must_equal(kmip.locate(named("master")), ["1"], "the search by name")
+    for uid, attributes in {"1": {"State": ttlv.ACTIVE, "x-shy": "a", "y-owner": "b"}, "a b\x1b": {"State": ttlv.ACTIVE},
+                            "2": {"State": ttlv.COMPROMISED, "Name": "retired", "x-Colour\x1b": "red", "Initial Date": 1000}}.items():
         must_equal(kmip.attributes(uid, *attributes), attributes, f"the attributes of {uid!r}")
 
     print(importer.run(says="0 created, 4 present, 1 destroyed"))
@@ -93,7 +93,29 @@ def check_losses(source, importer, kmip):
     print(importer.run(status=1))
     importer.run("large", status=1, says='"x-large" is missing')
     importer.run("unknown", status=1, says="no such object")
+
+    source.objects["stateless"] = encode_key(VALUE), ()
+    importer.run("stateless", status=1, says="gives no State")
     passed("each loss is named, and fails the command")
+
+
+def check_names(source, importer, kmip):
+    source.objects.clear()
+    source.add("revoked", encode_key(VALUE), named("rotated"), state=ttlv.DEACTIVATED)
+    source.add("current", encode_key(VALUE[::-1]), named("rotated"))
+    source.add("twice", encode_key(VALUE), named("first"), named("second", 1))
+    for words in (["--dry-run"], []):
+        outcomes = importer.outcomes(*words, status=1, says='finds the object "revoked" instead')
+        must_equal(outcomes, {"revoked": "created", "current": "incomplete", "twice": "incomplete"}, "the outcomes")
+    must_equal([kmip.attributes(uid, "x-Name")["x-Name"] for uid in ("current", "twice")], ["rotated", "second"], "the lost names")
+
+    # The manual's steps for giving the name to the other key.
+    importer.command("revoke", "current")
+    for uid in ("revoked", "current"):
+        importer.command("destroy", uid, "--yes")
+    importer.run("current", "revoked", status=1, says='finds the object "current" instead')
+    must_equal([kmip.get(uid) for uid in kmip.locate(named("rotated"))], [VALUE[::-1]], "the key with the repeated name")
+    passed("a name that no longer finds its object fails the command")
 
 
 def check_short_list(source, importer):
@@ -162,6 +184,7 @@ def imports(world):
     with importer.server.connect() as kmip:
         check_odd_objects(source, importer, kmip)
         check_losses(source, importer, kmip)
+        check_names(source, importer, kmip)
     check_short_list(source, importer)
     check_trust(source, importer)
     check_closed(world)
@@ -197,7 +220,7 @@ def check_interruptions(world, source, importer):
         return reply[:20]
 
     for number in range(10):
-        source.add(f"key-{number}", encode_key(VALUE), named(f"name-{number % 7}"))
+        source.add(f"key-{number}", encode_key(VALUE), named(f"name-{number}"))
     source.edit_reply = stall
     with subprocess.Popen(importer.words + importer.trust) as process:
         has_waited = is_waiting.wait(PATIENCE_SECONDS)

@@ -50,8 +50,8 @@ def move_from_pykmip(source, server):
         plain = theirs.locate()
         twice = theirs.make(ttlv.create(ttlv.aes_attributes(), named("one", 0), named("two", 1)))
 
-        print(importer.run(says=f"{len(plain) + 1} created"))
-        importer.run(says=f"0 created, {len(plain) + 1} present")
+        print(importer.run(*plain, says=f"{len(plain)} created"))
+        importer.run(status=1, says=f"0 created, {len(plain)} present, 1 incomplete")
         compare_objects(theirs, ours, plain)
         must_equal({uid: ours.attributes(uid, "State")["State"] for uid in states}, states, "the states")
     passed("the objects of PyKMIP's server are copied once, and both servers give the same replies")

@@ -146,10 +146,10 @@ static void adapt_name(struct adaptation *work, struct attribute attribute)
 	add_as_custom(work, attribute);
 
 	if (!is_first)
-		kmip_copy_add_note(
-			work->copy, false,
-			"the name \"%s\" is kept as x-Name: an object has only one name here",
-			remote_escape_text(text.value).text);
+		kmip_copy_add_note(work->copy, true,
+		                   "its further name \"%s\" is kept only as x-Name: a search for "
+		                   "that name does not find it",
+		                   remote_escape_text(text.value).text);
 }
 
 /* The source has handed the key out, so its clients may depend on fetching it. */

@@ -321,8 +321,8 @@ static enum err judge_import(const struct kmip_import *import)
 		troubled += import->counts[i];
 	if (troubled)
 		return complain(import->complaint, ERR_REFUSED,
-		                "the slot has no full copy of %zu of the %zu objects; see the "
-		                "lines above, and keep the other server",
+		                "%zu of the %zu objects are missing or different in the slot; see "
+		                "the lines above, and keep the other server",
 		                troubled, count);
 
 	return ERR_OK;

@@ -71,19 +71,6 @@ static enum err exchange_with_service(void *context, struct bytes request, struc
 	                "the cluster gave no reliable answer; see `craton doctor`");
 }
 
-/* Reads one attribute of the object `id` into remote->payload. */
-static enum err read_one_attribute(struct kmip_remote *remote, const char *id,
-                                   enum attribute_kind kind)
-{
-	struct buf name = { .size_max = REMOTE_REQUEST_SIZE_MAX };
-	ttlv_add_text(&name, TAG_ATTRIBUTE_NAME, attribute_get_rule(kind)->name);
-
-	enum err err = remote_call_on(remote, OPERATION_GET_ATTRIBUTES, id, &name);
-	buf_finish(&name);
-
-	return err;
-}
-
 /* ---- names */
 
 /* Finds the other object that would have taken `name` earlier in a dry run. The two halves of a
@@ -106,30 +93,6 @@ static void plan_name(struct copy_work *work, struct bytes name, struct kmip_id 
 	for (size_t i = first; i <= last && !*holder->text; i++)
 		json_object_set_new_nocheck(planned, places[i],
 		                            json_string_nocheck(work->copy->id));
-}
-
-/* A name that the source has twice was ambiguous before. But if `holder` is not from the source, a
- * client that searches by name would now get another key. */
-static enum err note_taken_name(struct copy_work *work, struct bytes name,
-                                const struct kmip_id *holder)
-{
-	struct kmip_remote *source = work->copier->source;
-	enum err err = read_one_attribute(source, holder->text, ATTRIBUTE_NAME);
-	if (remote_is_lost(err))
-		return fail_step(work, err, "its name cannot be checked", source);
-
-	bool is_shared = false;
-	ATTRIBUTE_FOR_EACH (each, source->payload)
-		is_shared |= ttlv_is_equal(ttlv_find(each.value, TAG_NAME_VALUE),
-		                           (struct ttlv){ 0, TTLV_TEXT, name });
-
-	kmip_copy_add_note(
-		work->copy, !is_shared,
-		"its name is kept as x-Name: a search for it finds the object \"%s\", which %s",
-		holder->text,
-		is_shared ? "has the same name at the source" : "has that name only in the slot");
-
-	return ERR_OK;
 }
 
 /* ---- the import */
@@ -171,9 +134,17 @@ static enum err prepare_import(struct copy_work *work)
 			plan_name(work, name, &job.namesake);
 	}
 
+	/* This is a loss even if both objects have the name at the source. There, a client could
+	 * choose between them, by their order, state or type. */
+	if (*job.namesake.text)
+		kmip_copy_add_note(work->copy, true,
+		                   "its name is kept only as x-Name: a search for that name finds "
+		                   "the object \"%s\" instead",
+		                   job.namesake.text);
+
 	write_fields(work, !*job.namesake.text, work->copy);
 
-	return *job.namesake.text ? note_taken_name(work, name, &job.namesake) : ERR_OK;
+	return ERR_OK;
 }
 
 static void describe_states(struct kmip_copy *copy, const struct import_job *job)
@@ -278,7 +249,12 @@ static enum err store_original(struct copy_work *work)
 /* An earlier run may have copied the object before it was destroyed. */
 static enum err examine_destroyed(struct copy_work *work)
 {
-	enum err err = read_one_attribute(&work->target, work->copy->id, ATTRIBUTE_STATE);
+	struct buf name = { .size_max = REMOTE_REQUEST_SIZE_MAX };
+	ttlv_add_text(&name, TAG_ATTRIBUTE_NAME, "State");
+
+	enum err err = remote_call_on(&work->target, OPERATION_GET_ATTRIBUTES, work->copy->id,
+	                              &name);
+	buf_finish(&name);
 	if (work->target.reason == REASON_ITEM_NOT_FOUND) {
 		work->copy->outcome = COPY_DESTROYED;
 		return complain(&work->copy->reason, ERR_OK, "the source no longer has its value");
@@ -310,6 +286,12 @@ static enum err run_steps(struct copy_work *work)
 	err = kmip_original_fetch_object(source, work->copy, original);
 	if (err != ERR_OK)
 		return fail_step(work, err, "it cannot be fetched", source);
+
+	/* A revoked key must not pass for a new one because the request for its State failed. */
+	if (!state && original->type != OBJECT_OPAQUE)
+		kmip_copy_add_note(
+			work->copy, true,
+			"the source gives no State, so the copy's state follows from its dates");
 
 	err = prepare_import(work);
 

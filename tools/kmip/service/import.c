@@ -376,8 +376,7 @@ enum reason operation_import(struct batch_item *call, struct kmip_object *object
 	job->is_closed = draft.plan.is_closed;
 	job->is_inert = is_inert_key(&draft);
 
-	/* A long identifier may not fit the reply, which must be known before anything is stored.
-	 */
+	/* Nothing is stored if the identifier does not fit the reply. */
 	ttlv_truncate(call->reply, call->reply_start);
 	object_write_id(call, &draft.plan.id);
 	if (call->reply->failed || call->reply->size > call->reply_size_max)
