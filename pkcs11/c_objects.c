@@ -139,8 +139,7 @@ static CK_RV get_object_size(struct session *session, struct object *object, CK_
 	body.object = &ref;
 	request.message.body_case = CRATON__REQUEST__BODY_OBJECT_SIZE;
 	request.message.object_size = &body;
-	CK_RV rv = session_send(session, &request, CRATON__REPLY__BODY_OBJECT_SIZE,
-	                        &reply);
+	CK_RV rv = session_send(session, &request, CRATON__REPLY__BODY_OBJECT_SIZE, &reply);
 	if (rv == CKR_OK)
 		*size = (CK_ULONG)reply->object_size->size;
 	reply_free(reply);

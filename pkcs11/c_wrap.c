@@ -63,8 +63,7 @@ static CK_RV send_wrap_key(struct session *session, const struct wrap_request *w
 	body.key = &key_ref;
 	request.message.body_case = CRATON__REQUEST__BODY_WRAP_KEY;
 	request.message.wrap_key = &body;
-	return rv_for_key(
-		session_send(session, &request, CRATON__REPLY__BODY_CRYPT, reply));
+	return rv_for_key(session_send(session, &request, CRATON__REPLY__BODY_CRYPT, reply));
 }
 
 static Craton__Reply *take_kept_reply(struct session *session, const struct wrap_request *wrapping)

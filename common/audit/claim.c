@@ -69,3 +69,36 @@ struct audit_claim audit_claim_find(const char *detail)
 	snprintf(claim.text, sizeof claim.text, "%.*s", (int)(end - pair), pair);
 	return claim;
 }
+
+void audit_detail_add_word(struct audit_detail *detail, const char *key, struct bytes value)
+{
+	char text[AUDIT_NAME_SIZE];
+	audit_escape_text(text, sizeof text, value.data, value.size);
+
+	audit_detail_add(detail, "%s%s=", detail->size ? " " : "", key);
+	for (const char *at = text; *at; at++) {
+		if (*at == ' ')
+			audit_detail_add(detail, "\\x20");
+		else
+			audit_detail_add(detail, "%c", *at);
+	}
+}
+
+void audit_detail_add_kmip_id(struct audit_detail *detail, const char *action, struct bytes id)
+{
+	if (id.size && strcmp(action, "object.change") != 0)
+		audit_detail_add_word(detail, "kmip-id", id);
+}
+
+bool audit_record_has_kmip_id(const Craton__AuditRecord *record, const char *id)
+{
+	const char *blank = strrchr(record->detail, ' ');
+	const char *last = blank ? blank + 1 : record->detail;
+	if (strncmp(last, "kmip-id=", strlen("kmip-id=")) != 0)
+		return false;
+
+	struct audit_detail wanted;
+	audit_detail_begin(&wanted);
+	audit_detail_add_kmip_id(&wanted, record->action, (struct bytes){ id, strlen(id) });
+	return strcmp(last, wanted.text) == 0;
+}

@@ -1,5 +1,5 @@
-/* The KMIP client that an audit record names. A KMIP server claims this name, and no node can check
- * it.
+/* The KMIP client and the KMIP identifier in an audit record. A KMIP server claims the client's
+ * name, and no node can check it.
  *
  * The name is the pair kmip-client=NAME in the record's `detail`, so that every release can export
  * and verify the record. The pair comes first, or directly after a leading class=CLASS. Other text
@@ -26,3 +26,14 @@ void audit_claim_insert(struct audit_detail *out, const char *detail, const char
 
 /* Returns the pair in a record's `detail`, or an empty text if the record names no KMIP client. */
 struct audit_claim audit_claim_find(const char *detail);
+
+/* Appends the pair `key`=`value` to `detail`. Blanks in the value are escaped too, so that it
+ * cannot pass for further pairs. */
+void audit_detail_add_word(struct audit_detail *detail, const char *key, struct bytes value);
+
+/* Appends the pair kmip-id=`id` to the finished `detail` of a record with this `action`. It appends
+ * nothing if `id` is empty, or for object.change, whose detail can end with any old label. */
+void audit_detail_add_kmip_id(struct audit_detail *detail, const char *action, struct bytes id);
+
+/* Returns true if audit_detail_add_kmip_id has written `id` into `record`. */
+bool audit_record_has_kmip_id(const Craton__AuditRecord *record, const char *id);

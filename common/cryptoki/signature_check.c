@@ -83,8 +83,8 @@ static enum signature_verdict check_pss(EVP_PKEY_CTX *context, const CK_MECHANIS
 	return make_verdict(result == 1);
 }
 
-/* The writer fails on the number 0, which is in no valid signature. */
-/* PKCS#11 has r and s side by side, and OpenSSL takes them in DER. */
+/* PKCS#11 has r and s side by side, and OpenSSL takes them in DER. The writer fails on the number
+ * 0, which is in no valid signature. */
 static enum signature_verdict check_ecdsa(EVP_PKEY_CTX *context, struct bytes data,
                                           struct bytes signature)
 {

@@ -107,6 +107,16 @@ static CK_RV answer_residence(struct context *context, const Craton__Object *obj
 	return is_set ? CKR_OK : CKR_HOST_MEMORY;
 }
 
+/* A KMIP server requests a value together with the flags that show whether the key is closed, and
+ * reports that refusal itself. A claim hides no read beyond the client's rights. */
+static bool is_refusal_reported(const struct context *context, const struct attribute_list *object)
+{
+	const Craton__KmipClaim *claim = context->request->kmip_claim;
+
+	return claim && *claim->client && context->client->rights == RIGHTS_ALL &&
+	       kmip_head_of_object(object, NULL);
+}
+
 static CK_RV read_attribute(struct context *context, const Craton__Object *object,
                             CK_ATTRIBUTE_TYPE type, struct buf *out)
 {
@@ -116,7 +126,8 @@ static CK_RV read_attribute(struct context *context, const Craton__Object *objec
 
 	const Craton__Attribute *found = NULL;
 	CK_RV rv = rights_read(context->client->rights, &view, type, &found);
-	context->client->usage.was_denied_secret |= rv == CKR_ATTRIBUTE_SENSITIVE;
+	if (rv == CKR_ATTRIBUTE_SENSITIVE && !is_refusal_reported(context, &view))
+		context->client->usage.was_denied_secret = true;
 	if (rv != CKR_OK)
 		return rv;
 

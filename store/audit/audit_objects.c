@@ -1,5 +1,6 @@
-/* The audit records of token objects. They name attributes, and hold no value but the label and
- * CKA_ID. */
+/* The audit records of token objects. They name attributes, and hold no value but the label,
+ * the CKA_ID, and the state, group and identifier of a KMIP object. */
+#include "common/audit/claim.h"
 #include "common/base/array.h"
 #include "store/audit/audit_trail.h"
 #include "store/event.h"
@@ -145,22 +146,6 @@ static void add_kmip_state(struct event_record *record, const Craton__Object *be
 		audit_detail_add(&record->detail, " kmip-state=%s", kmip_state_name(head.state));
 }
 
-/* Spaces are escaped too, so that a group's name cannot pass for further fields. */
-static void add_group(struct audit_detail *detail, const char *field, struct bytes name)
-{
-	char text[AUDIT_NAME_SIZE] = "";
-	if (name.size)
-		audit_escape_text(text, sizeof text, name.data, name.size);
-
-	audit_detail_add(detail, " %s=", field);
-	for (const char *at = text; *at; at++) {
-		if (*at == ' ')
-			audit_detail_add(detail, "\\x20");
-		else
-			audit_detail_add(detail, "%c", *at);
-	}
-}
-
 static void add_kmip_owners(struct event_record *record, const Craton__Object *before,
                             const Craton__Object *after)
 {
@@ -171,9 +156,9 @@ static void add_kmip_owners(struct event_record *record, const Craton__Object *b
 	if (record->directory->level < KMIP_EXTENDED_LEVEL || bytes_equal(owner, old_owner))
 		return;
 
-	add_group(&record->detail, "kmip-group", owner);
+	audit_detail_add_word(&record->detail, "kmip-group", owner);
 	if (old_owner.size)
-		add_group(&record->detail, "old-kmip-group", old_owner);
+		audit_detail_add_word(&record->detail, "old-kmip-group", old_owner);
 }
 
 /* The label is last, because it may hold blanks. */

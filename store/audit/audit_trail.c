@@ -2,6 +2,7 @@
 #include "store/audit/audit_trail.h"
 #include "common/audit/claim.h"
 #include "common/base/array.h"
+#include "common/cryptoki/kmip_head.h"
 #include "store/parts.h"
 #include "store/cluster_setting.h"
 #include "store/retention.h"
@@ -106,9 +107,11 @@ enum err audit_append_change(struct directory *directory, const struct audit_cha
 	}
 
 	struct audit_detail detail;
-	if (source && *source->kmip_client && directory->level >= KMIP_CLAIM_LEVEL) {
+	if (change->object && directory->level >= KMIP_CLAIM_LEVEL) {
+		struct attribute_list attributes = object_list(change->object);
 		audit_claim_insert(&detail, change->detail ? change->detail : "",
-		                   source->kmip_client);
+		                   source ? source->kmip_client : "");
+		audit_detail_add_kmip_id(&detail, change->action, kmip_id_of_object(&attributes));
 		record.detail = detail.text;
 	}
 

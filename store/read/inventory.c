@@ -50,8 +50,7 @@ static enum err copy_kmip_summary(const Craton__Object *object, struct attribute
 	if (!kmip_head_of_object(&attributes, &head))
 		return ERR_OK;
 
-	/* Release 0.4.0 of `craton key` would take a key with an extended record for a master key.
-	 */
+	/* `craton key` of 0.4.0 would take a key with an extended record for a master key. */
 	if (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY)
 		head.is_extended = false;
 

@@ -124,6 +124,19 @@ def check_other_types(world, kmip):
     must(counts["read", "pair", "ok"] and counts["read", "blob", "ok"] and counts["kmip.get", "pair", "ok"], f"a fetch is missing: {counts}")
     passed("key pairs and opaque objects count as read only after a Get")
 
+    kmip.batch(act("Destroy", private), act("Destroy", public))
+    for uid in (private, public):
+        must_equal(read_trail(world, "--key", uid), read_trail(world, "--key", "pair"), "the records of a destroyed pair")
+    passed("`craton audit --key` takes an identifier that is not the object's id")
+
+
+def check_closed_key(world, kmip):
+    uid = kmip.make(ttlv.create(aes_attributes(), named("closed"), ttlv.attribute("Sensitive", ttlv.BOOLEAN, True)))
+    must_refuse(ANY_REASON, kmip.get, uid)
+
+    must_equal(list_actions(world, "closed"), ["kmip.get", "object.generate"], "the records of a closed key")
+    passed("a refused Get of a closed key has one record, and is no read")
+
 
 def trail(world):
     world.found()
@@ -131,6 +144,7 @@ def trail(world):
     with server.connect() as db, add_client(server, "replica", "db") as replica, add_client(server, "array", "array") as array:
         uid = check_fetches(world, db, replica)
         check_refusals(world, array, uid)
+        check_closed_key(world, db)
     with add_client(server, "vault", "vault") as vault:
         check_other_types(world, vault)
 

@@ -27,6 +27,24 @@ static void label_does_not_pass_for_a_claim(void)
 	CU_ASSERT_STRING_EQUAL(found.text, "");
 }
 
+static void only_the_whole_identifier_selects_a_record(void)
+{
+	struct audit_detail detail;
+	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
+	const char id[] = "1 kmip-id=2";
+	audit_detail_begin(&detail);
+	audit_detail_add_kmip_id(&detail, record.action, (struct bytes){ id, strlen(id) });
+	record.detail = detail.text;
+
+	CU_ASSERT(audit_record_has_kmip_id(&record, id));
+	CU_ASSERT(!audit_record_has_kmip_id(&record, "1"));
+	CU_ASSERT(!audit_record_has_kmip_id(&record, "2"));
+
+	record.action = (char[]){ "object.change" };
+	record.detail = (char[]){ "old-label=x kmip-id=2" };
+	CU_ASSERT(!audit_record_has_kmip_id(&record, "2"));
+}
+
 /* ---- sums */
 
 struct claim_tally {
@@ -148,9 +166,8 @@ static void closed_key_has_no_digest(void)
 	check_empty_digest(&key);
 }
 
-static void client_that_may_only_use_a_key_gets_no_digest(void)
+static void log_in_with_use_rights(void)
 {
-	struct key key = generate_kmip_key(false);
 	char entry[] = "client:web=use";
 	Craton__SlotAccess body = CRATON__SLOT_ACCESS__INIT;
 	body.slot = talk.slot;
@@ -161,7 +178,43 @@ static void client_that_may_only_use_a_key_gets_no_digest(void)
 
 	talk.client = (struct client){ .identity = { IDENTITY_CLIENT, "web" } };
 	CHECK_EQUAL(talk_login(&talk, CRATON__ROLE__ROLE_USER, USER_PIN), CKR_OK);
+}
+
+static void client_that_may_only_use_a_key_gets_no_digest(void)
+{
+	struct key key = generate_kmip_key(false);
+
+	log_in_with_use_rights();
 	check_empty_digest(&key);
+}
+
+/* Returns true if the node counts a refused read of `key` for the KMIP client `name`. */
+static bool is_refusal_counted(struct key *key, char *name)
+{
+	Craton__KmipClaim claim = CRATON__KMIP_CLAIM__INIT;
+	Craton__GetAttributes body = CRATON__GET_ATTRIBUTES__INIT;
+	claim.client = name;
+	body.object = &key->ref;
+	body.types = (uint64_t[]){ CKA_VALUE };
+	body.n_types = 1;
+	REQUEST(GET_ATTRIBUTES, get_attributes, body);
+	request.kmip_claim = &claim;
+
+	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
+	CU_ASSERT(!talk.client.usage.has_read_secret);
+	return talk.client.usage.was_denied_secret;
+}
+
+static void claim_hides_no_read_beyond_the_rights(void)
+{
+	struct key key = generate_kmip_key(true);
+	char name[] = "db", none[] = "";
+	CU_ASSERT(!is_refusal_counted(&key, name));
+	CU_ASSERT(is_refusal_counted(&key, none));
+
+	log_in_with_use_rights();
+	CU_ASSERT(is_refusal_counted(&key, name));
+	reply_free(key.reply);
 }
 
 static void report_needs_a_login(void)
@@ -180,9 +233,10 @@ static void close_house(void)
 }
 
 TESTS_WITH("node/kmip_trail", begin, close_house, SAY(name_stays_one_value_of_the_detail),
-           SAY(label_does_not_pass_for_a_claim),
+           SAY(label_does_not_pass_for_a_claim), SAY(only_the_whole_identifier_selects_a_record),
            SAY(invented_names_are_counted_together_until_the_minute_ends),
            SAY(flood_of_one_kmip_client_leaves_room_for_the_next),
            SAY(invented_operations_take_a_small_share),
            SAY(digest_is_the_hash_of_the_value_and_no_read), SAY(closed_key_has_no_digest),
-           SAY(client_that_may_only_use_a_key_gets_no_digest), SAY(report_needs_a_login))
+           SAY(client_that_may_only_use_a_key_gets_no_digest),
+           SAY(claim_hides_no_read_beyond_the_rights), SAY(report_needs_a_login))

@@ -1,4 +1,5 @@
 #include "tools/cli/audit/selection.h"
+#include "common/audit/claim.h"
 #include "tools/cli/audit/times.h"
 #include "tools/cli/slot/slots.h"
 #include <stdlib.h>
@@ -272,10 +273,19 @@ static void note_named_object(struct audit_selection *selection, struct lone_hal
 		       record->object.data, ID_SIZE);
 	if (!selection_accepts(selection, record))
 		return;
+
+	selection->has_found_key = true;
 	if (selection->key.class == KEY_CLASS_ANY)
 		note_half(halves, record);
 	if (!has_object(selection, record))
 		add_object(selection, record->object.data);
+}
+
+static void note_kmip_object(struct audit_selection *selection, struct lone_halves *halves,
+                             const Craton__AuditRecord *record)
+{
+	if (audit_record_has_kmip_id(record, selection->options->key))
+		note_named_object(selection, halves, record);
 }
 
 static void note_other_half(struct audit_selection *selection, struct lone_halves *halves,
@@ -318,7 +328,13 @@ static enum err find_objects(struct audit_selection *selection, struct audit_rea
 	filter.action = "object";
 	enum err err = scan_objects(selection, reader, &filter, note_named_object, &halves,
 	                            complaint);
-	filter.n_objects = filter.n_labels = 0;
+
+	/* No index has the KMIP identifiers, so that search comes last. */
+	filter.n_objects = filter.n_labels = filter.n_key_ids = 0;
+	if (err == ERR_OK && !selection->has_found_key)
+		err = scan_objects(selection, reader, &filter, note_kmip_object, &halves,
+		                   complaint);
+
 	filter.key_ids = halves.key_ids;
 	filter.n_key_ids = halves.count;
 	if (err == ERR_OK && halves.count)

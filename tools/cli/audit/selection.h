@@ -23,6 +23,9 @@ struct audit_selection {
 	/* The parsed value of --key. */
 	struct key_name key;
 
+	/* True once a change in the trail has shown an object with that name. */
+	bool has_found_key;
+
 	/* The storage for the lists of labels, CKA_IDs and object ids in `filter`. */
 	ProtobufCBinaryData label, key_id, objects[SELECTION_OBJECTS_MAX + 1];
 

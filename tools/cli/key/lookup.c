@@ -231,8 +231,7 @@ static enum err find_matches(struct lookup *lookup, struct complaint *complaint)
 		err = walk_kmip_id(lookup, complaint);
 	}
 
-	/* A KMIP public key stays a candidate, because it may be another group's key of this name.
-	 */
+	/* A KMIP public key stays a candidate, because it may belong to another group. */
 	if (lookup->keys->count)
 		keep_keys(&lookup->others, key_object_is_kmip);
 	err = lookup->is_cut ? ERR_OK : err;
