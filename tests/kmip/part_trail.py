@@ -3,6 +3,7 @@ import collections
 import hashlib
 import json
 import os
+import pathlib
 import shutil
 import signal
 
@@ -15,7 +16,7 @@ from world import BUILD, passed
 
 ANY_REASON = range(1, 0x101)
 PKCS_8 = 4  # a Key Format Type
-RSA, OPAQUE_OBJECT = 4, 8
+RSA, HMAC_SHA256, OPAQUE_OBJECT = 4, 9, 8
 FLOOD = 200
 
 
@@ -138,6 +139,34 @@ def check_closed_key(world, kmip):
     passed("a refused Get of a closed key has one record, and is no read")
 
 
+def register_closed_hmac_key(value):
+    block = ttlv.key_block(ttlv.RAW, value, field("CryptographicAlgorithm", ENUMERATION, HMAC_SHA256),
+                           field("CryptographicLength", ttlv.INTEGER, 8 * len(value)))
+    template = ttlv.structure("TemplateAttribute", named("hmac"), ttlv.attribute("Sensitive", ttlv.BOOLEAN, True))
+    return "Register", field("ObjectType", ENUMERATION, ttlv.SYMMETRIC_KEY) + template + ttlv.structure("SymmetricKey", block)
+
+
+def check_long_hmac_key(kmip, value):
+    """The SHA-256 of a key that is longer than a block gives the same MACs as the key."""
+    uid = kmip.make(register_closed_hmac_key(value))
+    must("Digest" not in kmip.attributes(uid), "the closed key has a Digest")
+
+    must_equal(kmip.make(register_closed_hmac_key(value)), uid, "a repeated Register")
+    must_refuse([ttlv.INVALID_FIELD], kmip.call, register_closed_hmac_key(value[::-1]))
+    passed("a long, closed HMAC key has no Digest, and its Register can be repeated")
+
+
+def check_digest_not_stored(world, kmip):
+    value = os.urandom(72)
+    check_long_hmac_key(kmip, value)
+
+    world.cluster.until("all nodes have the same directory", world.cluster.is_in_step)
+    files = pathlib.Path(world.cluster.nodes[0].path("state")).rglob("*")
+    disk = b"".join(file.read_bytes() for file in files if file.is_file())
+    digest = hashlib.sha256(value).digest()
+    must(digest not in disk and hashlib.sha256(digest).digest() in disk, "the disk has the Digest, or lacks its hash")
+
+
 def trail(world):
     world.found()
     server = world.add_server()
@@ -145,6 +174,7 @@ def trail(world):
         uid = check_fetches(world, db, replica)
         check_refusals(world, array, uid)
         check_closed_key(world, db)
+        check_digest_not_stored(world, db)
     with add_client(server, "vault", "vault") as vault:
         check_other_types(world, vault)
 
@@ -195,6 +225,11 @@ def trail_upgrade(world):
     check_life(server, "old-nodes")
     check_trail(world, "db")
     passed(f"with nodes of {LATEST_RELEASE}, the log names the client")
+
+    value = os.urandom(72)
+    with world.add_server(build=released).connect() as old, server.connect() as new:
+        must_equal(read_digest(old, old.make(register_closed_hmac_key(value))), hashlib.sha256(value).digest(), "the older server's Digest")
+        check_long_hmac_key(new, value)
 
     for node in cluster.nodes:
         replace_node(cluster, node, BUILD)
