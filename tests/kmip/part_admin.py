@@ -86,7 +86,9 @@ def check_additions(server, uid):
     must_equal(find_keys(server, load_client(server, "box")), [], "the keys of a new group")
 
     must("no longer sees" in command(server, "client", "add", "nas", "--group", "db"), "no warning of a move")
-    command(server, "client", "add", "array", "--certificate", server.path("box.pem"))
+    write(server.path("box.both"), read(server.path("box.key")) + read(server.path("box.pem")))
+    must("now listed as" in command(server, "client", "add", "array", "--certificate", server.path("box.both")), "no warning of a new name")
+    must("PRIVATE" not in read(server.path("clients.pem")), "the list has a client's key")
     must_equal(find_keys(server, load_client(server, "box")), [uid], "the keys after a move and a new name")
 
     old = load_client(server, "clients/replica")
@@ -101,6 +103,19 @@ def check_additions(server, uid):
     command(server, "client", "add", "x", "--certificate", server.path("clients.pem"), status=1)
     command(server, "client", "remove", "db", "--fingerprint", "", status=1)
     passed("clients are added, moved, renamed and renewed")
+
+
+def check_kept_groups(server, uid):
+    must("For a replica" in command(server, "init", "--client", "web"), "no warning of a separate group")
+    command(server, "client", "add", "web", "--certificate", server.path("clients/db.pem"), status=1)
+    must_equal(find_keys(server, server.context), [uid], "the keys after a mistaken file")
+
+    for group, keys in (("db", [uid]), ("other", [])):
+        command(server, "client", "add", "web", "--group", group)
+        command(server, "client", "remove", "web")
+        must(f'former group "{group}"' in command(server, "client", "add", "web"), "no warning of the former group")
+        must_equal(find_keys(server, load_client(server, "clients/web")), keys, "the keys after a removal and an addition")
+    passed("only --group changes a client's group")
 
 
 def check_removals(server, uid):
@@ -168,6 +183,7 @@ def admin(world):
     with server.connect() as kmip:
         uid = kmip.make(create(aes_attributes()))
     check_additions(server, uid)
+    check_kept_groups(server, uid)
     check_removals(server, uid)
     check_suites(server)
     check_closed(server)
@@ -234,10 +250,49 @@ def check_released_server(world):
     passed(f"a server of {LATEST_RELEASE} keeps its settings, and reads the annotated file")
 
 
+def check_failed_renewal(world):
+    server = world.add_server()
+
+    # The limit admits an EC key but not its certificate, and an RSA certificate but not its key.
+    for key_type, limit in (("ec", 400), ("rsa", 1500)):
+        before = read(server.path("server.key")), read(server.path("server.pem"))
+        words = ["prlimit", f"--fsize={limit}", PROGRAM, "renew", "--key-type", key_type, "-c", server.path("kmip.conf")]
+        must_equal(subprocess.run(words, restore_signals=False, capture_output=True).returncode, 1, "the status without space")
+        must((read(server.path("server.key")), read(server.path("server.pem"))) == before, "a failed renewal has changed the files")
+
+    # This is the state after a kill between the two replacements.
+    command(server, "renew")
+    write(server.path("server.pem"), read(server.path("server.pem.old")))
+    restart(server)
+    must_equal(find_keys(server, server.context), [], "the keys after a killed renewal")
+    must("renewal is unfinished" in server.log(), "no warning of the former key")
+    passed("the server starts after a failed or killed renewal")
+
+
+def check_links(world):
+    server = world.add_server()
+    os.mkdir(server.path("moved"))
+    for name, words in (("clients.pem", ["client", "add", "a"]), ("clients", ["client", "add", "b"]),
+                        ("server.key", ["renew"]), ("kmip.conf", ["init", "--keys", "readable"])):
+        os.rename(server.path(name), server.path(f"moved/{name}"))
+        os.symlink(f"moved/{name}", server.path(name))
+        try:
+            os.lchown(server.path(name), 1, -1)
+        except OSError:
+            print(f"not run: another user's link as {name}, which only root can make")
+        else:
+            must("chown -h root" in command(server, *words, status=1), f"no advice for the link {name}")
+            os.lchown(server.path(name), 0, -1)
+        command(server, *words)
+    passed("the commands follow their own user's links")
+
+
 def upkeep(world):
     world.found()
     server = world.add_server()
     check_expiry(server)
+    check_failed_renewal(world)
+    check_links(world)
     check_host_policy(world)
     check_released_server(world)
     check_cluster_client(world, server)

@@ -62,9 +62,8 @@ static const char *choose_remedy(enum kmip_suites suites, bool has_rsa_key)
 		return "for an older appliance, set [server] cipher_suites = legacy, make an RSA "
 		       "certificate with `craton-kmip renew --key-type rsa`, and restart";
 	if (!has_rsa_key)
-		return "RSA suites need an RSA certificate: run `craton-kmip renew --key-type "
-		       "rsa`, "
-		       "and restart";
+		return "RSA suites need an RSA certificate: "
+		       "run `craton-kmip renew --key-type rsa`, and restart";
 	return "enable an AES suite with ECDHE or RSA, and SHA-2 signatures, in the client; under "
 	       "[crypto] policy = host, this host must allow the suite too";
 }

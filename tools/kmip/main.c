@@ -190,15 +190,14 @@ static const struct command command_rows[] = {
 	  "It can be repeated, and overwrites no key.",
 	  .run = run_init },
 	{ "renew", NULL, "conf name key-type", "replace the server's key and certificate for KMIP",
-	  "The new certificate is self-signed, and keeps the names and the key type of the old "
-	  "one.\n"
+	  "The new certificate is self-signed, and keeps the names of the old one.\n"
 	  "The server presents it after a restart.",
 	  .run = run_renew },
 	{ "client add", "NAME", "conf group certificate user key-type renew",
 	  "accept a client, or a further certificate of one",
 	  "It makes a key and a certificate, unless --certificate gives the client's own.\n"
-	  "A new client's group is its name. A listed client keeps its group, unless --group moves "
-	  "it.",
+	  "A new client's group is its name. A known client keeps its group, "
+	  "also after a removal, unless --group moves it.",
 	  .run = run_client_add },
 	{ "client list", NULL, "conf", "list the clients, their groups and their certificates",
 	  .run = run_client_list },
@@ -238,6 +237,8 @@ static const struct command command_rows[] = {
 };
 
 static const struct option_text option_texts[] = {
+	{ "init", "group", "GROUP", "the client's group; a replica needs that of its database" },
+	{ "renew", "key-type", "ec|rsa", "the type of the new key; default that of the old one" },
 	{ "import", "certificate", "FILE", "the certificate of a client of the other server" },
 	{ "import", "fingerprint", "HEX", "the SHA-256 of the other server's certificate" },
 	{ "import", "group", "GROUP", "the group that gets the objects; default the only one" },

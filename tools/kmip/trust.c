@@ -1,3 +1,4 @@
+#include "common/base/path.h"
 #include "tools/kmip/cipher_suites.h"
 #include "tools/kmip/kmip_private.h"
 #include <openssl/ssl.h>
@@ -68,6 +69,26 @@ static bool set_policy(SSL_CTX *context, enum kmip_suites suites)
 	       kmip_suites_apply(context, suites) && !tls_set_algorithms(context);
 }
 
+/* A killed `craton-kmip renew` can leave the new key beside the former certificate. */
+static void try_former_key(const char *key_file, const pki_certificates *chain, EVP_PKEY **key)
+{
+	struct path path = path_format("%s.old", key_file);
+	struct complaint ignored;
+	EVP_PKEY *former = NULL;
+	if (pki_key_load(path.text, NULL, &former, &ignored) != ERR_OK ||
+	    !pki_chain_has_key(chain, former)) {
+		EVP_PKEY_free(former);
+		return;
+	}
+
+	fprintf(stderr,
+	        "craton-kmip: warning: a renewal is unfinished, so the server uses %s; "
+	        "repeat `craton-kmip renew`\n",
+	        path.text);
+	EVP_PKEY_free(*key);
+	*key = former;
+}
+
 static enum err load_identity(SSL_CTX *context, const struct kmip_settings *settings,
                               struct complaint *complaint)
 {
@@ -76,6 +97,9 @@ static enum err load_identity(SSL_CTX *context, const struct kmip_settings *sett
 	enum err err = pki_key_load(settings->key_file, NULL, &key, complaint);
 	if (err == ERR_OK)
 		err = pki_certificates_read(settings->certificate_file, &chain, complaint);
+	if (err == ERR_OK && !pki_chain_has_key(chain, key))
+		try_former_key(settings->key_file, chain, &key);
+
 	X509 *own = sk_X509_shift(chain);
 	if (err == ERR_OK && !SSL_CTX_use_cert_and_key(context, own, key, chain, 1))
 		err = complain(complaint, ERR_CONFIG,

@@ -12,13 +12,27 @@
 
 /* ---- the list */
 
-/* Neither a renewal nor a new name takes a client's keys away. */
+/* Returns the client's most recently removed certificate, or NULL. It is the first one, because
+ * each saving moves the earlier removals to the end of the file. */
+static const struct client_entry *find_removed(const struct kmip_setup *setup)
+{
+	for (size_t i = 0; i < setup->clients.count; i++) {
+		const struct client_entry *entry = &setup->clients.entries[i];
+		if (!entry->certificate && strcmp(entry->client.name, setup->name) == 0)
+			return entry;
+	}
+	return NULL;
+}
+
+/* A client keeps its group, and so its keys, through a renewal, a new name and a removal. */
 static struct service_client choose_identity(const struct kmip_setup *setup, const char *name,
                                              const struct client_entry *listed)
 {
 	const struct client_entry *model = client_file_find_name(&setup->clients, name);
 	if (listed && (!model || strcmp(listed->client.name, name) == 0))
 		model = listed;
+	if (!model)
+		model = find_removed(setup);
 
 	const char *group = setup->options->group;
 	if (!group)
@@ -45,14 +59,42 @@ static void move_certificates(struct client_file *file, const struct service_cli
 	}
 }
 
-static void warn_of_move(const struct service_client *former, const struct service_client *client)
+static void warn_of_changes(const struct kmip_setup *setup, const struct service_client *former)
 {
-	fprintf(stderr,
-	        "craton-kmip: warning: \"%s\" has moved to the group \"%s\", and no longer sees "
-	        "the keys "
-	        "of the group \"%s\". If it still needs them, repeat this command with --group "
-	        "%s\n",
-	        client->name, client->group, former->group, shell_word_quote(former->group).text);
+	const struct service_client *client = &setup->entry->client;
+	if (strcmp(former->name, client->name) != 0)
+		fprintf(stderr,
+		        "craton-kmip: warning: the certificate of \"%s\" is now listed as \"%s\". "
+		        "Everything that uses this certificate is one client\n",
+		        former->name, client->name);
+
+	if (strcmp(former->group, client->group) != 0 && setup->settings->has_groups)
+		fprintf(stderr,
+		        "craton-kmip: warning: \"%s\" has moved to the group \"%s\", "
+		        "and no longer sees the keys of the group \"%s\". "
+		        "If it still needs them, repeat this command with --group %s\n",
+		        client->name, client->group, former->group,
+		        shell_word_quote(former->group).text);
+}
+
+/* Warns where a newly listed name may get an unexpected group. In release 0.4.0, `init --client`
+ * made a client that saw all keys. */
+static void warn_of_default_group(const struct kmip_setup *setup)
+{
+	const struct service_client *client = &setup->entry->client;
+	if (setup->options->group || !setup->settings->has_groups)
+		return;
+
+	if (find_removed(setup) || strcmp(client->name, client->group) != 0)
+		fprintf(stderr,
+		        "craton-kmip: warning: \"%s\" is back in its former group \"%s\", "
+		        "and sees that group's keys; --group chooses another\n",
+		        client->name, client->group);
+	else if (setup->options->client && setup->clients.count > 1)
+		fprintf(stderr,
+		        "craton-kmip: warning: \"%s\" does not see the keys of other groups. "
+		        "For a replica, repeat this command with its database's --group\n",
+		        client->name);
 }
 
 static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, const char *name)
@@ -63,6 +105,13 @@ static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, co
 
 	struct service_client client = choose_identity(setup, name, listed);
 	struct service_client former = listed ? listed->client : client;
+	if (!setup->options->group && strcmp(former.group, client.group) != 0)
+		return complain(setup->complaint, ERR_CONFIG,
+		                "this certificate belongs to \"%s\" in the group \"%s\"; "
+		                "check the file, or move the certificate with --group %s",
+		                former.name, former.group, shell_word_quote(client.group).text);
+
+	bool is_unknown = !listed && !client_file_find_name(&setup->clients, name);
 	bool is_new = !listed || strcmp(former.name, client.name) != 0;
 	if (setup->options->group)
 		move_certificates(&setup->clients, &client, &former);
@@ -74,11 +123,14 @@ static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, co
 	if (!is_new && !has_moved)
 		return ERR_OK;
 
-	enum err err = client_file_save(&setup->clients, setup->settings->clients_file,
-	                                setup->complaint);
-	if (err == ERR_OK && has_moved && setup->settings->has_groups)
-		warn_of_move(&former, &client);
-	return err;
+	enum err err = kmip_setup_save_clients(setup);
+	if (err != ERR_OK)
+		return err;
+
+	if (is_unknown)
+		warn_of_default_group(setup);
+	warn_of_changes(setup, &former);
+	return ERR_OK;
 }
 
 /* ---- an appliance's certificate */
@@ -111,7 +163,7 @@ static enum err add_given_certificate(struct kmip_setup *setup)
 {
 	const char *path = setup->options->certificate;
 	pki_certificates *chain = NULL;
-	enum err err = pki_certificates_load_public(path, &chain, setup->complaint);
+	enum err err = pki_certificates_read(path, &chain, setup->complaint);
 	X509 *leaf = find_leaf(chain);
 	if (err == ERR_OK && !leaf)
 		err = complain(setup->complaint, ERR_CONFIG,
@@ -147,16 +199,6 @@ static const struct client_entry *find_generated(const struct kmip_setup *setup)
 	return entry;
 }
 
-static bool has_removed_certificate(const struct kmip_setup *setup)
-{
-	for (size_t i = 0; i < setup->clients.count; i++) {
-		const struct client_entry *entry = &setup->clients.entries[i];
-		if (!entry->certificate && strcmp(entry->client.name, setup->name) == 0)
-			return true;
-	}
-	return false;
-}
-
 /* Gives the key to --user, and writes it with its certificate into one file, for MongoDB. */
 static enum err write_combined_file(const struct kmip_setup *setup, const pki_certificates *chain)
 {
@@ -189,6 +231,8 @@ static enum err generate_files(struct kmip_setup *setup, const char *listed_name
 	setup->certificate = name_client_file(setup, "pem");
 	setup->combined = name_client_file(setup, "combined.pem");
 	struct path folder = path_parent(setup->key.text);
+	if (kmip_setup_check_links(setup, folder.text) != ERR_OK)
+		return ERR_REFUSED;
 	if (file_make_folder(folder.text, 0755) != ERR_OK || access(folder.text, W_OK) != 0)
 		return complain(setup->complaint, ERR_IO,
 		                "%s: cannot be written: %s; run this as its owner", folder.text,
@@ -221,7 +265,7 @@ enum err kmip_setup_make_first_client(struct kmip_setup *setup)
 		struct service_client client = generated->client;
 		return generate_files(setup, client.name, false);
 	}
-	if (!generated && !has_removed_certificate(setup))
+	if (!generated && !find_removed(setup))
 		return generate_files(setup, setup->name, false);
 
 	const struct client_entry *other = client_file_find_name(&setup->clients, setup->name);
@@ -280,7 +324,7 @@ static enum err add_client(struct kmip_setup *setup)
 		                kmip_advise_command(setup->file.text, "client list").text);
 
 	/* A removed client's key may have been stolen, so it is never certified again. */
-	bool was_removed = !is_in_use && (generated || has_removed_certificate(setup));
+	bool was_removed = !is_in_use && (generated || find_removed(setup));
 	return generate_files(setup, setup->name, options->renew || was_removed);
 }
 
@@ -291,8 +335,8 @@ static enum err print_addition(struct kmip_setup *setup)
 		const struct client_entry *other = &setup->clients.entries[i];
 		if (other->certificate && other < setup->entry &&
 		    strcmp(other->client.name, setup->name) == 0)
-			printf("An earlier certificate stays accepted. Once it is out of use, run: "
-			       "%s\n",
+			printf("An earlier certificate stays accepted. "
+			       "Once it is out of use, run: %s\n",
 			       kmip_advise_removal(setup->file.text, other).text);
 	}
 

@@ -120,8 +120,7 @@ static enum err remove_client(struct kmip_setup *setup)
 		                "digits from `%s`",
 		                setup->name, FINGERPRINT_DIGITS_MIN, list.text);
 
-	enum err err = client_file_save(&setup->clients, setup->settings->clients_file,
-	                                setup->complaint);
+	enum err err = kmip_setup_save_clients(setup);
 	if (err != ERR_OK)
 		return err;
 

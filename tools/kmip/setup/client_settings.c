@@ -39,8 +39,8 @@ static void print_fetching_clients(const struct kmip_setup *setup, const struct 
 	const char *certificate = setup->certificate.text, *key = setup->key.text;
 	const char *ca = setup->settings->certificate_file;
 	printf("pg_tde:\n"
-	       "  SELECT pg_tde_add_global_key_provider_kmip('craton', '%s', %d, kmip_cert_path => "
-	       "%s,\n"
+	       "  SELECT pg_tde_add_global_key_provider_kmip('craton', '%s', %d, "
+	       "kmip_cert_path => %s,\n"
 	       "    kmip_key_path => %s, kmip_ca_path => %s);\n",
 	       address->host, address->port, quote_sql(certificate).text, quote_sql(key).text,
 	       quote_sql(ca).text);
@@ -129,8 +129,8 @@ static void print_connection(const struct kmip_setup *setup, const struct addres
 		print_fetching_clients(setup, address, endpoint);
 
 	if (!setup->options->user && !setup->options->renew && geteuid() == 0)
-		printf("To give the client's key to the database, repeat this command with --user "
-		       "USER.\n");
+		printf("To give the client's key to the database, "
+		       "repeat this command with --user USER.\n");
 }
 
 static void print_group(const struct kmip_setup *setup)
@@ -152,8 +152,8 @@ static void print_group(const struct kmip_setup *setup)
 	if (!setup->settings->has_groups && (has_other_group || setup->options->group))
 		fprintf(stderr,
 		        "craton-kmip: warning: groups are off, so each client can use and destroy "
-		        "all objects; "
-		        "set [server] groups = yes in %s, and restart the server\n",
+		        "all objects. To separate them, first put each replica into its "
+		        "database's group, then set [server] groups = yes in %s, and restart\n",
 		        setup->file.text);
 }
 
@@ -173,7 +173,7 @@ void kmip_setup_print_client(const struct kmip_setup *setup)
 	}
 
 	if (setup->settings->closes_keys)
-		printf("The keys are closed. Do not connect a client that fetches its key (Get), "
-		       "as most databases\n"
-		       "and appliances do: it could not open its data at its next start.\n");
+		printf("The keys are closed. Do not connect a client that fetches its key (Get),\n"
+		       "as most databases and appliances do: "
+		       "it could not open its data at its next start.\n");
 }

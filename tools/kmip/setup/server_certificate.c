@@ -209,7 +209,8 @@ static enum err replace_pair(const struct kmip_setup *setup, struct kmip_tls_pai
 	       pair->certificate_file);
 	if (keeps_old)
 		printf("The former files are kept, with the ending .old.\n");
-	printf("Have each client trust the new certificate, and then restart the server%s\n",
+	printf("A client that reads this very file cannot connect until the server restarts.\n");
+	printf("Have each other client trust the new certificate, and then restart the server%s\n",
 	       setup->service_uid ? ": systemctl restart craton-kmip" : ".");
 	return ERR_OK;
 }

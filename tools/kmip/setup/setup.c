@@ -1,4 +1,5 @@
 #include "common/base/file.h"
+#include "common/base/text/shell_word.h"
 #include "common/wire/client_config.h"
 #include "tools/kmip/setup/setup_private.h"
 #include <arpa/inet.h>
@@ -131,6 +132,39 @@ enum err kmip_setup_save_file(const struct kmip_setup *setup, const char *path,
 	if (err != ERR_OK)
 		complain(setup->complaint, err, "%s: cannot be written: %s", path, strerror(errno));
 	return err;
+}
+
+static bool is_foreign_link(const char *path)
+{
+	struct stat link, target;
+	return lstat(path, &link) == 0 && link.st_uid != 0 && stat(path, &target) == 0 &&
+	       target.st_uid != link.st_uid;
+}
+
+enum err kmip_setup_check_links(const struct kmip_setup *setup, const char *path)
+{
+	if (geteuid() != 0)
+		return ERR_OK;
+
+	struct path at = path_absolute(path);
+	while (strlen(at.text) > strlen("//") && strcmp(at.text, setup->folder.text) != 0) {
+		if (is_foreign_link(at.text))
+			return complain(setup->complaint, ERR_REFUSED,
+			                "%s: this link is not root's, and its target has another "
+			                "owner; if the target is right, run `chown -h root %s`",
+			                at.text, shell_word_quote(at.text).text);
+		at = path_parent(at.text);
+	}
+	return ERR_OK;
+}
+
+enum err kmip_setup_save_clients(const struct kmip_setup *setup)
+{
+	const char *path = setup->settings->clients_file;
+	enum err err = kmip_setup_check_links(setup, path);
+	if (err != ERR_OK)
+		return err;
+	return client_file_save(&setup->clients, path, setup->complaint);
 }
 
 /* ---- locks */

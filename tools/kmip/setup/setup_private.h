@@ -62,6 +62,12 @@ enum err kmip_setup_lock_folder(struct kmip_setup *setup);
 /* Locks and reads the clients' file, which may be missing. The settings' folder must be locked. */
 enum err kmip_setup_open_clients(struct kmip_setup *setup);
 
+enum err kmip_setup_save_clients(const struct kmip_setup *setup);
+
+/* Returns ERR_REFUSED if this process is root, and another user's symbolic link leads `path` to
+ * a file or folder that is not that user's. The way to the settings' folder is not checked. */
+enum err kmip_setup_check_links(const struct kmip_setup *setup, const char *path);
+
 enum err kmip_setup_save_file(const struct kmip_setup *setup, const char *path,
                               struct bytes content, struct file_access access);
 

@@ -89,10 +89,9 @@ static void warn_of_other_clients(const struct kmip_settings *settings)
 	if (sharing)
 		fprintf(stderr,
 		        "craton-kmip: warning: %s. With the PIN, every client of the slot can read "
-		        "Secret Data and opaque objects, also with the rights `sign`. Admit only "
-		        "KMIP "
-		        "servers to this slot; `craton slot list` shows an administrator its "
-		        "clients\n",
+		        "Secret Data and opaque objects, also with the rights `sign`. "
+		        "Admit only KMIP servers to this slot; "
+		        "`craton slot list` shows an administrator its clients\n",
 		        sharing);
 }
 

@@ -54,6 +54,8 @@ static enum err provide_key(const struct kmip_setup *setup, struct kmip_tls_pair
 /* The administrator may have supplied the key, with another owner. */
 static enum err certify_key(const struct kmip_setup *setup, const struct kmip_tls_pair *pair)
 {
+	if (kmip_setup_check_links(setup, pair->key_file) != ERR_OK)
+		return ERR_REFUSED;
 	if (chown(pair->key_file, pair->access.user, pair->access.group) != 0 ||
 	    chmod(pair->key_file, pair->access.mode) != 0)
 		return complain(setup->complaint, ERR_IO, "%s: its owner cannot be set: %s",
@@ -100,19 +102,28 @@ static enum err generate_next_key(const struct kmip_setup *setup, struct kmip_tl
 
 enum err kmip_tls_pair_prepare(const struct kmip_setup *setup, struct kmip_tls_pair *pair)
 {
-	enum err err = generate_next_key(setup, pair);
+	enum err err = kmip_setup_check_links(setup, pair->key_file);
+	if (err == ERR_OK)
+		err = generate_next_key(setup, pair);
 	if (err != ERR_OK)
 		return err;
 	return pki_make_self_signed(pair->key, &pair->wanted, &pair->chain, setup->complaint);
 }
 
+/* Both are written before either replaces its file, so a full disk leaves the present pair. */
 enum err kmip_tls_pair_install(const struct kmip_setup *setup, const struct kmip_tls_pair *pair,
                                bool keeps_access)
 {
-	enum err err = save_key(setup, pair, keeps_access);
-	if (err != ERR_OK)
-		return err;
-	return pki_certificates_save(pair->chain, pair->certificate_file, setup->complaint);
+	struct path next = path_format("%s.next", pair->certificate_file);
+	enum err err = pki_certificates_save(pair->chain, next.text, setup->complaint);
+	if (err == ERR_OK)
+		err = save_key(setup, pair, keeps_access);
+	if (err == ERR_OK && file_rename(next.text, pair->certificate_file) != ERR_OK)
+		err = complain(setup->complaint, ERR_IO, "%s: cannot be replaced: %s",
+		               pair->certificate_file, strerror(errno));
+
+	unlink(next.text);
+	return err;
 }
 
 void kmip_tls_pair_finish(struct kmip_tls_pair *pair)
