@@ -1,4 +1,4 @@
-/* Create, Locate, Revoke and AddAttribute obey or refuse each value of their fields. */
+/* Create, Register, Locate, Revoke and AddAttribute obey or refuse each value of their fields. */
 #include "tests/unit/kmip/client.h"
 
 #define OCCURRENCE " ATTRIBUTE_NAME=Compromise_Occurrence_Date"
@@ -48,6 +48,18 @@ static void usage_count_of_0_starts_at_the_total(void)
 	CHECK_REPLY(LOCATE, "[Usage Limits]{USAGE_LIMITS_COUNT=9}", ID(1));
 }
 
+#define PGP_CERTIFICATE(type) \
+	"OBJECT_TYPE=1 TEMPLATE_ATTRIBUTE{[Certificate Type]=" #type "} " \
+	"CERTIFICATE{CERTIFICATE_TYPE=2 CERTIFICATE_VALUE=a}"
+
+/* The second request passes the check of its attributes, and fails only because of PGP. */
+static void certificate_type_may_be_repeated(void)
+{
+	client_start();
+	CHECK_FAILURE(REGISTER, PGP_CERTIFICATE(1), INVALID_FIELD);
+	CHECK_FAILURE(REGISTER, PGP_CERTIFICATE(2), FEATURE_NOT_SUPPORTED);
+}
+
 static void earliest_occurrence_of_a_compromise_is_kept(void)
 {
 	create_key();
@@ -63,4 +75,4 @@ TESTS_WITH("field_values", NULL, client_stop, SAY(locate_obeys_an_attribute_inde
            SAY(locate_refuses_a_third_date_and_obeys_the_storage),
            SAY(added_attribute_gets_no_other_index_than_the_given_one),
            SAY(unknown_revocation_code_deactivates), SAY(usage_count_of_0_starts_at_the_total),
-           SAY(earliest_occurrence_of_a_compromise_is_kept))
+           SAY(certificate_type_may_be_repeated), SAY(earliest_occurrence_of_a_compromise_is_kept))

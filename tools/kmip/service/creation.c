@@ -38,6 +38,13 @@ enum reason creation_take_attribute(struct batch_item *call, struct attribute at
 	enum reason reason = admission_check(call, attribute, &rule);
 	if (reason)
 		return reason;
+
+	/* Some clients repeat the type of their certificate as an attribute. */
+	struct ttlv certificate = ttlv_find(call->payload, TAG_CERTIFICATE);
+	if (attribute_get_kind(rule) == ATTRIBUTE_CERTIFICATE_TYPE &&
+	    ttlv_is_equal(attribute.value, ttlv_find(certificate, TAG_CERTIFICATE_TYPE)))
+		return REASON_NONE;
+
 	if (!(rule->flags & RULE_INITIAL))
 		return call_fail(call, REASON_INVALID_FIELD,
 		                 "the request has an attribute that only the server sets");
