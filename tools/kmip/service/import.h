@@ -14,8 +14,8 @@ struct import_job {
 	/* True if the slot had an object with the identifier before the request. */
 	bool was_present;
 
-	/* The state that the request gives, if the stored object has the same value and another
-	 * state, and then the stored state. Otherwise both are 0. */
+	/* The states of the given and of the stored object. Both are 0 unless the two objects have
+	 * the same value and different states. */
 	enum kmip_state given_state, stored_state;
 
 	/* After a trial, the other object that has the given name, or an empty text. The trial
