@@ -108,13 +108,13 @@ def check_lowered_rights(database):
     database.set_access("--add", "client:db=use")
     with database.server.connect() as kmip:
         must_equal(kmip.locate(), [database.uid], "Locate")
-        for item in act("Get", database.uid), create(aes_attributes()):
-            error = begin(kmip.call, item).exception()
-            must(isinstance(error, Refused) and "rights" in str(error), f"{item[0]}: {error}")
-    until("the log has the remedy", lambda: "CLIENT=all" in database.server.log())
+        error = begin(kmip.call, create(aes_attributes())).exception()
+        must(isinstance(error, Refused) and "rights" in str(error), f"Create: {error}")
+    must(database.is_get_closed(), "Get has a reply, after which a client might skip the key")
+    until("the log has the remedy", lambda: "client:NAME=all" in database.server.log())
     database.set_access("--add", "client:db=all")
     database.check_served()
-    passed("with lowered rights, the list is complete, and a fetch or a change is refused with that reason")
+    passed("with lowered rights, the list is complete, a change is refused, and a fetch closes the connection")
 
 
 def check_pins(world, database):
@@ -133,11 +133,9 @@ def check_pins(world, database):
     until("the PIN is locked", lambda: "locked" in world.run(f"{BUILD}/craton", "key", "list", "-c", database.conf, succeeds=False,
                                                              environment={"CRATON_PIN": os.urandom(6).hex()}))
     write(path, "another-pin\n")
-    database.server.start()
-    database.check_refused("craton slot unlock")
-    world.admin("slot", "unlock", "db")
-    until("the server logs in again", lambda: not database.is_get_closed())
-    passed("with a locked PIN, connections are closed until it is unlocked")
+    kmip = begin_request(database.server.start(), act("Get", database.uid))
+    must_equal(read_material(end_request(kmip)), database.value, "Get")
+    passed("a request outlasts the lockout of the PIN")
 
 
 def check_outdated_member(world, database):
@@ -193,6 +191,7 @@ def check_expired_server(database):
     until("the certificate has expired", database.is_get_closed)
     database.check_refused(cause)
     database.check_command(cause)
+    database.check_command(f"--replace --folder {database.folder}`")
     shutil.copytree(database.folder, f"{database.folder}.expired")
     database.issue_files()
     database.check_served()

@@ -1,4 +1,6 @@
 #include "tools/kmip/diagnosis.h"
+#include "common/base/path.h"
+#include "common/base/text/shell_word.h"
 #include "common/wire/access_list.h"
 #include "tools/admin/admin.h"
 #include <inttypes.h>
@@ -8,9 +10,10 @@
 #define SETTLING_MS 3000
 
 /* The library's longest pause between two probes of a member, in [recovery] intervals. */
-#define PROBE_INTERVALS_MAX 8
+#define PROBE_INTERVALS_MAX 10
 
-#define NEW_FILES "`craton client add NAME`, and `craton client install FILE --replace` here"
+/* The time in which a member's host restarts. */
+#define RESTART_MS 300000
 
 /* Like the library, the program keeps the members and the slot of its start, and the last TLS files
  * that it could load. */
@@ -41,6 +44,17 @@ static bool refuses_for_cluster(const struct member_exam *exam)
 	return exam->is_revoked || (has_current_slots(exam) && lacks_slot(exam));
 }
 
+static struct complaint advise_new_files(const struct client_config *config)
+{
+	struct complaint advice;
+	struct path folder = path_parent(path_absolute(config->file).text);
+	complain(&advice, ERR_REFUSED,
+	         "have an administrator repeat its `craton client add` with --force, and run "
+	         "`craton client install FILE.tar --replace --folder %s`",
+	         shell_word_quote(folder.text).text);
+	return advice;
+}
+
 static struct complaint explain_refusal(const struct client_config *config,
                                         const struct member_exam *exam)
 {
@@ -49,7 +63,10 @@ static struct complaint explain_refusal(const struct client_config *config,
 	snprintf(number, sizeof number, "%" PRId64, config->slot);
 	const char *slot = config->slot_label ? config->slot_label : number;
 
-	if (!lacks_slot(exam))
+	if (exam->is_revoked)
+		complain(&cause, ERR_REFUSED, "%s; %s", exam->reach.problem.text,
+		         advise_new_files(config).text);
+	else if (!lacks_slot(exam))
 		complain(&cause, ERR_REFUSED, "%s. %s", exam->reach.problem.text,
 		         exam->reach.problem.remedy);
 	else if (exam->slots_matching)
@@ -58,32 +75,38 @@ static struct complaint explain_refusal(const struct client_config *config,
 		         "craton-kmip",
 		         slot, config->file);
 	else
-		complain(
-			&cause, ERR_REFUSED,
-			"member %s refuses access to the slot %s: %s is not on its access list, or "
-			"the slot does not exist; see `craton slot list`, then run `craton slot "
-			"access SLOT --add CLIENT` or `craton slot undelete SLOT`",
-			exam->member.name, slot,
-			exam->health ? exam->health->client : "this client");
+		complain(&cause, ERR_REFUSED,
+		         "member %s refuses access to the slot %s: %s is not on its access list, "
+		         "or the slot does not exist; see `craton slot list`, then run "
+		         "`craton slot access SLOT --add CLIENT` or `craton slot undelete SLOT`",
+		         exam->member.name, slot,
+		         exam->health ? exam->health->client : "this client");
 	return cause;
 }
 
 /* A member that is down may be the only one that can read an object, so a request then gets more
  * time. */
 static struct service_diagnosis conclude_serving(const struct client_config *config,
-                                                 const struct member_exam *exams,
-                                                 const Craton__SlotInfo *slot)
+                                                 const struct member_exam *exams)
 {
 	struct service_diagnosis diagnosis = {
 		.state = SERVICE_CLUSTER_SERVES,
-		.patience_ms = SETTLING_MS + 2 * config->recovery_interval_ms,
-		.lacks_rights = slot->own_rights != RIGHTS_NONE && slot->own_rights < RIGHTS_ALL,
+		.patience_ms = SETTLING_MS + PROBE_INTERVALS_MAX * config->recovery_interval_ms,
 	};
 
-	for (size_t i = 0; i < config->member_count; i++)
-		if (!is_serving(&exams[i]))
-			diagnosis.patience_ms = config->command_ms +
-			                        PROBE_INTERVALS_MAX * config->recovery_interval_ms;
+	for (size_t i = 0; i < config->member_count; i++) {
+		bool is_witness = exams[i].health && exams[i].health->is_witness;
+		if (is_witness || is_serving(&exams[i]))
+			continue;
+
+		diagnosis.state = SERVICE_CLUSTER_SERVES_IN_PART;
+		diagnosis.patience_ms += RESTART_MS;
+		complain(&diagnosis.cause, ERR_CLOSED,
+		         "member %s does not serve, and the request fails on the others; "
+		         "see `craton status`",
+		         exams[i].member.name);
+		break;
+	}
 	return diagnosis;
 }
 
@@ -92,18 +115,22 @@ static struct service_diagnosis conclude_serving(const struct client_config *con
 static struct service_diagnosis conclude_from_count(const struct client_config *config,
                                                     const struct member_exam *exams)
 {
-	struct service_diagnosis diagnosis = { .state = SERVICE_CLUSTER_IS_DOWN };
+	struct complaint cause = { "" };
 	size_t refusals = 0;
 	for (size_t i = 0; i < config->member_count; i++) {
 		if (!refusals && (exams[i].reach.is_refused || lacks_slot(&exams[i])))
-			diagnosis.cause = explain_refusal(config, &exams[i]);
+			cause = explain_refusal(config, &exams[i]);
 		refusals += exams[i].reach.is_refused;
 	}
 
-	if (2 * refusals > config->member_count) {
-		diagnosis.state = SERVICE_CLUSTER_REFUSES;
-		diagnosis.patience_ms = SETTLING_MS;
-	}
+	if (2 * refusals > config->member_count)
+		return (struct service_diagnosis){ SERVICE_CLUSTER_REFUSES, SETTLING_MS,
+			                           .cause = cause };
+
+	struct service_diagnosis diagnosis = { .state = SERVICE_CLUSTER_IS_DOWN };
+	if (*cause.text)
+		complain(&diagnosis.cause, ERR_CLOSED,
+		         "the other members are down or out of date, and %s", cause.text);
 	return diagnosis;
 }
 
@@ -112,7 +139,7 @@ struct service_diagnosis diagnosis_conclude(const struct client_config *config,
 {
 	for (size_t i = 0; i < config->member_count; i++)
 		if (is_serving(&exams[i]))
-			return conclude_serving(config, exams, exams[i].slot->slot_info);
+			return conclude_serving(config, exams);
 
 	for (size_t i = 0; i < config->member_count; i++)
 		if (refuses_for_cluster(&exams[i]))
@@ -160,10 +187,18 @@ static enum err check_expiry(struct complaint *cause)
 			library_config.authority_file);
 	if (tls_seconds_left(library_tls) <= 0)
 		return complain(cause, ERR_REFUSED,
-		                "this server's certificate for the cluster, %s, has expired; if "
-		                "`date` is right here, renew it with " NEW_FILES,
-		                library_config.certificate_file);
+		                "this server's certificate for the cluster, %s, has expired; "
+		                "if `date` is right here, %s",
+		                library_config.certificate_file,
+		                advise_new_files(&library_config).text);
 	return ERR_OK;
+}
+
+/* A node of release 0.3.0 or earlier reports RIGHTS_NONE. */
+static bool reports_lowered_rights(const struct member_exam *exam)
+{
+	uint32_t rights = exam->slot ? exam->slot->slot_info->own_rights : RIGHTS_NONE;
+	return rights != RIGHTS_NONE && rights < RIGHTS_ALL;
 }
 
 static struct service_diagnosis diagnose_cluster(void)
@@ -185,8 +220,10 @@ static struct service_diagnosis diagnose_cluster(void)
 	admin_run_parallel(exam_run, exams, count, sizeof *exams);
 	diagnosis = diagnosis_conclude(&library_config, exams);
 
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
+		diagnosis.lacks_rights |= reports_lowered_rights(&exams[i]);
 		exam_finish(&exams[i]);
+	}
 	free(exams);
 	return diagnosis;
 }

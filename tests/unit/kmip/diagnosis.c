@@ -4,13 +4,15 @@
 #include <string.h>
 
 /* Each letter is a member. It is down (d), serves (s), refuses the connection (r), reports a
- * revocation (v), lacks the slot (l), or lacks the slot and is out of contact (o). */
+ * revocation (v), lacks the slot (l), lacks it and is out of contact (o), or is a witness (w). */
 static enum service_cluster_state conclude_from(const char *members)
 {
 	Craton__NodeHealth current = { .in_contact = true, .client = (char[]){ "client:db" } };
 	Craton__NodeHealth outdated = { .client = current.client };
 	Craton__Reply reply = { .slot_info = &(Craton__SlotInfo){ .slot = 1 } };
-	struct client_config config = { .slot = 1, .member_count = strlen(members) };
+	Craton__NodeHealth witness = { .in_contact = true, .is_witness = true };
+	char file[] = "craton.conf";
+	struct client_config config = { .file = file, .slot = 1, .member_count = strlen(members) };
 	struct member_exam exams[3] = { { .config = NULL } };
 	char name[] = "a";
 
@@ -22,6 +24,8 @@ static enum service_cluster_state conclude_from(const char *members)
 			exams[i].health = members[i] == 'o' ? &outdated : &current;
 			exams[i].slots = &reply;
 		}
+		if (members[i] == 'w')
+			exams[i].health = &witness;
 		if (members[i] == 's') {
 			exams[i].slot = &reply;
 			exams[i].slots_matching = 1;
@@ -48,9 +52,16 @@ static void refusal_of_a_majority_or_a_current_member_lasts(void)
 
 static void serving_member_outweighs_refusals(void)
 {
-	CHECK_EQUAL(conclude_from("rrs"), SERVICE_CLUSTER_SERVES);
-	CHECK_EQUAL(conclude_from("lvs"), SERVICE_CLUSTER_SERVES);
+	CHECK_EQUAL(conclude_from("rrs"), SERVICE_CLUSTER_SERVES_IN_PART);
+	CHECK_EQUAL(conclude_from("lvs"), SERVICE_CLUSTER_SERVES_IN_PART);
+}
+
+static void witness_neither_serves_nor_is_missing(void)
+{
+	CHECK_EQUAL(conclude_from("ddw"), SERVICE_CLUSTER_IS_DOWN);
+	CHECK_EQUAL(conclude_from("ssw"), SERVICE_CLUSTER_SERVES);
 }
 
 TESTS("diagnosis", SAY(single_refusal_beside_lost_members_is_an_outage),
-      SAY(refusal_of_a_majority_or_a_current_member_lasts), SAY(serving_member_outweighs_refusals))
+      SAY(refusal_of_a_majority_or_a_current_member_lasts),
+      SAY(witness_neither_serves_nor_is_missing), SAY(serving_member_outweighs_refusals))

@@ -1,5 +1,6 @@
 /* Filters and pages. */
 #include "tests/unit/kmip/client.h"
+#include "tools/kmip/service/memory.h"
 
 static void create_objects(void)
 {
@@ -71,6 +72,19 @@ static void pages_come_from_one_search_and_end(void)
 	CHECK_REPLY(LOCATE, "MAXIMUM_ITEMS=1 OFFSET_ITEMS=1 [Object Type]=7", "LOCATED_ITEMS=1");
 }
 
+static void list_that_lost_its_memory_skips_no_object(void)
+{
+	for (size_t destroyed = 1; destroyed <= 2; destroyed++) {
+		create_objects();
+		CHECK_REPLY(LOCATE, "MAXIMUM_ITEMS=2", ID(1) " " ID(2));
+		memory_release_all(client_session_at(0));
+		attribute_list_finish(&fake.objects[destroyed]);
+
+		const char *rest = destroyed == 1 ? ID(3) : ID(1) " " ID(3);
+		CHECK_REPLY(LOCATE, "MAXIMUM_ITEMS=2 OFFSET_ITEMS=2", rest);
+	}
+}
+
 TESTS_WITH("locate", NULL, client_stop, SAY(every_filter_must_match),
            SAY(unknown_filter_is_refused), SAY(filters_and_their_fields_are_limited),
-           SAY(pages_come_from_one_search_and_end))
+           SAY(pages_come_from_one_search_and_end), SAY(list_that_lost_its_memory_skips_no_object))

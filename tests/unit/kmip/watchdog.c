@@ -10,22 +10,22 @@ static const struct service_diagnosis down = { .state = SERVICE_CLUSTER_IS_DOWN 
 static const struct service_diagnosis serving = { SERVICE_CLUSTER_SERVES, .patience_ms = 5000 };
 static const struct service_diagnosis refusing = { .state = SERVICE_CLUSTER_REFUSES };
 
-static bool judge_failure(struct operation_progress *progress,
-                          const struct service_diagnosis *diagnosis, int64_t now_ms)
+static bool judge_failures(struct operation_progress *progress,
+                           const struct service_diagnosis *diagnosis, int64_t now_ms)
 {
-	progress->failed_ms = now_ms;
+	progress->failure_count += WATCHDOG_FAILURES_MAX;
 	return watchdog_judge(progress, diagnosis, now_ms);
 }
 
 static void failures_count_only_while_the_cluster_serves(void)
 {
 	struct operation_progress progress = { .advanced_ms = 1, .rv = CKR_DEVICE_ERROR };
-	CU_ASSERT_FALSE(judge_failure(&progress, &serving, 10));
-	CU_ASSERT_FALSE(judge_failure(&progress, &down, 20));
-	CU_ASSERT_FALSE(judge_failure(&progress, &down, HOUR_MS));
-	CU_ASSERT_FALSE(judge_failure(&progress, &serving, HOUR_MS));
-	CU_ASSERT_FALSE(judge_failure(&progress, &serving, HOUR_MS + 4999));
-	CU_ASSERT(judge_failure(&progress, &serving, HOUR_MS + 5000));
+	CU_ASSERT_FALSE(judge_failures(&progress, &serving, 10));
+	CU_ASSERT_FALSE(judge_failures(&progress, &down, 20));
+	CU_ASSERT_FALSE(judge_failures(&progress, &down, HOUR_MS));
+	CU_ASSERT_FALSE(judge_failures(&progress, &serving, HOUR_MS));
+	CU_ASSERT_FALSE(judge_failures(&progress, &serving, HOUR_MS + 4999));
+	CU_ASSERT(judge_failures(&progress, &serving, HOUR_MS + 5000));
 }
 
 static void slow_call_ends_only_at_a_refusal(void)
@@ -34,6 +34,16 @@ static void slow_call_ends_only_at_a_refusal(void)
 	CU_ASSERT_FALSE(watchdog_judge(&progress, &serving, 2000));
 	CU_ASSERT_FALSE(watchdog_judge(&progress, &serving, HOUR_MS));
 	CU_ASSERT(watchdog_judge(&progress, &refusing, HOUR_MS));
+}
+
+static void timeout_after_an_outage_is_repeated(void)
+{
+	struct operation_progress progress = { .advanced_ms = 1, .rv = CKR_DEVICE_ERROR };
+	CU_ASSERT_FALSE(judge_failures(&progress, &down, 10));
+	CU_ASSERT_FALSE(judge_failures(&progress, &serving, 20));
+
+	progress.failure_count++;
+	CU_ASSERT_FALSE(watchdog_judge(&progress, &serving, HOUR_MS));
 }
 
 static void refusal_spares_idle_and_newer_requests(void)
@@ -66,7 +76,7 @@ static struct service_diagnosis report_serving(void)
 static bool wait_without_end(void *context, int ms)
 {
 	(void)context;
-	poll(NULL, 0, ms);
+	poll(NULL, 0, ms > 0);
 	return true;
 }
 
@@ -93,6 +103,7 @@ static void unreadable_object_ends_a_list_without_a_reply(void)
 }
 
 TESTS_WITH("watchdog", NULL, client_stop, SAY(failures_count_only_while_the_cluster_serves),
-           SAY(slow_call_ends_only_at_a_refusal), SAY(refusal_spares_idle_and_newer_requests),
+           SAY(slow_call_ends_only_at_a_refusal), SAY(timeout_after_an_outage_is_repeated),
+           SAY(refusal_spares_idle_and_newer_requests),
            SAY(wrong_pin_ends_a_request_only_with_a_majority),
            SAY(unreadable_object_ends_a_list_without_a_reply))

@@ -384,15 +384,51 @@ static void write_page(struct batch_item *call, size_t offset, size_t count_max)
 		ttlv_add_number(call->reply, TAG_LOCATED_ITEMS, TTLV_INTEGER,
 		                (int64_t)located->count);
 
-	struct kmip_id id = { "" };
 	while (located->next < located->count && located->next < offset + count_max) {
-		unpack_id(&located->rest, &id);
+		unpack_id(&located->rest, &located->last);
 		if (located->next++ >= offset)
-			object_write_id(call, &id);
+			object_write_id(call, &located->last);
 	}
 
 	if (located->next == offset + 1)
-		*call->placeholder = id;
+		*call->placeholder = located->last;
+}
+
+/* Makes a repeated search continue after the last page, which has ended at `offset`. Objects may
+ * have been destroyed since, so the offset alone could skip others. If the page's last object is
+ * gone too, the list begins again. */
+static void skip_earlier_pages(struct located *located, size_t offset)
+{
+	struct cursor cursor = located->rest;
+	for (size_t left = located->count; left > 0; left--) {
+		struct kmip_id id = { "" };
+		unpack_id(&cursor, &id);
+		if (strcmp(id.text, located->last.text) == 0) {
+			located->rest = cursor;
+			located->count = left - 1;
+			break;
+		}
+	}
+
+	located->count += offset;
+	located->next = offset;
+}
+
+/* Repeats the search if its result was freed for other requests (memory.h). */
+static enum reason restore_result(struct batch_item *call, struct locate_search *search,
+                                  size_t offset, struct kmip_object *object)
+{
+	struct located *located = &call->session->located;
+	if (located->ids.size)
+		return REASON_NONE;
+
+	enum reason reason = run_search(call, search, object);
+	if (reason)
+		drop_result(located);
+
+	/* After a failure, this keeps the place for the next attempt. */
+	skip_earlier_pages(located, offset);
+	return reason;
 }
 
 /* The pages of one list come from one search, so none skips an object. */
@@ -406,7 +442,10 @@ static enum reason answer_page(struct batch_item *call, struct locate_search *se
 		return REASON_RETRY;
 
 	bool is_next_page = resume_search(call, search, offset);
-	enum reason reason = is_next_page ? REASON_NONE : run_search(call, search, object);
+	enum reason reason = is_next_page ? restore_result(call, search, offset, object)
+	                                  : run_search(call, search, object);
+	if (reason && is_next_page)
+		return reason;
 
 	bool is_ambiguous = search->name.size && search->has_several_owners &&
 	                    !*call->session->client.group;

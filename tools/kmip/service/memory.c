@@ -47,7 +47,6 @@ static void note_request(struct service_session *session)
 void memory_release_all(struct service_session *session)
 {
 	buf_finish(&session->located.ids);
-	session->located.count = session->located.next = 0;
 	service_release_memory(session, 0);
 }
 

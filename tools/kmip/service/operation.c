@@ -137,8 +137,7 @@ static enum reason run_operation(struct batch_item *call, const struct kmip_oper
 
 	watchdog_begin_operation(call->session);
 	enum reason reason = repeat_attempts(call, operation);
-	bool is_denied = reason == REASON_PERMISSION_DENIED || reason == REASON_NOT_EXTRACTABLE;
-	watchdog_end_operation(call->session, is_denied);
+	watchdog_end_operation(call->session);
 	return reason;
 }
 

@@ -27,6 +27,8 @@ enum service_cluster_state {
 	/* No member serves with a current view, but that can pass by itself. */
 	SERVICE_CLUSTER_IS_DOWN,
 
+	/* Some members with a token serve, or all of them do. */
+	SERVICE_CLUSTER_SERVES_IN_PART,
 	SERVICE_CLUSTER_SERVES,
 
 	/* The cluster will not serve this server until an operator acts. */
@@ -40,10 +42,10 @@ struct service_diagnosis {
 	/* The time for which `state` must last before a failing request is given up. */
 	int64_t patience_ms;
 
-	/* The reason for a member's refusal, with its remedy. It is empty if none refuses. */
+	/* The reason why a member refuses or does not serve, with its remedy. It may be empty. */
 	struct complaint cause;
 
-	/* True if the cluster serves, but this server has less than all rights in the slot. */
+	/* True if a member reports that this server has less than all rights in the slot. */
 	bool lacks_rights;
 };
 
@@ -79,9 +81,9 @@ struct service_settings {
 };
 
 /* Creates the service and tries once to log in to the slot. `settings` must outlive the service.
- * Returns ERR_CONFIG if the PIN is missing or wrong, ERR_REFUSED if the cluster refuses the
- * server, or ERR_NO_MEMORY. A cluster that does not
- * answer is no error, because later requests retry the login. */
+ * Returns ERR_CONFIG if the PIN is missing or wrong, ERR_REFUSED if the cluster refuses the server,
+ * or ERR_NO_MEMORY. A cluster that does not answer is no error, because later requests retry the
+ * login. */
 enum err service_create(const struct service_settings *settings, struct service **out,
                         struct complaint *complaint);
 

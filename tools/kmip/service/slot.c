@@ -125,8 +125,8 @@ static CK_RV send_pin(struct service *service, const struct key_slot *slot,
 	return CKR_PIN_INCORRECT;
 }
 
-/* Returns ERR_NOT_FOUND if the PIN is missing, ERR_CONFIG if it is wrong, and ERR_REFUSED if the
- * slot takes no PIN at present. Any other failure gives ERR_CLOSED. */
+/* Returns ERR_NOT_FOUND if the PIN is missing, ERR_CONFIG if it is wrong, ERR_BUSY if it is locked,
+ * and ERR_REFUSED if the slot has none. Any other failure gives ERR_CLOSED. */
 static enum err log_in(struct service_session *session, struct complaint *complaint)
 {
 	struct secret *pin = NULL;
@@ -146,7 +146,9 @@ static enum err log_in(struct service_session *session, struct complaint *compla
 		err = complain(complaint, ERR_CONFIG,
 		               "the PIN is wrong%s; give the slot's user PIN",
 		               secret_name_origin(pin).text);
-	else if (rv == CKR_PIN_LOCKED || rv == CKR_USER_PIN_NOT_INITIALIZED)
+	else if (rv == CKR_PIN_LOCKED)
+		err = complain(complaint, ERR_BUSY, "%s", explain_code(rv).text);
+	else if (rv == CKR_USER_PIN_NOT_INITIALIZED)
 		err = complain(complaint, ERR_REFUSED, "%s", explain_code(rv).text);
 	else if (rv != CKR_OK)
 		err = complain(complaint, ERR_CLOSED, "%s", explain_code(rv).text);
@@ -189,7 +191,10 @@ static void restore_login(struct service_session *session)
 		err = confirm_refusal(session, &complaint);
 	atomic_store(&session->service->is_logging_in, false);
 
-	if (err != ERR_OK && err != ERR_CLOSED)
+	/* A lockout ends by itself. */
+	if (err == ERR_BUSY)
+		report_login_failure(session->service, &complaint);
+	else if (err != ERR_OK && err != ERR_CLOSED)
 		watchdog_abandon(session, &complaint);
 }
 
@@ -258,7 +263,7 @@ static enum err make_first_login(struct service *service, struct complaint *comp
 	enum err err = log_in(session, complaint);
 	service_session_destroy(session);
 
-	if (err == ERR_CLOSED && detect_refusal(settings, complaint))
+	if (err == ERR_BUSY || (err == ERR_CLOSED && detect_refusal(settings, complaint)))
 		return ERR_REFUSED;
 	return err == ERR_NOT_FOUND ? ERR_CONFIG : err;
 }
@@ -272,6 +277,7 @@ enum err service_create(const struct service_settings *settings, struct service 
 
 	service->settings = settings;
 	pthread_mutex_init(&service->watchdog.lock, NULL);
+	pthread_mutex_init(&service->watchdog.diagnosis_lock, NULL);
 	memory_init_pools(service);
 
 	struct complaint why;

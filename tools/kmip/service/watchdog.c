@@ -7,10 +7,11 @@
 /* An operation without an error counts as stalled after this time without progress. */
 #define STALL_MS 1000
 
-/* The pauses after a diagnosis. During a refusal, each new request waits for the next one. */
+/* The pause between two diagnoses. During a refusal, each new request waits for the next one. */
 #define PAUSE_MS 1000
-#define REFUSAL_PAUSE_MS 250
-#define RIGHTS_PAUSE_MS 10000
+
+/* The thread's period while an operation stalls. */
+#define POLL_MS 100
 
 /* ---- the decision */
 
@@ -30,6 +31,7 @@ bool watchdog_judge(struct operation_progress *progress, const struct service_di
 	if (!progress->diagnosed_ms || progress->state != diagnosis->state) {
 		progress->state = diagnosis->state;
 		progress->diagnosed_ms = now_ms;
+		progress->failure_count = 0;
 	}
 
 	int64_t due_ms = progress->diagnosed_ms + diagnosis->patience_ms;
@@ -38,10 +40,9 @@ bool watchdog_judge(struct operation_progress *progress, const struct service_di
 	if (diagnosis->state == SERVICE_CLUSTER_REFUSES)
 		return true;
 
-	/* The cluster serves. A slow call goes on, but one that keeps failing has no prospect. */
 	if (progress->rv == CKR_OK || progress->rv == CKR_CRATON_NOT_CURRENT)
-		due_ms += WATCHDOG_CONTENTION_MS;
-	return progress->failed_ms >= due_ms;
+		return progress->failure_count >= WATCHDOG_CONFLICTS_MAX;
+	return progress->failure_count >= WATCHDOG_FAILURES_MAX;
 }
 
 /* Explains an operation that keeps failing although the cluster serves. */
@@ -52,26 +53,40 @@ static struct complaint explain_failure(const struct watchdog_entry *entry)
 
 	if (rv == CKR_DEVICE_REMOVED || rv == CKR_TOKEN_NOT_PRESENT)
 		complain(&cause, ERR_REFUSED,
-		         "the members serve, but not the cluster, slot or client with which this "
-		         "server "
-		         "began; if it was replaced on purpose, restart craton-kmip");
+		         "the members serve, but not the cluster, slot or client with which "
+		         "this server began; if it was replaced on purpose, restart craton-kmip");
 	else if (*entry->object)
 		complain(&cause, ERR_DAMAGED,
-		         "the cluster serves, but no member can read the object %s (PKCS#11 code "
-		         "0x%lx); see `craton status` and the nodes' logs",
+		         "the cluster serves, but no member can read the object %s "
+		         "(PKCS#11 code 0x%lx); see `craton status` and the nodes' logs",
 		         entry->object, rv);
 	else if (rv != CKR_OK)
 		complain(&cause, ERR_REFUSED,
 		         "the cluster serves, but the request keeps failing (PKCS#11 code 0x%lx); "
-		         "see "
-		         "`craton status` and the nodes' logs",
+		         "see `craton status` and the nodes' logs",
 		         rv);
 	else
 		complain(&cause, ERR_REFUSED,
-		         "the cluster serves, but keeps rejecting the change or ending the login; "
-		         "see "
-		         "the audit trail");
+		         "the cluster serves, but keeps rejecting the change or the login; "
+		         "see the earlier lines of this log, and the audit trail");
 	return cause;
+}
+
+/* Examines the cluster, unless the last diagnosis is still recent. */
+static struct service_diagnosis obtain_diagnosis(struct service *service, int64_t *begun_ms)
+{
+	struct kmip_watchdog *watchdog = &service->watchdog;
+	pthread_mutex_lock(&watchdog->diagnosis_lock);
+	if (deadline_passed(watchdog->next_diagnosis)) {
+		watchdog->diagnosed_ms = clock_ms();
+		watchdog->diagnosis = service->settings->diagnose();
+		watchdog->next_diagnosis = deadline_in(PAUSE_MS);
+	}
+
+	struct service_diagnosis diagnosis = watchdog->diagnosis;
+	*begun_ms = watchdog->diagnosed_ms;
+	pthread_mutex_unlock(&watchdog->diagnosis_lock);
+	return diagnosis;
 }
 
 /* ---- the thread */
@@ -112,7 +127,7 @@ static void judge_session(struct service_session *session,
 	pthread_mutex_lock(&entry->lock);
 	if (watchdog_judge(&entry->progress, diagnosis, now_ms)) {
 		struct complaint cause = diagnosis->cause;
-		if (diagnosis->state == SERVICE_CLUSTER_SERVES)
+		if (diagnosis->state != SERVICE_CLUSTER_REFUSES)
 			cause = explain_failure(entry);
 		abandon_locked(session, &cause);
 	}
@@ -122,61 +137,40 @@ static void judge_session(struct service_session *session,
 static void report_outage(struct kmip_watchdog *watchdog, const struct service_diagnosis *diagnosis,
                           int64_t now_ms)
 {
-	struct complaint reason;
 	CK_RV rv = CKR_OK;
-	if (diagnosis->state != SERVICE_CLUSTER_IS_DOWN || !find_stalled(watchdog, now_ms, &rv))
+	if (diagnosis->state == SERVICE_CLUSTER_REFUSES || !find_stalled(watchdog, now_ms, &rv))
 		return;
 
-	if (*diagnosis->cause.text)
-		complain(&reason, ERR_CLOSED, "the other members are down or out of date, and %s",
-		         diagnosis->cause.text);
-	else
-		key_explain(rv == CKR_OK ? CKR_DEVICE_ERROR : rv, &reason, "slot");
+	/* A request that is merely slow gets no line. */
+	struct complaint reason = diagnosis->cause;
+	if (diagnosis->state != SERVICE_CLUSTER_IS_DOWN && (rv == CKR_OK || !*reason.text))
+		return;
 
+	if (!*reason.text)
+		key_explain(rv == CKR_OK ? CKR_DEVICE_ERROR : rv, &reason, "slot");
 	if (reminder_is_due(&watchdog->outage_line, reason.text))
 		log_warn("kmip", "request waits for the cluster reason=\"%s\"", reason.text);
-}
-
-static void report_rights(struct kmip_watchdog *watchdog, const struct service_diagnosis *diagnosis)
-{
-	const char *reason = "this server's rights in the slot allow neither fetching a key nor a "
-			     "change; run `craton slot access SLOT --add CLIENT=all`";
-	watchdog->next_rights_check = deadline_in(RIGHTS_PAUSE_MS);
-
-	if (!diagnosis->lacks_rights)
-		reminder_reset(&watchdog->rights_line);
-	else if (reminder_is_due(&watchdog->rights_line, reason))
-		log_warn("kmip", "request refused by the slot reason=\"%s\"", reason);
 }
 
 static int64_t check_sessions(void *context)
 {
 	struct service *service = context;
 	struct kmip_watchdog *watchdog = &service->watchdog;
-	int64_t now_ms = clock_ms();
-	if (now_ms < watchdog->next_diagnosis)
-		return watchdog->next_diagnosis - now_ms;
-
-	bool checks_rights = now_ms >= watchdog->next_rights_check &&
-	                     atomic_exchange(&watchdog->doubts_rights, false);
-	if (!checks_rights && !find_stalled(watchdog, now_ms, &(CK_RV){ CKR_OK })) {
+	if (!find_stalled(watchdog, clock_ms(), &(CK_RV){ CKR_OK })) {
 		reminder_reset(&watchdog->outage_line);
 		return STALL_MS;
 	}
 
-	struct service_diagnosis diagnosis = service->settings->diagnose();
-	report_outage(watchdog, &diagnosis, now_ms);
-	if (checks_rights)
-		report_rights(watchdog, &diagnosis);
+	int64_t begun_ms;
+	struct service_diagnosis diagnosis = obtain_diagnosis(service, &begun_ms);
+	report_outage(watchdog, &diagnosis, begun_ms);
 
 	pthread_mutex_lock(&watchdog->lock);
 	for (struct service_session *each = watchdog->sessions; each; each = each->watched.next)
-		judge_session(each, &diagnosis, now_ms);
+		judge_session(each, &diagnosis, begun_ms);
 	pthread_mutex_unlock(&watchdog->lock);
 
-	int64_t pause_ms = diagnosis.state == SERVICE_CLUSTER_REFUSES ? REFUSAL_PAUSE_MS : PAUSE_MS;
-	watchdog->next_diagnosis = deadline_in(pause_ms);
-	return pause_ms;
+	return POLL_MS;
 }
 
 bool watchdog_start(struct service *service)
@@ -237,11 +231,9 @@ void watchdog_begin_operation(struct service_session *session)
 	reset_progress(&session->watched, clock_ms());
 }
 
-void watchdog_end_operation(struct service_session *session, bool is_denied)
+void watchdog_end_operation(struct service_session *session)
 {
 	reset_progress(&session->watched, 0);
-	if (is_denied)
-		atomic_store(&session->service->watchdog.doubts_rights, true);
 }
 
 void watchdog_note_result(struct service_session *session, CK_RV rv)
@@ -253,7 +245,7 @@ void watchdog_note_result(struct service_session *session, CK_RV rv)
 	bool is_first_error = rv != CKR_OK && progress->rv == CKR_OK;
 	if (rv != CKR_OK)
 		progress->rv = rv;
-	else if (progress->advanced_ms && !progress->failed_ms)
+	else if (progress->advanced_ms && !progress->has_failed)
 		*progress = (struct operation_progress){ .advanced_ms = clock_ms() };
 	pthread_mutex_unlock(&session->watched.lock);
 
@@ -271,7 +263,8 @@ void watchdog_note_object(struct service_session *session, const char *id)
 bool watchdog_note_retry(struct service_session *session)
 {
 	pthread_mutex_lock(&session->watched.lock);
-	session->watched.progress.failed_ms = clock_ms();
+	session->watched.progress.has_failed = true;
+	session->watched.progress.failure_count++;
 	pthread_mutex_unlock(&session->watched.lock);
 
 	return !atomic_load(&session->watched.is_abandoned);
@@ -282,6 +275,22 @@ void watchdog_abandon(struct service_session *session, const struct complaint *c
 	pthread_mutex_lock(&session->watched.lock);
 	abandon_locked(session, cause);
 	pthread_mutex_unlock(&session->watched.lock);
+}
+
+bool watchdog_check_rights(struct service_session *session)
+{
+	static const struct complaint cause = {
+		"this server's rights in the slot do not allow fetching a key; "
+		"run `craton slot access SLOT --add client:NAME=all`"
+	};
+
+	struct service *service = session->service;
+	if (!service->settings->diagnose ||
+	    !obtain_diagnosis(service, &(int64_t){ 0 }).lacks_rights)
+		return true;
+
+	watchdog_abandon(session, &cause);
+	return false;
 }
 
 const char *service_session_get_refusal(struct service_session *session)

@@ -9,9 +9,14 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-/* The time for which an operation may be repeated without an error of the slot, while the cluster
- * serves. Concurrent changes and ended logins cause such repetitions. */
-#define WATCHDOG_CONTENTION_MS 30000
+/* The number of attempts that may fail while the cluster serves. A lasting error comes at once, and
+ * uses them up in about 15 seconds. An overloaded cluster fails only after a timeout, and so gets
+ * far more time. */
+#define WATCHDOG_FAILURES_MAX 60
+
+/* The same limit for attempts that fail without an error of the slot. The causes are concurrent
+ * changes, ended logins and a locked PIN. */
+#define WATCHDOG_CONFLICTS_MAX 1200
 
 /* The course of one operation. All times are on the clock of clock_ms. */
 struct operation_progress {
@@ -19,8 +24,8 @@ struct operation_progress {
 	 * It is 0 while no operation runs. */
 	int64_t advanced_ms;
 
-	/* The end of the last failed attempt, or 0. */
-	int64_t failed_ms;
+	/* True once an attempt has failed. */
+	bool has_failed;
 
 	/* The last error of the slot, or CKR_OK. */
 	CK_RV rv;
@@ -29,6 +34,9 @@ struct operation_progress {
 	 * first. */
 	enum service_cluster_state state;
 	int64_t diagnosed_ms;
+
+	/* The number of attempts that have failed in that state. */
+	unsigned failure_count;
 };
 
 /* Records a diagnosis that began at `now_ms` in `progress`. Returns true if the operation must be
@@ -61,13 +69,14 @@ struct kmip_watchdog {
 	pthread_mutex_t lock;
 	struct service_session *sessions;
 
-	/* True if an operation was denied since the server's rights were last checked. */
-	atomic_bool doubts_rights;
+	/* Held during a diagnosis. It guards the last `diagnosis`, the time at which that began,
+	 * and the earliest time for the next one. */
+	pthread_mutex_t diagnosis_lock;
+	struct service_diagnosis diagnosis;
+	int64_t diagnosed_ms;
+	deadline_ms next_diagnosis;
 
-	/* The earliest times for the next diagnosis, and for the next one that only checks the
-	 * rights. These and the reminders belong to the thread. */
-	deadline_ms next_diagnosis, next_rights_check;
-	struct reminder outage_line, rights_line;
+	struct reminder outage_line;
 };
 
 /* Starts the service's watchdog. Returns false if its thread cannot be started. */
@@ -79,10 +88,9 @@ void watchdog_stop(struct service *service);
 void watchdog_add_session(struct service_session *session);
 void watchdog_remove_session(struct service_session *session);
 
-/* These two enclose all attempts of an operation. `is_denied` is true if its failure may be due to
- * the server's rights in the slot. */
+/* These two enclose all attempts of an operation. */
 void watchdog_begin_operation(struct service_session *session);
-void watchdog_end_operation(struct service_session *session, bool is_denied);
+void watchdog_end_operation(struct service_session *session);
 
 /* Records the result of a call to the slot. */
 void watchdog_note_result(struct service_session *session, CK_RV rv);
@@ -95,3 +103,7 @@ bool watchdog_note_retry(struct service_session *session);
 
 /* Gives the session's operation up, and has its connection closed. */
 void watchdog_abandon(struct service_session *session, const struct complaint *cause);
+
+/* Gives the operation up and returns false if the server's rights in the slot allow no reading of
+ * keys. PKCS#11 does not show the rights, so this waits for a diagnosis. */
+bool watchdog_check_rights(struct service_session *session);
