@@ -189,9 +189,9 @@ def check_expired_server(database):
     cause = "has expired"
     database.issue_files("--lifetime", "3s")
     until("the certificate has expired", database.is_get_closed)
-    database.check_refused(cause)
+    database.check_refused(f"{cause}; if `date` is right here, have an administrator repeat its `craton client add` with --force, "
+                           f"and run `craton client install FILE.tar --replace --folder {database.folder}`")
     database.check_command(cause)
-    database.check_command(f"--replace --folder {database.folder}`")
     shutil.copytree(database.folder, f"{database.folder}.expired")
     database.issue_files()
     database.check_served()

@@ -64,7 +64,8 @@ static struct complaint explain_refusal(const struct client_config *config,
 	const char *slot = config->slot_label ? config->slot_label : number;
 
 	if (exam->is_revoked)
-		complain(&cause, ERR_REFUSED, "%s; %s", exam->reach.problem.text,
+		complain(&cause, ERR_REFUSED,
+		         "this server's certificate for the cluster is revoked; %s",
 		         advise_new_files(config).text);
 	else if (!lacks_slot(exam))
 		complain(&cause, ERR_REFUSED, "%s. %s", exam->reach.problem.text,

@@ -58,6 +58,18 @@ static void oldest_request_is_next_unless_one_has_stalled(void)
 	CHECK_EQUAL(shares[7].size, MEMORY_GRANT_SIZE);
 }
 
+static void single_request_passes_the_floods_of_many_clients(void)
+{
+	memory_pool_init(&pool, MEMORY_GRANT_SIZE);
+	share_count = 0;
+	for (uint64_t i = 0; i < 9; i++)
+		enqueue_share(i % 3);
+
+	struct memory_share *single = enqueue_share(3);
+	memory_pool_shrink(&pool, &shares[0], 0);
+	CHECK_EQUAL(single->size, MEMORY_GRANT_SIZE);
+}
+
 static void slow_client_does_not_yield_to_a_larger_one(void)
 {
 	flood_pool();
@@ -105,5 +117,6 @@ static void only_large_replies_wait_for_an_idle_result(void)
 
 TESTS("memory_pool", SAY(one_client_leaves_half_for_the_others),
       SAY(many_clients_do_not_exceed_the_pool), SAY(oldest_request_is_next_unless_one_has_stalled),
+      SAY(single_request_passes_the_floods_of_many_clients),
       SAY(slow_client_does_not_yield_to_a_larger_one),
       SAY(only_large_replies_wait_for_an_idle_result))

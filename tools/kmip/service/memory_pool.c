@@ -11,9 +11,13 @@ static void append_share(struct memory_pool *pool, struct memory_share *share)
 {
 	struct memory_share **link = &pool->shares;
 	share->client_size = 0;
-	for (; *link; link = &(*link)->next)
-		if ((*link)->client == share->client)
+	share->sibling_count = 0;
+	for (; *link; link = &(*link)->next) {
+		if ((*link)->client == share->client) {
 			share->client_size = (*link)->client_size;
+			share->sibling_count = ++(*link)->sibling_count;
+		}
+	}
 
 	share->next = NULL;
 	*link = share;
@@ -24,8 +28,12 @@ static void remove_share(struct memory_pool *pool, const struct memory_share *sh
 	struct memory_share **link = &pool->shares;
 	while (*link && *link != share)
 		link = &(*link)->next;
-	if (*link)
-		*link = share->next;
+	if (!*link)
+		return;
+
+	*link = share->next;
+	for (struct memory_share *each = pool->shares; each; each = each->next)
+		each->sibling_count -= each->client == share->client;
 }
 
 static void resize_share(struct memory_pool *pool, struct memory_share *share, size_t size)
@@ -52,6 +60,8 @@ static bool is_served_before(const struct memory_pool *pool, const struct memory
 {
 	if (share->client_size != other->client_size)
 		return share->client_size < other->client_size;
+	if (share->sibling_count != other->sibling_count)
+		return share->sibling_count < other->sibling_count;
 	if (pool->newest_turns)
 		return share->begun_us > other->begun_us;
 	return share->begun_us < other->begun_us;

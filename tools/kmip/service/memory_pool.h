@@ -21,6 +21,9 @@ struct memory_share {
 	/* The bytes that this connection holds, and that all connections of its client hold. */
 	size_t size, client_size;
 
+	/* The number of the client's other connections that hold memory or wait for it. */
+	size_t sibling_count;
+
 	/* The time at which the request began (clock_us), which decides its place in the queue. The
 	 * connection's thread sets it while it does not wait. */
 	int64_t begun_us;
@@ -48,7 +51,8 @@ void memory_pool_init(struct memory_pool *pool, size_t size);
 /* Enlarges `share` to MEMORY_GRANT_SIZE if that is possible at once, or else returns false. */
 bool memory_pool_try(struct memory_pool *pool, struct memory_share *share);
 
-/* Queues the empty `share` for a grant. The client that holds least is served first. */
+/* Queues the empty `share` for a grant. The client that holds least is served first, and among
+ * equals the one with the fewest requests. */
 void memory_pool_enqueue(struct memory_pool *pool, struct memory_share *share);
 
 /* Returns true when the queued `share` has its grant, or false at `deadline`. It keeps its place in
