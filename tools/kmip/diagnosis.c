@@ -93,6 +93,8 @@ static struct service_diagnosis conclude_serving(const struct client_config *con
 	struct service_diagnosis diagnosis = {
 		.state = SERVICE_CLUSTER_SERVES,
 		.patience_ms = SETTLING_MS + PROBE_INTERVALS_MAX * config->recovery_interval_ms,
+		.cause = { "all members answer, but the request has failed or timed out; "
+		           "see `craton status` and the nodes' logs" },
 	};
 
 	for (size_t i = 0; i < config->member_count; i++) {

@@ -1,4 +1,4 @@
-/* A request waits only for a cause that can pass by itself. */
+/* A request waits only for a cause that can end without an administrator. */
 #include "tests/unit/kmip/client.h"
 #include "tools/kmip/service/service_private.h"
 #include <limits.h>

@@ -1,6 +1,7 @@
 /* Bounds the memory of all requests together. A small request with a small reply uses no pool, and
  * never waits. Any other one waits for a grant before it takes the memory, and then continues where
- * it was. So a shortage causes no error reply, and repeats no change. */
+ * it was. So no request fails, and no change is repeated. But a connection is closed if its client
+ * stalls a large message while others wait. */
 #pragma once
 #include "tools/kmip/service/service_private.h"
 

@@ -2,8 +2,8 @@
  *
  * A connection reserves MEMORY_GRANT_SIZE, which is enough for any request, and gives back the part
  * that it turns out not to need. It waits only while it holds nothing, so there is no deadlock. A
- * client gets a grant only if it leaves as much free as it held before. So a few clients cannot
- * empty the pool. Any thread may call these functions. */
+ * client that already holds N bytes gets another grant only if N bytes stay free afterwards. So one
+ * client takes at most about half of the pool. Any thread may call these functions. */
 #pragma once
 #include "common/base/clock.h"
 #include <pthread.h>
@@ -40,9 +40,9 @@ struct memory_pool {
 	/* The shares that hold memory or wait for it. */
 	struct memory_share *shares;
 
-	/* The number of grants that go to the newest request instead of the oldest. Each connection
-	 * that has to yield adds one, because the requests from its time will probably stall too.
-	 */
+	/* The number of coming grants that go to the newest request instead of the oldest. It grows
+	 * by one whenever a stalled connection loses its memory. The oldest requests then probably
+	 * belong to the same flood, and would stall too. */
 	size_t newest_turns;
 };
 

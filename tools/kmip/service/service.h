@@ -3,8 +3,9 @@
  * nothing outside the slot.
  *
  * While the cluster cannot give an answer that a client may rely on, the service waits and retries
- * for as long as the client's connection lasts. If the cause cannot pass by itself, it has the
- * connection closed without a reply, because some clients take an error reply for absence. */
+ * for as long as the client's connection lasts. If the cause lasts until an administrator acts, it
+ * has the connection closed without a reply, because some clients take an error reply for absence.
+ */
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
@@ -24,7 +25,7 @@
 struct service;
 
 enum service_cluster_state {
-	/* No member serves with a current view, but that can pass by itself. */
+	/* No member serves with a current view, but the cluster can recover without help. */
 	SERVICE_CLUSTER_IS_DOWN,
 
 	/* Some members with a token serve, or all of them do. */
@@ -42,7 +43,7 @@ struct service_diagnosis {
 	/* The time for which `state` must last before a failing request is given up. */
 	int64_t patience_ms;
 
-	/* The reason why a member refuses or does not serve, with its remedy. It may be empty. */
+	/* The explanation for a failing request, with its remedy. It is empty in a plain outage. */
 	struct complaint cause;
 
 	/* True if a member reports that this server has less than all rights in the slot. */

@@ -143,7 +143,7 @@ static void report_outage(struct kmip_watchdog *watchdog, const struct service_d
 
 	/* A request that is merely slow gets no line. */
 	struct complaint reason = diagnosis->cause;
-	if (diagnosis->state != SERVICE_CLUSTER_IS_DOWN && (rv == CKR_OK || !*reason.text))
+	if (diagnosis->state != SERVICE_CLUSTER_IS_DOWN && rv == CKR_OK)
 		return;
 
 	if (!*reason.text)

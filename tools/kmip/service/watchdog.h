@@ -1,4 +1,4 @@
-/* The watchdog ends a session whose operation waits for something that cannot pass by itself.
+/* The watchdog ends a session whose operation would wait until an administrator acts.
  *
  * While an operation stalls, the watchdog's thread repeats service_settings.diagnose. So a
  * diagnosis delays no request, and it also reaches one that is blocked inside the library. */
@@ -20,8 +20,8 @@
 
 /* The course of one operation. All times are on the clock of clock_ms. */
 struct operation_progress {
-	/* The start of the operation, or its last successful call before its first failed attempt.
-	 * It is 0 while no operation runs. */
+	/* The time of the last progress, or 0 while no operation runs. The start counts as
+	 * progress. So does each successful call to the slot, until `has_failed` is set. */
 	int64_t advanced_ms;
 
 	/* True once an attempt has failed. */
