@@ -195,7 +195,8 @@ static enum err undelete_objects(struct directory *directory, uint64_t index,
 		if (destroyed)
 			err = check_object(directory, destroyed, ids, i, record);
 		if (destroyed && err == ERR_OK && record->outcome == OUTCOME_DONE)
-			err = kmip_names_check_new(directory, destroyed->object, names, i, record);
+			err = kmip_names_check_new(directory, destroyed->object, true, names, i,
+			                           record);
 		craton__destroyed__free_unpacked(destroyed, NULL);
 	}
 	for (size_t i = 0; err == ERR_OK && record->outcome == OUTCOME_DONE && i < event->n_numbers;

@@ -49,6 +49,12 @@ static bool has_identifier(const struct kmip_names *names, uint64_t id)
 	return id && (id == names->imported_id || id == names->unique_id);
 }
 
+/* An imported identifier does not count, because it can be that of a destroyed predecessor. */
+static bool is_successor(const struct kmip_names *key, const struct kmip_names *old)
+{
+	return key->predecessor && key->predecessor == old->unique_id;
+}
+
 /* Every group sees an object without an owner, so its name conflicts with those of all groups. */
 static bool has_name_conflict(const struct kmip_names *a, const struct kmip_names *b)
 {
@@ -65,7 +71,7 @@ static void compare_names(struct name_check *check, const struct kmip_names *oth
 
 	if (has_identifier(other, own->imported_id) || has_identifier(own, other->imported_id))
 		check->record->outcome = OUTCOME_ID_TAKEN;
-	else if (has_identifier(other, own->predecessor) || has_identifier(own, other->predecessor))
+	else if (is_successor(own, other) || is_successor(other, own))
 		check->shares_name |= has_name_conflict(own, other);
 	else if (has_name_conflict(own, other) && check->record->outcome != OUTCOME_ID_TAKEN)
 		check->record->outcome = OUTCOME_NAME_TAKEN;
@@ -120,7 +126,8 @@ static enum err compare_indexed(struct name_check *check, CK_ATTRIBUTE_TYPE type
 }
 
 enum err kmip_names_check_new(struct directory *directory, const Craton__Object *object,
-                              struct kmip_names *names, size_t count, struct request_record *record)
+                              bool is_undelete, struct kmip_names *names, size_t count,
+                              struct request_record *record)
 {
 	struct name_check check = { .directory = directory,
 		                    .object = object,
@@ -138,6 +145,9 @@ enum err kmip_names_check_new(struct directory *directory, const Craton__Object 
 		err = compare_indexed(&check, CKA_UNIQUE_ID, check.names.imported_id);
 	if (err == ERR_OK)
 		err = compare_indexed(&check, CKA_CRATON_KMIP_ID, check.names.unique_id);
+
+	if (is_undelete && check.shares_name && record->outcome != OUTCOME_ID_TAKEN)
+		record->outcome = OUTCOME_NAME_TAKEN;
 	return err;
 }
 

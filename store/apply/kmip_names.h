@@ -7,7 +7,8 @@
  * the CKA_UNIQUE_ID of every other object.
  *
  * From that level on, a new key may also have the name of its predecessor, so that ReKey never
- * leaves the name free. Both may keep the shared name, but neither can get it by a change. */
+ * leaves the name free. Both may keep the shared name, but neither can get it by a change or
+ * by an undelete. */
 #pragma once
 #include "store/parts.h"
 
@@ -22,13 +23,13 @@ struct kmip_names {
 
 /* Checks an object that an event adds to its slot, against the stored objects and against the
  * event's earlier objects. `names` has `count` elements for those, and the function fills in
- * names[count] for `object`.
+ * names[count] for `object`. `is_undelete` is true if the object was destroyed before.
  *
  * A conflict sets record->outcome to OUTCOME_ID_TAKEN or, if only the name is taken, to
  * OUTCOME_NAME_TAKEN. It still returns ERR_OK, and an error means that a search failed. The
  * function reads only the objects with the same label or identifier. */
 enum err kmip_names_check_new(struct directory *directory, const Craton__Object *object,
-                              struct kmip_names *names, size_t count,
+                              bool is_undelete, struct kmip_names *names, size_t count,
                               struct request_record *record);
 
 /* Works like kmip_names_check_new for the new state of a stored object. It checks only the name,

@@ -71,8 +71,8 @@ static enum err check_kmip_names(struct directory *directory, const Craton__Obje
 
 	for (size_t i = 0; record->outcome == OUTCOME_DONE && i < event->n_objects; i++) {
 		size_t earlier = directory->level >= KMIP_EXTENDED_LEVEL ? i : 0;
-		enum err err = kmip_names_check_new(directory, event->objects[i], names, earlier,
-		                                    record);
+		enum err err = kmip_names_check_new(directory, event->objects[i], false, names,
+		                                    earlier, record);
 		if (err != ERR_OK)
 			return err;
 	}

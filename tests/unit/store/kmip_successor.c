@@ -40,4 +40,33 @@ static void only_one_new_successor_shares_the_name(void)
 	world_end(&world);
 }
 
-TESTS("store: kmip_successor", SAY(only_one_new_successor_shares_the_name))
+static enum outcome undelete_object(uint64_t number)
+{
+	Craton__Undelete change = CRATON__UNDELETE__INIT;
+	change.slot = 1;
+	change.numbers = &number;
+	change.n_numbers = 1;
+
+	Craton__Event event = CRATON__EVENT__INIT;
+	event.change_case = CRATON__EVENT__CHANGE_UNDELETE;
+	event.undelete = &change;
+	return world_do(&world, &event, NULL);
+}
+
+static void undelete_gives_neither_key_a_shared_name(void)
+{
+	for (unsigned destroyed = 1; destroyed <= 2; destroyed++) {
+		world_begin_with_slot(&world);
+		world_setting(&world, SETTING_LEVEL, "5");
+		world_setting(&world, "keep-destroyed", "1d");
+		CHECK_EQUAL(world_create(&world, make_generation(1, "db")), OUTCOME_DONE);
+		CHECK_EQUAL(world_create(&world, make_generation(2, "db")), OUTCOME_DONE);
+
+		CHECK_EQUAL(world_destroy(&world, 1, destroyed), OUTCOME_DONE);
+		CHECK_EQUAL(undelete_object(world.index), OUTCOME_NAME_TAKEN);
+		world_end(&world);
+	}
+}
+
+TESTS("store: kmip_successor", SAY(only_one_new_successor_shares_the_name),
+      SAY(undelete_gives_neither_key_a_shared_name))
