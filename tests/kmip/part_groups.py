@@ -59,16 +59,17 @@ def check_states(operator, db, of_db, of_web):
     db.make(register_secret(b"secret", PASSWORD, named(of_db)))
     operator.fail("revoke", of_db, expected="--by-id")
     advice = re.search("`(.*)`", operator.fail("destroy", "--by-id", of_db, "--yes", expected="is active"))[1]
-    run(["sh", "-c", f"{BUILD}/{advice}"])
+    run(["sh", "-c", f"{BUILD}/{advice} --yes"])
     must_equal(operator.json("revoke", "--by-id", of_db), {"unique_id": of_db, "state": "deactivated", "changed": False}, "a second revoke")
 
-    operator.run("revoke", of_web, "--compromised")
+    operator.fail("revoke", of_web, "--compromised", expected="cannot be undone")
+    operator.run("revoke", of_web, "--compromised", "--yes", expected="is now compromised")
     operator.fail("destroy", of_web, expected="--yes")
     operator.fail("destroy", of_web, "--json", expected="--yes")
     must_equal(operator.column("state", "--group", "web"), ["compromised"], "the state before the confirmation")
     operator.run("destroy", of_web, "--yes")
     must_equal(operator.column("state", "--group", "web"), [], "the objects after destroy")
-    passed("revoke and destroy refuse an ambiguous name, and destroy needs a revocation and a confirmation")
+    passed("revoke and destroy refuse an ambiguous name and need a confirmation, and destroy needs a revocation")
 
 
 def check_assignment(world, operator, db, web):
@@ -87,12 +88,16 @@ def check_assignment(world, operator, db, web):
     for expected in ([shared], []):
         must_equal(operator.json("assign", "--ungrouped", "--group", "web", "--yes")["assigned"], expected, "the assigned objects")
     must_refuse([ITEM_NOT_FOUND], db.get, shared)
-    operator.run("revoke", shared)
+    operator.run("revoke", shared, "--yes")
     passed("assign guards against a mistyped group, works in a full slot, and applies to open connections")
 
     operator.fail("assign", "--from-group", "db", "--group", "web", "--yes", expected="another object with this name")
     must_equal(operator.column("name", "--group", "db"), ["first"], "the objects that could not move")
     passed("a conflict of names leaves only that object behind")
+
+    operator.run("assign", shared, "--group", "remote", "--force", "--yes")
+    operator.fail("assign", shared, "--group", "db", expected="group remote will lose access")
+    passed("assign asks before it takes an object from the clients of another server")
 
 
 def groups(world):

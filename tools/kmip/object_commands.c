@@ -254,6 +254,15 @@ static void report_state(const struct kmip_summary *object, const char *state, b
 	       has_changed ? "now" : "already", state);
 }
 
+static enum err confirm_revocation(const struct object_job *job, struct complaint *complaint)
+{
+	object_table_print(stdout, job->objects.list, 1);
+	printf("A revocation cannot be undone. The key then no longer encrypts or signs here.\n"
+	       "A client that needs an active key stops working, as MongoDB does.\n");
+
+	return ask_operator(job->options, "Revoke this object? (yes/no)", complaint);
+}
+
 static enum err revoke_object(struct object_job *job, struct complaint *complaint)
 {
 	enum err err = select_operand(job, complaint);
@@ -273,8 +282,10 @@ static enum err revoke_object(struct object_job *job, struct complaint *complain
 			"the object is pre-active, and KMIP deactivates only active objects; "
 			"add --compromised, or destroy it as it is");
 
-	err = service_revoke_object(command_session_renew(&job->command), object->id,
-	                            is_compromised, complaint);
+	err = confirm_revocation(job, complaint);
+	if (err == ERR_OK)
+		err = service_revoke_object(command_session_renew(&job->command), object->id,
+		                            is_compromised, complaint);
 	if (err != ERR_OK)
 		return err;
 
@@ -301,11 +312,9 @@ static enum err confirm_destruction(const struct object_job *job, struct complai
 
 	object_table_print(stdout, object, 1);
 	if (object->state == KMIP_PRE_ACTIVE)
-		printf("A pre-active object can be in use: pg_tde and Barbican never activate "
-		       "theirs.\n");
-	printf("Data that it protects becomes unreadable. `craton key undelete` can undo this only "
-	       "if "
-	       "the cluster's setting keep-destroyed is on.\n");
+		printf("It may be in use: pg_tde and Barbican leave their keys pre-active.\n");
+	printf("Data that it protects becomes unreadable.\n"
+	       "`craton key undelete` can undo this only if the cluster has keep-destroyed on.\n");
 
 	return ask_operator(job->options, "Destroy this object? (yes/no)", complaint);
 }
@@ -333,27 +342,36 @@ enum err object_commands_destroy(const struct options *options, struct kmip_sett
 
 /* ---- assign */
 
-/* All selected objects have the same owner. Asks only if a client of this server loses them. */
+/* Prints that the group `former` loses the selected objects. Returns false if it keeps them. */
+static bool announce_loss(const struct object_job *job, const char *former)
+{
+	if (strcmp(former, job->options->group) == 0)
+		return false;
+
+	printf("The clients of the group %s will lose access to %zu object%s.\n", former,
+	       job->selected, job->selected == 1 ? "" : "s");
+	return true;
+}
+
+/* All selected objects have the same owner, whose clients may use another server. Without an owner,
+ * all groups of this server have had access. */
 static enum err confirm_assignment(const struct object_job *job, struct complaint *complaint)
 {
-	if (!job->selected || !job->settings->has_groups)
+	if (!job->selected)
 		return ERR_OK;
 
 	const char *owner = job->objects.list[0].group;
-	struct kmip_groups groups = read_groups(job->settings);
-	bool has_loser = false;
-	for (size_t i = 0; i < groups.count; i++) {
-		bool has_access = !*owner || strcmp(groups.names[i], owner) == 0;
-		if (!has_access || strcmp(groups.names[i], job->options->group) == 0)
-			continue;
-
-		has_loser = true;
-		printf("The clients of the group %s will lose access to %zu object%s.\n",
-		       groups.names[i], job->selected, job->selected == 1 ? "" : "s");
+	bool has_loss = false;
+	if (*owner) {
+		has_loss = announce_loss(job, owner);
+	} else if (job->settings->has_groups) {
+		struct kmip_groups groups = read_groups(job->settings);
+		for (size_t i = 0; i < groups.count; i++)
+			has_loss |= announce_loss(job, groups.names[i]);
+		free(groups.names);
 	}
 
-	free(groups.names);
-	return has_loser ? ask_operator(job->options, "Continue? (yes/no)", complaint) : ERR_OK;
+	return has_loss ? ask_operator(job->options, "Continue? (yes/no)", complaint) : ERR_OK;
 }
 
 /* A refusal of one object does not stop the others. */
