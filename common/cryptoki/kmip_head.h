@@ -100,7 +100,7 @@ struct bytes kmip_owner_of_object(const struct attribute_list *object);
  * has none or is not a KMIP object with an extended record. */
 struct bytes kmip_id_of_object(const struct attribute_list *object);
 
-/* The first byte of the CKA_ID of a key that ReKey has made. The KMIP identifier of the replaced
+/* The first byte of the CKA_ID of a key that ReKey has made. The CKA_UNIQUE_ID of the replaced
  * key, its predecessor, follows. */
 #define KMIP_SUCCESSOR_PREFIX 'r'
 

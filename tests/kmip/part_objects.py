@@ -10,6 +10,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 from kmip.core import enums
 from kmip.pie.objects import OpaqueObject, X509Certificate
+from odd_server import encode_key
 from ttlv import BYTES, CBC, INVALID_FIELD, OPAQUE, STRUCTURE, act, aes_attributes, attribute, create, field, must_equal, must_refuse, named
 from world import BUILD, begin, passed
 
@@ -79,9 +80,22 @@ def check_concurrent_rekeys(server):
 
         chain.append(client.rekey(chain[-1], offset=0))
         must_equal(client.check(chain[-1], 1, [enums.CryptographicUsageMask.ENCRYPT], 60), chain[-1], "Check")
+        for reason, uid in ((enums.ResultReason.PERMISSION_DENIED, chain[-1]), (enums.ResultReason.ITEM_NOT_FOUND, "unknown")):
+            pykmip_client.must_refuse(reason, client.check, uid, 1, [enums.CryptographicUsageMask.SIGN])
         must_equal(first.locate(imitations.in_group("chain")), chain, "all keys")
         must_equal([uid for uid in chain if "Name" in list_attributes(client, uid)], chain[-1:], "the keys with a name")
     passed("two ReKeys at once make one key, and Locate always finds one")
+
+
+def check_import_after_rekey(server):
+    with server.connect() as kmip:
+        item = act("Import", "1", named("moved"), encode_key(os.urandom(32)))
+        new = kmip.make(act("ReKey", kmip.make(item)))
+        kmip.call(act("Destroy", "1"))
+
+        must_refuse([INVALID_FIELD], kmip.call, item)
+        must_equal(kmip.locate(named("moved")), [new], "the keys with the name")
+    passed("a repeated import cannot bring a replaced key back under its successor's name")
 
 
 def objects(world):
@@ -93,6 +107,7 @@ def objects(world):
     check_certificates(closed)
     check_opaque_objects(server)
     check_concurrent_rekeys(server)
+    check_import_after_rekey(server)
     check_oversized_keys(server)
 
 

@@ -188,8 +188,7 @@ static bool is_successor(const struct attribute_list *key, const struct attribut
 {
 	struct bytes id = kmip_predecessor_of_object(key);
 
-	return id.size && (bytes_equal(id, attribute_list_bytes(old, CKA_UNIQUE_ID)) ||
-	                   bytes_equal(id, kmip_id_of_object(old)));
+	return id.size && bytes_equal(id, attribute_list_bytes(old, CKA_UNIQUE_ID));
 }
 
 static bool may_share_name(const struct attribute_list *a, const struct attribute_list *b)

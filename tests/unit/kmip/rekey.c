@@ -23,12 +23,51 @@ static void check_name_has_moved(void)
 static void successor_takes_the_name_and_the_attributes(void)
 {
 	start_with_key();
-	CHECK_FAILURE(REKEY, ID(1) WITH(NAME("second")), INDEX_OUT_OF_BOUNDS);
 	CHECK_REPLY(REKEY, ID(1) WITH("[x-b]=2"), ID(2));
 
 	check_name_has_moved();
 	CHECK_REPLY(LOCATE, "[State]=2 [x-a]=1 [Cryptographic Length]=128", ID(1) " " ID(2));
 	CHECK_REPLY(GET_ATTRIBUTES, ID(2) " ATTRIBUTE_NAME=x-b", ID(2) " [x-b]=2");
+}
+
+static void template_gives_no_second_name(void)
+{
+	start_with_key();
+	CHECK_FAILURE(REKEY, ID(1) WITH(NAME("second")), INDEX_OUT_OF_BOUNDS);
+	CHECK_REPLY(REKEY, ID(1) WITH(NAME("db")), ID(2));
+	check_name_has_moved();
+
+	CREATE_KEY("", 3);
+	CHECK_REPLY(REKEY, ID(3) WITH(NAME("second")), ID(4));
+	CHECK_REPLY(LOCATE, NAME("second"), ID(4));
+}
+
+static void successor_of_a_revoked_key_is_active(void)
+{
+	start_with_key();
+	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE, ID(1));
+	CHECK_REPLY(REKEY, ID(1), ID(2));
+	CHECK_REPLY(LOCATE, "[State]=2", ID(2));
+
+	CHECK_REPLY(REVOKE, ID(2) DEACTIVATE, ID(2));
+	CHECK_REPLY(REVOKE, ID(2) COMPROMISE, ID(2));
+	CHECK_REPLY(REKEY, ID(2), ID(3));
+	CHECK_REPLY(LOCATE, "[State]=2", ID(3));
+}
+
+static void successor_of_another_key_is_never_returned(void)
+{
+	client_start();
+	client.minor = 4;
+	CHECK_REPLY(IMPORT, ID(9) " OBJECT_TYPE=2 " KEY_BLOCK(VALUE_A), ID(9));
+	CHECK_REPLY(REKEY, ID(9), ID(2));
+	CHECK_REPLY(DESTROY, ID(9), ID(9));
+
+	CHECK_REPLY(IMPORT, ID(9) " OBJECT_TYPE=2 " KEY_BLOCK(VALUE_B), ID(9));
+	CHECK_REPLY(REKEY, ID(9), ID(4));
+
+	CREATE_KEY(REPLACED_BY(4), 5);
+	CHECK_FAILURE(REKEY, ID(5), ILLEGAL_OPERATION);
 }
 
 static void offset_moves_all_dates(void)
@@ -177,7 +216,9 @@ static void refused_rekey_changes_nothing(void)
 }
 
 TESTS_WITH("rekey", NULL, client_stop, SAY(successor_takes_the_name_and_the_attributes),
-           SAY(offset_moves_all_dates), SAY(successor_starts_without_compromise_and_usage),
+           SAY(template_gives_no_second_name), SAY(successor_of_a_revoked_key_is_active),
+           SAY(successor_of_another_key_is_never_returned), SAY(offset_moves_all_dates),
+           SAY(successor_starts_without_compromise_and_usage),
            SAY(successor_of_a_closed_key_is_closed),
            SAY(repetition_gets_only_the_current_successor),
            SAY(interrupted_rekey_keeps_the_name_and_is_completed),

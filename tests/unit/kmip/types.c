@@ -11,11 +11,24 @@
 #define LIMITS(count) \
 	"[Usage Limits]{USAGE_LIMITS_TOTAL=9 USAGE_LIMITS_COUNT=" #count " USAGE_LIMITS_UNIT=1}"
 
+#define LINK "[Link]{LINK_TYPE=257 LINKED_OBJECT_IDENTIFIER=x}"
+
+/* The reply has the reason Permission Denied, and repeats only the denied field. */
+#define CHECK_DENIAL(field) CHECK_REPLY(CHECK, ID(1) " " field " LEASE_TIME=60", "failed 12" field)
+
+static void link_from_a_client_is_among_all_attributes(void)
+{
+	client_start();
+	CHECK_REPLY(REGISTER, GIVEN_OPAQUE(LINK, "abc"), ID(1));
+	CU_ASSERT_PTR_NOT_NULL(strstr(client_send(OPERATION_GET_ATTRIBUTES, ID(1)), LINK));
+}
+
 static void opaque_object_is_returned_as_given(void)
 {
 	client_start();
 	CHECK_REPLY(REGISTER, GIVEN_OPAQUE(NAME("blob"), "abc"), ID(1));
 	CHECK_REPLY(GET, ID(1), "OBJECT_TYPE=8 " ID(1) " " OPAQUE("abc"));
+	CHECK_REPLY(GET, ID(1) " KEY_FORMAT=2", "OBJECT_TYPE=8 " ID(1) " " OPAQUE("abc"));
 
 	CHECK_REPLY(REGISTER, GIVEN_OPAQUE(NAME("blob"), "abc"), ID(1));
 	CHECK_FAILURE(REGISTER, GIVEN_OPAQUE(NAME("blob"), "abd"), INVALID_FIELD);
@@ -94,21 +107,21 @@ static void check_follows_mask_limits_and_state(void)
 	client_start();
 	CREATE_KEY(LIMITS(5), 1);
 	CHECK_REPLY(CHECK, ID(1) " LEASE_TIME=60", ID(1));
-	CHECK_FAILURE(CHECK, ID(1) " USAGE_MASK=8", PERMISSION_DENIED);
+	CHECK_DENIAL("USAGE_MASK=8");
 	CHECK_FAILURE(CHECK, ID(2), ITEM_NOT_FOUND);
 
 	CHECK_REPLY(ACTIVATE, ID(1), ID(1));
 	CHECK_REPLY(CHECK, ID(1) " USAGE_LIMITS_COUNT=5 USAGE_MASK=12", ID(1));
-	CHECK_FAILURE(CHECK, ID(1) " USAGE_LIMITS_COUNT=6", PERMISSION_DENIED);
-	CHECK_FAILURE(CHECK, ID(1) " USAGE_MASK=13", PERMISSION_DENIED);
+	CHECK_DENIAL("USAGE_LIMITS_COUNT=6");
+	CHECK_DENIAL("USAGE_MASK=13");
 
 	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE, ID(1));
-	CHECK_FAILURE(CHECK, ID(1) " USAGE_MASK=4", PERMISSION_DENIED);
+	CHECK_DENIAL("USAGE_MASK=4");
 	CHECK_REPLY(CHECK, ID(1) " USAGE_MASK=8", ID(1));
 }
 
 TESTS_WITH("types", NULL, client_stop, SAY(opaque_object_is_returned_as_given),
-           SAY(oversized_key_is_returned_as_given),
+           SAY(link_from_a_client_is_among_all_attributes), SAY(oversized_key_is_returned_as_given),
            SAY(closed_server_refuses_objects_that_need_get), SAY(only_x509_certificates_are_stored),
            SAY(new_default_names_stay_unique_for_symmetric_keys), SAY(refused_get_reads_no_value),
            SAY(create_refuses_values_that_it_cannot_obey), SAY(check_follows_mask_limits_and_state))

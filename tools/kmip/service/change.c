@@ -118,6 +118,9 @@ enum reason operation_destroy(struct batch_item *call, struct kmip_object *objec
 		                 "an active object must be revoked before it is destroyed");
 	ttlv_truncate(call->reply, call->reply_start);
 	object_write_id(call, &object->id);
+	if (call->reply->size > call->reply_size_max)
+		return call_fail(call, REASON_RESPONSE_TOO_LARGE, REPLY_TOO_LARGE);
+
 	CK_RV rv = slot->craton->destroy_kmip_object(slot->session, object->handle,
 	                                             (CK_ULONG)object->head.revision);
 	/* another change came first */

@@ -89,11 +89,10 @@ static enum reason take_opaque_object(struct batch_item *call, struct ttlv given
 
 static enum reason write_opaque_object(struct batch_item *call, struct kmip_object *object)
 {
-	struct bytes value = { object->value.data, object->value.size };
-
 	enum reason reason = begin_data(call, object, TAG_OPAQUE_DATA_TYPE);
 	if (!reason)
-		ttlv_add_bytes(call->reply, TAG_OPAQUE_DATA_VALUE, TTLV_BYTES, value);
+		ttlv_add_bytes(call->reply, TAG_OPAQUE_DATA_VALUE, TTLV_BYTES,
+		               (struct bytes){ object->value.data, object->value.size });
 
 	return reason;
 }

@@ -60,11 +60,19 @@ static size_t begin_item(struct buf *reply, struct ttlv item, enum result_status
 }
 
 static void write_failure(struct buf *reply, struct ttlv item, enum reason reason,
-                          const char *message)
+                          const struct batch_item *call)
 {
 	size_t start = begin_item(reply, item, RESULT_FAILED);
 	ttlv_add_number(reply, TAG_RESULT_REASON, TTLV_ENUMERATION, reason);
-	ttlv_add_text(reply, TAG_RESULT_MESSAGE, message);
+	ttlv_add_text(reply, TAG_RESULT_MESSAGE, call->message);
+
+	/* A failed Check has a payload too (KMIP 1.4, 4.10). PyKMIP crashes without one. */
+	if (ttlv_find_number(item, TAG_OPERATION, 0) == OPERATION_CHECK) {
+		size_t payload = ttlv_begin(reply, TAG_RESPONSE_PAYLOAD);
+		ttlv_add_item(reply, call->denied_field);
+		ttlv_end(reply, payload);
+	}
+
 	ttlv_end(reply, start);
 }
 
@@ -72,11 +80,12 @@ static bool refuse_message(struct batch *batch, enum reason reason, const char *
 {
 	struct batch_item call = { .session = batch->session };
 	complain(&call.refusal, ERR_MALFORMED, "%s", message);
+	call.message = call.refusal.text;
 	if (call.session)
-		trail_record_result(&call, 0, call_fail(&call, reason, call.refusal.text));
+		trail_record_result(&call, 0, reason);
 
 	begin_reply(batch);
-	write_failure(batch->reply, (struct ttlv){ .type = TTLV_NONE }, reason, message);
+	write_failure(batch->reply, (struct ttlv){ .type = TTLV_NONE }, reason, &call);
 	batch->count = 1;
 	return end_reply(batch);
 }
@@ -121,7 +130,7 @@ static enum reason answer_item(struct batch *batch, struct ttlv item)
 	trail_record_result(&call, ttlv_find_number(item, TAG_OPERATION, 0), reason);
 	if (reason > REASON_NONE) {
 		ttlv_truncate(reply, before);
-		write_failure(reply, item, reason, call.message);
+		write_failure(reply, item, reason, &call);
 		/* so that the next item does not act on an earlier item's object */
 		batch->placeholder = (struct kmip_id){ "" };
 	}

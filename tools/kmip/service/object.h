@@ -38,6 +38,10 @@ struct kmip_object {
 	 * CKA_UNIQUE_ID. */
 	struct kmip_id id;
 
+	/* The CKA_UNIQUE_ID of an object that was read. Unlike `id`, it cannot be given to another
+	 * object by Import after this one is destroyed. */
+	char unique_id[ID_TEXT_SIZE];
+
 	/* The group that owns the object. If this is empty, all clients see the object. */
 	char owner[KMIP_OWNER_SIZE_MAX + 1];
 
@@ -193,7 +197,7 @@ void object_draw_on_reserve(struct kmip_object *object, size_t size);
 /* Creates `object` in the slot as `plan` describes, and sets its id, handle and owner. If an
  * earlier attempt of the same `call` has created the object already, no duplicate is made. The
  * caller's state and Last Change Date are kept. The record is extended if the caller has set
- * head.is_extended, or if a server of release 0.4.0 would mishandle the object. Returns
+ * head.is_extended, or if the plan has an identifier. Returns
  * REASON_ILLEGAL_OPERATION if another object has the same name, and REASON_OBJECT_ALREADY_EXISTS if
  * one has the same identifier. */
 enum reason kmip_object_create(struct batch_item *call, struct kmip_object *object,

@@ -211,6 +211,7 @@ static enum reason fetch_object(struct batch_item *call, CK_OBJECT_HANDLE handle
 
 	enum reason reason = parse_record(call, (struct bytes){ record, template[0].ulValueLen },
 	                                  out);
+	memcpy(out->unique_id, out->id.text, sizeof out->unique_id);
 	if (*imported.text)
 		out->id = imported;
 	return reason;

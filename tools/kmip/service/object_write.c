@@ -175,20 +175,6 @@ static CK_ATTRIBUTE make_mark(const struct batch_item *call, struct pending_obje
 	return (CK_ATTRIBUTE)KEY_ATTRIBUTE_TEXT(CKA_APPLICATION, pending->mark_text);
 }
 
-/* Release 0.4.0 handles only Secret Data and symmetric keys, under their CKA_UNIQUE_ID. Its only
- * generic secret keys are those for HMAC. */
-static bool needs_extended_record(const struct kmip_object *object, const struct object_plan *plan)
-{
-	if (*plan->id.text)
-		return true;
-	if (!object_is_key(object))
-		return object_get_type(object) != OBJECT_SECRET_DATA;
-
-	int64_t algorithm = attribute_get_number(&object->attributes, ATTRIBUTE_ALGORITHM, 0);
-	bool is_hmac = algorithm >= ALGORITHM_HMAC_SHA1 && algorithm <= ALGORITHM_HMAC_SHA512;
-	return plan->key_type == CKK_GENERIC_SECRET && !is_hmac;
-}
-
 /* The key gets no use beyond those of add_uses. */
 static void describe_key(const struct object_plan *plan, struct revision *out)
 {
@@ -246,7 +232,10 @@ static enum reason prepare_creation(struct batch_item *call, struct pending_obje
 		memcpy(object->owner, call->session->client.group, sizeof object->owner);
 	object->key_type = pending->plan->class == CKO_DATA ? CKK_GENERIC_SECRET
 	                                                    : pending->plan->key_type;
-	object->head.is_extended |= needs_extended_record(object, pending->plan);
+
+	/* A server of release 0.4.0 would present the object under its CKA_UNIQUE_ID. */
+	if (*pending->plan->id.text)
+		object->head.is_extended = true;
 
 	enum reason reason = prepare_revision(call, object, &pending->revision);
 	if (reason)

@@ -16,12 +16,14 @@ struct rekey {
 	struct kmip_object *old;
 	struct kmip_object successor;
 
-	/* The two fields of the request that describe the successor, and their hash. */
+	/* The two fields of the request that describe the successor. */
 	struct ttlv offset, template;
+
+	/* The hash of those fields and `mark`, by which a repetition recognises its successor. */
 	uint8_t request_hash[SHA256_SIZE];
 
 	/* The successor's CKA_ID. */
-	char mark[1 + KMIP_ID_SIZE_MAX + 1];
+	char mark[1 + ID_TEXT_SIZE];
 };
 
 static const enum attribute_kind life_dates[] = {
@@ -47,23 +49,35 @@ static bool is_in_template(const struct rekey *rekey, enum attribute_kind kind)
 	return false;
 }
 
+/* Revoke sets the Deactivation Date to its own time, so that date is not a planned one. */
+static bool has_ended_by_revocation(const struct kmip_object *key, int64_t now_s)
+{
+	bool has_ended = key->head.state == KMIP_DEACTIVATED || key->head.deactivation_s <= now_s;
+
+	return has_ended && attribute_get_value(&key->attributes, ATTRIBUTE_REVOCATION_REASON).type;
+}
+
 /* Returns false for the attributes that describe the old key's own history. */
-static bool is_inherited(struct attribute attribute)
+static bool is_inherited(struct attribute attribute, bool is_revoked)
 {
 	const struct kmip_attribute_rule *rule = attribute_find_rule(attribute.name);
 	enum attribute_kind kind = attribute_get_kind(rule);
+	if (kind == ATTRIBUTE_DEACTIVATION_DATE)
+		return !is_revoked;
 
 	return rule && (rule->flags & RULE_INITIAL) && kind != ATTRIBUTE_LINK &&
 	       kind != ATTRIBUTE_ORIGINAL_CREATION_DATE &&
 	       kind != ATTRIBUTE_RANDOM_NUMBER_GENERATOR;
 }
 
-/* An attribute in the template replaces all instances of the old key's. Only the names always move.
- */
+/* An attribute in the template replaces all instances of the old key's. But the standard adds a
+ * Name to those that move, so another one is refused: an object has only one here. If the old name
+ * stayed behind, Locate would return the replaced key. */
 static enum reason inherit_attributes(struct batch_item *call, struct rekey *rekey)
 {
 	struct ttlv old = ttlv_view_buffer(&rekey->old->attributes);
 	struct buf *list = &rekey->successor.attributes;
+	bool is_revoked = has_ended_by_revocation(rekey->old, call->now_s);
 
 	ATTRIBUTE_FOR_EACH (each, old)
 		if (attribute_has_kind(each, ATTRIBUTE_NAME))
@@ -76,7 +90,7 @@ static enum reason inherit_attributes(struct batch_item *call, struct rekey *rek
 	struct buf inherited;
 	buf_init(&inherited, KMIP_RECORD_SIZE_MAX);
 	ATTRIBUTE_FOR_EACH (each, old)
-		if (is_inherited(each) &&
+		if (is_inherited(each, is_revoked) &&
 		    !attribute_find(list, each.name, ATTRIBUTE_ANY_INDEX).item.type)
 			ttlv_add_item(&inherited, each.item);
 
@@ -237,11 +251,12 @@ static enum reason create_successor(struct batch_item *call, struct rekey *rekey
 static enum reason retire_old_key(struct batch_item *call, struct rekey *rekey)
 {
 	struct buf *list = &rekey->old->attributes;
+	size_t size = list->size;
 	struct bytes name = attribute_find_unique_name(ttlv_view_buffer(list));
 	struct bytes moved =
 		attribute_find_unique_name(ttlv_view_buffer(&rekey->successor.attributes));
 
-	/* A name that the old key has got since the first mutation stays with it. */
+	/* The old key keeps a name that the successor has not taken. */
 	if (!name.size || bytes_equal(name, moved))
 		attribute_remove_all(list, ATTRIBUTE_NAME);
 
@@ -255,6 +270,9 @@ static enum reason retire_old_key(struct batch_item *call, struct rekey *rekey)
 	attribute_add_link(list, LINK_REPLACEMENT, view_string(rekey->successor.id.text));
 	if (!ttlv_find(ttlv_view_buffer(list), REKEY_TAG).type)
 		ttlv_add_text(list, REKEY_TAG, "");
+
+	/* The successor may have filled the slot's quota. */
+	object_draw_on_reserve(rekey->old, size);
 
 	return object_save(call, rekey->old);
 }
@@ -318,10 +336,11 @@ enum reason operation_rekey(struct batch_item *call, struct kmip_object *object)
 	struct rekey rekey = { .old = object,
 		               .offset = ttlv_find(call->payload, TAG_OFFSET),
 		               .template = ttlv_find(call->payload, TAG_TEMPLATE_ATTRIBUTE) };
-	struct bytes fields[] = { rekey.offset.value, rekey.template.value };
+	snprintf(rekey.mark, sizeof rekey.mark, "%c%s", KMIP_SUCCESSOR_PREFIX, object->unique_id);
 
+	struct bytes fields[] = { view_string(rekey.mark), rekey.offset.value,
+		                  rekey.template.value };
 	sha256(fields, COUNT(fields), rekey.request_hash);
-	snprintf(rekey.mark, sizeof rekey.mark, "%c%s", KMIP_SUCCESSOR_PREFIX, object->id.text);
 
 	object_init(&rekey.successor);
 	reason = replace_key(call, &rekey);

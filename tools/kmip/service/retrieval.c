@@ -1,6 +1,7 @@
 /* Get, GetAttributes and GetAttributeList (KMIP 1.4, 4.11 to 4.13). They need no majority. */
 #include "tools/kmip/service/memory.h"
 #include "tools/kmip/service/managed_type.h"
+#include <string.h>
 
 enum key_wrap_type { KEY_WRAP_NOT_WRAPPED = 1, KEY_WRAP_AS_REGISTERED };
 
@@ -60,13 +61,16 @@ static bool is_old_digest(const struct batch_item *call, struct attribute attrib
 	       attribute_get_kind(attribute_find_rule(attribute.name)) == ATTRIBUTE_DIGEST;
 }
 
-/* PyKMIP cannot parse a Link. So an object that the server may have linked returns its links only
- * by name. The links of other objects come from clients that can parse them. */
+/* PyKMIP cannot parse a Link. So the objects of CreateKeyPair and Import, which have a chosen
+ * identifier, and the keys of a ReKey return their links only by name. The links of other objects
+ * come from clients that can parse them. */
 static bool is_server_link(const struct kmip_object *object, struct attribute attribute)
 {
-	return attribute_has_kind(attribute, ATTRIBUTE_LINK) &&
-	       (object->head.is_extended ||
-	        ttlv_find(ttlv_view_buffer(&object->attributes), REKEY_TAG).type);
+	if (!attribute_has_kind(attribute, ATTRIBUTE_LINK))
+		return false;
+
+	return strcmp(object->id.text, object->unique_id) != 0 ||
+	       ttlv_find(ttlv_view_buffer(&object->attributes), REKEY_TAG).type;
 }
 
 static void write_attribute(struct batch_item *call, struct attribute attribute)

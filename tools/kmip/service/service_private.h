@@ -168,6 +168,9 @@ struct batch_item {
 	/* Storage for a `message` that is not a constant text. */
 	struct complaint refusal;
 
+	/* The field of the request that Check has denied. The failure's payload repeats it. */
+	struct ttlv denied_field;
+
 	/* The notes for the audit trail, from trail_note_object and trail_note_public_fetch. */
 	CK_OBJECT_HANDLE noted_object;
 	bool is_object_foreign, has_fetched_public;

@@ -9,32 +9,44 @@
 /* The bit Export, which is allowed in every state. All remaining bits protect new data. */
 #define EXPORT_USE 0x40
 
-/* Returns the Result Message if the request is denied, or NULL. */
-static const char *find_denial(const struct batch_item *call, const struct kmip_object *object)
+static enum reason deny_field(struct batch_item *call, uint32_t tag, const char *message)
+{
+	call->denied_field = ttlv_find(call->payload, tag);
+
+	return call_fail(call, REASON_PERMISSION_DENIED, message);
+}
+
+static enum reason check_usage(struct batch_item *call, const struct kmip_object *object)
 {
 	const struct buf *list = &object->attributes;
 	int64_t uses = ttlv_find_number(call->payload, TAG_USAGE_MASK, 0);
 	int64_t count = ttlv_find_number(call->payload, TAG_USAGE_LIMITS_COUNT, 0);
 
 	if (uses & ~attribute_get_number(list, ATTRIBUTE_USAGE_MASK, 0))
-		return "the object's Cryptographic Usage Mask does not allow that use";
+		return deny_field(call, TAG_USAGE_MASK,
+		                  "the object's Cryptographic Usage Mask does not allow that use");
 
 	struct ttlv limits = attribute_get_value(list, ATTRIBUTE_USAGE_LIMITS);
 	int64_t left = ttlv_find_number(limits, TAG_USAGE_LIMITS_COUNT, INT64_MAX);
 	bool protects = count || (uses & ~(PROCESSING_USES | EXPORT_USE));
+	uint32_t protecting_tag = count ? TAG_USAGE_LIMITS_COUNT : TAG_USAGE_MASK;
 	if (count > left || (protects && !left))
-		return "the object's Usage Limits Count is too low";
+		return deny_field(call, protecting_tag,
+		                  "the object's Usage Limits Count is too low");
 
 	int64_t stop_s = attribute_get_number(list, ATTRIBUTE_PROTECT_STOP_DATE, KMIP_NO_DATE);
 	if (protects && (object->head.state != KMIP_ACTIVE || stop_s <= call->now_s))
-		return "the object is not active, or its Protect Stop Date has passed";
+		return deny_field(call, protecting_tag,
+		                  "the object is not active, or its Protect Stop Date has passed");
 
 	int64_t start_s = attribute_get_number(list, ATTRIBUTE_PROCESS_START_DATE, 0);
 	bool processes = uses & PROCESSING_USES;
 	if (processes && (object->head.state == KMIP_PRE_ACTIVE || start_s > call->now_s))
-		return "the object is pre-active, or its Process Start Date has not come";
+		return deny_field(
+			call, TAG_USAGE_MASK,
+			"the object is pre-active, or its Process Start Date has not come");
 
-	return NULL;
+	return REASON_NONE;
 }
 
 enum reason operation_check(struct batch_item *call, struct kmip_object *object)
@@ -47,8 +59,8 @@ enum reason operation_check(struct batch_item *call, struct kmip_object *object)
 	if (reason)
 		return reason;
 
-	const char *denial = find_denial(call, object);
-	if (!denial) {
+	reason = check_usage(call, object);
+	if (!reason) {
 		object_write_id(call, &object->id);
 		return REASON_NONE;
 	}
@@ -57,5 +69,5 @@ enum reason operation_check(struct batch_item *call, struct kmip_object *object)
 	if (object->head.state == KMIP_PRE_ACTIVE && slot_require_current(call))
 		return REASON_RETRY;
 
-	return call_fail(call, REASON_PERMISSION_DENIED, denial);
+	return reason;
 }
