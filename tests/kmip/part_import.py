@@ -110,7 +110,7 @@ def check_names(source, importer, kmip):
     must_equal([kmip.attributes(uid, "x-Name")["x-Name"] for uid in ("current", "twice")], ["rotated", "second"], "the lost names")
 
     # The manual's steps for giving the name to the other key.
-    importer.command("revoke", "current")
+    importer.command("revoke", "current", "--yes")
     for uid in ("revoked", "current"):
         importer.command("destroy", uid, "--yes")
     importer.run("current", "revoked", status=1, says='finds the object "current" instead')
