@@ -31,6 +31,29 @@ static CK_RV vendor_synchronize(CK_SESSION_HANDLE handle, CK_BBOOL waits)
 	return session_leave(session, rv == CKR_FUNCTION_FAILED ? CKR_CRATON_NOT_CURRENT : rv);
 }
 
+static CK_RV vendor_get_unique_id(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE object_handle,
+                                  char id[ID_TEXT_SIZE])
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	if (!id)
+		return session_leave(session, CKR_ARGUMENTS_BAD);
+
+	struct object *object = session_object(session, object_handle);
+	if (!object)
+		return session_leave(session, CKR_OBJECT_HANDLE_INVALID);
+
+	if (object->carried)
+		rv = CKR_OBJECT_HANDLE_INVALID;
+	else
+		id_text(&object->id, id);
+
+	object_release(object);
+	return session_leave(session, rv);
+}
+
 static CK_RV request_backup_state(struct library *library, struct object *object, CK_ULONG *state)
 {
 	struct request request = REQUEST_INIT;
@@ -168,4 +191,5 @@ struct craton_functions vendor_functions = {
 	vendor_destroy_kmip_object,
 	vendor_set_kmip_client,
 	vendor_report_kmip_result,
+	vendor_get_unique_id,
 };

@@ -95,4 +95,9 @@ struct craton_functions {
 	CK_RV (*report_kmip_result)(CK_SESSION_HANDLE session, const char *operation,
 	                            CK_OBJECT_HANDLE object, const char *refusal,
 	                            const char *detail);
+
+	/* Writes the CKA_UNIQUE_ID of a token object to `id`, as 32 hex digits and a NUL. The
+	 * function sends no request, so it may succeed although another process has destroyed the
+	 * object. It returns CKR_OBJECT_HANDLE_INVALID for a session object. */
+	CK_RV (*get_unique_id)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, char id[33]);
 };

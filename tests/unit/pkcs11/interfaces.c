@@ -44,6 +44,7 @@ static void vendor_interface_is_found_only_by_its_name(void)
 	const struct craton_functions *vendor = found->pFunctionList;
 	EXPECT(vendor->synchronize(1, CK_TRUE), CKR_CRYPTOKI_NOT_INITIALIZED);
 	EXPECT(vendor->get_backup_state(1, 1, &count), CKR_CRYPTOKI_NOT_INITIALIZED);
+	EXPECT(vendor->get_unique_id(1, 1, NULL), CKR_CRYPTOKI_NOT_INITIALIZED);
 }
 
 /* A child of ours starts afresh, so none is fork safe in the standard's sense. */

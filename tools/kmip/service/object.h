@@ -69,7 +69,7 @@ struct kmip_object {
 	struct pair_parts parts;
 
 	/* The values of CKA_SENSITIVE, CKA_ALWAYS_SENSITIVE, CKA_EXTRACTABLE and
-	 * CKA_NEVER_EXTRACTABLE. */
+	 * CKA_NEVER_EXTRACTABLE. The two `was_` flags are not read if the value is requested. */
 	CK_BBOOL is_sensitive, was_always_sensitive, is_extractable, was_never_extractable;
 };
 

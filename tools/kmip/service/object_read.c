@@ -1,6 +1,7 @@
 /* Finding and reading KMIP objects. */
 #include "common/base/array.h"
 #include "common/base/log/log.h"
+#include "common/base/secret.h"
 #include "tools/kmip/service/pair_object.h"
 #include "tools/kmip/service/trail.h"
 #include "common/cryptoki/cryptoki3.h"
@@ -173,6 +174,7 @@ static enum reason fetch_object(struct batch_item *call, CK_OBJECT_HANDLE handle
                                 struct kmip_object *out)
 {
 	uint8_t record[KMIP_RECORD_SIZE_MAX];
+	uint8_t value[OBJECT_VALUE_SIZE_MAX];
 	struct kmip_id imported = { "" };
 	clear_object(out);
 	out->handle = handle;
@@ -181,10 +183,6 @@ static enum reason fetch_object(struct batch_item *call, CK_OBJECT_HANDLE handle
 	out->key_type = CKK_GENERIC_SECRET;
 	out->is_extractable = CK_TRUE;
 
-	uint8_t *value = wants_value ? buf_extend(&out->value, OBJECT_VALUE_SIZE_MAX) : NULL;
-	if (out->value.failed)
-		return slot_check_read(call, CKR_HOST_MEMORY);
-
 	CK_ATTRIBUTE template[] = {
 		/* The record comes first, so that the library prefers the members in contact. */
 		KEY_ATTRIBUTE(CKA_CRATON_KMIP, record),
@@ -192,21 +190,29 @@ static enum reason fetch_object(struct batch_item *call, CK_OBJECT_HANDLE handle
 		{ CKA_CRATON_KMIP_ID, imported.text, KMIP_ID_SIZE_MAX },
 		KEY_ATTRIBUTE(CKA_KEY_TYPE, out->key_type),
 		KEY_ATTRIBUTE(CKA_SENSITIVE, out->is_sensitive),
-		KEY_ATTRIBUTE(CKA_ALWAYS_SENSITIVE, out->was_always_sensitive),
 		KEY_ATTRIBUTE(CKA_EXTRACTABLE, out->is_extractable),
+		KEY_ATTRIBUTE(CKA_ALWAYS_SENSITIVE, out->was_always_sensitive),
 		KEY_ATTRIBUTE(CKA_NEVER_EXTRACTABLE, out->was_never_extractable),
-		{ CKA_VALUE, value, OBJECT_VALUE_SIZE_MAX },
 	};
-	CK_RV rv = key_slot_read(&call->session->slot, handle, template, COUNT(template) - !value);
+
+	/* The value replaces the last two attributes. They are false for any key that can be read.
+	 */
+	size_t count = COUNT(template) - wants_value;
+	CK_ATTRIBUTE *last = &template[count - 1];
+	if (wants_value)
+		*last = (CK_ATTRIBUTE)KEY_ATTRIBUTE(CKA_VALUE, value);
+
+	CK_RV rv = key_slot_read(&call->session->slot, handle, template, count);
 	if (rv != CKR_OK)
 		return rv == CKR_OBJECT_HANDLE_INVALID ? REASON_ITEM_NOT_FOUND
 		                                       : slot_fail_object(call, handle, rv);
 
-	CK_ULONG value_size = template[COUNT(template) - 1].ulValueLen;
-	out->value.size = value && value_size != CK_UNAVAILABLE_INFORMATION ? value_size : 0;
-	if (out->key_type == CKK_EC) {
-		out->private_scalar = out->value;
-		buf_init(&out->value, OBJECT_VALUE_SIZE_MAX);
+	if (wants_value && last->ulValueLen != CK_UNAVAILABLE_INFORMATION) {
+		struct buf *secret = out->key_type == CKK_EC ? &out->private_scalar : &out->value;
+		buf_add(secret, value, last->ulValueLen);
+		secret_wipe(value, last->ulValueLen);
+		if (secret->failed)
+			return slot_check_read(call, CKR_HOST_MEMORY);
 	}
 
 	enum reason reason = parse_record(call, (struct bytes){ record, template[0].ulValueLen },

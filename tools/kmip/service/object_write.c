@@ -271,9 +271,16 @@ static enum reason read_id(struct batch_item *call, struct pending_object *pendi
 	if (*object->id.text)
 		return REASON_NONE;
 
+	const struct key_slot *slot = &call->session->slot;
+	if (slot->craton->version.minor >= 1)
+		return slot_check_read(call,
+		                       slot->craton->get_unique_id(slot->session, object->handle,
+		                                                   object->id.text));
+
+	/* The library of release 0.4.0 needs a request for the id. */
 	object->id = (struct kmip_id){ "" };
 	CK_ATTRIBUTE entry = { CKA_UNIQUE_ID, object->id.text, ID_TEXT_SIZE - 1 };
-	CK_RV rv = key_slot_read(&call->session->slot, object->handle, &entry, 1);
+	CK_RV rv = key_slot_read(slot, object->handle, &entry, 1);
 	return slot_check_read(call, rv == CKR_OK && !*object->id.text ? CKR_GENERAL_ERROR : rv);
 }
 
