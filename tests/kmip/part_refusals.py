@@ -110,11 +110,12 @@ def check_lowered_rights(database):
         must_equal(kmip.locate(), [database.uid], "Locate")
         error = begin(kmip.call, create(aes_attributes())).exception()
         must(isinstance(error, Refused) and "rights" in str(error), f"Create: {error}")
-    must(database.is_get_closed(), "Get has a reply, after which a client might skip the key")
-    until("the log has the remedy", lambda: "client:NAME=all" in database.server.log())
+        error = begin(kmip.get, database.uid).exception()
+        must(isinstance(error, Refused) and "rights" in str(error), f"Get: {error}")
+    until("the log has the cause", lambda: "allow no reading" in database.server.log())
     database.set_access("--add", "client:db=all")
     database.check_served()
-    passed("with lowered rights, the list is complete, a change is refused, and a fetch closes the connection")
+    passed("with lowered rights, the list is complete, and a change and a fetch are refused")
 
 
 def check_pins(world, database):

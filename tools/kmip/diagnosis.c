@@ -1,7 +1,6 @@
 #include "tools/kmip/diagnosis.h"
 #include "common/base/path.h"
 #include "common/base/text/shell_word.h"
-#include "common/wire/access_list.h"
 #include "tools/admin/admin.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -197,13 +196,6 @@ static enum err check_expiry(struct complaint *cause)
 	return ERR_OK;
 }
 
-/* A node of release 0.3.0 or earlier reports RIGHTS_NONE. */
-static bool reports_lowered_rights(const struct member_exam *exam)
-{
-	uint32_t rights = exam->slot ? exam->slot->slot_info->own_rights : RIGHTS_NONE;
-	return rights != RIGHTS_NONE && rights < RIGHTS_ALL;
-}
-
 static struct service_diagnosis diagnose_cluster(void)
 {
 	struct service_diagnosis diagnosis = { .state = SERVICE_CLUSTER_REFUSES };
@@ -223,10 +215,8 @@ static struct service_diagnosis diagnose_cluster(void)
 	admin_run_parallel(exam_run, exams, count, sizeof *exams);
 	diagnosis = diagnosis_conclude(&library_config, exams);
 
-	for (size_t i = 0; i < count; i++) {
-		diagnosis.lacks_rights |= reports_lowered_rights(&exams[i]);
+	for (size_t i = 0; i < count; i++)
 		exam_finish(&exams[i]);
-	}
 	free(exams);
 	return diagnosis;
 }

@@ -40,13 +40,6 @@ enum reason managed_type_take_value(struct batch_item *call, struct ttlv field,
 
 enum reason managed_type_refuse_reading(struct batch_item *call, const struct kmip_object *object)
 {
-	/* With lowered rights, a readable key looks closed. Some clients would skip it after an
-	 * error reply. */
-	bool is_closed = call->session->service->settings->closes_keys ||
-	                 object->was_always_sensitive;
-	if (!is_closed && !watchdog_check_rights(call->session))
-		return REASON_RETRY;
-
 	enum reason reason = REASON_PERMISSION_DENIED;
 	if (call->minor >= 4 && !object->is_extractable)
 		reason = REASON_NOT_EXTRACTABLE;

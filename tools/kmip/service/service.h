@@ -45,9 +45,6 @@ struct service_diagnosis {
 
 	/* The explanation for a failing request, with its remedy. It is empty in a plain outage. */
 	struct complaint cause;
-
-	/* True if a member reports that this server has less than all rights in the slot. */
-	bool lacks_rights;
 };
 
 struct service_settings {

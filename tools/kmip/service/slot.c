@@ -277,7 +277,6 @@ enum err service_create(const struct service_settings *settings, struct service 
 
 	service->settings = settings;
 	pthread_mutex_init(&service->watchdog.lock, NULL);
-	pthread_mutex_init(&service->watchdog.diagnosis_lock, NULL);
 	memory_init_pools(service);
 
 	struct complaint why;

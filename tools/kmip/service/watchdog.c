@@ -10,9 +10,6 @@
 /* The pause between two diagnoses. During a refusal, each new request waits for the next one. */
 #define PAUSE_MS 1000
 
-/* The thread's period while an operation stalls. */
-#define POLL_MS 100
-
 /* ---- the decision */
 
 static bool is_stalled(const struct operation_progress *progress, int64_t now_ms)
@@ -70,23 +67,6 @@ static struct complaint explain_failure(const struct watchdog_entry *entry)
 		         "the cluster serves, but keeps rejecting the change or the login; "
 		         "see the earlier lines of this log, and the audit trail");
 	return cause;
-}
-
-/* Examines the cluster, unless the last diagnosis is still recent. */
-static struct service_diagnosis obtain_diagnosis(struct service *service, int64_t *begun_ms)
-{
-	struct kmip_watchdog *watchdog = &service->watchdog;
-	pthread_mutex_lock(&watchdog->diagnosis_lock);
-	if (deadline_passed(watchdog->next_diagnosis)) {
-		watchdog->diagnosed_ms = clock_ms();
-		watchdog->diagnosis = service->settings->diagnose();
-		watchdog->next_diagnosis = deadline_in(PAUSE_MS);
-	}
-
-	struct service_diagnosis diagnosis = watchdog->diagnosis;
-	*begun_ms = watchdog->diagnosed_ms;
-	pthread_mutex_unlock(&watchdog->diagnosis_lock);
-	return diagnosis;
 }
 
 /* ---- the thread */
@@ -161,8 +141,11 @@ static int64_t check_sessions(void *context)
 		return STALL_MS;
 	}
 
-	int64_t begun_ms;
-	struct service_diagnosis diagnosis = obtain_diagnosis(service, &begun_ms);
+	int64_t begun_ms = clock_ms();
+	if (begun_ms < watchdog->next_diagnosis)
+		return watchdog->next_diagnosis - begun_ms;
+
+	struct service_diagnosis diagnosis = service->settings->diagnose();
 	report_outage(watchdog, &diagnosis, begun_ms);
 
 	pthread_mutex_lock(&watchdog->lock);
@@ -170,7 +153,8 @@ static int64_t check_sessions(void *context)
 		judge_session(each, &diagnosis, begun_ms);
 	pthread_mutex_unlock(&watchdog->lock);
 
-	return POLL_MS;
+	watchdog->next_diagnosis = deadline_in(PAUSE_MS);
+	return PAUSE_MS;
 }
 
 bool watchdog_start(struct service *service)
@@ -275,22 +259,6 @@ void watchdog_abandon(struct service_session *session, const struct complaint *c
 	pthread_mutex_lock(&session->watched.lock);
 	abandon_locked(session, cause);
 	pthread_mutex_unlock(&session->watched.lock);
-}
-
-bool watchdog_check_rights(struct service_session *session)
-{
-	static const struct complaint cause = {
-		"this server's rights in the slot do not allow fetching a key; "
-		"run `craton slot access SLOT --add client:NAME=all`"
-	};
-
-	struct service *service = session->service;
-	if (!service->settings->diagnose ||
-	    !obtain_diagnosis(service, &(int64_t){ 0 }).lacks_rights)
-		return true;
-
-	watchdog_abandon(session, &cause);
-	return false;
 }
 
 const char *service_session_get_refusal(struct service_session *session)

@@ -69,11 +69,7 @@ struct kmip_watchdog {
 	pthread_mutex_t lock;
 	struct service_session *sessions;
 
-	/* Held during a diagnosis. It guards the last `diagnosis`, the time at which that began,
-	 * and the earliest time for the next one. */
-	pthread_mutex_t diagnosis_lock;
-	struct service_diagnosis diagnosis;
-	int64_t diagnosed_ms;
+	/* The earliest time for the next diagnosis. Only the thread uses it. */
 	deadline_ms next_diagnosis;
 
 	struct reminder outage_line;
@@ -103,7 +99,3 @@ bool watchdog_note_retry(struct service_session *session);
 
 /* Gives the session's operation up, and has its connection closed. */
 void watchdog_abandon(struct service_session *session, const struct complaint *cause);
-
-/* Gives the operation up and returns false if the server's rights in the slot allow no reading of
- * keys. PKCS#11 does not show the rights, so this waits for a diagnosis. */
-bool watchdog_check_rights(struct service_session *session);
