@@ -94,28 +94,6 @@ enum reason object_search(struct batch_item *call, const CK_ATTRIBUTE *filter, s
 	return slot_check_read(call, key_slot_find(&call->session->slot, template, 3 + count, out));
 }
 
-/* ---- the cache of handles */
-
-/* Returns the one entry that can hold `id`, and sets `hash` to the value that it then has. */
-static struct known_object *find_known(struct batch_item *call, const struct kmip_id *id,
-                                       struct id *hash)
-{
-	uint8_t digest[SHA256_SIZE];
-	struct bytes text = view_id(id);
-	sha256(&text, 1, digest);
-	memcpy(hash->bytes, digest, ID_SIZE);
-
-	return &call->session->known[(digest[0] << 8 | digest[1]) % KNOWN_OBJECTS_MAX];
-}
-
-static void cache_handle(struct batch_item *call, const struct kmip_object *object)
-{
-	struct id hash;
-	struct known_object *known = find_known(call, &object->id, &hash);
-
-	*known = (struct known_object){ hash, object->handle };
-}
-
 /* ---- reading one object */
 
 static void clear_object(struct kmip_object *object)
@@ -253,7 +231,7 @@ enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool w
 	if (reason)
 		clear_object(out);
 	else
-		cache_handle(call, out);
+		kmip_handles_put(&call->session->service->handles, out->id.text, handle);
 	return reason;
 }
 
@@ -347,11 +325,10 @@ enum reason object_find_by_id(struct batch_item *call, struct bytes text, bool w
 		return call_fail(call, REASON_ITEM_NOT_FOUND,
 		                 "an identifier has 1 to 255 bytes, and no NUL");
 
-	struct id hash;
-	const struct known_object *known = find_known(call, &id, &hash);
+	CK_OBJECT_HANDLE cached = kmip_handles_get(&call->session->service->handles, id.text);
 	enum reason reason = REASON_ITEM_NOT_FOUND;
-	if (known->handle && id_equal(&known->hash, &hash))
-		reason = object_read(call, known->handle, wants_value, out);
+	if (cached != CK_INVALID_HANDLE)
+		reason = object_read(call, cached, wants_value, out);
 	if (reason == REASON_ITEM_NOT_FOUND)
 		reason = search_both_ids(call, id.text, wants_value, out);
 

@@ -12,6 +12,7 @@
 #include "common/cryptoki/kmip_head.h"
 #include "tools/keys/slot.h"
 #include "tools/kmip/service/attribute.h"
+#include "tools/kmip/service/handle_cache.h"
 #include "tools/kmip/service/memory_pool.h"
 #include "tools/kmip/service/service.h"
 #include "tools/kmip/service/watchdog.h"
@@ -62,6 +63,7 @@ struct service {
 	struct seldom memory_lines, refusal_lines, login_lines, record_lines;
 
 	struct kmip_watchdog watchdog;
+	struct kmip_handles handles;
 
 	/* The memory for large messages, and for searches inside the library (memory.h). */
 	struct memory_pool message_pool, search_pool;
@@ -98,18 +100,6 @@ struct located {
 	size_t examined;
 };
 
-/* The number of entries in a connection's cache of object handles. */
-#define KNOWN_OBJECTS_MAX 1024
-
-/* The cached PKCS#11 handle of an object that the connection has read before. It saves a search
- * when the client names the same identifier again. */
-struct known_object {
-	/* The first half of the SHA-256 of the identifier. */
-	struct id hash;
-
-	CK_OBJECT_HANDLE handle;
-};
-
 /* The service's state for one client connection. */
 struct service_session {
 	struct service *service;
@@ -134,9 +124,6 @@ struct service_session {
 
 	/* The options and results of Import for `craton-kmip import` (import.h), or NULL. */
 	struct import_job *import_job;
-
-	/* The cache of object handles, indexed by the first two bytes of an entry's hash. */
-	struct known_object known[KNOWN_OBJECTS_MAX];
 };
 
 /* The state of one operation in a KMIP request, over all of its attempts. Functions name it

@@ -277,6 +277,7 @@ enum err service_create(const struct service_settings *settings, struct service 
 
 	service->settings = settings;
 	pthread_mutex_init(&service->watchdog.lock, NULL);
+	kmip_handles_init(&service->handles);
 	memory_init_pools(service);
 
 	struct complaint why;
