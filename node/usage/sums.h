@@ -63,7 +63,7 @@ struct sum {
 	 * of the table the sum counts. */
 	uint64_t hash, share;
 
-	/* The like hash for the KMIP client's part of that share. */
+	/* The hash that selects the counters for the KMIP client's part of the client's share. */
 	uint64_t claim_share;
 
 	/* The wall clock times of the first and the last counted call, in milliseconds. */

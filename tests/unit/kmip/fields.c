@@ -134,8 +134,24 @@ static void vendor_field_is_accepted_in_the_header_but_not_in_a_payload(void)
 	buf_finish(&item);
 }
 
+static void structure_has_at_most_1024_fields(void)
+{
+	struct buf item = { .size_max = SIZE_MAX };
+	struct complaint refusal;
+
+	for (int i = 0; i < 1024; i++)
+		notation_encode("OPERATION=8", &item);
+	CU_ASSERT(fields_check_item(ttlv_view_buffer(&item), &refusal));
+
+	notation_encode("OPERATION=8", &item);
+	CU_ASSERT(!fields_check_item(ttlv_view_buffer(&item), &refusal));
+
+	buf_finish(&item);
+}
+
 TESTS_WITH("fields", NULL, client_stop, SAY(locate_obeys_filters_inside_a_template),
            SAY(page_with_another_wrapped_filter_is_a_new_search),
            SAY(locate_refuses_filters_in_other_places), SAY(misplaced_field_changes_nothing),
-           SAY(contradicting_repetition_is_refused), SAY(harmless_fields_are_accepted),
+           SAY(contradicting_repetition_is_refused), SAY(structure_has_at_most_1024_fields),
+           SAY(harmless_fields_are_accepted),
            SAY(vendor_field_is_accepted_in_the_header_but_not_in_a_payload))

@@ -5,6 +5,10 @@
 /* The number of rows in the longest list below. */
 #define PERMITTED_FIELDS_MAX 18
 
+/* The most fields of one structure. It keeps the operations' repeated lookups short, and exceeds
+ * the number of attributes that fit into an object. */
+#define STRUCTURE_FIELDS_MAX 1024
+
 /* The first byte of the tags that vendors define. */
 #define VENDOR_TAG_PREFIX 0x54
 
@@ -436,8 +440,12 @@ static bool check_structure(struct ttlv parent, const struct permitted_field *li
 {
 	struct ttlv seen[PERMITTED_FIELDS_MAX] = { { 0 } };
 	struct ttlv object = { 0 };
+	size_t count = 0;
 
 	TTLV_FOR_EACH (field, parent) {
+		if (++count > STRUCTURE_FIELDS_MAX)
+			return refuse_field(parent, "has more than 1024 fields", refusal);
+
 		const struct permitted_field *row = list;
 		while (row->tag && row->tag != field.tag)
 			row++;
