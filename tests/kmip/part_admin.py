@@ -13,7 +13,7 @@ from clusters import PATIENCE_SECONDS, Trouble, must, read, run, until, write
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from part_slot import LATEST_RELEASE, build_release
+from part_slot import FIRST_KMIP_RELEASE, build_release
 from ttlv import aes_attributes, create, must_equal
 from world import BUILD, begin, passed
 
@@ -238,7 +238,7 @@ def check_host_policy(world):
 
 
 def check_released_server(world):
-    server = world.add_server(build=build_release(LATEST_RELEASE))
+    server = world.add_server(build=build_release(FIRST_KMIP_RELEASE))
     before = read(server.path("kmip.conf")), read(server.path("clients.pem"))
     command(server, "init")
     must_equal((read(server.path("kmip.conf")), read(server.path("clients.pem"))), before, "the files after a repeated init")
@@ -247,7 +247,7 @@ def check_released_server(world):
 
     command(server, "client", "remove", "db")
     must_equal([find_keys(server, server.context), find_keys(server, load_client(server, "clients/second"))], [None, []], "the older server's clients")
-    passed(f"a server of {LATEST_RELEASE} keeps its settings, and reads the annotated file")
+    passed(f"a server of {FIRST_KMIP_RELEASE} keeps its settings, and reads the annotated file")
 
 
 def check_failed_renewal(world):

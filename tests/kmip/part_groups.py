@@ -4,7 +4,7 @@ import re
 
 import ttlv
 from clusters import must, read_json, run
-from part_slot import LATEST_RELEASE, build_release, open_gate, replace_node
+from part_slot import FIRST_KMIP_RELEASE, build_release, open_gate, replace_node
 from ttlv import (INVALID_FIELD, ITEM_NOT_FOUND, PASSWORD, TEXT, act, attribute, must_equal, must_refuse, named, register_key,
                   register_secret)
 from world import BUILD, passed
@@ -112,7 +112,7 @@ def groups(world):
 
 
 def groups_upgrade(world):
-    released = build_release(LATEST_RELEASE)
+    released = build_release(FIRST_KMIP_RELEASE)
     cluster = world.found(released)
     old, operator = world.add_server(build=released), Operator(world.add_server())
     inherited = old.create_key("inherited")
@@ -126,7 +126,7 @@ def groups_upgrade(world):
         must_refuse([ITEM_NOT_FOUND], web.get, uid)
         must_refuse([INVALID_FIELD], web.call, item)
         Operator(old).run("assign", "inherited", "--group", "db", "--force", expected="groups = yes")
-        passed(f"groups work on nodes of {LATEST_RELEASE}, and a server of that release keeps the owner")
+        passed(f"groups work on nodes of {FIRST_KMIP_RELEASE}, and a server of that release keeps the owner")
 
     for node in cluster.nodes:
         replace_node(cluster, node, BUILD)

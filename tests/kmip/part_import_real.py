@@ -4,7 +4,7 @@ import sys
 
 import ttlv
 from part_import import VALUE, Importer
-from part_slot import LATEST_RELEASE, build_release
+from part_slot import FIRST_KMIP_RELEASE, build_release
 from ttlv import TEXT, attribute, must_equal, named
 from world import BUILD, World, passed
 
@@ -94,7 +94,7 @@ def move_from_craton(old, server, released):
             theirs.make(ttlv.register_secret(VALUE, ttlv.SEED, attribute("x-a", TEXT, "b"), attribute("x-a", TEXT, "c")))
             Importer(server, source.port, source.files).run()
             compare_objects(theirs, ours, theirs.locate())
-        passed(f"the objects of craton-kmip {LATEST_RELEASE} and of this build arrive with all their attributes")
+        passed(f"the objects of craton-kmip {FIRST_KMIP_RELEASE} and of this build arrive with all their attributes")
 
         closed = theirs.make(ttlv.create(ttlv.aes_attributes(), attribute("Sensitive", ttlv.BOOLEAN, 1)))
         must_equal(Importer(server, sources[0].port, sources[0].files).outcomes(status=1)[closed], "failed", "a closed key")
@@ -109,6 +109,6 @@ def import_craton(world):
     old = World(f"{world.folder}/old")
     os.mkdir(old.folder)
     try:
-        move_from_craton(old, world.add_server(), build_release(LATEST_RELEASE))
+        move_from_craton(old, world.add_server(), build_release(FIRST_KMIP_RELEASE))
     finally:
         old.close()

@@ -112,7 +112,7 @@ def objects(world):
 
 
 def rekey_upgrade(world):
-    released = part_slot.build_release(part_slot.LATEST_RELEASE)
+    released = part_slot.build_release(part_slot.FIRST_KMIP_RELEASE)
     cluster = world.found(released)
     with world.add_server(build=released).connect() as older, world.add_server().connect() as kmip:
         old = older.make(create(aes_attributes(), named("rotated")))

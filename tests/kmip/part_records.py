@@ -7,7 +7,7 @@ import ssl
 
 from clusters import must, read, read_json, run
 from joining import Hosts, Joining
-from part_slot import LATEST_RELEASE, build_release, open_gate, replace_node
+from part_slot import FIRST_KMIP_RELEASE, build_release, open_gate, replace_node
 from part_trail import add_client
 from ttlv import (AES, BYTES, CBC, ENUMERATION, INTEGER, INVALID_FIELD, ITEM_NOT_FOUND, PASSWORD, RAW, SYMMETRIC_KEY, TEXT, act, aes_attributes,
                   attribute, field, get_attributes, key_block, must_equal, must_refuse, named, register_key, register_secret, revoke, structure)
@@ -264,7 +264,7 @@ def check_owner_stays(old, db, web, basic):
 
 
 def mixed(world):
-    released = build_release(LATEST_RELEASE)
+    released = build_release(FIRST_KMIP_RELEASE)
     cluster = world.found(released)
     old, server = world.add_server(build=released).connect(), world.add_server()
     db, web = server.connect(), add_client(server, "web", "web")
@@ -277,7 +277,7 @@ def mixed(world):
         replace_node(cluster, node, BUILD)
         check_before_gate(world, server, db, web, older)
         cluster.until("all nodes have the same directory", cluster.is_in_step)
-    passed(f"with three, two, one and no node of {LATEST_RELEASE}, groups hold and new kinds of object get a clear refusal")
+    passed(f"with three, two, one and no node of {FIRST_KMIP_RELEASE}, groups hold and new kinds of object get a clear refusal")
 
     open_gate(cluster)
     store_items(web, list_basic_items())
@@ -287,9 +287,9 @@ def mixed(world):
     keys = json.loads(world.admin("key", "list", "--json"))["keys"]
     check_older_server(old, {key["label"]: [key["object"]] for key in keys if key["label"] in extended})
     check_older_craton(world, released, db)
-    must_equal(read_objects(db), before, f"the objects after the programs of {LATEST_RELEASE}")
-    passed(f"neither the server nor `craton` of {LATEST_RELEASE} changes a new kind of object")
+    must_equal(read_objects(db), before, f"the objects after the programs of {FIRST_KMIP_RELEASE}")
+    passed(f"neither the server nor `craton` of {FIRST_KMIP_RELEASE} changes a new kind of object")
 
     check_owner_stays(old, db, web, basic)
-    must_equal({kmip.get(uid) for kmip in (old, db, web) for uid in older}, {value}, f"the objects of {LATEST_RELEASE}")
+    must_equal({kmip.get(uid) for kmip in (old, db, web) for uid in older}, {value}, f"the objects of {FIRST_KMIP_RELEASE}")
     passed("an object keeps its group through that server's changes, and that server's objects stay readable")

@@ -8,7 +8,7 @@ import subprocess
 from ceph_gateway import CephGateway
 from clusters import PATIENCE_SECONDS, must, read, run, until, write
 from part_outages import IMPATIENT, add_key, await_isolation, begin_request, check_waiting, end_request, kill_nodes, start_nodes
-from part_slot import LATEST_RELEASE, build_release
+from part_slot import FIRST_KMIP_RELEASE, build_release
 from servers import ACTIVATE, Server
 from ttlv import Refused, act, aes_attributes, create, locate, must_equal, named, read_material
 from world import BUILD, LoopbackCluster, begin, passed
@@ -233,7 +233,7 @@ def check_expired_nodes(world, database):
 def refused_certificate(world):
     """The library is that of the latest release, which the server must not need for the cause."""
     world.found()
-    database = Database(world, PATIENT, f"{build_release(LATEST_RELEASE)}/libcraton-pkcs11.so")
+    database = Database(world, PATIENT, f"{build_release(FIRST_KMIP_RELEASE)}/libcraton-pkcs11.so")
     world.admin("client", "remove", "db", "--yes", "--force")
     database.check_episode("is revoked", database.issue_files)
     passed("with a revoked certificate, connections are closed even while the library waits")

@@ -9,7 +9,7 @@ import signal
 
 import ttlv
 from clusters import must, read, run, write
-from part_slot import LATEST_RELEASE, build_release, open_gate, replace_node
+from part_slot import FIRST_KMIP_RELEASE, build_release, open_gate, replace_node
 from ttlv import (BYTES, ENUMERATION, ITEM_NOT_FOUND, PASSWORD, act, aes_attributes, field, must_equal, must_refuse, named, register_key,
                   register_secret)
 from world import BUILD, passed
@@ -219,12 +219,12 @@ def check_minority(world, server):
 
 
 def trail_upgrade(world):
-    released = build_release(LATEST_RELEASE)
+    released = build_release(FIRST_KMIP_RELEASE)
     cluster = world.found(released)
     server = world.add_server()
     check_life(server, "old-nodes")
     check_trail(world, "db")
-    passed(f"with nodes of {LATEST_RELEASE}, the log names the client")
+    passed(f"with nodes of {FIRST_KMIP_RELEASE}, the log names the client")
 
     value = os.urandom(72)
     with world.add_server(build=released).connect() as old, server.connect() as new:
@@ -249,6 +249,6 @@ def trail_upgrade(world):
     shutil.copy(f"{released}/libcraton-pkcs11.so", mixed)
     check_life(world.add_server(build=mixed), "old-library")
     must_equal(list_actions(world, "old-library"), [], "the named records")
-    passed(f"the server works with the library of {LATEST_RELEASE}")
+    passed(f"the server works with the library of {FIRST_KMIP_RELEASE}")
 
     check_minority(world, server)
