@@ -184,7 +184,8 @@ def compare_builds(ours: Layers, theirs: Layers, rounds: int) -> str:
 
     with contextlib.ExitStack() as stack:
         targets = {"ours": start_craton(stack, ours, "kmip", 3, FEW), "theirs": start_craton(stack, theirs, "kmip", 3, FEW)}
-        rows = [measure_row(title, draw, connections) for title, draw in (("Get", Target.draw_get), ("Register", Target.draw_register)) for connections in (1, 4)]
+        rows = [measure_row(title, draw, connections) for title, draw in (("Get", Target.draw_get), ("Register", Target.draw_register))
+                for connections in (1, 4)]
     return tables.table(["AES-256", "connections", "this build", "the other", "ratio"], rows)
 
 
