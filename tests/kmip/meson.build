@@ -2,7 +2,7 @@
 kmip_test_options = { 'depends': [craton, cratond, craton_pkcs11, craton_kmip, prime_pool], 'env': ['CRATON_BUILD=' + meson.project_build_root()], 'timeout': 600 }
 test('kmip: PyKMIP', find_program('pykmip'), suite: 'clients', kwargs: kmip_test_options)
 foreach part : ['real', 'imitated', 'minority', 'restarts', 'logins', 'refused_slot', 'refused_certificate', 'refused_ceph', 'memory',
-                'upkeep', 'slot', 'release', 'records', 'lost_disks', 'mixed', 'gate', 'groups_upgrade',
+                'upkeep', 'admin_upgrade', 'slot', 'release', 'records', 'lost_disks', 'mixed', 'gate', 'groups_upgrade',
                 'rekey_upgrade', 'import_faults', 'import_pykmip', 'import_craton', 'pair_faults', 'trail_upgrade']
   test('kmip: ' + part, find_program('run'), args: part, suite: ['kmip', 'integration'], kwargs: kmip_test_options)
 endforeach

@@ -237,7 +237,8 @@ def check_host_policy(world):
     passed("the host's policy limits the legacy suites")
 
 
-def check_released_server(world):
+def admin_upgrade(world):
+    world.found()
     server = world.add_server(build=build_release(FIRST_KMIP_RELEASE))
     before = read(server.path("kmip.conf")), read(server.path("clients.pem"))
     command(server, "init")
@@ -294,5 +295,4 @@ def upkeep(world):
     check_failed_renewal(world)
     check_links(world)
     check_host_policy(world)
-    check_released_server(world)
     check_cluster_client(world, server)
