@@ -57,6 +57,7 @@ foreach file, link_args : {
   'exports': '-Wl,--wrap=sponsor_answer_by_worker,--wrap=approval_take',
   'growth': '-Wl,--wrap=consensus_get_report,--wrap=disk_usage_measure,--wrap=creation_keep_given_curve',
   'health': patches_token,
+  'kmip_level': '-Wl,--wrap=directory_level',
   'object_access': '-Wl,--wrap=directory_object',
   'permissions': '-Wl,--wrap=audit_answer',
   'reclaim': '-Wl,--wrap=token_stop,--wrap=token_failure_run,--wrap=pin_watch_get_state,--wrap=token_info,--wrap=members_read,--wrap=members_finish',
