@@ -103,7 +103,7 @@ def run_on_hosts(page, test, release=None, source=None, more=()):
     packages = [path for path in find_packages(source or build_packages()) if PAGE_OF_PACKAGE.get(path.name.split("_")[0], page) == page]
     wanted = [[name] for name in sorted(find_debian_packages("install.md") | find_debian_packages(page) | set(more))] + read_dependencies(packages)
     with tempfile.TemporaryDirectory(prefix="craton-image-") as folder:
-        image = Path(folder, "image") if release else make_image(page, wanted)
+        image = Path(folder, "image") if release else make_image(f"{page} and more" if more else page, wanted)
         if release:
             bootstrap_image(image, release, wanted)
         return run_apart(run_isolated)
