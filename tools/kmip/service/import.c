@@ -7,9 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The Hashing Algorithm SHA-256. */
-#define DIGEST_SHA256 6
-
 /* The highest Attribute Index that is kept. It leaves numbers for later instances. */
 #define KEPT_INDEX_MAX 1000000
 
@@ -126,7 +123,7 @@ static enum reason check_digests(struct batch_item *call, const struct kmip_draf
 	ATTRIBUTE_FOR_EACH (each, call->payload) {
 		struct bytes given = ttlv_find(each.value, TAG_DIGEST_VALUE).value;
 		if (attribute_has_kind(each, ATTRIBUTE_DIGEST) && given.size &&
-		    ttlv_find_number(each.value, TAG_HASHING_ALGORITHM, 0) == DIGEST_SHA256 &&
+		    ttlv_find_number(each.value, TAG_HASHING_ALGORITHM, 0) == HASHING_SHA256 &&
 		    ttlv_find_number(each.value, TAG_KEY_FORMAT, KEY_FORMAT_RAW) ==
 		            KEY_FORMAT_RAW &&
 		    !secret_equal(given.data, given.size, digest, sizeof digest))
@@ -360,7 +357,7 @@ static bool is_inert_key(const struct kmip_draft *draft)
 	                                         0);
 
 	return object_is_key(draft->object) && draft->plan.key_type == CKK_GENERIC_SECRET &&
-	       (algorithm < ALGORITHM_HMAC_SHA1 || algorithm > ALGORITHM_HMAC_SHA512);
+	       !algorithm_is_hmac(algorithm);
 }
 
 enum reason operation_import(struct batch_item *call, struct kmip_object *object)

@@ -16,15 +16,6 @@ enum padding_method {
 	PADDING_PSS = 10,
 };
 
-/* The values of KMIP's Hashing Algorithm that the service supports. */
-enum hashing_algorithm {
-	HASHING_SHA1 = 4,
-	HASHING_SHA224,
-	HASHING_SHA256,
-	HASHING_SHA384,
-	HASHING_SHA512
-};
-
 /* A hash function, as PKCS#11 and OpenSSL name it. */
 struct use_hash {
 	const struct hash_facts *facts;

@@ -8,8 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HASH_SHA256 6 /* Hashing Algorithm */
-
 #define SHA256_BLOCK_BITS 512
 
 #define UNKNOWN_IDENTIFIER "no object has this identifier"
@@ -355,7 +353,7 @@ static void write_digest(struct kmip_object *object, const uint8_t digest[SHA256
 {
 	struct buf fields;
 	buf_init(&fields, KMIP_RECORD_SIZE_MAX);
-	ttlv_add_number(&fields, TAG_HASHING_ALGORITHM, TTLV_ENUMERATION, HASH_SHA256);
+	ttlv_add_number(&fields, TAG_HASHING_ALGORITHM, TTLV_ENUMERATION, HASHING_SHA256);
 	ttlv_add_bytes(&fields, TAG_DIGEST_VALUE, TTLV_BYTES,
 	               (struct bytes){ digest, SHA256_SIZE });
 	ttlv_add_number(&fields, TAG_KEY_FORMAT, TTLV_ENUMERATION,

@@ -1,5 +1,7 @@
 /* The tags and enumeration values of KMIP 1.4 (section 9.1.3) that the service uses. */
 #pragma once
+#include <stdbool.h>
+#include <stdint.h>
 
 /* The minor number of the latest KMIP version that the service speaks, which is 1.4. */
 #define VERSION_MINOR_MAX 4
@@ -253,6 +255,20 @@ enum algorithm {
 	ALGORITHM_HMAC_SHA1,
 	ALGORITHM_HMAC_SHA512 = 0x0b,
 	ALGORITHM_EC = 0x1a,
+};
+
+static inline bool algorithm_is_hmac(int64_t algorithm)
+{
+	return algorithm >= ALGORITHM_HMAC_SHA1 && algorithm <= ALGORITHM_HMAC_SHA512;
+}
+
+/* The values of KMIP's Hashing Algorithm that the service supports. */
+enum hashing_algorithm {
+	HASHING_SHA1 = 4,
+	HASHING_SHA224,
+	HASHING_SHA256,
+	HASHING_SHA384,
+	HASHING_SHA512
 };
 
 /* The bits of KMIP's Cryptographic Usage Mask that the service interprets. */

@@ -319,7 +319,7 @@ static enum reason replace_key(struct batch_item *call, struct rekey *rekey)
 static bool may_be_replaced(const struct kmip_object *key)
 {
 	int64_t algorithm = attribute_get_number(&key->attributes, ATTRIBUTE_ALGORITHM, 0);
-	bool is_hmac = algorithm >= ALGORITHM_HMAC_SHA1 && algorithm <= ALGORITHM_HMAC_SHA512;
+	bool is_hmac = algorithm_is_hmac(algorithm);
 
 	return object_is_key(key) && (key->key_type != CKK_GENERIC_SECRET || is_hmac);
 }

@@ -49,7 +49,7 @@ enum reason symmetric_plan_key(struct batch_item *call, struct kmip_draft *draft
 	struct buf *list = &draft->object->attributes;
 	int64_t algorithm = attribute_get_number(list, ATTRIBUTE_ALGORITHM, 0);
 	int64_t bits = attribute_get_number(list, ATTRIBUTE_LENGTH, 0);
-	bool is_hmac = algorithm >= ALGORITHM_HMAC_SHA1 && algorithm <= ALGORITHM_HMAC_SHA512;
+	bool is_hmac = algorithm_is_hmac(algorithm);
 
 	if (!algorithm || !bits)
 		return call_fail(
