@@ -25,11 +25,10 @@ static void locate_refuses_a_third_date_and_obeys_the_storage(void)
 	CHECK_REPLY(LOCATE, "STORAGE_STATUS_MASK=3", ID(1));
 }
 
-static void added_attribute_gets_no_other_index_than_the_given_one(void)
+static void added_attribute_gets_the_next_index(void)
 {
 	create_key();
-	CHECK_FAILURE(ADD_ATTRIBUTE, ID(1) " [Object Group/5]=three", INVALID_FIELD);
-	CHECK_REPLY(ADD_ATTRIBUTE, ID(1) " [Object Group/2]=three",
+	CHECK_REPLY(ADD_ATTRIBUTE, ID(1) " [Object Group/5]=three",
 	            ID(1) " [Object Group/2]=three");
 }
 
@@ -73,6 +72,6 @@ static void earliest_occurrence_of_a_compromise_is_kept(void)
 
 TESTS_WITH("field_values", NULL, client_stop, SAY(locate_obeys_an_attribute_index),
            SAY(locate_refuses_a_third_date_and_obeys_the_storage),
-           SAY(added_attribute_gets_no_other_index_than_the_given_one),
-           SAY(unknown_revocation_code_deactivates), SAY(usage_count_of_0_starts_at_the_total),
-           SAY(certificate_type_may_be_repeated), SAY(earliest_occurrence_of_a_compromise_is_kept))
+           SAY(added_attribute_gets_the_next_index), SAY(unknown_revocation_code_deactivates),
+           SAY(usage_count_of_0_starts_at_the_total), SAY(certificate_type_may_be_repeated),
+           SAY(earliest_occurrence_of_a_compromise_is_kept))

@@ -173,7 +173,7 @@ static enum reason insert_attribute(struct batch_item *call, struct kmip_object 
 	return reason;
 }
 
-/* The server chooses the index. An Attribute Index of 0 equals an absent one. */
+/* The server chooses the index, and the reply names it. */
 static enum reason add_attribute(struct batch_item *call, struct kmip_object *object)
 {
 	struct attribute attribute;
@@ -181,13 +181,8 @@ static enum reason add_attribute(struct batch_item *call, struct kmip_object *ob
 	if (reason)
 		return reason;
 
-	int64_t given_index = attribute.index;
 	attribute.index = ATTRIBUTE_ANY_INDEX;
-	reason = insert_attribute(call, object, &attribute);
-	if (!reason && given_index && given_index != attribute.index)
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "a new attribute gets the next Attribute Index; leave it out");
-	return reason;
+	return insert_attribute(call, object, &attribute);
 }
 
 static enum reason modify_attribute(struct batch_item *call, struct kmip_object *object)
