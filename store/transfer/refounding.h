@@ -21,6 +21,8 @@
 #pragma once
 #include "store/directory.h"
 
+struct conversion;
+
 /* The position of the last log entry that a log, a directory or a backup contains. */
 struct directory_place {
 	/* The entry's era (which restore or recovery it follows), and its log index. */
@@ -47,6 +49,10 @@ struct refounding {
 	/* True to end all logins to all slots. The cluster then also stops accepting the login
 	 * tickets (proofs of a login) of release 0.1.0 (store/old_tickets.h). */
 	bool ends_logins;
+
+	/* The conversion to a new domain (store/transfer/conversion.h), which also ends all logins.
+	 * NULL if the cluster keeps its domain. */
+	const struct conversion *conversion;
 
 	/* A new id for the cluster, if it is to be a separate copy of the original. NULL if the
 	 * cluster keeps its id. */
