@@ -131,6 +131,9 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 		       "AND id = ?4",
 	[SEARCH_ALL_SLOTS] = "SELECT l.body, l.slot, s.id FROM slots l CROSS JOIN search s"
 			     " ON s.slot = l.slot AND s.type = ?1 AND s.value = ?2",
+	[SEARCH_PRIVATE] = "SELECT o.rowid, o.body FROM search s CROSS JOIN objects o"
+			   " ON o.slot = s.slot AND o.id = s.id"
+			   " WHERE s.slot = ?1 AND s.type = ?2 AND s.value = ?3 AND o.private",
 	[SLOT_READ] = "SELECT body, hash FROM slots WHERE slot = ?1",
 	[SLOT_WRITE] = "INSERT OR REPLACE INTO slots(slot, body, hash) VALUES (?1, ?2, ?3)",
 	[SLOT_LAST] = "SELECT max(slot) FROM slots",
