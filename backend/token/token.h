@@ -66,6 +66,10 @@ struct token_config {
 
 	/* True if a command opens a node's second token with these settings (module.h). */
 	bool is_second;
+
+	/* The id (32 bytes) of the domain to use if the token has several (domain_list.h). If this
+	 * is NULL or the token lacks that domain, the one with the highest number is used. */
+	const uint8_t *preferred_domain;
 };
 
 /* Loads the module, selects the token and logs in, so that sessions can be borrowed. The caller

@@ -274,6 +274,9 @@ void token_service_begin(struct token *token, enum token_work work);
 /* Marks the end of the token calls that token_service_begin has announced. */
 void token_service_end(struct token *token);
 
+/* Restarts the hang detection's timer for the calling thread, between two of many short calls. */
+void token_note_progress(struct token *token);
+
 /* Returns the first keeper session, the permanent session that holds the login, without reserving
  * it. Only the thread that opens the token may use it, between token_service_begin and
  * token_service_end. */

@@ -77,6 +77,25 @@ bool token_call_of(struct token *token, pthread_t thread, struct token_call *out
 	return is_in;
 }
 
+static void restart_stay_locked(struct token *token, struct pool_entry *lease)
+{
+	if (lease->state != LEASE_OUT || !pthread_equal(lease->stay.thread, pthread_self()))
+		return;
+
+	int64_t now_us = clock_us();
+	token->busy_us += (uint64_t)(now_us - lease->stay.since_us);
+	lease->stay.since_us = now_us;
+}
+
+void token_note_progress(struct token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	restart_stay_locked(token, &token->service);
+	for (size_t i = 0; i < token->lease_count; i++)
+		restart_stay_locked(token, &token->leases[i]);
+	pthread_mutex_unlock(&token->lock);
+}
+
 struct token_usage token_get_usage(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);

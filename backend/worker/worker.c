@@ -1,5 +1,6 @@
 #include "backend/worker/worker.h"
 #include "common/base/array.h"
+#include "common/base/crypto/digest.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/close_range.h>
@@ -52,6 +53,7 @@ void worker_write_token(const struct token_config *token, struct buf *out)
 	worker_write_text(token->entry_point, out);
 	worker_write_text(token->uri, out);
 	worker_write_text(token->init_arguments, out);
+	buf_add_block(out, token->preferred_domain, token->preferred_domain ? SHA256_SIZE : 0);
 	worker_write_text(token->pin ? token->pin->origin : NULL, out);
 	buf_add_block(out, token->pin ? token->pin->data : NULL, token->pin ? token->pin->size : 0);
 }
@@ -65,6 +67,11 @@ struct secret *worker_read_token(struct cursor *cursor, struct token_config *out
 	out->entry_point = worker_read_text(cursor);
 	out->uri = worker_read_text(cursor);
 	out->init_arguments = worker_read_text(cursor);
+
+	const uint8_t *domain = cursor_block(cursor, &size);
+	if (domain && size == SHA256_SIZE)
+		out->preferred_domain = domain;
+
 	const char *origin = worker_read_text(cursor);
 	const uint8_t *data = cursor_block(cursor, &size);
 	struct secret *pin = size ? secret_create_from(data, size, origin) : NULL;

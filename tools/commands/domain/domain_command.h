@@ -47,6 +47,15 @@ struct domain_options {
 	 * It is DOMAIN_TRUSTED or DOMAIN_USER. */
 	enum domain_level level;
 
+	/* True if --level was given. */
+	bool has_level;
+
+	/* True for --new-domain, which lets `enroll` add a domain beside those in the token. */
+	bool is_new_domain;
+
+	/* The beginning of the id of the domain to use, from --domain, or NULL. */
+	const char *domain;
+
 	/* The name of a lower protection level that `admit` accepts for the new token. If this is
 	 * NULL and the new token protects the keys less, the command asks on the terminal. */
 	const char *accept_level;
