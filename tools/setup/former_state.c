@@ -1,0 +1,179 @@
+#include "tools/setup/former_state.h"
+#include "common/base/array.h"
+#include "common/base/file.h"
+#include "common/base/state/state_folder.h"
+#include "node/daemon/node_id.h"
+#include "node/tls/tls_files.h"
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define ASIDE_SUFFIX ".old-"
+
+static struct path locate_aside(const struct node_config *config, long long time_s)
+{
+	return path_format("%s" ASIDE_SUFFIX "%lld", path_absolute(config->state_folder).text,
+	                   time_s);
+}
+
+/* Returns the highest time in the names of the folders that were set aside, or 0. */
+static long long find_last_time(const struct node_config *config)
+{
+	struct path state = path_absolute(config->state_folder);
+	struct path prefix = path_format("%s" ASIDE_SUFFIX, basename(state.text));
+	size_t prefix_size = strlen(prefix.text);
+	long long last_s = 0;
+
+	DIR *parent = opendir(path_parent(state.text).text);
+	if (!parent)
+		return 0;
+
+	for (const struct dirent *entry; (entry = readdir(parent));) {
+		if (strncmp(entry->d_name, prefix.text, prefix_size) != 0)
+			continue;
+
+		char *end;
+		long long time_s = strtoll(entry->d_name + prefix_size, &end, 10);
+		if (!*end && time_s > last_s && time_s < LLONG_MAX)
+			last_s = time_s;
+	}
+	closedir(parent);
+	return last_s;
+}
+
+struct path former_state_find(const struct node_config *config)
+{
+	long long last_s = find_last_time(config);
+	return last_s ? locate_aside(config, last_s) : (struct path){ "" };
+}
+
+/* The new name comes last in the order of times, also after the clock was set back. */
+static struct path choose_aside(const struct node_config *config)
+{
+	long long last_s = find_last_time(config);
+	long long now_s = time(NULL);
+	return locate_aside(config, now_s > last_s ? now_s : last_s + 1);
+}
+
+static enum err refuse_rename(const struct node_config *config, struct complaint *complaint)
+{
+	return complain(complaint, ERR_IO,
+	                "%s cannot be renamed: %s. Move its contents to another folder, and run "
+	                "this command again",
+	                config->state_folder, strerror(errno));
+}
+
+static enum err rename_state(const struct node_config *config, const struct path *aside,
+                             struct complaint *complaint)
+{
+	struct path state = path_absolute(config->state_folder);
+	if (rename(state.text, aside->text) != 0 || !file_sync_folder_of(aside->text))
+		return refuse_rename(config, complaint);
+
+	fprintf(stderr,
+	        "Moved the state of the former node to %s. It holds encrypted keys; delete it when "
+	        "you no longer need it.\n",
+	        aside->text);
+	return ERR_OK;
+}
+
+enum err former_state_set_aside(const struct node_config *config, struct complaint *complaint)
+{
+	struct path aside = choose_aside(config);
+	return rename_state(config, &aside, complaint);
+}
+
+/* ---- with settings that were written by hand */
+
+/* The marker is a symbolic link to the folder's new name, and is made before the rename. So it
+ * counts from the very moment of the rename. */
+static struct path locate_marker(const struct node_config *config)
+{
+	return path_format("%s.rejoining", path_absolute(config->state_folder).text);
+}
+
+bool former_state_is_rejoining(const struct node_config *config)
+{
+	return access(locate_marker(config).text, F_OK) == 0;
+}
+
+void former_state_end_rejoin(const struct node_config *config)
+{
+	struct path marker = locate_marker(config);
+	if (unlink(marker.text) == 0)
+		file_sync_folder_of(marker.text);
+}
+
+static enum err mark_and_rename(const struct node_config *config, struct complaint *complaint)
+{
+	struct path marker = locate_marker(config);
+	struct path aside = choose_aside(config);
+
+	former_state_end_rejoin(config);
+	if (symlink(aside.text, marker.text) != 0 || !file_sync_folder_of(marker.text))
+		return refuse_rename(config, complaint);
+	return rename_state(config, &aside, complaint);
+}
+
+/* state_folder_lock would also tidy the folder, which root must not do for the node's user. */
+static enum err leave_state(const struct node_config *config, struct complaint *complaint)
+{
+	struct path file = path_join(config->state_folder, "lock");
+	int lock = open(file.text, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	if (lock < 0)
+		return mark_and_rename(config, complaint);
+
+	enum err err;
+	if (flock(lock, LOCK_EX | LOCK_NB) == 0)
+		err = mark_and_rename(config, complaint);
+	else
+		err = complain(complaint, ERR_BUSY,
+		               "%s runs; nothing was changed. Run `craton member remove %s` first, "
+		               "or stop it",
+		               config->name, config->name);
+	close(lock);
+	return err;
+}
+
+enum err former_state_begin_rejoin(struct node_config *config, struct complaint *complaint)
+{
+	bool is_member = config->has_joined || state_folder_is_claimed(config->state_folder);
+	bool is_new_member = former_state_is_rejoining(config) && !node_id_is_removed(config);
+	if (!is_member || is_new_member)
+		return ERR_OK;
+
+	enum err err = leave_state(config, complaint);
+	if (err == ERR_OK)
+		config->has_joined = false;
+	return err;
+}
+
+/* The node replaces these files by renaming, so a hard link is as good as a copy. */
+enum err former_state_copy_tls(const struct node_config *config, struct complaint *complaint)
+{
+	static const enum tls_file files[] = { TLS_FILE_CERTIFICATE, TLS_FILE_AUTHORITY };
+	struct path aside = former_state_find(config);
+	const struct node_config former = { .state_folder = aside.text };
+
+	for (size_t i = 0; *aside.text && i < COUNT(files); i++) {
+		struct path from = tls_files_locate(&former, files[i]);
+		struct path to = tls_files_locate(config, files[i]);
+		if (!path_exists(from) || path_exists(to))
+			continue;
+
+		if (file_make_folder(path_parent(to.text).text, 0700) != ERR_OK ||
+		    link(from.text, to.text) != 0 || !file_sync_folder_of(to.text))
+			return complain(complaint, ERR_IO,
+			                "%s cannot be linked: %s. Copy it to %s, and run this "
+			                "command again",
+			                from.text, strerror(errno), to.text);
+	}
+	return ERR_OK;
+}

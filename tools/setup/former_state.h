@@ -1,0 +1,30 @@
+/* The state folder of a former member whose host joins again. The folder is never erased. It is
+ * renamed to STATE.old-TIME, because it may hold changes that the cluster lacks. */
+#pragma once
+#include "common/base/path.h"
+#include "node/config/config.h"
+
+/* Renames the state folder of a node that does not run, and tells the operator. Returns ERR_IO if
+ * that fails, as it does for a mount point. */
+enum err former_state_set_aside(const struct node_config *config, struct complaint *complaint);
+
+/* Returns the folder that was set aside last, or an empty path if there is none. */
+struct path former_state_find(const struct node_config *config);
+
+/* ---- `cratond -c FILE join --again`
+ *
+ * The file STATE.rejoining exists until the host has joined. It keeps a repeated command from
+ * setting aside the state of the new member. */
+
+/* Returns true between former_state_begin_rejoin and former_state_end_rejoin. */
+bool former_state_is_rejoining(const struct node_config *config);
+
+/* Sets the former member's state folder aside, unless an interrupted command has done so.
+ * Returns ERR_BUSY if the former member runs. */
+enum err former_state_begin_rejoin(struct node_config *config, struct complaint *complaint);
+
+/* Copies the TLS files that the former member has renewed into the new state folder, because the
+ * configured ones may have expired. Call it as the node's user. */
+enum err former_state_copy_tls(const struct node_config *config, struct complaint *complaint);
+
+void former_state_end_rejoin(const struct node_config *config);
