@@ -50,9 +50,9 @@ softhsm = run_command('sh', '-c',
 foreach module : [
   'common/base', 'common/messages', 'common/cryptoki', 'common/wire',
   'common/audit', 'common/pki', 'common/status', 'common/backup',
-  'raft', 'store', 'backend', 'node',
+  'tools/keys', 'raft', 'store', 'backend', 'node',
   'ha', 'pkcs11',
-  'tools/keys', 'tools/loader', 'tools/admin', 'tools/exam',
+  'tools/loader', 'tools/admin', 'tools/exam',
   'tools/setup', 'tools/commands', 'tools/cli', 'tools/kmip',
 ]
   subdir(module)

@@ -2,7 +2,7 @@
 cryptoki_deps = [messages_dep, p11kit_header]
 cryptoki_lib = static_library('cryptoki',
   'attribute_form.c', 'attribute_match.c', 'attributes.c', 'attributes_native.c', 'curve.c',
-  'der.c', 'key_forms.c', 'key_state.c', 'key_types.c', 'kmip_head.c', 'mechanism.c',
+  'der.c', 'key_forms.c', 'key_period.c', 'key_state.c', 'key_types.c', 'kmip_head.c', 'mechanism.c',
   'mechanism_field.c', 'mechanism_form.c', 'mechanism_kdf.c', 'mechanism_layout.c',
   'mechanism_table.c', 'openssl_key.c', 'parameter_set.c', 'portable.c', 'portable_read.c',
   'reserved_labels.c', 'signature_check.c',

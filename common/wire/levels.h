@@ -207,3 +207,7 @@
 /* From this cluster level (format version) on, the audit record of a change names the KMIP client
  * that a KMIP server claims for it (common/audit/claim.h). */
 #define KMIP_CLAIM_LEVEL 5
+
+/* From this cluster level (format version) on, a master key can have a period
+ * (common/cryptoki/key_period.h), and a rotation has its own audit record. */
+#define PERIOD_LEVEL 5
