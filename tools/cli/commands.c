@@ -476,7 +476,7 @@ const struct option_text command_option_texts[] = {
 	    "list the spare tokens; they hold the domain keys but belong to no node", NULL) \
 	ROW(spare_create_run, ANY_VIEW, "spare create", "NAME", \
 	    "accept-level conf dir environment from-pin-file from-so-pin-file level module " \
-	    "pin-file set so-pin-file softhsm through token", \
+	    "new-domain pin-file set so-pin-file softhsm through token", \
 	    "give the domain keys to a token of this host, and register it as a spare", \
 	    "Writes its settings to DIR/NAME/cratond.conf, and stores no PIN. Needs the package " \
 	    "cratond. With approvals on, it waits for them.\n" \

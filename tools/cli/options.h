@@ -116,6 +116,8 @@
 	VALUE(module, "module", "FILE", \
 	      "the PKCS#11 module for the nodes' tokens; default: SoftHSM; with --token nss, " \
 	      "another libsoftokn3.so") \
+	FLAG(new_domain, "new-domain", \
+	     "enrol the token beside the domain keys that it has; after `cratond domain replace`") \
 	VALUE(new_passphrase_file, "new-passphrase-file", "FILE", \
 	      "read the new passphrase from this file; mode 0600, default: ask") \
 	VALUE(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600") \

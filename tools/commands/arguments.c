@@ -11,7 +11,7 @@
 /* these need domain enroll --from */
 #define FROM_OPTIONS "from-pin-file from-so-pin-file accept-level"
 /* the options of join -c; its others write the settings */
-#define JOIN_WITH_SETTINGS "config json so-pin-file so-pin-fd level"
+#define JOIN_WITH_SETTINGS "config json so-pin-file so-pin-fd level again new-domain"
 /* The first words of the commands that need no -c on a host with one node. */
 #define FINDS_SETTINGS "offer offers withdraw token"
 #define TOKEN_OPTIONS \
@@ -220,7 +220,8 @@ bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out)
 	out->domain.pin_fd = out->pin_fd ? (int)strtol(out->pin_fd, NULL, 10) : -1;
 	out->domain.backup = out->restore.backup = out->line.operands[0];
 	out->setup.address = out->restore.address;
-	out->setup.has_level = out->level != NULL;
+	out->setup.has_level = out->domain.has_level = out->level != NULL;
+	out->domain.is_new_domain = out->setup.is_new_domain;
 	out->domain.pin_file = out->setup.pin_file;
 	return is_valid;
 }

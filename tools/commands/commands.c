@@ -74,7 +74,12 @@ static int run_join(const struct options *options)
 	struct node_config *config = options->config;
 	if (!config)
 		return run_setup(options, join_run);
-	int status = join_run(config, options->so_pin, options->domain.level);
+
+	const struct join_terms terms = { .level = options->domain.level,
+		                          .has_level = options->setup.has_level,
+		                          .is_new_domain = options->setup.is_new_domain,
+		                          .is_again = options->setup.is_again };
+	int status = join_run(config, options->so_pin, &terms);
 	if (status == EX_OK)
 		fprintf(stderr,
 		        "%s %s, as process %ld in the background, which logs to %s/cratond.log. "
@@ -90,6 +95,7 @@ static int enrol_spare(const struct options *options, struct node_config *config
 {
 	struct domain_options domain = options->domain;
 	domain.level = level;
+	domain.has_level = level != DOMAIN_ADOPTED;
 	return enrolled ? domain_pair_register(config->name, enrolled, &domain)
 	                : domain_pair_run(config, &domain);
 }
@@ -195,6 +201,8 @@ static const struct option option_rows[] = {
 	ROW(setup.is_again, "again", NULL,
 	    "move this host's node aside: it was set up by the wrong command, or stopped before "
 	    "its removal"),
+	ROW(setup.is_new_domain, "new-domain", NULL,
+	    "enrol the token beside the domain keys that it has; after `cratond domain replace`"),
 	ROW(domain.from, "from", "FILE",
 	    "the settings of a token that this host reaches too, and that has the domain keys"),
 	ROW(domain.from_pin_file, "from-pin-file", "FILE",
@@ -252,12 +260,12 @@ static const struct command command_rows[] = {
 	  "Writes /etc/craton/NAME and the authority's folder, creates the domain keys in the "
 	  "token, and starts the service.\n" REPEATABLE,
 	  false, run_init },
-	{ "join", NULL, SETUP " config so-pin-fd again witness",
+	{ "join", NULL, SETUP " config so-pin-fd again new-domain witness",
 	  "set up a further node; it waits for `craton member add`",
 	  "Writes /etc/craton/NAME, shows a code for `craton member add`, and starts the service "
 	  "when the node is a member.\n" REPEATABLE "\n"
-	  "With -c FILE it uses those settings, starts no service, and takes only --so-pin-file "
-	  "and --level.",
+	  "With -c FILE it uses those settings, starts no service, and takes only --so-pin-file, "
+	  "--level, --again and --new-domain.",
 	  false, run_join },
 	{ "found", NULL, "config yes",
 	  "let [founder] found a new cluster, although the token has served in an earlier one",
@@ -296,7 +304,7 @@ static const struct command command_rows[] = {
 	  "check and use domain keys that were made with the vendor's tool", NULL, false,
 	  run_domain },
 	{ "domain enroll", NULL,
-	  "config level from from-pin-file from-so-pin-file accept-level wait paired "
+	  "config level from from-pin-file from-so-pin-file accept-level new-domain wait paired "
 	  "pin-fd " SO_PIN,
 	  "import the domain keys into this node's token, or into a spare one", NULL, false,
 	  run_domain },
@@ -324,7 +332,7 @@ static const struct command command_rows[] = {
 	{ "create-spare", NULL,
 	  "name dir domain module token softhsm level pin-file so-pin-file environment set from "
 	  "from-pin-file from-so-pin-file "
-	  "accept-level through recorded-serial",
+	  "accept-level through recorded-serial new-domain",
 	  "for `craton spare create`", NULL, true, run_create_spare },
 	{ "completion", "SHELL", "no-json", "print the completion script for bash, zsh or fish",
 	  NULL, false, run_completion },

@@ -24,8 +24,7 @@ int extract_run(const struct options *options);
 
 /* Makes this host a member of a running cluster. Returns the exit status, which is 0 once the node
  * serves. The node then stays in the background until an ordinary start of cratond takes over
- * (node/daemon/daemon.h). `level` is the protection level at which the token is to hold the domain
- * keys.
+ * (node/daemon/daemon.h).
  *
  * If the host lacks its certificate, the authority's certificate or the cluster secret, the command
  * prints a join code to stdout. The host receives these files when an administrator adds it with
@@ -33,7 +32,8 @@ int extract_run(const struct options *options);
  *
  * The command can be repeated after it was killed at any point. Call this function after
  * node_id_find, and before any thread starts. */
-int join_run(struct node_config *config, struct so_pin_source *so_pin, enum domain_level level);
+int join_run(struct node_config *config, struct so_pin_source *so_pin,
+             const struct join_terms *terms);
 
 /* Runs `cratond reload`. Asks the running node, whose process id is the operand, to reload its TLS
  * files, and waits for its confirmation. A missing confirmation only causes a warning. */

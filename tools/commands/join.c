@@ -261,9 +261,10 @@ static int run_child(void *context, struct detach_link *link)
 	return daemon_run(config, &events);
 }
 
-int join_run(struct node_config *config, struct so_pin_source *so_pin, enum domain_level level)
+int join_run(struct node_config *config, struct so_pin_source *so_pin,
+             const struct join_terms *terms)
 {
-	struct join join = { .config = config, .so_pin_source = so_pin, .level = level };
+	struct join join = { .config = config, .so_pin_source = so_pin, .level = terms->level };
 	if (takeover_find(config))
 		return 0;
 	join.uses_code = !state_folder_is_claimed(config->state_folder) &&

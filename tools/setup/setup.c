@@ -319,8 +319,13 @@ static int enrol_node(struct setup *setup, setup_enrol *enrol)
 {
 	if (!node_config_export(setup->variables, setup->variable_count))
 		return EX_OSERR;
-	return enrol(&setup->config, setup->so_pin,
-	             setup->level == DOMAIN_ADOPTED ? DOMAIN_USER : setup->level);
+
+	const struct join_terms terms = {
+		.level = setup->level == DOMAIN_ADOPTED ? DOMAIN_USER : setup->level,
+		.has_level = setup->level != DOMAIN_ADOPTED,
+		.is_new_domain = setup->options->is_new_domain,
+	};
+	return enrol(&setup->config, setup->so_pin, &terms);
 }
 
 /* ---- the end */

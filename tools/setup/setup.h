@@ -35,15 +35,28 @@ struct setup_options {
 
 	const char *authority, *passphrase_file, *admin, *keep_destroyed;
 	const char *authority_file, *certificate, *key, *admin_certificate, *admin_key;
-	bool is_softhsm, is_witness, is_again, is_settings_only;
+	bool is_softhsm, is_witness, is_again, is_settings_only, is_new_domain;
+};
+
+/* The operator's choices for the enrolment of a joining host. */
+struct join_terms {
+	/* The protection level at which the token is to hold the domain keys. Unless `has_level` is
+	 * true it is only the default, and a token that has a domain keeps that domain's level. */
+	enum domain_level level;
+	bool has_level;
+
+	/* True if the token may be enrolled beside the domains that it has. */
+	bool is_new_domain;
+
+	/* True if the state folder of a former member is to be set aside first. */
+	bool is_again;
 };
 
 /* A callback for the part of `cratond join` that talks to the cluster and copies the domain keys,
- * under which the cluster wraps all other keys, into the new node's token. `level` says how well
- * the token is to protect them. It returns an exit status. On success it leaves the node running in
- * the background. */
+ * under which the cluster wraps all other keys, into the new node's token. It returns an exit
+ * status. On success it leaves the node running in the background. */
 typedef int setup_enrol(struct node_config *config, struct so_pin_source *so_pin,
-                        enum domain_level level);
+                        const struct join_terms *terms);
 
 /* Sets up a node, and returns the command's exit status. The node joins an existing cluster through
  * the callback `enrol`. If `enrol` is NULL, it becomes the first node of a new cluster. Call this

@@ -69,6 +69,10 @@ struct domain_options {
 	/* True if `check` prints its result as JSON. */
 	bool is_json;
 
+	/* True for --new-domain. `enroll` then accepts a token that has domains. It keeps their
+	 * protection level unless `has_level`, which is true if --level was given. */
+	bool is_new_domain, has_level;
+
 	/* True for --wait. `enroll` then waits for the cluster without a time limit, even if stdin
 	 * is /dev/null. */
 	bool is_waiting;
