@@ -1,0 +1,424 @@
+#include "store/master_keys.h"
+#include "store/history.h"
+#include "store/parts.h"
+#include "store/sql/search.h"
+#include "tools/keys/naming.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* The index cannot search for the start of a label, so this many labels of the form
+ * "NAME (version N)" are tried when the version with the plain label has been destroyed. */
+#define RENAMED_LOOKUPS_MAX 16
+
+/* ---- one version */
+
+struct stored_version {
+	struct id id;
+
+	/* The position in the order of creation. 0 means that there is no version. */
+	uint64_t place;
+
+	/* The version's number if a token has generated it and it cannot leave, and otherwise 0. */
+	uint32_t rank;
+
+	bool encrypts, stores_period;
+	uint64_t period_s;
+};
+
+/* The result is empty unless the id has the size of a version's. */
+static struct key_id get_version_id(const struct attribute_list *key)
+{
+	struct bytes value = attribute_list_bytes(key, CKA_ID);
+	struct key_id id = { .size = 0 };
+	if (value.size == VERSION_ID_SIZE) {
+		memcpy(id.bytes, value.data, value.size);
+		id.size = value.size;
+	}
+	return id;
+}
+
+static uint32_t get_rank(const struct attribute_list *key)
+{
+	struct key_id id = get_version_id(key);
+	bool is_generated = attribute_list_bool(key, CKA_LOCAL, false) &&
+	                    attribute_list_bool(key, CKA_SENSITIVE, false) &&
+	                    !attribute_list_bool(key, CKA_EXTRACTABLE, true);
+	return is_generated ? version_id_number(&id) : 0;
+}
+
+static bool is_renamed(const struct attribute_list *key)
+{
+	struct bytes label = attribute_list_bytes(key, CKA_LABEL);
+	struct key_id id = get_version_id(key);
+	return version_label_measure_name(label.data, label.size, &id) != label.size;
+}
+
+/* A start date does not count, because one run may abandon a version that another switches on. */
+static bool is_unused(const struct attribute_list *key)
+{
+	struct key_id id = get_version_id(key);
+	return version_id_number(&id) && !attribute_list_bool(key, CKA_ENCRYPT, false) &&
+	       !attribute_list_bool(key, CKA_DECRYPT, false) &&
+	       !attribute_list_bool(key, CKA_SIGN, false) &&
+	       !attribute_list_bytes(key, CKA_END_DATE).size;
+}
+
+static bool may_wrap(const struct attribute_list *key)
+{
+	return attribute_list_bool(key, CKA_ENCRYPT, false) && key_is_master(key) &&
+	       !is_renamed(key);
+}
+
+/* The caller frees *out. */
+static enum err read_history(struct database *database, uint64_t place, Craton__ObjectHistory **out)
+{
+	struct packed_history packed;
+	enum err err = history_read_at(database, place, &packed);
+	if (err != ERR_OK)
+		return err;
+
+	*out = craton__object_history__unpack(NULL, packed.size, packed.data);
+	return *out ? ERR_OK : ERR_NO_MEMORY;
+}
+
+/* ---- the versions of one label */
+
+struct master_versions {
+	/* The version that wraps, or else the latest that has been in use. */
+	struct stored_version current;
+
+	/* The foremost of the versions that encrypt and store a period. */
+	struct stored_version with_period;
+};
+
+static bool takes_precedence(const struct stored_version *version,
+                             const struct stored_version *other)
+{
+	if (!other->place)
+		return true;
+	if (!version->rank != !other->rank)
+		return version->rank != 0;
+	if (version->encrypts != other->encrypts)
+		return version->encrypts;
+	if (version->rank != other->rank)
+		return version->rank > other->rank;
+	return version->place < other->place;
+}
+
+static void note_version(struct master_versions *versions, const Craton__Object *object,
+                         uint64_t place)
+{
+	struct attribute_list key = object_list(object);
+	if (!key_is_master(&key) || is_unused(&key))
+		return;
+
+	struct stored_version version = { .place = place,
+		                          .rank = get_rank(&key),
+		                          .encrypts = may_wrap(&key),
+		                          .stores_period = key_period_is_stored(&key),
+		                          .period_s = key_period_get(&key) };
+	id_from_bytes(&version.id, object->id.data, object->id.len);
+
+	if (takes_precedence(&version, &versions->current))
+		versions->current = version;
+	if (version.encrypts && version.stores_period &&
+	    takes_precedence(&version, &versions->with_period))
+		versions->with_period = version;
+}
+
+static enum err note_row(struct master_versions *versions, sqlite3_stmt *row, struct bytes label)
+{
+	Craton__Object *object = column_unpack(row, 1, &craton__object__descriptor);
+	if (!object)
+		return ERR_NO_MEMORY;
+
+	struct attribute_list attributes = object_list(object);
+	if (bytes_equal(attribute_list_bytes(&attributes, CKA_LABEL), label))
+		note_version(versions, object, column_u64(row, 0));
+
+	craton__object__free_unpacked(object, NULL);
+	return ERR_OK;
+}
+
+static enum err note_label(struct database *database, uint32_t slot, struct bytes label,
+                           struct master_versions *versions)
+{
+	sqlite3_stmt *rows = DATABASE_BIND(database, SEARCH_PRIVATE, SQL_INT(slot),
+	                                   SQL_INT(CKA_LABEL), SQL_INT(search_hash(label)));
+	enum err err = ERR_OK;
+	while (err == ERR_OK) {
+		err = database_step(database, rows);
+		if (err == ERR_OK)
+			err = note_row(versions, rows, label);
+	}
+
+	sqlite3_reset(rows);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* Reads the versions of the key whose plain label `sample` has. */
+static enum err read_versions(struct database *database, const Craton__Object *sample,
+                              struct master_versions *out)
+{
+	struct attribute_list key = object_list(sample);
+	struct bytes label = attribute_list_bytes(&key, CKA_LABEL);
+	*out = (struct master_versions){ .current.place = 0 };
+
+	enum err err = note_label(database, sample->slot, label, out);
+	if (!label.size || label.size > VERSION_LABEL_SIZE_MAX)
+		return err;
+
+	struct version_label name = { "" };
+	memcpy(name.text, label.data, label.size);
+	uint32_t number = get_rank(&key) ? get_rank(&key) : RENAMED_LOOKUPS_MAX;
+
+	for (int i = 0; i < RENAMED_LOOKUPS_MAX; i++) {
+		if (err != ERR_OK || out->current.rank || number == 0)
+			break;
+
+		struct version_label renamed = version_label_format(name.text, --number, NULL);
+		err = note_label(database, sample->slot,
+		                 (struct bytes){ renamed.text, strlen(renamed.text) }, out);
+	}
+	return err;
+}
+
+/* A program that generates a version ready for use gives the node no occasion to hand the period
+ * on. The period of the older version, which it has displaced, then stays in force. */
+static uint64_t get_period(const struct master_versions *versions)
+{
+	if (versions->current.stores_period)
+		return versions->current.period_s;
+	if (versions->with_period.place < versions->current.place)
+		return versions->with_period.period_s;
+	return 0;
+}
+
+/* ---- schedules */
+
+/* Fills out->wrapping and out->schedule for the key whose plain label `sample` has. */
+static enum err judge_label(struct database *database, const Craton__Object *sample, int64_t now_ms,
+                            struct schedule_memo *out)
+{
+	struct master_versions versions;
+	enum err err = read_versions(database, sample, &versions);
+	if (err != ERR_OK || !versions.current.encrypts || !get_period(&versions))
+		return err;
+
+	Craton__ObjectHistory *history;
+	err = read_history(database, versions.current.place, &history);
+	if (err != ERR_OK)
+		return err;
+
+	int64_t created_ms = history->created ? history->created->time_ms : 0;
+	out->wrapping = versions.current.id;
+	out->schedule = key_schedule_judge(get_period(&versions), created_ms, now_ms);
+	craton__object_history__free_unpacked(history, NULL);
+	return ERR_OK;
+}
+
+enum err master_read_schedule(struct database *database, const Craton__Object *object,
+                              int64_t now_ms, struct schedule_memo *memo, struct key_schedule *out)
+{
+	struct attribute_list key = object_list(object);
+	*out = (struct key_schedule){ .period_s = 0 };
+	if ((!key_period_get(&key) && !get_rank(&key)) || !may_wrap(&key))
+		return ERR_OK;
+
+	enum err err = ERR_OK;
+	uint64_t label_hash = search_hash(attribute_list_bytes(&key, CKA_LABEL));
+	if (memo->slot != object->slot || memo->label_hash != label_hash) {
+		*memo = (struct schedule_memo){ .slot = object->slot, .label_hash = label_hash };
+		err = judge_label(database, object, now_ms, memo);
+	}
+
+	struct id id;
+	if (id_from_bytes(&id, object->id.data, object->id.len) && id_equal(&id, &memo->wrapping))
+		*out = memo->schedule;
+	return err;
+}
+
+enum err directory_key_schedule(struct directory *directory, const Craton__Object *object,
+                                int64_t now_ms, struct key_schedule *out)
+{
+	struct database *reader = NULL;
+	struct schedule_memo memo = { .slot = 0 };
+
+	enum err err = readers_begin(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = master_read_schedule(reader, object, now_ms, &memo, out);
+	readers_return(directory->readers, reader);
+	return err;
+}
+
+/* ---- all keys with a period */
+
+struct period_walk {
+	struct database *reader;
+	int64_t now_ms;
+	struct period_summary *summary;
+
+	/* The hashes of the labels that have been judged in this slot, as a table with open
+	 * addressing. 0 marks a free entry, and at least half of them are free. */
+	uint64_t *labels;
+	size_t capacity;
+};
+
+/* Returns false if the label was added before. */
+static bool add_label(struct period_walk *walk, struct bytes label)
+{
+	uint64_t hash = search_hash(label) | UINT64_C(1) << 63;
+	size_t at = hash % walk->capacity;
+	while (walk->labels[at] && walk->labels[at] != hash)
+		at = (at + 1) % walk->capacity;
+
+	bool is_new = !walk->labels[at];
+	walk->labels[at] = hash;
+	return is_new;
+}
+
+static enum err count_key(struct period_walk *walk, const Craton__Object *object)
+{
+	struct attribute_list key = object_list(object);
+	if (!add_label(walk, attribute_list_bytes(&key, CKA_LABEL)))
+		return ERR_OK;
+
+	struct schedule_memo result = { .slot = object->slot };
+	enum err err = judge_label(walk->reader, object, walk->now_ms, &result);
+
+	struct period_summary *summary = walk->summary;
+	if (result.schedule.is_due && summary->due < DUE_EXAMPLES_MAX)
+		summary->examples[summary->due] = (struct due_example){ object->slot,
+			                                                result.wrapping };
+	summary->keys += result.schedule.period_s != 0;
+	summary->due += result.schedule.is_due;
+	return err;
+}
+
+static enum err count_rows(struct period_walk *walk, uint32_t slot)
+{
+	sqlite3_stmt *rows = DATABASE_BIND(walk->reader, SEARCH_FROM, SQL_INT(slot),
+	                                   SQL_INT(search_period_key.type),
+	                                   SQL_INT(search_period_key.value), SQL_BLOB(NULL, 0));
+	enum err err = database_step(walk->reader, rows);
+	while (err == ERR_OK) {
+		Craton__Object *object = column_unpack(rows, 1, &craton__object__descriptor);
+		err = object ? count_key(walk, object) : ERR_NO_MEMORY;
+		craton__object__free_unpacked(object, NULL);
+
+		if (err == ERR_OK)
+			err = database_step(walk->reader, rows);
+	}
+
+	sqlite3_reset(rows);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err count_slot(struct period_walk *walk, uint32_t slot)
+{
+	uint64_t count = 0;
+	enum err err = search_count_rows(walk->reader, slot, &search_period_key, NULL, INT32_MAX,
+	                                 &count);
+	if (err != ERR_OK || !count)
+		return err;
+
+	walk->capacity = 2 * (size_t)count;
+	walk->labels = calloc(walk->capacity, sizeof *walk->labels);
+	err = walk->labels ? count_rows(walk, slot) : ERR_NO_MEMORY;
+	free(walk->labels);
+	return err;
+}
+
+enum err directory_summarize_periods(struct directory *directory, int64_t now_ms,
+                                     struct period_summary *out)
+{
+	struct period_walk walk = { .now_ms = now_ms, .summary = out };
+	struct slot_record *slots = NULL;
+	size_t slot_count = 0;
+	*out = (struct period_summary){ .keys = 0 };
+
+	enum err err = directory_slots(directory, &slots, &slot_count);
+	if (err == ERR_OK)
+		err = readers_begin(directory->readers, &walk.reader);
+	for (size_t i = 0; err == ERR_OK && i < slot_count; i++)
+		err = count_slot(&walk, slots[i].slot);
+
+	readers_return(directory->readers, walk.reader);
+	free(slots);
+	return err;
+}
+
+/* ---- rotations */
+
+bool master_is_switched_on(const struct attribute_list *before, const struct attribute_list *after)
+{
+	return get_rank(before) && is_unused(before) && may_wrap(after) &&
+	       get_rank(after) == get_rank(before) &&
+	       bytes_equal(attribute_list_bytes(before, CKA_LABEL),
+	                   attribute_list_bytes(after, CKA_LABEL));
+}
+
+/* Only the history tells a new version from one that an application has stripped of all uses. */
+static enum err detect_retirement(struct database *database, const Craton__Object *version,
+                                  bool *is_retired)
+{
+	uint64_t place;
+	Craton__ObjectHistory *history = NULL;
+	sqlite3_stmt *row = DATABASE_BIND(database, HISTORY_PLACE, SQL_INT(version->slot),
+	                                  SQL_BLOB(version->id.data, version->id.len));
+	enum err err = database_read_number(database, row, &place);
+	if (err == ERR_OK)
+		err = read_history(database, place, &history);
+
+	*is_retired = history && history->retired;
+	craton__object_history__free_unpacked(history, NULL);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err find_predecessor(struct database *database, const Craton__Object *version,
+                                 struct master_predecessor *out)
+{
+	bool is_retired;
+	*out = (struct master_predecessor){ .exists = false };
+	enum err err = detect_retirement(database, version, &is_retired);
+	if (err != ERR_OK || is_retired)
+		return err;
+
+	struct master_versions versions;
+	struct attribute_list key = object_list(version);
+	err = read_versions(database, version, &versions);
+	if (err != ERR_OK || versions.current.rank >= get_rank(&key))
+		return err;
+
+	/* Behind many destroyed versions, only the number shows that there was an earlier one. */
+	out->exists = versions.current.place || get_rank(&key) > RENAMED_LOOKUPS_MAX;
+	out->period_s = get_period(&versions);
+	return ERR_OK;
+}
+
+enum err directory_find_predecessor(struct directory *directory, const Craton__Object *version,
+                                    struct master_predecessor *out)
+{
+	struct database *reader = NULL;
+	enum err err = readers_begin(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = find_predecessor(reader, version, out);
+	readers_return(directory->readers, reader);
+	return err;
+}
+
+enum err master_detect_rotation(struct database *database, const Craton__Object *before,
+                                const Craton__Object *after, uint32_t *number)
+{
+	struct attribute_list old = object_list(before);
+	struct attribute_list now = object_list(after);
+	*number = 0;
+	if (!master_is_switched_on(&old, &now))
+		return ERR_OK;
+
+	struct master_predecessor predecessor;
+	enum err err = find_predecessor(database, before, &predecessor);
+	if (predecessor.exists)
+		*number = get_rank(&now);
+	return err;
+}
