@@ -5,7 +5,7 @@
  * Call the functions in the order of this file. None of them changes a token or a directory. */
 #pragma once
 #include "backend/domain/domain.h"
-#include "store/directory.h"
+#include "store/transfer/conversion.h"
 
 struct slot_pins;
 
@@ -25,10 +25,10 @@ enum err slot_pins_list(struct slot_pins *pins, struct directory *directory,
 enum err slot_pins_collect(struct slot_pins *pins, struct domain *old, bool may_prompt,
                            struct complaint *complaint);
 
-/* Replaces slot->so and slot->user with verifiers under the `next` domain, or makes them pending.
- * Returns the token's error. A slot in its grace period needs pin_make_pending instead. */
-CK_RV slot_pins_convert(const struct slot_pins *pins, struct domain *next,
-                        struct slot_record *slot);
+/* Does the work of conversion.convert_pin, with a verifier under the `next` domain. */
+enum err slot_pins_convert(const struct slot_pins *pins, struct domain *next,
+                           const struct slot_record *slot, Craton__Role role,
+                           struct converted_pin *out, struct complaint *complaint);
 
 /* Adds the list "pins" to json_result(). With `is_replaced`, also prints the commands that set the
  * pending PINs. */
