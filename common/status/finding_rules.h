@@ -281,6 +281,16 @@ RULE(FINDING_AUDIT_LOWERED, "audit_lowered", NOTE, 0,
 	"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that "
 	"command as root on a node to apply it now")
 
+/* Findings about slots whose PINs wait to be set (store/pending_pin.h). */
+RULE(FINDING_SO_PIN_PENDING, "pin_pending", WARNING, TRAIT_CLAUSE,
+	"no SO PIN was set after the domain keys were replaced, in $1",
+	"as root on a node with a token, run `craton slot pin $2 --reset-so --socket PATH`. "
+	"`craton slot list` shows all such slots")
+RULE(FINDING_USER_PIN_PENDING, "pin_pending", WARNING, TRAIT_CLAUSE,
+	"no user PIN was set after the domain keys were replaced, so no application can log in "
+	"to $1",
+	"run `craton slot pin $2 --reset` with the slot's SO PIN")
+
 /* Findings about changes that wait for the votes of administrators. */
 RULE(FINDING_APPROVALS_ENDING, "approvals_ending", WARNING, TRAIT_CLAUSE,
 	"root on a node has asked to switch approvals off, and needs no votes for it from $2",

@@ -3,6 +3,7 @@
 #include "common/status/call_note.h"
 #include "common/status/render.h"
 #include "common/status/resident.h"
+#include "common/base/err.h"
 #include "common/status/status_private.h"
 #include <string.h>
 
@@ -169,9 +170,31 @@ static void judge_unheld_keys(const struct judging *judging)
 		             DETAILS(key_tally_format(&unheld).text));
 }
 
+static void judge_pending_pins(const struct judging *judging, enum finding_id id,
+                               const Craton__PendingPins *pending)
+{
+	struct complaint names = { "" };
+	if (!pending || !pending->n_slots)
+		return;
+
+	for (size_t i = 0; i < pending->n_slots; i++) {
+		const Craton__SlotInfo *slot = pending->slots[i];
+		complain(&names, ERR_OK, "%s%sslot %u", names.text, i ? ", " : "", slot->slot);
+		if (*slot->label)
+			complain(&names, ERR_OK, "%s \"%s\"", names.text, slot->label);
+	}
+	if (pending->count > pending->n_slots)
+		complain(&names, ERR_OK, "%s and %zu more", names.text,
+		         pending->count - pending->n_slots);
+
+	judge_report(judging, id, CLUSTER, DETAILS(names.text, NUMBER(pending->slots[0]->slot)));
+}
+
 static void judge_facts(const struct judging *judging, const Craton__Status *facts)
 {
 	judge_unheld_keys(judging);
+	judge_pending_pins(judging, FINDING_SO_PIN_PENDING, facts->pending_so_pins);
+	judge_pending_pins(judging, FINDING_USER_PIN_PENDING, facts->pending_user_pins);
 	judge_invitations(judging);
 	judge_holders_certificates(judging);
 	judge_tokens(judging, facts);

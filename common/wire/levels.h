@@ -200,6 +200,10 @@
  * replacement. */
 #define REPLACEMENT_LEVEL 5
 
+/* From this cluster level (format version) on, root on a node can set a slot's SO PIN without the
+ * old one (store/so_pin_reset.h). */
+#define SO_PIN_RESET_LEVEL 5
+
 /* From this cluster level (format version) on, objects can have an extended KMIP record and an
  * imported identifier, and KMIP names are unique for each owner (common/cryptoki/kmip_head.h). */
 #define KMIP_EXTENDED_LEVEL 5

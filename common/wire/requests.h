@@ -109,6 +109,8 @@
 	  SLOT_IN(slot_logout), .level = LOGINS_LEVEL) \
 	X(SLOT_PIN, answer_slot_pin, CHANGES_SLOTS | CATCHES_UP, audit_slot_pin, \
 	  .action = "pin.set") \
+	X(SO_PIN_RESET, answer_so_pin_reset, CHANGES_SLOTS | CATCHES_UP, audit_so_pin_reset, \
+	  SLOT_IN(so_pin_reset), .level = SO_PIN_RESET_LEVEL, .action = "pin.reset") \
 	X(UNDELETE, answer_undelete, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_undelete, \
 	  SLOT_IN(undelete)) \
 	X(PURGE, answer_purge, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, audit_purge, \

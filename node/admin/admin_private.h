@@ -57,6 +57,10 @@ enum err tokens_describe(struct node *node, Craton__Status *status);
  * directory cannot be read. */
 bool resident_keys_describe(struct node *node, bool names_keys, Craton__Status *status);
 
+/* Sets status->pending_so_pins and status->pending_user_pins, if slots have such PINs. Returns
+ * false if memory runs out or the directory cannot be read. */
+bool pending_pins_describe(struct node *node, bool names_labels, Craton__Status *status);
+
 struct proof_view;
 
 /* Adds to `status` the part of tokens_describe that follows from `view`, the records that the

@@ -4,6 +4,7 @@
 #include "node/login/guess.h"
 #include "node/propose.h"
 #include "node/request/ticket_keys.h"
+#include "store/pending_pin.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -140,7 +141,9 @@ static CK_RV check(struct context *context, const struct shown_pin *shown, struc
 	if (shown->change && change_is_known(context, shown->change, &done))
 		return CKR_OK;
 
-	if (!record_of(slot, shown->role)->is_set) {
+	/* There is no PIN to guess, so the attempt is not counted. An application that keeps trying
+	 * is therefore not locked out when its PIN is set. */
+	if (!pin_is_usable(record_of(slot, shown->role))) {
 		if (shown->role == CRATON__ROLE__ROLE_USER)
 			return CKR_USER_PIN_NOT_INITIALIZED;
 		return CKR_PIN_INCORRECT;

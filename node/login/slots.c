@@ -4,6 +4,7 @@
 #include "node/login/guess.h"
 #include "node/request/contact.h"
 #include "store/destroyed.h"
+#include "store/pending_pin.h"
 #include "store/slot_access.h"
 #include <stdlib.h>
 #include <string.h>
@@ -63,10 +64,15 @@ static enum err token_flags(struct context *context, const struct slot_record *s
 	struct guess_state state;
 	enum err err = ERR_OK;
 	*out = CKF_RNG | CKF_LOGIN_REQUIRED;
-	if (slot->so.is_set &&
+	if (pin_is_pending(&slot->so))
+		*out |= CKF_TOKEN_INITIALIZED | CKF_SO_PIN_TO_BE_CHANGED;
+	if (pin_is_pending(&slot->user))
+		*out |= CKF_USER_PIN_TO_BE_CHANGED;
+
+	if (pin_is_usable(&slot->so) &&
 	    (err = state_of_pin(context, slot, CRATON__ROLE__ROLE_SO, of_all, &state)) == ERR_OK)
 		*out |= CKF_TOKEN_INITIALIZED | pin_flags(&state, &so);
-	if (err == ERR_OK && slot->user.is_set &&
+	if (err == ERR_OK && pin_is_usable(&slot->user) &&
 	    (err = state_of_pin(context, slot, CRATON__ROLE__ROLE_USER, of_all, &state)) == ERR_OK)
 		*out |= CKF_USER_PIN_INITIALIZED | pin_flags(&state, &user);
 	return err;

@@ -5,6 +5,7 @@
 #include "node/monitor/monitor_private.h"
 #include "common/status/render.h"
 #include "common/status/resident.h"
+#include "store/pending_pin.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -145,7 +146,7 @@ static bool add_slots(json_t *document, struct directory *directory)
 		json_t *object = json_append(array, json_object());
 		json_put_unsigned(object, "id", slots[i].slot);
 		json_put_bool(object, "restricted", !is_open);
-		json_put_bool(object, "has_pin", slots[i].user.is_set);
+		json_put_bool(object, "has_pin", pin_is_usable(&slots[i].user));
 		put_shown(object, "label", is_open ? slots[i].label : "");
 	}
 	free(slots);

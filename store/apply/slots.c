@@ -6,6 +6,7 @@
 #include "store/ended_logins.h"
 #include "store/resident_private.h"
 #include "store/slot_access.h"
+#include "store/so_pin_reset.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -408,3 +409,31 @@ static enum err record_pin(struct event_record *record, const Craton__Event *eve
 }
 
 const struct event_kind event_pin_set = { apply_pin_set, NULL, record_pin, EVENT_MAY_REVOKE };
+
+/* No login and no lockout of the SO outlives the old PIN. The user is not affected. */
+static enum err apply_so_pin_reset(struct directory *directory, const Craton__Event *event,
+                                   struct request_record *record)
+{
+	struct slot_record slot;
+	record->slot = event->so_pin_reset->slot;
+	enum err err = so_pin_reset_judge(directory, event, &slot, &record->outcome);
+	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
+		return err;
+
+	set_pin(&slot.so, event->so_pin_reset->pin);
+	slot.so_logins = era_next_number(directory, slot.so_logins);
+	next_generation(directory, &slot);
+
+	err = table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_SO);
+	return err == ERR_OK ? table_slot_change(directory, &slot, NULL) : err;
+}
+
+static enum err record_so_pin_reset(struct event_record *record, const Craton__Event *event)
+{
+	(void)event;
+	audit_detail_add(&record->detail, "role=so");
+	return audit_record_slot(record, "pin.reset");
+}
+
+const struct event_kind event_so_pin_reset = { apply_so_pin_reset, NULL, record_so_pin_reset,
+	                                       EVENT_MAY_REVOKE };

@@ -96,6 +96,7 @@ enum err act_describe_access(const struct act_description *description);
 enum err act_describe_limits(const struct act_description *description);
 enum err act_describe_unlock(const struct act_description *description);
 enum err act_describe_pin(const struct act_description *description);
+enum err act_describe_so_pin_reset(const struct act_description *description);
 enum err act_describe_undelete(const struct act_description *description);
 enum err act_describe_attachment(const struct act_description *description);
 enum err act_describe_member(const struct act_description *description);

@@ -5,6 +5,7 @@
 #include "store/parts.h"
 #include "store/resident_private.h"
 #include "store/slot_access.h"
+#include "store/so_pin_reset.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -192,6 +193,27 @@ enum err act_describe_pin(const struct act_description *description)
 		buf_add_format(description->text, " to the PIN with the mark %s",
 		               hex_format(set->pin->mac.data, PIN_MARK_SIZE).text);
 	}
+	return err;
+}
+
+/* The local users of all nodes count as one sender of acts, so the words name the node. The mark is
+ * part of a MAC under the domain keys, so a guess of the PIN cannot be tested without a token. */
+enum err act_describe_so_pin_reset(const struct act_description *description)
+{
+	const Craton__Event *event = description->event;
+	const Craton__SoPinReset *reset = event->so_pin_reset;
+	struct slot_record slot;
+	enum outcome outcome;
+	enum err err = so_pin_reset_judge(description->directory, event, &slot, &outcome);
+	if (err != ERR_OK || outcome != OUTCOME_DONE)
+		return err;
+
+	buf_add_format(description->text, "let root on node ");
+	act_add_quoted(description->text, event->source->node);
+	err = add_slot(description, " reset the SO PIN of", reset->slot);
+	buf_add_format(description->text,
+	               " (in use since entry %" PRIu64 ") to the PIN with the mark %s",
+	               reset->life_start, hex_format(reset->pin->mac.data, PIN_MARK_SIZE).text);
 	return err;
 }
 

@@ -125,6 +125,8 @@ static describer *find_describer(const Craton__Event *event)
 		return act_describe_unlock;
 	case CRATON__EVENT__CHANGE_PIN_SET:
 		return act_describe_pin;
+	case CRATON__EVENT__CHANGE_SO_PIN_RESET:
+		return act_describe_so_pin_reset;
 	case CRATON__EVENT__CHANGE_UNDELETE:
 		return act_describe_undelete;
 	case CRATON__EVENT__CHANGE_KEYS_ATTACHED:

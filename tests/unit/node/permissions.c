@@ -67,6 +67,7 @@ static const struct permission {
 	{ "slot_access", ADMIN_MUTATION | TOKEN },
 	{ "slot_remove", ADMIN_MUTATION | TOKEN },
 	{ "slot_pin", ADMIN_MUTATION | TOKEN | CURRENT },
+	{ "so_pin_reset", ADMIN_MUTATION | TOKEN | CURRENT },
 	{ "slot_unlock", ADMIN_MUTATION },
 	{ "slot_logout", ADMIN_MUTATION },
 	{ "undelete", ADMIN_MUTATION | CURRENT },

@@ -488,7 +488,7 @@ static const char *describe_right(unsigned request, enum rights rights)
 	return !is_refused ? "yes" : is_permitted ? "limited" : "no";
 }
 
-/* permissions.c checks that the node enforces these needs. Purge and certificate_forget check for
+/* permissions.c checks that the node enforces these needs. The three requests for root check for
  * root themselves. */
 static void describe_row(unsigned request, char *out, size_t size)
 {
@@ -505,7 +505,7 @@ static void describe_row(unsigned request, char *out, size_t size)
 	snprintf(out, size, "| %s | %s | %s | %s | %s | %s | yes |",
 	         describe_right(request, RIGHTS_ALL), describe_right(request, RIGHTS_USE),
 	         describe_right(request, RIGHTS_SIGN),
-	         (needs & NEEDS_SLOT) || request == BODY(PURGE) ||
+	         (needs & NEEDS_SLOT) || request == BODY(PURGE) || request == BODY(SO_PIN_RESET) ||
 	                         request == BODY(CERTIFICATE_FORGET)
 	                 ? "no"
 	                 : "yes",

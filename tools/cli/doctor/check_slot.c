@@ -139,11 +139,27 @@ static void try_pin(struct member_exam *exam, const struct secret *pin,
 	finding_advise(finding, "%s", exam->reach.problem.remedy);
 }
 
+static void describe_pending_pin(const Craton__SlotInfo *slot, struct doctor_finding *finding)
+{
+	finding_set(finding, FINDING_ERROR,
+	            "the slot has had no user PIN since the domain keys were replaced "
+	            "(CKR_USER_PIN_NOT_INITIALIZED); its keys are intact");
+	if (slot->token_flags & CKF_SO_PIN_TO_BE_CHANGED)
+		finding_advise(finding,
+		               "First root on a node sets the SO PIN with `craton slot pin %" PRIu32
+		               " --reset-so`. " SET_PIN,
+		               slot->slot);
+	else
+		finding_advise(finding, SET_PIN);
+}
+
 static void check_pin(struct member_exam *exam, const struct secret *pin,
                       struct doctor_finding *finding)
 {
 	uint64_t flags = exam->slot->slot_info->token_flags;
-	if (!(flags & CKF_USER_PIN_INITIALIZED)) {
+	if (flags & CKF_USER_PIN_TO_BE_CHANGED) {
+		describe_pending_pin(exam->slot->slot_info, finding);
+	} else if (!(flags & CKF_USER_PIN_INITIALIZED)) {
 		describe_login(exam, CKR_USER_PIN_NOT_INITIALIZED, NULL, finding);
 	} else if (flags & CKF_USER_PIN_LOCKED) {
 		describe_login(exam, CKR_PIN_LOCKED, NULL, finding);

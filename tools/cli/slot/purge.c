@@ -7,21 +7,13 @@
 
 /* ---- the request */
 
-static bool has_unix_member(struct admin *admin, size_t *first)
-{
-	for (*first = 0; *first < admin->config.member_count; ++*first)
-		if (admin->config.members[*first].address.is_unix)
-			return true;
-	return false;
-}
-
 /* The node decides. This check only spares a question whose answer would not count. */
 enum err purge_confirm(struct admin *admin, const struct options *options, const char *subject,
                        struct complaint *complaint)
 {
 	char question[256];
 	size_t first;
-	if (geteuid() != 0 || !has_unix_member(admin, &first))
+	if (geteuid() != 0 || !slots_find_unix_member(admin, &first))
 		return complain(complaint, ERR_REFUSED,
 		                "only root on a node may purge before the grace period ends; run "
 		                "this as root there, with --socket "
@@ -35,7 +27,7 @@ enum err purge_send(struct admin *admin, Craton__Purge *purge, struct complaint 
 {
 	enum err err = ERR_OK;
 	size_t first;
-	if (has_unix_member(admin, &first))
+	if (slots_find_unix_member(admin, &first))
 		admin->member = first;
 	for (bool has_more = true; has_more;) {
 		Craton__Reply *reply = NULL;

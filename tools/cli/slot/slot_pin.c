@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define PIN_SIZE_MIN 4
 #define PIN_SIZE_MAX 255
@@ -83,22 +84,44 @@ struct pin_change {
 	bool has_ended_logins;
 };
 
+#define RESET_SO_ADVICE \
+	"root on a node sets a new one with `craton slot pin %" PRIu32 " --reset-so`"
+
+static enum err explain_pending_so_pin(uint32_t slot, struct complaint *complaint)
+{
+	return complain(complaint, ERR_REFUSED,
+	                "slot %" PRIu32
+	                " has had no SO PIN since the domain keys were replaced; " RESET_SO_ADVICE,
+	                slot, slot);
+}
+
+static struct complaint advise_on_lost_pin(const struct pin_change *change)
+{
+	struct complaint advice = { "" };
+	if (change->shown_role == SO)
+		complain(&advice, ERR_OK, "; if it is lost, " RESET_SO_ADVICE, change->slot->slot);
+	else if (change->new_pin && change->rv == CKR_PIN_INCORRECT)
+		complain(&advice, ERR_OK, "; with the SO PIN, --reset sets a new one");
+	return advice;
+}
+
 static enum err explain_refusal(const struct pin_change *change, struct complaint *complaint)
 {
 	uint32_t slot = change->slot->slot;
 	const char *role = name_role(change->shown_role);
+	bool is_so_pending = change->slot->token_flags & CKF_SO_PIN_TO_BE_CHANGED;
+	if (change->rv == CKR_PIN_INCORRECT && change->shown_role == SO && is_so_pending)
+		return explain_pending_so_pin(slot, complaint);
 	if (change->rv == CKR_PIN_INCORRECT)
 		return complain(complaint, ERR_REFUSED,
 		                "slot %" PRIu32 ": the %s PIN is wrong (CKR_PIN_INCORRECT)%s%s",
 		                slot, role, secret_name_origin(change->pin).text,
-		                change->shown_role == USER && change->new_pin
-		                        ? "; with the SO PIN, --reset sets a new one"
-		                        : "");
+		                advise_on_lost_pin(change).text);
 	if (change->rv == CKR_PIN_LOCKED)
 		return complain(complaint, ERR_REFUSED,
 		                "slot %" PRIu32 ": the %s PIN is locked after too many wrong PINs "
-		                "(CKR_PIN_LOCKED); wait, or run `craton slot unlock %" PRIu32 "`",
-		                slot, role, slot);
+		                "(CKR_PIN_LOCKED); wait, or run `craton slot unlock %" PRIu32 "`%s",
+		                slot, role, slot, advise_on_lost_pin(change).text);
 	if (change->rv == CKR_USER_PIN_NOT_INITIALIZED)
 		return complain(complaint, ERR_REFUSED,
 		                "slot %" PRIu32 " has no user PIN; `craton slot pin %" PRIu32
@@ -176,6 +199,9 @@ static void warn_if_logins_end(struct admin *admin, const struct options *option
                                const Craton__SlotInfo *slot)
 {
 	uint32_t level;
+	if (slot->token_flags & CKF_USER_PIN_TO_BE_CHANGED)
+		return; /* A pending PIN has no logins. */
+
 	if (options->reset ||
 	    (slots_fetch_level(admin, &level, NULL) == ERR_OK && level < LOGINS_LEVEL))
 		slot_warn_of_logout(slot);
@@ -195,6 +221,8 @@ static enum err change_pin(struct admin *admin, const struct options *options,
 		                     .role = options->so ? SO : USER,
 		                     .shown_role = options->so || options->reset ? SO : USER };
 	struct secret *pin = NULL, *new_pin = NULL;
+	if (change.shown_role == SO && slot->token_flags & CKF_SO_PIN_TO_BE_CHANGED)
+		return explain_pending_so_pin(slot->slot, complaint);
 	warn_if_logins_end(admin, options, slot);
 
 	enum err err = slot_pin_read(change.shown_role == SO ? &so : &user, &pin, complaint);
@@ -211,12 +239,65 @@ static enum err change_pin(struct admin *admin, const struct options *options,
 	return err;
 }
 
+/* ---- --reset-so */
+
+static enum err reset_so_pin(struct admin *admin, const struct options *options,
+                             const Craton__SlotInfo *slot, struct complaint *complaint)
+{
+	const struct pin_origin origin = { options->new_pin_file, "CRATON_NEW_PIN",
+		                           "New PIN of the security officer" };
+	struct secret *pin = NULL;
+	enum err err = slots_require_level(admin, SO_PIN_RESET_LEVEL, "resets of SO PINs",
+	                                   complaint);
+	if (err == ERR_OK)
+		err = slot_pin_read_new(&origin, &pin, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	Craton__SoPinResetRequest body = CRATON__SO_PIN_RESET_REQUEST__INIT;
+	body.slot = slot->slot;
+	body.pin = (ProtobufCBinaryData){ pin->size, pin->data };
+	err = admin_mutate_retrying(admin, REQUEST_FOR(so_pin_reset, &body), NULL, complaint);
+	secret_destroy(pin);
+	if (err != ERR_OK)
+		return err;
+
+	json_put_text(json_result(), "role", "so");
+	json_put_bool(json_result(), "logins_ended", true);
+	printf("slot %" PRIu32 " \"%s\" has a new SO PIN\n", slot->slot, slot->label);
+	printf("The SO's logins and lockouts have ended. The user PIN is unchanged; "
+	       "`craton slot pin %" PRIu32 " --reset` sets a new one.\n",
+	       slot->slot);
+	return ERR_OK;
+}
+
+/* The node decides. This check only keeps the PIN from being typed for a certain refusal, and from
+ * being sent to other hosts. */
+static enum err reset_so_pin_as_root(struct admin *admin, const struct options *options,
+                                     struct complaint *complaint)
+{
+	size_t member;
+	if (geteuid() != 0 || !slots_find_unix_member(admin, &member))
+		return complain(
+			complaint, ERR_REFUSED,
+			"only root on a node with a token may reset a slot's SO PIN; run this as "
+			"root there, with --socket and the path of [listen] unix in cratond.conf");
+
+	admin->only = &admin->config.members[member];
+	return slot_run_action(admin, options, reset_so_pin, complaint);
+}
+
+/* ---- the options */
+
 static const char *find_misuse(const struct options *options)
 {
 	bool shows_so_pin = options->so || options->reset;
+	if (options->reset_so && (shows_so_pin || options->pin_file || options->so_pin_file))
+		return "--reset-so needs no current PIN, and excludes --so and --reset; give the "
+		       "new SO PIN with --new-pin-file";
 	if (options->so && options->reset)
 		return "--so and --reset exclude each other; --so changes the SO PIN, --reset sets "
-		       "a new user PIN";
+		       "a new user PIN, and --reset-so replaces a lost SO PIN";
 	if (shows_so_pin && options->pin_file)
 		return "--pin-file is not used with --so or --reset; give the SO PIN with "
 		       "--so-pin-file, and the new PIN with --new-pin-file";
@@ -230,6 +311,9 @@ ADMIN_COMMAND(slot_pin_run)(struct admin *admin, const struct options *options,
                             struct complaint *complaint)
 {
 	const char *misuse = find_misuse(options);
-	return misuse ? complain(complaint, ERR_CONFIG, "slot pin: %s", misuse)
-	              : slot_run_action(admin, options, change_pin, complaint);
+	if (misuse)
+		return complain(complaint, ERR_CONFIG, "slot pin: %s", misuse);
+	if (options->reset_so)
+		return reset_so_pin_as_root(admin, options, complaint);
+	return slot_run_action(admin, options, change_pin, complaint);
 }

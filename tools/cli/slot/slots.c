@@ -33,6 +33,14 @@ enum err who_parse(const char *text, struct who *who, struct complaint *complain
 	return ERR_OK;
 }
 
+bool slots_find_unix_member(const struct admin *admin, size_t *first)
+{
+	for (*first = 0; *first < admin->config.member_count; ++*first)
+		if (admin->config.members[*first].address.is_unix)
+			return true;
+	return false;
+}
+
 enum err slots_fetch_level(struct admin *admin, uint32_t *level, struct complaint *complaint)
 {
 	Craton__Reply *reply = NULL;
@@ -200,6 +208,15 @@ static void put_rights(json_t *object, const Craton__SlotInfo *slot)
 			              rights_name(get_listed_rights(slot, i)));
 }
 
+static const char *describe_user_pin(uint64_t flags)
+{
+	if (flags & CKF_USER_PIN_TO_BE_CHANGED)
+		return "pending";
+	if (flags & CKF_USER_PIN_LOCKED)
+		return "locked";
+	return flags & CKF_USER_PIN_INITIALIZED ? "set" : "not set";
+}
+
 static void print_slots(FILE *out, const Craton__SlotListReply *list)
 {
 	static struct table table;
@@ -217,10 +234,7 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 		table_add(&table, "%s", slot->label);
 		table_add(&table, "%s", slot->serial);
 		table_add(&table, "%s", slot->model);
-		table_add(&table, "%s",
-		          slot->token_flags & CKF_USER_PIN_LOCKED        ? "locked"
-		          : slot->token_flags & CKF_USER_PIN_INITIALIZED ? "set"
-		                                                         : "not set");
+		table_add(&table, "%s", describe_user_pin(slot->token_flags));
 		table_add(&table, "%s", who);
 		if (has_limits) {
 			add_usage_cell(&table, slot->objects, slot->objects_max);
@@ -229,6 +243,8 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 		}
 		if (slot->refuses_software_keys)
 			table_add_rare(&table, "SOFTWARE-KEYS", "refused");
+		if (slot->token_flags & CKF_SO_PIN_TO_BE_CHANGED)
+			table_add_rare(&table, "SO-PIN", "pending");
 	}
 	table_print(&table, out);
 }
@@ -243,6 +259,11 @@ static void put_slot(json_t *object, const Craton__SlotInfo *slot)
 	json_put(object, "allowed", json_from_texts(slot->allowed, slot->n_allowed));
 	put_rights(object, slot);
 	put_limits(object, slot);
+
+	if (slot->token_flags & CKF_SO_PIN_TO_BE_CHANGED)
+		json_put_bool(object, "so_pin_pending", true);
+	if (slot->token_flags & CKF_USER_PIN_TO_BE_CHANGED)
+		json_put_bool(object, "user_pin_pending", true);
 }
 
 json_t *slots_to_json(const Craton__SlotListReply *list)

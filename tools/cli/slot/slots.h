@@ -227,3 +227,9 @@ enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out,
  */
 enum err slot_pin_verify(struct admin *admin, const Craton__SlotInfo *slot, Craton__Role role,
                          const struct secret *pin, struct complaint *complaint);
+
+/*
+ * Sets *first to the index of the first member that the command reaches over a Unix socket. Returns
+ * false if there is none. A node recognises root only on that socket.
+ */
+bool slots_find_unix_member(const struct admin *admin, size_t *first);
