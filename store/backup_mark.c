@@ -40,6 +40,12 @@ enum err backup_mark_note_restore(struct directory *directory)
 	                                                    directory->index, 0 });
 }
 
+enum err backup_mark_forget_backups(struct directory *directory)
+{
+	enum err err = table_setting_remove(directory, SETTING_BACKUP);
+	return err == ERR_OK ? backup_mark_begin(directory) : err;
+}
+
 static enum err note_change(struct directory *directory)
 {
 	struct backup_mark mark;

@@ -54,3 +54,7 @@ enum err backup_mark_note_event(struct directory *directory, const Craton__Event
  * directory was restored from a backup. The mark then says that the backup contains every
  * change. */
 enum err backup_mark_note_restore(struct directory *directory);
+
+/* Records that the cluster has no backup, and that no earlier one can be reported any more. It is
+ * called when the domain is replaced, because the new domain keys open no earlier backup. */
+enum err backup_mark_forget_backups(struct directory *directory);

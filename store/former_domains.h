@@ -9,8 +9,8 @@ struct former_domain {
 	/* The wall clock time of the replacement. */
 	int64_t replaced_ms;
 
-	/* The era and the last log index of the state that was converted. */
-	uint64_t era, index;
+	/* The position of the last log entry in the state that was converted. */
+	uint64_t era, term, index;
 
 	/* The era that began with the replacement. */
 	uint64_t next_era;
@@ -25,6 +25,12 @@ struct former_domains {
 /* Reads the list of `directory`. Any thread may call this. The caller frees `out` with
  * former_domains_finish, also after an error. */
 enum err directory_former_domains(struct directory *directory, struct former_domains *out);
+
+/* Reads only the newest entry. `out` is all zero if the domain was never replaced. */
+enum err directory_last_former_domain(struct directory *directory, struct former_domain *out);
+
+/* Returns true if `value` is valid for a setting with the prefix SETTING_FORMER_DOMAIN. */
+bool former_domain_is_well_formed(const struct bytes *value);
 
 /* Adds the setting `name` to `domains` if it describes a former domain, and ignores any other
  * setting. To read the list of a backup, call this for each BackupSetting. Returns ERR_MALFORMED or

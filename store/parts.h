@@ -281,7 +281,8 @@ enum err table_requests_prune(struct directory *directory);
 enum err table_carried_prune(struct directory *directory);
 
 /* Erases the objects that were saved for retries (ObjectCreated.carried) from all results of
- * requests in `slot`. It is called when the slot is removed, or erased by C_InitToken. */
+ * requests in `slot`. It is called when the slot is removed, or erased by C_InitToken. Slot 0
+ * stands for all slots. */
 enum err table_carried_remove_all(struct directory *directory, uint32_t slot);
 
 /* ---- store/sql/settings.c: the table `settings` (store/setting_types.h) */

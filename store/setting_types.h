@@ -36,7 +36,7 @@
 #define SETTING_DOMAIN "domain"
 
 /* A prefix, followed by the era that a replacement of the domain began, in 20 decimal digits. The
- * value is a struct former_domain (store/former_domains.h): the id, and then four u64. */
+ * value is a struct former_domain (store/former_domains.h): the id, and then five u64. */
 #define SETTING_FORMER_DOMAIN "former-domain."
 
 /* The cluster's era in decimal. Each restore or recovery begins a new era

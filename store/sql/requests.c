@@ -162,7 +162,7 @@ enum err table_carried_remove_all(struct directory *directory, uint32_t slot)
 	enum err err = ERR_OK;
 	while (err == ERR_OK) {
 		err = find_next(directory, row.record.index, &row, &hash);
-		if (err == ERR_OK && row.record.slot == slot)
+		if (err == ERR_OK && (!slot || row.record.slot == slot))
 			err = blank(directory, &row, &hash);
 	}
 	return err == ERR_NOT_FOUND ? ERR_OK : err;

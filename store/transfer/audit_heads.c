@@ -55,19 +55,27 @@ enum err audit_heads_write(struct directory *directory, const struct audit_heads
 	return err;
 }
 
+enum err audit_append_for_caller(struct directory *directory, const struct refounding *refounding,
+                                 const Craton__AuditRecord *record)
+{
+	char client[AUDIT_WORD_SIZE], program[] = "cratond";
+	snprintf(client, sizeof client, "uid:%" PRIu32, refounding->caller);
+
+	Craton__AuditRecord complete = *record;
+	complete.client = client;
+	complete.program = program;
+	complete.node = refounding->self->name;
+	complete.time_ms = refounding->now_ms;
+	return audit_append(directory, &complete);
+}
+
 enum err audit_record_era(struct directory *directory, const struct refounding *refounding)
 {
-	char client[AUDIT_WORD_SIZE], program[] = "cratond", restore[] = "cluster.restore",
-				      recover[] = "cluster.recover";
+	char restore[] = "cluster.restore", recover[] = "cluster.recover";
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
 	struct audit_detail detail;
 	enum err err = ERR_OK;
-	snprintf(client, sizeof client, "uid:%" PRIu32, refounding->caller);
-	record.client = client;
-	record.program = program;
-	record.node = refounding->self->name;
 	record.action = refounding->backup_ms ? restore : recover;
-	record.time_ms = refounding->now_ms;
 	record.detail = detail.text;
 	audit_begin_entry(directory, refounding->era);
 	for (record.chain = 0; err == ERR_OK && record.chain < AUDIT_CHAIN_COUNT; record.chain++) {
@@ -79,7 +87,7 @@ enum err audit_record_era(struct directory *directory, const struct refounding *
 		if (refounding->cluster)
 			audit_detail_add_hex(&detail, " copy=", refounding->cluster->bytes,
 			                     ID_SIZE);
-		err = audit_append(directory, &record);
+		err = audit_append_for_caller(directory, refounding, &record);
 	}
 	return err;
 }

@@ -28,6 +28,10 @@ bool audit_heads_copy(const Craton__BackupHead *backup, struct audit_heads *out)
  * AUDIT_LEVEL, and its chains must be empty. */
 enum err audit_heads_write(struct directory *directory, const struct audit_heads *heads);
 
+/* Appends `record` with the caller, the node and the time of `refounding`. */
+enum err audit_append_for_caller(struct directory *directory, const struct refounding *refounding,
+                                 const Craton__AuditRecord *record);
+
 /* Appends a record of the new era to both audit chains. Its action is cluster.restore if
  * `refounding` comes from a backup, and otherwise cluster.recover. */
 enum err audit_record_era(struct directory *directory, const struct refounding *refounding);

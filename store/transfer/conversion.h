@@ -68,6 +68,9 @@ struct conversion {
 	/* The id of the new domain. */
 	uint8_t domain[SHA256_SIZE];
 
+	/* The Raft term of the directory's last log entry, for the list of former domains. */
+	uint64_t term;
+
 	/* Sets *out to the seal of `object` under the new domain. The store frees it with
 	 * craton__sealed__free_unpacked. */
 	enum err (*seal_object)(void *context, const Craton__Object *object,

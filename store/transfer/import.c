@@ -12,6 +12,7 @@
 #include "store/sql/schema.h"
 #include "store/transfer/transfer.h"
 #include "common/messages/unpacking.h"
+#include "store/former_domains.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -93,6 +94,8 @@ static bool is_setting_well_formed(const struct directory_import *import, const 
 		return level_parse(value, &level) && level <= LEVEL_KNOWN;
 	if (strcmp(name, SETTING_ERA) == 0)
 		return setting_parse_decimal(value, &era) && era <= import->index;
+	if (setting_is_of_type(name, SETTING_FORMER_DOMAIN))
+		return former_domain_is_well_formed(value);
 	if (setting_is_of_type(name, SETTING_MEMBER))
 		return is_member_record(import, name, value);
 	return !setting_is_of_type(name, SETTING_GUESSES) ||

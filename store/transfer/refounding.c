@@ -7,6 +7,7 @@
 #include "store/parts.h"
 #include "store/retention.h"
 #include "store/transfer/audit_heads.h"
+#include "store/transfer/conversion_private.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,6 +82,11 @@ static enum err write_members(struct directory *directory, const struct members 
 	*id = self.id = self.id ? self.id : next_id(members, refounding);
 	self.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	self.learner = false;
+
+	/* The approval of this member's admission was for the old domain keys. */
+	if (refounding->conversion)
+		self.replacement = NULL;
+
 	enum err err = remove_others(directory, members, refounding, self.id);
 
 	/* A backup may be restored on another token than the one that this member had. */
@@ -144,7 +150,8 @@ static enum err write_times(struct directory *directory, const struct refounding
 }
 
 static enum err write_all(struct directory *directory, const struct members *members,
-                          const struct refounding *refounding, uint64_t *id)
+                          const struct refounding *refounding, uint64_t *id,
+                          struct complaint *reason)
 {
 	enum err err = database_do(&directory->writer, BEGIN_WRITE);
 	directory->in_batch = err == ERR_OK;
@@ -160,7 +167,7 @@ static enum err write_all(struct directory *directory, const struct members *mem
 		err = write_times(directory, refounding);
 	if (err == ERR_OK)
 		err = grace_restart(directory);
-	if (err == ERR_OK && refounding->ends_logins)
+	if (err == ERR_OK && (refounding->ends_logins || refounding->conversion))
 		err = end_logins(directory, refounding->era);
 	if (err == ERR_OK && refounding->cluster)
 		err = write_setting(directory, SETTING_CLUSTER, refounding->cluster->bytes,
@@ -171,6 +178,8 @@ static enum err write_all(struct directory *directory, const struct members *mem
 		err = write_members(directory, members, refounding, id);
 	if (err == ERR_OK)
 		err = audit_record_era(directory, refounding);
+	if (err == ERR_OK && refounding->conversion)
+		err = conversion_write_all(directory, refounding, reason);
 	return err == ERR_OK ? directory_flush(directory, refounding->era) : err;
 }
 
@@ -185,13 +194,20 @@ enum err directory_refound(struct directory *directory, const struct refounding 
 	if (refounding->era <= directory->state.applied)
 		return complain(complaint, ERR_CONFIG, "%s has applied entries up to %llu already",
 		                directory->path, (unsigned long long)directory->state.applied);
+
+	struct complaint reason = { "" };
 	enum err err = members_read(directory, &members);
 	if (err == ERR_OK) {
-		err = write_all(directory, &members, refounding, id);
+		err = write_all(directory, &members, refounding, id, &reason);
 		members_finish(&members);
 	}
 	if (err == ERR_OK)
 		err = directory_take_era(directory);
+	if (err == ERR_OK && refounding->conversion)
+		err = conversion_rebuild_file(directory);
+
+	if (err != ERR_OK && *reason.text)
+		return complain(complaint, err, "%s", reason.text);
 	return err == ERR_OK ? err
 	                     : complain(complaint, err, "%s can't be written (%s)", directory->path,
 	                                err_name(err));
