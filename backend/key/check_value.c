@@ -65,6 +65,18 @@ static CK_RV compute_by_digest(const struct checked_key *checked, CK_BYTE out[RE
 	return rv == CKR_OK ? ended : rv;
 }
 
+CK_RV check_value_digest_key(const struct module *module, CK_SESSION_HANDLE session,
+                             CK_OBJECT_HANDLE key, uint8_t out[CHECK_VALUE_SIZE])
+{
+	const struct checked_key checked = { .module = module, .session = session, .key = key };
+	CK_BYTE digest[RESULT_SIZE_MAX] = { 0 };
+	CK_RV rv = compute_by_digest(&checked, digest);
+
+	memcpy(out, digest, CHECK_VALUE_SIZE);
+	secret_wipe(digest, sizeof digest);
+	return rv;
+}
+
 static bool is_generic(const struct key_type *type)
 {
 	return type && type->layout == KEY_LAYOUT_SIZED_SECRET && !(type->uses & CKF_ENCRYPT);

@@ -7,6 +7,7 @@
  * member then computes it from the sealed key when it is needed. */
 #pragma once
 #include "backend/key/seal.h"
+#include "backend/token/module.h"
 
 /* The size in bytes of a CKA_CHECK_VALUE. */
 #define CHECK_VALUE_SIZE 3
@@ -57,3 +58,7 @@ bool check_value_is_deferred(const Craton__Object *object);
  * (seal_check). Returns CKR_FUNCTION_NOT_SUPPORTED if the token refuses the computation. */
 CK_RV check_value_compute(struct domain *domain, const Craton__Object *object,
                           uint8_t out[CHECK_VALUE_SIZE]);
+
+/* Computes the check value of `key`, a generic secret in the token. Returns the token's code. */
+CK_RV check_value_digest_key(const struct module *module, CK_SESSION_HANDLE session,
+                             CK_OBJECT_HANDLE key, uint8_t out[CHECK_VALUE_SIZE]);

@@ -407,6 +407,14 @@ CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 	if (module->traits.extends_secrets && sealed->wrapped.len > 8)
 		length = sealed->wrapped.len - 8;
 
+	return seal_unwrap_sized(domain, session, sealed, length, physical, out);
+}
+
+CK_RV seal_unwrap_sized(struct domain *domain, CK_SESSION_HANDLE session,
+                        const Craton__Sealed *sealed, size_t length, struct physical *physical,
+                        CK_OBJECT_HANDLE *out)
+{
+	const struct module *module = token_module(domain_token(domain));
 	struct opening opening;
 	CK_RV rv = find_opening(domain, session, sealed, length, false, &opening);
 	if (rv != CKR_OK)

@@ -94,6 +94,12 @@ CK_RV seal_open_exact(struct domain *domain, CK_SESSION_HANDLE session,
 CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
                   struct physical *physical, CK_OBJECT_HANDLE *out);
 
+/* Unwraps `sealed` as it is, without removing any padding. `length` is the size in bytes of a
+ * secret key, for a token that needs it, or 0. The caller must have verified the MAC. */
+CK_RV seal_unwrap_sized(struct domain *domain, CK_SESSION_HANDLE session,
+                        const Craton__Sealed *sealed, size_t length, struct physical *physical,
+                        CK_OBJECT_HANDLE *out);
+
 /* Destroys the `count` keys in `made`, at most 2, and gives `session` back to the pool. `rv` is the
  * result of the last call on the session. If a key cannot be destroyed, closing the session
  * destroys it. On a slow token this happens on a background thread. */
@@ -133,6 +139,10 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
  * data object, or of a key that the node handles in place of the token (held.h). */
 CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value,
                 Craton__Object *object);
+
+/* Works like seal_data, but writes the format SEAL_ENCRYPTED at any cluster level. */
+CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value,
+                     Craton__Object *object);
 
 /* Decrypts the value that seal_data or seal_value has sealed in `sealed`. The caller must have
  * verified the MAC, and frees `*out` with secret_destroy. */

@@ -222,8 +222,8 @@ static enum seal_kind choose_kind(const Craton__Object *object)
 	return object_class(object) == CKO_DATA ? SEAL_OPEN : SEAL_VALUE;
 }
 
-static CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session,
-                            const struct bytes *value, Craton__Object *object)
+CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const struct bytes *value,
+                     Craton__Object *object)
 {
 	struct buf encrypted;
 	buf_init(&encrypted, ENCRYPTED_SIZE_MAX);

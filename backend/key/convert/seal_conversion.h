@@ -1,8 +1,8 @@
 /* Converts seals from one domain to another, when the domain keys are replaced. Both domains must
- * be open on the same struct token. An object keeps its id, slot and attributes, and the kind of
- * its seal. Only Object.sealed changes, and no later cluster level is needed to read it.
+ * be open on the same struct token. An object keeps its id, slot and attributes. Only
+ * Object.sealed changes, and a closed key stays closed.
  *
- * The caller first passes the node's settings to the old domain, with domain_set_held. The
+ * The caller first calls domain_set_held and domain_set_cluster_level on the old domain. The
  * functions borrow a session, so the caller must not hold one. They leave no object in the token.
  *
  * The errors are the same for all functions. `complaint` gets the reason as a clause without the
@@ -22,7 +22,9 @@ enum seal_route {
 	/* The record of a resident key has no secret, and only gets a new MAC. */
 	SEAL_ROUTE_RECORD,
 
-	/* The token unwraps the secret and wraps it again. Every closed key takes this route. */
+	/* The token unwraps the secret and wraps it again. Every closed key takes this route.
+	 * The node reads only an open secret key whose length another maker's token has kept and
+	 * this token would change, as it does when this token creates such a key. */
 	SEAL_ROUTE_TOKEN,
 
 	/* A data object's value passes through locked memory, as it does whenever it is read. */
@@ -42,6 +44,22 @@ enum seal_route seal_conversion_route(const Craton__Object *object);
  * unwraps it and can wrap it again. It succeeds for an object without a seal. */
 enum err seal_conversion_check(struct domain *old_domain, const Craton__Object *object,
                                struct complaint *complaint);
+
+/* A difference between the old and the new seal that may matter to other tokens. It arises only for
+ * a key that another maker's token has sealed. */
+enum seal_change {
+	SEAL_CHANGE_NONE,
+
+	/* The private key gets this token's PKCS #8 encoding. */
+	SEAL_CHANGE_ENCODING,
+
+	/* The secret key moves from AES key wrap to the domain's RSA pair. */
+	SEAL_CHANGE_NEEDS_PAIR,
+};
+
+/* Works like seal_conversion_check, and also reports how the seal will change. */
+enum err seal_conversion_predict(struct domain *old_domain, const Craton__Object *object,
+                                 enum seal_change *out, struct complaint *complaint);
 
 /* Checks once, before the first seal_convert, that `new_domain` can replace `old_domain`. It must
  * not have a lower protection level, and none of its keys may equal a key of the old domain.
