@@ -1,4 +1,5 @@
 #include "store/master_keys.h"
+#include "common/messages/bytes.h"
 #include "store/history.h"
 #include "store/parts.h"
 #include "store/sql/search.h"

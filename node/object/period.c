@@ -1,0 +1,51 @@
+#include "node/object/period.h"
+#include "store/master_keys.h"
+
+CK_RV period_check_level(struct context *context, const struct attribute_list *object)
+{
+	if (!key_period_is_stored(object))
+		return CKR_OK;
+	return object_require_level(context, PERIOD_LEVEL);
+}
+
+CK_RV period_inherit(struct context *context, const Craton__Object *before,
+                     const struct attribute_list *changes, struct attribute_list *after)
+{
+	struct directory *directory = context->node->directory;
+	struct attribute_list view = object_list(before);
+	if (directory_level(directory) < PERIOD_LEVEL || !master_is_switched_on(&view, after) ||
+	    attribute_list_get(changes, CKA_CRATON_ROTATE_AFTER))
+		return CKR_OK;
+
+	/* This node may have missed a change of the period. */
+	struct master_predecessor predecessor;
+	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
+	if (err == ERR_OK)
+		err = directory_find_predecessor(directory, before, &predecessor);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the key's versions");
+
+	if (!predecessor.exists || predecessor.period_s == key_period_get(after))
+		return CKR_OK;
+
+	uint8_t value[KEY_PERIOD_SIZE];
+	key_period_encode(predecessor.period_s, value);
+	err = attribute_list_set(after, CKA_CRATON_ROTATE_AFTER, value, sizeof value);
+	return attribute_list_rv(err);
+}
+
+CK_RV period_read_schedule(struct context *context, const Craton__Object *object, struct buf *out)
+{
+	struct key_schedule schedule;
+	enum err err = directory_key_schedule(context->node->directory, object, clock_wall_ms(),
+	                                      &schedule);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the key's versions");
+	if (!schedule.period_s)
+		return CKR_ATTRIBUTE_TYPE_INVALID;
+
+	uint8_t value[KEY_SCHEDULE_SIZE];
+	key_schedule_encode(&schedule, value);
+	buf_add(out, value, sizeof value);
+	return CKR_OK;
+}
