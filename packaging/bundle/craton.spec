@@ -113,6 +113,7 @@ cp -a usr/share/doc/craton/examples/craton.conf usr/share/doc/craton/examples/da
 /usr/bin/craton
 /usr/lib/craton
 /usr/lib/systemd/system/craton-*-renew*
+/usr/lib/systemd/system/craton-key-rotate*
 /usr/lib64/pkcs11/libcraton-pkcs11.so
 /usr/share/bash-completion/completions/craton
 /usr/share/fish/vendor_completions.d/craton.fish

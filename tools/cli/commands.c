@@ -21,6 +21,11 @@ const struct option_text command_option_texts[] = {
 	{ "key offered", "slot", "SLOT", "only the keys that are offered to this slot" },
 	{ "key attach", "id", "HEX", "only the key with this CKA_ID" },
 	{ "key detach", "all", NULL, "all resident keys of the slot" },
+	{ "key rotate", "due", NULL,
+	  "only if the key's period has ended; without LABEL, all such keys of the slot" },
+	{ "key rotate", "require", "all",
+	  "refuse unless every member is in contact and can open such keys; the default with "
+	  "--due, which also takes majority" },
 	{ "key wrap", "force", NULL,
 	  "wrap without a majority, perhaps under a version that was replaced or destroyed" },
 	{ "key import", "all", NULL, "all keys, certificates and data of the other token" },
@@ -169,7 +174,7 @@ const struct option_text command_option_texts[] = {
 	    "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the " \
 	    "terminal.") \
 	ROW(key_create_run, PLAIN, "key create", "LABEL", \
-	    KEY_OPTIONS " escrow extractable folder mechanisms require type", \
+	    KEY_OPTIONS " escrow extractable folder mechanisms require rotate-after type", \
 	    "create a master key, or a key of another type", \
 	    "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, " \
 	    "rsa-3072, rsa-4096;\n" \
@@ -179,10 +184,17 @@ const struct option_text command_option_texts[] = {
 	    "256s or 256f.\n" \
 	    "Without --extractable, the key can never be exported. A label that is in use is " \
 	    "refused.") \
-	ROW(key_rotate_run, PLAIN, "key rotate", "LABEL", \
-	    KEY_OPTIONS " escrow folder mechanisms require", \
+	ROW(key_rotate_run, PLAIN, "key rotate", "[LABEL]", \
+	    KEY_OPTIONS " due escrow folder mechanisms require rotate-after", \
 	    "give a master key a new version; the old ones go on decrypting", \
-	    "If the command is interrupted, run it again. A key in escrow needs --escrow.") \
+	    "If the command is interrupted, run it again. A key in escrow needs --escrow.\n" \
+	    "With --due, a key waits until a backup has its present version, and only keys in " \
+	    "escrow get an escrow file.\n" \
+	    "The exit status is then 0 if keys only wait, and 1 if one cannot be rotated.") \
+	ROW(key_set_run, PLAIN, "key set", "LABEL", KEY_OPTIONS " rotate-after", \
+	    "set or remove the period after which a master key is due for rotation", \
+	    "The period counts from the creation of the present version. A key that is due works " \
+	    "as before.") \
 	ROW(key_convert_run, PLAIN, "key convert", "LABEL", KEY_OPTIONS, \
 	    "leave a master key's label to its newest version, as Java needs it", \
 	    "Earlier versions get the label \"LABEL (version N)\", now and at each rotation. " \

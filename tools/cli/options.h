@@ -160,6 +160,8 @@
 	VALUE(rights, "rights", "all|use|sign", \
 	      "the client's rights in the slots; use changes no stored object, sign only signs " \
 	      "and verifies; default: as before, or all") \
+	VALUE(rotate_after, "rotate-after", "DURATION", \
+	      "the period after which a master key is due for rotation; such as 365d, or never") \
 	VALUE(serial, "serial", "TEXT", "the serial number of the spare token") \
 	FLAG(server, "server", "let the application wait up to 5 minutes for the cluster") \
 	VALUE(sign_command, "sign-command", "COMMAND", \

@@ -62,6 +62,20 @@ const struct key_version *version_find_superseded(const struct key_versions *ver
 	return NULL;
 }
 
+bool version_is_label_shared(const struct key_versions *versions)
+{
+	size_t count = 0;
+	for (size_t i = 0; i < versions->count; i++)
+		count += !versions->list[i].is_renamed &&
+		         versions->list[i].state != VERSION_PENDING;
+	return count > 1;
+}
+
+const struct key_version *version_find_top(const struct key_versions *versions)
+{
+	return find_highest(versions, SETTLED, true);
+}
+
 /* ---- mechanisms */
 
 static bool is_allowed(const struct key_mechanisms *limits, CK_MECHANISM_TYPE mechanism)

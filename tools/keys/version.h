@@ -120,6 +120,8 @@ struct key_version {
 	 * label "NAME (version N)". */
 	bool marks_renaming;
 
+	bool is_extractable;
+
 	/* True if the object belongs to KMIP clients. version_search leaves such objects out. */
 	bool is_kmip;
 
@@ -169,6 +171,13 @@ size_t version_count_rivals(const struct key_versions *versions, bool counts_num
  * still get the label "NAME (version N)". The aim is that the key's name leads to the current
  * version alone. Returns NULL if no such version is left that can be modified. */
 const struct key_version *version_find_superseded(const struct key_versions *versions);
+
+/* Returns true if several versions that are not pending have the key's plain name as their label.
+ */
+bool version_is_label_shared(const struct key_versions *versions);
+
+/* Returns the highest version that a token has generated and that has been in use, or NULL. */
+const struct key_version *version_find_top(const struct key_versions *versions);
 
 /* Returns the mechanisms that the key's versions allow in common, which a new version inherits.
  * Only versions that have been in use count, and only if a token has generated them

@@ -36,6 +36,7 @@ static void judge_version(const struct version_flags *flags, struct key_version 
 	bool is_master = version->class == CKO_SECRET_KEY && version->type == CKK_AES;
 	version->number = version_id_number(&version->id);
 	version->is_fixed = !flags->is_modifiable;
+	version->is_extractable = flags->is_extractable;
 	version->is_permanent = !flags->is_destroyable;
 	version->is_generated = version->number && flags->is_local && flags->is_sensitive &&
 	                        !flags->is_extractable;
@@ -207,7 +208,10 @@ CK_RV version_search(const struct key_slot *slot, const char *name, enum version
                      struct key_versions *out)
 {
 	static const size_t attribute_counts[] = {
-		[VERSIONS_OF_ANY_TYPE] = 2, [VERSIONS_OF_MASTER] = 5, [VERSIONS_THAT_WRAP] = 6
+		[VERSIONS_OF_ANY_TYPE] = 2,
+		[VERSIONS_OF_MASTER] = 5,
+		[VERSIONS_WITH_LABEL] = 5,
+		[VERSIONS_THAT_WRAP] = 6,
 	};
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_TEXT(CKA_LABEL, name), MASTER_KEYS,
 		                    ON(CKA_ENCRYPT) };
@@ -217,7 +221,7 @@ CK_RV version_search(const struct key_slot *slot, const char *name, enum version
 	while (rv == CKR_OBJECT_HANDLE_INVALID) {
 		*out = (struct key_versions){ .list = out->list };
 		rv = add_matches(slot, template, attribute_counts[scope], NULL, out);
-		if (rv == CKR_OK && scope != VERSIONS_THAT_WRAP)
+		if (rv == CKR_OK && scope != VERSIONS_THAT_WRAP && scope != VERSIONS_WITH_LABEL)
 			rv = add_renamed(slot, name, out);
 	}
 	for (size_t i = 0; i < out->count; i++) {

@@ -16,13 +16,17 @@ enum version_scope {
 	/* The search returns only private AES keys. */
 	VERSIONS_OF_MASTER,
 
+	/* The search returns only private AES keys that are not renamed. */
+	VERSIONS_WITH_LABEL,
+
 	/* The search returns only private AES keys that can encrypt at the moment of the search.
 	 * Their state is reported as VERSION_ON. */
 	VERSIONS_THAT_WRAP,
 };
 
 /* Lists the versions of the key called `name`. Versions that were renamed to "NAME (version N)" are
- * included, except with VERSIONS_THAT_WRAP. The caller frees out->list, also after an error. */
+ * included, except with VERSIONS_WITH_LABEL and VERSIONS_THAT_WRAP. The caller frees out->list,
+ * also after an error. */
 CK_RV version_search(const struct key_slot *slot, const char *name, enum version_scope scope,
                      struct key_versions *out);
 

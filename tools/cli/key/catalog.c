@@ -1,4 +1,5 @@
 #include "tools/cli/key/catalog.h"
+#include "common/cryptoki/key_period.h"
 #include "common/cryptoki/resident_key.h"
 #include "tools/cli/slot/slots.h"
 #include <stdlib.h>
@@ -142,12 +143,12 @@ static enum err walk_inventory(struct catalog *catalog, const struct catalog_que
 static CK_RV read_object(const struct key_session *session, struct key_object *object)
 {
 	static const CK_ATTRIBUTE_TYPE types[] = { KEY_INVENTORY_ATTRIBUTES, CKA_TOKEN,
-		                                   CKA_CRATON_KMIP, CKA_CRATON_KMIP_ID,
-		                                   CKA_CRATON_RESIDENT };
+		                                   CKA_CRATON_KMIP,          CKA_CRATON_KMIP_ID,
+		                                   CKA_CRATON_RESIDENT,      CKA_CRATON_SCHEDULE };
 	char text[ID_TEXT_SIZE] = "";
 	CK_RV rv = CKR_BUFFER_TOO_SMALL;
-	/* a value has grown since its size was read, as the label does in a rotation */
-	while (rv == CKR_BUFFER_TOO_SMALL)
+	/* A rotation may lengthen the label, or remove the schedule, after the sizes were read. */
+	while (rv == CKR_BUFFER_TOO_SMALL || rv == CKR_ATTRIBUTE_TYPE_INVALID)
 		rv = key_session_read(session, object->handle, KEY_TEMPLATE(types),
 		                      &object->attributes);
 	struct bytes unique_id = key_object_bytes(object, CKA_UNIQUE_ID);

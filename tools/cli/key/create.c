@@ -1,27 +1,13 @@
 /* craton key create and rotate: they perform the steps of tools/keys/version.h. */
+#include "tools/cli/key/create.h"
 #include "common/base/text/json_output.h"
 #include "common/base/text/shell_word.h"
-#include "tools/cli/key/escrow.h"
-#include "tools/cli/key/kind.h"
 #include "tools/cli/key/master_name.h"
+#include "tools/cli/key/period/period.h"
 #include "tools/cli/key/require.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-struct key_create_task {
-	const struct options *options;
-	struct key_session session;
-	/* its id is that of the version that this run has made last; a rotation knows the rest
-	 * after the first search */
-	struct key_order order;
-	struct key_mechanisms asked; /* --mechanisms */
-	struct version_run run;
-	struct escrow escrow;      /* with ESCROW_WANTED */
-	CK_OBJECT_HANDLE own;      /* 0: none */
-	struct key_versions first; /* the result of the first search */
-	bool are_members_checked, has_switched_on;
-};
 
 /* ---- steps */
 
@@ -41,7 +27,9 @@ static enum err make_escrowed(struct key_create_task *creation, struct complaint
 		rv = key_kind_store(session, order, key, &creation->own);
 		err = key_explain(rv, complaint, "the key cannot be stored");
 	}
-	if (rv == CKR_TOKEN_WRITE_PROTECTED)
+	if (rv == CKR_ATTRIBUTE_TYPE_INVALID && order->period_s)
+		err = period_explain_old_cluster(complaint);
+	if (rv == CKR_TOKEN_WRITE_PROTECTED || rv == CKR_ATTRIBUTE_TYPE_INVALID)
 		escrow_remove_file(&creation->escrow, order->label, &order->id);
 	session->p11->C_DestroyObject(session->handle, key);
 	return err;
@@ -55,6 +43,8 @@ static enum err make_version(struct key_create_task *creation, uint32_t number,
 	if (creation->run.escrow == ESCROW_WANTED)
 		return make_escrowed(creation, complaint);
 	CK_RV rv = key_kind_generate(&creation->session, &creation->order, false, &creation->own);
+	if (rv == CKR_ATTRIBUTE_TYPE_INVALID && creation->order.period_s)
+		return period_explain_old_cluster(complaint);
 	if (key_kind_is_post_quantum(kind) &&
 	    (rv == CKR_MECHANISM_INVALID || rv == CKR_PARAMETER_SET_NOT_SUPPORTED))
 		return complain(
@@ -98,7 +88,7 @@ static enum err change_version(const struct key_create_task *creation,
 	                   step.version->number, creation->order.label);
 }
 
-static struct admin *choose_identity(struct key_create_task *creation)
+struct admin *key_create_choose_identity(struct key_create_task *creation)
 {
 	struct module_settings *settings = &creation->session.settings;
 	return settings->administrator.config.file ? &settings->administrator : &settings->client;
@@ -109,8 +99,16 @@ static enum err check_members(struct key_create_task *creation, struct complaint
 	if (!creation->options->require || creation->are_members_checked)
 		return ERR_OK;
 	creation->are_members_checked = true;
-	return require_all_members(choose_identity(creation), creation->order.kind.example,
-	                           complaint);
+	return require_all_members(key_create_choose_identity(creation),
+	                           creation->order.kind.example, complaint);
+}
+
+enum err key_create_perform(struct key_create_task *creation, const struct key_versions *versions,
+                            struct version_step step, struct complaint *complaint)
+{
+	if (step.action == VERSION_MAKE)
+		return make_version(creation, step.goal, complaint);
+	return change_version(creation, versions, step, complaint);
 }
 
 static enum err perform_step(struct key_create_task *creation, const struct key_versions *versions,
@@ -120,8 +118,7 @@ static enum err perform_step(struct key_create_task *creation, const struct key_
 	if (err != ERR_OK)
 		return err;
 	creation->has_switched_on |= step.action == VERSION_SWITCH_ON;
-	return step.action == VERSION_MAKE ? make_version(creation, step.goal, complaint)
-	                                   : change_version(creation, versions, step, complaint);
+	return key_create_perform(creation, versions, step, complaint);
 }
 
 /* ---- the result */
@@ -132,6 +129,16 @@ static bool is_in_backup(const struct key_create_task *creation, const struct ke
 	return key_slot_get_backup_state(KEY_SLOT(&creation->session), version->handle, &state) ==
 	               CKR_OK &&
 	       state == CK_CRATON_BACKUP_HAS;
+}
+
+/* The key is complete by now, so an error only leaves the schedule empty. */
+static struct key_schedule read_schedule(const struct key_create_task *creation,
+                                         const struct key_version *version)
+{
+	struct key_schedule schedule = { .period_s = 0 };
+	if (creation->run.is_rotation || creation->order.period_s)
+		period_read_schedule(&creation->session, version->handle, &schedule);
+	return schedule;
 }
 
 static void print_json(const struct key_create_task *creation, const struct key_version *version,
@@ -149,6 +156,9 @@ static void print_json(const struct key_create_task *creation, const struct key_
 	         file ? json_from_text(creation->escrow.recipient.description) : json_null());
 	json_put_bool(document, "extractable", creation->order.is_extractable);
 	json_put(document, "in_backup", json_boolean(is_in_backup(creation, version)));
+
+	struct key_schedule schedule = read_schedule(creation, version);
+	period_put_json(document, &schedule);
 	json_print(document);
 }
 
@@ -175,18 +185,14 @@ static void print_text(const struct key_create_task *creation, const struct key_
 		       shell_word_quote(file->path).text);
 }
 
-static bool is_label_shared(const struct key_versions *versions)
-{
-	size_t count = 0;
-	for (size_t i = 0; i < versions->count; i++)
-		count += !versions->list[i].is_renamed &&
-		         versions->list[i].state != VERSION_PENDING;
-	return count > 1;
-}
-
 static void print_advice(const struct key_create_task *creation,
                          const struct key_versions *versions, const struct key_version *version)
 {
+	struct key_schedule schedule = read_schedule(creation, version);
+	if (schedule.period_s)
+		printf("Rotation: %s. `craton key rotate --due` or its timer does it.\n",
+		       period_describe(&schedule).text);
+
 	if (creation->order.is_extractable)
 		printf("The key is extractable: every client with the PIN and all rights can "
 		       "export it.\n");
@@ -195,7 +201,7 @@ static void print_advice(const struct key_create_task *creation,
 		       " is in no backup yet, so a restore would lose it. `craton backup save` or "
 		       "`craton backup follow` saves it.\n",
 		       version->number);
-	if (creation->run.is_rotation && !versions->renames && is_label_shared(versions))
+	if (creation->run.is_rotation && !versions->renames && version_is_label_shared(versions))
 		printf("The versions share one label, so Java cannot open this slot. `craton key "
 		       "convert --help` tells what to do.\n");
 }
@@ -268,19 +274,20 @@ static enum err print_result(struct key_create_task *creation, const struct key_
 	if (!creation->options->json)
 		print_advice(creation, versions, version);
 	warn_of_doubtful_keys(versions);
+	if (order->period_s)
+		period_warn_of_obstacle(order->label, versions);
 	warn_of_resident_version(creation, versions);
 	if (creation->run.is_rotation && creation->first.list && !has_file)
 		warn_of_extractable_version(creation);
 	if (key_kind_is_post_quantum(&order->kind) && !creation->are_members_checked)
-		require_warn_of_members(choose_identity(creation), order->kind.example);
+		require_warn_of_members(key_create_choose_identity(creation), order->kind.example);
 	return ERR_OK;
 }
 
 /* Should another program destroy the new version, the earlier ones tell its number only if none was
  * skipped. The rotation is done either way. */
-static void record_skipped_number(const struct key_create_task *creation,
-                                  const struct key_versions *versions,
-                                  const struct key_version *result)
+void key_create_record_number(const struct key_create_task *creation,
+                              const struct key_versions *versions, const struct key_version *result)
 {
 	for (size_t i = 0; i < versions->count; i++)
 		if (versions->list[i].number + 1 == result->number)
@@ -290,6 +297,15 @@ static void record_skipped_number(const struct key_create_task *creation,
 		                          result->number);
 }
 
+/* The nodes give a new version the period of its predecessor, whatever its template has. */
+static enum err replace_period(const struct key_create_task *creation, struct complaint *complaint)
+{
+	if (!creation->run.is_rotation || !creation->options->rotate_after)
+		return ERR_OK;
+	return period_store(&creation->session, creation->order.label, creation->order.period_s,
+	                    complaint);
+}
+
 static enum err report_end(struct key_create_task *creation, const struct key_versions *versions,
                            struct version_step step, struct complaint *complaint)
 {
@@ -297,9 +313,18 @@ static enum err report_end(struct key_create_task *creation, const struct key_ve
 	struct shell_word word = shell_word_quote(label);
 	switch (step.action) {
 	case VERSION_DONE:
-		record_skipped_number(creation, versions, step.version);
+		key_create_record_number(creation, versions, step.version);
+		if (replace_period(creation, complaint) != ERR_OK)
+			return complain(complaint, ERR_REFUSED, "the key is rotated, but %s",
+			                complaint->text);
 		return print_result(creation, versions, step.version, complaint);
 	case VERSION_LABEL_TAKEN:
+		if (creation->options->rotate_after && step.version &&
+		    step.version->type == CKK_AES)
+			fprintf(stderr,
+			        "craton: an existing key keeps its period; `craton key set %s "
+			        "--rotate-after %s` changes it\n",
+			        word.text, shell_word_quote(creation->options->rotate_after).text);
 		if (creation->has_switched_on)
 			return complain(
 				complaint, ERR_REFUSED,
@@ -356,7 +381,7 @@ static bool is_unfinished(const struct key_version *version, const struct key_ve
 /* A version that has appeared during this run comes from a holder of the present PIN. An older one
  * may be a thief's, unless its attributes or this run's escrow file prove its origin. An own
  * version that is gone has lost against another run's, so its escrow file opens nothing. */
-static void annotate_versions(const struct key_create_task *creation, struct key_versions *versions)
+void key_create_annotate(const struct key_create_task *creation, struct key_versions *versions)
 {
 	const struct key_order *order = &creation->order;
 	bool wants_escrow = creation->run.escrow == ESCROW_WANTED, has_own = false;
@@ -381,8 +406,8 @@ static void annotate_versions(const struct key_create_task *creation, struct key
 		escrow_remove_file(&creation->escrow, order->label, &order->id);
 }
 
-static enum err inherit_order(struct key_create_task *creation, struct key_versions *versions,
-                              struct complaint *complaint)
+enum err key_create_inherit(struct key_create_task *creation, struct key_versions *versions,
+                            struct complaint *complaint)
 {
 	struct key_order *order = &creation->order;
 	if (version_count_rivals(versions, false) > 1)
@@ -411,14 +436,14 @@ static enum err run_steps(struct key_create_task *creation, struct complaint *co
 		                                                   : VERSIONS_OF_ANY_TYPE,
 		                         &versions, complaint);
 		if (err == ERR_OK && creation->run.is_rotation)
-			err = inherit_order(creation, &versions, complaint);
+			err = key_create_inherit(creation, &versions, complaint);
 		else if (err == ERR_OK && versions.has_kmip_namesake && !versions.count)
 			err = complain(
 				complaint, ERR_REFUSED,
 				"slot %lu already has a KMIP key \"%s\"; choose another label",
 				creation->session.slot, creation->order.label);
 		if (err == ERR_OK) {
-			annotate_versions(creation, &versions);
+			key_create_annotate(creation, &versions);
 			struct version_step step = version_next(&creation->run, &versions);
 			creation->run.goal = step.goal;
 			has_ended = step.action >= VERSION_DONE;
@@ -434,6 +459,17 @@ static enum err run_steps(struct key_create_task *creation, struct complaint *co
 	return err;
 }
 
+static enum err read_period(const char *text, struct key_order *order, struct complaint *complaint)
+{
+	enum err err = text ? period_parse(text, &order->period_s, complaint) : ERR_OK;
+	if (err == ERR_OK && order->period_s && order->kind.type != CKK_AES)
+		return complain(complaint, ERR_CONFIG,
+		                "--rotate-after is for master keys, which are AES keys; a key of "
+		                "the type %s has no versions",
+		                order->kind.name);
+	return err;
+}
+
 static enum err read_options(struct key_create_task *creation, struct complaint *complaint)
 {
 	const struct options *options = creation->options;
@@ -445,6 +481,8 @@ static enum err read_options(struct key_create_task *creation, struct complaint 
 		return ERR_CONFIG;
 	if (key_kind_parse_mechanisms(&creation->order.kind, options->mechanisms, &creation->asked,
 	                              complaint) != ERR_OK)
+		return ERR_CONFIG;
+	if (read_period(options->rotate_after, &creation->order, complaint) != ERR_OK)
 		return ERR_CONFIG;
 	creation->order.mechanisms = creation->asked;
 	creation->order.is_extractable = options->extractable;
@@ -487,7 +525,7 @@ COMMAND(key_create_run)(const struct options *options, struct complaint *complai
 	return finish_command(&creation, err, complaint);
 }
 
-COMMAND(key_rotate_run)(const struct options *options, struct complaint *complaint)
+enum err key_create_rotate(const struct options *options, struct complaint *complaint)
 {
 	struct name_part label;
 	struct key_create_task creation = { .options = options,

@@ -3,6 +3,7 @@
 #include "common/base/array.h"
 #include "tools/cli/audit/text.h"
 #include "tools/cli/key/kind.h"
+#include "tools/cli/key/period/period.h"
 #include "tools/cli/key/public.h"
 #include "common/cryptoki/key_types.h"
 #include "common/cryptoki/mechanism_table.h"
@@ -302,6 +303,25 @@ static void add_holders_cell(struct table *table, struct bytes holders)
 	table_add_rare(table, "HOLDERS", text);
 }
 
+/* The attributes of a key that the command has just retired or destroyed still have a schedule. */
+static struct key_schedule find_schedule(const struct found_key *key)
+{
+	if (key->state != KEY_ACTIVE)
+		return (struct key_schedule){ .period_s = 0 };
+	return key_schedule_get(&key->parts[0].object.attributes);
+}
+
+static void add_period_cells(struct table *table, const struct found_key *key)
+{
+	struct key_schedule schedule = find_schedule(key);
+	if (!schedule.period_s)
+		return;
+
+	table_add_rare(table, "PERIOD", period_format(schedule.period_s).text);
+	table_add_rare(table, "ROTATION",
+	               schedule.is_due ? "due" : key_describe_time(schedule.due_ms).text);
+}
+
 void key_describe_add_row(struct table *table, const struct catalog *catalog,
                           const struct found_key *key, bool wants_object)
 {
@@ -333,6 +353,7 @@ void key_describe_add_row(struct table *table, const struct catalog *catalog,
 		add_holders_cell(table, key_object_holders(owner));
 	if (key_object_group(owner).size)
 		table_add_rare(table, "GROUP", key_describe_group(owner).text);
+	add_period_cells(table, key);
 }
 
 void key_describe_print_table(FILE *out, const struct catalog *catalog,
@@ -444,6 +465,9 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 		put_resident_facts(object, owner);
 	json_put_bool(object, "extractable",
 	              attribute_list_bool(&owner->attributes, CKA_EXTRACTABLE, false));
+
+	struct key_schedule schedule = find_schedule(key);
+	period_put_json(object, &schedule);
 	return object;
 }
 

@@ -1,6 +1,7 @@
 #include "tools/cli/key/kind.h"
 #include "common/base/array.h"
 #include "tools/cli/key/import/key_parts.h"
+#include "common/cryptoki/key_period.h"
 #include "common/cryptoki/key_types.h"
 #include "common/cryptoki/mechanism_table.h"
 #include <ctype.h>
@@ -152,6 +153,9 @@ static CK_RV generate_secret(const struct key_session *session, const struct key
 {
 	const struct key_kind *kind = &order->kind;
 	CK_MECHANISM mechanism = { key_type_find(kind->type)->generation, NULL, 0 };
+	uint8_t period[KEY_PERIOD_SIZE];
+	key_period_encode(order->period_s, period);
+
 	CK_ATTRIBUTE wrappable[] = { OFF(CKA_EXTRACTABLE) };
 	CK_ATTRIBUTE template[] = {
 		NAME(order),
@@ -171,9 +175,13 @@ static CK_RV generate_secret(const struct key_session *session, const struct key
 		OFF(CKA_DERIVE),
 		LIMITS(order),
 		KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED, order->marks_renaming && !exportable),
+		KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, period),
 	};
-	return session->p11->C_GenerateKey(session->handle, &mechanism, KEY_TEMPLATE(template),
-	                                   out);
+
+	/* Older nodes refuse the last attribute, and a session object cannot have it. */
+	CK_ULONG left_out = order->period_s && !exportable ? 0 : 1;
+	return session->p11->C_GenerateKey(session->handle, &mechanism, template,
+	                                   COUNT(template) - left_out, out);
 }
 
 static CK_ATTRIBUTE describe_group(const struct key_kind *kind)
@@ -227,10 +235,19 @@ CK_RV key_kind_generate(const struct key_session *session, const struct key_orde
 CK_RV key_kind_store(const struct key_session *session, const struct key_order *order,
                      CK_OBJECT_HANDLE exportable, CK_OBJECT_HANDLE *out)
 {
-	CK_ATTRIBUTE template[] = { ON(CKA_TOKEN), EXTRACTABLE(order), OFF(CKA_COPYABLE),
-		                    KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED,
-		                                       order->marks_renaming) };
-	return session->p11->C_CopyObject(session->handle, exportable, KEY_TEMPLATE(template), out);
+	uint8_t period[KEY_PERIOD_SIZE];
+	key_period_encode(order->period_s, period);
+
+	CK_ATTRIBUTE template[] = {
+		ON(CKA_TOKEN),
+		EXTRACTABLE(order),
+		OFF(CKA_COPYABLE),
+		KEY_ATTRIBUTE_BOOL(CKA_WRAP_WITH_TRUSTED, order->marks_renaming),
+		KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, period),
+	};
+	CK_ULONG left_out = order->period_s ? 0 : 1;
+	return session->p11->C_CopyObject(session->handle, exportable, template,
+	                                  COUNT(template) - left_out, out);
 }
 
 /* ---- the id of a pair */

@@ -72,6 +72,9 @@ struct key_order {
 
 	/* True if the stored key may be wrapped. `marks_renaming` would prevent that. */
 	bool is_extractable;
+
+	/* The period of a master key, or 0 for none. */
+	uint64_t period_s;
 };
 
 /*

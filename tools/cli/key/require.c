@@ -62,27 +62,37 @@ static const char *judge_member(struct admin *client, const Craton__Member *list
 	return reason;
 }
 
-enum err require_all_members(struct admin *client, const char *example, struct complaint *complaint)
+enum err require_find_unready(struct admin *client, const char *example, struct complaint *reasons,
+                              struct complaint *complaint)
 {
-	char reasons[600] = "";
+	*reasons->text = '\0';
 	Craton__Reply *reply = NULL;
 	enum err err = list_members(client, &reply, complaint);
+
 	for (size_t i = 0; err == ERR_OK && i < reply->member_list->n_members; i++) {
 		const Craton__Member *member = reply->member_list->members[i];
-		const char *reason = member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED
-		                             ? NULL
-		                             : judge_member(client, member, example);
-		size_t used = strlen(reasons);
+		if (member->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED || member->is_witness)
+			continue;
+
+		const char *reason = judge_member(client, member, example);
 		if (reason)
-			snprintf(reasons + used, sizeof reasons - used, "Member %s %s. ",
+			complain(reasons, ERR_REFUSED, "%sMember %s %s. ", reasons->text,
 			         member->name, reason);
 	}
+
 	reply_free(reply);
-	if (*reasons)
+	return err;
+}
+
+enum err require_all_members(struct admin *client, const char *example, struct complaint *complaint)
+{
+	struct complaint reasons;
+	enum err err = require_find_unready(client, example, &reasons, complaint);
+	if (*reasons.text)
 		return complain(
 			complaint, ERR_REFUSED,
-			"--require all: no %s key was made. %s`craton status` has the details",
-			example, reasons);
+			"--require all: no %s key was made. %.600s`craton status` has the details",
+			example, reasons.text);
 	return err;
 }
 

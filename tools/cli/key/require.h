@@ -15,6 +15,13 @@ enum err require_all_members(struct admin *client, const char *example,
                              struct complaint *complaint);
 
 /*
+ * Makes the same check, and writes a sentence for each failing member to `reasons`. Witnesses do
+ * not count. It returns an error only if the members cannot be listed.
+ */
+enum err require_find_unready(struct admin *client, const char *example, struct complaint *reasons,
+                              struct complaint *complaint);
+
+/*
  * Warns on stderr about the reachable members that cannot load keys of the kind `example`, or whose
  * release is too old to tell.
  */

@@ -1,6 +1,7 @@
 /* craton key show: the attributes and history of a key, or its public part. */
 #include "common/base/array.h"
 #include "tools/cli/key/describe.h"
+#include "tools/cli/key/period/period.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -212,6 +213,11 @@ static void print_key(const struct catalog *catalog, const struct found_key *key
 	for (size_t i = 0; i < COUNT(dates); i++)
 		if (*format_date(owner, dates[i].type).text)
 			printf("%-12s%s\n", dates[i].title, format_date(owner, dates[i].type).text);
+
+	struct key_schedule schedule = key_schedule_get(&owner->attributes);
+	if (schedule.period_s)
+		printf("%-12s%s\n", "rotation:", period_describe(&schedule).text);
+
 	print_history(key);
 	for (size_t i = 0; i < key->count; i++)
 		print_part(&key->parts[i].object);

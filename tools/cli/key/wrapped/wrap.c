@@ -2,6 +2,7 @@
  * of a pipeline take turns at the terminal. */
 #include "common/base/file.h"
 #include "common/base/terminal/output.h"
+#include "tools/cli/key/period/period.h"
 #include "tools/cli/key/wrapped/wrap_cipher.h"
 #include <assert.h>
 #include <errno.h>
@@ -68,6 +69,22 @@ static enum err write_output(const uint8_t *data, size_t size, struct complaint 
 
 /* ---- the commands */
 
+/* A timer may have made the version, so the user has not seen the advice to back it up. */
+static void warn_of_missing_backup(const struct key_session *session,
+                                   const struct key_version *version)
+{
+	struct key_schedule schedule = { .period_s = 0 };
+	if (version->number > 1)
+		period_read_schedule(session, version->handle, &schedule);
+
+	CK_ULONG state = CK_CRATON_BACKUP_UNKNOWN;
+	if (schedule.period_s)
+		key_slot_get_backup_state(KEY_SLOT(session), version->handle, &state);
+	if (state == CK_CRATON_BACKUP_LACKS)
+		fprintf(stderr, "craton: warning: the key's new version is in no backup, so a "
+		                "restore would lose this file; run `craton backup save`\n");
+}
+
 static enum err wrap_input(const struct options *options, const struct secret *plain,
                            struct complaint *complaint)
 {
@@ -82,6 +99,8 @@ static enum err wrap_input(const struct options *options, const struct secret *p
 		key_session_warn_if_stale(&session);
 	if (err == ERR_OK)
 		err = wrap_encrypt(&session, label.data, plain, &line, &version, complaint);
+	if (err == ERR_OK)
+		warn_of_missing_backup(&session, &version);
 	key_session_close(&session);
 	if (err == ERR_OK && !plain->size)
 		fprintf(stderr, "craton: warning: standard input was empty\n");
