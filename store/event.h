@@ -29,8 +29,8 @@ struct event_record {
 		/* The object before the event, or NULL if it was not read or did not exist. */
 		Craton__Object *object;
 
-		/* True if the event would put a new version of a master key into use. */
-		bool is_new_version;
+		/* The new version's number if the event would rotate a master key, or else 0. */
+		uint32_t rotation;
 
 		/* The slot before the event. All zero if it was not read or did not exist. */
 		struct slot_record slot;

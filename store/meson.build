@@ -21,7 +21,7 @@ store_records_deps = [audit_dep, backup_dep, events_pb_dep, keys_dep, sqlite_wal
 store_records_lib = static_library('store-records',
   'backup_mark.c', 'certificates.c', 'era.c', 'grace.c', 'guesses.c', 'level.c', 'members.c',
   'cluster_setting.c', 'renewals.c', 'resident.c', 'retention.c', 'setting_types.c', 'size.c',
-  'ended_logins.c', 'slot_access.c', 'read/resident.c',
+  'ended_logins.c', 'slot_access.c', 'read/master_keys.c', 'read/resident.c',
   'former_domains.c', 'replacement.c', 'so_pin_reset.c',
   'audit/audit_event.c', 'audit/audit_objects.c', 'audit/audit_trail.c', 'read/audit_query.c',
   'read/brief.c', 'read/destroyed.c', 'read/find.c', 'read/find_keys.c', 'read/inventory.c',

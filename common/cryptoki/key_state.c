@@ -1,4 +1,5 @@
 #include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key_period.h"
 #include "common/cryptoki/key_types.h"
 
 const struct key_use_flag key_use_flags[KEY_USE_FLAG_COUNT] = {
@@ -60,6 +61,8 @@ static uint8_t zeros[CANONICAL_ULONG_SIZE], one[] = { 1 };
 
 static const Craton__Attribute no_validation = IMPLIED(CKA_OBJECT_VALIDATION_FLAGS, zeros,
                                                        sizeof zeros);
+static const Craton__Attribute has_period = IMPLIED(CKA_CRATON_HAS_PERIOD, one, 1);
+
 /* Indexed by the flag's value. */
 static const Craton__Attribute encapsulate[] = { IMPLIED(CKA_ENCAPSULATE, zeros, 1),
 	                                         IMPLIED(CKA_ENCAPSULATE, one, 1) };
@@ -90,6 +93,9 @@ static const Craton__Attribute *find_implied(const struct attribute_list *object
 const Craton__Attribute *attribute_get_or_implied(const struct attribute_list *object,
                                                   CK_ATTRIBUTE_TYPE type)
 {
+	if (type == CKA_CRATON_HAS_PERIOD && key_period_is_running(object))
+		return &has_period;
+
 	const Craton__Attribute *stored = attribute_list_get(object, type);
 	bool may_be_implied = type == CKA_ENCAPSULATE || type == CKA_DECAPSULATE ||
 	                      type == CKA_OBJECT_VALIDATION_FLAGS;

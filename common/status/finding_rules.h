@@ -300,6 +300,11 @@ RULE(FINDING_ACT_WAITS, "act_waits", NOTE, TRAIT_CLAUSE,
 	"act $1 of $2 waits $3",
 	"`craton approve $1` shows it")
 
+/* The finding about master keys whose period has ended. */
+RULE(FINDING_ROTATION_DUE, "rotation_due", WARNING, 0,
+	"has $1 due for rotation",
+	"see `craton key list`, and run `craton key rotate --due` as a client of the slot")
+
 /* Findings about backups, and about spare tokens. A spare token belongs to no node, and keeps a
  * copy of the cluster's shared wrapping keys (the domain keys) for a recovery. */
 RULE(FINDING_BACKUP_MISSING, "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,

@@ -1,6 +1,7 @@
 #include "common/status/call_note.h"
 #include "common/status/approvers.h"
 #include "common/status/render.h"
+#include "common/status/periods.h"
 #include "common/status/resident.h"
 #include "common/status/status_private.h"
 #include <string.h>
@@ -291,6 +292,8 @@ static void add_facts(json_t *document, const struct cluster_view *view,
 	const Craton__Status *openers = view_find_key_openers(view);
 	for (size_t i = 0; i < openers->n_post_quantum_keys; i++)
 		add_openers(json_append(kinds, json_object()), openers->post_quantum_keys[i]);
+	if (facts->periods)
+		json_put(document, "periods", status_periods_to_json(facts->periods));
 	if (facts->resident)
 		json_put(document, "resident", status_resident_to_json(view));
 	if (facts->level >= BACKUP_LEVEL)

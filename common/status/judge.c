@@ -1,6 +1,7 @@
 /* The conditions of the findings about the whole cluster, and summaries of all findings. */
 #include "common/base/text/format.h"
 #include "common/status/call_note.h"
+#include "common/status/periods.h"
 #include "common/status/render.h"
 #include "common/status/resident.h"
 #include "common/base/err.h"
@@ -219,6 +220,9 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 		             DETAILS(status_format_age(status_measure_backup_lag_ms(
 							       facts, judging->view->wall_ms))
 		                             .text));
+	if (facts->periods && facts->periods->due)
+		judge_report(judging, FINDING_ROTATION_DUE, CLUSTER,
+		             DETAILS(status_describe_due_keys(facts->periods).text));
 	if (facts->level >= SPARE_LEVEL)
 		judge_spares(judging, facts);
 }

@@ -129,8 +129,12 @@ static struct status_words format_example(const Craton__InventoryEntry *example)
 
 struct tally_text key_tally_format(const struct key_tally *tally)
 {
+	return key_tally_format_as(tally, tally->keys == 1 ? "resident key" : "resident keys");
+}
+
+struct tally_text key_tally_format_as(const struct key_tally *tally, const char *noun)
+{
 	struct tally_text out;
-	const char *noun = tally->keys == 1 ? "resident key" : "resident keys";
 	if (!tally->example_count) {
 		snprintf(out.text, sizeof out.text, "%zu %s", tally->keys, noun);
 		return out;

@@ -23,6 +23,9 @@ struct tally_text {
 /* Returns a text such as `2 resident keys ("ca" in slot 1, "web" in slot 2)`. */
 struct tally_text key_tally_format(const struct key_tally *tally);
 
+/* Returns the same text with another noun, for other kinds of keys. */
+struct tally_text key_tally_format_as(const struct key_tally *tally, const char *noun);
+
 struct resident_counts {
 	struct key_tally all;
 

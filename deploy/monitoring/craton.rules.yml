@@ -294,3 +294,11 @@ groups:
         annotations:
           summary: "A change to {{ $labels.job }} has been in no backup for {{ $value | humanizeDuration }}"
           description: "On the host that takes the backups, see the log of the service: it may have stopped, or its folder may be full."
+
+      - alert: CratonRotationDue
+        expr: max by (job) (craton_keys_due and on (job, instance) craton_raft_contact == 1) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Master keys of {{ $labels.job }} are due for rotation: {{ $value }}"
+          description: "They still work. `craton key list` shows them, and `craton key rotate --due` rotates them or says why it waits."

@@ -61,6 +61,14 @@ bool resident_keys_describe(struct node *node, bool names_keys, Craton__Status *
  * false if memory runs out or the directory cannot be read. */
 bool pending_pins_describe(struct node *node, bool names_labels, Craton__Status *status);
 
+/* Sets status->periods, if a master key has a period. Otherwise like resident_keys_describe. */
+bool periods_describe(struct node *node, bool names_keys, Craton__Status *status);
+
+/* Fills `example` with a key's slot, id and the start of its label. A key that has just been
+ * removed gets no label. Returns false if memory runs out. */
+bool status_name_key(struct directory *directory, uint32_t slot, const struct id *id,
+                     Craton__InventoryEntry *example);
+
 struct proof_view;
 
 /* Adds to `status` the part of tokens_describe that follows from `view`, the records that the

@@ -319,6 +319,7 @@ static Craton__Status *build_status(struct node *node, const struct consensus_st
 	    members_describe(node, body) && add_grace(node, body) && add_approvals(node, body) &&
 	    upkeep_add_due_certificates(node, body) &&
 	    pending_pins_describe(node, names_keys, body) &&
+	    periods_describe(node, names_keys, body) &&
 	    resident_keys_describe(node, names_keys, body))
 		return body;
 	craton__status__free_unpacked(body, NULL);

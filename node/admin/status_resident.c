@@ -89,23 +89,28 @@ static bool add_label(const Craton__Object *object, Craton__InventoryEntry *exam
 	return wire_set_bytes(&attribute->value, label.data, label.size);
 }
 
-/* A key that has just been detached is left out. */
+bool status_name_key(struct directory *directory, uint32_t slot, const struct id *id,
+                     Craton__InventoryEntry *example)
+{
+	example->slot = slot;
+	if (!wire_set_bytes(&example->id, id->bytes, ID_SIZE))
+		return false;
+
+	Craton__Object *object = NULL;
+	uint64_t version;
+	if (directory_object(directory, slot, id, &object, &version) != ERR_OK)
+		return true;
+
+	bool is_added = add_label(object, example);
+	craton__object__free_unpacked(object, NULL);
+	return is_added;
+}
+
 static bool add_example(struct directory *directory, const struct resident_entry *entry,
                         Craton__HolderGroup *group)
 {
-	Craton__Object *object = NULL;
-	uint64_t version;
-	if (directory_object(directory, entry->slot, &entry->id, &object, &version) != ERR_OK)
-		return true;
-
 	Craton__InventoryEntry *example = MESSAGE_APPEND(group, examples);
-	bool is_added = example && wire_set_bytes(&example->id, entry->id.bytes, ID_SIZE) &&
-	                add_label(object, example);
-	if (example)
-		example->slot = entry->slot;
-
-	craton__object__free_unpacked(object, NULL);
-	return is_added;
+	return example && status_name_key(directory, entry->slot, &entry->id, example);
 }
 
 static bool add_groups(struct directory *directory, struct held_key *keys, size_t count,

@@ -271,6 +271,14 @@ static void write_resident_keys(struct exposition *to, const struct overview *ov
 		write_sample(to, NULL, !*own->trouble);
 }
 
+static void write_periods(struct exposition *to, const Craton__KeyPeriods *periods)
+{
+	write_gauge(to, "keys_with_period", periods ? (int64_t)periods->keys : 0,
+	            "Master keys that wrap and have a period, in all slots.");
+	write_gauge(to, "keys_due", periods ? (int64_t)periods->due : 0,
+	            "Master keys that are due for rotation.");
+}
+
 static void write_resources(struct exposition *to, const struct overview *overview)
 {
 	const int64_t *numbers = overview->view.members[0].vitals.numbers;
@@ -351,6 +359,7 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
 	write_peers(&to, overview);
 	write_counts(&to, &overview->view);
 	write_resident_keys(&to, overview);
+	write_periods(&to, overview->status->periods);
 	write_resources(&to, overview);
 	write_usage(&to, node);
 	write_findings(&to, &overview->view);

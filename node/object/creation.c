@@ -5,6 +5,7 @@
 #include "common/base/array.h"
 #include "common/base/log/log.h"
 #include "common/base/log/reminder.h"
+#include "node/object/period.h"
 #include "node/proof/proof.h"
 #include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/parameter_set.h"
@@ -184,8 +185,9 @@ CK_RV creation_add(struct creation *creation, const struct id *id,
 	creation->objects[creation->count++] = object;
 	object->defers_check_value = deferred_check_is_allowed(creation->context, object);
 
-	CK_RV rv = CKR_OK;
-	if (creation->refuses_software_keys && is_stored_key(object))
+	struct attribute_list view = object_list(object);
+	CK_RV rv = period_check_level(creation->context, &view);
+	if (rv == CKR_OK && creation->refuses_software_keys && is_stored_key(object))
 		rv = refuse_software_key(creation->context);
 	return rv == CKR_OK ? check_kind(creation->context, object) : rv;
 }
@@ -403,24 +405,12 @@ static uint32_t get_kmip_level(const struct attribute_list *wanted)
 	return record ? KMIP_LEVEL : 0;
 }
 
-/* The node catches up before it refuses, because it may have missed the opening of the gate. */
-static CK_RV require_level(struct context *context, uint32_t level)
-{
-	struct directory *directory = context->node->directory;
-	if (!level || directory_level(directory) >= level)
-		return CKR_OK;
-
-	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
-	if (err != ERR_OK)
-		return context_fail_err(context, err, "reading the cluster's level");
-	return directory_level(directory) < level ? CKR_ATTRIBUTE_TYPE_INVALID : CKR_OK;
-}
-
 static CK_RV make_usable(struct creation *creation, creation_step *make_objects)
 {
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; rv == CKR_OK && i < COUNT(creation->templates); i++)
-		rv = require_level(creation->context, get_kmip_level(&creation->templates[i]));
+		rv = object_require_level(creation->context,
+		                          get_kmip_level(&creation->templates[i]));
 
 	if (rv == CKR_OK)
 		rv = make_objects(creation);

@@ -1,5 +1,6 @@
 #include "node/object/object.h"
 #include "backend/key/physical.h"
+#include "common/cryptoki/key_period.h"
 #include "common/cryptoki/kmip_head.h"
 #include "node/holders.h"
 #include <stdlib.h>
@@ -30,12 +31,27 @@ uint32_t object_get_level(const struct context *context, const Craton__Object *o
 {
 	struct attribute_list view = object_list(object);
 	struct kmip_head head;
+	if (key_period_is_stored(&view))
+		return PERIOD_LEVEL;
 	if (!object_get(object, CKA_CRATON_KMIP))
 		return 0;
 
 	if (kmip_head_of_object(&view, &head) && head.is_extended)
 		return KMIP_EXTENDED_LEVEL;
 	return directory_level(context->node->directory) >= KMIP_LEVEL ? KMIP_LEVEL : 0;
+}
+
+/* The node catches up before it refuses, because it may have missed the opening of the gate. */
+CK_RV object_require_level(struct context *context, uint32_t level)
+{
+	struct directory *directory = context->node->directory;
+	if (!level || directory_level(directory) >= level)
+		return CKR_OK;
+
+	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the cluster's level");
+	return directory_level(directory) < level ? CKR_ATTRIBUTE_TYPE_INVALID : CKR_OK;
 }
 
 CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *items, size_t count)

@@ -1,6 +1,7 @@
 /* C_SetAttributeValue: the whole object anew, in place of the version we read. */
 #include "common/base/log/log_text.h"
 #include "node/object/creation.h"
+#include "node/object/period.h"
 #include "node/request/audit.h"
 #include "store/resident.h"
 #include <stdio.h>
@@ -54,6 +55,10 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 			      attributes = { NULL, 0 }, secret = { NULL, 0 };
 	if (rv == CKR_OK)
 		rv = rules_change(&context->asker, &view, changes, &attributes);
+	if (rv == CKR_OK)
+		rv = period_check_level(context, &attributes);
+	if (rv == CKR_OK)
+		rv = period_inherit(context, found->object, changes, &attributes);
 	if (rv == CKR_OK && object_is_resident(found->object))
 		rv = check_resident_uses(found->object, &attributes);
 	if (rv == CKR_OK)

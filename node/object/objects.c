@@ -3,6 +3,7 @@
 #include "common/cryptoki/resident_key.h"
 #include "node/holders.h"
 #include "node/object/object.h"
+#include "node/object/period.h"
 #include "node/object/secret_read.h"
 #include "node/request/audit.h"
 #include "store/find.h"
@@ -123,6 +124,8 @@ static CK_RV read_attribute(struct context *context, const Craton__Object *objec
 	struct attribute_list view = object_list(object);
 	if (type == CKA_CRATON_KMIP_DIGEST && kmip_head_of_object(&view, NULL))
 		return secret_read_digest(context, object, out);
+	if (type == CKA_CRATON_SCHEDULE && key_is_master(&view))
+		return period_read_schedule(context, object, out);
 
 	const Craton__Attribute *found = NULL;
 	CK_RV rv = rights_read(context->client->rights, &view, type, &found);

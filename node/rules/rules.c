@@ -128,6 +128,8 @@ CK_RV rules_read(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type, co
 	*out = attribute_get_or_implied(object, type);
 	if (type == CKA_CRATON_KMIP && kmip_head_of_object(object, NULL))
 		return CKR_OK;
+	if (*out && (type == CKA_CRATON_ROTATE_AFTER || type == CKA_CRATON_HAS_PERIOD))
+		return CKR_OK;
 	if (type == CKA_CRATON_KMIP_ID && kmip_id_of_object(object).size)
 		return CKR_OK;
 	if (!rule)

@@ -20,6 +20,8 @@ static CK_RV check_one(const struct asker *asker, const struct family *family, c
 		return CKR_OK;
 	if (wanted->type == CKA_CRATON_KMIP_ID && was)
 		return CKR_ATTRIBUTE_READ_ONLY;
+	if (wanted->type == CKA_CRATON_ROTATE_AFTER && !family->open)
+		return CKR_OK; /* rules_check_period decides. */
 	if (!rule)
 		return family->open && was ? CKR_ATTRIBUTE_READ_ONLY : CKR_ATTRIBUTE_TYPE_INVALID;
 	if (copies && attribute_matches(before, wanted))
@@ -51,7 +53,7 @@ static CK_RV apply(const struct asker *asker, const struct attribute_list *befor
 		if (!attribute_matches(before, change))
 			rv = attribute_list_rv(attribute_list_set(out, change->type, change->value.data, change->value.len));
 	}
-	return rv;
+	return rv == CKR_OK ? rules_check_period(family, wanted, out) : rv;
 }
 
 /* The record has a KMIP object's name, its state, which decides the uses, and facts about its value. */
@@ -111,6 +113,8 @@ CK_RV rules_copy(const struct asker *asker, const struct attribute_list *before,
 		rv = apply(asker, before, wanted, true, out);
 	attribute_list_remove(out, CKA_CRATON_KMIP);
 	attribute_list_remove(out, CKA_CRATON_KMIP_ID);
+	if (key_period_is_stored(out) && !attribute_list_get(wanted, CKA_CRATON_ROTATE_AFTER))
+		attribute_list_remove(out, CKA_CRATON_ROTATE_AFTER);
 	/* What was private stays so. */
 	if (rv == CKR_OK && attribute_list_bool(before, CKA_PRIVATE, false) && !attribute_list_bool(out, CKA_PRIVATE, false))
 		rv = CKR_TEMPLATE_INCONSISTENT;

@@ -11,6 +11,9 @@ static const struct origin created = { .must = N1, .must_not = N2, .takes_kmip_r
 
 static bool may_be_unlisted(const struct origin *origin, const struct family *family, CK_ATTRIBUTE_TYPE type)
 {
+	if (type == CKA_CRATON_ROTATE_AFTER)
+		return true; /* rules_check_period decides. */
+
 	bool is_kmip = type == CKA_CRATON_KMIP || type == CKA_CRATON_KMIP_ID;
 	return is_kmip ? origin->takes_kmip_record : family->open && type != CKA_CRATON_COPY_SOURCE;
 }
@@ -126,6 +129,19 @@ static CK_RV check_kmip_id(const struct attribute_list *object)
 	return kmip_id_of_object(object).size ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
 }
 
+/* For a key of a vendor's type, the attribute's number has no meaning to the node. */
+CK_RV rules_check_period(const struct family *family, const struct attribute_list *said, const struct attribute_list *object)
+{
+	if (family->open || !attribute_list_get(said, CKA_CRATON_ROTATE_AFTER))
+		return CKR_OK;
+
+	if (attribute_list_ulong(object, CKA_KEY_TYPE, KEY_TYPE_NONE) != CKK_AES)
+		return CKR_ATTRIBUTE_TYPE_INVALID;
+	if (!key_period_is_stored(object))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return key_is_master(object) ? CKR_OK : CKR_TEMPLATE_INCONSISTENT;
+}
+
 /* `out` has the wanted attributes and the class and kind by now. */
 static CK_RV make(const struct asker *asker, const struct origin *origin, const struct id *id, struct attribute_list *out)
 {
@@ -143,6 +159,8 @@ static CK_RV make(const struct asker *asker, const struct origin *origin, const 
 		rv = check_first_record(out);
 	if (rv == CKR_OK)
 		rv = check_kmip_id(out);
+	if (rv == CKR_OK)
+		rv = rules_check_period(family, out, out);
 	if (rv == CKR_OK && family->class == CKO_PRIVATE_KEY && family->kind == KEY_LAYOUT_RSA)
 		remove_zero_parts(out);
 	if (rv == CKR_OK && family->class == CKO_PRIVATE_KEY && family->kind == KEY_LAYOUT_PARAMETER_SET)

@@ -4,6 +4,7 @@
 #include "node/rules/rules.h"
 #include "node/rules/rules_tables.h"
 #include "common/cryptoki/attribute_form.h"
+#include "common/cryptoki/key_period.h"
 #include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/parameter_set.h"
 
@@ -32,6 +33,8 @@ CK_RV rules_set_computed(const struct origin *origin, const struct family *famil
                          struct attribute_list *out);
 /* Values that can be judged by themselves, whatever object they are of: CKR_ATTRIBUTE_VALUE_INVALID. */
 CK_RV rules_check_values(const struct attribute_list *said);
+/* Checks the period of `object`, if `said` has given it one. */
+CK_RV rules_check_period(const struct family *family, const struct attribute_list *said, const struct attribute_list *object);
 /* Whether CKA_VALUE of a public or private key has the length and structure of this set. */
 bool rules_is_value_of_set(const struct parameter_set *set, CK_OBJECT_CLASS class, struct bytes value);
 /* CKR_ATTRIBUTE_VALUE_INVALID, CKR_TEMPLATE_INCONSISTENT, CKR_TEMPLATE_INCOMPLETE; a certificate gets its check value. */

@@ -3,6 +3,7 @@
 #include "store/apply/kmip_names.h"
 #include "store/destroyed_private.h"
 #include "common/messages/bytes.h"
+#include "store/master_keys.h"
 #include "store/resident_private.h"
 #include <string.h>
 
@@ -185,7 +186,16 @@ static enum err apply_object_updated(struct directory *directory, const Craton__
 static enum err read_before_update(struct event_record *record, const Craton__Event *event)
 {
 	const Craton__Object *object = event->object_updated->object;
-	return object ? audit_read_object(record, object->slot, &object->id) : ERR_OK;
+	struct id id;
+	if (!object_is_well_formed(object, &id))
+		return ERR_OK;
+
+	enum err err = audit_read_object(record, object->slot, &object->id);
+	if (err != ERR_OK || !record->before.object || record->directory->level < PERIOD_LEVEL)
+		return err;
+
+	return master_detect_rotation(&record->directory->writer, record->before.object, object,
+	                              &record->before.rotation);
 }
 
 const struct event_kind event_object_updated = { apply_object_updated, read_before_update,

@@ -1,10 +1,11 @@
 /* The audit records of token objects. They name attributes, and hold no value but the label,
- * the CKA_ID, and the state, group and identifier of a KMIP object. */
+ * the CKA_ID, a master key's period, and the state, group and identifier of a KMIP object. */
 #include "common/audit/claim.h"
 #include "common/base/array.h"
 #include "store/audit/audit_trail.h"
 #include "store/event.h"
 #include "store/parts.h"
+#include "common/cryptoki/key_period.h"
 #include "common/cryptoki/kmip_head.h"
 #include "common/messages/bytes.h"
 #include <inttypes.h>
@@ -51,6 +52,7 @@ static const struct {
 	NAMED(CKA_ENCAPSULATE),
 	NAMED(CKA_DECAPSULATE),
 	NAMED(CKA_CRATON_KMIP),
+	NAMED(CKA_CRATON_ROTATE_AFTER),
 };
 
 static uint64_t get_class(const Craton__Object *object)
@@ -161,6 +163,21 @@ static void add_kmip_owners(struct event_record *record, const Craton__Object *b
 		audit_detail_add_word(&record->detail, "old-kmip-group", old_owner);
 }
 
+static void add_period(struct audit_detail *detail, const Craton__Object *before,
+                       const Craton__Object *after)
+{
+	struct attribute_list old = object_list(before);
+	struct attribute_list now = object_list(after);
+	uint64_t period_s = key_period_get(&now);
+	if (period_s == key_period_get(&old))
+		return;
+
+	if (period_s)
+		audit_detail_add(detail, " rotate-after=%" PRIu64 "s", period_s);
+	else
+		audit_detail_add(detail, " rotate-after=never");
+}
+
 /* The label is last, because it may hold blanks. */
 static void add_old_names(struct audit_detail *detail, const Craton__Object *before,
                           const Craton__Object *after)
@@ -182,6 +199,22 @@ static void add_old_names(struct audit_detail *detail, const Craton__Object *bef
 	}
 }
 
+/* A version is put into use only once, however many runs race or are repeated. */
+static enum err record_rotation(const struct event_record *record, const Craton__Object *version)
+{
+	if (record->outcome || !record->before.rotation)
+		return ERR_OK;
+
+	struct audit_detail detail;
+	audit_detail_begin(&detail);
+	audit_detail_add(&detail, "version=%" PRIu32, record->before.rotation);
+
+	struct audit_change change = { .action = "key.rotate",
+		                       .object = version,
+		                       .detail = detail.text };
+	return audit_append_change(record->directory, &change);
+}
+
 enum err audit_record_update(struct event_record *record, const Craton__Event *event)
 {
 	const Craton__Object *before = record->before.object;
@@ -191,6 +224,7 @@ enum err audit_record_update(struct event_record *record, const Craton__Event *e
 		if (!record->outcome) {
 			add_kmip_state(record, before, after);
 			add_kmip_owners(record, before, after);
+			add_period(&record->detail, before, after);
 			add_old_names(&record->detail, before, after);
 		}
 	}
@@ -199,7 +233,8 @@ enum err audit_record_update(struct event_record *record, const Craton__Event *e
 		                       .object = record->outcome && before ? before : after,
 		                       .detail = record->detail.text,
 		                       .outcome = record->outcome };
-	return audit_append_change(record->directory, &change);
+	enum err err = audit_append_change(record->directory, &change);
+	return err == ERR_OK ? record_rotation(record, after) : err;
 }
 
 /* ------------------------------------------------------------------ all objects of a slot */

@@ -1,7 +1,9 @@
 #include "common/base/array.h"
+#include "common/base/clock.h"
 #include "store/backup_mark.h"
 #include "store/destroyed.h"
 #include "store/history.h"
+#include "store/master_keys.h"
 #include "store/parts.h"
 #include "store/resident_private.h"
 #include "store/sql/search.h"
@@ -16,7 +18,8 @@
 #define PAGE_WORK_MAX 32768      /* a row of another slot counts 1 */
 #define OBJECT_WORK 8
 
-static const CK_ATTRIBUTE_TYPE shown_types[] = { KEY_INVENTORY_ATTRIBUTES, CKA_CRATON_KMIP_ID };
+static const CK_ATTRIBUTE_TYPE shown_types[] = { KEY_INVENTORY_ATTRIBUTES, CKA_CRATON_KMIP_ID,
+	                                         CKA_CRATON_ROTATE_AFTER, CKA_CRATON_HAS_PERIOD };
 
 struct inventory_query {
 	const Craton__InventoryRequest *request;
@@ -27,6 +30,7 @@ struct inventory_query {
 	struct database *reader;
 	uint64_t backup_index; /* as in struct backup_mark */
 	bool has_no_backup;
+	struct schedule_memo memo;
 	size_t count_max, size, work;
 	Craton__InventoryPage *page;
 };
@@ -167,6 +171,25 @@ static Craton__InBackup compare_with_backup(const struct inventory_query *invent
 	                                                        : CRATON__IN_BACKUP__IN_BACKUP_HAS;
 }
 
+static enum err add_schedule(struct inventory_query *inventory, const Craton__Object *object,
+                             Craton__InventoryEntry *entry)
+{
+	struct key_schedule schedule;
+	enum err err = master_read_schedule(inventory->reader, object, clock_wall_ms(),
+	                                    &inventory->memo, &schedule);
+	if (err != ERR_OK || !schedule.period_s)
+		return err;
+
+	uint8_t value[KEY_SCHEDULE_SIZE];
+	key_schedule_encode(&schedule, value);
+
+	struct attribute_list shown = { entry->attributes, entry->n_attributes };
+	err = attribute_list_set(&shown, CKA_CRATON_SCHEDULE, value, sizeof value);
+	entry->attributes = shown.items;
+	entry->n_attributes = shown.count;
+	return err;
+}
+
 static enum err add_object(struct inventory_query *inventory, const struct slot_record *slot,
                            const Craton__Object *object, uint64_t place, uint64_t version)
 {
@@ -179,6 +202,8 @@ static enum err add_object(struct inventory_query *inventory, const struct slot_
 	if (err == ERR_OK)
 		err = add_entry(inventory, object, &(struct bytes){ history.data, history.size },
 		                &entry);
+	if (err == ERR_OK)
+		err = add_schedule(inventory, object, entry);
 	if (err != ERR_OK)
 		return err;
 	entry->place = place;

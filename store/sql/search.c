@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/path.h"
+#include "common/cryptoki/key_period.h"
 #include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/resident_key.h"
 #include "store/parts.h"
@@ -13,10 +14,11 @@ static const CK_ATTRIBUTE_TYPE searchable[] = {
 	CKA_OBJECT_ID, CKA_ISSUER,   CKA_APPLICATION,
 	CKA_KEY_TYPE,  CKA_CLASS,
 };
-_Static_assert(COUNT(searchable) + 2 <= SEARCH_KEYS_MAX,
-               "room for these, CKA_CRATON_KMIP_ID and search_resident_key");
+_Static_assert(COUNT(searchable) + 3 <= SEARCH_KEYS_MAX,
+               "room for these, CKA_CRATON_KMIP_ID, search_period_key and search_resident_key");
 
 const struct search_key search_resident_key = { CKA_VENDOR_DEFINED, RESIDENT_SEAL_KIND };
+const struct search_key search_period_key = { CKA_CRATON_HAS_PERIOD, CK_TRUE };
 
 uint64_t search_hash(struct bytes value)
 {
@@ -49,7 +51,11 @@ static size_t fill_keys(const struct attribute_list *attributes, struct bytes km
 
 size_t search_keys(const struct attribute_list *attributes, struct search_key keys[SEARCH_KEYS_MAX])
 {
-	return fill_keys(attributes, attribute_list_bytes(attributes, CKA_CRATON_KMIP_ID), keys);
+	struct bytes kmip_id = attribute_list_bytes(attributes, CKA_CRATON_KMIP_ID);
+	size_t count = fill_keys(attributes, kmip_id, keys);
+	if (attribute_list_bool(attributes, CKA_CRATON_HAS_PERIOD, false))
+		keys[count++] = search_period_key;
+	return count;
 }
 
 /* Earlier releases let a key of a vendor's type store any attribute, and wrote no row for it. So
@@ -60,6 +66,8 @@ size_t search_object_keys(const Craton__Object *object, struct search_key keys[S
 	size_t count = fill_keys(&attributes, kmip_id_of_object(&attributes), keys);
 	if (object_is_resident(object))
 		keys[count++] = search_resident_key;
+	if (key_period_is_running(&attributes))
+		keys[count++] = search_period_key;
 	return count;
 }
 

@@ -15,7 +15,7 @@ struct search_key {
 };
 
 /* An upper bound on the number of searchable attributes of one object. */
-#define SEARCH_KEYS_MAX 16
+#define SEARCH_KEYS_MAX 17
 
 /* Fills `keys` with a search key for each attribute in `attributes` that is searchable and not
  * empty, and returns their number. Attributes that tend to identify a single object, such as
@@ -26,6 +26,9 @@ size_t search_keys(const struct attribute_list *attributes,
 /* The key under which the index lists all resident keys of a slot. Its type is that of no
  * searchable attribute, so no template leads to it. */
 extern const struct search_key search_resident_key;
+
+/* The key under which the index lists the master keys that have a period and may encrypt. */
+extern const struct search_key search_period_key;
 
 /* Fills `keys` with all keys under which the index lists `object`, and returns their number. */
 size_t search_object_keys(const Craton__Object *object, struct search_key keys[SEARCH_KEYS_MAX]);

@@ -19,6 +19,7 @@ fuzzers = {
   'join_code': base_dep,
   'key_name': cli_dep,
   'key_file': cli_dep,
+  'key_period': wire_dep,
   'kmip_clients': kmip_dep,
   'kmip_head': wire_dep,
   'kmip_reply': [kmip_fake_slot_dep, kmip_import_dep],

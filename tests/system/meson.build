@@ -74,6 +74,7 @@ system_needs = {
   'process': application_program,
   'quota': [keys_program, fault_greedy],
   'recertified': teller_program,
+  'periods-release': clock_ahead,
   'recover': [keys_program, teller_program, kill_at_program, fault_disk],
   'rejoin': [keys_program, teller_program],
   'renewal': keys_program,
@@ -275,6 +276,7 @@ endforeach
 
 # These test features that the release lacks.
 system_tests += { 'master keys beside 0.3.0': { 'run': ['master-keys-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 30 } }
+system_tests += { 'periods beside 0.4.0': { 'run': ['periods-release', '0.4.0'], 'in': ['upgrade', 'integration'], 'waits': 10 } }
 system_tests += { 'renewal beside 0.3.0': { 'run': ['renewal-release', '0.3.0'], 'in': ['upgrade', 'integration'], 'waits': 20 } }
 foreach release : ['0.1.0', '0.2.0']
   system_tests += { 'post-quantum beside ' + release: { 'run': ['post-quantum-release', release], 'in': ['upgrade', 'integration'], 'waits': 10 } }

@@ -59,6 +59,7 @@ foreach file, link_args : {
   'health': patches_token,
   'kmip_level': '-Wl,--wrap=directory_level',
   'object_access': '-Wl,--wrap=directory_object',
+  'periods': '-Wl,--wrap=directory_level,--wrap=clock_wall_ms',
   'permissions': '-Wl,--wrap=audit_answer',
   'reclaim': '-Wl,--wrap=token_stop,--wrap=token_failure_run,--wrap=pin_watch_get_state,--wrap=token_info,--wrap=members_read,--wrap=members_finish',
   'resident_objects': '-Wl,--wrap=reseal_key',

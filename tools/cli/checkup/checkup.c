@@ -85,6 +85,7 @@ static const struct finding_place finding_places[] = {
 	{ "calls_on_one_member", "redundancy", CHECKUP_WARNING },
 	{ "renewal_overdue", CHECK_HEALTH, CHECKUP_ERROR },
 	{ "certificate_ageing", CHECK_HEALTH, CHECKUP_WARNING },
+	{ "rotation_due", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "old_tickets", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "member_outdated", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "upgrade_ready", CHECK_HEALTH, CHECKUP_WARNING },

@@ -2,6 +2,7 @@
 #include "common/base/escape.h"
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
+#include "common/cryptoki/key_period.h"
 #include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/portable.h"
 #include "common/status/render.h"
@@ -100,6 +101,8 @@ static struct path name_attribute(CK_ATTRIBUTE_TYPE type)
 		return path_format("CKA_CRATON_KMIP");
 	if (type == CKA_CRATON_KMIP_ID)
 		return path_format("CKA_CRATON_KMIP_ID");
+	if (type == CKA_CRATON_ROTATE_AFTER)
+		return path_format("CKA_CRATON_ROTATE_AFTER");
 	if (type == CKA_VALUE_LEN)
 		return path_format("CKA_VALUE_LEN");
 	if (type >= CKA_VENDOR_DEFINED)
