@@ -49,10 +49,10 @@ softhsm = run_command('sh', '-c',
 # link. A module comes after all that it calls. docs/architecture.md has the picture.
 foreach module : [
   'common/base', 'common/messages', 'common/cryptoki', 'common/wire',
-  'common/audit', 'common/pki', 'common/status', 'common/backup',
-  'tools/keys', 'raft', 'store', 'backend', 'node',
+  'common/audit', 'common/pki', 'common/status', 'common/backup', 'common/naming',
+  'raft', 'store', 'backend', 'node',
   'ha', 'pkcs11',
-  'tools/loader', 'tools/admin', 'tools/exam',
+  'tools/keys', 'tools/loader', 'tools/admin', 'tools/exam',
   'tools/setup', 'tools/commands', 'tools/cli', 'tools/kmip',
 ]
   subdir(module)

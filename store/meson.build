@@ -16,7 +16,7 @@ event_kinds = custom_target('event_kinds.h', input: 'events.proto', output: 'eve
   command: [find_program('awk'), '/oneof change/, /}/ { if ($3 == "=") print "EVENT_KIND(" toupper($2) ", " $2 ")" }', '@INPUT@'])
 
 # The tables, their queries, the audit trail, and the records that are kept as settings.
-store_records_deps = [audit_dep, backup_dep, events_pb_dep, keys_dep, sqlite_wal_dep,
+store_records_deps = [audit_dep, backup_dep, events_pb_dep, naming_dep, sqlite_wal_dep,
   declare_dependency(sources: event_kinds)]
 store_records_lib = static_library('store-records',
   'backup_mark.c', 'certificates.c', 'era.c', 'grace.c', 'guesses.c', 'level.c', 'members.c',

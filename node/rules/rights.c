@@ -8,7 +8,7 @@
 
 #define TLS_DIGEST_SIZE 36 /* MD5 and SHA-1, which TLS 1.0 and 1.1 sign without a DigestInfo */
 
-/* The CKA_ID of a master key's version (tools/keys/naming.h). */
+/* The CKA_ID of a master key's version (common/naming/naming.h). */
 #define MASTER_ID_PREFIX "ck"
 #define MASTER_ID_SIZE 16
 

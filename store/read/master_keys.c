@@ -3,7 +3,7 @@
 #include "store/history.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
-#include "tools/keys/naming.h"
+#include "common/naming/naming.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
 /* Wraps and unwraps secrets with a master key. A master key is a series of AES keys in a slot,
- * called its versions, which share a name (tools/keys/naming.h). The newest version wraps, and all
- * versions unwrap. A wrapped secret is stored as a wrapped file (tools/keys/wrapped_file.h).
+ * called its versions, which share a name (common/naming/naming.h). The newest version wraps, and
+ * all versions unwrap. A wrapped secret is stored as a wrapped file (tools/keys/wrapped_file.h).
  *
  * The functions return the PKCS#11 module's own codes, or one of the MASTER_* codes. The caller
  * provides, and wipes, all buffers that hold secrets. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
 /* The versions of a key, and the protocol by which `craton key create` and `craton key rotate` add
- * one. Each version is a separate key object, with its number in its CKA_ID (tools/keys/naming.h).
- * The functions here only decide, and use no session and no clock. tools/keys/version_store.h
- * performs the steps.
+ * one. Each version is a separate key object, with its number in its CKA_ID
+ * (common/naming/naming.h). The functions here only decide, and use no session and no clock.
+ * tools/keys/version_store.h performs the steps.
  *
  * A "run" is one execution of such a command. It creates its new version as "pending", which means
  * with all usage attributes false. If several runs create the same number, the version that was
@@ -17,7 +17,7 @@
  * doubtful origin is abandoned, and the next number is used. That version is not destroyed, because
  * another run may be switching it on. */
 #pragma once
-#include "tools/keys/naming.h"
+#include "common/naming/naming.h"
 #include <p11-kit/pkcs11.h>
 
 #define KEY_MECHANISMS_MAX 32

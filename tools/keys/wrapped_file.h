@@ -4,7 +4,7 @@
  * format of the script slot-secret of release 0.2.0. The functions do no I/O and no
  * cryptography. */
 #pragma once
-#include "tools/keys/naming.h"
+#include "common/naming/naming.h"
 
 #define WRAPPED_MAGIC "craton-wrapped-1"
 #define WRAPPED_IV_SIZE 12

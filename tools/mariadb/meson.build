@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-# A program of its own, under the licence of MariaDB's headers: of Craton HA it links only tools/keys/, and no OpenSSL.
+# A program of its own, under the licence of MariaDB's headers: of Craton HA it links only tools/keys/ and common/naming/, and no OpenSSL.
 # Only plugin.c needs these headers, so the tests of the other files run everywhere.
 mariadb_keys_lib = static_library('mariadb-keys', 'data_keys.c', 'disk.c', 'failure.c', 'key_file.c', 'locked.c', 'login.c', 'prepare.c', 'receipt.c',
   dependencies: keys_dep)

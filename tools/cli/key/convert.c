@@ -1,5 +1,5 @@
-/* craton key convert: makes a master key one that renames its versions (tools/keys/naming.h), and
- * leaves its label to the newest. */
+/* craton key convert: makes a master key one that renames its versions (common/naming/naming.h),
+ * and leaves its label to the newest. */
 #include "common/base/text/shell_word.h"
 #include "tools/cli/key/master_name.h"
 #include <inttypes.h>

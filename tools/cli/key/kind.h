@@ -65,8 +65,8 @@ struct key_order {
 	struct key_mechanisms mechanisms;
 
 	/*
-	 * True for a master key whose older versions are renamed (tools/keys/naming.h). The stored
-	 * key is marked with CKA_WRAP_WITH_TRUSTED.
+	 * True for a master key whose older versions are renamed (common/naming/naming.h). The
+	 * stored key is marked with CKA_WRAP_WITH_TRUSTED.
 	 */
 	bool marks_renaming;
 

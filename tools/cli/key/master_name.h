@@ -1,6 +1,6 @@
 /*
- * Resolves a command's operand to the name of a master key (tools/keys/naming.h), and explains why
- * a name has no usable version.
+ * Resolves a command's operand to the name of a master key (common/naming/naming.h), and explains
+ * why a name has no usable version.
  */
 #pragma once
 #include "tools/cli/key/module/session.h"

@@ -109,7 +109,7 @@ bool key_object_is_master(const struct key_object *object);
 
 /*
  * Returns the object's label, without the suffix "(version N)" that an older version of a master
- * key may have (tools/keys/naming.h).
+ * key may have (common/naming/naming.h).
  */
 struct bytes key_object_name(const struct key_object *object);
 

@@ -1,4 +1,5 @@
-/* An AES or HMAC key from a file. An AES key is a version of a master key (tools/keys/naming.h). */
+/* An AES or HMAC key from a file. An AES key is a version of a master key (common/naming/naming.h).
+ */
 #include "tools/cli/key/import/import.h"
 #include "tools/keys/version_store.h"
 #include "common/pki/reader/pem_block.h"

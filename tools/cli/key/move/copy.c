@@ -3,7 +3,7 @@
 #include "tools/cli/key/move/move_private.h"
 #include "tools/cli/key/transfer/key_proof.h"
 #include "tools/cli/key/transfer/other_token.h"
-#include "tools/keys/naming.h"
+#include "common/naming/naming.h"
 #include <stdlib.h>
 #include <string.h>
 

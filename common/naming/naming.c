@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 OR GPL-2.0-only */
-#include "tools/keys/naming.h"
-#include "tools/keys/scan.h"
+#include "common/naming/naming.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,8 +33,9 @@ bool key_id_equal(const struct key_id *a, const struct key_id *b)
 
 struct key_id_text key_id_format(const struct key_id *id)
 {
-	struct key_id_text out;
-	scan_format_hex(out.text, id->bytes, id->size);
+	struct key_id_text out = { "" };
+	for (size_t i = 0; i < id->size; i++)
+		snprintf(&out.text[2 * i], 3, "%02x", id->bytes[i]);
 	return out;
 }
 
