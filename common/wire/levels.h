@@ -200,6 +200,10 @@
  * replacement. */
 #define REPLACEMENT_LEVEL 5
 
+/* From this cluster level (format version) on, a member publishes how many other domains its token
+ * holds. */
+#define OTHER_DOMAINS_LEVEL 5
+
 /* From this cluster level (format version) on, root on a node can set a slot's SO PIN without the
  * old one (store/so_pin_reset.h). */
 #define SO_PIN_RESET_LEVEL 5

@@ -126,6 +126,30 @@ groups:
           summary: "Root on a node of {{ $labels.job }} can export the domain keys and read every key"
           description: "`craton status` names the node and the remedy. If release 0.2.0 to 0.4.0 set up its token, stop the node and run `cratond -c FILE domain renew`."
 
+      - alert: CratonSecondDomain
+        expr: max by (job) (craton_findings{code="second_domain"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A token of {{ $labels.job }} still holds the keys of a second domain"
+          description: "Root on its node can wrap keys for any token of that domain. `craton status` names the node; run `cratond -c FILE domain retire` there."
+
+      - alert: CratonBackupOldDomain
+        expr: max by (job) (craton_findings{code="backup_old_domain"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has no backup under its new domain keys"
+          description: "The new keys open no earlier backup. Run `craton backup save FILE`."
+
+      - alert: CratonSpareOldDomain
+        expr: max by (job) (craton_findings{code="spare_old_domain"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A spare token of {{ $labels.job }} opens no new backup"
+          description: "It was not enrolled since the domain keys were replaced. `craton status` names it and the remedy."
+
       - alert: CratonTokenErrors
         expr: increase(craton_token_errors_total[10m]) > 5
         labels: {severity: warning}

@@ -23,7 +23,11 @@ static void print_table(const Craton__Status *body)
 		table_add(&table, "%s", body->spares[i]->name);
 		table_add(&table, "%s", body->spares[i]->label);
 		table_add(&table, "%s", body->spares[i]->serial);
-		table_add(&table, "%s", status_format_date(body->spares[i]->enrolled_ms).text);
+		if (body->spares[i]->needs_enrolment)
+			table_add(&table, "old-domain");
+		else
+			table_add(&table, "%s",
+			          status_format_date(body->spares[i]->enrolled_ms).text);
 	}
 	table_print(&table, stdout);
 }
