@@ -30,6 +30,9 @@ struct setup_options {
 	 * belongs to no node) called `name`, or NULL if it has no such record. */
 	const char *spare_serial;
 
+	/* True if that record is from before the domain keys were replaced. */
+	bool is_record_outdated;
+
 	/* True if the option --level was given. */
 	bool has_level;
 
