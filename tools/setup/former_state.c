@@ -125,7 +125,7 @@ static enum err mark_and_rename(const struct node_config *config, struct complai
 /* state_folder_lock would also tidy the folder, which root must not do for the node's user. */
 static enum err leave_state(const struct node_config *config, struct complaint *complaint)
 {
-	struct path file = path_join(config->state_folder, "lock");
+	struct path file = path_join(config->state_folder, "node.lock");
 	int lock = open(file.text, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	if (lock < 0)
 		return mark_and_rename(config, complaint);
