@@ -9,7 +9,7 @@
 
 #define OWNERS_SIZE 256
 /* these need domain enroll --from */
-#define FROM_OPTIONS "from-pin-file from-so-pin-file accept-level"
+#define FROM_OPTIONS "from-pin-file from-so-pin-file accept-level domain"
 /* the options of join -c; its others write the settings */
 #define JOIN_WITH_SETTINGS "config json so-pin-file so-pin-fd level again new-domain"
 /* The first words of the commands that need no -c on a host with one node. */

@@ -235,6 +235,7 @@ static const struct option option_rows[] = {
 	 * init, join and `craton spare create`. */
 	ROW(setup.spare_domain, "domain", "ID", NULL),
 	ROW(setup.spare_serial, "recorded-serial", "TEXT", NULL),
+	ROW(setup.is_record_outdated, "outdated", NULL, NULL),
 	ROW(domain.through, "through", "NODE", NULL),
 	ROW(domain.is_paired, "paired", NULL, NULL),
 	ROW(so_pin_fd, "so-pin-fd", "N", NULL),
@@ -305,7 +306,7 @@ static const struct command command_rows[] = {
 	  run_domain },
 	{ "domain enroll", NULL,
 	  "config level from from-pin-file from-so-pin-file accept-level new-domain wait paired "
-	  "pin-fd " SO_PIN,
+	  "domain pin-fd " SO_PIN,
 	  "import the domain keys into this node's token, or into a spare one", NULL, false,
 	  run_domain },
 	{ "domain admit", NULL, "config fingerprint accept-level no-json pin-file pin-fd " SO_PIN,
@@ -332,7 +333,7 @@ static const struct command command_rows[] = {
 	{ "create-spare", NULL,
 	  "name dir domain module token softhsm level pin-file so-pin-file environment set from "
 	  "from-pin-file from-so-pin-file "
-	  "accept-level through recorded-serial new-domain",
+	  "accept-level through recorded-serial outdated new-domain",
 	  "for `craton spare create`", NULL, true, run_create_spare },
 	{ "completion", "SHELL", "no-json", "print the completion script for bash, zsh or fish",
 	  NULL, false, run_completion },
