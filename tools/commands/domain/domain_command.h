@@ -47,12 +47,6 @@ struct domain_options {
 	 * It is DOMAIN_TRUSTED or DOMAIN_USER. */
 	enum domain_level level;
 
-	/* True if --level was given. */
-	bool has_level;
-
-	/* True for --new-domain, which lets `enroll` add a domain beside those in the token. */
-	bool is_new_domain;
-
 	/* The beginning of the id of the domain to use, from --domain, or NULL. */
 	const char *domain;
 
