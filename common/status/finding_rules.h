@@ -284,7 +284,7 @@ RULE(FINDING_AUDIT_LOWERED, "audit_lowered", NOTE, 0,
 /* Findings about slots whose PINs wait to be set (store/pending_pin.h). */
 RULE(FINDING_SO_PIN_PENDING, "pin_pending", WARNING, TRAIT_CLAUSE,
 	"no SO PIN was set after the domain keys were replaced, in $1",
-	"as root on a node with a token, run `craton slot pin $2 --reset-so --socket PATH`. "
+	"as root on a node with a token, run `craton slot reset-so-pin $2`. "
 	"`craton slot list` shows all such slots")
 RULE(FINDING_USER_PIN_PENDING, "pin_pending", WARNING, TRAIT_CLAUSE,
 	"no user PIN was set after the domain keys were replaced, so no application can log in "

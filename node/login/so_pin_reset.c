@@ -1,4 +1,4 @@
-/* `craton slot pin --reset-so`: root on this node sets a slot's SO PIN without the old one.
+/* `craton slot reset-so-pin`: root on this node sets a slot's SO PIN without the old one.
  *
  * Root on a node with a token can already use every key, so this gives it no new power. The
  * dispatcher keeps the request from a witness. */

@@ -33,6 +33,7 @@ fuzzers = {
   'parameter': wire_dep,
   'question_answers': backend_dep,
   'pem': wire_dep,
+  'pins_file': cratond_dep,
   'pkcs8': backend_key_dep,
   'pki': pki_dep,
   'raft_confirmation': raft_dep,

@@ -145,13 +145,18 @@ const struct option_text command_option_texts[] = {
 	    "Limits that are not named stay as they are. Beyond the quota applications get " \
 	    "CKR_DEVICE_MEMORY; no object is removed.") \
 	ROW(slot_pin_run, CURRENT_VIEW, "slot pin", "SLOT", \
-	    "conf new-pin-file pin-file reset reset-so so so-pin-file", \
+	    "conf new-pin-file pin-file reset so so-pin-file", \
 	    "change the user PIN of SLOT (an id or a label), or the security officer's", \
 	    "Needs the current PIN: from its file, from $CRATON_PIN or $CRATON_SO_PIN, or from " \
 	    "the terminal. The new one comes from\n" \
 	    "--new-pin-file, $CRATON_NEW_PIN or the terminal. Applications stay logged in, " \
-	    "except after --reset.\n" \
-	    "--reset-so needs no current PIN, but root on a node with a token, and --socket.") \
+	    "except after --reset.") \
+	ROW(slot_reset_so_pin_run, CURRENT_VIEW, "slot reset-so-pin", "SLOT", \
+	    "conf new-pin-file socket", \
+	    "replace the lost security officer's PIN of SLOT (an id or a label)", \
+	    "Only for root on a node with a token. The new PIN comes from --new-pin-file, " \
+	    "$CRATON_NEW_PIN or the terminal.\n" \
+	    "The security officer's logins and lockouts end. Applications stay logged in.") \
 	ROW(slot_unlock_run, CURRENT_VIEW, "slot unlock", "SLOT", "conf", \
 	    "unlock the PINs of SLOT (an id or a label) for all clients", \
 	    "After 10 wrong PINs a client is locked out for 10 seconds to an hour. This command " \

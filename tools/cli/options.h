@@ -154,7 +154,6 @@
 	VALUE(require_login, "require-login", "yes|no", \
 	      "whether creating, generating, changing and destroying any object needs a login") \
 	FLAG(reset, "reset", "set a new user PIN with the security officer's PIN") \
-	FLAG(reset_so, "reset-so", "as root on a node, replace a lost security officer's PIN") \
 	VALUE(resident, "resident", "KIND", \
 	      "give each node a second token, with a key that stays in it; tpm or softhsm") \
 	VALUE(rights, "rights", "all|use|sign", \

@@ -4,6 +4,7 @@ cratond_lib = static_library('cratond-commands',
   'domain/domain_backup.c', 'domain/domain_calls.c', 'domain/domain_check.c', 'domain/domain_command.c', 'domain/domain_enrolment.c',
   'domain/domain_pair.c', 'domain/domain_report.c', 'found.c', 'join.c', 'lost_revocations.c',
   'extract/extract.c', 'extract/extract_backup.c', 'extract/extract_guard.c', 'extract/extract_report.c',
+  'replace/pins_file.c', 'replace/slot_pins.c', 'replace/slot_pins_prompt.c',
   'offer/offer_add.c', 'offer/offer_node.c', 'offer/offer_print.c', 'offer/offer_withdraw.c',
   'recover.c', 'refound.c', 'restore.c', 'running_member.c', 'tls_commands.c', 'token_pin.c',
   include_directories: top, dependencies: setup_dep, c_args: escaped_output)

@@ -106,7 +106,7 @@ test('node: server', executable('test-node-server', 'server.c', include_director
 test('node: greedy', executable('test-node-greedy', 'greedy.c', include_directories: top, dependencies: node_helpers['doors'],
   link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
 unit_programs += { 'node-login': { 'needs': node_helpers['pin_asks'], 'files': [
-  'approvals', 'credentials_closed', 'login', 'login_closed', 'lost_access', 'pin', 'slot_pin',
+  'approvals', 'credentials_closed', 'login', 'login_closed', 'lost_access', 'pin', 'pins_file', 'slot_pin', 'so_pin_reset',
 ] } }
 test('node: pin_check', executable('test-node-pin_check', 'pin_check.c', include_directories: top, dependencies: [node_pin_dep, softhsm_support_dep, cunit],
   link_args: patches_token), suite: ['unit', 'node'], timeout: 300)

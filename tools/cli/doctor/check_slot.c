@@ -146,8 +146,8 @@ static void describe_pending_pin(const Craton__SlotInfo *slot, struct doctor_fin
 	            "(CKR_USER_PIN_NOT_INITIALIZED); its keys are intact");
 	if (slot->token_flags & CKF_SO_PIN_TO_BE_CHANGED)
 		finding_advise(finding,
-		               "First root on a node sets the SO PIN with `craton slot pin %" PRIu32
-		               " --reset-so`. " SET_PIN,
+		               "First root on a node sets the SO PIN with `craton slot "
+		               "reset-so-pin %" PRIu32 "`. " SET_PIN,
 		               slot->slot);
 	else
 		finding_advise(finding, SET_PIN);

@@ -1,4 +1,4 @@
-/* craton slot pin. */
+/* craton slot pin, and craton slot reset-so-pin. */
 #include "common/base/terminal/prompt.h"
 #include "common/base/secret_text.h"
 #include "common/wire/levels.h"
@@ -84,8 +84,7 @@ struct pin_change {
 	bool has_ended_logins;
 };
 
-#define RESET_SO_ADVICE \
-	"root on a node sets a new one with `craton slot pin %" PRIu32 " --reset-so`"
+#define RESET_SO_ADVICE "root on a node sets a new one with `craton slot reset-so-pin %" PRIu32 "`"
 
 static enum err explain_pending_so_pin(uint32_t slot, struct complaint *complaint)
 {
@@ -177,7 +176,7 @@ enum err slot_pin_verify(struct admin *admin, const Craton__SlotInfo *slot, Crat
 		complaint);
 }
 
-/* ---- the command */
+/* ---- slot pin */
 
 static void print_result(const struct pin_change *change)
 {
@@ -239,7 +238,31 @@ static enum err change_pin(struct admin *admin, const struct options *options,
 	return err;
 }
 
-/* ---- --reset-so */
+static const char *find_misuse(const struct options *options)
+{
+	bool shows_so_pin = options->so || options->reset;
+	if (options->so && options->reset)
+		return "--so and --reset exclude each other; --so changes the SO PIN, --reset sets "
+		       "a new user PIN, and `craton slot reset-so-pin` replaces a lost SO PIN";
+	if (shows_so_pin && options->pin_file)
+		return "--pin-file is not used with --so or --reset; give the SO PIN with "
+		       "--so-pin-file, and the new PIN with --new-pin-file";
+	if (!shows_so_pin && options->so_pin_file)
+		return "--so-pin-file needs --so, to change the SO PIN, or --reset, to set a new "
+		       "user PIN";
+	return NULL;
+}
+
+ADMIN_COMMAND(slot_pin_run)(struct admin *admin, const struct options *options,
+                            struct complaint *complaint)
+{
+	const char *misuse = find_misuse(options);
+	if (misuse)
+		return complain(complaint, ERR_CONFIG, "slot pin: %s", misuse);
+	return slot_run_action(admin, options, change_pin, complaint);
+}
+
+/* ---- slot reset-so-pin */
 
 static enum err reset_so_pin(struct admin *admin, const struct options *options,
                              const Craton__SlotInfo *slot, struct complaint *complaint)
@@ -273,7 +296,7 @@ static enum err reset_so_pin(struct admin *admin, const struct options *options,
 
 /* The node decides. This check only keeps the PIN from being typed for a certain refusal, and from
  * being sent to other hosts. */
-static enum err reset_so_pin_as_root(struct admin *admin, const struct options *options,
+ADMIN_COMMAND(slot_reset_so_pin_run)(struct admin *admin, const struct options *options,
                                      struct complaint *complaint)
 {
 	size_t member;
@@ -285,35 +308,4 @@ static enum err reset_so_pin_as_root(struct admin *admin, const struct options *
 
 	admin->only = &admin->config.members[member];
 	return slot_run_action(admin, options, reset_so_pin, complaint);
-}
-
-/* ---- the options */
-
-static const char *find_misuse(const struct options *options)
-{
-	bool shows_so_pin = options->so || options->reset;
-	if (options->reset_so && (shows_so_pin || options->pin_file || options->so_pin_file))
-		return "--reset-so needs no current PIN, and excludes --so and --reset; give the "
-		       "new SO PIN with --new-pin-file";
-	if (options->so && options->reset)
-		return "--so and --reset exclude each other; --so changes the SO PIN, --reset sets "
-		       "a new user PIN, and --reset-so replaces a lost SO PIN";
-	if (shows_so_pin && options->pin_file)
-		return "--pin-file is not used with --so or --reset; give the SO PIN with "
-		       "--so-pin-file, and the new PIN with --new-pin-file";
-	if (!shows_so_pin && options->so_pin_file)
-		return "--so-pin-file needs --so, to change the SO PIN, or --reset, to set a new "
-		       "user PIN";
-	return NULL;
-}
-
-ADMIN_COMMAND(slot_pin_run)(struct admin *admin, const struct options *options,
-                            struct complaint *complaint)
-{
-	const char *misuse = find_misuse(options);
-	if (misuse)
-		return complain(complaint, ERR_CONFIG, "slot pin: %s", misuse);
-	if (options->reset_so)
-		return reset_so_pin_as_root(admin, options, complaint);
-	return slot_run_action(admin, options, change_pin, complaint);
 }
