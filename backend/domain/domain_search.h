@@ -1,0 +1,38 @@
+/* Finds the domains of a token (domain_list.h) on a session that the caller holds. Only backend/
+ * uses this header.
+ *
+ * PKCS#11 cannot search for a part of a label, and removed domains leave gaps in the numbers. So
+ * the search reads the labels of all secret keys, and of all public keys that wrap. */
+#pragma once
+#include "backend/domain/domain_keys.h"
+#include "backend/domain/domain_list.h"
+
+struct domain_search {
+	const struct module *module;
+
+	/* A session in which the user is logged in. */
+	CK_SESSION_HANDLE session;
+
+	/* The token whose hang detection times the session, or NULL. */
+	struct token *token;
+};
+
+/* Lists the domains by their labels alone, so `is_complete` and `has_id` stay false. */
+enum err domain_search_labels(const struct domain_search *search, struct domain_list *out,
+                              struct complaint *complaint);
+
+/* Lists the domains with all fields. */
+enum err domain_search_all(const struct domain_search *search, struct domain_list *out,
+                           struct complaint *complaint);
+
+/* Finds the keys of the domain `id` in `list`, a result of domain_search_labels. If `id` is NULL
+ * or absent, it takes the complete domain with the highest number. Returns ERR_NOT_FOUND if there
+ * are no domain keys, ERR_CONFIG if no domain is complete, and ERR_TOKEN if the token fails. */
+enum err domain_search_choose(const struct domain_search *search, struct domain_list *list,
+                              const uint8_t *id, struct domain_keys *out,
+                              struct complaint *complaint);
+
+/* Returns true if a few searches by label show that `list` is still true: no domain has been
+ * added, and each domain except `own` still has its HMAC key. */
+bool domain_search_confirm(const struct domain_search *search, const struct domain_list *list,
+                           const struct domain_keys *own);

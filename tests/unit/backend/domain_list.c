@@ -1,0 +1,382 @@
+/* Several domains in one token: creation, enrolment, choice and removal, also with kills. */
+#include "backend/domain/domain_list.h"
+#include "backend/domain/own_objects.h"
+#include "backend/domain/successor.h"
+#include "backend/domain/template.h"
+#include "common/base/path.h"
+#include "common/base/text/format.h"
+#include "tests/unit/backend/house.h"
+#include <dlfcn.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define KILLED 42
+#define CHECK_COMPLAINT(part) \
+	CU_ASSERT_STRING_EQUAL(strstr(complaint.text, part) ? (part) : complaint.text, part)
+
+static struct softhsm softhsm;
+static struct token_config config;
+static struct complaint complaint;
+static struct domain_list list;
+
+/* The module's own function table, in which the cases replace functions, and its first state. */
+static CK_FUNCTION_LIST *table, real;
+
+static enum { PAIR_IS_MADE, PAIR_FAILS, PAIR_KILLS } pair_outcome;
+
+/* The domain's pair, which alone is extractable, is shortened to save time. */
+static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_ATTRIBUTE *public,
+                           CK_ULONG public_count, CK_ATTRIBUTE *private, CK_ULONG private_count,
+                           CK_OBJECT_HANDLE *public_key, CK_OBJECT_HANDLE *private_key)
+{
+	bool is_domain_pair = false;
+	for (CK_ULONG i = 0; i < private_count; i++)
+		is_domain_pair |= private[i].type == CKA_EXTRACTABLE &&
+		                  *(CK_BBOOL *)private[i].pValue;
+
+	for (CK_ULONG i = 0; is_domain_pair && i < public_count; i++) {
+		if (public[i].type != CKA_MODULUS_BITS || *(CK_ULONG *)public[i].pValue != 4096)
+			continue;
+		if (pair_outcome == PAIR_KILLS)
+			_exit(KILLED);
+		if (pair_outcome == PAIR_FAILS)
+			return CKR_DEVICE_MEMORY;
+		*(CK_ULONG *)public[i].pValue = 1024;
+	}
+	return real.C_GenerateKeyPair(session, mechanism, public, public_count, private,
+	                              private_count, public_key, private_key);
+}
+
+static void remove_tokens(void)
+{
+	if (softhsm.pin)
+		softhsm_stop(&softhsm);
+	softhsm.pin = NULL;
+}
+
+static void make_tokens(void)
+{
+	remove_tokens();
+	softhsm_start(&softhsm, (const char *const[]){ "a", "b" }, 2);
+	config = softhsm_config(&softhsm, 0);
+	pair_outcome = PAIR_IS_MADE;
+	if (table)
+		return;
+
+	CK_C_GetFunctionList get_table;
+	*(void **)&get_table = dlsym(dlopen(config.module, RTLD_NOW), "C_GetFunctionList");
+	if (!get_table || get_table(&table) != CKR_OK)
+		abort();
+	real = *table;
+	table->C_GenerateKeyPair = generate_pair;
+}
+
+/* Loads `list`, and returns its numbers. A ? follows each incomplete domain. */
+static const char *list_numbers(void)
+{
+	static struct path text;
+	text = (struct path){ "" };
+	CHECK_EQUAL(domain_list_load(&config, &list, &complaint), ERR_OK);
+	for (size_t i = 0; i < list.count; i++)
+		text = path_format("%s%u%s", text.text, list.entries[i].number,
+		                   list.entries[i].is_complete ? "" : "?");
+	return text.text;
+}
+
+static void create_domains(const struct secret *so_pin, unsigned count)
+{
+	CHECK_EQUAL(domain_create(&config, so_pin, &complaint), ERR_OK);
+	CHECK_EQUAL(domain_add_pair(&config, so_pin, &complaint), ERR_OK);
+	for (unsigned number = 2; number <= count; number++)
+		CHECK_EQUAL(domain_create_beside(&config, so_pin, NULL, number, &complaint),
+		            ERR_OK);
+	list_numbers();
+}
+
+static struct token *open_token(void)
+{
+	struct token *token = NULL;
+	CU_ASSERT_EQUAL_FATAL(token_open(&config, &token, &complaint), ERR_OK);
+	return token;
+}
+
+static void check_opens(const uint8_t *id, unsigned number)
+{
+	struct token *token = open_token();
+	struct domain *domain = NULL;
+	CU_ASSERT_EQUAL_FATAL(domain_open_id(token, id, &domain, &complaint), ERR_OK);
+	CHECK_EQUAL(domain_number(domain), number);
+	CU_ASSERT_TRUE(domain_has_pair(domain));
+
+	CHECK_EQUAL(domain_search_exposure(domain, &complaint), ERR_OK);
+	struct exposure exposure = domain_exposure(domain);
+	CU_ASSERT_PTR_NULL(exposure_describe(&exposure));
+	domain_close(domain);
+	token_close(token);
+}
+
+static void run_until_killed(void (*action)(void))
+{
+	int status = 0;
+	if (fork() == 0) {
+		action();
+		_exit(0);
+	}
+	wait(&status);
+	CHECK_EQUAL(WEXITSTATUS(status), KILLED);
+}
+
+/* ---- Creation and choice */
+
+static void only_exact_labels_are_parsed(void)
+{
+	static const char *const others[] = { "",
+		                              "craton domain 1 mac",
+		                              "craton domain 02 mac",
+		                              "craton domain 2-mac",
+		                              "craton-user-4294967298-mac",
+		                              "craton-user-2-macs" };
+	struct parsed_domain_label parsed;
+	for (size_t i = 0; i < COUNT(others); i++)
+		CU_ASSERT_FALSE(domain_label_parse((struct bytes){ others[i], strlen(others[i]) },
+		                                   &parsed));
+
+	CU_ASSERT_TRUE(domain_label_parse((struct bytes){ "craton domain 12 pair", 21 }, &parsed));
+	CHECK_EQUAL(parsed.number, 12);
+}
+
+static void each_domain_opens_by_its_id(void)
+{
+	make_tokens();
+	create_domains(softhsm.so_pin, 3);
+	check_opens(NULL, 3);
+	for (unsigned i = 0; i < 3; i++)
+		check_opens(list.entries[i].id, i + 1);
+
+	const struct domain_entry *entry = NULL;
+	CHECK_EQUAL(domain_list_match(&list, hex_format(list.entries[1].id, 8).text, &entry,
+	                              &complaint),
+	            ERR_OK);
+	CU_ASSERT_PTR_EQUAL(entry, &list.entries[1]);
+	CHECK_EQUAL(domain_list_match(&list, "", &entry, &complaint), ERR_CONFIG);
+
+	struct token *token = open_token();
+	struct domain *domain = NULL;
+	CHECK_EQUAL(domain_open_id(token, (uint8_t[DOMAIN_ID_SIZE]){ 1 }, &domain, &complaint),
+	            ERR_NOT_FOUND);
+	token_close(token);
+}
+
+static void create_until_pair(void)
+{
+	pair_outcome = PAIR_KILLS;
+	domain_create_beside(&config, softhsm.so_pin, NULL, 2, &complaint);
+}
+
+static void domain_without_its_pair_is_never_complete(void)
+{
+	for (int is_trusted = 0; is_trusted < 2; is_trusted++) {
+		make_tokens();
+		create_domains(is_trusted ? softhsm.so_pin : NULL, 1);
+		run_until_killed(create_until_pair);
+		CU_ASSERT_STRING_EQUAL(list_numbers(), "12?");
+		check_opens(NULL, 1);
+
+		pair_outcome = PAIR_FAILS;
+		CHECK_EQUAL(domain_create_beside(&config, softhsm.so_pin, NULL, 2, &complaint),
+		            ERR_TOKEN);
+		CU_ASSERT_STRING_EQUAL(list_numbers(), "1");
+	}
+}
+
+static void repeated_creation_keeps_the_domain(void)
+{
+	make_tokens();
+	create_domains(NULL, 2);
+	CHECK_EQUAL(domain_create_beside(&config, NULL, list.entries[0].id, 2, &complaint), ERR_OK);
+	CHECK_EQUAL(domain_discard_incomplete(&config, true, &complaint), ERR_OK);
+	check_opens(list.entries[0].id, 1);
+	check_opens(list.entries[1].id, 2);
+}
+
+static void node_keeps_its_domain_while_others_go(void)
+{
+	make_tokens();
+	create_domains(NULL, 3);
+	struct token *token = open_token();
+	struct domain *domain = domain_new(token);
+	token_shut(token);
+	CHECK_EQUAL(domain_find(domain, &complaint), ERR_NOT_YET);
+	domain_prefer(domain, list.entries[1].id);
+	CHECK_EQUAL(domain_find(domain, &complaint), ERR_OK);
+	token_admit(token);
+
+	for (size_t i = 0; i < 2; i++) {
+		CHECK_EQUAL(domain_remove(token, &list.entries[2 * i], &complaint), ERR_OK);
+		domain_recount_others(domain);
+		CHECK_EQUAL(domain_count_others(domain), 1 - i);
+		CHECK_EQUAL(domain_probe(domain), CKR_OK);
+	}
+	domain_close(domain);
+	token_close(token);
+	CHECK_EQUAL(domain_create(&config, NULL, &complaint), ERR_BUSY);
+}
+
+/* ---- Removal */
+
+static CK_RV destroy_and_exit(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
+{
+	CK_BBOOL is_stored = CK_FALSE;
+	real.C_GetAttributeValue(session, object, &(CK_ATTRIBUTE){ CKA_TOKEN, &is_stored, 1 }, 1);
+	CK_RV rv = real.C_DestroyObject(session, object);
+	if (is_stored)
+		_exit(KILLED);
+	return rv;
+}
+
+static void remove_one_object(void)
+{
+	table->C_DestroyObject = destroy_and_exit;
+	domain_remove(open_token(), &list.entries[0], &complaint);
+}
+
+static void killed_removal_keeps_the_id(void)
+{
+	make_tokens();
+	create_domains(softhsm.so_pin, 2);
+	const struct domain_entry old = list.entries[0];
+	for (int left = 4; left > 0; left--) {
+		run_until_killed(remove_one_object);
+		CU_ASSERT_STRING_EQUAL(list_numbers(), "1?2");
+		CHECK_EQUAL(memcmp(list.entries[0].id, old.id, DOMAIN_ID_SIZE), 0);
+		check_opens(NULL, 2);
+	}
+
+	run_until_killed(remove_one_object);
+	CU_ASSERT_STRING_EQUAL(list_numbers(), "2");
+}
+
+static void clearing_removes_every_domain(void)
+{
+	struct ceremony ceremony;
+	make_tokens();
+	create_domains(NULL, 3);
+	CHECK_EQUAL(ceremony_begin_as_user(&config, NULL, &ceremony, &complaint), ERR_OK);
+	CHECK_EQUAL(own_objects_remove(&ceremony.module, ceremony.session, &complaint), ERR_OK);
+	ceremony_end(&ceremony);
+	CU_ASSERT_STRING_EQUAL(list_numbers(), "");
+}
+
+/* ---- Enrolment */
+
+static enum err enrol_beside(const struct token_config *sponsor, const uint8_t *id,
+                             const struct secret *so_pin)
+{
+	struct enrolment *enrolment = NULL;
+	struct buf der, wrapped;
+	buf_init(&der, 8192);
+	buf_init(&wrapped, 8192);
+
+	enum err err = enrolment_begin_beside(&config, so_pin, &enrolment, &der, &complaint);
+	if (err == ERR_OK)
+		err = domain_admit_id(sponsor, so_pin, id, der.data, der.size, true, &wrapped,
+		                      &complaint);
+	if (err == ERR_OK)
+		err = enrolment_finish(enrolment, wrapped.data, wrapped.size, &complaint);
+
+	enrolment_destroy(enrolment);
+	buf_finish(&der);
+	buf_finish(&wrapped);
+	return err;
+}
+
+static void enrolment_adds_the_chosen_domain_once(void)
+{
+	make_tokens();
+	create_domains(softhsm.so_pin, 2);
+	const struct token_config sponsor = config;
+	const struct domain_entry chosen = list.entries[0];
+
+	config = softhsm_config(&softhsm, 1);
+	create_domains(softhsm.so_pin, 1);
+	run_until_killed(create_until_pair);
+	CHECK_EQUAL(enrol_beside(&sponsor, chosen.id, NULL), ERR_CONFIG);
+	CHECK_COMPLAINT("lower level");
+
+	for (int run = 0; run < 2; run++) {
+		CHECK_EQUAL(enrol_beside(&sponsor, chosen.id, softhsm.so_pin), ERR_OK);
+		CU_ASSERT_STRING_EQUAL(list_numbers(), "12");
+		check_opens(chosen.id, 2);
+	}
+}
+
+/* ---- Adopted keys */
+
+/* Each letter of `values` stands for the value of one key. */
+static void put_adopted_keys(unsigned number, const char *values, bool is_sensitive)
+{
+	struct ceremony ceremony;
+	CHECK_EQUAL(ceremony_begin_as_user(&config, NULL, &ceremony, &complaint), ERR_OK);
+
+	for (enum domain_key i = 0; i < DOMAIN_KEY_COUNT; i++) {
+		struct domain_label label = domain_key_label(DOMAIN_ADOPTED, number, i);
+		CK_OBJECT_CLASS class = CKO_SECRET_KEY;
+		CK_KEY_TYPE type = i == DOMAIN_MAC ? CKK_GENERIC_SECRET : CKK_AES;
+		char value[32] = { values[i] };
+		CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class },
+			                     { CKA_KEY_TYPE, &type, sizeof type },
+			                     { CKA_VALUE, value, sizeof value },
+			                     YES(CKA_TOKEN),
+			                     LABELLED(label.text),
+			                     FLAG(CKA_SENSITIVE, is_sensitive) };
+		CK_OBJECT_HANDLE key;
+		CHECK_EQUAL(ceremony_destroy_labelled(&ceremony, label.text), CKR_OK);
+		CHECK_EQUAL(
+			real.C_CreateObject(ceremony.session, template_, COUNT(template_), &key),
+			CKR_OK);
+	}
+	ceremony_end(&ceremony);
+}
+
+static void check_refused_successor(const char *reason)
+{
+	CHECK_EQUAL(domain_check_beside(&config, list.entries[0].id, 2, &complaint), ERR_CONFIG);
+	CHECK_COMPLAINT(reason);
+}
+
+static void adopted_keys_must_be_new_and_no_weaker(void)
+{
+	make_tokens();
+	put_adopted_keys(1, "abc", true);
+	CHECK_EQUAL(domain_add_pair(&config, NULL, &complaint), ERR_OK);
+	list_numbers();
+	check_refused_successor("craton-adopted-2-mac");
+
+	static const char *const reused[] = { "ayz", "xbz", "xyc", "byz", "xxz" };
+	for (size_t i = 0; i < COUNT(reused); i++) {
+		put_adopted_keys(2, reused[i], true);
+		check_refused_successor("same value");
+	}
+	put_adopted_keys(2, "xyz", false);
+	check_refused_successor("CKA_SENSITIVE");
+
+	struct complaint lack;
+	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_CONFIG);
+	put_adopted_keys(2, "xyz", true);
+	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_OK);
+	CHECK_EQUAL(domain_create_beside(&config, NULL, list.entries[0].id, 2, &complaint), ERR_OK);
+	check_opens(NULL, 2);
+}
+
+/* clang-format off */
+TESTS_WITH("backend: domain_list", NULL, remove_tokens,
+           SAY(only_exact_labels_are_parsed),
+           SAY(each_domain_opens_by_its_id),
+           SAY(domain_without_its_pair_is_never_complete),
+           SAY(repeated_creation_keeps_the_domain),
+           SAY(node_keeps_its_domain_while_others_go),
+           SAY(killed_removal_keeps_the_id),
+           SAY(clearing_removes_every_domain),
+           SAY(enrolment_adds_the_chosen_domain_once),
+           SAY(adopted_keys_must_be_new_and_no_weaker))
