@@ -1,5 +1,6 @@
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain_pair.h"
+#include "backend/domain/domain_search.h"
 #include "backend/domain/template.h"
 #include <stdlib.h>
 
@@ -9,6 +10,8 @@ enum err ceremony_begin(const struct token_config *config, const struct secret *
 	struct token_config own = *config;
 	own.has_worked = false; /* a token that is unfit is reported as such */
 	*out = (struct ceremony){ .level = so_pin ? DOMAIN_TRUSTED : DOMAIN_USER,
+		                  .number = 1,
+		                  .preferred_domain = config->preferred_domain,
 		                  .user = CK_UNAVAILABLE_INFORMATION,
 		                  .so_pin = so_pin,
 		                  .pin = config->pin };
@@ -88,6 +91,33 @@ CK_RV ceremony_destroy_labelled(const struct ceremony *ceremony, const char *lab
 	return rv;
 }
 
+enum err ceremony_list_domains(const struct ceremony *ceremony, struct domain_list *out,
+                               struct complaint *complaint)
+{
+	const struct domain_search search = { &ceremony->module, ceremony->session, NULL };
+	return domain_search_all(&search, out, complaint);
+}
+
+enum err ceremony_find_keys(const struct ceremony *ceremony, struct domain_keys *out,
+                            struct complaint *complaint)
+{
+	const struct domain_search search = { &ceremony->module, ceremony->session, NULL };
+	struct domain_list list;
+	*out = (struct domain_keys){ .level = ceremony->level };
+
+	enum err err = domain_search_labels(&search, &list, complaint);
+	if (err != ERR_OK)
+		return err;
+	return domain_search_choose(&search, &list, ceremony->preferred_domain, out, complaint);
+}
+
+enum err ceremony_find_entry(const struct ceremony *ceremony, const struct domain_entry *entry,
+                             struct domain_keys *out, struct complaint *complaint)
+{
+	return domain_keys_find_at(&ceremony->module, ceremony->session, entry->level,
+	                           entry->number, out, complaint);
+}
+
 /* Taken for the new domain's, it would seal keys that no other member opens. */
 static enum err expect_no_pair(struct ceremony *ceremony, struct complaint *complaint)
 {
@@ -101,7 +131,7 @@ static enum err expect_no_pair(struct ceremony *ceremony, struct complaint *comp
 	                 : complain(complaint, ERR_BUSY,
 	                            "the token still holds the RSA pair of an earlier domain; "
 	                            "remove its objects labelled \"%s\" first",
-	                            domain_key_labels(level));
+	                            domain_key_labels(level, 1).text);
 }
 
 enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *complaint)
@@ -110,7 +140,7 @@ enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *
 	struct complaint none;
 	/* left by a trial that was killed */
 	ceremony_destroy_labelled(ceremony, CEREMONY_TRIAL_LABEL);
-	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, &none);
+	enum err err = ceremony_find_keys(ceremony, &keys, &none);
 	if (err == ERR_NOT_FOUND)
 		return expect_no_pair(ceremony, complaint);
 	if (err != ERR_OK)
@@ -118,6 +148,7 @@ enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *
 	return complain(complaint, ERR_BUSY,
 	                "the token is in a domain already; to move it to another one, remove its "
 	                "objects labelled \"%s\" first (it "
-	                "can then no longer open the keys of the old domain)",
-	                domain_key_labels(keys.level));
+	                "can then no longer open the keys of the old domain). If the cluster's "
+	                "domain keys were replaced, enrol it with --new-domain instead",
+	                domain_key_labels(keys.level, keys.number).text);
 }

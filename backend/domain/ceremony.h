@@ -4,6 +4,7 @@
  * the SO takes no part. Only backend/ uses this header. */
 #pragma once
 #include "backend/domain/domain_keys.h"
+#include "backend/domain/domain_list.h"
 #include "common/base/crypto/digest.h"
 #include "common/cryptoki/reserved_labels.h"
 
@@ -18,6 +19,12 @@ struct ceremony {
 
 	/* The protection level at which this ceremony creates domain keys. */
 	enum domain_level level;
+
+	/* The number of the domain on which this ceremony works. It is 1 at first. */
+	unsigned number;
+
+	/* The value of token_config.preferred_domain. */
+	const uint8_t *preferred_domain;
 
 	/* True if the last login failed because its PIN was wrong or could not be tried. Such a
 	 * failure says nothing about the token's abilities. */
@@ -65,6 +72,27 @@ void ceremony_destroy(const struct ceremony *ceremony, CK_OBJECT_HANDLE object);
 
 /* Destroys all objects that have this `label`, whatever their class. */
 CK_RV ceremony_destroy_labelled(const struct ceremony *ceremony, const char *label);
+
+/* Lists the token's domains. The user must be logged in. */
+enum err ceremony_list_domains(const struct ceremony *ceremony, struct domain_list *out,
+                               struct complaint *complaint);
+
+/* Finds the keys of the preferred domain, or else of the highest. The user must be logged in. The
+ * errors are those of domain_search_choose. */
+enum err ceremony_find_keys(const struct ceremony *ceremony, struct domain_keys *out,
+                            struct complaint *complaint);
+
+/* Finds the keys of a listed domain. The user must be logged in. */
+enum err ceremony_find_entry(const struct ceremony *ceremony, const struct domain_entry *entry,
+                             struct domain_keys *out, struct complaint *complaint);
+
+/* Generates, stores and checks the secret domain keys that `made` describes. After a success the
+ * user is logged in. After a failure no key is left. */
+enum err ceremony_make_keys(struct ceremony *ceremony, struct domain_keys *made,
+                            struct complaint *complaint);
+
+/* Adds an RSA pair to the ceremony's domain, unless it has one. The user must be logged in. */
+enum err ceremony_complete_pair(struct ceremony *ceremony, struct complaint *complaint);
 
 /* Checks that the token holds no domain keys yet. Returns ERR_BUSY if it holds such keys, or the
  * RSA pair of an earlier domain. Returns ERR_CONFIG for an incomplete set of keys, and ERR_TOKEN if

@@ -5,11 +5,12 @@
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_pair.h"
+#include "backend/domain/own_objects.h"
+#include "backend/domain/successor.h"
 #include "backend/token/marker.h"
 
-/* None is left after a failure. */
-static enum err make_keys(struct ceremony *ceremony, struct domain_keys *made,
-                          struct complaint *complaint)
+enum err ceremony_make_keys(struct ceremony *ceremony, struct domain_keys *made,
+                            struct complaint *complaint)
 {
 	enum err err = ceremony_be_maker(ceremony, complaint);
 	if (err == ERR_OK)
@@ -26,8 +27,10 @@ static enum err make_keys(struct ceremony *ceremony, struct domain_keys *made,
 
 enum err ceremony_try_keys(struct ceremony *ceremony, struct complaint *complaint)
 {
-	struct domain_keys made = { .level = ceremony->level, .is_trial = true };
-	enum err err = make_keys(ceremony, &made, complaint);
+	struct domain_keys made = { .level = ceremony->level,
+		                    .number = ceremony->number,
+		                    .is_trial = true };
+	enum err err = ceremony_make_keys(ceremony, &made, complaint);
 	domain_keys_destroy(&ceremony->module, ceremony->session, &made);
 	return err;
 }
@@ -48,7 +51,7 @@ static enum err make_keys_or_advise(struct ceremony *ceremony, struct domain_key
                                     struct complaint *complaint)
 {
 	struct complaint why = { "" };
-	enum err err = make_keys(ceremony, made, &why);
+	enum err err = ceremony_make_keys(ceremony, made, &why);
 	if (err == ERR_OK)
 		return ERR_OK;
 	if (!try_user_level(ceremony))
@@ -62,7 +65,9 @@ static enum err make_keys_or_advise(struct ceremony *ceremony, struct domain_key
 
 enum err ceremony_try_level(struct ceremony *ceremony, struct complaint *complaint)
 {
-	struct domain_keys made = { .level = ceremony->level, .is_trial = true };
+	struct domain_keys made = { .level = ceremony->level,
+		                    .number = ceremony->number,
+		                    .is_trial = true };
 	enum err err = make_keys_or_advise(ceremony, &made, complaint);
 	domain_keys_destroy(&ceremony->module, ceremony->session, &made);
 	return err;
@@ -88,11 +93,13 @@ enum err domain_create(const struct token_config *config, const struct secret *s
 static enum err find_pair(struct ceremony *ceremony, struct domain_keys *keys,
                           struct domain_pair *pair, struct complaint *complaint)
 {
-	enum err err = domain_keys_find(&ceremony->module, ceremony->session, keys, complaint);
+	enum err err = ceremony_find_keys(ceremony, keys, complaint);
 	if (err != ERR_OK)
 		return err;
 	ceremony->level = keys->level;
-	CK_RV rv = domain_pair_find(&ceremony->module, ceremony->session, keys->level, pair);
+	ceremony->number = keys->number;
+	CK_RV rv = domain_pair_find(&ceremony->module, ceremony->session, keys->level, keys->number,
+	                            pair);
 	return rv == CKR_OK ? ERR_OK
 	                    : module_complain(&ceremony->module, complaint,
 	                                      "its objects can't be listed", rv);
@@ -123,8 +130,8 @@ static enum err expect_no_others(const struct ceremony *ceremony, struct complai
 	struct domain_keys keys;
 	enum err err = ERR_NOT_FOUND;
 	for (size_t i = 0; err == ERR_NOT_FOUND && i < sizeof others / sizeof *others; i++)
-		err = domain_keys_find_at(&ceremony->module, ceremony->session, others[i], &keys,
-		                          complaint);
+		err = domain_keys_find_at(&ceremony->module, ceremony->session, others[i],
+		                          ceremony->number, &keys, complaint);
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
 	return err != ERR_OK
@@ -132,7 +139,26 @@ static enum err expect_no_others(const struct ceremony *ceremony, struct complai
 	               : complain(complaint, ERR_BUSY,
 	                          "the token is in a domain already, at level %s; to adopt keys in "
 	                          "its place, remove its objects labelled \"%s\" first",
-	                          domain_level_name(keys.level), domain_key_labels(keys.level));
+	                          domain_level_name(keys.level),
+	                          domain_key_labels(keys.level, keys.number).text);
+}
+
+/* Takes the keys with the highest number, and compares them with the domain before them. */
+static enum err choose_adopted(struct ceremony *ceremony, struct complaint *complaint)
+{
+	struct domain_list list;
+	enum err err = ceremony_list_domains(ceremony, &list, complaint);
+	if (err != ERR_OK || !list.count)
+		return err;
+
+	ceremony->level = DOMAIN_ADOPTED;
+	ceremony->number = list.entries[list.count - 1].number;
+	err = expect_no_others(ceremony, complaint);
+
+	for (size_t i = list.count - 1; err == ERR_OK && i > 0; i--)
+		if (list.entries[i - 1].is_complete && list.entries[i - 1].level == DOMAIN_ADOPTED)
+			return successor_check(ceremony, &list, &list.entries[i - 1], complaint);
+	return err;
 }
 
 static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack,
@@ -140,10 +166,10 @@ static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack,
 {
 	struct domain_keys keys;
 	struct complaint why = { "" };
-	enum err err = expect_no_others(ceremony, complaint);
+	enum err err = choose_adopted(ceremony, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_find_at(&ceremony->module, ceremony->session, DOMAIN_ADOPTED,
-		                          &keys, complaint);
+		                          ceremony->number, &keys, complaint);
 	if (err != ERR_OK)
 		return err;
 	err = domain_keys_judge(&ceremony->module, ceremony->session, &keys, true, lack, &why);
@@ -168,15 +194,6 @@ enum err domain_adopt(const struct token_config *config, struct complaint *lack,
 
 /* ---- the remains of a creation or enrolment */
 
-static CK_RV destroy_level(const struct ceremony *ceremony, enum domain_level level)
-{
-	CK_RV rv = CKR_OK;
-	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
-		rv = ceremony_destroy_labelled(ceremony,
-		                               domain_key_label(level, (enum domain_key)i));
-	return rv == CKR_OK ? ceremony_destroy_labelled(ceremony, domain_pair_label(level)) : rv;
-}
-
 /* A token that fails to answer keeps its keys. */
 static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair,
                              struct complaint *complaint)
@@ -185,21 +202,27 @@ static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair,
 	struct domain_pair pair = { 0 };
 	enum domain_level level;
 	bool has_half = false;
-	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, complaint);
+	enum err err = ceremony_find_keys(ceremony, &keys, complaint);
 	if (err != ERR_OK && err != ERR_CONFIG && err != ERR_NOT_FOUND)
 		return err;
+	if (err == ERR_OK && keys.number > 1)
+		return ERR_OK;
+
 	CK_RV rv = domain_pair_look(&ceremony->module, ceremony->session, &level, &has_half);
 	if (rv == CKR_OK && err == ERR_OK)
-		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, &pair);
+		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, 1, &pair);
 	if (rv == CKR_OK && err == ERR_OK && (pair.private_half || (!has_half && !needs_pair)))
 		return ERR_OK;
-	if (rv == CKR_OK)
-		rv = destroy_level(ceremony, DOMAIN_TRUSTED);
-	if (rv == CKR_OK)
-		rv = destroy_level(ceremony, DOMAIN_USER);
-	return rv == CKR_OK ? ERR_OK
-	                    : module_complain(&ceremony->module, complaint,
-	                                      "incomplete domain keys cannot be removed", rv);
+	if (rv != CKR_OK)
+		return module_complain(&ceremony->module, complaint,
+		                       "incomplete domain keys cannot be removed", rv);
+
+	err = own_objects_remove_domain(&ceremony->module, ceremony->session, DOMAIN_TRUSTED, 1,
+	                                complaint);
+	if (err != ERR_OK)
+		return err;
+	return own_objects_remove_domain(&ceremony->module, ceremony->session, DOMAIN_USER, 1,
+	                                 complaint);
 }
 
 enum err domain_discard_incomplete(const struct token_config *config, bool needs_pair,
@@ -219,11 +242,10 @@ enum err domain_discard(const struct token_config *config, struct complaint *com
 	struct domain_keys keys;
 	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
 	if (err == ERR_OK)
-		err = domain_keys_find(&ceremony.module, ceremony.session, &keys, complaint);
-	CK_RV rv = err == ERR_OK ? destroy_level(&ceremony, keys.level) : CKR_OK;
-	if (rv != CKR_OK)
-		err = module_complain(&ceremony.module, complaint,
-		                      "the domain keys cannot be removed", rv);
+		err = ceremony_find_keys(&ceremony, &keys, complaint);
+	if (err == ERR_OK)
+		err = own_objects_remove_domain(&ceremony.module, ceremony.session, keys.level,
+		                                keys.number, complaint);
 	ceremony_end(&ceremony);
 	return err;
 }

@@ -2,6 +2,7 @@
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_private.h"
 #include "backend/domain/ceremony.h"
+#include "backend/domain/domain_search.h"
 #include "backend/domain/mac_sessions.h"
 #include "backend/token/token_private.h"
 #include "common/base/secret.h"
@@ -17,6 +18,7 @@ struct domain {
 	struct mac_sessions *mac_sessions;
 	pthread_mutex_t lock;
 	_Atomic enum domain_level level;
+	_Atomic unsigned number, other_count;
 	_Atomic bool is_trusted;
 	struct domain_keys keys;  /* guarded by lock; valid in `generation` of the token */
 	struct domain_pair pair;  /* guarded by lock; valid in `generation` of the token */
@@ -31,6 +33,11 @@ struct domain {
 	_Atomic uint32_t cluster_level;
 	/* twice the token's generation, plus 1 for true */
 	_Atomic uint64_t observations[OBSERVATION_COUNT];
+
+	/* Only the thread that finds the keys uses these fields. */
+	struct domain_list list;
+	uint8_t preferred_id[DOMAIN_ID_SIZE]; /* zeros, which match no domain, for the highest */
+	bool may_choose;
 };
 
 struct token *domain_token(struct domain *domain)
@@ -196,9 +203,10 @@ static CK_RV find_handles(struct domain *domain, CK_SESSION_HANDLE session)
 	if (is_known)
 		return CKR_OK;
 
-	if (domain_keys_find_at(module, session, domain->level, &keys, NULL) != ERR_OK)
+	if (domain_keys_find_at(module, session, domain->level, domain->number, &keys, NULL) !=
+	    ERR_OK)
 		return CKR_DEVICE_ERROR;
-	if (domain_pair_find(module, session, domain->level, &pair) != CKR_OK)
+	if (domain_pair_find(module, session, domain->level, domain->number, &pair) != CKR_OK)
 		return CKR_DEVICE_ERROR;
 
 	set_handles(domain, &keys, &pair, generation);
@@ -385,23 +393,103 @@ static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session,
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its domain key can't sign", rv);
 
-	rv = domain_pair_find(module, session, keys->level, &pair);
+	rv = domain_pair_find(module, session, keys->level, keys->number, &pair);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its objects can't be listed", rv);
 
 	domain->pair_id = domain_pair_read_id(module, session, &pair);
 	domain->level = keys->level;
+	domain->number = keys->number;
 	domain->is_trusted = keys->is_trusted;
 	set_handles(domain, keys, &pair, token_generation(domain->token));
 	return take_id(domain, id, complaint);
+}
+
+/* Searches for the keys again, because a handle may still work in a token that has lost the key. */
+static CK_RV probe_keys(struct domain *domain, CK_SESSION_HANDLE session, struct domain_keys *keys)
+{
+	const struct module *module = token_module(domain->token);
+	struct complaint why = { "" };
+	uint8_t id[DOMAIN_ID_SIZE];
+
+	enum err err = domain_keys_find_at(module, session, domain->level, domain->number, keys,
+	                                   &why);
+	if (err != ERR_OK)
+		return err == ERR_TOKEN ? CKR_DEVICE_ERROR : CKR_TOKEN_NOT_RECOGNIZED;
+
+	CK_RV rv = domain_keys_id(module, session, keys, id);
+	if (rv == CKR_OK && memcmp(id, domain->id, sizeof id) != 0)
+		return CKR_TOKEN_NOT_RECOGNIZED;
+	return rv;
+}
+
+unsigned domain_number(const struct domain *domain)
+{
+	return domain->number;
+}
+
+void domain_prefer(struct domain *domain, const uint8_t *id)
+{
+	domain->may_choose = true;
+	if (id)
+		memcpy(domain->preferred_id, id, DOMAIN_ID_SIZE);
+}
+
+static enum err update_list(struct domain *domain, const struct domain_search *search,
+                            struct complaint *complaint)
+{
+	struct domain_list list;
+	enum err err = domain_search_labels(search, &list, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	domain->list = list;
+	domain->other_count = list.count ? (unsigned)list.count - 1 : 0;
+	return ERR_OK;
+}
+
+void domain_recount_others(struct domain *domain)
+{
+	struct domain_search search = { token_module(domain->token), 0, domain->token };
+	const struct domain_keys own = { .level = domain->level, .number = domain->number };
+	if (token_borrow(domain->token, &search.session) != CKR_OK)
+		return;
+
+	enum err err = ERR_OK;
+	if (!domain_search_confirm(&search, &domain->list, &own))
+		err = update_list(domain, &search, NULL);
+	token_return(domain->token, search.session, err == ERR_OK ? CKR_OK : CKR_FUNCTION_FAILED);
+}
+
+unsigned domain_count_others(const struct domain *domain)
+{
+	return domain->other_count;
+}
+
+static enum err choose_keys(struct domain *domain, CK_SESSION_HANDLE session,
+                            struct domain_keys *out, struct complaint *complaint)
+{
+	if (domain->is_known && probe_keys(domain, session, out) == CKR_OK)
+		return ERR_OK;
+
+	const struct domain_search search = { token_module(domain->token), session, domain->token };
+	enum err err = update_list(domain, &search, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	if (domain->is_known)
+		domain_prefer(domain, domain->id);
+	if (domain->other_count && !domain->may_choose)
+		return complain(complaint, ERR_NOT_YET, "the token holds several domains");
+	return domain_search_choose(&search, &domain->list, domain->preferred_id, out, complaint);
 }
 
 static enum err find_with(struct domain *domain, CK_SESSION_HANDLE session,
                           struct complaint *complaint)
 {
 	const struct module *module = token_module(domain->token);
-	struct domain_keys keys;
-	enum err err = domain_keys_find(module, session, &keys, complaint);
+	struct domain_keys keys = { 0 };
+	enum err err = choose_keys(domain, session, &keys, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_check(module, session, &keys, false, complaint);
 	if (err == ERR_OK)
@@ -458,8 +546,7 @@ struct exposure domain_exposure(struct domain *domain)
 /* The limit for a hanging token then applies to each key that is tried, and not to all together. */
 static void restart_hang_timer(void *token)
 {
-	token_service_end(token);
-	token_service_begin(token, TOKEN_WORK_SHORT);
+	token_note_progress(token);
 }
 
 enum err domain_find(struct domain *domain, struct complaint *complaint)
@@ -478,6 +565,12 @@ enum err domain_find(struct domain *domain, struct complaint *complaint)
 
 enum err domain_open(struct token *token, struct domain **out, struct complaint *complaint)
 {
+	return domain_open_preferred(token, NULL, out, complaint);
+}
+
+enum err domain_open_preferred(struct token *token, const uint8_t *id, struct domain **out,
+                               struct complaint *complaint)
+{
 	CK_SESSION_HANDLE session;
 	struct domain *domain = domain_new(token);
 	if (!domain)
@@ -486,6 +579,7 @@ enum err domain_open(struct token *token, struct domain **out, struct complaint 
 	enum err err;
 	CK_RV rv = token_borrow(token, &session);
 	if (rv == CKR_OK) {
+		domain_prefer(domain, id);
 		err = find_with(domain, session, complaint);
 		token_return(token, session, err == ERR_OK ? CKR_OK : CKR_FUNCTION_FAILED);
 	} else {
@@ -540,24 +634,6 @@ enum err domain_open_trial(struct token *token, struct domain **out, struct comp
 
 /* ---- health check */
 
-/* Searches for the keys again, because a handle may still work in a token that has lost the key. */
-static CK_RV probe_keys(struct domain *domain, CK_SESSION_HANDLE session)
-{
-	const struct module *module = token_module(domain->token);
-	struct complaint why = { "" };
-	struct domain_keys keys;
-	uint8_t id[DOMAIN_ID_SIZE];
-
-	enum err err = domain_keys_find_at(module, session, domain->level, &keys, &why);
-	if (err != ERR_OK)
-		return err == ERR_TOKEN ? CKR_DEVICE_ERROR : CKR_TOKEN_NOT_RECOGNIZED;
-
-	CK_RV rv = domain_keys_id(module, session, &keys, id);
-	if (rv == CKR_OK && memcmp(id, domain->id, sizeof id) != 0)
-		return CKR_TOKEN_NOT_RECOGNIZED;
-	return rv;
-}
-
 static CK_RV probe_keeper(struct token *token, size_t index)
 {
 	CK_SESSION_HANDLE keeper;
@@ -584,7 +660,7 @@ CK_RV domain_probe(struct domain *domain)
 
 	rv = token_recognize(domain->token);
 	if (rv == CKR_OK)
-		rv = probe_keys(domain, session);
+		rv = probe_keys(domain, session, &(struct domain_keys){ 0 });
 	token_return(domain->token, session, rv);
 
 	for (size_t i = 0; rv == CKR_OK && i < TOKEN_KEEPERS_MAX; i++)

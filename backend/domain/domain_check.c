@@ -42,7 +42,7 @@ static void destroy(const struct domain_check *check, CK_OBJECT_HANDLE object)
 static bool fail(struct domain_check *check, enum domain_key which, const char *what, CK_RV rv)
 {
 	complain(&check->failure, ERR_CONFIG, "its key \"%s\" %s",
-	         domain_key_label(check->keys->level, which), what);
+	         domain_key_label(check->keys->level, check->keys->number, which).text, what);
 	check->rv = rv;
 	return false;
 }
@@ -222,8 +222,9 @@ static void check_attributes(struct domain_check *check, enum domain_key which)
 		    is_told_as(check, check->keys->key[which], facts[i].type, !wanted) &&
 		    !*check->lack.text)
 			complain(&check->lack, ERR_CONFIG, "its key \"%s\" is %s%s",
-			         domain_key_label(check->keys->level, which), wanted ? "not " : "",
-			         facts[i].name);
+			         domain_key_label(check->keys->level, check->keys->number, which)
+			                 .text,
+			         wanted ? "not " : "", facts[i].name);
 	}
 }
 
@@ -352,8 +353,7 @@ enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE sessio
 	enum err err = domain_keys_judge(module, session, keys, is_new, &lack, complaint);
 	if (err != ERR_OK || !*lack.text || keys->level == DOMAIN_ADOPTED)
 		return err;
-	const char *level = domain_level_name(keys->level),
-		   *labels = domain_key_labels(keys->level);
+	const char *level = domain_level_name(keys->level);
 	if (is_new)
 		return complain(
 			complaint, ERR_CONFIG,
@@ -363,5 +363,5 @@ enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE sessio
 	                "the token no longer protects the domain keys as level %s promises: %s. "
 	                "Remove its objects labelled \"%s\", and take the keys "
 	                "again: cratond -c FILE domain enroll",
-	                level, lack.text, labels);
+	                level, lack.text, domain_key_labels(keys->level, keys->number).text);
 }

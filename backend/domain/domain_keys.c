@@ -1,46 +1,12 @@
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/template.h"
 #include "backend/token/unwrap.h"
-#include "common/cryptoki/reserved_labels.h"
 #include <assert.h>
 
 CK_BBOOL template_true = CK_TRUE, template_false = CK_FALSE;
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY;
 static CK_KEY_TYPE key_aes = CKK_AES, key_generic = CKK_GENERIC_SECRET;
 static CK_ULONG key_size = 32;
-
-static const char *const labels[DOMAIN_KEY_COUNT][DOMAIN_LEVEL_COUNT] = {
-	[DOMAIN_CLOSED] = { [DOMAIN_TRUSTED] = "craton domain closed",
-	                    [DOMAIN_USER] = "craton-user-closed",
-	                    [DOMAIN_ADOPTED] = "craton-adopted-closed" },
-	[DOMAIN_OPEN] = { [DOMAIN_TRUSTED] = "craton domain open",
-	                  [DOMAIN_USER] = "craton-user-open",
-	                  [DOMAIN_ADOPTED] = "craton-adopted-open" },
-	[DOMAIN_MAC] = { [DOMAIN_TRUSTED] = "craton domain mac",
-	                 [DOMAIN_USER] = "craton-user-mac",
-	                 [DOMAIN_ADOPTED] = "craton-adopted-mac" },
-};
-
-const char *domain_key_label(enum domain_level level, enum domain_key which)
-{
-	return labels[which][level];
-}
-
-const char *domain_key_labels(enum domain_level level)
-{
-	static const char *const all[] = { [DOMAIN_TRUSTED] = "craton domain …",
-		                           [DOMAIN_USER] = "craton-user-…",
-		                           [DOMAIN_ADOPTED] = "craton-adopted-…" };
-	return all[level];
-}
-
-const char *domain_label_prefix(enum domain_level level)
-{
-	static const char *const prefixes[] = { [DOMAIN_TRUSTED] = RESERVED_PREFIX_TRUSTED,
-		                                [DOMAIN_USER] = RESERVED_PREFIX_USER,
-		                                [DOMAIN_ADOPTED] = RESERVED_PREFIX_ADOPTED };
-	return prefixes[level];
-}
 
 /* ---- finding them */
 
@@ -83,26 +49,28 @@ CK_RV template_find_labelled(const struct module *module, CK_SESSION_HANDLE sess
 	return rv != CKR_OK ? rv : rv_final;
 }
 
-static enum err complain_missing(enum domain_key which, enum err err, struct complaint *complaint)
+static enum err complain_missing(unsigned number, enum domain_key which, enum err err,
+                                 struct complaint *complaint)
 {
 	return complain(complaint, err,
 	                "the token has no key labelled \"%s\": make a %s key of 256 bits with this "
 	                "label and the uses %s, with the tool of the token's maker; on "
 	                "every further token it must be the same key",
-	                labels[which][DOMAIN_ADOPTED],
+	                domain_key_label(DOMAIN_ADOPTED, number, which).text,
 	                which == DOMAIN_MAC ? "generic secret" : "secret AES",
 	                which == DOMAIN_MAC ? "sign and verify" : "wrap and unwrap");
 }
 
 enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE session,
-                             enum domain_level level, struct domain_keys *out,
+                             enum domain_level level, unsigned number, struct domain_keys *out,
                              struct complaint *complaint)
 {
 	int present = 0, missing = 0, first_missing = 0;
-	*out = (struct domain_keys){ .level = level };
+	*out = (struct domain_keys){ .level = level, .number = number };
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++) {
+		struct domain_label label = domain_key_label(level, number, (enum domain_key)i);
 		CK_ULONG count;
-		CK_RV rv = template_find_labelled(module, session, CKO_SECRET_KEY, labels[i][level],
+		CK_RV rv = template_find_labelled(module, session, CKO_SECRET_KEY, label.text,
 		                                  &out->key[i], &count);
 		if (rv != CKR_OK)
 			return module_complain(module, complaint, "its objects can't be listed",
@@ -111,40 +79,40 @@ enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE sess
 			return complain(complaint, ERR_CONFIG,
 			                "the token holds more than one key labelled \"%s\": remove "
 			                "all but the domain's",
-			                labels[i][level]);
+			                label.text);
 		if (count > 1)
 			return complain(complaint, ERR_CONFIG,
 			                "the token holds more than one key labelled \"%s\": it was "
 			                "enrolled twice; "
 			                "remove all objects labelled \"%s\" and enrol it again",
-			                labels[i][level], domain_key_labels(level));
+			                label.text, domain_key_labels(level, number).text);
 		present += count == 1;
 		if (count == 0 && missing++ == 0)
 			first_missing = i;
 	}
 	if (missing && level == DOMAIN_ADOPTED)
-		return complain_missing((enum domain_key)first_missing,
+		return complain_missing(number, (enum domain_key)first_missing,
 		                        present ? ERR_CONFIG : ERR_NOT_FOUND, complaint);
 	if (present && missing)
 		return complain(complaint, ERR_CONFIG,
 		                "the token holds only some of the domain keys: its enrolment was "
 		                "cut short; "
 		                "remove all objects labelled \"%s\" and enrol it again",
-		                domain_key_labels(level));
+		                domain_key_labels(level, number).text);
 	if (present)
 		return ERR_OK;
 	return complain(complaint, ERR_NOT_FOUND, "the token holds no key labelled \"%s\"",
-	                domain_key_labels(level));
+	                domain_key_labels(level, number).text);
 }
 
-enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session,
+enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session, unsigned number,
                           struct domain_keys *out, struct complaint *complaint)
 {
 	static const enum domain_level order[] = { DOMAIN_TRUSTED, DOMAIN_USER, DOMAIN_ADOPTED };
 	struct complaint why;
 	enum err err = ERR_NOT_FOUND;
 	for (size_t i = 0; err == ERR_NOT_FOUND && i < COUNT(order); i++)
-		err = domain_keys_find_at(module, session, order[i], out, &why);
+		err = domain_keys_find_at(module, session, order[i], number, out, &why);
 	if (err == ERR_NOT_FOUND)
 		return complain(complaint, err,
 		                "the token is not in a domain: take the keys of one with `cratond "
@@ -218,8 +186,10 @@ static void append_trust(struct new_domain_key *key)
 
 static void append_place(struct new_domain_key *key)
 {
+	key->template_.label = domain_key_label(key->others->level, key->others->number,
+	                                        key->which);
 	const char *label = key->others->trial_label ? key->others->trial_label
-	                                             : labels[key->which][key->others->level];
+	                                             : key->template_.label.text;
 	APPEND(&key->template_, FLAG(CKA_TOKEN, !key->others->is_trial), YES(CKA_PRIVATE),
 	       LABELLED(label));
 }
@@ -341,7 +311,9 @@ void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session,
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++)
 		if (keys->key[i])
 			module->p11->C_DestroyObject(session, keys->key[i]);
-	*keys = (struct domain_keys){ .level = keys->level, .is_trial = keys->is_trial };
+	*keys = (struct domain_keys){ .level = keys->level,
+		                      .number = keys->number,
+		                      .is_trial = keys->is_trial };
 }
 
 static CK_RV keep_copy(const struct module *module, CK_SESSION_HANDLE session,
@@ -363,7 +335,9 @@ static CK_RV keep_copy(const struct module *module, CK_SESSION_HANDLE session,
 static CK_RV keep_copies(const struct module *module, CK_SESSION_HANDLE session,
                          struct domain_keys *keys)
 {
-	struct domain_keys kept = { .level = keys->level, .is_trial = keys->is_trial };
+	struct domain_keys kept = { .level = keys->level,
+		                    .number = keys->number,
+		                    .is_trial = keys->is_trial };
 	CK_RV rv = CKR_OK;
 	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
 		if (keys->key[i])

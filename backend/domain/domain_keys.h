@@ -1,4 +1,4 @@
-/* The three secret domain keys (domain.h) as objects in one token. This file has their labels and
+/* The three secret domain keys (domain.h) as objects in one token. This file has their
  * templates at each protection level (level.h), and creates, stores, finds and checks them.
  *
  * At level user, the user creates the keys directly as private token objects.
@@ -27,13 +27,8 @@
  *   buffer, so reading a template takes two calls. The checks test a template's effect instead,
  *   which works on every token. */
 #pragma once
-#include "backend/domain/level.h"
+#include "backend/domain/domain_label.h"
 #include "backend/token/module.h"
-
-/* The three secret keys that all tokens of a cluster share, called the domain keys. DOMAIN_CLOSED
- * wraps the keys that are sensitive and not extractable, DOMAIN_OPEN wraps all others, and
- * DOMAIN_MAC is the HMAC key. */
-enum domain_key { DOMAIN_CLOSED, DOMAIN_OPEN, DOMAIN_MAC, DOMAIN_KEY_COUNT };
 
 /* One token's handles of the domain keys: the two AES wrapping keys and the HMAC key that all
  * tokens of a cluster share. */
@@ -41,6 +36,9 @@ struct domain_keys {
 	/* The way in which the token protects these keys (user, adopted or trusted), which selects
 	 * their labels and templates. */
 	enum domain_level level;
+
+	/* The number in their labels (domain_label.h). */
+	unsigned number;
 
 	/* True if the keys are created only for a test. They are then session objects, which
 	 * domain_keys_find does not find. */
@@ -59,28 +57,17 @@ struct domain_keys {
 	CK_OBJECT_HANDLE key[DOMAIN_KEY_COUNT];
 };
 
-/* Returns the CKA_LABEL that the domain key `which` has at this protection level. */
-const char *domain_key_label(enum domain_level level, enum domain_key which);
-
-/* Returns a text for messages that stands for the labels of all domain keys at this protection
- * level, such as "craton domain …". */
-const char *domain_key_labels(enum domain_level level);
-
-/* Returns the prefix that the labels of all domain keys share at this protection level, such as
- * "craton domain ". */
-const char *domain_label_prefix(enum domain_level level);
-
-/* Finds the token's domain keys (the cluster's shared wrapping and HMAC keys) by their labels. It
+/* Finds the secret keys of the domain `number` by their labels. It
  * tries the labels of each protection level: user, adopted and trusted. The user must be logged in.
  * Returns ERR_NOT_FOUND if there are none, ERR_CONFIG if a key is missing or exists twice, and
  * ERR_TOKEN if the token fails. */
-enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session,
+enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session, unsigned number,
                           struct domain_keys *out, struct complaint *complaint);
 
 /* Finds the token's domain keys as domain_keys_find does, but only those of the protection level
  * `level`. */
 enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE session,
-                             enum domain_level level, struct domain_keys *out,
+                             enum domain_level level, unsigned number, struct domain_keys *out,
                              struct complaint *complaint);
 
 /* The source of the value of a new domain key. */

@@ -3,8 +3,9 @@
  *
  * A domain is identified by its id alone. It also has a number, which is local to the token and
  * only forms the labels of its keys: "craton domain closed" for 1, "craton domain 2 closed" for 2.
- * The functions of domain.h use the complete domain with the highest number. So do those below if
- * their `id` is NULL. Any other `id` has DOMAIN_ID_SIZE bytes.
+ * The functions of domain.h use the complete domain with the highest number, unless
+ * token_config.preferred_domain names another. Below, an `id` of NULL means the same. Any other
+ * `id` has DOMAIN_ID_SIZE bytes.
  *
  * The functions that take a `token_config` open the token themselves, so this process must not have
  * it open. Those that take a `token` borrow a session, so the caller must not hold one. */
@@ -84,13 +85,17 @@ enum err domain_open_preferred(struct token *token, const uint8_t *id, struct do
 enum err domain_open_number(struct token *token, unsigned number, struct domain **out,
                             struct complaint *complaint);
 
+/* Reports that the token lacks the domain `id`, and returns ERR_NOT_FOUND. */
+enum err domain_complain_absent(const uint8_t *id, struct complaint *complaint);
+
 /* Returns the number that an open domain has in its token. */
 unsigned domain_number(const struct domain *domain);
 
 /* ---- In a running node */
 
-/* Makes the first domain_find choose the domain `id`, if the token has it. Only the thread that
- * calls domain_find may call this. */
+/* Makes domain_find choose the domain `id`, or the highest if the token lacks it. Before this
+ * call, domain_find returns ERR_NOT_YET for a token with several domains. Once a domain is found,
+ * the choice is final. Only the thread that calls domain_find may call this. */
 void domain_prefer(struct domain *domain, const uint8_t *id);
 
 /* Updates the result of domain_count_others, with a few searches by label unless the domains have
@@ -98,8 +103,8 @@ void domain_prefer(struct domain *domain, const uint8_t *id);
  * this; the node does so with each periodic health check. */
 void domain_recount_others(struct domain *domain);
 
-/* Returns how many other domains, complete or not, the token held at the last
- * domain_recount_others. It makes no token call, and any thread may call it. */
+/* Returns how many other domains, complete or not, the token held at the last search.
+ * It makes no token call, and any thread may call it. */
 unsigned domain_count_others(const struct domain *domain);
 
 /* ---- Adding and removing */
@@ -134,7 +139,8 @@ enum err enrolment_begin_beside(const struct token_config *config, const struct 
 /* Returns the id of the domain that a successful enrolment_finish has received. */
 const uint8_t *enrolment_domain_id(const struct enrolment *enrolment);
 
-/* Does the same as domain_admit for the domain `id`. Returns ERR_NOT_FOUND if the token lacks it. */
+/* Does the same as domain_admit for the domain `id`. Returns ERR_NOT_FOUND if the token lacks it.
+ */
 enum err domain_admit_id(const struct token_config *config, const struct secret *so_pin,
                          const uint8_t *id, const void *transport_public_der, size_t size,
                          bool takes_pair, struct buf *wrapped, struct complaint *complaint);

@@ -20,17 +20,6 @@ static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_
 	                                          NULL, 0 };
 CK_MECHANISM domain_pair_mechanism = { CKM_RSA_PKCS_OAEP, &oaep_parameter, sizeof oaep_parameter };
 
-static const char *const labels[DOMAIN_LEVEL_COUNT] = {
-	[DOMAIN_TRUSTED] = "craton domain pair",
-	[DOMAIN_USER] = "craton-user-pair",
-	[DOMAIN_ADOPTED] = "craton-adopted-pair",
-};
-
-const char *domain_pair_label(enum domain_level level)
-{
-	return labels[level];
-}
-
 /* ---- finding it */
 
 static CK_RV find_halves(const struct module *module, CK_SESSION_HANDLE session, const char *label,
@@ -45,9 +34,9 @@ static CK_RV find_halves(const struct module *module, CK_SESSION_HANDLE session,
 }
 
 CK_RV domain_pair_find(const struct module *module, CK_SESSION_HANDLE session,
-                       enum domain_level level, struct domain_pair *out)
+                       enum domain_level level, unsigned number, struct domain_pair *out)
 {
-	CK_RV rv = find_halves(module, session, labels[level], out);
+	CK_RV rv = find_halves(module, session, domain_pair_label(level, number).text, out);
 	if (rv != CKR_OK || !out->public_half || !out->private_half)
 		*out = (struct domain_pair){ 0 };
 	return rv;
@@ -78,7 +67,8 @@ CK_RV domain_pair_look(const struct module *module, CK_SESSION_HANDLE session,
 	*is_there = false;
 	for (int i = 0; rv == CKR_OK && !*is_there && i < DOMAIN_LEVEL_COUNT; i++) {
 		struct domain_pair pair = { 0 };
-		rv = find_halves(module, session, labels[i], &pair);
+		rv = find_halves(module, session, domain_pair_label((enum domain_level)i, 1).text,
+		                 &pair);
 		*is_there = pair.public_half || pair.private_half;
 		*level = (enum domain_level)i;
 	}
@@ -99,29 +89,30 @@ static CK_ATTRIBUTE unwrap_template[] = { YES(CKA_PRIVATE), YES(CKA_SENSITIVE),
 	                                  YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED) };
 
 /* A public session object of the SO, or a private token object of the user. */
-static void append_place(struct domain_template *template, enum domain_level level)
+static void append_place(struct domain_template *template, const struct ceremony *ceremony)
 {
-	if (level == DOMAIN_TRUSTED)
+	template->label = domain_pair_label(ceremony->level, ceremony->number);
+	if (ceremony->level == DOMAIN_TRUSTED)
 		APPEND(template, NO(CKA_TOKEN), NO(CKA_PRIVATE));
 	else
-		APPEND(template, YES(CKA_TOKEN), YES(CKA_PRIVATE), LABELLED(labels[level]));
+		APPEND(template, YES(CKA_TOKEN), YES(CKA_PRIVATE), LABELLED(template->label.text));
 }
 
-static void describe_public(struct domain_template *template, enum domain_level level)
+static void describe_public(struct domain_template *template, const struct ceremony *ceremony)
 {
-	append_place(template, level);
+	append_place(template, ceremony);
 	APPEND(template, YES(CKA_WRAP), NO(CKA_ENCRYPT), NO(CKA_VERIFY));
-	if (level == DOMAIN_TRUSTED)
+	if (ceremony->level == DOMAIN_TRUSTED)
 		APPEND(template, YES(CKA_TRUSTED), WRAPS_NO_DOMAIN_KEY);
 }
 
 /* At level trusted this template ends with CKA_ALLOWED_MECHANISMS; see drop_mechanisms. */
-static void describe_private(struct domain_template *template, enum domain_level level)
+static void describe_private(struct domain_template *template, const struct ceremony *ceremony)
 {
-	append_place(template, level);
+	append_place(template, ceremony);
 	APPEND(template, YES(CKA_SENSITIVE), YES(CKA_UNWRAP), NO(CKA_DECRYPT), NO(CKA_SIGN),
 	       YES(CKA_EXTRACTABLE));
-	if (level == DOMAIN_TRUSTED)
+	if (ceremony->level == DOMAIN_TRUSTED)
 		APPEND(template, NO(CKA_SIGN_RECOVER), NO(CKA_DERIVE), YES(CKA_WRAP_WITH_TRUSTED),
 		       { CKA_UNWRAP_TEMPLATE, unwrap_template, sizeof unwrap_template },
 		       { CKA_ALLOWED_MECHANISMS, &domain_pair_mechanism.mechanism,
@@ -145,9 +136,9 @@ static bool drop_mechanisms(struct domain_template *template, CK_RV rv)
 static CK_RV keep_half(struct ceremony *ceremony, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE made,
                        CK_OBJECT_HANDLE *out)
 {
-	const char *label = labels[ceremony->level];
+	struct domain_label label = domain_pair_label(ceremony->level, ceremony->number);
 	CK_ATTRIBUTE template_[] = {
-		YES(CKA_TOKEN),     YES(CKA_PRIVATE), LABELLED(label),
+		YES(CKA_TOKEN),     YES(CKA_PRIVATE), LABELLED(label.text),
 		NO(CKA_MODIFIABLE), NO(CKA_COPYABLE),
 	};
 	CK_RV rv = module_copy_object(&ceremony->module, ceremony->session, class, made, template_,
@@ -248,7 +239,7 @@ static enum err refuse_exposure(struct ceremony *ceremony, const struct domain_p
 {
 	struct domain_keys keys;
 	enum err err = domain_keys_find_at(&ceremony->module, ceremony->session, ceremony->level,
-	                                   &keys, complaint);
+	                                   ceremony->number, &keys, complaint);
 	if (err != ERR_OK)
 		return err;
 
@@ -312,10 +303,10 @@ static CK_RV generate(struct ceremony *ceremony, struct domain_pair *out)
 	CK_MECHANISM generation = { CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, 0 };
 	CK_ULONG bits = PAIR_BITS;
 	struct domain_template public_half = { .count = 0 }, private_half = { .count = 0 };
-	describe_public(&public_half, ceremony->level);
+	describe_public(&public_half, ceremony);
 	APPEND(&public_half, { CKA_MODULUS_BITS, &bits, sizeof bits },
 	       { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
-	describe_private(&private_half, ceremony->level);
+	describe_private(&private_half, ceremony);
 
 	CK_RV rv;
 	do
@@ -432,7 +423,7 @@ static CK_RV unwrap_private(struct ceremony *ceremony, CK_OBJECT_HANDLE courier,
 	struct domain_template template_ = { .count = 0 };
 	APPEND(&template_, { CKA_CLASS, &private_class, sizeof private_class },
 	       { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa });
-	describe_private(&template_, ceremony->level);
+	describe_private(&template_, ceremony);
 
 	CK_RV rv;
 	do
@@ -449,7 +440,7 @@ static CK_RV create_public(struct ceremony *ceremony, struct bytes modulus, CK_O
 	       { CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
 	       { CKA_MODULUS, (CK_BYTE *)(uintptr_t)modulus.data, modulus.size },
 	       { CKA_PUBLIC_EXPONENT, exponent, sizeof exponent });
-	describe_public(&template_, ceremony->level);
+	describe_public(&template_, ceremony);
 	return module_create_object(&ceremony->module, ceremony->session, template_.list,
 	                            template_.count, out);
 }
@@ -481,7 +472,8 @@ static CK_RV wrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, 
 {
 	CK_MECHANISM key_wrap = { ceremony->module.traits.key_wrap, NULL, 0 };
 	struct domain_pair old;
-	CK_RV rv = find_halves(&ceremony->module, ceremony->session, labels[ceremony->level], &old);
+	CK_RV rv = find_halves(&ceremony->module, ceremony->session,
+	                       domain_pair_label(ceremony->level, ceremony->number).text, &old);
 	if (rv == CKR_OK)
 		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, old.private_half,
 		                                               modulus, 1);

@@ -33,22 +33,19 @@ struct domain_pair {
  * uses it with the transport key too. */
 extern CK_MECHANISM domain_pair_mechanism;
 
-/* Returns the CKA_LABEL that both keys of the pair have at this protection level. */
-const char *domain_pair_label(enum domain_level level);
-
-/* Finds the domain's RSA pair by its label at the protection level `level`. If the token has no
+/* Finds the RSA pair of the domain `number` at the protection level `level`. If the token has no
  * complete pair, both handles are 0 and the result is CKR_OK. The user must be logged in. */
 CK_RV domain_pair_find(const struct module *module, CK_SESSION_HANDLE session,
-                       enum domain_level level, struct domain_pair *out);
+                       enum domain_level level, unsigned number, struct domain_pair *out);
 
 /* Returns a number between 1 and 2^56 that identifies the RSA pair: a hash of its modulus. Returns
  * 0 if the token has no pair, or does not report the modulus. */
 int64_t domain_pair_read_id(const struct module *module, CK_SESSION_HANDLE session,
                             const struct domain_pair *pair);
 
-/* Sets `*is_there` to whether the token holds either key of a domain's RSA pair, at any protection
- * level. If so, `*level` receives that level. In a token without domain keys, such a key is left
- * over from an earlier domain. The user must be logged in. */
+/* Sets `*is_there` to whether the token holds either key of the RSA pair of domain 1, at any
+ * protection level. If so, `*level` receives that level. In a token without domain keys, such a key
+ * is left over from an earlier domain. The user must be logged in. */
 CK_RV domain_pair_look(const struct module *module, CK_SESSION_HANDLE session,
                        enum domain_level *level, bool *is_there);
 

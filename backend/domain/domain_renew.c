@@ -18,9 +18,10 @@
 static CK_RV find_halves(const struct ceremony *ceremony, CK_OBJECT_CLASS class,
                          struct handle_list *out)
 {
+	struct domain_label label = domain_pair_label(ceremony->level, ceremony->number);
 	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class },
 		                  YES(CKA_TOKEN),
-		                  LABELLED(domain_pair_label(ceremony->level)) };
+		                  LABELLED(label.text) };
 	return template_find_all(&ceremony->module, ceremony->session, wanted, COUNT(wanted), out);
 }
 
@@ -103,7 +104,7 @@ static enum err count_private_halves(const struct ceremony *ceremony, size_t *co
 		                "nothing was changed. Compare their public keys with that in "
 		                "another token of the domain, remove those that differ, and repeat "
 		                "the command",
-		                domain_pair_label(ceremony->level));
+		                domain_pair_label(ceremony->level, ceremony->number).text);
 	return ERR_OK;
 }
 
@@ -132,19 +133,31 @@ static enum err add_pair(struct ceremony *ceremony, struct complaint *complaint)
 	if (err == ERR_OK)
 		err = check_removal(
 			ceremony,
-			ceremony_destroy_labelled(ceremony, domain_pair_label(ceremony->level)),
+			ceremony_destroy_labelled(
+				ceremony,
+				domain_pair_label(ceremony->level, ceremony->number).text),
 			complaint);
 	return err == ERR_OK ? domain_pair_create(ceremony, complaint) : err;
+}
+
+enum err ceremony_complete_pair(struct ceremony *ceremony, struct complaint *complaint)
+{
+	size_t private_halves = 0;
+	enum err err = count_private_halves(ceremony, &private_halves, complaint);
+	if (err != ERR_OK || private_halves)
+		return err;
+	return add_pair(ceremony, complaint);
 }
 
 static enum err decide_change(struct ceremony *ceremony, enum pair_change *out,
                               struct complaint *complaint)
 {
 	struct domain_keys keys;
-	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, complaint);
+	enum err err = ceremony_find_keys(ceremony, &keys, complaint);
 	if (err != ERR_OK)
 		return err;
 	ceremony->level = keys.level;
+	ceremony->number = keys.number;
 
 	size_t private_halves = 0;
 	err = count_private_halves(ceremony, &private_halves, complaint);
@@ -159,7 +172,8 @@ static enum err decide_change(struct ceremony *ceremony, enum pair_change *out,
 	struct domain_pair pair;
 	CK_RV rv = exposure_search_token(&search, &exposure);
 	if (rv == CKR_OK)
-		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, &pair);
+		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, keys.number,
+		                      &pair);
 	if (rv != CKR_OK)
 		return module_complain(&ceremony->module, complaint, "its keys can't be tested",
 		                       rv);
@@ -170,11 +184,39 @@ static enum err decide_change(struct ceremony *ceremony, enum pair_change *out,
 	return ERR_OK;
 }
 
+/* The pair of one domain can expose the keys of another, so a token with several has each one
+ * repaired. Only the preferred domain gets a pair that it lacks. */
+static enum err repair_all_pairs(struct ceremony *ceremony, bool *has_repaired,
+                                 struct complaint *complaint)
+{
+	const uint8_t *preferred = ceremony->preferred_domain;
+	struct domain_list list;
+	enum err err = ceremony_list_domains(ceremony, &list, complaint);
+
+	for (size_t i = 0; err == ERR_OK && list.count > 1 && i < list.count; i++) {
+		enum pair_change change = PAIR_UNCHANGED;
+		ceremony->preferred_domain = list.entries[i].id;
+		if (list.entries[i].is_complete)
+			err = decide_change(ceremony, &change, complaint);
+
+		if (err == ERR_OK && change == PAIR_REPAIRED) {
+			err = repair_pair(ceremony, complaint);
+			*has_repaired = true;
+		}
+	}
+
+	ceremony->preferred_domain = preferred;
+	return err;
+}
+
 enum err domain_renew(const struct token_config *config, const struct secret *so_pin,
                       enum pair_change *out, struct complaint *complaint)
 {
 	struct ceremony ceremony;
+	bool has_repaired = false;
 	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
+	if (err == ERR_OK)
+		err = repair_all_pairs(&ceremony, &has_repaired, complaint);
 	if (err == ERR_OK)
 		err = decide_change(&ceremony, out, complaint);
 
@@ -182,6 +224,8 @@ enum err domain_renew(const struct token_config *config, const struct secret *so
 		err = add_pair(&ceremony, complaint);
 	else if (err == ERR_OK && *out == PAIR_REPAIRED)
 		err = repair_pair(&ceremony, complaint);
+	else if (has_repaired)
+		*out = PAIR_REPAIRED;
 
 	ceremony_end(&ceremony);
 	return err;

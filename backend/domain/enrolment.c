@@ -15,6 +15,8 @@
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_pair.h"
+#include "backend/domain/own_objects.h"
+#include "backend/domain/successor.h"
 #include "backend/domain/template.h"
 #include "backend/token/answer.h"
 #include "common/base/log/log.h"
@@ -37,6 +39,9 @@ static CK_KEY_TYPE key_rsa = CKK_RSA;
 struct enrolment {
 	struct ceremony ceremony;
 	CK_OBJECT_HANDLE transport; /* the private half */
+	bool is_beside;             /* true if the token may have other domains */
+	bool needs_pair;            /* true if an RSA pair that arrives must be stored */
+	uint8_t id[DOMAIN_ID_SIZE]; /* of the domain that has arrived */
 };
 
 static CK_RV make_transport(struct enrolment *enrolment, CK_OBJECT_HANDLE *public_half)
@@ -105,19 +110,53 @@ static enum err offer_transport(struct enrolment *enrolment, struct buf *der,
 	return write_public_der(key, COUNT(key), der);
 }
 
-enum err enrolment_begin(const struct token_config *config, const struct secret *so_pin,
-                         struct enrolment **out, struct buf *transport_public_der,
-                         struct complaint *complaint)
+static enum err check_empty_token(struct ceremony *ceremony, struct complaint *complaint)
+{
+	enum err err = ceremony_expect_no_domain(ceremony, complaint);
+	if (err != ERR_OK)
+		return err;
+	return ceremony_try_level(ceremony, complaint);
+}
+
+static enum err check_used_token(struct enrolment *enrolment, struct complaint *complaint)
+{
+	struct ceremony *ceremony = &enrolment->ceremony;
+	struct domain_list list;
+	enum err err = ceremony_list_domains(ceremony, &list, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	ceremony->number = domain_list_choose_number(&list, NULL);
+	const struct domain_entry *present = domain_list_find(&list, NULL);
+	if (!present)
+		return ceremony_try_level(ceremony, complaint);
+
+	enrolment->needs_pair = successor_needs_pair(ceremony, present);
+	err = successor_check(ceremony, &list, present, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	/* The advice to use level user fits only a token that has this level. */
+	if (present->level == DOMAIN_USER)
+		return ceremony_try_level(ceremony, complaint);
+	return ceremony_try_keys(ceremony, complaint);
+}
+
+static enum err begin_enrolment(const struct token_config *config, const struct secret *so_pin,
+                                bool is_beside, struct enrolment **out,
+                                struct buf *transport_public_der, struct complaint *complaint)
 {
 	struct enrolment *enrolment = calloc(1, sizeof *enrolment);
 	if (!enrolment)
 		return complain(complaint, ERR_NO_MEMORY, "no memory");
 	struct ceremony *ceremony = &enrolment->ceremony;
+	enrolment->is_beside = is_beside;
+
 	enum err err = ceremony_begin_as_user(config, so_pin, ceremony, complaint);
-	if (err == ERR_OK)
-		err = ceremony_expect_no_domain(ceremony, complaint);
-	if (err == ERR_OK)
-		err = ceremony_try_level(ceremony, complaint);
+	if (err == ERR_OK && is_beside)
+		err = check_used_token(enrolment, complaint);
+	else if (err == ERR_OK)
+		err = check_empty_token(ceremony, complaint);
 	if (err == ERR_OK)
 		err = ceremony_be_maker(ceremony, complaint);
 	if (err == ERR_OK)
@@ -127,6 +166,25 @@ enum err enrolment_begin(const struct token_config *config, const struct secret 
 	else
 		enrolment_destroy(enrolment);
 	return err;
+}
+
+enum err enrolment_begin(const struct token_config *config, const struct secret *so_pin,
+                         struct enrolment **out, struct buf *transport_public_der,
+                         struct complaint *complaint)
+{
+	return begin_enrolment(config, so_pin, false, out, transport_public_der, complaint);
+}
+
+enum err enrolment_begin_beside(const struct token_config *config, const struct secret *so_pin,
+                                struct enrolment **out, struct buf *transport_public_der,
+                                struct complaint *complaint)
+{
+	return begin_enrolment(config, so_pin, true, out, transport_public_der, complaint);
+}
+
+const uint8_t *enrolment_domain_id(const struct enrolment *enrolment)
+{
+	return enrolment->id;
 }
 
 CK_TOKEN_INFO enrolment_token(const struct enrolment *enrolment)
@@ -220,7 +278,8 @@ static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 	struct domain_pair pair;
 	struct buf blocks;
 	uint8_t mac[SHA256_SIZE];
-	CK_RV rv = domain_pair_find(&ceremony->module, ceremony->session, keys->level, &pair);
+	CK_RV rv = domain_pair_find(&ceremony->module, ceremony->session, keys->level, keys->number,
+	                            &pair);
 	if (rv != CKR_OK || !pair.private_half)
 		return rv;
 	buf_init(&blocks, WRAPPED_SIZE_MAX);
@@ -243,7 +302,7 @@ static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size
 	CK_OBJECT_HANDLE transport = 0, courier = 0;
 	struct domain_keys keys;
 	CK_RV rv = CKR_OK;
-	enum err err = domain_keys_find(&ceremony->module, ceremony->session, &keys, complaint);
+	enum err err = ceremony_find_keys(ceremony, &keys, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_check(&ceremony->module, ceremony->session, &keys, false,
 		                        complaint);
@@ -257,8 +316,8 @@ static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size
 	if (err == ERR_OK && keys.level == DOMAIN_TRUSTED)
 		err = ceremony_be_user(ceremony, complaint);
 	if (err == ERR_OK) /* handles of private objects end with a login */
-		err = domain_keys_find_at(&ceremony->module, ceremony->session, keys.level, &keys,
-		                          complaint);
+		err = domain_keys_find_at(&ceremony->module, ceremony->session, keys.level,
+		                          keys.number, &keys, complaint);
 	if (err == ERR_OK)
 		err = wrap_keys(ceremony, transport, &keys, wrapped, complaint);
 	if (err != ERR_OK || !takes_pair)
@@ -270,17 +329,39 @@ static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size
 	return ERR_OK;
 }
 
-enum err domain_admit(const struct token_config *config, const struct secret *so_pin,
-                      const void *transport_public_der, size_t size, bool takes_pair,
-                      struct buf *wrapped, struct complaint *complaint)
+static enum err require_domain(struct ceremony *ceremony, const uint8_t *id,
+                               struct complaint *complaint)
+{
+	struct domain_list list;
+	ceremony->preferred_domain = id;
+
+	enum err err = ceremony_list_domains(ceremony, &list, complaint);
+	if (err == ERR_OK && !domain_list_find(&list, id))
+		return domain_complain_absent(id, complaint);
+	return err;
+}
+
+enum err domain_admit_id(const struct token_config *config, const struct secret *so_pin,
+                         const uint8_t *id, const void *transport_public_der, size_t size,
+                         bool takes_pair, struct buf *wrapped, struct complaint *complaint)
 {
 	struct ceremony ceremony;
 	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
+	if (err == ERR_OK && id)
+		err = require_domain(&ceremony, id, complaint);
 	if (err == ERR_OK)
 		err = admit_in(&ceremony, transport_public_der, size, takes_pair, wrapped,
 		               complaint);
 	ceremony_end(&ceremony);
 	return err;
+}
+
+enum err domain_admit(const struct token_config *config, const struct secret *so_pin,
+                      const void *transport_public_der, size_t size, bool takes_pair,
+                      struct buf *wrapped, struct complaint *complaint)
+{
+	return domain_admit_id(config, so_pin, NULL, transport_public_der, size, takes_pair,
+	                       wrapped, complaint);
 }
 
 enum err domain_try_token(const struct token_config *config, struct complaint *complaint)
@@ -310,7 +391,7 @@ enum err domain_look(const struct token_config *config, enum domain_level *out,
 	struct domain_keys keys;
 	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
 	if (err == ERR_OK)
-		err = domain_keys_find(&ceremony.module, ceremony.session, &keys, complaint);
+		err = ceremony_find_keys(&ceremony, &keys, complaint);
 	if (err == ERR_OK)
 		*out = keys.level;
 	ceremony_end(&ceremony);
@@ -424,12 +505,80 @@ static enum err check_id(struct ceremony *ceremony, const struct domain_keys *ke
 	                          "enrol again");
 }
 
+static enum err store_domain(struct enrolment *enrolment, struct cursor in,
+                             struct complaint *complaint)
+{
+	struct ceremony *ceremony = &enrolment->ceremony;
+	struct domain_keys made = { .level = ceremony->level, .number = ceremony->number };
+	struct arrived_pair pair = { .mac = NULL };
+
+	enum err err = unwrap_keys(enrolment, &in, &made, complaint);
+	if (err == ERR_OK)
+		err = unwrap_pair(enrolment, &in, &pair, complaint);
+	if (err == ERR_OK)
+		err = ceremony_be_user(ceremony, complaint);
+	if (err == ERR_OK)
+		err = check_id(ceremony, &made, enrolment->id, complaint);
+	if (err == ERR_OK)
+		err = domain_keys_keep(&ceremony->module, ceremony->session, &made, complaint);
+	if (err == ERR_OK)
+		err = keep_pair(ceremony, &made, &pair, complaint);
+	if (err == ERR_OK && enrolment->needs_pair && pair.mac && !pair.pair.private_half)
+		err = complain(
+			complaint, ERR_TOKEN,
+			"the token has not stored the new domain's RSA pair, although it has that "
+			"of the old domain; make sure that it has free space, and enrol it again");
+	if (err == ERR_OK)
+		return ERR_OK;
+	domain_pair_destroy(ceremony, &pair.pair);
+	domain_keys_destroy(&ceremony->module, ceremony->session, &made);
+	return err;
+}
+
+/* Removes the unfinished domains from the token, and lists the others. */
+static enum err remove_unfinished(const struct ceremony *ceremony, struct domain_list *list,
+                                  struct complaint *complaint)
+{
+	size_t kept = 0;
+	enum err err = ceremony_list_domains(ceremony, list, complaint);
+
+	for (size_t i = 0; err == ERR_OK && i < list->count; i++) {
+		const struct domain_entry entry = list->entries[i];
+		if (entry.is_unfinished && entry.level != DOMAIN_ADOPTED)
+			err = own_objects_remove_domain(&ceremony->module, ceremony->session,
+			                                entry.level, entry.number, complaint);
+		else
+			list->entries[kept++] = entry;
+	}
+
+	list->count = kept;
+	return err;
+}
+
+/* The token is listed again, because the enrolment may have waited for a long time. */
+static enum err store_beside(struct enrolment *enrolment, struct cursor in,
+                             struct complaint *complaint)
+{
+	struct ceremony *ceremony = &enrolment->ceremony;
+	struct domain_list list;
+	enum err err = ceremony_be_user(ceremony, complaint);
+	if (err == ERR_OK)
+		err = remove_unfinished(ceremony, &list, complaint);
+	if (err != ERR_OK || domain_list_find(&list, enrolment->id))
+		return err;
+
+	ceremony->number = domain_list_choose_number(&list, NULL);
+	err = successor_begin(ceremony, complaint);
+	if (err == ERR_OK)
+		err = ceremony_be_maker(ceremony, complaint);
+	if (err == ERR_OK)
+		err = store_domain(enrolment, in, complaint);
+	return successor_end(ceremony, err, complaint);
+}
+
 enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size_t size,
                           struct complaint *complaint)
 {
-	struct ceremony *ceremony = &enrolment->ceremony;
-	struct domain_keys made = { .level = ceremony->level };
-	struct arrived_pair pair = { .mac = NULL };
 	struct cursor in = cursor_over(wrapped, size);
 	size_t id_size = 0;
 	bool known = cursor_u32(&in) == WRAPPED_MAGIC;
@@ -437,22 +586,11 @@ enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size
 	if (!known || !id || id_size != DOMAIN_ID_SIZE)
 		return complain(complaint, ERR_MALFORMED,
 		                "the answer does not contain wrapped domain keys; enrol again");
-	enum err err = unwrap_keys(enrolment, &in, &made, complaint);
-	if (err == ERR_OK)
-		err = unwrap_pair(enrolment, &in, &pair, complaint);
-	if (err == ERR_OK)
-		err = ceremony_be_user(ceremony, complaint);
-	if (err == ERR_OK)
-		err = check_id(ceremony, &made, id, complaint);
-	if (err == ERR_OK)
-		err = domain_keys_keep(&ceremony->module, ceremony->session, &made, complaint);
-	if (err == ERR_OK)
-		err = keep_pair(ceremony, &made, &pair, complaint);
-	if (err == ERR_OK)
-		return ERR_OK;
-	domain_pair_destroy(ceremony, &pair.pair);
-	domain_keys_destroy(&ceremony->module, ceremony->session, &made);
-	return err;
+
+	memcpy(enrolment->id, id, DOMAIN_ID_SIZE);
+	if (enrolment->is_beside)
+		return store_beside(enrolment, in, complaint);
+	return store_domain(enrolment, in, complaint);
 }
 
 /* ---- both sides in one token, for a trial */

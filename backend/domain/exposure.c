@@ -15,6 +15,7 @@ struct searched_key {
 	char name[NAME_SIZE];
 	bool is_domain_key; /* including the halves of the pair, and copies under their labels */
 	bool is_pair_half, is_mac_key;
+	bool is_of_other_domain;
 };
 
 struct exposure_trial {
@@ -69,11 +70,18 @@ static struct searched_key describe_key(const struct exposure_trial *it, CK_OBJE
 	escape_prefix(key.name, sizeof key.name, label,
 	              read_attribute(it, handle, &attribute) ? attribute.ulValueLen : 0);
 
+	struct parsed_domain_label parsed;
+	bool is_parsed = domain_label_parse((struct bytes){ key.name, strlen(key.name) }, &parsed);
+	unsigned own_number = keys->number ? keys->number : 1;
+	key.is_of_other_domain = is_parsed && parsed.number != own_number;
+	key.is_pair_half = is_parsed && parsed.is_pair && parsed.level == keys->level;
+
 	const char *prefix = domain_label_prefix(keys->level);
-	key.is_domain_key = strncmp(key.name, prefix, strlen(prefix)) == 0;
-	key.is_pair_half = strcmp(key.name, domain_pair_label(keys->level)) == 0;
+	key.is_domain_key = !key.is_of_other_domain &&
+	                    strncmp(key.name, prefix, strlen(prefix)) == 0;
 	key.is_mac_key = handle == keys->key[DOMAIN_MAC] ||
-	                 strcmp(key.name, domain_key_label(keys->level, DOMAIN_MAC)) == 0;
+	                 strcmp(key.name,
+	                        domain_key_label(keys->level, own_number, DOMAIN_MAC).text) == 0;
 	return key;
 }
 
@@ -186,8 +194,9 @@ static CK_RV try_wrapping_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle
 	for (size_t i = 0; i < it->target_count; i++)
 		is_judged |= try_target(it, &key, is_trusted, &it->targets[i]);
 
-	/* Wrapping closed keys is the job of the domain's own keys. */
-	if (key.is_domain_key)
+	/* Wrapping closed keys is the job of the domain's own keys. Another domain's keys can do it
+	 * too, and the cluster's status warns of that domain. */
+	if (key.is_domain_key || key.is_of_other_domain)
 		return CKR_OK;
 	if (key_try_wrap(&it->session, handle, key.type, is_trusted, it->sample) == WRAP_DONE)
 		complain(choose_place(it, false), ERR_CONFIG, "its key \"%s\" wraps closed keys",
@@ -214,7 +223,17 @@ static CK_RV judge_trusted_key(struct exposure_trial *it, CK_OBJECT_HANDLE handl
 	return CKR_OK;
 }
 
-/* ---- the two searches */
+static CK_RV try_wrapping_keys(struct exposure_trial *it)
+{
+	CK_RV rv = visit_flagged(it, CKA_WRAP, try_wrapping_key);
+	if (rv != CKR_OK)
+		return rv;
+
+	/* Some tokens hide CKA_TRUSTED, and refuse to search by it. */
+	return answer_ignore_refusal(visit_flagged(it, CKA_TRUSTED, judge_trusted_key));
+}
+
+/* ---- the searches */
 
 static CK_RV make_sample(struct exposure_trial *it)
 {
@@ -262,16 +281,23 @@ CK_RV exposure_search_token(const struct exposure_search *search, struct exposur
 	for (size_t i = 0; rv == CKR_OK && i < it.target_count; i++)
 		try_uses(&it, &it.targets[i]);
 	if (rv == CKR_OK)
-		rv = visit_flagged(&it, CKA_WRAP, try_wrapping_key);
-
-	/* Some tokens hide CKA_TRUSTED, and refuse to search by it. */
-	if (rv == CKR_OK)
-		rv = answer_ignore_refusal(visit_flagged(&it, CKA_TRUSTED, judge_trusted_key));
+		rv = try_wrapping_keys(&it);
 
 	for (size_t i = 0; rv == CKR_OK && i < it.target_count; i++)
 		try_oracles(&it, &it.targets[i]);
 	if (rv == CKR_OK)
 		try_opening_sample(&it);
+	end_search(&it);
+	return rv;
+}
+
+CK_RV exposure_search_wrapping(const struct exposure_search *search, struct exposure *out)
+{
+	struct exposure_trial it;
+	CK_RV rv = begin_search(&it, search, out);
+	if (rv == CKR_OK)
+		rv = try_wrapping_keys(&it);
+
 	end_search(&it);
 	return rv;
 }

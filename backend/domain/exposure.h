@@ -6,7 +6,8 @@
  * domain_check.c tests only the three secret domain keys. This search covers the rest of the token.
  * It tries every key that can wrap, including the token owner's own keys, against every domain key.
  * It finds both kinds of keys by their attributes, so it also covers a domain key that a later
- * release adds.
+ * release adds. The keys of the token's other domains (domain_list.h) may wrap closed keys, but not
+ * this domain's keys.
  *
  * If the search finds an exposure, a creation or enrolment of domain keys fails and leaves no keys
  * behind. A token that already has its keys goes on serving, and its node reports the exposure. */
@@ -60,6 +61,10 @@ struct exposure_search {
  * `*out`. It changes none of the keys that other programs keep in the token. An error means that
  * the token's keys could not be listed, or that no test key could be generated. */
 CK_RV exposure_search_token(const struct exposure_search *search, struct exposure *out);
+
+/* Performs only that part of exposure_search_token which tries the token's wrapping keys. Its
+ * findings would also apply to a new domain in this token. */
+CK_RV exposure_search_wrapping(const struct exposure_search *search, struct exposure *out);
 
 /* Tests whether one RSA pair, `public_half` and `private_half`, allows protected keys to be
  * extracted, and describes what it finds in `*out`. It tries the pair only against the cluster's

@@ -1,50 +1,79 @@
 #include "backend/domain/own_objects.h"
 #include "backend/domain/domain_pair.h"
+#include "backend/domain/domain_search.h"
 #include "backend/domain/template.h"
 #include "backend/token/answer.h"
 #include "backend/token/records.h"
 #include <stdlib.h>
 
-#define OWN_LABEL_COUNT (DOMAIN_LEVEL_COUNT * (DOMAIN_KEY_COUNT + 1) + TOKEN_RECORD_COUNT + 1)
-
-static void list_labels(const char *out[OWN_LABEL_COUNT])
-{
-	for (enum domain_key key = 0; key < DOMAIN_KEY_COUNT; key++)
-		for (enum domain_level level = 0; level < DOMAIN_LEVEL_COUNT; level++)
-			*out++ = domain_key_label(level, key);
-
-	for (enum domain_level level = 0; level < DOMAIN_LEVEL_COUNT; level++)
-		*out++ = domain_pair_label(level);
-	for (size_t i = 0; i < TOKEN_RECORD_COUNT; i++)
-		*out++ = token_record_labels[i];
-	*out = CEREMONY_TRIAL_LABEL;
-}
-
 typedef CK_RV object_action(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                             CK_OBJECT_HANDLE object);
 
-/* Goes on after a failure. Returns the first one, with its label in `*failed`. */
-static CK_RV apply_to_all(const struct module *module, CK_SESSION_HANDLE session,
-                          object_action *action, const char **failed)
+static CK_RV apply_to_labelled(const struct domain_search *search, const char *label,
+                               object_action *action)
 {
-	const char *labels[OWN_LABEL_COUNT];
-	CK_RV first_rv = CKR_OK;
-	list_labels(labels);
+	struct handle_list found;
+	CK_RV rv = template_find_all(search->module, search->session,
+	                             &(CK_ATTRIBUTE)LABELLED(label), 1, &found);
+	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
+		rv = action(search->module->p11, search->session, found.handles[i]);
 
-	for (size_t i = 0; i < COUNT(labels); i++) {
-		CK_ATTRIBUTE label = LABELLED(labels[i]);
-		struct handle_list found;
-		CK_RV rv = template_find_all(module, session, &label, 1, &found);
-		for (size_t j = 0; rv == CKR_OK && j < found.count; j++)
-			rv = action(module->p11, session, found.handles[j]);
-		free(found.handles);
+	free(found.handles);
+	return rv;
+}
 
-		if (first_rv == CKR_OK) {
-			first_rv = rv;
-			*failed = labels[i];
-		}
+typedef enum err label_visitor(const struct domain_search *search, const char *label,
+                               struct complaint *complaint);
+
+/* The order is that of a removal. After the first step the domain no longer passes for complete.
+ * The HMAC key, which gives the id, and the mark of an unfinished domain identify the remains. */
+static enum err visit_domain(const struct domain_search *search, enum domain_level level,
+                             unsigned number, label_visitor *visit, struct complaint *complaint)
+{
+	const struct domain_label labels[] = {
+		domain_key_label(level, number, DOMAIN_CLOSED),
+		domain_key_label(level, number, DOMAIN_OPEN),
+		domain_pair_label(level, number),
+		domain_key_label(level, number, DOMAIN_MAC),
+		domain_unfinished_label(number),
+	};
+
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < COUNT(labels); i++)
+		err = visit(search, labels[i].text, complaint);
+	return err;
+}
+
+/* A failure at one level does not spare the keys of the others. */
+static enum err visit_levels(const struct domain_search *search, unsigned number,
+                             label_visitor *visit, struct complaint *complaint)
+{
+	enum err last_failure = ERR_OK;
+	for (enum domain_level level = 0; level < DOMAIN_LEVEL_COUNT; level++) {
+		enum err err = visit_domain(search, level, number, visit, complaint);
+		if (err != ERR_OK)
+			last_failure = err;
 	}
-	return first_rv;
+	return last_failure;
+}
+
+static enum err visit_all(const struct domain_search *search, label_visitor *visit,
+                          struct complaint *complaint)
+{
+	struct domain_list list;
+	enum err err = domain_search_labels(search, &list, complaint);
+	for (size_t i = 0; err == ERR_OK && i < list.count; i++)
+		err = visit_levels(search, list.entries[i].number, visit, complaint);
+
+	/* A token that was cleared by hand may have kept a private key, which is not listed. */
+	if (err == ERR_OK && !domain_list_find_number(&list, 1))
+		err = visit_levels(search, 1, visit, complaint);
+
+	for (size_t i = 0; err == ERR_OK && i < TOKEN_RECORD_COUNT; i++)
+		err = visit(search, token_record_labels[i], complaint);
+	if (err == ERR_OK)
+		err = visit(search, CEREMONY_TRIAL_LABEL, complaint);
+	return err;
 }
 
 static CK_RV check_destroyable(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
@@ -59,15 +88,15 @@ static CK_RV check_destroyable(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	return answer_ignore_refusal(rv);
 }
 
-enum err own_objects_check_removal(const struct module *module, CK_SESSION_HANDLE session,
-                                   struct complaint *complaint)
+static enum err check_label(const struct domain_search *search, const char *label,
+                            struct complaint *complaint)
 {
-	const char *label = NULL;
-	CK_RV rv = apply_to_all(module, session, check_destroyable, &label);
+	CK_RV rv = apply_to_labelled(search, label, check_destroyable);
 	if (rv == CKR_OK)
 		return ERR_OK;
 	if (rv != CKR_ACTION_PROHIBITED)
-		return module_complain(module, complaint, "its objects can't be listed", rv);
+		return module_complain(search->module, complaint, "its objects can't be listed",
+		                       rv);
 
 	return complain(complaint, ERR_REFUSED,
 	                "the token does not let its user destroy \"%s\" (CKA_DESTROYABLE); have "
@@ -90,13 +119,12 @@ static CK_RV reject_object(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	return CKR_FUNCTION_FAILED;
 }
 
-enum err own_objects_remove(const struct module *module, CK_SESSION_HANDLE session,
-                            struct complaint *complaint)
+static enum err remove_label(const struct domain_search *search, const char *label,
+                             struct complaint *complaint)
 {
-	const char *label = NULL;
-	CK_RV rv = apply_to_all(module, session, destroy_object, &label);
+	CK_RV rv = apply_to_labelled(search, label, destroy_object);
 	if (rv == CKR_OK)
-		rv = apply_to_all(module, session, reject_object, &label);
+		rv = apply_to_labelled(search, label, reject_object);
 	if (rv == CKR_OK)
 		return ERR_OK;
 
@@ -104,4 +132,24 @@ enum err own_objects_remove(const struct module *module, CK_SESSION_HANDLE sessi
 	                "the token has not destroyed \"%s\" (%s); repeat the command, or first "
 	                "remove that object with the maker's tool",
 	                label, answer_name(rv).text);
+}
+
+enum err own_objects_check_removal(const struct module *module, CK_SESSION_HANDLE session,
+                                   struct complaint *complaint)
+{
+	return visit_all(&(struct domain_search){ module, session, NULL }, check_label, complaint);
+}
+
+enum err own_objects_remove(const struct module *module, CK_SESSION_HANDLE session,
+                            struct complaint *complaint)
+{
+	return visit_all(&(struct domain_search){ module, session, NULL }, remove_label, complaint);
+}
+
+enum err own_objects_remove_domain(const struct module *module, CK_SESSION_HANDLE session,
+                                   enum domain_level level, unsigned number,
+                                   struct complaint *complaint)
+{
+	const struct domain_search search = { module, session, NULL };
+	return visit_domain(&search, level, number, remove_label, complaint);
 }

@@ -1,6 +1,7 @@
 /* Helpers that build PKCS#11 templates for the domain keys (the keys that all tokens of a cluster
  * share), and that search a token for objects. Only backend/ includes this file. */
 #pragma once
+#include "backend/domain/domain_label.h"
 #include "backend/token/adapt.h"
 #include "common/base/array.h"
 #include <string.h>
@@ -33,6 +34,9 @@ extern CK_ATTRIBUTE template_of_wrapped[1];
 struct domain_template {
 	CK_ATTRIBUTE list[TEMPLATE_SIZE_MAX];
 	CK_ULONG count;
+
+	/* Storage for the value of CKA_LABEL. */
+	struct domain_label label;
 };
 
 /* Appends `count` attributes to the template. An assertion fails if they do not fit. */

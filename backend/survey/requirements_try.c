@@ -151,8 +151,7 @@ static void look_for_domain(struct examination *exam)
 	const struct ceremony *ceremony = &exam->ceremony;
 	struct domain_keys keys;
 	struct complaint unheeded;
-	exam->report->has_domain = domain_keys_find(&ceremony->module, ceremony->session, &keys,
-	                                            &unheeded) == ERR_OK;
+	exam->report->has_domain = ceremony_find_keys(ceremony, &keys, &unheeded) == ERR_OK;
 	exam->report->level = keys.level;
 }
 
@@ -259,7 +258,7 @@ static void try_held_keys(struct examination *exam, struct finding *finding)
 	struct exposure exposure;
 	enum err err = enter_token(exam, &why);
 	if (err == ERR_OK)
-		err = domain_keys_find(&ceremony->module, ceremony->session, &keys, &why);
+		err = ceremony_find_keys(ceremony, &keys, &why);
 
 	const struct exposure_search search = { .module = &ceremony->module,
 		                                .session = ceremony->session,

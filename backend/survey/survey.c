@@ -1,3 +1,4 @@
+#include "backend/domain/domain_list.h"
 #include "backend/domain/domain_private.h"
 #include "backend/key/held.h"
 #include "backend/key/wrap.h"
@@ -235,7 +236,10 @@ enum err survey_open_and_run(const struct token_config *config, bool has_domain,
 	enum err err = token_open(config, &token, why);
 	if (err != ERR_OK)
 		return err;
-	err = (has_domain ? domain_open : domain_open_trial)(token, &domain, why);
+	if (has_domain)
+		err = domain_open_preferred(token, config->preferred_domain, &domain, why);
+	else
+		err = domain_open_trial(token, &domain, why);
 	if (err == ERR_OK)
 		err = survey_token(domain, settings, found);
 	domain_close(domain);

@@ -3,6 +3,7 @@
 #include "common/base/path.h"
 #include "common/base/secret_text.h"
 #include "common/base/terminal/prompt.h"
+#include "common/cryptoki/reserved_labels.h"
 #include "common/pki/key_name.h"
 #include "common/pki/refused_pin.h"
 #include "common/cryptoki/mechanism_table.h"
@@ -32,10 +33,6 @@ struct outside_key {
 	struct secret *pin;
 	CK_SESSION_HANDLE session;
 };
-
-/* The closed domain key's label at each protection level (backend/domain/domain_keys.c). */
-static const char *const domain_labels[] = { "craton domain closed", "craton-user-closed",
-	                                     "craton-adopted-closed" };
 
 static enum err explain_result(const struct outside_key *key, CK_RV rv, const char *what,
                                struct complaint *complaint)
@@ -230,19 +227,45 @@ static CK_RV search_token(const struct outside_key *key, CK_ATTRIBUTE *template,
 	return rv;
 }
 
+/* Recognises the closed key of any domain by its label (backend/domain/domain_label.h). */
+static bool is_domain_key(const struct outside_key *key, CK_OBJECT_HANDLE object)
+{
+	char text[64] = "";
+	CK_ATTRIBUTE label = { CKA_LABEL, text, sizeof text - 1 };
+	if (key->p11->C_GetAttributeValue(key->session, object, &label, 1) != CKR_OK)
+		return false;
+	return reserved_labels_include((struct bytes){ text, strlen(text) }) &&
+	       strstr(text, "closed");
+}
+
+static CK_RV find_domain_key(const struct outside_key *key, bool *is_found)
+{
+	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
+	CK_RV rv = key->p11->C_FindObjectsInit(
+		key->session, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1);
+	if (rv != CKR_OK)
+		return rv;
+
+	CK_ULONG count = 1;
+	while (rv == CKR_OK && count && !*is_found) {
+		CK_OBJECT_HANDLE object;
+		rv = key->p11->C_FindObjects(key->session, &object, 1, &count);
+		*is_found = rv == CKR_OK && count && is_domain_key(key, object);
+	}
+
+	key->p11->C_FindObjectsFinal(key->session);
+	return rv;
+}
+
 static enum err find_object(struct outside_key *key, CK_OBJECT_HANDLE *out,
                             struct complaint *complaint)
 {
 	CK_OBJECT_HANDLE found[2] = { 0 };
 	CK_ULONG count = 0;
-	CK_RV rv = CKR_OK;
 	struct key_template template;
-	for (size_t i = 0; rv == CKR_OK && !count && i < COUNT(domain_labels); i++)
-		rv = search_token(key,
-		                  &(CK_ATTRIBUTE){ CKA_LABEL, (void *)domain_labels[i],
-		                                   strlen(domain_labels[i]) },
-		                  1, found, &count);
-	if (count)
+	bool has_domain = false;
+	CK_RV rv = find_domain_key(key, &has_domain);
+	if (has_domain)
 		return refuse_token(key, "a token that has a cluster's domain keys", complaint);
 	key->name.class = CKO_PRIVATE_KEY;
 	key_name_fill_template(&key->name, 0, &template);

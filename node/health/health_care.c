@@ -1,4 +1,5 @@
 /* The thread that calls the token on the node's own behalf: opens it, asks how it is, starts it afresh. */
+#include "backend/domain/domain_list.h"
 #include "backend/token/answer.h"
 #include "backend/token/records.h"
 #include "backend/token/identity.h"
@@ -9,6 +10,7 @@
 #include "node/last_run.h"
 #include "node/node_secrets.h"
 #include "node/pin/pin_watch.h"
+#include "node/proof/proof.h"
 #include "node/restart.h"
 #include "store/transfer/refounding.h"
 #include <stdlib.h>
@@ -89,6 +91,32 @@ static void log_exposure(struct node *node)
 		log_warn("node", "token exposes keys reason=\"%s\" do=\"see Exposed keys in security.md\"", exposure.by_other.text);
 }
 
+/* A token with several domains counts as open without one. take_in chooses it, once the directory can be read. */
+static enum err find_domain(struct node *node, struct complaint *why)
+{
+	enum err err = domain_find(node->domain, why);
+	if (err == ERR_OK)
+		log_exposure(node);
+	return err == ERR_NOT_YET ? ERR_OK : err;
+}
+
+static enum err choose_domain(struct health *health, struct complaint *why)
+{
+	if (domain_is_known(health->node->domain))
+		return ERR_OK;
+
+	enum err err = health_prefer_domain(health, why);
+	return err == ERR_OK ? find_domain(health->node, why) : err;
+}
+
+static void recount_domains(struct node *node)
+{
+	unsigned before = domain_count_others(node->domain);
+	domain_recount_others(node->domain);
+	if (domain_count_others(node->domain) != before)
+		proofs_wake(node->proofs);
+}
+
 static enum err open_once(struct health *health, bool anew, struct complaint *why)
 {
 	struct node *node = health->node;
@@ -99,9 +127,7 @@ static enum err open_once(struct health *health, bool anew, struct complaint *wh
 	if (err == ERR_OK || token_has_refused_pin(node->token))
 		pin_watch_note_login(node->pin_watch, node->token_pin, err == ERR_OK);
 	if (err == ERR_OK)
-		err = domain_find(node->domain, why);
-	if (err == ERR_OK)
-		log_exposure(node);
+		err = find_domain(node, why);
 	if (err == ERR_OK && !health->is_tried)
 		err = health_read_record(health, why);
 	if (err == ERR_OK)
@@ -132,7 +158,9 @@ static void record_era(struct node *node)
 static enum err take_in(struct health *health, struct complaint *why)
 {
 	struct node *node = health->node;
-	enum err err = node_check_domain(node, why);
+	enum err err = choose_domain(health, why);
+	if (err == ERR_OK)
+		err = node_check_domain(node, why);
 	if (err != ERR_OK)
 		return err;
 	token_admit(node->token);
@@ -183,6 +211,7 @@ static void check(struct health *health)
 	CK_RV rv = domain_probe(node->domain);
 	if (rv == CKR_OK) {
 		health_write_record(health);
+		recount_domains(node);
 		token_trim_pool(node->token);
 		health_reclaim_memory(health);
 	} else if (!token_is_shut(node->token)) {

@@ -111,6 +111,11 @@ enum err health_probe(struct health *health, struct complaint *why);
  * would otherwise found a second cluster with that token. */
 enum err health_read_record(struct health *health, struct complaint *why);
 
+/* Makes the directory's domain the preferred one of a token with several (health_record.c). A node
+ * that has joined waits here until its directory names a domain. A founder of a new cluster prefers
+ * the highest. Returns ERR_CLOSED if the node stops first. */
+enum err health_prefer_domain(struct health *health, struct complaint *why);
+
 /* Writes the cluster's id to the token, once after each reopening (health_record.c). A failure is
  * only logged. The care thread calls this while the token accepts calls. */
 void health_write_record(struct health *health);

@@ -47,7 +47,8 @@ static enum err run_survey(struct health *health, const struct survey_settings *
                            struct capabilities *found, struct complaint *why)
 {
 	struct node *node = health->node;
-	const struct token_config token = node_config_token(node->config, node->token_pin);
+	struct token_config token = node_config_token(node->config, node->token_pin);
+	token.preferred_domain = domain_id(node->domain);
 	const struct survey_job job = { .token = &token,
 		                        .settings = settings,
 		                        .is_wanted = is_wanted,

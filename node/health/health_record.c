@@ -1,11 +1,14 @@
 /* The token's record of its cluster (backend/token/records.h): read at the start, written once the
  * node knows the cluster's id. */
+#include "backend/domain/domain_list.h"
 #include "backend/token/records.h"
 #include "common/base/terminal/advice.h"
 #include "common/base/log/log.h"
 #include "common/base/text/shell_word.h"
 #include "node/health/health_private.h"
 #include <string.h>
+
+#define DOMAIN_POLL_MS 50
 
 static void warn_of_record(const struct complaint *why)
 {
@@ -64,6 +67,38 @@ void health_write_record(struct health *health)
 
 /* ---- the domain that the cluster has agreed on, and our token's */
 
+/* A founder that has lost its folder also gets the directory from the others. But once it has a
+ * cluster without a domain, it may have to propose its own. */
+static bool expects_directory(const struct health *health)
+{
+	struct id cluster;
+	if (health->node->config->has_joined)
+		return true;
+	return health_has_recorded_cluster(health) &&
+	       !directory_cluster_id(health->node->directory, &cluster);
+}
+
+enum err health_prefer_domain(struct health *health, struct complaint *why)
+{
+	struct node *node = health->node;
+	while (directory_find_setting(node->directory, SETTING_DOMAIN) == ERR_NOT_FOUND &&
+	       expects_directory(health))
+		if (!health_rest(health, NULL, DOMAIN_POLL_MS))
+			return complain(why, ERR_CLOSED, "the node is stopping");
+
+	struct buf agreed;
+	buf_init(&agreed, DOMAIN_ID_SIZE);
+	enum err err = directory_setting(node->directory, SETTING_DOMAIN, &agreed);
+	bool is_read = err == ERR_OK || err == ERR_NOT_FOUND;
+	if (is_read)
+		domain_prefer(node->domain, agreed.size == DOMAIN_ID_SIZE ? agreed.data : NULL);
+	buf_finish(&agreed);
+
+	if (!is_read)
+		return complain(why, err, "the cluster's domain cannot be read from the directory");
+	return ERR_OK;
+}
+
 enum err node_check_domain(struct node *node, struct complaint *complaint)
 {
 	struct buf agreed;
@@ -78,7 +113,8 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 			complaint, ERR_CONFIG,
 			"%s: this token belongs to another domain than the cluster; "
 			"if that domain is not needed, remove its keys (see \"Clearing a token\" "
-			"in tokens.md) and enrol the token: cratond -c FILE domain enroll",
+			"in tokens.md) and enrol the token: cratond -c FILE domain enroll. To keep "
+			"that domain, add --new-domain instead",
 			node->config->uri);
 	buf_finish(&agreed);
 	return err;

@@ -1,9 +1,12 @@
 #include "tools/commands/backup_check.h"
+#include "backend/domain/domain_list.h"
 #include "backend/token/answer.h"
 #include "common/base/terminal/progress.h"
+#include "common/base/text/format.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 enum err backup_open(const char *path, int *fd, struct complaint *complaint)
@@ -12,6 +15,42 @@ enum err backup_open(const char *path, int *fd, struct complaint *complaint)
 	return *fd >= 0 ? ERR_OK
 	                : complain(complaint, ERR_CONFIG, "%s: cannot be opened: %s", path,
 	                           strerror(errno));
+}
+
+enum err backup_open_domain(struct token *token, int fd, struct domain **out,
+                            struct complaint *complaint)
+{
+	struct backup_reader *reader = NULL;
+	struct complaint ignored;
+	const uint8_t *id = NULL;
+	if (backup_reader_begin(fd, "", &reader, &ignored) == ERR_OK &&
+	    backup_reader_head(reader)->domain.len == DOMAIN_ID_SIZE)
+		id = backup_reader_head(reader)->domain.data;
+
+	enum err err = domain_open_preferred(token, id, out, complaint);
+	backup_reader_close(reader);
+	return err;
+}
+
+bool backup_warn_of_later_domain(struct domain *domain)
+{
+	struct domain_list list;
+	if (!domain_count_others(domain) ||
+	    domain_list_read(domain_token(domain), &list, NULL) != ERR_OK)
+		return false;
+
+	const struct domain_entry *latest = domain_list_find(&list, NULL);
+	if (!latest || latest->number <= domain_number(domain))
+		return false;
+
+	fflush(stdout);
+	fprintf(stderr,
+	        "cratond: warning: the backup is of the earlier domain %.16s, and this token also "
+	        "has the later domain %.16s. If a token of the earlier domain was stolen or sold, "
+	        "the backup may be forged. Trust it only if you are sure of its origin.\n",
+	        hex_format(domain_id(domain), DOMAIN_ID_SIZE).text,
+	        hex_format(latest->id, DOMAIN_ID_SIZE).text);
+	return true;
 }
 
 bool backup_is_of(const struct backup_reader *reader, const struct domain *domain)

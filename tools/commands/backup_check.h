@@ -11,6 +11,16 @@
  * ERR_CONFIG if the file cannot be opened. */
 enum err backup_open(const char *path, int *fd, struct complaint *complaint);
 
+/* Opens the domain that the backup `fd` names. If the token lacks it or the file is damaged, the
+ * call opens the token's highest domain, and leaves the refusal to backup_verify. The errors are
+ * those of domain_open. */
+enum err backup_open_domain(struct token *token, int fd, struct domain **out,
+                            struct complaint *complaint);
+
+/* Prints a warning, and returns true, if the token has a later domain than `domain`, which is that
+ * of a backup. */
+bool backup_warn_of_later_domain(struct domain *domain);
+
 /* Returns true if the backup's head names `domain` as the domain whose keys protect the backup.
  * This does not verify the file. */
 bool backup_is_of(const struct backup_reader *reader, const struct domain *domain);

@@ -199,7 +199,7 @@ static void open_and_try(void *context)
 	report->resident_keys = 0;
 	enum err err = token_open(report->token, &token, &report->complaint);
 	if (err == ERR_OK)
-		err = domain_open(token, &domain, &report->complaint);
+		err = backup_open_domain(token, report->fd, &domain, &report->complaint);
 	if (err == ERR_OK) {
 		domain_set_held(domain, report->config->wishes.node_generated, 0);
 		err = try_backup(report, domain, report->fd, report->name);

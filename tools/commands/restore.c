@@ -30,6 +30,7 @@ struct restoration {
 	uint64_t slots;            /* without removed ones */
 	uint8_t hash[SHA256_SIZE]; /* of the backup that was shown */
 	uint64_t token_era;        /* the highest in which the token has served */
+	bool is_of_earlier_domain;
 	struct secret *pin;
 	char address[ADDRESS_TEXT_SIZE]; /* of this node */
 };
@@ -104,7 +105,7 @@ static enum err complain_of_token(struct restoration *restoration, const char *w
 	                "[token] uri that was in that cluster, "
 	                "or %shave such a token, for example a spare one, give this one the keys: "
 	                "cratond -c %s domain enroll --from FILE, with the settings of "
-	                "the other one",
+	                "the other one. With --new-domain, a token keeps the domains that it has",
 	                what, restoration->options->backup, before,
 	                shell_word_quote(restoration->refound.config->file).text);
 }
@@ -120,7 +121,7 @@ static enum err open_token(struct restoration *restoration, struct token **token
 		err = token_open(&settings, token, complaint);
 	if (err != ERR_OK)
 		return err;
-	err = domain_open(*token, domain, complaint);
+	err = backup_open_domain(*token, restoration->fd, domain, complaint);
 	return err == ERR_NOT_FOUND ? complain_of_token(restoration, "holds no domain's keys", "")
 	                            : err;
 }
@@ -162,8 +163,10 @@ static enum err check_backup(struct restoration *restoration)
 		err = backup_check(restoration->reader, domain, restoration->options->backup,
 		                   restoration->hash, &restoration->slots,
 		                   &restoration->refound.complaint);
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
 		read_token_era(token, &restoration->token_era);
+		restoration->is_of_earlier_domain = backup_warn_of_later_domain(domain);
+	}
 	domain_close(domain);
 	token_close(token);
 	return err;
@@ -182,6 +185,18 @@ static void warn_of_unopened_keys(const struct restoration *restoration)
 		        "be used until a node joins whose token opens them. "
 		        "If no such token is left, they are lost\n",
 		        why.text);
+}
+
+static void warn_of_old_domain(const struct restoration *restoration)
+{
+	if (!restoration->is_of_earlier_domain)
+		return;
+
+	fflush(stdout);
+	fprintf(stderr, "cratond: warning: this restore brings back the old domain, so every token "
+	                "of that domain opens the restored cluster's backups. Use a backup of the "
+	                "later domain if you have one. Otherwise replace the domain keys again "
+	                "afterwards; see domain.md.\n");
 }
 
 static enum err import_records(struct restoration *restoration, struct directory_import *import)
@@ -343,6 +358,7 @@ static enum err restore(struct restoration *restoration)
 		return err;
 	show_backup(restoration);
 	warn_of_unopened_keys(restoration);
+	warn_of_old_domain(restoration);
 	err = refuse_running(restoration);
 	if (err == ERR_OK)
 		err = refound_confirm(&restoration->refound, "\nGo on from this backup? Type yes:",

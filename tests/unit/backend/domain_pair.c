@@ -24,7 +24,7 @@ static void open_side(struct side *side, const struct token_config *config)
 	CU_ASSERT_EQUAL_FATAL(token_open(config, &side->token, &complaint), ERR_OK);
 	side->p11 = token_functions(side->token);
 	CU_ASSERT_EQUAL_FATAL(token_borrow(side->token, &side->session), CKR_OK);
-	CHECK_EQUAL(domain_pair_find(token_module(side->token), side->session, DOMAIN_TRUSTED,
+	CHECK_EQUAL(domain_pair_find(token_module(side->token), side->session, DOMAIN_TRUSTED, 1,
 	                             &side->pair),
 	            CKR_OK);
 }

@@ -124,7 +124,7 @@ static struct domain_pair begin_with_pair(void)
 {
 	struct domain_pair pair = { 0 };
 	begin_session();
-	CHECK_EQUAL(domain_pair_find(&ceremony.module, ceremony.session, DOMAIN_TRUSTED, &pair),
+	CHECK_EQUAL(domain_pair_find(&ceremony.module, ceremony.session, DOMAIN_TRUSTED, 1, &pair),
 	            CKR_OK);
 	return pair;
 }
@@ -488,7 +488,7 @@ static void enrolment_is_refused_beside_a_trusted_key(void)
 	CHECK_TEXT(complaint.text, "its key \"backup\" wraps the domain key");
 }
 
-static void add_adopted_keys(void)
+static void add_adopted_keys(unsigned number)
 {
 	struct domain_keys keys = { .level = DOMAIN_TRUSTED };
 	begin_session();
@@ -496,7 +496,8 @@ static void add_adopted_keys(void)
 	CHECK_EQUAL(domain_keys_generate(&ceremony.module, ceremony.session, &keys, &complaint),
 	            ERR_OK);
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++)
-		store_key(keys.key[i], domain_key_label(DOMAIN_ADOPTED, (enum domain_key)i), false);
+		store_key(keys.key[i],
+		          domain_key_label(DOMAIN_ADOPTED, number, (enum domain_key)i).text, false);
 	end_session();
 }
 
@@ -504,7 +505,7 @@ static void adoption_reports_a_trusted_key(void)
 {
 	make_tokens();
 	struct complaint lack = { "" };
-	add_adopted_keys();
+	add_adopted_keys(1);
 	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_OK);
 	CU_ASSERT_STRING_EQUAL(lack.text, "");
 
@@ -514,9 +515,48 @@ static void adoption_reports_a_trusted_key(void)
 	                       "its key \"backup\" wraps the domain key \"craton-adopted-closed\"");
 }
 
+/* ---- a second domain */
+
+static void unrepaired_pair_prevents_a_second_domain(void)
+{
+	make_tokens();
+	create_domain();
+	add_old_pair(NO_LIMITS);
+	CHECK_EQUAL(domain_check_beside(&config, NULL, 2, &complaint), ERR_CONFIG);
+	CHECK_TEXT(complaint.text, "domain renew");
+
+	check_repair();
+	CHECK_EQUAL(domain_check_beside(&config, NULL, 2, &complaint), ERR_OK);
+}
+
+static void adopted_successor_must_stay_trusted(void)
+{
+	struct complaint lack = { "" };
+	make_tokens();
+	add_adopted_keys(1);
+	add_adopted_keys(2);
+	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_OK);
+	CU_ASSERT_STRING_EQUAL(lack.text, "");
+
+	for (int is_trusted = 0; is_trusted < 2; is_trusted++) {
+		begin_session();
+		CHECK_EQUAL(ceremony_destroy_labelled(&ceremony, "craton-adopted-2-closed"),
+		            CKR_OK);
+		end_session();
+
+		ADD_KEY("craton-adopted-2-closed", false, YES(CKA_WRAP), YES(CKA_UNWRAP),
+		        FLAG(CKA_TRUSTED, is_trusted));
+		const char *reason = is_trusted ? "unwraps keys that can be read" : "CKA_TRUSTED";
+		CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_CONFIG);
+		CHECK_TEXT(complaint.text, reason);
+	}
+}
+
 /* clang-format off */
 TESTS_WITH("backend: exposure", NULL, remove_tokens,
            SAY(new_pair_exposes_nothing),
+           SAY(unrepaired_pair_prevents_a_second_domain),
+           SAY(adopted_successor_must_stay_trusted),
            SAY(token_enrolled_from_an_exposed_one_is_safe),
            SAY(pair_without_wrap_template_is_reported_and_repaired),
            SAY(pair_that_is_a_padding_oracle_is_reported_and_repaired),

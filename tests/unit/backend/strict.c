@@ -294,13 +294,13 @@ static void make_adopted_keys(const struct ceremony *ceremony)
 	CK_ULONG size = 32;
 	CK_OBJECT_HANDLE key;
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++) {
-		const char *label = domain_key_label(DOMAIN_ADOPTED, (enum domain_key)i);
+		struct domain_label label = domain_key_label(DOMAIN_ADOPTED, 1, (enum domain_key)i);
 		bool is_mac = i == DOMAIN_MAC;
 		CK_MECHANISM generation = { is_mac ? CKM_GENERIC_SECRET_KEY_GEN : CKM_AES_KEY_GEN,
 			                    NULL, 0 };
 		const CK_ATTRIBUTE template_[] = {
 			{ CKA_TOKEN, &yes, 1 },
-			{ CKA_LABEL, (char *)(uintptr_t)label, strlen(label) },
+			{ CKA_LABEL, label.text, strlen(label.text) },
 			{ CKA_VALUE_LEN, &size, sizeof size },
 			{ is_mac ? CKA_SIGN : CKA_WRAP, &yes, 1 },
 			{ is_mac ? CKA_VERIFY : CKA_UNWRAP, &yes, 1 },

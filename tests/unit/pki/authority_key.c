@@ -182,7 +182,11 @@ static void each_mistake_in_a_uri_has_its_own_message(void)
 static void token_with_domain_keys_is_refused_at_every_level(void)
 {
 	for (int level = 0; level < DOMAIN_LEVEL_COUNT; level++) {
-		setenv("LABEL", domain_key_label((enum domain_level)level, DOMAIN_CLOSED), 1);
+		setenv("LABEL",
+		       domain_key_label((enum domain_level)level, (unsigned)level + 1,
+		                        DOMAIN_CLOSED)
+		               .text,
+		       1);
 		begin_case(MAKE_ROOT(P256) " && " IMPORT(
 			"ca", "root") " && "
 		                      "pkcs11-tool --module $MODULE --token-label ca --pin 1234 "

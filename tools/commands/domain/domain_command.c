@@ -1,9 +1,12 @@
 #include "tools/commands/domain/domain_command.h"
+#include "backend/domain/domain_list.h"
 #include "backend/survey/pair_trial.h"
 #include "common/base/array.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
+#include "store/read/peek.h"
+#include "store/setting_types.h"
 #include "tools/commands/backup_check.h"
 #include "node/daemon/daemon.h"
 #include "tools/commands/domain/domain_private.h"
@@ -48,6 +51,50 @@ static enum err begin(struct domain_invocation *task, bool is_alone)
 	task->token = node_config_token(config, task->pin);
 	task->level = task->options->level;
 	return err;
+}
+
+static void prefer_domain(struct domain_invocation *task, const uint8_t *id)
+{
+	memcpy(task->domain_id, id, DOMAIN_ID_SIZE);
+	task->token.preferred_domain = task->domain_id;
+}
+
+static enum err prefer_named_domain(struct domain_invocation *task)
+{
+	struct domain_list list;
+	const struct domain_entry *entry = NULL;
+	if (task->options->backup)
+		return complain(&task->complaint, ERR_CONFIG,
+		                "a backup names its own domain; leave out --domain");
+
+	enum err err = domain_list_load(&task->token, &list, &task->complaint);
+	if (err == ERR_OK)
+		err = domain_list_match(&list, task->options->domain, &entry, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+	if (!entry->is_complete)
+		return domain_complain_absent(entry->id, &task->complaint);
+
+	prefer_domain(task, entry->id);
+	return ERR_OK;
+}
+
+/* These commands must also work for a node whose state is lost or damaged. */
+static enum err choose_domain(struct domain_invocation *task)
+{
+	if (task->options->domain)
+		return prefer_named_domain(task);
+	if (task->config->is_spare)
+		return ERR_OK;
+
+	struct buf id;
+	buf_init(&id, DOMAIN_ID_SIZE);
+	enum err err = directory_peek_setting(task->config->state_folder, SETTING_DOMAIN, &id);
+	if (err == ERR_OK && id.size == DOMAIN_ID_SIZE)
+		prefer_domain(task, id.data);
+
+	buf_finish(&id);
+	return ERR_OK;
 }
 
 enum err domain_take_so_pin(struct domain_invocation *task)
@@ -106,6 +153,40 @@ static enum err show_exposure(struct domain_invocation *task, struct domain *dom
 	return ERR_OK;
 }
 
+static void show_entry(const struct domain_entry *entry, const struct domain *shown)
+{
+	struct path id = path_format("%s", hex_format(entry->id, DOMAIN_ID_SIZE).text);
+	json_t *row = json_append(json_result_list("domains"), json_object());
+	json_put(row, "domain", entry->has_id ? json_from_text(id.text) : json_null());
+	json_put_unsigned(row, "number", entry->number);
+	json_put_text(row, "protection_level", domain_level_name(entry->level));
+	json_put_bool(row, "complete", entry->is_complete);
+	if (entry->number == domain_number(shown))
+		return;
+
+	printf("also:   %s (%s, level %s, labelled \"%s\"%s)\n", entry->has_id ? id.text : "no id",
+	       entry->number < domain_number(shown) ? "earlier" : "later",
+	       domain_level_name(entry->level), domain_key_labels(entry->level, entry->number).text,
+	       entry->is_complete ? "" : ", incomplete");
+}
+
+static enum err show_all_domains(struct domain_invocation *task, struct domain *shown)
+{
+	struct domain_list list;
+	enum err err = domain_list_read(domain_token(shown), &list, &task->complaint);
+	for (size_t i = 0; err == ERR_OK && i < list.count; i++)
+		show_entry(&list.entries[i], shown);
+	return err;
+}
+
+static enum err open_shown_domain(struct domain_invocation *task, struct token *token,
+                                  struct domain **out)
+{
+	if (task->options->backup)
+		return backup_open_domain(token, task->backup, out, &task->complaint);
+	return domain_open_preferred(token, task->token.preferred_domain, out, &task->complaint);
+}
+
 static enum err show(struct domain_invocation *task)
 {
 	struct token *token = NULL;
@@ -115,7 +196,7 @@ static enum err show(struct domain_invocation *task)
 	if (err != ERR_OK)
 		return err;
 	CK_TOKEN_INFO info = token_info(token);
-	err = domain_open(token, &domain, &task->complaint);
+	err = open_shown_domain(task, token, &domain);
 	if (err == ERR_OK) {
 		show_fact("domain:", "domain", hex_format(domain_id(domain), DOMAIN_ID_SIZE).text);
 		show_fact("token:", "label", TOKEN_TEXT(info.label));
@@ -123,9 +204,13 @@ static enum err show(struct domain_invocation *task)
 		show_fact("level:", "protection_level", domain_level_name(domain_level(domain)));
 		if (domain_level(domain) == DOMAIN_TRUSTED)
 			err = show_exposure(task, domain);
+		if (err == ERR_OK)
+			err = show_all_domains(task, domain);
 		if (err == ERR_OK && task->options->backup)
 			err = backup_verify(domain, task->backup, task->options->backup, hash,
 			                    &task->complaint);
+		if (err == ERR_OK && task->options->backup)
+			backup_warn_of_later_domain(domain);
 		domain_close(domain);
 	}
 	token_close(token);
@@ -194,16 +279,17 @@ static enum err adopt(struct domain_invocation *task)
 
 static const struct {
 	const char *verb;
-	bool is_alone; /* holds the state folder, so that no cratond runs on it */
+	bool is_alone;       /* holds the state folder, so that no cratond runs on it */
+	bool chooses_domain; /* acts on one of the token's existing domains */
 	enum err (*act)(struct domain_invocation *task);
 } verbs[] = {
-	{ "check", false, domain_check_token },
-	{ "create", true, create },
-	{ "adopt", true, adopt },
-	{ "enroll", true, domain_enroll },
-	{ "admit", false, domain_admit_other },
-	{ "renew", true, renew },
-	{ "show", true, show },
+	{ "check", false, true, domain_check_token },
+	{ "create", true, false, create },
+	{ "adopt", true, false, adopt },
+	{ "enroll", true, false, domain_enroll },
+	{ "admit", false, true, domain_admit_other },
+	{ "renew", true, true, renew },
+	{ "show", true, true, show },
 };
 
 /* A node's files belong to its service's user. */
@@ -250,6 +336,8 @@ int domain_command(struct node_config *config, const char *verb,
 			err = take_place(config, options, &task.complaint);
 		if (err == ERR_OK)
 			err = begin(&task, verbs[i].is_alone);
+		if (err == ERR_OK && verbs[i].chooses_domain)
+			err = choose_domain(&task);
 		if (err == ERR_OK)
 			err = verbs[i].act(&task);
 		finish(&task);

@@ -47,6 +47,9 @@ struct domain_invocation {
 	/* The settings for opening the token, including its user PIN. */
 	struct token_config token;
 
+	/* Storage for token.preferred_domain. */
+	uint8_t domain_id[DOMAIN_ID_SIZE];
+
 	/* The protection level of the domain keys. For `create` and `enroll` it is the level at
 	 * which the token is to hold them. For `admit` it is the level at which the token holds
 	 * them already. */

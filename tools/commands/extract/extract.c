@@ -1,3 +1,4 @@
+#include "backend/domain/domain_list.h"
 #include "backend/domain/own_objects.h"
 #include "common/base/escape.h"
 #include "common/base/file.h"
@@ -154,7 +155,8 @@ static enum err open_journal(struct extraction *task)
 
 static enum err open_domain(struct extraction *task)
 {
-	enum err err = domain_open(task->token, &task->domain, &task->complaint);
+	enum err err = backup_open_domain(task->token, task->backup_fd, &task->domain,
+	                                  &task->complaint);
 	if (err == ERR_OK)
 		domain_set_held(task->domain, task->config->wishes.node_generated, 0);
 
@@ -333,6 +335,23 @@ static enum err verify_removal(struct extraction *task)
 	return ERR_OK;
 }
 
+/* The backup's domain goes last, so that a repeated run finds either that domain or none. */
+static enum err remove_other_domains(struct extraction *task)
+{
+	struct domain_list list;
+	if (!task->domain || !domain_count_others(task->domain) || task->options->is_dry_run)
+		return ERR_OK;
+
+	enum err err = check_token(task);
+	if (err == ERR_OK)
+		err = domain_list_read(task->token, &list, &task->complaint);
+
+	for (size_t i = 0; err == ERR_OK && i < list.count; i++)
+		if (list.entries[i].number != domain_number(task->domain))
+			err = domain_remove(task->token, &list.entries[i], &task->complaint);
+	return err;
+}
+
 static enum err remove_domain(struct extraction *task)
 {
 	CK_SESSION_HANDLE session;
@@ -378,11 +397,14 @@ static int report_ending(struct extraction *task, enum err err)
 int extract_run(const struct options *options)
 {
 	static enum err (*const steps[])(struct extraction *) = {
-		refuse_node_settings, open_log,           open_backup,
-		open_token,           check_token,        open_journal,
-		open_domain,          extract_load_slot,  extract_check_members,
-		check_repetition,     confirm_extraction, place_objects,
-		complete_placement,   remove_domain,      NULL,
+		refuse_node_settings,  open_log,
+		open_backup,           open_token,
+		check_token,           open_journal,
+		open_domain,           extract_load_slot,
+		extract_check_members, check_repetition,
+		confirm_extraction,    place_objects,
+		complete_placement,    remove_other_domains,
+		remove_domain,         NULL,
 	};
 	struct extraction task = {
 		.options = options,

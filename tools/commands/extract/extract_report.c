@@ -1,3 +1,4 @@
+#include "backend/domain/domain_list.h"
 #include "backend/key/physical.h"
 #include "common/base/escape.h"
 #include "common/base/text/format.h"
@@ -62,6 +63,12 @@ void extract_print_plan(const struct extraction *task)
 	       "domain keys.\n"
 	       "This must not be the domain's last token: without another one, all backups and the "
 	       "keys of all other slots are lost.\n");
+	if (task->domain && domain_count_others(task->domain)) {
+		printf("The token holds %u domains, and loses all of them. The backups of each "
+		       "domain then need another token.\n",
+		       domain_count_others(task->domain) + 1);
+		backup_warn_of_later_domain(task->domain);
+	}
 	print_other_tokens(task);
 	fflush(stdout);
 
