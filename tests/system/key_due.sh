@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 # For the tests of `craton key rotate --due`; sourced after lib.sh.
 # shellcheck source=key_commands.sh
 . "$here/key_commands.sh"
