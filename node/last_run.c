@@ -185,6 +185,16 @@ static const char *judge(const struct last_run *last_run, const struct file_iden
 	                    "that it is the newest";
 }
 
+const char *last_run_find_doubt(struct last_run *last_run, const struct run_count *count)
+{
+	struct file_identity log = identify(last_run->log_path.text);
+
+	pthread_mutex_lock(&last_run->lock);
+	const char *doubt = judge(last_run, &log, count);
+	pthread_mutex_unlock(&last_run->lock);
+	return doubt;
+}
+
 enum err last_run_begin(struct last_run *last_run, const struct run_count *count,
                         struct complaint *complaint)
 {

@@ -52,6 +52,10 @@ enum err last_run_open(const char *folder, const struct secret *secret, bool is_
 /* Frees `last_run` without changing its file. Accepts NULL. */
 void last_run_close(struct last_run *last_run);
 
+/* Returns the reason why the state folder may be an outdated copy, or NULL if there is none. It
+ * decides as last_run_begin would, and changes nothing. */
+const char *last_run_find_doubt(struct last_run *last_run, const struct run_count *count);
+
 /* Counts a new start (run) of the node. Decides whether the state folder is an outdated copy, logs
  * a warning if so, and saves the new run number in the folder. `count` is the number of runs as
  * stored in the token, which reveals a folder that has missed later runs. It is NULL if the token

@@ -80,6 +80,14 @@ static enum err apply_entries(const struct log_loaded *log, const struct machine
 	return err == ERR_OK ? ops->flush(machine, record->last_index) : err;
 }
 
+static uint64_t find_term(const struct log_loaded *log, uint64_t index)
+{
+	const struct log_record *record = &log->record;
+	if (index > record->base_index && index <= record->last_index)
+		return log->entries[index - record->base_index - 1]->term;
+	return index == log->snapshot.index ? log->snapshot.term : 0;
+}
+
 static enum err replay(const struct refounding_files *opened, const struct log_loaded *log,
                        const struct machine_ops *ops, void *machine, struct consensus_past *out,
                        struct complaint *complaint)
@@ -93,6 +101,8 @@ static enum err replay(const struct refounding_files *opened, const struct log_l
 			(unsigned long long)record->last_index, (unsigned long long)applied);
 	*out = (struct consensus_past){ .index = record->last_index,
 		                        .term = record->term,
+		                        .vote = record->vote,
+		                        .last_term = find_term(log, record->last_index),
 		                        .configuration = log->snapshot.configuration };
 	enum err err = ERR_OK;
 	if (record->has_snapshot && applied < log->snapshot.index)
@@ -144,6 +154,24 @@ enum err consensus_replay(const char *folder, uint64_t self, const struct secret
 	}
 	close_folder(&opened);
 	return err;
+}
+
+enum err consensus_read_term(const char *folder, uint64_t self, const struct secret *secret,
+                             uint64_t index, uint64_t *term, struct complaint *complaint)
+{
+	struct log_loaded log = { .entries = NULL };
+	struct refounding_files opened;
+
+	enum err err = open_folder(&opened, folder, self, secret, complaint);
+	if (err == ERR_OK)
+		err = load(folder, &opened, &log, complaint);
+	close_folder(&opened);
+	if (err != ERR_OK)
+		return err;
+
+	*term = find_term(&log, index);
+	log_loaded_release(&log);
+	return ERR_OK;
 }
 
 /* ------------------------------------------------------------------ the new one */

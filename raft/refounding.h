@@ -13,6 +13,13 @@ struct consensus_past {
 	/* The highest Raft term that the node knew. */
 	uint64_t term;
 
+	/* The id of the node for which it voted in that term, or 0. */
+	uint64_t vote;
+
+	/* The term of the last entry. Of two logs, the one with the higher last term is more up to
+	 * date, and with equal terms the longer one (Raft, section 5.4.1). */
+	uint64_t last_term;
+
 	/* The newest membership configuration in the log. */
 	struct configuration configuration;
 };
@@ -28,6 +35,11 @@ struct consensus_past {
 enum err consensus_replay(const char *folder, uint64_t self, const struct secret *secret,
                           const struct machine_ops *ops, void *machine, struct consensus_past *out,
                           struct complaint *complaint);
+
+/* Sets *term to the term of the entry `index` in the log of a stopped node, or to 0 if the log does
+ * not have that entry. The other parameters and the errors are those of consensus_replay. */
+enum err consensus_read_term(const char *folder, uint64_t self, const struct secret *secret,
+                             uint64_t index, uint64_t *term, struct complaint *complaint);
 
 /* Creates the log of a new cluster whose only voter is `self`: the files log.db and watermark and
  * the folder snapshots/ in `folder`. The new log consists of a snapshot of `machine` and has no

@@ -13,11 +13,11 @@
 #define CLOCK_AHEAD_MS_MAX 60000
 #define TEXT_SIZE 64 /* of the settings that this file reads and writes */
 
-static bool read_text(struct node *node, const char *name, char text[TEXT_SIZE])
+static bool read_text(struct directory *directory, const char *name, char text[TEXT_SIZE])
 {
 	struct buf value;
 	buf_init(&value, TEXT_SIZE - 1);
-	bool ok = directory_setting(node->directory, name, &value) == ERR_OK && value.size;
+	bool ok = directory_setting(directory, name, &value) == ERR_OK && value.size;
 	if (ok)
 		memcpy(text, value.data, value.size);
 	text[ok ? value.size : 0] = '\0';
@@ -34,13 +34,18 @@ static enum err write_text(struct node *node, const char *name, const char *text
 	return node_propose(node, NULL, &setting.event, deadline_in(PROPOSAL_MS));
 }
 
-void program_of(struct node *node, uint64_t id, struct announced_program *program)
+void program_read(struct directory *directory, uint64_t id, struct announced_program *program)
 {
 	char text[TEXT_SIZE];
-	if (!read_text(node, setting_name_member(SETTING_PROGRAM, id).text, text) ||
+	if (!read_text(directory, setting_name_member(SETTING_PROGRAM, id).text, text) ||
 	    !program_parse(text, program))
 		*program = (struct announced_program){ .level = LEVEL_FIRST,
 			                               .version = PROGRAM_VERSION_FIRST };
+}
+
+void program_of(struct node *node, uint64_t id, struct announced_program *program)
+{
+	program_read(node->directory, id, program);
 }
 
 static enum err announce(struct node *node, uint64_t id, uint32_t level, const char *version)
@@ -69,7 +74,7 @@ enum err gate_look(struct node *node, struct gate_view *view)
 	*view = (struct gate_view){ .level = directory_level(node->directory),
 		                    .founded = LEVEL_FIRST,
 		                    .now_ms = clock_wall_ms() };
-	if (read_text(node, SETTING_FOUNDED, text))
+	if (read_text(node->directory, SETTING_FOUNDED, text))
 		level_parse(&(struct bytes){ text, strlen(text) }, &view->founded);
 	consensus_status(node->consensus, status);
 	add_node(node, view, (uint64_t)node->config->id, LEVEL_KNOWN);

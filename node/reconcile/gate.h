@@ -103,6 +103,9 @@ bool program_parse(const char *text, struct announced_program *program);
 
 /* Reads from the directory which program the node `id` has announced. If that node has no valid
  * announcement, the result describes release 0.1.0. */
+void program_read(struct directory *directory, uint64_t id, struct announced_program *program);
+
+/* Calls program_read with the directory of a running node. */
 void program_of(struct node *node, uint64_t id, struct announced_program *program);
 
 /* Announces this node's program if necessary. On the leader, also corrects outdated announcements

@@ -44,8 +44,15 @@ struct options {
 	/* The label and the serial of the slot, for `offer`. `extract` takes a label or an id. */
 	const char *slot, *serial;
 
-	/* True for --dry-run and --accept-missing of `extract`. */
+	/* True for --dry-run and --accept-missing of `extract`. `domain replace` also has a dry
+	 * run. */
 	bool is_dry_run, accepts_missing;
+
+	/* The file of `domain replace --pins`. */
+	const char *pins_file;
+
+	/* True for `domain retire --force`. */
+	bool is_force;
 
 	/* The options of the `domain` commands. `init` and `join` also take their protection level
 	 * from domain.level. */

@@ -35,9 +35,12 @@ void command_audit_log(char *const *words, int word_count, const char *config_fi
 		words[0], *argument ? " " : "", argument, config_file, uid, login, status);
 }
 
-/* Founding, joining, restoring and recovering have records of their own. */
+/* Founding, joining, restoring, recovering, replacing and retiring have records of their own. */
 static bool changes_member(const char *command, const char *argument)
 {
+	if (strcmp(command, "domain") == 0 && command_lists("replace retire", argument))
+		return false;
+
 	return !is_read_only(command, argument) &&
 	       command_lists("domain certificate pin offer withdraw token", command);
 }
@@ -83,6 +86,23 @@ enum err command_audit_record_export(const struct node_config *config, uid_t uid
 	                " (%s), so the domain keys were not copied; repair that folder, "
 	                "or name another in [node] state",
 	                config->state_folder, err_name(err));
+}
+
+enum err command_audit_record_retirement(const struct node_config *config, uid_t uid,
+                                         const char *domain, struct complaint *complaint)
+{
+	char detail[AUDIT_DETAIL_SIZE];
+	if (config->is_spare)
+		return ERR_OK;
+
+	snprintf(detail, sizeof detail, "domain=%s", domain);
+	enum err err = spool_record(config, uid, (char[]){ "domain.retire" }, config->name, detail);
+	if (err != ERR_OK)
+		return complain(complaint, err,
+		                "the audit record cannot be written to %s/" SPOOL_FOLDER
+		                " (%s); repair that folder, and repeat this command",
+		                config->state_folder, err_name(err));
+	return ERR_OK;
 }
 
 void command_audit_record(char *const *words, int word_count, const struct node_config *config,

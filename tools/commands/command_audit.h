@@ -35,3 +35,8 @@ void command_audit_record(char *const *words, int word_count, const struct node_
 enum err command_audit_record_export(const struct node_config *config, uid_t uid,
                                      const struct enrol_request *request, bool is_recipient,
                                      struct complaint *complaint);
+
+/* Leaves the audit record `domain.retire` in the state folder, before the keys of `domain`, an id
+ * in hex digits, are removed from the token. Does nothing for a spare token. */
+enum err command_audit_record_retirement(const struct node_config *config, uid_t uid,
+                                         const char *domain, struct complaint *complaint);

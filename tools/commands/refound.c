@@ -145,7 +145,7 @@ static enum err make_last_run(struct refound *refound)
 	return err;
 }
 
-enum err refound_finish(struct refound *refound, struct refounding *refounding, uint64_t term)
+enum err refound_build(struct refound *refound, struct refounding *refounding, uint64_t term)
 {
 	const struct node_config *config = refound->config;
 	struct complaint *complaint = &refound->complaint;
@@ -161,15 +161,23 @@ enum err refound_finish(struct refound *refound, struct refounding *refounding, 
 	struct state_owner owner = { id, config->name, refound->secret };
 	if (err == ERR_OK)
 		err = state_folder_own(refound->next, &owner, complaint);
-	if (err == ERR_OK)
-		err = state_next_adopt(config->state_folder, complaint);
+	refound->id = id;
 	json_put_unsigned(json_result(), "id", id);
 	json_put_unsigned(json_result(), "era", refounding->era);
+	return err;
+}
+
+enum err refound_finish(struct refound *refound, struct refounding *refounding, uint64_t term)
+{
+	const struct node_config *config = refound->config;
+	enum err err = refound_build(refound, refounding, term);
+	if (err == ERR_OK)
+		err = state_next_adopt(config->state_folder, &refound->complaint);
 	if (err == ERR_OK)
 		printf("\n%s (id %" PRIu64
 		       ") is the cluster's only node now and goes on from entry %" PRIu64
 		       ". Start its service.\n",
-		       config->name, id, refounding->era);
+		       config->name, refound->id, refounding->era);
 	return err;
 }
 

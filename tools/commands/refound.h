@@ -1,7 +1,7 @@
-/* The steps that `cratond recover` and `cratond restore` share. Both "refound" a cluster: they
- * start it again with this node as its only member. The new contents of the state folder are built
- * beside the old ones (common/base/state/state_next.h). An interrupted command has therefore either
- * changed nothing or is complete.
+/* The steps that `cratond recover`, `restore` and `domain replace` share. They "refound" a cluster:
+ * they start it again with this node as its only member. The new contents of the state folder are
+ * built beside the old ones (common/base/state/state_next.h). An interrupted command has therefore
+ * either changed nothing or is complete.
  *
  * A command calls refound_begin, and puts a directory.db (the replicated database) into the folder
  * `next`. It then calls refound_open, refound_show_members, refound_confirm, refound_finish and
@@ -14,7 +14,7 @@
 #include "node/config/so_pin.h"
 #include "store/transfer/refounding.h"
 
-/* The state of one `cratond recover` or `cratond restore`. */
+/* The state of one such command. */
 struct refound {
 	const struct node_config *config;
 
@@ -32,6 +32,9 @@ struct refound {
 
 	/* The database in the folder `next`. It is NULL until refound_open has opened it. */
 	struct directory *directory;
+
+	/* This node's id in the new state, which refound_build sets. */
+	uint64_t id;
 
 	/* The error message of the step that has failed. */
 	struct complaint complaint;
@@ -78,6 +81,10 @@ enum err refound_confirm(struct refound *refound, const char *question, bool is_
  * which this function sets. `term` is the Raft term for the new log. It must be at least the term
  * of the previous log, or 1 if there was no log. */
 enum err refound_finish(struct refound *refound, struct refounding *refounding, uint64_t term);
+
+/* The first step of refound_finish: completes the new state in refound->next, and closes
+ * refound->directory. The caller commits that state with state_next_adopt. */
+enum err refound_build(struct refound *refound, struct refounding *refounding, uint64_t term);
 
 /* Removes the new state unless refound_finish has installed it, unlocks the state folder, and frees
  * the contents of `refound`. Prints the complaint if `err` is an error. Returns the exit status for

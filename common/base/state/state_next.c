@@ -16,8 +16,9 @@
 
 /* Files of the old contents that the new ones never have. SQLite would take its own beside a new
  * database for that one's. */
-static const char *const outdated[] = { "directory.db-wal", "directory.db-shm", "log.db-wal",
-	                                "log.db-shm",       "acquaintances",    "later-era" };
+static const char *const outdated[] = { "directory.db-wal",    "directory.db-shm", "log.db-wal",
+	                                "log.db-shm",          "acquaintances",    "later-era",
+	                                STATE_NEXT_DOMAIN_NOTE };
 
 static int open_state_folder(const char *path)
 {

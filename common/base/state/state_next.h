@@ -11,6 +11,10 @@
 #include "common/base/err.h"
 #include "common/base/path.h"
 
+/* The file in which `cratond domain replace` notes the domain that it creates. The note is about
+ * the old contents, so it is removed with them. */
+#define STATE_NEXT_DOMAIN_NOTE "next-domain"
+
 /* Creates an empty subfolder in which the caller builds the state folder's new contents. Stores its
  * path in *path, which the caller frees. Returns ERR_IO or ERR_NO_MEMORY on failure. */
 enum err state_next_begin(const char *folder, char **path, struct complaint *complaint);
