@@ -14,11 +14,12 @@ foreach name, modules : power_programs
     dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name in ['commands', 'certificates', 'directory'] ? ['long', 'no-asan'] : []), timeout: 300)
 endforeach
 
-power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'restore', 'recovery', 'founding']
+power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'restore', 'recovery', 'replacement', 'founding']
 # Name: suites, arguments.
 power_runs = {
   'three nodes': [['integration'], ['--stride', '7', 'creation', 'installation']],
   'joining node': [['integration'], ['--stride', '37', 'join']],
+  'new domain keys': [['integration'], ['--stride', '13', 'replacement']],
   'one node': [['integration'], ['--stride', '19', 'snapshot', 'backup', 'restore', 'recovery', 'founding']],
 }
 foreach name : power_procedures

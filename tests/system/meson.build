@@ -20,6 +20,7 @@ teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, i
 clock_ahead = shared_library('clock-ahead', 'clock_ahead.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 hold_backup = shared_library('hold-backup', 'hold_backup.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_rename = shared_library('kill-at-rename', 'kill_at_rename.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
+kill_at_sync = shared_library('kill-at-sync', 'kill_at_sync.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_send = shared_library('kill-at-send', 'kill_at_send.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 own_malloc = shared_library('own-malloc', 'own_malloc.c', override_options: ['b_sanitize=none'], c_args: ['-fno-sanitize=all', '-fno-builtin'])
 
@@ -77,6 +78,9 @@ system_needs = {
   'quota': [keys_program, fault_greedy],
   'recertified': teller_program,
   'periods-release': clock_ahead,
+  'domain-replace': [teller_program, kill_at_sync],
+  'domain-replace-back': teller_program,
+  'domain-replace-faults': [teller_program, kill_at_program, fault_disk],
   'recover': [keys_program, teller_program, kill_at_program, fault_disk],
   'rejoin': [keys_program, teller_program],
   'renewal': keys_program,
@@ -184,6 +188,9 @@ system_tests = {
   'process': { 'env': plain_env, 'waits': 20 },
   'quota': { 'in': ['integration'] },
   'recertified': {},
+  'domain-replace': {},
+  'domain-replace-back': { 'in': ['integration'] },
+  'domain-replace-faults': { 'in': ['integration'], 'waits': 40 },
   'recover': { 'waits': 40 },
   'rejoin': { 'in': ['integration'], 'waits': 20 },
   'renewal': { 'in': ['integration'] },
@@ -243,6 +250,7 @@ system_soak_runs = {
   'many-keys': ['../../scripts/scale', '50000', '--originals', '16'],
   'member-changes, at full load': ['member-changes'],
   'members-differ, in every way': ['members-differ', '--all'],
+  'domain-replace-faults, killed at each change': ['domain-replace-faults', '--stride', '1'],
   'recover, killed at each change': ['recover', '--stride', '1'],
   'rejoin, many keys': ['rejoin', '10000'],
   'restore-faults, killed at each change': ['restore-faults', '--stride', '1'],

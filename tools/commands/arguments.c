@@ -125,6 +125,13 @@ static bool check_option(const struct options *options, const char *option, cons
 	return !is_refused;
 }
 
+static bool may_omit_settings(const struct options *options)
+{
+	if (is_command(options, "domain replace") || is_command(options, "domain retire"))
+		return true;
+	return options->line.word_count && command_lists(FINDS_SETTINGS, options->line.words[0]);
+}
+
 /* Returns the settings of this host's only node, or NULL if it has none or several. */
 static const char *find_only_settings(void)
 {
@@ -209,8 +216,7 @@ bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out)
 		return false;
 	if (out->line.wants_help || out->line.wants_version)
 		return true;
-	if (!out->config_file && out->line.word_count &&
-	    command_lists(FINDS_SETTINGS, out->line.words[0]))
+	if (!out->config_file && may_omit_settings(out))
 		out->config_file = find_only_settings();
 	bool is_valid = check_command(out, messages) && check_offer(out, messages) &&
 	                (!out->level || parse_level(out->level, messages, &out->domain.level));

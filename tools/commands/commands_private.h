@@ -18,6 +18,13 @@ int recover_run(const struct options *options);
  * node's token must hold the domain keys under which the backup's keys are wrapped. */
 int restore_run(const struct options *options);
 
+/* Runs `cratond domain replace`. Creates new domain keys in the token, seals the node's state under
+ * them, and continues with this node as the cluster's only member. */
+int replace_run(const struct options *options);
+
+/* Runs `cratond domain retire`. Removes the cluster's former domains from the token. */
+int retire_run(const struct options *options);
+
 /* Runs `cratond extract`. Places the objects of one slot of a backup in a spare token, and removes
  * that token's domain keys. */
 int extract_run(const struct options *options);

@@ -6,6 +6,8 @@ cratond_lib = static_library('cratond-commands',
   'extract/extract.c', 'extract/extract_backup.c', 'extract/extract_guard.c', 'extract/extract_report.c',
   'replace/pins_file.c', 'replace/slot_pins.c', 'replace/slot_pins_prompt.c',
   'offer/offer_add.c', 'offer/offer_node.c', 'offer/offer_print.c', 'offer/offer_withdraw.c',
-  'recover.c', 'refound.c', 'restore.c', 'running_member.c', 'tls_commands.c', 'token_pin.c',
+  'replace/old_state_copy.c', 'replace/old_states.c', 'replace/other_tokens.c', 'replace/replace.c', 'replace/replace_objects.c',
+  'replace/replace_report.c', 'replace/replace_state.c', 'replace/replace_token.c', 'replace/retire.c',
+  'recover.c', 'recovery_source.c', 'refound.c', 'restore.c', 'running_member.c', 'tls_commands.c', 'token_pin.c',
   include_directories: top, dependencies: setup_dep, c_args: escaped_output)
 cratond_dep = declare_dependency(link_with: cratond_lib, include_directories: top, dependencies: setup_dep)
