@@ -6,6 +6,8 @@
 #include "node/request/audit.h"
 #include "node/resident/attachment.h"
 #include "node/resident/residents.h"
+#include "store/resident.h"
+#include <stdlib.h>
 #include <string.h>
 
 /* The state of one request. */
@@ -14,7 +16,7 @@ struct attaching {
 	struct slot_record slot;
 	struct key_catalog *catalog;
 
-	/* The input for the tests of secret keys. It comes from the domain's HMAC key, so no client
+	/* The input for the tests of secret keys. It comes from a domain's HMAC key, so no client
 	 * chooses it, and a key gets the same identity in the act that approvers read and in its
 	 * repetition. */
 	uint8_t test_input[KEY_TEST_INPUT_SIZE];
@@ -191,6 +193,50 @@ static CK_RV commit_keys(struct attaching *attaching)
 	return rv == CKR_OK ? change_spread(context, &record) : rv;
 }
 
+/* Takes the test input from the record of the attached `key`. Returns CKR_ENCRYPTED_DATA_INVALID if
+ * the record has none, or is not authentic. */
+static CK_RV read_test_input(struct attaching *attaching, const struct resident_entry *key)
+{
+	struct node *node = attaching->context->node;
+	Craton__Object *object = NULL;
+	uint64_t version;
+	CK_RV rv = CKR_ENCRYPTED_DATA_INVALID;
+	if (directory_object(node->directory, key->slot, &key->id, &object, &version) != ERR_OK)
+		return rv;
+
+	Craton__ResidentRecord *record = resident_record_unpack(object);
+	if (record && record->test_input.len == KEY_TEST_INPUT_SIZE) {
+		memcpy(attaching->test_input, record->test_input.data, KEY_TEST_INPUT_SIZE);
+		rv = seal_check(node->domain, object);
+	}
+
+	craton__resident_record__free_unpacked(record, NULL);
+	object_destroy(object);
+	return rv;
+}
+
+/* The attached keys keep their input when the domain keys are replaced. Further keys get the same
+ * input, because a key with two identities could be attached twice. */
+static CK_RV choose_test_input(struct attaching *attaching)
+{
+	struct context *context = attaching->context;
+	struct resident_entry *keys = NULL;
+	size_t count = 0;
+	enum err err = directory_resident_keys(context->node->directory, &keys, &count);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "listing the resident keys");
+
+	CK_RV rv = CKR_ENCRYPTED_DATA_INVALID;
+	for (size_t i = 0; rv == CKR_ENCRYPTED_DATA_INVALID && i < count; i++)
+		rv = read_test_input(attaching, &keys[i]);
+	free(keys);
+
+	if (rv == CKR_ENCRYPTED_DATA_INVALID)
+		rv = domain_mac(context->node->domain, "resident test input", NULL, 0,
+		                attaching->test_input);
+	return context_check_rv(context, rv);
+}
+
 static CK_RV attach_keys(struct attaching *attaching, const Craton__KeyAttach *body)
 {
 	struct context *context = attaching->context;
@@ -199,8 +245,7 @@ static CK_RV attach_keys(struct attaching *attaching, const Craton__KeyAttach *b
 	if (!reply || !attaching->change)
 		return CKR_HOST_MEMORY;
 
-	CK_RV rv = domain_mac(node->domain, "resident test input", NULL, 0, attaching->test_input);
-	rv = context_check_rv(context, rv);
+	CK_RV rv = choose_test_input(attaching);
 	for (size_t i = 0; rv == CKR_OK && i < body->n_references; i++)
 		rv = prepare_key(attaching, bytes_of_field(body->references[i]),
 		                 MESSAGE_APPEND(reply, results));
