@@ -214,6 +214,11 @@ RULE(FINDING_TOKEN_EXPOSES, "token_exposes_keys", WARNING, TRAIT_CLAUSE,
 	"token, or a key in it, allows too much",
 	"`cratond -c FILE domain check` on its host names the cause; see \"Exposed keys\" in "
 	"security.md")
+RULE(FINDING_SECOND_DOMAIN, "second_domain", WARNING, TRAIT_CLAUSE,
+	"its token holds the keys of a second domain, so root on its host can wrap this cluster's "
+	"keys for any token of that domain",
+	"once the present domain has a backup, run `cratond -c FILE domain retire` on its host; "
+	"see domain.md")
 RULE(FINDING_TOKEN_UNTESTED, "token_untested", NOTE, 0,
 	"runs a release that cannot tell whether root on its host can export the domain keys",
 	"upgrade it. Root can do that if release 0.2.0 to 0.4.0 set up its token, unless `cratond "
@@ -310,6 +315,10 @@ RULE(FINDING_ROTATION_DUE, "rotation_due", WARNING, 0,
 RULE(FINDING_BACKUP_MISSING, "backup_missing", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"no backup was taken yet",
 	SAVE_BACKUP)
+RULE(FINDING_BACKUP_OLD_DOMAIN, "backup_old_domain", WARNING, TRAIT_CLAUSE,
+	"no backup was taken since the domain keys were replaced on $1, and the new keys open no "
+	"earlier one",
+	SAVE_BACKUP)
 RULE(FINDING_BACKUP_OLD, "backup_old", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"last backup $1 ago",
 	SAVE_BACKUP ", and `craton-backup.timer` one each night")
@@ -320,6 +329,10 @@ RULE(FINDING_SPARE_MISSING, "spare_missing", NOTE, TRAIT_NOT_DEV,
 	"has no spare token: if the tokens of all nodes are lost, so is every key, backups "
 	"included",
 	"run `craton spare create NAME --dir DIR`; see \"A spare token\" in recovery.md")
+RULE(FINDING_SPARE_OLD_DOMAIN, "spare_old_domain", WARNING, TRAIT_CLAUSE,
+	"spare token $1 is not enrolled in the new domain, so it opens no new backup",
+	"run `craton spare create $1 --dir DIR --new-domain`; if the token is lost, or kept only "
+	"for old backups, run `craton spare remove $1`")
 RULE(FINDING_SPARE_IN_USE, "spare_in_use", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"token $1 is spare no longer, node $2 uses it",
 	"run `craton spare remove $1`")

@@ -296,6 +296,8 @@ static void add_facts(json_t *document, const struct cluster_view *view,
 		json_put(document, "periods", status_periods_to_json(facts->periods));
 	if (facts->resident)
 		json_put(document, "resident", status_resident_to_json(view));
+	if (facts->domain_replaced_ms)
+		json_put_signed(document, "domain_replaced_ms", facts->domain_replaced_ms);
 	if (facts->level >= BACKUP_LEVEL)
 		add_backup(json_put(document, "backup", json_object()), view);
 	if (facts->level >= BACKUP_MARK_LEVEL)
@@ -329,6 +331,8 @@ json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms)
 			continue;
 		json_put_signed(object, "passed_ms", spare->passed_ms);
 		json_put_bool(object, "is_check_due", status_is_check_due(spare, wall_ms));
+		if (facts->domain_replaced_ms)
+			json_put_bool(object, "needs_enrolment", spare->needs_enrolment);
 	}
 	return array;
 }

@@ -66,6 +66,9 @@ static void judge_invitations(const struct judging *judging)
 
 static void judge_token(const struct judging *judging, const Craton__MemberToken *token)
 {
+	if (token->other_domains)
+		judge_report(judging, FINDING_SECOND_DOMAIN, token->node, NO_DETAILS);
+
 	for (size_t i = 0; i < token->n_troubles; i++) {
 		const Craton__KeyTrouble *trouble = token->troubles[i];
 		if (trouble->needs_attention)
@@ -126,6 +129,25 @@ static void judge_upgrade(const struct judging *judging, const Craton__Status *f
 		             DETAILS(NUMBER((facts->audit_hold_seconds + 3599) / 3600)));
 }
 
+static void judge_backups(const struct judging *judging, const Craton__Status *facts)
+{
+	if (facts->domain_replaced_ms && !facts->backup_ms)
+		judge_report(judging, FINDING_BACKUP_OLD_DOMAIN, CLUSTER,
+		             DETAILS(status_format_date(facts->domain_replaced_ms).text));
+	else if (facts->level >= BACKUP_LEVEL && status_is_backup_due(judging->view))
+		judge_report(judging,
+		             facts->backup_ms ? FINDING_BACKUP_OLD : FINDING_BACKUP_MISSING,
+		             CLUSTER,
+		             DETAILS(status_format_age(status_measure_backup_age_ms(judging->view))
+		                             .text));
+
+	if (status_is_backup_behind(judging->view))
+		judge_report(judging, FINDING_BACKUP_BEHIND, CLUSTER,
+		             DETAILS(status_format_age(status_measure_backup_lag_ms(
+							       facts, judging->view->wall_ms))
+		                             .text));
+}
+
 static void judge_spares(const struct judging *judging, const Craton__Status *facts)
 {
 	size_t spare_count = 0;
@@ -136,6 +158,9 @@ static void judge_spares(const struct judging *judging, const Craton__Status *fa
 		if (user)
 			judge_report(judging, FINDING_SPARE_IN_USE, CLUSTER,
 			             DETAILS(spare->name, user->answer.name));
+		else if (spare->needs_enrolment)
+			judge_report(judging, FINDING_SPARE_OLD_DOMAIN, CLUSTER,
+			             DETAILS(spare->name));
 		else if (facts->level >= SPARE_PASSED_LEVEL &&
 		         status_is_check_due(spare, judging->view->wall_ms))
 			judge_report(
@@ -209,17 +234,7 @@ static void judge_facts(const struct judging *judging, const Craton__Status *fac
 	                           : 0;
 	for (size_t i = 0; i < act_count; i++)
 		judge_act(judging, facts->approvals->acts[i], facts->approvals->required);
-	if (facts->level >= BACKUP_LEVEL && status_is_backup_due(judging->view))
-		judge_report(judging,
-		             facts->backup_ms ? FINDING_BACKUP_OLD : FINDING_BACKUP_MISSING,
-		             CLUSTER,
-		             DETAILS(status_format_age(status_measure_backup_age_ms(judging->view))
-		                             .text));
-	if (status_is_backup_behind(judging->view))
-		judge_report(judging, FINDING_BACKUP_BEHIND, CLUSTER,
-		             DETAILS(status_format_age(status_measure_backup_lag_ms(
-							       facts, judging->view->wall_ms))
-		                             .text));
+	judge_backups(judging, facts);
 	if (facts->periods && facts->periods->due)
 		judge_report(judging, FINDING_ROTATION_DUE, CLUSTER,
 		             DETAILS(status_describe_due_keys(facts->periods).text));

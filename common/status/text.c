@@ -130,7 +130,7 @@ static void print_tokens(FILE *out, const struct cluster_view *view)
 
 static void print_spare(FILE *out, const struct cluster_view *view, const Craton__SpareToken *spare)
 {
-	if (status_find_spare_user(view, spare))
+	if (spare->needs_enrolment || status_find_spare_user(view, spare))
 		return;
 	fprintf(out, "cluster: spare token %s, label %s, serial %s, since %s\n", spare->name,
 	        spare->label, spare->serial, status_format_date(spare->enrolled_ms).text);

@@ -7,6 +7,7 @@
 #include "node/request/contact.h"
 #include "store/level.h"
 #include "store/transfer/refounding.h"
+#include "store/former_domains.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -211,6 +212,27 @@ static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index
 	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);
 }
 
+/* A client can finish a file that it fetched before the domain was replaced. Releases before 0.4.0
+ * send no era, so the time decides for them. */
+static CK_RV refuse_former_domain(struct context *context)
+{
+	const Craton__BackupEnd *request = context->request->backup_end;
+	struct former_domain former;
+	enum err err = directory_last_former_domain(context->node->directory, &former);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the former domains");
+
+	bool is_former = request->taken_ms < former.replaced_ms;
+	if (request->index)
+		is_former = request->era < former.next_era;
+	if (!is_former)
+		return CKR_OK;
+
+	return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+	                    "the domain keys were replaced after this backup was taken; repeat "
+	                    "craton backup save");
+}
+
 CK_RV answer_backup_end(struct context *context)
 {
 	const Craton__BackupEnd *request = context->request->backup_end;
@@ -224,7 +246,9 @@ CK_RV answer_backup_end(struct context *context)
 	if (request->taken_ms <= 0)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the request lacks the time at which the backup was taken");
-	return note_time(context, request->taken_ms, index);
+
+	CK_RV rv = index ? CKR_OK : refuse_former_domain(context);
+	return rv == CKR_OK ? note_time(context, request->taken_ms, index) : rv;
 }
 
 void audit_backup_end(struct audit *audit)

@@ -67,6 +67,33 @@ static CK_RV check_removal(struct context *context, const char *name, const char
 	                               name);
 }
 
+/* A token of a former domain still passes a check with an old backup. Recording that check would
+ * make the token count as enrolled. */
+static CK_RV require_enrolled_spare(struct context *context, const char *name, const char *setting)
+{
+	Craton__SpareToken *stored = NULL;
+	struct buf value;
+	buf_init(&value, SPARE_SIZE_MAX);
+
+	enum err err = directory_setting(context->node->directory, setting, &value);
+	if (err == ERR_OK)
+		stored = craton__spare_token__unpack(NULL, value.size, value.data);
+	bool needs_enrolment = stored && stored->needs_enrolment;
+	craton__spare_token__free_unpacked(stored, NULL);
+	buf_finish(&value);
+
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		return context_fail_err(context, err, "reading the spare tokens");
+	if (!needs_enrolment)
+		return CKR_OK;
+
+	return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+	                    "spare token %s is not enrolled in the new domain; run craton spare "
+	                    "create with --new-domain, or craton spare add if you have enrolled it "
+	                    "in another way",
+	                    name);
+}
+
 /* `now_ms` where the request names no time. */
 static size_t pack_token(const Craton__SpareToken *from, int64_t now_ms,
                          uint8_t out[SPARE_SIZE_MAX])
@@ -94,7 +121,11 @@ CK_RV answer_spare_set(struct context *context)
 	if (rv != CKR_OK)
 		return rv;
 	snprintf(setting, sizeof setting, SETTING_SPARE "%s", body->token->name);
-	if (body->is_removed && (rv = check_removal(context, body->token->name, setting)) != CKR_OK)
+	if (body->is_removed)
+		rv = check_removal(context, body->token->name, setting);
+	else if (body->token->passed_ms)
+		rv = require_enrolled_spare(context, body->token->name, setting);
+	if (rv != CKR_OK)
 		return rv;
 	size_t size = body->is_removed ? 0 : pack_token(body->token, clock_wall_ms(), packed);
 	setting_event_init(&event, setting, packed, size);

@@ -21,6 +21,7 @@
 #include "store/members.h"
 #include "store/transfer/refounding.h"
 #include "store/size.h"
+#include "store/former_domains.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -293,6 +294,11 @@ static bool add_approvals(struct node *node, Craton__Status *body)
 /* A witness knows the domain only from the directory, once it has caught up. */
 static bool add_domain(struct node *node, Craton__Status *body)
 {
+	struct former_domain former;
+	if (directory_last_former_domain(node->directory, &former) != ERR_OK)
+		return false;
+	body->domain_replaced_ms = former.replaced_ms;
+
 	if (!node->config->is_witness)
 		return wire_set_bytes(&body->domain, domain_id(node->domain), DOMAIN_ID_SIZE);
 	struct buf agreed;

@@ -205,6 +205,7 @@ static bool add_token(const struct proof_view *view,
 		return false;
 	token->node = strdup(member->name);
 	token->level = strdup(member->record->level);
+	token->other_domains = member->record->other_domains;
 	return token->node && token->level && add_troubles(view, judged, index, token) &&
 	       add_sole_kinds(view, index, token);
 }

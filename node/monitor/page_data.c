@@ -112,6 +112,8 @@ static void add_spares(json_t *array, const Craton__Status *status)
 		put_shown(object, "name", status->spares[i]->name);
 		put_shown(object, "label", status->spares[i]->label);
 		put_shown(object, "serial", status->spares[i]->serial);
+		if (status->spares[i]->needs_enrolment)
+			json_put_bool(object, "needs_enrolment", true);
 		json_put_text(object, "enrolled",
 		              status_format_date(status->spares[i]->enrolled_ms).text);
 		json_put_text(object, "passed",

@@ -1,3 +1,4 @@
+#include "backend/domain/domain_list.h"
 #include "backend/token/answer.h"
 #include "common/base/log/log.h"
 #include "common/base/routine.h"
@@ -222,6 +223,18 @@ static enum err prove(struct proofs *proofs, const struct proof_view *view,
 	return proofs_leave_token(proofs) ? err : ERR_CLOSED;
 }
 
+/* Another count needs a new record, even if no record in the directory has changed. */
+static void note_other_domains(struct proofs *proofs)
+{
+	unsigned count = 0;
+	if (directory_level(proofs->node->directory) >= OTHER_DOMAINS_LEVEL)
+		count = domain_count_others(proofs->node->domain);
+
+	if (count != proofs->other_domains)
+		memset(proofs->seen, 0, sizeof proofs->seen);
+	proofs->other_domains = count;
+}
+
 static enum err look(struct proofs *proofs)
 {
 	struct node *node = proofs->node;
@@ -230,6 +243,7 @@ static enum err look(struct proofs *proofs)
 	uint8_t digest[SHA256_SIZE];
 	bool has_changed = false;
 
+	note_other_domains(proofs);
 	enum err err = directory_settings_digest(node->directory, &(const char *){ SETTING_TOKEN },
 	                                         1, digest);
 	if (err != ERR_OK || memcmp(digest, proofs->seen, sizeof digest) == 0)

@@ -33,6 +33,10 @@ struct proofs {
 	 * thread uses it. */
 	uint8_t seen[SHA256_SIZE];
 
+	/* The number of other domains in the token, for this node's record. Only the thread uses
+	 * it. */
+	unsigned other_domains;
+
 	/* The lock that guards all fields below. */
 	pthread_mutex_t lock;
 

@@ -62,9 +62,10 @@ static void describe_token(const CK_TOKEN_INFO *info, char *out, size_t size)
 }
 
 /* The record with these samples and refusals, packed: nothing else of it is kept. */
-static enum err pack_record(struct node *node, const uint8_t identity[SHA256_SIZE],
+static enum err pack_record(const struct proofs *proofs, const uint8_t identity[SHA256_SIZE],
                             struct samples *samples, struct refusals *refusals, struct buf *out)
 {
+	struct node *node = proofs->node;
 	const struct capabilities *capabilities = &node->capabilities;
 	CK_TOKEN_INFO info = token_info(node->token);
 	Craton__TokenRecord record = CRATON__TOKEN_RECORD__INIT;
@@ -91,6 +92,7 @@ static enum err pack_record(struct node *node, const uint8_t identity[SHA256_SIZ
 	record.n_refusals = refusals->count;
 	record.mechanisms = mechanisms;
 	record.has_pair = domain_has_pair(node->domain);
+	record.other_domains = proofs->other_domains;
 	record.is_hardware = directory_level(node->directory) >= HARDWARE_LEVEL &&
 	                     token_is_hardware(node->token);
 	record.n_mechanisms = capabilities->count;
@@ -113,7 +115,7 @@ enum err proof_record_update(struct proofs *proofs, const struct proof_view *vie
 	choose_samples(&proofs->node->capabilities, is_current ? self : NULL, &samples);
 	if (is_current)
 		proof_samples_list_refusals(proofs, view, self, refusals);
-	enum err err = pack_record(proofs->node, identity, &samples, refusals, packed);
+	enum err err = pack_record(proofs, identity, &samples, refusals, packed);
 	free(refusals);
 	if (err != ERR_OK)
 		return err;

@@ -129,7 +129,8 @@ function drawSpares(spares) {
 	if (!spares.length)
 		return element('p', 'None.');
 	return table(['Name', 'Token', 'Enrolled', 'Last check'],
-		spares.map(({ name, label, serial, enrolled, passed }) => [name, [label || NONE, element('small', serial)], enrolled, passed || 'never']));
+		spares.map(({ name, label, serial, enrolled, needs_enrolment, passed }) =>
+			[name, [label || NONE, element('small', serial)], needs_enrolment ? 'old domain' : enrolled, passed || 'never']));
 }
 
 function expiryCell(seconds) {

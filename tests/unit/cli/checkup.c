@@ -122,6 +122,16 @@ static void neglected_safeguards_are_errors(void)
 	CHECK_LINES("backup! follower! spare! grace! approvers! approvers~ protection!");
 }
 
+static void remains_of_a_former_domain_are_errors(void)
+{
+	prepare_cluster(NODES);
+	leader->domain_replaced_ms = NOW_MS;
+	leader->backup_ms = 0;
+	cluster.spare.needs_enrolment = true;
+	tokens[1].other_domains = 1;
+	CHECK_LINES("backup! spare! protection!");
+}
+
 static void timers_need_a_recent_run(void)
 {
 	prepare_cluster(NODES);
@@ -175,6 +185,6 @@ static void no_check_passes_without_a_majority(void)
 }
 
 TESTS("cli: checkup", SAY(optional_protections_only_warn), SAY(missing_safeguards_are_errors),
-      SAY(neglected_safeguards_are_errors), SAY(timers_need_a_recent_run),
-      SAY(authority_key_is_found_by_command_note_or_timer), SAY(missing_facts_are_unknown),
-      SAY(no_check_passes_without_a_majority))
+      SAY(neglected_safeguards_are_errors), SAY(remains_of_a_former_domain_are_errors),
+      SAY(timers_need_a_recent_run), SAY(authority_key_is_found_by_command_note_or_timer),
+      SAY(missing_facts_are_unknown), SAY(no_check_passes_without_a_majority))

@@ -207,7 +207,7 @@ static uint64_t read_backup_index(void)
 	return index;
 }
 
-static void end_with_index(uint64_t index, uint64_t era)
+static CK_RV report_index(uint64_t index, uint64_t era)
 {
 	Craton__BackupEnd body = CRATON__BACKUP_END__INIT;
 	struct id id = id_random();
@@ -217,7 +217,12 @@ static void end_with_index(uint64_t index, uint64_t era)
 	body.index = index;
 	body.era = era;
 	REQUEST(BACKUP_END, backup_end, body);
-	CU_ASSERT_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
+	return talk_rv(&talk, &request, &(Craton__Fault){ 0 });
+}
+
+static void end_with_index(uint64_t index, uint64_t era)
+{
+	CHECK_EQUAL(report_index(index, era), CKR_OK);
 }
 
 static void index_is_recorded_only_for_the_present_era(void)
@@ -502,6 +507,25 @@ static void backup_of_a_killed_follower_expires_soon(void)
 	CHECK_EQUAL(read_fault(&id), CRATON__FAULT__FAULT_UNKNOWN_OBJECT);
 }
 
+static void backup_of_a_former_domain_is_not_recorded(void)
+{
+	struct setting_event event;
+	struct id id = id_random();
+	Craton__Fault fault;
+	begin_without_backups();
+
+	/* These bytes put the time and the era of the replacement far ahead. */
+	uint8_t former[SHA256_SIZE + 5 * sizeof(uint64_t)];
+	memset(former, 1, sizeof former);
+	setting_event_init(&event, SETTING_FORMER_DOMAIN "1", former, sizeof former);
+	CHECK_EQUAL(node_propose(house.node, NULL, &event.event, deadline_in(PATIENCE_MS)), ERR_OK);
+
+	end(&id, clock_wall_ms(), &fault);
+	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_REFUSED);
+	report_index(1, 1);
+	CHECK_EQUAL(last_ms(), 0);
+}
+
 static void tear_down(void)
 {
 	house_close(&house);
@@ -511,6 +535,7 @@ TESTS_WITH("node backup", NULL, tear_down, SAY(a_fetched_backup_is_forgotten_and
            SAY(a_backup_holds_the_keys_and_is_authenticated_by_the_token),
            SAY(index_is_recorded_only_for_the_present_era),
            SAY(node_supplies_the_index_for_an_earlier_client_that_has_its_file),
+           SAY(backup_of_a_former_domain_is_not_recorded),
            SAY(backup_time_of_the_future_counts_as_none),
            SAY(too_many_backups_are_refused_until_one_has_gone),
            SAY(a_backup_leaves_the_node_room_on_its_disk),

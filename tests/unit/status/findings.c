@@ -424,6 +424,25 @@ static void directory_is_nearly_full_at_four_fifths(void)
 	CHECK_BOTH("directory_nearly_full");
 }
 
+static void remains_of_a_former_domain_are_warnings(void)
+{
+	Craton__MemberToken token = CRATON__MEMBER_TOKEN__INIT, *tokens[] = { &token };
+	token.node = TEXT("c");
+	cluster_reset(3);
+	a->status.tokens = tokens;
+	a->status.n_tokens = 1;
+	a->status.domain_replaced_ms = NOW_MS - DAY_MS;
+	CHECK_BOTH("");
+
+	token.other_domains = 1;
+	a->status.backup_ms = cluster.spare.passed_ms = 0;
+	cluster.spare.needs_enrolment = true;
+	CHECK_BOTH("c:second_domain backup_old_domain spare_old_domain");
+
+	cluster_stop(2);
+	CU_ASSERT_PTR_NOT_NULL(strstr(list_codes(cluster_view_page()), "c:second_domain"));
+}
+
 static void unfinished_upgrade_is_noted_without_reminders(void)
 {
 	cluster_reset(3);
@@ -616,7 +635,7 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(client_sees_redundancy_from_numbers), SAY(different_digests_at_one_index_fail),
       SAY(clone_and_draining_member_do_not_fail),
       SAY(only_disagreeing_tokens_and_disputed_calls_fail),
-      SAY(directory_is_nearly_full_at_four_fifths),
+      SAY(directory_is_nearly_full_at_four_fifths), SAY(remains_of_a_former_domain_are_warnings),
       SAY(unfinished_upgrade_is_noted_without_reminders),
       SAY(waiting_acts_and_roots_wait_are_announced),
       SAY(backup_is_due_after_eight_days_if_there_are_objects),

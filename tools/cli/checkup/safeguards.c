@@ -66,6 +66,11 @@ void checkup_check_backup(struct checkup *checkup)
 {
 	int64_t taken_ms = checkup->view->facts->backup_ms;
 	struct status_words age = checkup_format_age(checkup, taken_ms);
+
+	/* The finding backup_old_domain has reported this case. */
+	if (!taken_ms && checkup->view->facts->domain_replaced_ms)
+		return;
+
 	if (taken_ms <= 0)
 		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_BACKUP, "no backup was taken yet");
 	else if (taken_ms < checkup->view->wall_ms - STATUS_BACKUP_AGE_S * 1000)
