@@ -296,6 +296,16 @@ static CK_RV run_key(NO_WORDS)
 {
 	return generate_secret(module.session, NULL, &session_key);
 }
+static CK_RV run_public_secret(char **words)
+{
+	CK_MECHANISM mechanism = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
+	CK_ULONG size = 32;
+	CK_BBOOL is_token = strcmp(words[0], "token") == 0;
+	CK_ATTRIBUTE list[] = { ATTRIBUTE(CKA_VALUE_LEN, size), ATTRIBUTE(CKA_SIGN, yes),
+		                ATTRIBUTE(CKA_PRIVATE, no), ATTRIBUTE(CKA_TOKEN, is_token) };
+	return module.p11->C_GenerateKey(module.session, &mechanism, list, COUNT(list),
+	                                 &session_key);
+}
 static CK_RV run_use(NO_WORDS)
 {
 	return sign_data(module.session, CKM_SHA256_HMAC, session_key, (CK_BYTE[VALUE_SIZE]){ 0 });
@@ -515,6 +525,8 @@ static const struct command {
 	{ "init-pin", 1, run_init_pin }, /* PIN */
 	{ "key", 0, run_key },           /* generates a private session key */
 	{ "use", 0, run_use },           /* signs with that key */
+	/* token|session: generates a key without CKA_PRIVATE for `use` */
+	{ "public-secret", 1, run_public_secret },
 	/* FIRST COUNT THREADS: generates numbered secret keys */
 	{ "make-secrets", 3, run_make_secrets },
 	{ "mac", 1, run_mac }, /* NUMBER: gives an HMAC by that key */
