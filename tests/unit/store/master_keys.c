@@ -113,14 +113,15 @@ static const char *list_rotations(void)
 static void key_is_due_from_the_end_of_its_period(void)
 {
 	begin_at_level("5");
+	int64_t end_ms = world.time_ms + DAY_MS;
 	add_version(1, ACTIVE);
 	CHECK_EQUAL(count_due_after(DAY_MS), 0);
 
 	world.time_ms += 1000;
 	change_version(1, ACTIVE | DAILY);
 	world_reopen(&world);
-	CHECK_EQUAL(count_due_after(DAY_MS - 1001), 0);
-	CHECK_EQUAL(count_due_after(DAY_MS - 1000), 1);
+	CHECK_EQUAL(count_due_after(end_ms - world.time_ms - 1), 0);
+	CHECK_EQUAL(count_due_after(end_ms - world.time_ms), 1);
 
 	change_version(1, ACTIVE | CLEARED);
 	CHECK_EQUAL(count_due_after(DAY_MS), 0);
@@ -137,7 +138,7 @@ static void key_of_unknown_age_is_due(void)
 
 	add_version(1, ACTIVE | DAILY);
 	CHECK_EQUAL(count_due_after(-DAY_MS), 0);
-	CHECK_EQUAL(count_due_after(-DAY_MS - 1), 1);
+	CHECK_EQUAL(count_due_after(-2 * DAY_MS), 1);
 	world_end(&world);
 }
 

@@ -238,6 +238,11 @@ bool selection_accepts(const struct audit_selection *selection, const Craton__Au
 	size_t size = selection->required_id_size;
 	if (selection->slot_count && !has_slot(selection, record->slot))
 		return false;
+
+	/* Slots, members and settings have labels too. */
+	if (selection->options->key && record->chain == changes && !record->object.len)
+		return false;
+
 	if (creates_other_class(selection, record) ||
 	    is_among(selection->other_class, selection->other_class_count, record))
 		return false;
@@ -356,12 +361,10 @@ enum err selection_resolve(struct audit_selection *selection, struct audit_reade
 	                       : ERR_OK;
 	if (err == ERR_OK && options->key)
 		err = find_objects(selection, reader, complaint);
-	Craton__AuditFilter of_changes = selection->filter, of_uses = selection->filter;
-	if (options->key) /* slots, members and settings have labels too */
-		of_changes.action = "object";
+	Craton__AuditFilter of_uses = selection->filter;
 	/* a sum has the time at which its minute began */
 	of_uses.since_ms -= of_uses.since_ms % TIME_MINUTE_MS;
-	audit_reader_restart(reader, changes, &of_changes);
+	audit_reader_restart(reader, changes, &selection->filter);
 	audit_reader_restart(reader, CRATON__AUDIT_CHAIN__AUDIT_USES, &of_uses);
 	return err;
 }
