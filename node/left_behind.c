@@ -51,7 +51,9 @@ enum err left_behind_check(struct node *node, struct complaint *complaint)
 	return complain(complaint, ERR_REFUSED,
 	                "node %s (id %lld) was left behind when the cluster was restored or "
 	                "recovered: the cluster goes on "
-	                "without it, and the state in %s is outdated. " ADVICE_JOIN_AGAIN,
+	                "without it, and the state in %s is outdated. " ADVICE_JOIN_AGAIN
+	                ". If the domain keys were replaced, keep that state, and give `join` the "
+	                "options --again --new-domain",
 	                config->name, (long long)config->id, config->state_folder, config->name,
 	                config->state_folder, config->name);
 }

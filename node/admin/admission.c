@@ -324,7 +324,8 @@ static bool describe_request(const struct node *node, const struct sponsor_call 
 {
 	reply->level = strdup(domain_level_name(call->request.level));
 	reply->lower_level = copy_lower_level(node, &call->request);
-	return reply->level && reply->lower_level &&
+	reply->host_serial = strdup(call->request.serial);
+	return reply->level && reply->lower_level && reply->host_serial &&
 	       wire_set_bytes(&reply->transport_key, call->request.fingerprint, SHA256_SIZE);
 }
 

@@ -15,24 +15,41 @@
 
 /* ---- the token */
 
+/* Opening a domain checks its keys, and explains an incomplete set. */
+static enum err check_enrolment(struct applicant *applicant, struct token *token,
+                                struct complaint *complaint)
+{
+	struct domain *domain = NULL;
+	struct complaint why = { "" };
+	enum err err = domain_open(token, &domain, &why);
+	domain_close(domain);
+
+	applicant->is_enrolled = err == ERR_OK;
+	if (err == ERR_OK || err == ERR_NOT_FOUND)
+		return ERR_OK;
+	return complain(complaint, err, "%s", why.text);
+}
+
 enum err applicant_inspect_token(struct applicant *applicant, const struct token_config *settings,
                                  struct complaint *complaint)
 {
 	struct token *token = NULL;
-	struct domain *domain = NULL;
-	struct complaint why = { "" };
 	enum err err = token_open(settings, &token, complaint);
 	if (err != ERR_OK)
 		return err;
-	err = domain_open(token, &domain, &why);
-	if (err == ERR_OK) {
-		applicant->is_enrolled = true;
-		memcpy(applicant->domain, domain_id(domain), DOMAIN_ID_SIZE);
-		domain_close(domain);
-	}
+
+	err = domain_list_read(token, &applicant->domains, complaint);
+	if (err == ERR_OK && !applicant->is_new_domain)
+		err = check_enrolment(applicant, token, complaint);
 	token_close(token);
-	return err == ERR_OK || err == ERR_NOT_FOUND ? ERR_OK
-	                                             : complain(complaint, err, "%s", why.text);
+	return err;
+}
+
+enum domain_level applicant_find_level(const struct applicant *applicant,
+                                       enum domain_level fallback)
+{
+	const struct domain_entry *newest = domain_list_find(&applicant->domains, NULL);
+	return newest ? newest->level : fallback;
 }
 
 static void describe_token(struct applicant *applicant, enum domain_level level)
@@ -53,7 +70,13 @@ enum err applicant_begin(struct applicant *applicant, const struct token_config 
 {
 	struct buf key;
 	buf_init(&key, ENROL_TRANSPORT_KEY_SIZE_MAX);
-	enum err err = enrolment_begin(token, so_pin, &applicant->enrolment, &key, complaint);
+
+	enum err err;
+	if (applicant->is_new_domain)
+		err = enrolment_begin_beside(token, so_pin, &applicant->enrolment, &key, complaint);
+	else
+		err = enrolment_begin(token, so_pin, &applicant->enrolment, &key, complaint);
+
 	if (err == ERR_OK) {
 		describe_token(applicant, level);
 		enrol_request_set_key(&applicant->request, &(struct bytes){ key.data, key.size });
@@ -186,18 +209,35 @@ static enum err refuse_lost_folder(const struct node_config *config, uint64_t id
 	                config->name, id);
 }
 
+/* This host cannot tell a former domain of the cluster from the domain of another cluster. */
+static enum err refuse_domain(const struct applicant *applicant, struct complaint *complaint)
+{
+	const char *remedy = "end `cratond join` there, and repeat it with --new-domain";
+	if (applicant_find_level(applicant, DOMAIN_TRUSTED) == DOMAIN_ADOPTED)
+		remedy = ADVICE_COPY_ADOPTED ", and repeat `cratond join` there";
+
+	return complain(
+		complaint, ERR_CONFIG,
+		"the token of %s (%.200s) holds the keys of another domain. If the "
+		"cluster's domain keys were replaced, %s; the token keeps its old keys. "
+		"Otherwise repeat the command there with another token (--token). Or, if no "
+		"cluster or backup needs its keys, see \"Clearing a token\" in tokens.md",
+		applicant->config->name, applicant->config->uri, remedy);
+}
+
 /* ERR_CONFIG unless the sponsor means this host as it is. */
 static enum err check_call(const struct applicant *applicant, const struct enrol_call *call,
                            struct complaint *complaint)
 {
 	const struct node_config *config = applicant->config;
 	if (applicant->id && applicant->id != call->id)
-		return complain(complaint, ERR_CONFIG,
-		                "the cluster knows %s as id %" PRIu64
-		                ", but the state folder %s is that of id %" PRIu64
-		                ": empty the folder if that "
-		                "node was removed, and repeat: cratond -c FILE join",
-		                config->name, call->id, config->state_folder, applicant->id);
+		return complain(
+			complaint, ERR_CONFIG,
+			"the cluster knows %s as id %" PRIu64
+			", but the state folder %s is that of id %" PRIu64
+			". If that node was removed, run there: cratond -c FILE join --again%s",
+			config->name, call->id, config->state_folder, applicant->id,
+			applicant->is_new_domain ? " --new-domain" : "");
 	if (!applicant->id && call->is_member)
 		return refuse_lost_folder(config, call->id, complaint);
 	if (!applicant->id && !applicant->keep)
@@ -211,14 +251,8 @@ static enum err check_call(const struct applicant *applicant, const struct enrol
 		                "node, then run `craton cluster upgrade`",
 		                config->name, applicant->sponsor);
 	if (applicant->is_enrolled && !config->is_witness &&
-	    memcmp(applicant->domain, call->domain, DOMAIN_ID_SIZE) != 0)
-		return complain(
-			complaint, ERR_CONFIG,
-			"the token of %s (%s) holds the keys of another domain: repeat the command "
-			"there with another token "
-			"(--token). Or, if no cluster or backup needs them, remove its domain keys "
-			"(labelled \"craton domain …\", \"craton-user-…\" or \"craton-adopted-…\")",
-			config->name, config->uri);
+	    !domain_list_find(&applicant->domains, call->domain))
+		return refuse_domain(applicant, complaint);
 	return ERR_OK;
 }
 

@@ -10,9 +10,15 @@
  * passes to the cluster. Such a host receives the missing files together with the keys, in a
  * message called the grant. */
 #pragma once
+#include "backend/domain/domain_list.h"
 #include "node/config/config.h"
 #include "node/enrol/message.h"
 #include "raft/peer/introduction.h"
+
+/* The advice for a token whose domain keys were made with its maker's tool. */
+#define ADVICE_COPY_ADOPTED \
+	"copy the cluster's new domain keys into it with its maker's tool (\"Adopting keys\" in " \
+	"security.md)"
 
 /* A callback that durably stores the member `id` which the cluster has assigned to this host. It
  * runs before the host tells the cluster that it has joined. If the host joins with a join code,
@@ -35,6 +41,10 @@ struct applicant {
 	/* The member id in the host's state folder, or 0 if the host has none. */
 	uint64_t id;
 
+	/* True if the token may be enrolled beside the domains that it has. It then requests the
+	 * keys as an empty token does, even if the cluster's domain is among them. */
+	bool is_new_domain;
+
 	/* The callback that stores a new member's id, and its argument. If `keep` is NULL, the host
 	 * cannot become a new member. */
 	applicant_keeper *keep;
@@ -44,9 +54,8 @@ struct applicant {
 	 * sets this field to true for a witness, a node that has no token and so needs no keys. */
 	bool is_enrolled;
 
-	/* The id of the set of shared wrapping keys (domain keys) that applicant_inspect_token has
-	 * found in the token. It is compared with the cluster's id for these keys. */
-	uint8_t domain[DOMAIN_ID_SIZE];
+	/* The domains that applicant_inspect_token has found in the token. */
+	struct domain_list domains;
 
 	/* The open token, with the temporary RSA key under which it will receive the cluster's
 	 * shared wrapping keys. applicant_begin sets this field. */
@@ -87,10 +96,15 @@ struct applicant {
 };
 
 /* Opens the token and looks in it for domain keys, the wrapping keys that a cluster's tokens share.
- * If it holds some, sets applicant->is_enrolled and applicant->domain. A token without domain keys
- * is not an error. */
+ * Sets applicant->domains. If there is one, also sets applicant->is_enrolled, unless
+ * applicant->is_new_domain is true. A token without domain keys is not an error. */
 enum err applicant_inspect_token(struct applicant *applicant, const struct token_config *settings,
                                  struct complaint *complaint);
+
+/* Returns the protection level of the newest domain that applicant_inspect_token has found, or
+ * `fallback` if there is none. */
+enum domain_level applicant_find_level(const struct applicant *applicant,
+                                       enum domain_level fallback);
 
 /* Prepares the token to receive the domain keys (the cluster's shared wrapping keys). Generates a
  * temporary RSA key in the token, under which another token will wrap these keys, and puts its

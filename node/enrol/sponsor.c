@@ -1,5 +1,6 @@
 #include "node/enrol/sponsor.h"
 #include "backend/domain/ceremony.h"
+#include "backend/domain/domain_list.h"
 #include "backend/worker/worker.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/log/log.h"
@@ -40,8 +41,9 @@ static enum err wrap_keys(const struct token_config *token, const struct secret 
                           const struct enrol_request *request, struct buf *wrapped,
                           struct complaint *complaint)
 {
-	return domain_admit(token, so_pin, request->transport_key, request->transport_key_size,
-	                    request->takes_pair, wrapped, complaint);
+	return domain_admit_id(token, so_pin, token->preferred_domain, request->transport_key,
+	                       request->transport_key_size, request->takes_pair, wrapped,
+	                       complaint);
 }
 
 enum err sponsor_answer(const struct token_config *token, const struct secret *so_pin,
@@ -160,6 +162,9 @@ struct wrap_job {
 	struct bytes so_pin;
 	const struct enrol_request *request;
 
+	/* The id of the cluster's domain. The token may hold older and newer ones too. */
+	const uint8_t *domain;
+
 	/* True if the node must learn whether the PIN was wrong (node/config/so_pin_guard.h). */
 	bool is_guarded;
 
@@ -171,7 +176,9 @@ struct wrap_job {
 static void write_job(void *context, struct buf *out)
 {
 	const struct wrap_job *job = context;
-	const struct token_config token = node_config_token(job->config, job->pin);
+	struct token_config token = node_config_token(job->config, job->pin);
+	token.preferred_domain = job->domain;
+
 	buf_add_u8(out, (uint8_t)job->config->crypto_policy);
 	buf_add_u8(out, job->is_guarded);
 	worker_write_token(&token, out);
@@ -290,7 +297,8 @@ enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request 
 		                .pin = pin,
 		                .so_pin = { terms->pin.data,
 		                            level == DOMAIN_TRUSTED ? terms->pin.size : 0 },
-		                .request = request };
+		                .request = request,
+		                .domain = domain_id(node->domain) };
 	buf_init(&job.wrapped, ENROL_TEXT_SIZE_MAX);
 	err = run_guarded_job(node, &job, terms->deadline, complaint);
 	if (err == ERR_OK && request)

@@ -26,7 +26,7 @@ enum err sponsor_refuse_revoked(const char *name, Craton__Revocation revocation,
 /* Answers another token's `request` for the domain keys (the cluster's shared wrapping keys). Opens
  * `token` in this process, wraps these keys under the RSA public key in the request, and appends
  * the text of the answer to `out`. The answer is signed with the key of `tls`, or is unsigned if
- * `tls` is NULL. */
+ * `tls` is NULL. If token->preferred_domain is set, no other domain is exported. */
 enum err sponsor_answer(const struct token_config *token, const struct secret *so_pin,
                         struct tls *tls, const struct enrol_request *request, struct buf *out,
                         struct complaint *complaint);

@@ -6,6 +6,7 @@
 #include "common/base/log/log.h"
 #include "common/base/text/format.h"
 #include "tools/commands/detach.h"
+#include "tools/setup/former_state.h"
 #include "node/config/config_private.h"
 #include "node/config/service_user.h"
 #include "node/daemon/node_id.h"
@@ -21,7 +22,7 @@
 struct join {
 	struct node_config *config;
 	struct so_pin_source *so_pin_source;
-	enum domain_level level;
+	struct join_terms terms;
 	bool uses_code;
 	struct detach_link *link;
 	struct secret *cluster_secret, *pin, *so_pin;
@@ -73,6 +74,14 @@ static enum err start_listening(struct join *join)
 	               : err;
 }
 
+/* Craton brings no keys into a token at level adopted, so such a token joins as it is. */
+static void keep_level(struct join *join)
+{
+	join->terms.level = applicant_find_level(&join->applicant, join->terms.level);
+	if (join->terms.level == DOMAIN_ADOPTED)
+		join->applicant.is_enrolled = true;
+}
+
 static enum err prepare_token(struct join *join)
 {
 	enum err err = node_load_token_pin(join->config, &join->pin, &join->complaint);
@@ -82,18 +91,20 @@ static enum err prepare_token(struct join *join)
 	detach_show_wait(join->link, "opening the token");
 	err = applicant_inspect_token(&join->applicant, &token, &join->complaint);
 	detach_show_wait(join->link, "");
+	if (err == ERR_OK && !join->terms.has_level)
+		keep_level(join);
 	if (err != ERR_OK || join->applicant.is_enrolled)
 		return err;
 	err = domain_warn_of_pairs(join->config, &token, &join->complaint);
 	if (err != ERR_OK)
 		return err;
-	err = join->level == DOMAIN_TRUSTED ? so_pin_load(join->config, join->so_pin_source,
-	                                                  &join->so_pin, &join->complaint)
-	                                    : ERR_OK;
+	err = join->terms.level == DOMAIN_TRUSTED ? so_pin_load(join->config, join->so_pin_source,
+	                                                        &join->so_pin, &join->complaint)
+	                                          : ERR_OK;
 	if (err != ERR_OK)
 		return err;
 	detach_show_wait(join->link, "making a transport key in the token");
-	return applicant_begin(&join->applicant, &token, join->so_pin, join->level,
+	return applicant_begin(&join->applicant, &token, join->so_pin, join->terms.level,
 	                       &join->complaint);
 }
 
@@ -177,8 +188,13 @@ static enum err enrol_host(struct join *join)
 {
 	struct node_config *config = join->config;
 	config->id = 0; /* [node] id and [founder] may be left from a node that was here before */
-	enum err err = (join->uses_code ? node_config_try_host : node_config_try)(config,
-	                                                                          &join->complaint);
+
+	enum err err = ERR_OK;
+	if (former_state_is_rejoining(config))
+		err = former_state_copy_tls(config, &join->complaint);
+	if (err == ERR_OK)
+		err = (join->uses_code ? node_config_try_host : node_config_try)(config,
+		                                                                 &join->complaint);
 	if (err == ERR_OK)
 		err = state_folder_lock(config->state_folder, &config->locked_folder,
 		                        &join->complaint);
@@ -196,6 +212,7 @@ static enum err enrol_host(struct join *join)
 static enum err become_member(struct join *join)
 {
 	join->applicant = (struct applicant){ .config = join->config,
+		                              .is_new_domain = join->terms.is_new_domain,
 		                              .keep = keep_membership,
 		                              .context = join,
 		                              .is_enrolled = join->config->is_witness };
@@ -261,17 +278,36 @@ static int run_child(void *context, struct detach_link *link)
 	return daemon_run(config, &events);
 }
 
+static int join_and_detach(struct join *join)
+{
+	struct node_config *config = join->config;
+	if (takeover_find(config))
+		return 0;
+
+	join->uses_code = !state_folder_is_claimed(config->state_folder) &&
+	                  host_files_are_missing(config);
+	enum err err = join->uses_code ? host_files_check_folders(config, &join->complaint)
+	                               : ERR_OK;
+	if (err != ERR_OK)
+		return exit_report(err, &join->complaint);
+
+	return detach_run(
+		&(struct detach_job){ .run = run_child, .serve = store_grant, .context = join });
+}
+
 int join_run(struct node_config *config, struct so_pin_source *so_pin,
              const struct join_terms *terms)
 {
-	struct join join = { .config = config, .so_pin_source = so_pin, .level = terms->level };
-	if (takeover_find(config))
-		return 0;
-	join.uses_code = !state_folder_is_claimed(config->state_folder) &&
-	                 host_files_are_missing(config);
-	enum err err = join.uses_code ? host_files_check_folders(config, &join.complaint) : ERR_OK;
+	struct join join = { .config = config, .so_pin_source = so_pin, .terms = *terms };
+	enum err err = terms->is_again ? former_state_begin_rejoin(config, &join.complaint)
+	                               : ERR_OK;
 	if (err != ERR_OK)
 		return exit_report(err, &join.complaint);
-	return detach_run(
-		&(struct detach_job){ .run = run_child, .serve = store_grant, .context = &join });
+
+	int status = join_and_detach(&join);
+	if (status != 0)
+		return status;
+
+	former_state_end_rejoin(config);
+	return 0;
 }

@@ -147,7 +147,8 @@ static enum err leave_cluster(struct setup *old)
 	fprintf(stderr,
 	        "The token of %s keeps its domain keys, and the authority's folder stays: %s.\nTo "
 	        "join a cluster with other domain keys, name another "
-	        "token with --token; --softhsm creates it.\n",
+	        "token with --token; --softhsm creates it. If the domain keys were replaced, add "
+	        "--new-domain.\n",
 	        old->name, old->complaint.text);
 	return ERR_OK;
 }
@@ -209,6 +210,12 @@ enum err setup_begin_again(struct setup *setup)
 {
 	glob_t found = { 0 };
 	enum err err = ERR_OK;
+
+	/* The host's node was no mistake, and its token keeps its keys. */
+	if (setup->options->is_new_domain && !path_exists(setup_marker(setup, "init")) &&
+	    !path_exists(setup_marker(setup, "again")))
+		return ERR_OK;
+
 	if (path_exists(setup->folder))
 		return examine_name(setup, setup->name);
 	glob(path_format("%s/*/cratond.conf", path_parent(setup->folder.text).text).text,

@@ -5,6 +5,7 @@
 #include "common/base/text/json_result.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
+#include "tools/setup/former_state.h"
 #include "tools/setup/setup_private.h"
 #include "store/cluster_setting.h"
 #include "common/pki/authority_note.h"
@@ -14,7 +15,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sysexits.h>
-#include <time.h>
 #include <unistd.h>
 
 #define SUGGESTED_PERIOD "7d"
@@ -37,19 +37,9 @@ bool setup_is_member(const struct setup *setup)
 
 static enum err set_state_aside(struct setup *setup)
 {
-	struct path state = path_absolute(setup->config.state_folder),
-		    aside = path_format("%s.old-%lld", state.text, (long long)time(NULL));
 	if (!setup_is_member(setup))
 		return ERR_OK;
-	if (setup_rename(setup, state, aside) != ERR_OK)
-		return complain(&setup->complaint, ERR_IO,
-		                "%s cannot be renamed; empty it, and run this command again",
-		                state.text);
-	fprintf(stderr,
-	        "Moved the state of the former node to %s. It holds encrypted keys; delete it when "
-	        "you no longer need it.\n",
-	        aside.text);
-	return ERR_OK;
+	return former_state_set_aside(&setup->config, &setup->complaint);
 }
 
 /* A repeated --again must not set aside the state of the new member, so the marker gets a byte. */
@@ -68,14 +58,15 @@ static bool has_joined_again(const struct setup *setup)
 }
 
 /* The cluster may have revoked the old key, or have another secret after a restore. The state goes
- * last: until then a repeated command comes here again. */
+ * last: until then a repeated command comes here again. The marker of an empty token goes too,
+ * because it permits the removal of keys with which the node may have served since. */
 static enum err retire_node(struct setup *setup)
 {
 	const struct path stem = path_format("%s/node-%s", setup->folder.text, setup->name);
 	const struct path files[] = {
 		setup_file(setup, "cluster.secret"), setup_file(setup, "authority.pem"),
 		path_format("%s.pem", stem.text),    path_format("%s.key", stem.text),
-		setup_marker(setup, "address"),
+		setup_marker(setup, "address"),      setup_marker(setup, "domain"),
 	};
 	static setup_step *const steps[] = { setup_remove_founder, set_state_aside,     setup_begin,
 		                             note_again,           setup_read_settings, NULL };
@@ -101,6 +92,14 @@ static enum err check_new_node(struct setup *setup)
 	                setup->state.text, setup->file.text);
 }
 
+static struct path format_next_command(const struct setup *setup)
+{
+	if (setup->is_init)
+		return path_format("domain create");
+	return path_format("join%s%s", setup_is_member(setup) ? " --again" : "",
+	                   setup->options->is_new_domain ? " --new-domain" : "");
+}
+
 static enum err refuse_settings(struct setup *setup)
 {
 	if (!setup_owns_settings(setup))
@@ -108,7 +107,7 @@ static enum err refuse_settings(struct setup *setup)
 		                "%s was written by hand, and was not changed. Go on with `cratond "
 		                "-c %s %s`, or choose another --name",
 		                setup->file.text, shell_word_quote(setup->file.text).text,
-		                setup->is_init ? "domain create" : "join");
+		                format_next_command(setup).text);
 	return complain(&setup->complaint, ERR_CONFIG,
 	                "%s is set up in %s, but is no member of a cluster; nothing was changed. "
 	                "To add it to a running cluster, "
@@ -123,6 +122,13 @@ static enum err report_finished(struct setup *setup)
 	if (setup_is_member(setup) && setup_needs_move(setup))
 		return run_steps(setup, (setup_step *const[]){ setup_begin_move, setup_start_node,
 		                                               setup_finish_move, NULL });
+	if (setup->options->is_new_domain && !setup_is_running(setup))
+		return complain(
+			&setup->complaint, ERR_CONFIG,
+			"%s has the state of a member; nothing was changed. If that state is "
+			"from before the domain keys were replaced, add --again, which moves "
+			"it aside. Otherwise start the node: %s",
+			setup->name, setup_format_start(setup).text);
 	if (option)
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "%s is set up already, with another %s; nothing was changed. Edit "

@@ -164,8 +164,9 @@ struct setup {
 	/* The token's user PIN, or NULL until it has been read. */
 	struct secret *pin;
 
-	/* True if setup_inspect_token found domain keys in the token. */
-	bool has_domain;
+	/* True if setup_inspect_token found domain keys in the token, and if
+	 * setup_verify_spare found those of the cluster. */
+	bool has_domain, is_enrolled;
 
 	/* The results of the tests that have been run on the token so far. */
 	struct requirements_report report;
@@ -466,8 +467,7 @@ void setup_try_pairs(struct setup *setup);
  * hardware. */
 enum err setup_try_second(struct setup *second);
 
-/* Checks that the domain keys in a spare token are those of the cluster (options->spare_domain).
- * Returns ERR_CONFIG if they belong to another cluster. */
+/* Sets setup->is_enrolled. Returns ERR_CONFIG if that is false, except with --new-domain. */
 enum err setup_verify_spare(struct setup *setup);
 
 /* Examines the token, and sets setup->has_domain, setup->devices and setup->report.token. If the

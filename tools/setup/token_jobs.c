@@ -1,6 +1,6 @@
 /* The set-up's calls of the vendor's module. Each runs in a worker, with the user and the
  * environment that the node will have. */
-#include "backend/domain/domain.h"
+#include "backend/domain/domain_list.h"
 #include "backend/second/environment.h"
 #include "backend/second/second_token.h"
 #include "backend/survey/pair_trial.h"
@@ -331,8 +331,9 @@ static enum err inspect_token(struct token_job *job)
 	struct job_result *result = &job->result;
 	struct id cluster = { { 0 } };
 	char text[ID_TEXT_SIZE];
-	/* an enrolment stores the pair last, and is not repeated for it */
-	bool needs_pair = !job->setup->options->is_settings_only;
+	/* An enrolment stores the pair last, and only --new-domain repeats it for that. */
+	const struct setup_options *options = job->setup->options;
+	bool needs_pair = !options->is_settings_only && !options->is_new_domain;
 	enum err err = job->is_retry ? domain_discard_incomplete(&job->token, needs_pair,
 	                                                         &result->complaint)
 	                             : ERR_OK;
@@ -383,19 +384,20 @@ enum err setup_inspect_token(struct setup *setup)
 	enum err err = run_job(setup, &job, CALLS_MS);
 	setup->has_domain = job.result.has_domain;
 	setup->report.token = job.result.report.token;
-	if (setup->has_domain)
+	if (setup->has_domain && !(setup->options->is_new_domain && setup->options->has_level))
 		setup->level = job.result.level;
 	memcpy(setup->devices, job.result.devices, sizeof setup->devices);
 	return err;
 }
 
-static enum err read_domain_id(struct token_job *job)
+/* Checks the keys of the domain `id`, or with NULL those of the newest, and reports its id. */
+static enum err open_domain(struct token_job *job, const uint8_t *id)
 {
 	struct token *token = NULL;
 	struct domain *domain = NULL;
 	enum err err = token_open(&job->token, &token, &job->result.complaint);
 	if (err == ERR_OK)
-		err = domain_open(token, &domain, &job->result.complaint);
+		err = domain_open_id(token, id, &domain, &job->result.complaint);
 	if (err == ERR_OK)
 		job->result.domain = hex_format(domain_id(domain), DOMAIN_ID_SIZE);
 	domain_close(domain);
@@ -403,16 +405,36 @@ static enum err read_domain_id(struct token_job *job)
 	return err;
 }
 
+static enum err find_spare_domain(struct token_job *job)
+{
+	struct domain_list list;
+	const struct domain_entry *entry = NULL;
+	enum err err = domain_list_load(&job->token, &list, &job->result.complaint);
+	if (err != ERR_OK)
+		return err;
+
+	if (domain_list_match(&list, job->setup->options->spare_domain, &entry, NULL) != ERR_OK ||
+	    !entry->is_complete)
+		return ERR_OK;
+
+	job->result.has_domain = true;
+	return open_domain(job, entry->id);
+}
+
 enum err setup_verify_spare(struct setup *setup)
 {
-	struct token_job job = { .run = read_domain_id };
+	struct token_job job = { .run = find_spare_domain };
 	enum err err = run_job(setup, &job, CALLS_MS);
-	if (err != ERR_OK || strcmp(job.result.domain.text, setup->options->spare_domain) == 0)
+	setup->is_enrolled = job.result.has_domain;
+	if (err != ERR_OK || setup->is_enrolled || setup->options->is_new_domain)
 		return err;
-	return complain(&setup->complaint, ERR_CONFIG,
-	                "the token %s holds the domain keys of another cluster, and keeps them; "
-	                "take another token",
-	                setup->uri);
+
+	return complain(
+		&setup->complaint, ERR_CONFIG,
+		"the token %s holds the domain keys of another cluster, or former ones of "
+		"this cluster, and keeps them. If the domain keys were replaced, repeat the "
+		"command with --new-domain; otherwise take another token",
+		setup->uri);
 }
 
 /* ---- changes */
@@ -426,7 +448,7 @@ static enum err create_domain(struct token_job *job)
 		        "cratond: unextractable secret keys of more than 64 bytes whose length is "
 		        "no multiple of eight may be refused: %s\n",
 		        why.text);
-	return err == ERR_OK ? read_domain_id(job) : err;
+	return err == ERR_OK ? open_domain(job, NULL) : err;
 }
 
 enum err setup_create_domain(struct setup *setup)

@@ -134,6 +134,9 @@ static enum err try_levels(struct setup *setup, const char *no_so)
 enum err setup_choose_level(struct setup *setup)
 {
 	struct complaint no_so = { "" };
+	if (setup->has_domain && setup->options->is_new_domain)
+		return setup->level == DOMAIN_TRUSTED ? setup_check_so_pin(setup) : ERR_OK;
+
 	if (setup->has_domain && setup->level != DOMAIN_TRUSTED)
 		fprintf(stderr,
 		        "The token has its domain keys at level %s, and keeps that level.\n",

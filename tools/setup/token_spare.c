@@ -72,12 +72,12 @@ static enum err refuse_name(struct setup *setup)
 	return complain(&setup->complaint, ERR_CONFIG,
 	                "spare token %s exists already, and %s has no settings for that token; "
 	                "nothing was changed. For "
-	                "another token choose another name",
-	                setup->name, setup->folder.text);
+	                "another token choose another name, or first run `craton spare remove %s`",
+	                setup->name, setup->folder.text, setup->name);
 }
 
-/* A name that is on record is only for a repeated command, which finds that token with the domain
- * keys. */
+/* A name that is on record is only for the same token, which has the present domain keys or gets
+ * them beside former ones. */
 static enum err check_record(struct setup *setup)
 {
 	const CK_TOKEN_INFO *token = &setup->report.token;
@@ -149,12 +149,15 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 	for (setup_step *const *step = prepare; err == ERR_OK && *step; step++)
 		err = (*step)(&setup);
 	int status = exit_report(err, &setup.complaint);
-	if (status == EX_OK && !options->spare_serial)
+
+	bool is_unchanged = options->spare_serial && !options->is_record_outdated &&
+	                    setup.is_enrolled;
+	if (status == EX_OK && !is_unchanged)
 		status = enrol(context, &setup.config, setup.level,
-		               setup.has_domain ? &setup.report.token : NULL);
+		               setup.is_enrolled ? &setup.report.token : NULL);
 	if (status == EX_OK)
 		status = exit_report(setup_finish(&setup), &setup.complaint);
-	if (status == EX_OK && options->spare_serial)
+	if (status == EX_OK && is_unchanged)
 		printf("Spare token %s is there already, and holds the domain keys; nothing was "
 		       "changed.\n",
 		       setup.name);
@@ -165,7 +168,7 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 		       setup.name, setup.file.text);
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
-	json_put_bool(json_result(), "changed", !options->spare_serial);
+	json_put_bool(json_result(), "changed", !is_unchanged);
 	setup_release(&setup);
 	return status;
 }

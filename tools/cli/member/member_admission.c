@@ -67,6 +67,20 @@ static bool is_of_other_token(const struct admin *admin, const struct path *stor
 	return is_other;
 }
 
+/* A token that is enrolled beside its old domain keeps its SO PIN. */
+static bool has_same_token(const struct admin *admin, const char *node,
+                           const Craton__MemberMeetReply *met)
+{
+	char serial[32];
+	if (met->is_enrolled)
+		return !met->is_witness;
+
+	return *met->host_serial &&
+	       config_find(locate_serial(admin, node).text, "token", "serial", serial,
+	                   sizeof serial) &&
+	       strcmp(serial, met->host_serial) == 0;
+}
+
 static bool needs_so_pin(const struct sponsor_token *token)
 {
 	return !*token->level || strcmp(token->level, "trusted") == 0;
@@ -304,7 +318,8 @@ static enum err admit_host(struct admission_task *admission, const Craton__Membe
 	                                             &certificate, complaint)
 	                       : member_confirm_fingerprint(admission->task, admission->name,
 	                                                    &met->transport_key, complaint);
-	if (err == ERR_OK && admission->needs_code && (!met->is_enrolled || met->is_witness))
+	if (err == ERR_OK && admission->needs_code &&
+	    !has_same_token(admission->task->admin, admission->name, met))
 		retire_stored_pin(admission->task->admin, admission->name);
 	if (err == ERR_OK)
 		err = request_admission(admission, met, &certificate, complaint);

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 struct argument_list {
-	const char *words[4 * OPTION_LIST_MAX + 32];
+	const char *words[4 * OPTION_LIST_MAX + 40];
 	size_t count;
 };
 
@@ -27,7 +27,7 @@ static void add_option(struct argument_list *list, const char *option, const cha
 /* cratond starts this program again for the cluster's side, and in an unpacked archive finds it
  * only by $PATH. */
 static enum err become_cratond(const struct options *options, const char *conf, const char *domain,
-                               const char *serial, struct complaint *complaint)
+                               const Craton__SpareToken *record, struct complaint *complaint)
 {
 	struct argument_list list = { { "cratond", "create-spare", "--softhsm" },
 		                      options->softhsm ? 3 : 2 };
@@ -45,12 +45,16 @@ static enum err become_cratond(const struct options *options, const char *conf, 
 		{ "--through", options->through },
 		{ "--from-pin-file", options->from_pin_file },
 		{ "--from-so-pin-file", options->from_so_pin_file },
-		{ "--recorded-serial", serial },
+		{ "--recorded-serial", record ? record->serial : NULL },
 	};
 	const char *folders = getenv("PATH");
 	char program[PATH_MAX];
 	for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++)
 		add_option(&list, forwarded[i][0], forwarded[i][1]);
+	if (options->new_domain)
+		list.words[list.count++] = "--new-domain";
+	if (record && record->needs_enrolment)
+		list.words[list.count++] = "--outdated";
 	if (options->json)
 		list.words[list.count++] = "--json";
 	for (size_t i = 0; i < options->environment.count; i++)
@@ -88,7 +92,7 @@ static enum err create_spare(struct admin *admin, const struct options *options,
                              const struct cluster_view *view, struct complaint *complaint)
 {
 	const ProtobufCBinaryData *domain = find_domain(view);
-	const char *serial = NULL;
+	const Craton__SpareToken *record = NULL;
 	if (!domain || view->facts->level < SPARE_LEVEL)
 		return complain(complaint, ERR_CLOSED,
 		                "no reachable member can enrol a spare token; see `craton status`, "
@@ -97,9 +101,9 @@ static enum err create_spare(struct admin *admin, const struct options *options,
 		return ERR_NOT_FOUND;
 	for (size_t i = 0; i < view->facts->n_spares; i++)
 		if (strcmp(view->facts->spares[i]->name, options->operand) == 0)
-			serial = view->facts->spares[i]->serial;
+			record = view->facts->spares[i];
 	return become_cratond(options, admin->config.file,
-	                      hex_format(domain->data, domain->len).text, serial, complaint);
+	                      hex_format(domain->data, domain->len).text, record, complaint);
 }
 
 ADMIN_COMMAND(spare_create_run)(struct admin *admin, const struct options *options,

@@ -153,13 +153,36 @@ static enum err print_request(struct domain_invocation *task, const struct appli
 		&text);
 }
 
+/* Without --level, the new domain gets the protection level of the token's old one. */
+static enum err keep_level(struct domain_invocation *task, struct applicant *applicant)
+{
+	if (!task->options->is_new_domain || task->options->has_level)
+		return ERR_OK;
+
+	enum err err = applicant_inspect_token(applicant, &task->token, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	task->level = applicant_find_level(applicant, task->level);
+	if (task->level != DOMAIN_ADOPTED)
+		return ERR_OK;
+	return complain(&task->complaint, ERR_CONFIG,
+	                "the token has its domain keys at level adopted; " ADVICE_COPY_ADOPTED);
+}
+
 enum err domain_enroll(struct domain_invocation *task)
 {
 	bool is_signed = !task->config->is_spare && !task->options->is_paired;
-	enum err err = domain_take_so_pin(task);
+	struct applicant applicant = { .config = task->config,
+		                       .is_new_domain = task->options->is_new_domain };
+
+	enum err err = keep_level(task, &applicant);
+	if (err == ERR_OK)
+		err = domain_take_so_pin(task);
 	if (err == ERR_OK && is_signed)
 		err = load_tls(task);
-	struct applicant applicant = { .config = task->config, .tls = task->tls };
+
+	applicant.tls = task->tls;
 	if (err == ERR_OK)
 		err = applicant_begin(&applicant, &task->token, task->so_pin, task->level,
 		                      &task->complaint);

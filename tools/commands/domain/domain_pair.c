@@ -91,7 +91,7 @@ static int run_other(const struct domain_options *options, int socket)
 	if (!peek_fingerprint(socket, text))
 		return EX_OK;
 	bool is_token = config_find(options->from, "token", "module", NULL, 0);
-	const char *arguments[16] = { is_token ? "cratond" : "craton",
+	const char *arguments[18] = { is_token ? "cratond" : "craton",
 		                      "-c",
 		                      options->from,
 		                      is_token ? "domain" : "spare",
@@ -104,6 +104,7 @@ static int run_other(const struct domain_options *options, int socket)
 		{ "--so-pin-file", options->from_so_pin_file },
 		{ "--accept-level", options->accept_level },
 		{ "--through", options->through },
+		{ "--domain", is_token ? options->domain : NULL },
 	};
 	for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++)
 		if (forwarded[i][1]) {
@@ -116,30 +117,42 @@ static int run_other(const struct domain_options *options, int socket)
 	return pid < 0 ? EX_OSERR : await_end(pid);
 }
 
+__attribute__((noreturn)) static void become_enroll(const struct node_config *config,
+                                                    const struct domain_options *options)
+{
+	const char *arguments[12] = {
+		"cratond", "-c", config->file, "domain", "enroll", "--paired"
+	};
+	size_t count = 6;
+
+	if (options->is_new_domain)
+		arguments[count++] = "--new-domain";
+	if (options->has_level) {
+		arguments[count++] = "--level";
+		arguments[count++] = domain_level_name(options->level);
+	}
+	if (options->so_pin->file) {
+		arguments[count++] = "--so-pin-file";
+		arguments[count] = options->so_pin->file;
+	}
+	become_program(arguments);
+}
+
 /* PINs that this process holds reach the child in its memory. */
 __attribute__((noreturn)) static void run_first(struct node_config *config,
                                                 const struct domain_options *options)
 {
-	const char *so_pin_file = options->so_pin->file;
-	const char *const arguments[] = { "cratond",
-		                          "-c",
-		                          config->file,
-		                          "domain",
-		                          "enroll",
-		                          "--paired",
-		                          "--level",
-		                          domain_level_name(options->level),
-		                          so_pin_file ? "--so-pin-file" : NULL,
-		                          so_pin_file,
-		                          NULL };
 	if (!config->token_pin)
-		become_program(arguments);
+		become_enroll(config, options);
+
 	/* or a repeated command could enrol the token beside it */
 	prctl(PR_SET_PDEATHSIG, SIGTERM);
 	_exit(domain_command(config, "enroll",
 	                     &(struct domain_options){ .so_pin = options->so_pin,
 	                                               .pin_fd = -1,
 	                                               .level = options->level,
+	                                               .has_level = options->has_level,
+	                                               .is_new_domain = options->is_new_domain,
 	                                               .is_paired = true }));
 }
 
