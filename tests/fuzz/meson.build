@@ -11,6 +11,7 @@ fuzzers = {
   'directory_apply': [store_dep, wire_dep, base_dep],
   'directory_import': [store_dep, backup_dep],
   'enrolment_call': cratond_dep,
+  'domain_label': backend_domain_dep,
   'enrolment': [cratond_dep, certificates_support_dep, crypto],
   'envelope': wire_dep,
   'extract_journal': backend_key_dep,

@@ -205,6 +205,7 @@ system_tests = {
   'rights, beside 0.4.0': { 'run': ['rights', '0.4.0'], 'in': ['upgrade', 'integration'] },
   'service': { 'env': plain_env },
   'setup': {},
+  'several-domains': { 'in': ['integration'] },
   'slots': {},
   'seven commands on cloudhsm': { 'run': ['../standin/seven-commands', 'cloudhsm'], 'in': ['integration'] },
   'spare-check': { 'in': ['integration'], 'waits': 10 },

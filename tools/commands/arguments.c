@@ -228,6 +228,7 @@ bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out)
 	out->setup.address = out->restore.address;
 	out->setup.has_level = out->domain.has_level = out->level != NULL;
 	out->domain.is_new_domain = out->setup.is_new_domain;
+	out->domain.domain = out->setup.spare_domain;
 	out->domain.pin_file = out->setup.pin_file;
 	return is_valid;
 }
