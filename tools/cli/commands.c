@@ -457,7 +457,7 @@ const struct option_text command_option_texts[] = {
 	    "Under an identity that was revoked, only certificates with a new key that are " \
 	    "recorded afterwards are accepted.") \
 	ROW(audit_run, PLAIN, "audit", NULL, \
-	    "client conf follow key kmip-client since slot until", \
+	    "action client conf follow key kmip-client since slot until", \
 	    "show who has changed or used keys, and who has administered the cluster", \
 	    "Uses are sums for each minute. Times are in UTC, also in options without a zone or " \
 	    "a month's name.\n" \

@@ -204,6 +204,7 @@
 	FLAG(withdraw, "withdraw", \
 	     "take back your vote, or the whole act if you have asked for it") \
 	FLAG(kmip, "kmip", "also run craton-kmip, from now on; NODE may then be kmip") \
+	VALUE(action, "action", "ACTION", "only records of this action; such as key.rotate") \
 	VALUE(kmip_client, "kmip-client", "NAME", "only records that name this KMIP client") \
 	FLAG(witness, "witness", "add the node w, which votes and has no token") \
 	FLAG(yes, "yes", "do not ask for confirmation")

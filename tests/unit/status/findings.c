@@ -527,6 +527,19 @@ static void change_in_no_backup_is_reported_sooner_with_a_follower(void)
 	CHECK_BOTH("backup_missing");
 }
 
+static void key_that_is_due_is_reported(void)
+{
+	Craton__KeyPeriods periods = CRATON__KEY_PERIODS__INIT;
+	cluster_reset(3);
+	a->status.periods = &periods;
+	periods.keys = 2;
+	CHECK_BOTH("");
+
+	periods.due = 1;
+	CHECK_BOTH("rotation_due");
+	a->status.periods = NULL;
+}
+
 static void spare_token_is_missing_in_use_or_unchecked(void)
 {
 	cluster_reset(3);
@@ -639,7 +652,7 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(unfinished_upgrade_is_noted_without_reminders),
       SAY(waiting_acts_and_roots_wait_are_announced),
       SAY(backup_is_due_after_eight_days_if_there_are_objects),
-      SAY(change_in_no_backup_is_reported_sooner_with_a_follower),
+      SAY(change_in_no_backup_is_reported_sooner_with_a_follower), SAY(key_that_is_due_is_reported),
       SAY(spare_token_is_missing_in_use_or_unchecked), SAY(details_stay_text_and_are_cut_to_fit),
       SAY(manual_lists_each_code_with_its_severity), SAY(onset_lasts_until_the_finding_ends),
       SAY(vitals_of_other_releases_are_read_and_short_ones_refused))

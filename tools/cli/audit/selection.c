@@ -76,8 +76,13 @@ enum err selection_parse(struct audit_selection *selection, const struct options
 	if (options->kmip_client && !*options->kmip_client)
 		return complain(complaint, ERR_CONFIG,
 		                "--kmip-client needs a name; leave the option out to see all");
+	if (options->action && !*options->action)
+		return complain(complaint, ERR_CONFIG,
+		                "--action needs a name; leave the option out to see all");
 	if (options->until && options->follow)
 		return complain(complaint, ERR_CONFIG, "--follow has no end; leave out --until");
+	if (options->action)
+		filter->action = (char *)(uintptr_t)options->action;
 	if (options->client)
 		filter->client = (char *)(uintptr_t)options->client;
 	enum err err = selection_parse_time("since", options->since, &filter->since_ms, complaint);
