@@ -2,6 +2,7 @@ package_environment = ['CRATON_BUILD=' + meson.project_build_root()]
 # The pages of the manual on hosts with systemd: script, arguments and suites.
 host_tests = {
   'recovery': ['recovery', [], ['manual', 'integration']],
+  'domain': ['domain', [], ['manual', 'integration']],
   'operations': ['operations', [], ['manual', 'integration']],
   'sites': ['sites', [], ['manual', 'integration']],
   'certificates': ['certificates', [], ['manual', 'integration']],
