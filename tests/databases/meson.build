@@ -3,7 +3,7 @@ tde_load_program = executable('tde-load', 'tde_load.c', link_with: bench_module_
   dependencies: [p11kit_header, threads, cc.find_library('dl')])
 test('databases', find_program('../clients/with-slot'), args: ['3', '--each', files('secret', 'tde')], suite: ['databases', 'integration'],
   timeout: 600, depends: [tde_load_program, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
-foreach script, nodes : { 'plugin': '3', 'rotation': '3', 'cut-off': '3', 'galera': '1', 'increments': '1', 'restore': '1' }
+foreach script, nodes : { 'plugin': '3', 'rotation': '3', 'cut-off': '3', 'galera': '1', 'increments': '1', 'restore': '1', 'new-domain': '1' }
   test('databases: ' + script, find_program('../clients/with-slot'), args: [nodes, files(script)], suite: ['databases', 'integration'], timeout: 900,
     depends: [mariadb_plugin, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
