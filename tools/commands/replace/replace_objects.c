@@ -17,7 +17,7 @@
 static void begin_pass(struct replace_task *task, const char *verb)
 {
 	fflush(stdout);
-	fprintf(stderr, "%s %" PRIu64 " objects\n", verb, task->counts.total);
+	fprintf(stderr, "%s the objects\n", verb);
 
 	task->pass = (struct object_pass){ .verb = verb };
 	progress_begin(&task->pass.progress);
@@ -208,7 +208,7 @@ static enum err verify_stored(struct replace_task *task)
 		return complain(
 			task->complaint, ERR_DAMAGED,
 			"the new directory in %s does not hold the objects that were proved. Check "
-		        "this host's disk and memory, and repeat this command",
+			"this host's disk and memory, and repeat this command",
 			refound->next);
 	return ERR_OK;
 }

@@ -163,8 +163,8 @@ void replace_show_result(const struct replace_task *task, uint64_t era)
 	       "  5. On each node with a token, remove the old keys with `cratond domain "
 	       "retire`.\n",
 	       config->name);
-	printf("\nTo go back before step 2, stop the node and run this. Its next start then "
-	       "discards every change since now:\n\n"
+	printf("\nTo go back before step 2, stop the node and run this. Its next start discards "
+	       "the new state, so first save a backup of any new keys:\n\n"
 	       "    mv %s %s\n",
 	       shell_word_quote(kept.text).text,
 	       shell_word_quote(path_join(config->state_folder, "adopted").text).text);
