@@ -6,6 +6,7 @@
 #include "common/base/log/log.h"
 #include "common/base/text/format.h"
 #include "tools/commands/detach.h"
+#include "tools/commands/replace/old_states.h"
 #include "tools/setup/former_state.h"
 #include "node/config/config_private.h"
 #include "node/config/service_user.h"
@@ -17,6 +18,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 struct join {
@@ -278,6 +280,34 @@ static int run_child(void *context, struct detach_link *link)
 	return daemon_run(config, &events);
 }
 
+/* ---- the command */
+
+/* The states belong to the node's user, and this process must keep its own. */
+static void warn_of_former_state(struct node_config *config)
+{
+	if (!*former_state_find(config).text)
+		return;
+
+	fflush(NULL);
+	pid_t pid = fork();
+	if (pid == 0) {
+		struct so_pin_source no_pin = { .fd = -1 };
+		struct complaint why = { "" };
+		enum err err = service_user_become(config, &no_pin, &why);
+		if (err == ERR_OK)
+			old_states_warn(config);
+		_exit(exit_report(err, &why));
+	}
+
+	int status = -1;
+	if (pid > 0)
+		TEMP_FAILURE_RETRY(waitpid(pid, &status, 0));
+	if (status != 0)
+		fprintf(stderr,
+		        "cratond: warning: %s was not checked for changes that the cluster lacks\n",
+		        former_state_find(config).text);
+}
+
 static int join_and_detach(struct join *join)
 {
 	struct node_config *config = join->config;
@@ -309,5 +339,6 @@ int join_run(struct node_config *config, struct so_pin_source *so_pin,
 		return status;
 
 	former_state_end_rejoin(config);
+	warn_of_former_state(config);
 	return 0;
 }
