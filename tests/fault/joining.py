@@ -55,10 +55,10 @@ class Command:
 class Joining:
     """`cratond join` on the new host, and `craton member add` on the administrator's machine."""
 
-    def __init__(self, hosts, node, through):
+    def __init__(self, hosts, node, through, *more):
         self.hosts, self.node, self.through = hosts, node, through
         options = [] if node.is_witness else ["--so-pin-file", node.path("token.so-pin")]
-        self.join = Command(hosts.cluster, node.command("join", *options), node.path("join.log"))
+        self.join = Command(hosts.cluster, node.command("join", *options, *more), node.path("join.log"))
         self.add = None
 
     def start(self):

@@ -9,9 +9,10 @@ import time
 
 from world import now_us
 
-Backup = collections.namedtuple("Backup", "path index versions pending")  # `versions` decrypt, `pending` do not
+Backup = collections.namedtuple("Backup", "path domain index versions pending")  # `versions` decrypt, `pending` do not
 CKA_ID, CKA_DECRYPT = 0x102, 0x105
 HEAD_INDEX, RECORD_OBJECT, BACKUP_OBJECT, OBJECT_ATTRIBUTES, ATTRIBUTE_TYPE, ATTRIBUTE_VALUE = 7, 3, 1, 3, 1, 2  # backup.proto and craton.proto
+HEAD_DOMAIN = 5
 zstd = ctypes.CDLL("libzstd.so.1")
 
 
@@ -57,8 +58,9 @@ def read_backup(path):
     with open(path, "rb") as file:
         data = file.read()
     head_end = 12 + struct.unpack_from(">I", data, 8)[0]
+    head = data[12:head_end]
     objects = [read_field(found, BACKUP_OBJECT)[0] for record in list_records(data, head_end + 32) for found in read_field(record, RECORD_OBJECT)]
-    backup = Backup(path, read_field(data[12:head_end], HEAD_INDEX)[0], [], [])
+    backup = Backup(path, read_field(head, HEAD_DOMAIN)[0].hex(), read_field(head, HEAD_INDEX)[0], [], [])
     for attributes in map(read_attributes, objects):
         if CKA_DECRYPT in attributes:
             (backup.versions if any(attributes[CKA_DECRYPT]) else backup.pending).append(attributes[CKA_ID].hex())
@@ -88,7 +90,8 @@ class Backups:
             return
         backup = read_backup(link)
         written_us = now_us() - (time.time_ns() - os.stat(link).st_mtime_ns) // 1000
-        self.history.add(op="backup", began=written_us, ended=written_us, file=path, index=backup.index, versions=backup.versions, pending=backup.pending)
+        self.history.add(op="backup", began=written_us, ended=written_us, file=path, domain=backup.domain, index=backup.index,
+                         versions=backup.versions, pending=backup.pending)
         if backup.index >= self.index_min and (not self.last or backup.index > self.last.index):
             self.last = backup
 

@@ -154,6 +154,17 @@ class Commands:
     def rotate(self, key, route=PATIENT, wants_escrow=False):
         return self.make_version("rotate", key, route, "--escrow", *(["escrow.pem", "--folder", "escrow"] if wants_escrow else ["none"]))
 
+    def set_period(self, key, period):
+        with self.record("set", key, PATIENT, "key", "set", key, "--rotate-after", period):
+            pass
+
+    def rotate_due(self, key, present):
+        """Returns the successor of the version `present`, or None if the command has made none."""
+        with self.record("due", key, PATIENT, "key", "rotate", key, "--due", "--json") as (event, output):
+            if event["status"] == 0 and (row := json.loads(output)["keys"][0])["result"] == "rotated":
+                event.update(op="rotate", version=row["id"], in_backup=False, due_version=present)
+        return event.get("version")
+
     def convert(self, key, route=PATIENT):
         if not self.is_release:
             with self.record("convert", key, route, "key", "convert", key):

@@ -95,19 +95,19 @@ class Operators:
         self.await_backup(key)
         return [row["version"] for row in listing["versions"] if row["key"] == key and row["state"] == "old" and number_of(row["version"]) < newest]
 
-    def open_secret(self, secret, follows_restore):
+    def open_secret(self, secret, follows_restore, members):
         path = self.commands.find_file(secret)
-        if self.commands.unwrap(secret, read(path)):
+        if all(self.commands.unwrap(secret, read(path), Route(member, is_patient=True)) for member in members):
             return "file"
         if not (follows_restore and os.path.exists(path + ".earlier") and self.commands.unwrap(secret, read(path + ".earlier"))):
             return None
         os.replace(path + ".earlier", path)
         return "earlier"
 
-    def audit(self, follows_restore=False):
-        """Tries every secret. Then it forgets the lost ones and most others, so that the next audit takes no longer."""
+    def audit(self, follows_restore=False, members=(None,)):
+        """Tries every secret, on each of `members`. Then it forgets the lost ones and most others, so that the next audit takes no longer."""
         secrets = list(self.commands.secrets)
-        opened = dict(zip(secrets, run_together(*((self.open_secret, secret, follows_restore) for secret in secrets))))
+        opened = dict(zip(secrets, run_together(*((self.open_secret, secret, follows_restore, members) for secret in secrets))))
         self.history.add(op="audit", opened=opened, follows_restore=follows_restore)
         forgotten = [secret for secret in secrets if not opened[secret]]
         for key in KEYS:

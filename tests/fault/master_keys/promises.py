@@ -4,16 +4,19 @@
 A history has one JSON object a line. Each has `op`, and `began` and `ended` in microseconds. A version is its CKA_ID in hex digits.
 A command also has `key`, `status`, `warned` (it said that it has no current view) and `is_cut_off` (its only member had lost its lease).
 
-    create, rotate   version, in_backup (null: it did not say); `create` also renames
+    create, rotate   version, in_backup (null: it did not say); `create` also renames. `rotate --due` has due_version, which it replaced
     wrap             secret, version
     rewrap           files: the version of each secret's file after the command
     list, show       versions: each with key, version, state and in_backup. is_settled: all members were in step, and no other command ran
     destroy          version
-    convert, save    nothing more
+    convert, save    nothing more; so too `set`, and `due`, which is a `rotate --due` that made no version
     unwrap           version, opened (the output is the secret), denied (it said that there is no such key), member_has (the version)
     labels           count: the keys that a stock program finds under the label
-    backup           versions: those that decrypt in the file, which was complete at `ended`; pending: its other versions
+    backup           versions: those that decrypt in the file, which was complete at `ended`; pending: its other versions; domain
     restore          versions: those that decrypt in the restored file
+    replace          domain: the id of the new domain keys. It excuses no loss
+    replace-kill     stage: how far `domain replace` had come, one of "checks", "keys", "converted" and "committed"
+    retire           node: its token has lost the former domain keys
     audit            opened: "file", "earlier" or null for each secret. follows_restore
     forget           secrets: those that the run no longer keeps
 """
@@ -24,6 +27,7 @@ import sys
 Violation = collections.namedtuple("Violation", "rule text event")
 LOST, BACKUP_CLAIM, SILENT_ROTATION = "lost-secret", "false-backup-claim", "silent-rotation"
 OUTDATED, NEEDS_MAJORITY, NUMBER_REUSED, SHARED_LABEL = "outdated-view", "unwrap-needs-majority", "number-reused", "shared-label"
+OLD_DOMAIN = "old-domain"
 
 
 def number_of(version):
@@ -41,11 +45,11 @@ def list_reports(event):
     return event["versions"] if event["op"] in ("list", "show") else [event] if event["op"] in ("create", "rotate", "wrap") else []
 
 
-def split_eras(events):
-    """The events between restores."""
+def split_eras(events, op="restore"):
+    """The events between restores, or between the events of another kind."""
     eras = [[]]
     for event in events:
-        if event["op"] == "restore":
+        if event["op"] == op:
             eras.append([])
         eras[-1].append(event)
     return eras
@@ -93,7 +97,7 @@ def check_secrets(events):
     secrets, unchecked = Secrets(), None
     for event in events:
         secrets.note(event)
-        if event["op"] in ("wrap", "rewrap", "destroy", "restore"):
+        if event["op"] in ("wrap", "rewrap", "destroy", "restore", "replace", "replace-kill", "retire"):
             unchecked = event
         if event["op"] != "audit":
             continue
@@ -114,6 +118,8 @@ def check_backup_claims(events):
         decrypting.update(dict.fromkeys(event["versions"], event["ended"]))
         stored.update(dict.fromkeys(event["versions"] + event["pending"], event["ended"]))
     for event in events:
+        if "due_version" in event and decrypting.get(event["due_version"], float("inf")) > event["ended"]:
+            yield Violation(BACKUP_CLAIM, f"rotate --due has not waited for a backup of version {event['due_version']}", event)
         for report in list_reports(event):
             saved = decrypting if report.get("state", "active") == "active" else stored
             if saved.get(report["version"], float("inf")) <= event["ended"]:
@@ -122,6 +128,18 @@ def check_backup_claims(events):
                 yield Violation(BACKUP_CLAIM, f"no backup has version {report['version']}, or only as a pending one", event)
             elif event["op"] == "rotate" and report["in_backup"] is None:
                 yield Violation(SILENT_ROTATION, f"it does not say that version {report['version']} is in no backup", event)
+
+
+def check_domains(events):
+    """Each replacement brings a domain that no earlier event has. From then on all backups have that domain, and only they count."""
+    former = set()
+    for span in split_eras(events, "replace"):
+        named = [event for event in span if "domain" in event]
+        for event in named:
+            if event["domain"] in former or event["domain"] != named[0]["domain"]:
+                yield Violation(OLD_DOMAIN, f"domain {event['domain']} is not the new one", event)
+        former |= {event["domain"] for event in named}
+        yield from check_backup_claims(span)
 
 
 # ---- views, within one era
@@ -219,7 +237,7 @@ def check_history(events):
     """The violations."""
     events = sorted(events, key=lambda event: event["ended"])
     new_keys = {event["key"] for event in select_successes(events, "create") if event["renames"]}
-    violations = [*check_secrets(events), *check_backup_claims(events)]
+    violations = [*check_secrets(events), *check_domains(events)]
     for era in split_eras(events):
         violations += [*check_views(era), *check_unwrapping(era), *check_numbers(era), *check_labels(era, new_keys)]
     return violations
@@ -231,9 +249,12 @@ def summarize(events):
     commands = [event for event in events if "status" in event]
     outcomes = collections.Counter(opened for event in events if event["op"] == "audit" and event["follows_restore"] for opened in event["opened"].values())
     ops = collections.Counter(event["op"] for event in events if event.get("status", 0) == 0)
+    stages = collections.Counter(event["stage"] for event in events if event["op"] == "replace-kill")
     return (f"{len(commands)} commands: {sum(event['status'] < 0 for event in commands)} killed, {sum(event['status'] > 0 for event in commands)} failed, "
             f"{sum(event['is_cut_off'] for event in commands)} through a member that was cut off\n"
             f"completed: {', '.join(f'{op} {count}' for op, count in sorted(ops.items()))}\n"
+            f"domain replaced {ops['replace']} times; killed {stages['checks']} times before new keys, {stages['keys']} times with them, "
+            f"{stages['converted']} times after the conversion, {stages['committed']} times after the commit\n"
             f"secrets after restores: {outcomes['file']} open from FILE, {outcomes['earlier']} from FILE.earlier, {outcomes[None]} do not open")
 
 

@@ -2,7 +2,7 @@
 import unittest
 
 import promises
-from promises import BACKUP_CLAIM, LOST, NEEDS_MAJORITY, NUMBER_REUSED, OUTDATED, SHARED_LABEL, SILENT_ROTATION
+from promises import BACKUP_CLAIM, LOST, NEEDS_MAJORITY, NUMBER_REUSED, OLD_DOMAIN, OUTDATED, SHARED_LABEL, SILENT_ROTATION
 
 V1, V2, V3, OTHER_V2 = ("636b%08x%020x" % (number, tail) for number, tail in ((1, 1), (2, 1), (3, 1), (2, 2)))
 KILLED = -9
@@ -278,6 +278,50 @@ class Labels(History):
         self.command("convert")
         self.count_labels(2)
         self.expect(SHARED_LABEL)
+
+
+class Replacements(History):
+    def setUp(self):
+        super().setUp()
+        self.save("old")
+        self.add("replace", domain="new")
+
+    def save(self, domain):
+        self.add("backup", versions=[V1], pending=[], domain=domain)
+
+    def test_replacement_excuses_no_loss(self):
+        self.expect()
+        self.add("audit", opened={"s": None}, follows_restore=False)
+        self.expect(LOST)
+
+    def test_secrets_must_be_tried_after_each_step_of_a_replacement(self):
+        for op in "replace-kill", "replace", "retire":
+            self.add("audit", opened={"s": "file"}, follows_restore=False)
+            self.expect(ends_with_audit=False)
+            self.add(op)
+            self.expect(LOST, ends_with_audit=False)
+
+    def test_replacement_must_bring_a_new_domain(self):
+        self.add("replace", domain="old")
+        self.expect(OLD_DOMAIN)
+
+    def test_later_backup_must_have_the_new_domain(self):
+        self.save("old")
+        self.expect(OLD_DOMAIN)
+
+    def test_backup_of_the_old_domain_does_not_count(self):
+        self.list({V1: "active"}, in_backup=True)
+        self.expect(BACKUP_CLAIM)
+
+    def test_due_rotation_must_wait_for_a_new_backup(self):
+        self.rotate(V2, due_version=V1)
+        self.expect(BACKUP_CLAIM)
+
+    def test_backup_of_the_new_domain_counts(self):
+        self.save("new")
+        self.list({V1: "active"}, in_backup=True)
+        self.rotate(V2, due_version=V1)
+        self.expect()
 
 
 if __name__ == "__main__":

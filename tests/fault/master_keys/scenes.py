@@ -5,9 +5,10 @@ import signal
 import faults_network
 import faults_process  # noqa: F401 (it fills KINDS)
 from cluster import read, run
-from commands import EXISTING_KEY, KEYS, Route
+from commands import EXISTING_KEY, KEYS, NEW_KEY, Route
 from joining import Joining
 from operators import KILL_AT_MAX, run_together
+from replacement import Replacement, find_most_advanced, retire_domains
 from world import KINDS, Kind
 
 SCENES = {}  # name: Kind
@@ -148,6 +149,21 @@ def kill_nodes(world):
         node.await_end()
 
 
+def join_others(world, first, others, *options, killed=None):
+    """The commands for the node `killed` are killed while they run, and repeated."""
+    for node in others:
+        node.repair_token()
+        joining = Joining(world.hosts, node, first, *options)
+        joining.start()
+        if node is killed:
+            joining.repeat_both()
+        joining.must_succeed()
+        world.hosts.serve(node)
+    world.cluster.nodes.sort(key=lambda node: node.name)
+    world.cluster.write_members(world.cluster.names)
+    world.cluster.settle()
+
+
 def restore_last_backup(world, first):
     """docs/recovery.md, "All disks are lost". The nodes have ended."""
     operators, others = world.clients, world.others(first)
@@ -164,15 +180,7 @@ def restore_last_backup(world, first):
     first.start()
     world.cluster.settle()
     operators.audit(follows_restore=True)
-    for node in others:
-        node.repair_token()
-        joining = Joining(world.hosts, node, first)
-        joining.start()
-        joining.must_succeed()
-        world.hosts.serve(node)
-    world.cluster.nodes.sort(key=lambda node: node.name)
-    world.cluster.write_members(world.cluster.names)
-    world.cluster.settle()
+    join_others(world, first, others)
     operators.provide_secrets()
 
 
@@ -205,6 +213,104 @@ def restore_at_work(world, dice):
         world.hold(seconds)
         kill_nodes(world)
     restore_last_backup(world, node)
+
+
+# ---- new domain keys
+
+def save_and_rotate_due(world, key):
+    """The key is due, but its rotation has to wait for a backup under the new domain."""
+    operators, commands = world.clients, world.clients.commands
+
+    def rotate_due():
+        return commands.rotate_due(key, operators.find_active(key, operators.list_settled())["version"])
+    rotate_due()
+    commands.save()
+    world.cluster.until(f"key rotate --due has rotated {key}", rotate_due)
+
+
+def replace_and_rejoin(world, dice):
+    """The nodes have ended. The audit at the end tries every secret on each member alone."""
+    operators, backups = world.clients, world.clients.commands.backups
+    first = find_most_advanced(world.cluster.nodes, dice)
+    others = world.others(first)
+    world.node = first.name
+
+    killed = dice.choice([None, *others])
+    result = Replacement(world.cluster, first, operators.history).run_with_kills(dice)
+    backups.note_restore(None, result["era"])
+    operators.history.add(op="replace", node=first.name, domain=result["domain"])
+
+    for node in others:
+        world.cluster.exclude(node)
+    first.start()
+    world.cluster.settle()
+    join_others(world, first, others, "--again", "--new-domain", killed=killed)
+
+    operators.list_settled()
+    operators.audit(members=world.cluster.names)
+
+
+def retire_everywhere(world):
+    """The restart makes each node load its keys again, without the old domain."""
+    for node in world.cluster.nodes:
+        retire_domains(node, world.clients.history)
+    kill_nodes(world)
+    start_nodes(world)
+    world.clients.audit(members=world.cluster.names)
+
+
+def start_nodes(world):
+    for node in world.cluster.nodes:
+        node.start()
+    world.cluster.settle()
+
+
+@scene
+def replace_at_work(world, dice):
+    """All nodes are killed in the middle of commands, and the domain keys are replaced, with kills. Sometimes the old ones are retired."""
+    seconds, retires = dice.uniform(0.3, 2), dice.random() < 0.5
+    world.begins("-", f"seconds={seconds:.1f} retires={retires}")
+    with world.clients.working(dice):
+        world.hold(seconds)
+        kill_nodes(world)
+
+    replace_and_rejoin(world, dice)
+    world.clients.commands.save()
+    if retires:
+        retire_everywhere(world)
+
+
+@scene
+def replace_after_partition(world, dice):
+    """A member misses the rotation of a key with a period. Then the domain keys are replaced, with kills, and the old ones are retired."""
+    commands, node = world.clients.commands, world.pick("follower", dice)()
+    world.begins("-", "behind=" + node.name)
+    commands.set_follower(False)
+    world.cluster.await_open_gate()
+    commands.set_period(NEW_KEY, "1s")
+    with cut_off(world, node):
+        route = reach_majority(world, node)
+        commands.rotate(NEW_KEY, route)
+        commands.wrap(NEW_KEY, route)
+        commands.save(route)
+        kill_nodes(world)
+
+    replace_and_rejoin(world, dice)
+    save_and_rotate_due(world, NEW_KEY)
+    retire_everywhere(world)
+
+
+@scene
+def replace_abandoned(world, dice):
+    """A replacement of the domain keys is killed, and the cluster starts as it was."""
+    node = dice.choice(world.cluster.nodes)
+    world.begins(node)
+    world.clients.list_settled()
+    kill_nodes(world)
+    node.repair_token()
+    Replacement(world.cluster, node, world.clients.history).abandon(dice)
+    start_nodes(world)
+    world.clients.audit(members=world.cluster.names)
 
 
 for borrowed in BORROWED:

@@ -1,0 +1,90 @@
+"""The replacement of the domain keys in a run, by the procedure of docs/domain.md."""
+import glob
+import json
+import os
+import signal
+import subprocess
+import time
+
+from cluster import Trouble, read_json, run, write
+from commands import POLL_SECONDS
+
+FIRST_KILL_AT_MAX = 60  # The command makes more changes to files than this.
+COMMIT_AT_MIN = 150  # It makes more changes than this before its commit.
+SHORT_STAGES = "converted", "committed"  # A random change would seldom be in these.
+KILL_GROWTH = 1.3, 3  # Each repetition gets further than the last, by a factor in this range.
+
+
+def find_most_advanced(nodes, dice):
+    """Returns the node to convert. All nodes have ended."""
+    def read_position(node):
+        node.repair_token()
+        position = read_json(node.command("domain", "replace", "--dry-run", "--json"))["position"]
+        return position["era"], position["term"], position["entry"]
+    return max(dice.sample(nodes, len(nodes)), key=read_position)
+
+
+def retire_domains(node, history):
+    run(node.command("domain", "retire", "--yes"))
+    history.add(op="retire", node=node.name)
+
+
+class Replacement:
+    """`cratond domain replace` on one node. It keeps the slot's PINs."""
+
+    def __init__(self, cluster, node, history):
+        self.cluster, self.node, self.history = cluster, node, history
+        self.files_before = self.list_files()
+        write(node.path("slot.pin"), cluster.environment["CRATON_PIN"])
+        write(node.path("slot.so-pin"), cluster.environment["CRATON_SO_PIN"])
+        write(node.path("pins"), f"[slot craton]\nuser_pin_file = {node.path('slot.pin')}\nso_pin_file = {node.path('slot.so-pin')}\n")
+
+    def list_files(self):
+        return {path for pattern in ("tokens/*/*.object", "state/adopted", "state/replaced-*") for path in glob.glob(self.node.path(pattern))}
+
+    def find_stage(self):
+        """Judges from the files how far the command has come."""
+        added = self.list_files() - self.files_before
+        if any(path.startswith(self.node.path("state")) for path in added):
+            return "committed"
+        if os.path.exists(self.node.path("state/next/log.db")):
+            return "converted"
+        return "keys" if added else "checks"
+
+    def run_until(self, change, stages=()):
+        """Kills the command before this change to a file, or when it is seen in one of these stages. Returns its result if it ends first."""
+        words = self.node.command("domain", "replace", "--yes", "--json", "--pins", self.node.path("pins"), "--so-pin-file", self.node.path("token.so-pin"))
+        at = words.index(self.node.cratond)
+        words[at:at] = [self.cluster.build + "/tests/support/kill-at", str(change)]
+
+        with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+            while process.poll() is None and self.find_stage() not in stages:
+                time.sleep(POLL_SECONDS)
+            process.kill()
+            output, errors = process.communicate()
+        run(["flock", self.node.path("state/node.lock"), "flock", self.node.path("state"), "true"])  # The traced process ends after kill-at.
+        self.node.repair_token()
+
+        if process.returncode in (128 + signal.SIGKILL, -signal.SIGKILL):
+            self.history.add(op="replace-kill", node=self.node.name, change=change, stage=self.find_stage())
+            return None
+        if process.returncode:
+            raise Trouble(f"domain replace on node {self.node.name}: status {process.returncode}: {errors.strip()}")
+        return json.loads(output)
+
+    def run_with_kills(self, dice):
+        """Kills the command at later and later points, until it completes. Returns its result."""
+        change = dice.randint(1, FIRST_KILL_AT_MAX)
+        if self.run_until(change):
+            raise Trouble(f"domain replace has ended before its change {change} to a file, so it was never killed")
+
+        result, stages = None, {stage for stage in SHORT_STAGES if dice.random() < 0.7}
+        while not result:
+            change = int(change * dice.uniform(*KILL_GROWTH)) + dice.randint(1, FIRST_KILL_AT_MAX)
+            result = self.run_until(change, stages)
+            stages.discard(self.find_stage())
+        return result
+
+    def abandon(self, dice):
+        """Kills the command before its commit."""
+        self.run_until(dice.randint(FIRST_KILL_AT_MAX, COMMIT_AT_MIN))
