@@ -203,9 +203,9 @@ enum err act_describe_so_pin_reset(const struct act_description *description)
 	const Craton__Event *event = description->event;
 	const Craton__SoPinReset *reset = event->so_pin_reset;
 	struct slot_record slot;
-	enum outcome outcome;
-	enum err err = so_pin_reset_judge(description->directory, event, &slot, &outcome);
-	if (err != ERR_OK || outcome != OUTCOME_DONE)
+	enum outcome verdict;
+	enum err err = so_pin_reset_judge(description->directory, event, &slot, &verdict);
+	if (err != ERR_OK || verdict != OUTCOME_DONE)
 		return err;
 
 	buf_add_format(description->text, "let root on node ");
