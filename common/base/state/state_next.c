@@ -122,8 +122,11 @@ static bool move_folder(int folder, const char *name, int depth, int to)
 
 static bool move_entry(int folder, const char *name, int depth, int to)
 {
-	return is_folder_at(folder, name) ? move_folder(folder, name, depth, to)
-	                                  : renameat(folder, name, to, name) == 0;
+	if (is_folder_at(folder, name))
+		return move_folder(folder, name, depth, to);
+
+	/* A power failure can leave a file with both names, and rename then removes neither. */
+	return renameat(folder, name, to, name) == 0 && remove_entry(folder, name, depth, 0);
 }
 
 /* The adoption is durable before an outdated file goes, also if its process was killed. The

@@ -135,6 +135,19 @@ static void adopted_files_are_found_before_they_are_in_their_places(void)
 	end();
 }
 
+static void adoption_ends_if_a_file_has_both_names(void)
+{
+	begin();
+	put(scratch.path, "log.db", "new");
+	make_folder_in(scratch.path, "adopted");
+	struct path moved = path_join(scratch.path, "log.db");
+	CU_ASSERT_EQUAL(link(moved.text, path_join(scratch.path, "adopted/log.db").text), 0);
+
+	CU_ASSERT_EQUAL(state_next_finish(scratch.path, &complaint), ERR_OK);
+	CU_ASSERT(holds("log.db", "new") && holds("adopted/log.db", NULL));
+	end();
+}
+
 static void adopt(void *context)
 {
 	(void)context;
@@ -201,4 +214,5 @@ TESTS("state_next", SAY(adopted_contents_take_the_places_of_the_old_ones),
       SAY(a_database_that_is_still_open_is_not_adopted),
       SAY(adopted_files_are_found_before_they_are_in_their_places),
       SAY(an_adoption_that_is_killed_leaves_the_old_contents_or_the_new_ones),
+      SAY(adoption_ends_if_a_file_has_both_names),
       SAY(adoption_fails_if_a_sync_fails))
