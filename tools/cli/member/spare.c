@@ -142,7 +142,9 @@ ADMIN_COMMAND(spare_remove_run)(struct admin *admin, const struct options *optio
 	if (err == ERR_OK)
 		printf("Spare token %s is no longer registered. The keys in that token stay valid: "
 		       "with it and its PINs every backup can be opened, unless `cratond extract` "
-		       "has removed them.\n",
+		       "has removed them.\n"
+		       "If the token may be in other hands, replace the domain keys; see "
+		       "domain.md.\n",
 		       options->operand);
 	return err;
 }
