@@ -8,9 +8,10 @@ import time
 
 from cluster import Trouble, read_json, run, write
 from commands import POLL_SECONDS
+from joining import FINGERPRINT, Joining
 
 FIRST_KILL_AT_MAX = 60  # The command makes more changes to files than this.
-COMMIT_AT_MIN = 150  # It makes more changes than this before its commit.
+COMMIT_AT_MIN = 350  # It makes more changes than this before its commit.
 SHORT_STAGES = "converted", "committed"  # A random change would seldom be in these.
 KILL_GROWTH = 1.3, 3  # Each repetition gets further than the last, by a factor in this range.
 
@@ -27,6 +28,33 @@ def find_most_advanced(nodes, dice):
 def retire_domains(node, history):
     run(node.command("domain", "retire", "--yes"))
     history.add(op="retire", node=node.name)
+
+
+class Rejoining(Joining):
+    """The host still has its old state, so the id in that state does not show that it has joined."""
+
+    def __init__(self, hosts, node, through):
+        super().__init__(hosts, node, through, "--again", "--new-domain")
+
+    def can_be_called(self):
+        return FINGERPRINT.search(self.join.said()) or "was enrolled before" in self.join.said() or self.join.has_ended()
+
+    def interrupt(self, key_count):
+        """Kills both commands when the token has stored so many new objects, and repeats them."""
+        def list_objects():
+            return set(glob.glob(self.node.path("tokens/*/*.object")))
+        before = list_objects()
+        self.hosts.cluster.until("the token stores the new keys", lambda: len(list_objects() - before) >= key_count or self.add.has_ended(),
+                                 look_seconds=POLL_SECONDS)
+
+        self.join.kill()
+        self.add.kill()
+        self.hosts.cluster.until("nothing is left of `cratond join`, or it had done its work", self.is_free_or_done)
+        if self.join.have_all_ended():
+            self.node.repair_token()
+        if not os.path.exists(self.node.path("state.rejoining")):
+            self.join.words.remove("--again")  # The kill came after the command's last step.
+        self.start()
 
 
 class Replacement:

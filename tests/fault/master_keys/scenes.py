@@ -8,10 +8,11 @@ from cluster import read, run
 from commands import EXISTING_KEY, KEYS, NEW_KEY, Route
 from joining import Joining
 from operators import KILL_AT_MAX, run_together
-from replacement import Replacement, find_most_advanced, retire_domains
+from replacement import Rejoining, Replacement, find_most_advanced, retire_domains
 from world import KINDS, Kind
 
 SCENES = {}  # name: Kind
+DOMAIN_OBJECTS = 5  # three secret keys and a pair
 BORROWED = ["kill", "kill-leader", "kill-majority", "kill-all", "kill-leaders", "rolling-restart", "stop", "stop-leader", "partition-full",
             "partition-minority", "partition-leader", "partition-kill", "partition-bridge", "partition-one-way", "partition-clients", "loss", "reset",
             "delay", "stall", "cut"]
@@ -149,14 +150,14 @@ def kill_nodes(world):
         node.await_end()
 
 
-def join_others(world, first, others, *options, killed=None):
-    """The commands for the node `killed` are killed while they run, and repeated."""
+def join_others(world, first, others, kind=Joining, kills=None):
+    """`kills` has the argument of Rejoining.interrupt for some of the nodes."""
     for node in others:
         node.repair_token()
-        joining = Joining(world.hosts, node, first, *options)
+        joining = kind(world.hosts, node, first)
         joining.start()
-        if node is killed:
-            joining.repeat_both()
+        if kills and node in kills:
+            joining.interrupt(kills[node])
         joining.must_succeed()
         world.hosts.serve(node)
     world.cluster.nodes.sort(key=lambda node: node.name)
@@ -235,7 +236,8 @@ def replace_and_rejoin(world, dice):
     others = world.others(first)
     world.node = first.name
 
-    killed = dice.choice([None, *others])
+    kills = {node: dice.randint(0, DOMAIN_OBJECTS) for node in others if dice.random() < 0.5}
+    world.detail += f" killed_joins={len(kills)}"
     result = Replacement(world.cluster, first, operators.history).run_with_kills(dice)
     backups.note_restore(None, result["era"])
     operators.history.add(op="replace", node=first.name, domain=result["domain"])
@@ -244,7 +246,7 @@ def replace_and_rejoin(world, dice):
         world.cluster.exclude(node)
     first.start()
     world.cluster.settle()
-    join_others(world, first, others, "--again", "--new-domain", killed=killed)
+    join_others(world, first, others, Rejoining, kills)
 
     operators.list_settled()
     operators.audit(members=world.cluster.names)
