@@ -24,11 +24,15 @@ replace_domain() {
 }
 retire_domain() { must_run run_domain "$1" retire --yes "${@:2}"; } # retire_domain NODE [OPTION...]
 
-# count_domains NODE: the number of closed domain keys at level trusted in its SoftHSM token.
-count_domains() {
+# on_token NODE OPTION...: pkcs11-tool, logged in to the node's SoftHSM token.
+on_token() {
 	SOFTHSM2_CONF=$cluster/$1/softhsm2.conf pkcs11-tool --module "$(sed -n 's/^module = //p' "$cluster/$1/cratond.conf")" \
-		--login --pin "$(cat "$cluster/$1/token.pin")" --list-objects --type secrkey 2>/dev/null | grep -c 'label: *craton domain.* closed$'
+		--login --pin "$(cat "$cluster/$1/token.pin")" "${@:2}"
 }
+locate_tokens() { sed -n 's/^directories.tokendir *= *//p' "$cluster/$1/softhsm2.conf"; } # locate_tokens NODE
+
+# count_domains NODE: the number of closed domain keys at level trusted in its token.
+count_domains() { on_token "$1" --list-objects --type secrkey 2>/dev/null | grep -c 'label: *craton domain.* closed$'; }
 expect_domains() { [ "$(count_domains "$1")" = "$2" ] || fail "the token of $1 has $(count_domains "$1") domains, not $2"; } # expect_domains NODE COUNT
 
 expect_output() { grep -qF -- "$1" "$dir/out" || { cat "$dir/out"; fail "the output lacks: $1"; }; } # expect_output TEXT

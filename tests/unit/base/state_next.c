@@ -214,5 +214,4 @@ TESTS("state_next", SAY(adopted_contents_take_the_places_of_the_old_ones),
       SAY(a_database_that_is_still_open_is_not_adopted),
       SAY(adopted_files_are_found_before_they_are_in_their_places),
       SAY(an_adoption_that_is_killed_leaves_the_old_contents_or_the_new_ones),
-      SAY(adoption_ends_if_a_file_has_both_names),
-      SAY(adoption_fails_if_a_sync_fails))
+      SAY(adoption_ends_if_a_file_has_both_names), SAY(adoption_fails_if_a_sync_fails))

@@ -43,7 +43,7 @@ static enum err read_backup(struct retire_task *task)
 		return complain(
 			&task->complaint, ERR_CONFIG,
 			"%s is a spare token, which has no record of the cluster's domains. Name a "
-		        "backup from after the replacement: domain retire BACKUP",
+			"backup from after the replacement: domain retire BACKUP",
 			task->config->name);
 
 	const char *name = task->options->domain.backup;
