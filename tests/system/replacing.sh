@@ -1,3 +1,4 @@
+# shellcheck shell=bash disable=SC2154
 # The replacement of the domain keys of a `craton dev` cluster; sourced after lib.sh. The commands run without a terminal.
 
 # write_pins_file: $dir/pins.conf keeps both PINs of every slot, which must be $CRATON_PIN and $CRATON_SO_PIN.
