@@ -41,8 +41,8 @@ def measure_once(layers: Layers, pairs: int) -> tuple[dict[str, float], dict[str
     recovered = time_command(layers, "recover")
     try_keys(layers, pairs)
 
-    pins = layers.path("replaced", "pins.conf")
-    write(pins, "[slot *]\nuser_pin_file = slot.pin\nso_pin_file = slot.so-pin\n")
+    pins = layers.path("pins.conf")
+    write(pins, "[slot *]\nuser_pin_file = replaced/slot.pin\nso_pin_file = replaced/slot.so-pin\n")
     replaced = time_command(layers, "domain", "replace", "--pins", pins, "--so-pin-file", layers.path("replaced", "a", "token.so-pin"))
     try_keys(layers, pairs)
 

@@ -381,8 +381,9 @@ static void keys_keep_their_bytes_and_are_not_read(void)
 		import_secret(closed_secret, 1000),
 		import_value(object_new(closed_secret), 20, 1),
 		make_foreign_ec_key(true),
+		NULL,
 	};
-	for (size_t i = 0; i < COUNT(keys); i++)
+	for (size_t i = 0; keys[i]; i++)
 		expect_same_bytes(OLD, keys[i], SEAL_KEY_WRAP);
 
 	expect_result(seal_convert(domains[OLD], domains[NEW], ec.public, &complaint), ERR_OK);
@@ -433,7 +434,7 @@ static void key_of_another_pair_needs_its_padded_part(void)
 		expect_refusal(sources[i], NEW, object_copy(key), "RSA pair");
 
 		seal_in_software(sources[i], both, padded, key);
-		expect_refusal(sources[i], NEW, object_copy(key), "exact length");
+		expect_refusal(sources[i], NEW, object_copy(key), "RSA pair");
 
 		object_set_bool(key, CKA_DERIVE, false);
 		seal_in_software(sources[i], both, padded, key);
@@ -486,10 +487,11 @@ static void forged_object_gets_no_new_mac(void)
 {
 	Craton__ResidentRecord record = CRATON__RESIDENT_RECORD__INIT;
 	record.identity = (ProtobufCBinaryData){ RESIDENT_IDENTITY_SIZE, pattern };
-	Craton__Object *objects[] = { object_new(closed_secret), import_secret(closed_secret, 32) };
+	Craton__Object *objects[] = { object_new(closed_secret), import_secret(closed_secret, 32),
+		                      NULL };
 	CHECK_EQUAL(seal_resident(domains[OLD], &record, objects[0]), CKR_OK);
 
-	for (size_t i = 0; i < COUNT(objects); i++) {
+	for (size_t i = 0; objects[i]; i++) {
 		object_set_bool(objects[i], CKA_EXTRACTABLE, true);
 		CHECK_EQUAL(seal_conversion_check(domains[OLD], objects[i], NULL), ERR_DAMAGED);
 		CHECK_EQUAL(seal_convert(domains[OLD], domains[NEW], objects[i], NULL),
@@ -515,8 +517,9 @@ static void proof_fails_if_the_token_damages_a_key(void)
 			import_secret(closed_secret, 47),
 			make_foreign_secret(OLD, closed_secret, 47),
 			make_foreign_ec_key(false),
+			NULL,
 		};
-		for (size_t j = 0; j < COUNT(keys); j++) {
+		for (size_t j = 0; keys[j]; j++) {
 			/* In each encoding of the EC key, this byte is part of the private value.
 			 */
 			watch = faults[i];

@@ -3,17 +3,20 @@ import contextlib
 import ctypes
 import os
 
+from cryptography.hazmat.primitives.asymmetric import dsa
+
 import cryptoki as ck
 from clusters import must
-from resident import P256, OwnerKey
+from resident import P256, OwnerKey, encode_number
 
 ck.FUNCTIONS.update(GenerateKey=58)
-ck.ATTRIBUTES.update(modulus_bits=0x121, wrap_template=0x40000211)
+ck.ATTRIBUTES.update(modulus_bits=0x121, prime=0x130, subprime=0x131, base=0x132, wrap_template=0x40000211)
 
 CLOSED = dict(private=True, sensitive=True, extractable=False)
 OPEN = dict(private=True, sensitive=False, extractable=True)
+SHARED_KEY = dict(object_class=ck.CKO_SECRET_KEY, key_type=ck.CKK_AES, value_len=32, encrypt=True)
 BLOCK = bytes(range(32))
-CKK_DES3, CKK_SLH_DSA = 0x15, 0x4b
+CKM_DSA_GEN, CKM_DSA_SHA256, CKM_DH_GEN, CKM_DH_DERIVE = 0x10, 0x14, 0x20, 0x21
 CKM_RSA_GEN, CKM_EC_GEN, CKM_AES_GEN, CKM_DES3_GEN, CKM_SLH_DSA_GEN = 0, 0x1040, 0x1080, 0x131, 0x2d
 CKM_RSA_PKCS, CKM_ECDSA, CKM_DES3_CBC, CKM_SHA_1_HMAC, CKM_SLH_DSA = 1, 0x1041, 0x133, 0x221, 0x2e
 
@@ -126,6 +129,19 @@ class Stock:
     def add_edwards(self):
         self.import_signer("edwards")
 
+    def add_dsa_and_dh(self):
+        numbers = dsa.generate_parameters(1024).parameter_numbers()
+        group = dict(prime=encode_number(numbers.p), base=encode_number(numbers.g))
+        self.generate_signer("dsa", CKM_DSA_GEN, CKM_DSA_SHA256, subprime=encode_number(numbers.q), **group)
+
+        def derive_and_encrypt(session, key):
+            peer = ctypes.create_string_buffer(group["base"], len(group["base"]))
+            shared = session.call_for_key("DeriveKey", ck.make_mechanism(CKM_DH_DERIVE, peer), key, *ck.encode_template(SHARED_KEY))
+            return encrypt_aes(session, shared)
+
+        _, private = self.session.generate_pair(CKM_DH_GEN, group, dict(self.name_object("dh"), derive=True, **CLOSED))
+        self.keep_object(private, derive_and_encrypt)
+
     def add_post_quantum(self):
         self.generate_signer("ml-dsa", ck.CKM_ML_DSA_KEY_PAIR_GEN, ck.CKM_ML_DSA, parameter_set=2)
         self.generate_signer("ml-dsa open", ck.CKM_ML_DSA_KEY_PAIR_GEN, ck.CKM_ML_DSA, OPEN, parameter_set=1)
@@ -133,6 +149,5 @@ class Stock:
 
         public, private = self.session.generate_pair(ck.CKM_ML_KEM_KEY_PAIR_GEN, dict(parameter_set=2, encapsulate=True),
                                                      dict(self.name_object("ml-kem"), decapsulate=True, **CLOSED))
-        shared = dict(object_class=ck.CKO_SECRET_KEY, key_type=ck.CKK_AES, value_len=32, encrypt=True)
-        ciphertext, _ = self.session.encapsulate(public, shared)
-        self.keep_object(private, lambda session, key: encrypt_aes(session, session.decapsulate(key, ciphertext, shared)))
+        ciphertext, _ = self.session.encapsulate(public, SHARED_KEY)
+        self.keep_object(private, lambda session, key: encrypt_aes(session, session.decapsulate(key, ciphertext, SHARED_KEY)))

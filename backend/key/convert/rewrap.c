@@ -23,6 +23,7 @@
 #define COMMON_SECRET_MAX 256
 
 #define REASON_UNWRAP "this token cannot unwrap it"
+#define REASON_OTHER_PAIR REASON_UNWRAP "; another member's RSA pair may have sealed it"
 #define REASON_LENGTH "this token would append zeros to it, and has no way to keep its length"
 
 /* The form in which a sealed secret is unwrapped. */
@@ -67,6 +68,7 @@ static CK_RV build_template(const struct seal_conversion *conversion, struct dom
 	struct plan_token token = seal_token(domain);
 	if (form == FORM_KEY) {
 		CK_RV rv = plan_opened_key(out, &token, conversion->object);
+		physical_set_flag(out, CKA_SENSITIVE, true);
 		physical_set_flag(out, CKA_EXTRACTABLE, true);
 		return rv;
 	}
@@ -335,9 +337,7 @@ static CK_RV convert_oaep(struct seal_conversion *conversion)
 	CK_RV rv = unwrap_part(conversion, conversion->old_domain, conversion->object->sealed,
 	                       &key);
 	if (rv != CKR_OK)
-		return conversion_explain(conversion, rv,
-		                          REASON_UNWRAP "; another member's RSA pair may have "
-		                                        "sealed it");
+		return conversion_explain(conversion, rv, REASON_OTHER_PAIR);
 
 	/* Early releases stored the token's check value of a derived key, which can be wrong. */
 	bool is_confirmed;
@@ -364,7 +364,7 @@ static CK_RV load_exact(struct seal_conversion *conversion, struct rewrap_key pa
 		rv = seal_open_exact(conversion->old_domain, conversion->session,
 		                     conversion->object, &template_, &exact->handle, &is_padded);
 	if (conversion_own_key(conversion, rv, &exact->handle) != CKR_OK)
-		return conversion_explain(conversion, rv, REASON_UNWRAP);
+		return conversion_explain(conversion, rv, REASON_OTHER_PAIR);
 
 	if (is_padded) {
 		exact->handle = 0;
