@@ -189,7 +189,7 @@ system_tests = {
   'post-quantum': { 'waits': 10 },
   'process': { 'env': plain_env, 'waits': 20 },
   'quota': { 'in': ['integration'] },
-  'domain-findings': { 'waits': 5 },
+  'domain-findings': { 'in': ['integration'], 'waits': 5 },
   'domain-applications': { 'run': ['domain-applications', '0.1.0', '0.2.0', '0.3.0', '0.4.0'], 'in': ['upgrade', 'integration'], 'waits': 15 },
   'recertified': {},
   'domain-replace': {},
