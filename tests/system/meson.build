@@ -215,7 +215,7 @@ system_tests = {
   'seven commands on cloudhsm': { 'run': ['../standin/seven-commands', 'cloudhsm'], 'in': ['integration'] },
   'spare-check': { 'in': ['integration'], 'waits': 10 },
   'spare-create': {},
-  'join-new-domain': { 'in': ['integration'] },
+  'join-new-domain': {},
   'join-new-domain, in every way': { 'run': ['join-new-domain', '--all'], 'in': ['integration'], 'waits': 30 },
   'spare-create, in every way': { 'run': ['spare-create', '--all'], 'in': ['integration'], 'waits': 30 },
   'first-try': { 'run': ['../standin/first-try'], 'in': ['integration'] },

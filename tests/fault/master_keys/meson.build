@@ -4,7 +4,7 @@ master_key_scenes = 'killed-commands,destroy-earlier,destroy-newest,missed-rotat
 master_key_runs = {
   'master keys': [[], ['--seed', '1', '--seconds', '0', '--only', master_key_scenes]],
   'master keys, the faults of 0.3.0 are found': [['integration', 'upgrade'], ['--seed', '1', '--seconds', '0', '--only', master_key_scenes, '--control']],
-  'master keys, new domain keys': [[], ['--seed', '1', '--seconds', '0', '--only', 'replace-after-partition']],
+  'master keys, new domain keys': [['integration'], ['--seed', '1', '--seconds', '0', '--only', 'replace-after-partition']],
   'master keys, new domain keys at work': [['integration'], ['--seed', '2', '--seconds', '0', '--only', 'replace-abandoned,replace-at-work,restore-nightly']],
   'master keys, every scene': [['soak'], ['--seed', '20261227', '--seconds', '0']],
 }
