@@ -126,6 +126,14 @@ groups:
           summary: "Root on a node of {{ $labels.job }} can export the domain keys and read every key"
           description: "`craton status` names the node and the remedy. If release 0.2.0 to 0.4.0 set up its token, stop the node and run `cratond -c FILE domain renew`."
 
+      - alert: CratonPinPending
+        expr: max by (job) (craton_findings{code="pin_pending"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A slot of {{ $labels.job }} has lacked a PIN since the domain keys were replaced"
+          description: "If it is the user PIN, no application can log in. `craton status` names the slot and the remedy."
+
       - alert: CratonSecondDomain
         expr: max by (job) (craton_findings{code="second_domain"}) > 0
         for: 1h
