@@ -141,6 +141,9 @@ struct directory {
 	/* The cache of recently read slots. It has its own lock. */
 	struct slot_cache slot_cache;
 
+	/* The progress of counting the keys with a period. It has its own lock. */
+	struct period_scan *period_scan;
+
 	/* The state of copying SQLite's write-ahead log into the database file. */
 	struct checkpoint *checkpoint;
 

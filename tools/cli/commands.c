@@ -190,7 +190,7 @@ const struct option_text command_option_texts[] = {
 	    "Without --extractable, the key can never be exported. A label that is in use is " \
 	    "refused.") \
 	ROW(key_rotate_run, PLAIN, "key rotate", "[LABEL]", \
-	    KEY_OPTIONS " due escrow folder mechanisms require rotate-after", \
+	    KEY_OPTIONS " due escrow folder mechanisms require rotate-after strict", \
 	    "give a master key a new version; the old ones go on decrypting", \
 	    "If the command is interrupted, run it again. A key in escrow needs --escrow.\n" \
 	    "With --due, a key waits until a backup has its present version, and only keys in " \

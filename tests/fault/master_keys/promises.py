@@ -118,7 +118,7 @@ def check_backup_claims(events):
         decrypting.update(dict.fromkeys(event["versions"], event["ended"]))
         stored.update(dict.fromkeys(event["versions"] + event["pending"], event["ended"]))
     for event in events:
-        if "due_version" in event and decrypting.get(event["due_version"], float("inf")) > event["ended"]:
+        if "due_version" in event and stored.get(event["due_version"], float("inf")) > event["ended"]:
             yield Violation(BACKUP_CLAIM, f"rotate --due has not waited for a backup of version {event['due_version']}", event)
         for report in list_reports(event):
             saved = decrypting if report.get("state", "active") == "active" else stored
