@@ -27,12 +27,22 @@ COMMAND(completion_run)(const struct options *options, struct complaint *complai
 	return command_print_completion(&program, options->operand);
 }
 
+/* Returns an absolute path, which the caller frees, or NULL if the socket is out of reach. An
+ * absolute path keeps its links: realpath would turn a container's /proc/PID/root into this host's
+ * root. */
+static char *locate_socket(const char *socket)
+{
+	if (*socket != '/')
+		return realpath(socket, NULL);
+	return access(socket, F_OK) == 0 ? strdup(socket) : NULL;
+}
+
 static int run_on_socket(const struct options *options, const char *socket,
                          const struct command *command)
 {
 	struct complaint complaint = { "out of memory" };
 	struct options local = *options;
-	char conf[32], *path = realpath(socket, NULL);
+	char conf[32], *path = locate_socket(socket);
 	if (!path || strchr(path, '\n')) {
 		free(path);
 		complain(&complaint, ERR_CONFIG,
