@@ -89,7 +89,7 @@ static enum err parse_entry(struct pins_file *file, const char *folder, const st
 		return complain(
 			complaint, ERR_CONFIG,
 			"there is no such key; name the file of a present PIN with so_pin_file or "
-		        "user_pin_file, or of a new one with new_so_pin_file or new_user_pin_file");
+			"user_pin_file, or of a new one with new_so_pin_file or new_user_pin_file");
 	if (!file->count)
 		return complain(
 			complaint, ERR_CONFIG,

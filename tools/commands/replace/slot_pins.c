@@ -4,7 +4,6 @@
 #include "common/base/secret_text.h"
 #include "common/base/text/json_result.h"
 #include "node/login/pin.h"
-#include "store/level.h"
 #include "store/pending_pin.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -89,7 +88,6 @@ static enum err read_slots(struct slot_pins *pins, struct directory *directory)
 
 	qsort(pins->slots, count, sizeof *pins->slots, array_compare_keys);
 	pins->count = count;
-	pins->level = directory_level(directory);
 	return ERR_OK;
 }
 
@@ -351,8 +349,6 @@ static void advise_on_pending_pins(const struct slot_pins *pins)
 	if (needs_root || needs_so)
 		printf("\nWhen the node runs, set the PINs that `craton slot list` shows as "
 		       "pending:\n");
-	if (needs_root && pins->level < SO_PIN_RESET_LEVEL)
-		printf("    craton cluster upgrade           # the next command needs it\n");
 	if (needs_root)
 		printf("    craton slot reset-so-pin SLOT    # the SO PIN, as root on this host\n");
 	if (needs_so)

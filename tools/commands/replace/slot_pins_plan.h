@@ -32,9 +32,6 @@ struct slot_pins {
 	struct slot_record *records;
 	struct planned_slot *slots;
 	size_t count;
-
-	/* The cluster's level (store/level.h). */
-	uint32_t level;
 };
 
 struct pin_name {

@@ -14,17 +14,9 @@
 /* The prompt cannot tell an empty line from the end of the input, so this many end the command. */
 #define EMPTY_ANSWERS_MAX 3
 
-/* With up to this many slots, each PIN gets its own prompt even if it equals an earlier one. */
-#define FEW_SLOTS_MAX 10
-
 struct pin_dialogue {
-	struct slot_pins *pins;
 	struct domain *old;
 	struct complaint *complaint;
-
-	/* The position of the PIN that the prompt is for. */
-	size_t slot;
-	enum pin_index index;
 
 	unsigned empty_answers;
 	bool leaves_pin, leaves_rest;
@@ -53,30 +45,6 @@ static void prompt_for_new_pin(struct planned_pin *pin)
 		fprintf(stderr, "A PIN has %d to %d bytes.\n", PIN_SIZE_MIN, PIN_SIZE_MAX);
 }
 
-/* Many slots may share a PIN, which is then typed only once. */
-static enum err keep_in_later_slots(const struct pin_dialogue *dialogue, const struct secret *value)
-{
-	if (dialogue->pins->count <= FEW_SLOTS_MAX)
-		return ERR_OK;
-
-	size_t count = 0;
-	for (size_t i = dialogue->slot + 1; i < dialogue->pins->count; i++) {
-		struct planned_pin *pin = &dialogue->pins->slots[i].pins[dialogue->index];
-		if (pin->fate != PIN_FATE_LEFT || !pin_is_usable(pin->old))
-			continue;
-
-		enum err err = planned_pin_try(pin, dialogue->old, value, dialogue->complaint);
-		if (err != ERR_OK)
-			return err;
-		count += pin->fate == PIN_FATE_KEPT;
-	}
-
-	if (count)
-		fprintf(stderr, "Later slots that have the same PIN, and keep it too: %zu\n",
-		        count);
-	return ERR_OK;
-}
-
 static enum err take_typed_pin(const struct pin_dialogue *dialogue, struct planned_pin *pin,
                                const struct secret *value)
 {
@@ -87,13 +55,9 @@ static enum err take_typed_pin(const struct pin_dialogue *dialogue, struct plann
 	}
 
 	enum err err = planned_pin_try(pin, dialogue->old, value, dialogue->complaint);
-	if (err != ERR_OK)
-		return err;
-	if (pin->fate == PIN_FATE_KEPT)
-		return keep_in_later_slots(dialogue, value);
-
-	fprintf(stderr, "That is not the present PIN.\n");
-	return ERR_OK;
+	if (err == ERR_OK && pin->fate != PIN_FATE_KEPT)
+		fprintf(stderr, "That is not the present PIN.\n");
+	return err;
 }
 
 static enum err take_answer(struct pin_dialogue *dialogue, struct planned_pin *pin,
@@ -121,9 +85,8 @@ static enum err take_answer(struct pin_dialogue *dialogue, struct planned_pin *p
 	return ERR_OK;
 }
 
-static enum err prompt_for_pin(struct pin_dialogue *dialogue)
+static enum err prompt_for_pin(struct pin_dialogue *dialogue, struct planned_pin *pin)
 {
-	struct planned_pin *pin = &dialogue->pins->slots[dialogue->slot].pins[dialogue->index];
 	char question[sizeof(struct pin_name) + sizeof "Present  (" CHOICES ")"];
 	snprintf(question, sizeof question, "%s %s (" CHOICES ")",
 	         pin_is_pending(pin->old) ? "Pending" : "Present", planned_pin_name(pin).text);
@@ -149,12 +112,12 @@ enum err slot_pins_prompt(struct slot_pins *pins, struct domain *old, struct com
 		return ERR_OK;
 	}
 
-	struct pin_dialogue dialogue = { .pins = pins, .old = old, .complaint = complaint };
+	struct pin_dialogue dialogue = { .old = old, .complaint = complaint };
 	fprintf(stderr, "\nType each PIN to keep it, or one of the letters. Nothing that you type "
 	                "is shown.\n");
-	for (; dialogue.slot < pins->count; dialogue.slot++) {
-		for (dialogue.index = 0; dialogue.index < PINS_OF_SLOT; dialogue.index++) {
-			enum err err = prompt_for_pin(&dialogue);
+	for (size_t i = 0; i < pins->count; i++) {
+		for (enum pin_index index = 0; index < PINS_OF_SLOT; index++) {
+			enum err err = prompt_for_pin(&dialogue, &pins->slots[i].pins[index]);
 			if (err != ERR_OK)
 				return err;
 		}
