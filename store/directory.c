@@ -5,6 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/log/log.h"
 #include "common/base/state/state_folder.h"
+#include "store/master_keys.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include <assert.h>
@@ -64,7 +65,8 @@ enum err directory_open(const char *folder, const struct secret *key, bool fresh
 	slot_cache_init(&directory->slot_cache);
 	directory->size_limits = SIZE_LIMITS;
 	directory->path = file_path(folder, DIRECTORY_FILE);
-	if (directory->path) {
+	directory->period_scan = period_scan_create();
+	if (directory->path && directory->period_scan) {
 		directory->readers = readers_create(directory->path, READERS_MAX);
 		directory->checkpoint = checkpoint_create(directory->path);
 	}
@@ -95,6 +97,7 @@ void directory_close(struct directory *directory)
 	database_close(&directory->writer);
 	news_finish(&directory->news);
 	slot_cache_finish(&directory->slot_cache);
+	period_scan_destroy(directory->period_scan);
 	row_key_finish(&directory->key);
 	free(directory->path);
 	free(directory);

@@ -13,6 +13,9 @@
 
 #define DUE_EXAMPLES_MAX 3
 
+/* One call of directory_summarize_periods reads about this many versions. */
+#define PERIOD_SCAN_VERSIONS 2500
+
 struct period_summary {
 	/* The number of master keys that wrap and have a period, and of those that are due. */
 	size_t keys, due;
@@ -24,7 +27,9 @@ struct period_summary {
 	} examples[DUE_EXAMPLES_MAX];
 };
 
-/* Judges the master keys of all slots at the wall clock time `now_ms`. */
+/* Judges the master keys of all slots at the wall clock time `now_ms`. Every status needs this, so
+ * the work of a call is bounded. With more keys, each call continues the scan, and *out is the
+ * result of the last complete scan, or the partial result of the first. */
 enum err directory_summarize_periods(struct directory *directory, int64_t now_ms,
                                      struct period_summary *out);
 
@@ -51,13 +56,22 @@ enum err directory_find_predecessor(struct directory *directory, const Craton__O
 
 struct database;
 
+/* The state of directory_summarize_periods. Creating returns NULL if memory is short. */
+struct period_scan *period_scan_create(void);
+void period_scan_destroy(struct period_scan *scan);
+
 /* The result for the label that was judged last, so that many namesakes cost one query. It is all
  * zero at first. */
 struct schedule_memo {
 	uint32_t slot;
 	uint64_t label_hash;
-	struct id wrapping;
 	struct key_schedule schedule;
+
+	/* The version that wraps, and the version that stores its period. */
+	struct id wrapping, with_period;
+
+	/* The number of versions and labels that the queries have read. */
+	size_t cost;
 };
 
 /* Works like directory_key_schedule. */

@@ -4,6 +4,7 @@
 #include "store/parts.h"
 #include "store/sql/search.h"
 #include "common/naming/naming.h"
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -90,6 +91,9 @@ struct master_versions {
 
 	/* The foremost of the versions that encrypt and store a period. */
 	struct stored_version with_period;
+
+	/* As in struct schedule_memo. */
+	size_t cost;
 };
 
 static bool takes_precedence(const struct stored_version *version,
@@ -133,6 +137,7 @@ static enum err note_row(struct master_versions *versions, sqlite3_stmt *row, st
 	if (!object)
 		return ERR_NO_MEMORY;
 
+	versions->cost++;
 	struct attribute_list attributes = object_list(object);
 	if (bytes_equal(attribute_list_bytes(&attributes, CKA_LABEL), label))
 		note_version(versions, object, column_u64(row, 0));
@@ -177,6 +182,7 @@ static enum err read_versions(struct database *database, const Craton__Object *s
 		if (err != ERR_OK || out->current.rank || number == 0)
 			break;
 
+		out->cost++;
 		struct version_label renamed = version_label_format(name.text, --number, NULL);
 		err = note_label(database, sample->slot,
 		                 (struct bytes){ renamed.text, strlen(renamed.text) }, out);
@@ -197,12 +203,22 @@ static uint64_t get_period(const struct master_versions *versions)
 
 /* ---- schedules */
 
-/* Fills out->wrapping and out->schedule for the key whose plain label `sample` has. */
+/* Makes `out` the result for the key whose plain label `sample` has. */
 static enum err judge_label(struct database *database, const Craton__Object *sample, int64_t now_ms,
                             struct schedule_memo *out)
 {
+	struct attribute_list key = object_list(sample);
+	uint64_t label_hash = search_hash(attribute_list_bytes(&key, CKA_LABEL));
+	if (out->slot == sample->slot && out->label_hash == label_hash) {
+		out->cost++;
+		return ERR_OK;
+	}
+
 	struct master_versions versions;
 	enum err err = read_versions(database, sample, &versions);
+	*out = (struct schedule_memo){ .slot = sample->slot,
+		                       .label_hash = label_hash,
+		                       .cost = out->cost + versions.cost };
 	if (err != ERR_OK || !versions.current.encrypts || !get_period(&versions))
 		return err;
 
@@ -213,6 +229,7 @@ static enum err judge_label(struct database *database, const Craton__Object *sam
 
 	int64_t created_ms = history->created ? history->created->time_ms : 0;
 	out->wrapping = versions.current.id;
+	out->with_period = versions.with_period.id;
 	out->schedule = key_schedule_judge(get_period(&versions), created_ms, now_ms);
 	craton__object_history__free_unpacked(history, NULL);
 	return ERR_OK;
@@ -226,13 +243,7 @@ enum err master_read_schedule(struct database *database, const Craton__Object *o
 	if ((!key_period_get(&key) && !get_rank(&key)) || !may_wrap(&key))
 		return ERR_OK;
 
-	enum err err = ERR_OK;
-	uint64_t label_hash = search_hash(attribute_list_bytes(&key, CKA_LABEL));
-	if (memo->slot != object->slot || memo->label_hash != label_hash) {
-		*memo = (struct schedule_memo){ .slot = object->slot, .label_hash = label_hash };
-		err = judge_label(database, object, now_ms, memo);
-	}
-
+	enum err err = judge_label(database, object, now_ms, memo);
 	struct id id;
 	if (id_from_bytes(&id, object->id.data, object->id.len) && id_equal(&id, &memo->wrapping))
 		*out = memo->schedule;
@@ -254,55 +265,75 @@ enum err directory_key_schedule(struct directory *directory, const Craton__Objec
 
 /* ---- all keys with a period */
 
-struct period_walk {
-	struct database *reader;
-	int64_t now_ms;
-	struct period_summary *summary;
+struct period_scan {
+	pthread_mutex_t lock;
 
-	/* The hashes of the labels that have been judged in this slot, as a table with open
-	 * addressing. 0 marks a free entry, and at least half of them are free. */
-	uint64_t *labels;
-	size_t capacity;
+	/* The scan continues after the object `last` of `slot`. The slot is 0 at its start. */
+	uint32_t slot;
+	struct id last;
+
+	struct period_summary partial, complete;
+	bool has_completed;
 };
 
-/* Returns false if the label was added before. */
-static bool add_label(struct period_walk *walk, struct bytes label)
-{
-	uint64_t hash = search_hash(label) | UINT64_C(1) << 63;
-	size_t at = hash % walk->capacity;
-	while (walk->labels[at] && walk->labels[at] != hash)
-		at = (at + 1) % walk->capacity;
+/* The part of a scan that one call performs. */
+struct period_walk {
+	struct period_scan *scan;
+	struct database *reader;
+	int64_t now_ms;
+	struct schedule_memo memo;
+	bool is_paused;
+};
 
-	bool is_new = !walk->labels[at];
-	walk->labels[at] = hash;
-	return is_new;
+struct period_scan *period_scan_create(void)
+{
+	struct period_scan *scan = calloc(1, sizeof *scan);
+	if (scan)
+		pthread_mutex_init(&scan->lock, NULL);
+	return scan;
 }
 
+void period_scan_destroy(struct period_scan *scan)
+{
+	if (scan)
+		pthread_mutex_destroy(&scan->lock);
+	free(scan);
+}
+
+/* Several versions of a key may have a period. It counts at the one whose period is in force. */
 static enum err count_key(struct period_walk *walk, const Craton__Object *object)
 {
-	struct attribute_list key = object_list(object);
-	if (!add_label(walk, attribute_list_bytes(&key, CKA_LABEL)))
+	struct schedule_memo *key = &walk->memo;
+	enum err err = judge_label(walk->reader, object, walk->now_ms, key);
+	if (err != ERR_OK)
+		return err;
+
+	struct period_scan *scan = walk->scan;
+	scan->slot = object->slot;
+	id_from_bytes(&scan->last, object->id.data, object->id.len);
+	walk->is_paused = key->cost > PERIOD_SCAN_VERSIONS;
+	if (!id_equal(&scan->last, &key->with_period))
 		return ERR_OK;
 
-	struct schedule_memo result = { .slot = object->slot };
-	enum err err = judge_label(walk->reader, object, walk->now_ms, &result);
-
-	struct period_summary *summary = walk->summary;
-	if (result.schedule.is_due && summary->due < DUE_EXAMPLES_MAX)
-		summary->examples[summary->due] = (struct due_example){ object->slot,
-			                                                result.wrapping };
-	summary->keys += result.schedule.period_s != 0;
-	summary->due += result.schedule.is_due;
-	return err;
+	struct period_summary *summary = &scan->partial;
+	if (key->schedule.is_due && summary->due < DUE_EXAMPLES_MAX)
+		summary->examples[summary->due] = (struct due_example){ key->slot, key->wrapping };
+	summary->keys++;
+	summary->due += key->schedule.is_due;
+	return ERR_OK;
 }
 
-static enum err count_rows(struct period_walk *walk, uint32_t slot)
+static enum err count_slot(struct period_walk *walk, uint32_t slot)
 {
-	sqlite3_stmt *rows = DATABASE_BIND(walk->reader, SEARCH_FROM, SQL_INT(slot),
-	                                   SQL_INT(search_period_key.type),
-	                                   SQL_INT(search_period_key.value), SQL_BLOB(NULL, 0));
+	struct id after = { 0 };
+	if (slot == walk->scan->slot)
+		after = walk->scan->last;
+
+	sqlite3_stmt *rows = DATABASE_BIND(
+		walk->reader, SEARCH_FROM, SQL_INT(slot), SQL_INT(search_period_key.type),
+		SQL_INT(search_period_key.value), SQL_BLOB(after.bytes, ID_SIZE));
 	enum err err = database_step(walk->reader, rows);
-	while (err == ERR_OK) {
+	while (err == ERR_OK && !walk->is_paused) {
 		Craton__Object *object = column_unpack(rows, 1, &craton__object__descriptor);
 		err = object ? count_key(walk, object) : ERR_NO_MEMORY;
 		craton__object__free_unpacked(object, NULL);
@@ -315,37 +346,40 @@ static enum err count_rows(struct period_walk *walk, uint32_t slot)
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-static enum err count_slot(struct period_walk *walk, uint32_t slot)
+static enum err count_slots(struct directory *directory, struct period_walk *walk)
 {
-	uint64_t count = 0;
-	enum err err = search_count_rows(walk->reader, slot, &search_period_key, NULL, INT32_MAX,
-	                                 &count);
-	if (err != ERR_OK || !count)
-		return err;
+	struct slot_record *slots = NULL;
+	size_t count = 0;
+	enum err err = directory_slots(directory, &slots, &count);
+	if (err == ERR_OK)
+		err = readers_begin(directory->readers, &walk->reader);
 
-	walk->capacity = 2 * (size_t)count;
-	walk->labels = calloc(walk->capacity, sizeof *walk->labels);
-	err = walk->labels ? count_rows(walk, slot) : ERR_NO_MEMORY;
-	free(walk->labels);
+	for (size_t i = 0; err == ERR_OK && !walk->is_paused && i < count; i++)
+		if (slots[i].slot >= walk->scan->slot)
+			err = count_slot(walk, slots[i].slot);
+
+	readers_return(directory->readers, walk->reader);
+	free(slots);
 	return err;
 }
 
 enum err directory_summarize_periods(struct directory *directory, int64_t now_ms,
                                      struct period_summary *out)
 {
-	struct period_walk walk = { .now_ms = now_ms, .summary = out };
-	struct slot_record *slots = NULL;
-	size_t slot_count = 0;
-	*out = (struct period_summary){ .keys = 0 };
+	struct period_scan *scan = directory->period_scan;
+	struct period_walk walk = { .scan = scan, .now_ms = now_ms };
+	pthread_mutex_lock(&scan->lock);
 
-	enum err err = directory_slots(directory, &slots, &slot_count);
-	if (err == ERR_OK)
-		err = readers_begin(directory->readers, &walk.reader);
-	for (size_t i = 0; err == ERR_OK && i < slot_count; i++)
-		err = count_slot(&walk, slots[i].slot);
+	enum err err = count_slots(directory, &walk);
+	if (err == ERR_OK && !walk.is_paused) {
+		scan->complete = scan->partial;
+		scan->has_completed = true;
+		scan->partial = (struct period_summary){ .keys = 0 };
+		scan->slot = 0;
+	}
 
-	readers_return(directory->readers, walk.reader);
-	free(slots);
+	*out = scan->has_completed ? scan->complete : scan->partial;
+	pthread_mutex_unlock(&scan->lock);
 	return err;
 }
 

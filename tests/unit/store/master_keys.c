@@ -222,6 +222,31 @@ static void destroyed_key_counts_again_with_its_age_after_undelete(void)
 	world_end(&world);
 }
 
+/* An imported key costs over 16 lookups, so these keys take two calls. */
+static void many_keys_are_counted_in_parts(void)
+{
+	const unsigned count = PERIOD_SCAN_VERSIONS / 10;
+	begin_at_level("5");
+	uint32_t second_slot = world_slot(&world, "second");
+	for (unsigned i = 0; i < count; i++) {
+		Craton__Object *key = make_version(0, ACTIVE | IMPORTED | DAILY);
+		struct id id = id_of(i + 1);
+		memcpy(key->id.data, id.bytes, ID_SIZE);
+		object_set(key, CKA_LABEL, &i, sizeof i);
+		key->slot = i % 4 ? second_slot : 1;
+		CHECK_EQUAL(world_create(&world, key), OUTCOME_DONE);
+	}
+
+	size_t first_part = count_due_after(DAY_MS);
+	CU_ASSERT(first_part > 0 && first_part < count);
+	CHECK_EQUAL(count_due_after(DAY_MS), count);
+
+	/* The result stays until the next scan is complete. */
+	CHECK_EQUAL(count_due_after(0), count);
+	CHECK_EQUAL(count_due_after(0), 0);
+	world_end(&world);
+}
+
 /* ---- the audit trail */
 
 static void racing_runs_leave_one_record_for_each_rotation(void)
@@ -291,6 +316,6 @@ TESTS("store: master_keys", SAY(key_is_due_from_the_end_of_its_period),
       SAY(key_of_unknown_age_is_due), SAY(only_the_wrapping_version_counts),
       SAY(namesakes_do_not_hide_a_due_key), SAY(namesakes_do_not_make_a_key_due),
       SAY(destroyed_key_counts_again_with_its_age_after_undelete),
-      SAY(racing_runs_leave_one_record_for_each_rotation),
+      SAY(many_keys_are_counted_in_parts), SAY(racing_runs_leave_one_record_for_each_rotation),
       SAY(rotation_is_recorded_after_the_newest_versions_were_destroyed),
       SAY(other_changes_are_no_rotation), SAY(rotation_has_no_record_at_level_4))
