@@ -327,9 +327,10 @@ groups:
           summary: "A change to {{ $labels.job }} has been in no backup for {{ $value | humanizeDuration }}"
           description: "On the host that takes the backups, see the log of the service: it may have stopped, or its folder may be full."
 
+      # A key is due until the nightly timer runs, and a day can have 25 hours.
       - alert: CratonRotationDue
-        expr: max by (job) (craton_keys_due and on (job, instance) craton_raft_contact == 1) > 0
-        for: 1h
+        expr: max by (job) (craton_keys_due and on (job, instance) max_over_time(craton_raft_contact[10m]) == 1) > 0
+        for: 26h
         labels: {severity: warning}
         annotations:
           summary: "Master keys of {{ $labels.job }} are due for rotation: {{ $value }}"
