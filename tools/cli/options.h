@@ -183,7 +183,7 @@
 	VALUE(software_keys, "software-keys", "allow|refuse", \
 	      "whether the slot stores new private and secret keys that are not resident") \
 	FLAG(ssh, "ssh", "print only the public key, as a line for authorized_keys") \
-	FLAG(strict, "strict", "fail if a later renewal could not work; the default is a warning") \
+	FLAG(strict, "strict", "fail if a later renewal could not work, or a due key waits") \
 	VALUE(through, "through", "NODE", \
 	      "the node whose token hands over the domain keys; default: the first that answers") \
 	VALUE(to_config, "to-config", "FILE", \

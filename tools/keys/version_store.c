@@ -145,53 +145,73 @@ static CK_RV add_version(const struct key_slot *slot, CK_OBJECT_HANDLE handle, b
 	return CKR_OK;
 }
 
-/* Leaves only the keys of this name that are not listed yet. */
-static CK_RV keep_renamed(const struct key_slot *slot, const char *name,
-                          const struct key_versions *versions, struct key_handles *found)
+/* Adds the key if it has this name and is not listed yet. */
+static CK_RV add_namesake(const struct key_slot *slot, CK_OBJECT_HANDLE handle, const char *name,
+                          struct key_versions *versions)
 {
-	size_t count = found->count;
-	found->count = 0;
-	for (size_t i = 0; i < count; i++) {
-		struct version_label own;
-		CK_RV rv = version_read_name(slot, found->list[i], &own);
-		if (rv != CKR_OK && rv != CKR_OBJECT_HANDLE_INVALID)
-			return rv;
-		if (rv == CKR_OK && strcmp(own.text, name) == 0 &&
-		    !is_listed(versions, found->list[i]))
-			found->list[found->count++] = found->list[i];
-	}
-	return CKR_OK;
+	struct version_label own;
+	CK_RV rv = version_read_name(slot, handle, &own);
+	if (rv != CKR_OK)
+		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
+	if (strcmp(own.text, name) != 0 || is_listed(versions, handle))
+		return CKR_OK;
+	return add_version(slot, handle, true, versions);
 }
 
-/* `renamed_from` is NULL if the template has the key's name as its label. */
+/* `renamed_from` is NULL if the objects have the key's name as their label. */
+static CK_RV add_handles(const struct key_slot *slot, const struct key_handles *found,
+                         const char *renamed_from, struct key_versions *versions)
+{
+	struct key_version *list = reallocarray(versions->list, versions->count + found->count + 1,
+	                                        sizeof *list);
+	if (!list)
+		return CKR_HOST_MEMORY;
+	versions->list = list;
+
+	CK_RV rv = CKR_OK;
+	for (size_t i = 0; rv == CKR_OK && i < found->count; i++) {
+		if (renamed_from)
+			rv = add_namesake(slot, found->list[i], renamed_from, versions);
+		else
+			rv = add_version(slot, found->list[i], false, versions);
+	}
+	return rv;
+}
+
 static CK_RV add_matches(const struct key_slot *slot, CK_ATTRIBUTE *template, size_t count,
                          const char *renamed_from, struct key_versions *versions)
 {
 	struct key_handles found;
 	CK_RV rv = key_slot_find(slot, template, count, &found);
-	if (rv == CKR_OK && renamed_from)
-		rv = keep_renamed(slot, renamed_from, versions, &found);
-	struct key_version *list = reallocarray(versions->list, versions->count + found.count + 1,
-	                                        sizeof *list);
-	if (list)
-		versions->list = list;
-	else
-		rv = CKR_HOST_MEMORY;
-	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
-		rv = add_version(slot, found.list[i], renamed_from != NULL, versions);
+	if (rv == CKR_OK)
+		rv = add_handles(slot, &found, renamed_from, versions);
 	free(found.list);
 	return rv;
 }
 
 /* PKCS#11 cannot search for the start of a label, so renamed versions are picked from all marked
  * keys that no longer encrypt. */
-static CK_RV add_renamed(const struct key_slot *slot, const char *name,
-                         struct key_versions *versions)
+CK_RV version_find_renamed(const struct key_slot *slot, struct key_handles *out)
 {
-	struct version_label label = version_label_format(name, 0, NULL);
 	CK_ATTRIBUTE marked[] = { MASTER_KEYS, ON(CKA_WRAP_WITH_TRUSTED), OFF(CKA_ENCRYPT) };
+	return key_slot_find(slot, KEY_TEMPLATE(marked), out);
+}
+
+static CK_RV add_renamed(const struct key_slot *slot, const char *name,
+                         const struct key_handles *candidates, struct key_versions *versions)
+{
+	CK_RV rv = CKR_OK;
+	struct key_handles found = { .list = NULL };
+	if (!candidates) {
+		rv = version_find_renamed(slot, &found);
+		candidates = &found;
+	}
+	if (rv == CKR_OK)
+		rv = add_handles(slot, candidates, name, versions);
+	free(found.list);
+
+	struct version_label label = version_label_format(name, 0, NULL);
 	CK_ATTRIBUTE unnumbered[] = { MASTER_KEYS, KEY_ATTRIBUTE_TEXT(CKA_LABEL, label.text) };
-	CK_RV rv = add_matches(slot, KEY_TEMPLATE(marked), name, versions);
 	return rv == CKR_OK ? add_matches(slot, KEY_TEMPLATE(unnumbered), name, versions) : rv;
 }
 
@@ -207,10 +227,15 @@ static void link_public_half(const struct key_versions *versions, struct key_ver
 CK_RV version_search(const struct key_slot *slot, const char *name, enum version_scope scope,
                      struct key_versions *out)
 {
+	return version_search_among(slot, name, scope, NULL, out);
+}
+
+CK_RV version_search_among(const struct key_slot *slot, const char *name, enum version_scope scope,
+                           const struct key_handles *candidates, struct key_versions *out)
+{
 	static const size_t attribute_counts[] = {
 		[VERSIONS_OF_ANY_TYPE] = 2,
 		[VERSIONS_OF_MASTER] = 5,
-		[VERSIONS_WITH_LABEL] = 5,
 		[VERSIONS_THAT_WRAP] = 6,
 	};
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_TEXT(CKA_LABEL, name), MASTER_KEYS,
@@ -221,8 +246,8 @@ CK_RV version_search(const struct key_slot *slot, const char *name, enum version
 	while (rv == CKR_OBJECT_HANDLE_INVALID) {
 		*out = (struct key_versions){ .list = out->list };
 		rv = add_matches(slot, template, attribute_counts[scope], NULL, out);
-		if (rv == CKR_OK && scope != VERSIONS_THAT_WRAP && scope != VERSIONS_WITH_LABEL)
-			rv = add_renamed(slot, name, out);
+		if (rv == CKR_OK && scope != VERSIONS_THAT_WRAP)
+			rv = add_renamed(slot, name, candidates, out);
 	}
 	for (size_t i = 0; i < out->count; i++) {
 		if (scope == VERSIONS_THAT_WRAP)

@@ -16,19 +16,25 @@ enum version_scope {
 	/* The search returns only private AES keys. */
 	VERSIONS_OF_MASTER,
 
-	/* The search returns only private AES keys that are not renamed. */
-	VERSIONS_WITH_LABEL,
-
 	/* The search returns only private AES keys that can encrypt at the moment of the search.
 	 * Their state is reported as VERSION_ON. */
 	VERSIONS_THAT_WRAP,
 };
 
 /* Lists the versions of the key called `name`. Versions that were renamed to "NAME (version N)" are
- * included, except with VERSIONS_WITH_LABEL and VERSIONS_THAT_WRAP. The caller frees out->list,
+ * included, except with VERSIONS_THAT_WRAP. The caller frees out->list,
  * also after an error. */
 CK_RV version_search(const struct key_slot *slot, const char *name, enum version_scope scope,
                      struct key_versions *out);
+
+/* Finds the keys of any name that may be renamed versions. version_search reads all their labels.
+ * The caller frees out->list. */
+CK_RV version_find_renamed(const struct key_slot *slot, struct key_handles *out);
+
+/* Works like version_search, but takes `candidates` for the result of version_find_renamed, unless
+ * it is NULL. A caller with many keys thus reads each label only once. */
+CK_RV version_search_among(const struct key_slot *slot, const char *name, enum version_scope scope,
+                           const struct key_handles *candidates, struct key_versions *out);
 
 /* Reads the name of a key, which is its label without the "(version ...)" suffix of a renamed
  * version. A label that is too long or contains a NUL gives an empty name. */

@@ -163,7 +163,7 @@ static void due_key_waits_unless_a_backup_has_it(void)
 	case_facts.backup_state = CK_CRATON_BACKUP_LACKS;
 	CHECK_EQUAL(judge_case(), DUE_NO_BACKUP);
 	case_facts.backup_state = CK_CRATON_BACKUP_OLDER;
-	CHECK_EQUAL(judge_case(), DUE_OLDER_BACKUP);
+	CHECK_EQUAL(judge_case(), DUE_PROCEED);
 	case_facts.backup_state = CK_CRATON_BACKUP_UNKNOWN;
 	CHECK_EQUAL(judge_case(), DUE_UNKNOWN_BACKUP);
 }

@@ -18,7 +18,7 @@ struct due_command {
 	struct complaint unready_members;
 	const char *checked_example;
 
-	size_t rotated_count, failed_count;
+	size_t rotated_count, waiting_count, failed_count;
 };
 
 enum due_outcome {
@@ -32,6 +32,9 @@ enum due_outcome {
 /* The progress of one key. */
 struct due_key {
 	const char *name;
+
+	/* The versions that the key had when the slot was listed, or NULL. */
+	const struct key_handles *known;
 
 	/* The version that wraps, as of the last listing. Its handle is 0 if there is none. */
 	struct key_version present;
@@ -63,17 +66,39 @@ static enum err read_present(const struct key_session *session, const struct key
 	                   &key->reason, "its period cannot be read");
 }
 
-/* A full listing reads the labels of all earlier versions in the slot. A key does not need one if
- * it is not due and has its label to itself. Any error is left to the full listing. */
-static bool settle_quickly(const struct key_session *session, struct due_key *key)
+static bool has_handle(const struct key_handles *handles, CK_OBJECT_HANDLE handle)
 {
-	struct key_versions versions;
-	CK_RV rv = version_search(KEY_SLOT(session), key->name, VERSIONS_WITH_LABEL, &versions);
-	bool is_read = rv == CKR_OK && versions.count == 1 &&
-	               read_present(session, &versions, key) == ERR_OK;
+	for (size_t i = 0; i < handles->count; i++)
+		if (handles->list[i] == handle)
+			return true;
+	return false;
+}
 
-	free(versions.list);
-	return is_read && key->schedule.period_s && !key->schedule.is_due;
+/* A full search reads the labels of all earlier versions in the slot. It is needed only if the
+ * plain label has an unknown version, because another run may then have renamed unknown ones. */
+static enum err list_versions(const struct key_create_task *task, struct due_key *key,
+                              struct key_versions *out)
+{
+	if (key->known) {
+		CK_RV rv = version_search_among(KEY_SLOT(&task->session), key->name,
+		                                VERSIONS_OF_MASTER, key->known, out);
+		bool is_complete = rv == CKR_OK;
+		bool has_own = !task->own;
+		for (size_t i = 0; is_complete && i < out->count; i++) {
+			const struct key_version *version = &out->list[i];
+			if (version->handle == task->own)
+				has_own = true;
+			else if (!version->is_renamed)
+				is_complete = has_handle(key->known, version->handle);
+		}
+
+		/* The escrow file of a missing own version is removed, so its absence must be
+		 * certain. */
+		if (is_complete && has_own)
+			return ERR_OK;
+		free(out->list);
+	}
+	return master_name_search(&task->session, key->name, VERSIONS_OF_MASTER, out, &key->reason);
 }
 
 /* The result is kept for the next key, because a silent member costs a timeout. */
@@ -193,8 +218,7 @@ static enum err rotate_if_due(struct due_command *command, struct due_key *key)
 	while (err == ERR_OK && key->outcome == OUTCOME_OPEN) {
 		struct key_versions versions;
 		CK_ULONG backup_state = CK_CRATON_BACKUP_UNKNOWN;
-		err = master_name_search(&task->session, key->name, VERSIONS_OF_MASTER, &versions,
-		                         &key->reason);
+		err = list_versions(task, key, &versions);
 		if (err == ERR_OK)
 			err = read_facts(task, &versions, &backup_state, key);
 
@@ -261,6 +285,9 @@ static void report_key(const struct key_create_task *task, const struct due_key 
 	print_outcome(key);
 	if (has_file)
 		printf("Keep its escrow file outside the cluster: %s\n", file.path);
+	else if (key->outcome == OUTCOME_ROTATED && task->options->escrow &&
+	         !key->present.is_escrowed)
+		printf("It gets no escrow file, because it was not in escrow.\n");
 	fflush(stdout);
 
 	if (key->outcome == OUTCOME_NOT_DUE && key->schedule.period_s && key->present.is_escrowed &&
@@ -273,37 +300,43 @@ static void report_key(const struct key_create_task *task, const struct due_key 
 
 /* Only the lack of a current view is an error, since it would hold up every further key too. */
 static enum err process_key(struct due_command *command, const char *name,
-                            struct complaint *complaint)
+                            const struct key_handles *known, struct complaint *complaint)
 {
 	enum err err = key_session_require_current(&command->task.session, complaint);
 	if (err != ERR_OK)
 		return err;
 
-	struct due_key key = { .name = name };
-	if (settle_quickly(&command->task.session, &key))
-		key.outcome = OUTCOME_NOT_DUE;
-	else if (rotate_if_due(command, &key) != ERR_OK)
+	struct due_key key = { .name = name, .known = known };
+	if (rotate_if_due(command, &key) != ERR_OK)
 		key.outcome = OUTCOME_FAILED;
 
 	report_key(&command->task, &key);
 	command->rotated_count += key.outcome == OUTCOME_ROTATED;
+	command->waiting_count += key.outcome == OUTCOME_WAITING;
 	command->failed_count += key.outcome == OUTCOME_FAILED;
 	return ERR_OK;
 }
 
 /* ---- all keys of the slot */
 
+/* The slot's renamed versions, and those with a running period. */
 struct due_names {
-	char **list;
+	struct due_name {
+		char *text;
+		CK_OBJECT_HANDLE version;
+		bool has_period;
+	} *list;
 	size_t count;
 };
 
 static int compare_names(const void *first, const void *second)
 {
-	return strcmp(*(char *const *)first, *(char *const *)second);
+	const struct due_name *left = first;
+	const struct due_name *right = second;
+	return strcmp(left->text, right->text);
 }
 
-static CK_RV add_name(const struct key_slot *slot, CK_OBJECT_HANDLE version,
+static CK_RV add_name(const struct key_slot *slot, CK_OBJECT_HANDLE version, bool has_period,
                       struct due_names *names)
 {
 	struct version_label name;
@@ -311,33 +344,64 @@ static CK_RV add_name(const struct key_slot *slot, CK_OBJECT_HANDLE version,
 	if (rv != CKR_OK)
 		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_OK : rv;
 
-	if (!*name.text) {
+	if (!*name.text && has_period) {
 		fprintf(stderr,
 		        "craton: warning: a key with a period is skipped, because its label is "
 		        "too long or no text; `craton key list` shows it\n");
 		return CKR_OK;
 	}
 
-	char *copy = strdup(name.text);
-	if (copy && ARRAY_APPEND(names->list, names->count, copy))
+	struct due_name entry = { strdup(name.text), version, has_period };
+	if (entry.text && ARRAY_APPEND(names->list, names->count, entry))
 		return CKR_OK;
-	free(copy);
+	free(entry.text);
 	return CKR_HOST_MEMORY;
 }
 
-/* Lists the sorted names of the keys with a period. A name may occur several times. */
+/* The list is sorted by name. It is empty if no key has a period. */
 static CK_RV list_names(const struct key_slot *slot, struct due_names *names)
 {
 	CK_ATTRIBUTE template[] = { KEY_ATTRIBUTE_BOOL(CKA_CRATON_HAS_PERIOD, true) };
 	struct key_handles found;
 	CK_RV rv = key_slot_find(slot, KEY_TEMPLATE(template), &found);
 	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
-		rv = add_name(slot, found.list[i], names);
+		rv = add_name(slot, found.list[i], true, names);
+	free(found.list);
+	if (rv != CKR_OK || !names->count)
+		return rv;
+
+	rv = version_find_renamed(slot, &found);
+	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
+		rv = add_name(slot, found.list[i], false, names);
 	free(found.list);
 
-	if (names->count)
-		qsort(names->list, names->count, sizeof *names->list, compare_names);
+	qsort(names->list, names->count, sizeof *names->list, compare_names);
 	return rv;
+}
+
+static enum err process_names(struct due_command *command, const struct due_names *names,
+                              struct complaint *complaint)
+{
+	struct key_handles known = { .list = calloc(names->count + 1, sizeof *known.list) };
+	if (!known.list)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < names->count;) {
+		const char *name = names->list[i].text;
+		bool has_period = false;
+		known.count = 0;
+		for (; i < names->count && strcmp(names->list[i].text, name) == 0; i++) {
+			known.list[known.count++] = names->list[i].version;
+			has_period |= names->list[i].has_period;
+		}
+
+		if (has_period)
+			err = process_key(command, name, &known, complaint);
+	}
+
+	free(known.list);
+	return err;
 }
 
 static enum err process_slot(struct due_command *command, struct complaint *complaint)
@@ -349,16 +413,14 @@ static enum err process_slot(struct due_command *command, struct complaint *comp
 		err = key_explain(list_names(KEY_SLOT(session), &names), complaint,
 		                  "the keys with a period cannot be listed");
 	if (err == ERR_OK && !names.count)
-		printf("No active key in slot %lu \"%s\" has a period; `craton key set` gives "
-		       "one.\n",
+		printf("No active key in slot %lu \"%s\" has a period; "
+		       "`craton key set` gives one.\n",
 		       session->slot, session->slot_label);
-
-	for (size_t i = 0; err == ERR_OK && i < names.count; i++)
-		if (i == 0 || strcmp(names.list[i - 1], names.list[i]) != 0)
-			err = process_key(command, names.list[i], complaint);
+	if (err == ERR_OK)
+		err = process_names(command, &names, complaint);
 
 	for (size_t i = 0; i < names.count; i++)
-		free(names.list[i]);
+		free(names.list[i].text);
 	free(names.list);
 	return err;
 }
@@ -416,18 +478,21 @@ static enum err process_keys(struct due_command *command, const char *name,
 
 	json_put_unsigned(json_result(), "slot", command->task.session.slot);
 	json_t *entries = json_result_list("keys");
-	enum err err = name ? process_key(command, name, complaint)
+	enum err err = name ? process_key(command, name, NULL, complaint)
 	                    : process_slot(command, complaint);
 	if (command->rotated_count)
 		printf("Back up the cluster next, and then move files to the new version with "
-		       "`craton "
-		       "key rewrap`.\n");
+		       "`craton key rewrap`.\n");
+	fflush(stdout);
 
 	if (err == ERR_OK && command->failed_count)
 		err = complain(complaint, ERR_REFUSED, "keys that could not be rotated: %zu",
 		               command->failed_count);
 	else if (err == ERR_OK && *command->escrow_fault.text)
 		err = complain(complaint, ERR_CONFIG, "%s", command->escrow_fault.text);
+	else if (err == ERR_OK && options->strict && command->waiting_count)
+		err = complain(complaint, ERR_REFUSED, "keys that are due, but wait: %zu",
+		               command->waiting_count);
 
 	if (err != ERR_OK && json_array_size(entries))
 		json_result_print();
@@ -465,5 +530,7 @@ COMMAND(key_rotate_run)(const struct options *options, struct complaint *complai
 		return complain(
 			complaint, ERR_USAGE,
 			"key rotate needs LABEL, or --due for all keys whose period has ended");
+	if (options->strict)
+		return complain(complaint, ERR_USAGE, "--strict needs --due");
 	return key_create_rotate(options, complaint);
 }

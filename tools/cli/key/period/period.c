@@ -172,39 +172,26 @@ void period_put_json(json_t *object, const struct key_schedule *schedule)
 static const struct {
 	const char *text, *verb;
 } obstacles[] = {
-	[DUE_NO_BACKUP] = { "its present version is in no backup; run `craton backup save`", NULL },
-	[DUE_OLDER_BACKUP] = { "the last change of its present version is in no backup; run "
-	                       "`craton "
-	                       "backup save`",
-	                       NULL },
-	[DUE_UNKNOWN_BACKUP] = { "it is unknown whether a backup has its present version; run "
-	                         "`craton "
-	                         "backup save`",
-	                         NULL },
-	[DUE_OTHER_RUN] = { "another command has begun a version, whose origin or escrow file "
-	                    "cannot "
-	                    "be checked here; if that command is never repeated, run",
-	                    "rotate" },
-	[DUE_FOREIGN_KEY] = { "it is resident or another program's, and would stop encrypting for "
-	                      "its "
-	                      "applications; if they can use a new version, which is never "
-	                      "resident, run",
-	                      "rotate" },
-	[DUE_EXTRACTABLE] = { "it is extractable, and a new version would not be; to accept that, "
-	                      "run",
-	                      "rotate" },
-	[DUE_SHARED_LABEL] = { "its versions would share one label, so that Java could not open "
-	                       "the "
-	                       "slot; run",
-	                       "convert" },
-	[DUE_NEEDS_ESCROW] = { "it is in escrow, and the new version would not be; give `craton "
-	                       "key "
-	                       "rotate --due` the option --escrow PUBLIC.pem",
-	                       NULL },
-	[DUE_EXHAUSTED] = { "it has the highest version that there can be; create a key with "
-	                    "another "
-	                    "label",
-	                    NULL },
+	[DUE_NO_BACKUP].text = "its present version is in no backup; run `craton backup save`",
+	[DUE_UNKNOWN_BACKUP].text =
+		"it is unknown whether a backup has its present version; run `craton backup save`",
+	[DUE_OTHER_RUN].text = "another command has begun a version, whose origin or escrow file "
+			       "cannot be checked here; if that command is never repeated, run",
+	[DUE_OTHER_RUN].verb = "rotate",
+	[DUE_FOREIGN_KEY].text =
+		"it is resident or another program's, and would stop encrypting for its "
+		"applications; if they can use a new version, which is never resident, run",
+	[DUE_FOREIGN_KEY].verb = "rotate",
+	[DUE_EXTRACTABLE].text =
+		"it is extractable, and a new version would not be; to accept that, run",
+	[DUE_EXTRACTABLE].verb = "rotate",
+	[DUE_SHARED_LABEL].text =
+		"its versions would share one label, so that Java could not open the slot; run",
+	[DUE_SHARED_LABEL].verb = "convert",
+	[DUE_NEEDS_ESCROW].text = "it is in escrow, and the new version would not be; "
+				  "give `craton key rotate --due` the option --escrow PUBLIC.pem",
+	[DUE_EXHAUSTED].text =
+		"it has the highest version that there can be; create a key with another label",
 };
 
 void period_explain_obstacle(enum due_verdict obstacle, const char *name, struct complaint *out)

@@ -19,15 +19,15 @@ enum due_verdict due_find_obstacle(const struct key_versions *versions,
 	return DUE_PROCEED;
 }
 
+/* A backup with older attributes, such as an earlier period, still has the version's key. */
 static enum due_verdict judge_backup(CK_ULONG state)
 {
 	switch (state) {
 	case CK_CRATON_BACKUP_HAS:
+	case CK_CRATON_BACKUP_OLDER:
 		return DUE_PROCEED;
 	case CK_CRATON_BACKUP_LACKS:
 		return DUE_NO_BACKUP;
-	case CK_CRATON_BACKUP_OLDER:
-		return DUE_OLDER_BACKUP;
 	default:
 		return DUE_UNKNOWN_BACKUP;
 	}
@@ -64,8 +64,7 @@ static const struct key_version *find_replaced(const struct key_versions *versio
 enum due_verdict due_next(const struct key_versions *versions, const struct due_facts *facts,
                           struct version_step *step)
 {
-	/* The escrow is judged below. VERSION_DESTROY only names versions that were never usable.
-	 */
+	/* The escrow is judged below. VERSION_DESTROY never names a usable version. */
 	const struct version_run run = { .is_rotation = true, .escrow = ESCROW_WANTED };
 	*step = version_next(&run, versions);
 	if (step->action == VERSION_DESTROY)

@@ -18,7 +18,6 @@ enum due_verdict {
 	/* ---- obstacles that normally end by themselves */
 
 	DUE_NO_BACKUP,
-	DUE_OLDER_BACKUP,
 	DUE_UNKNOWN_BACKUP,
 
 	/* Another run has begun the next version, and this run cannot verify it or its escrow. */

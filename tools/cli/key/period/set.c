@@ -12,8 +12,7 @@ static void print_schedule(const struct key_session *session, const char *name,
 	CK_ULONG state;
 	key_slot_get_backup_state(KEY_SLOT(session), present->handle, &state);
 	if (state != CK_CRATON_BACKUP_HAS)
-		printf("It waits until a backup has this change; `craton backup save` makes "
-		       "one.\n");
+		printf("The period is in no backup yet; `craton backup save` saves it.\n");
 }
 
 static enum err report_period(const struct key_session *session, const char *name,
