@@ -1,7 +1,7 @@
 /* The directory's view of master keys: which version of a label wraps, when it is due for rotation
  * (common/cryptoki/key_period.h), and which change is a rotation.
  *
- * tools/keys/version.h explains the versions, and the choice here is that of version_find_current.
+ * tools/keys/version.h explains the versions, and the choice here is that of version_find_newest.
  * It differs only if several keys that are no generated versions share a label, so that none wraps.
  * The oldest then counts, and a later namesake cannot hide that it is due.
  *

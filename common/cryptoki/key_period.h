@@ -7,7 +7,8 @@
 #include "common/cryptoki/attributes.h"
 
 /* The period in seconds, as KEY_PERIOD_SIZE bytes, big endian. 0 means that it has been cleared.
- * Only a master key can have it, from PERIOD_LEVEL on. A copy gets it only from its template.
+ * Only a master key can have it, and only in a cluster whose format level is at least PERIOD_LEVEL.
+ * A copy gets it only from its template.
  *
  * When a new version is put into use, the node gives it the period of the version that it replaces,
  * unless the same call sets the attribute. */
@@ -18,7 +19,7 @@
 #define CKA_CRATON_SCHEDULE (CKA_VENDOR_DEFINED | 0x03720031UL)
 
 /* A CK_BBOOL for searches. With the value true, an index leads to the keys for which
- * key_period_is_running holds. Their labels include those of all keys that are due. */
+ * key_period_is_running holds. Every due key has such a version, but it may be an older one. */
 #define CKA_CRATON_HAS_PERIOD (CKA_VENDOR_DEFINED | 0x03720032UL)
 
 #define KEY_PERIOD_SIZE 8
