@@ -1,11 +1,13 @@
 /* The copy of the old state that `cratond domain replace` keeps. It has no write-ahead logs,
  * because an adoption deletes those. */
 #include "common/base/array.h"
+#include "common/base/file.h"
 #include "store/transfer/refounding.h"
 #include "tools/commands/replace/old_states.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
@@ -90,4 +92,17 @@ enum err old_states_keep(const char *folder, const char *next, uint64_t era,
 		                kept.text, strerror(errno));
 
 	return directory_copy(folder, kept.text, complaint);
+}
+
+enum err old_states_retire(const char *folder, uint64_t era, struct complaint *complaint)
+{
+	struct path kept = old_states_locate(folder, era);
+	struct path retired = path_join(folder, path_format("retired-%" PRIu64, era).text);
+	if (path_is_absent(kept.text))
+		return ERR_OK;
+
+	if (rename(kept.text, retired.text) != 0 || !file_sync_folder_of(retired.text))
+		return complain(complaint, ERR_IO, "%s cannot be renamed to %s: %s", kept.text,
+		                retired.text, strerror(errno));
+	return ERR_OK;
 }

@@ -14,15 +14,24 @@
 #include <stdlib.h>
 #include <string.h>
 
+struct old_state {
+	const char *folder;
+
+	/* The state's domain, or NULL if the state is forked or cannot be read. */
+	const struct former_domain *former;
+
+	/* True if the state comes from a replacement that the cluster did not follow. */
+	bool is_forked;
+};
+
 struct state_search {
 	const struct node_config *config;
 
 	/* The history in the node's present state. */
 	struct domain_history history;
 
-	/* Receives each state of a former domain. `former` is NULL if the state cannot be read. */
-	void (*visit)(struct state_search *search, const char *folder,
-	              const struct former_domain *former);
+	/* Receives each state, except those of the present domain or of another cluster. */
+	void (*visit)(struct state_search *search, const struct old_state *state);
 
 	/* The number of states that `visit` has printed. */
 	size_t count;
@@ -39,13 +48,17 @@ static void examine_folder(struct state_search *search, const char *folder)
 	    path_is_absent(path_join(folder, "directory.db").text))
 		return;
 
-	enum err err = domain_history_read(folder, &old, &ignored);
-	const struct former_domain *former = former_domains_find(&search->history.formers,
-	                                                         old.present);
-	if (err != ERR_OK)
-		search->visit(search, folder, NULL);
-	else if (former && id_equal(&old.cluster, &search->history.cluster))
-		search->visit(search, folder, former);
+	const struct domain_history *own = &search->history;
+	struct old_state state = { .folder = folder };
+	if (domain_history_read(folder, &old, &ignored) != ERR_OK) {
+		search->visit(search, &state);
+	} else if (id_equal(&old.cluster, &own->cluster)) {
+		bool is_present = memcmp(old.present, own->present, sizeof old.present) == 0;
+		state.former = former_domains_find(&own->formers, old.present);
+		state.is_forked = old.formers.count && !state.former && !is_present;
+		if (state.former || state.is_forked)
+			search->visit(search, &state);
+	}
 
 	former_domains_finish(&old.formers);
 }
@@ -134,29 +147,46 @@ static enum err read_last_change(const struct node_config *config, const char *f
 	return err;
 }
 
-static void compare_state(struct state_search *search, const char *folder,
-                          const struct former_domain *former)
+static void warn_of_later_changes(struct state_search *search, const char *folder,
+                                  const char *reason)
 {
-	struct complaint why = { "its directory cannot be read" };
-	struct last_change change = { 0 };
+	search->count++;
+	fprintf(stderr,
+	        "cratond: warning: %s %s, so the cluster may lack keys. Keep that folder and all "
+	        "domain keys; see \"Going back\" in domain.md\n",
+	        folder, reason);
+}
 
-	if (!former || read_last_change(search->config, folder, &change, &why) != ERR_OK) {
-		search->count++;
-		fprintf(stderr,
-		        "cratond: warning: %s cannot be compared with the state that was "
-		        "converted: %s\n",
-		        folder, why.text);
+static void compare_state(struct state_search *search, const struct old_state *state)
+{
+	if (state->is_forked) {
+		warn_of_later_changes(search, state->folder,
+		                      "comes from another run of `cratond domain replace`");
 		return;
 	}
-	if (!old_states_is_ahead(&change, former))
+
+	struct complaint why = { "its directory cannot be read" };
+	struct last_change change = { 0 };
+	enum err err = ERR_IO;
+	if (state->former)
+		err = read_last_change(search->config, state->folder, &change, &why);
+	if (err == ERR_OK) {
+		if (old_states_is_ahead(&change, state->former))
+			warn_of_later_changes(
+				search, state->folder,
+				"has changes that `cratond domain replace` did not convert");
 		return;
+	}
+
+	/* The original message advises how to repair a node's present state. */
+	if (err == ERR_DAMAGED || err == ERR_CONFIG)
+		complain(&why, err, "it has an earlier cluster secret, or is damaged");
 
 	search->count++;
 	fprintf(stderr,
-	        "cratond: warning: %s has changes up to entry %" PRIu64
-	        " that `cratond domain replace` did not convert, so the cluster may lack keys. "
-	        "Keep that folder and the old domain keys; see domain.md\n",
-	        folder, change.index);
+	        "cratond: warning: the old state %s cannot be compared with the cluster's: %s. "
+	        "Erase it if you miss no keys\n",
+	        state->folder, why.text);
 }
 
 size_t old_states_warn(const struct node_config *config)
@@ -171,18 +201,17 @@ size_t old_states_warn(const struct node_config *config)
 
 /* ---- Listing */
 
-static void show_state(struct state_search *search, const char *folder,
-                       const struct former_domain *former)
+static void show_state(struct state_search *search, const struct old_state *state)
 {
-	if (!former)
+	if (!state->former && !state->is_forked)
 		return;
 
 	if (!search->count)
 		printf("\nA token with the old domain keys still opens these states. Erase them, "
 		       "and the old backups that you do not need:\n\n");
 	search->count++;
-	printf("    %s\n", folder);
-	json_append(json_result_list("old_states"), json_from_text(folder));
+	printf("    %s\n", state->folder);
+	json_append(json_result_list("old_states"), json_from_text(state->folder));
 }
 
 void old_states_show(const struct node_config *config)
@@ -190,6 +219,7 @@ void old_states_show(const struct node_config *config)
 	struct state_search search = { .config = config, .visit = show_state };
 	if (begin_search(&search)) {
 		search_states(&search, "/replaced-");
+		search_states(&search, "/retired-");
 		search_states(&search, ".old-");
 	}
 	former_domains_finish(&search.history.formers);

@@ -3,7 +3,7 @@
  * `cratond domain replace` keeps the state that it has converted in STATE/replaced-ERA. That is
  * inside the state folder, which may be a mount point, or have a parent that the service's user
  * cannot write. Renaming it to STATE/adopted makes it the node's state again
- * (common/base/state/state_next.h).
+ * (common/base/state/state_next.h). `cratond domain retire` renames it to STATE/retired-ERA.
  *
  * `cratond join --again` moves the state of another member to STATE.old-TIME. If the wrong node was
  * converted, such a state has keys that the cluster lacks. */
@@ -19,6 +19,11 @@ struct path old_states_locate(const char *folder, uint64_t era);
  * commits both together. The old log must be closed. Returns ERR_IO on failure. */
 enum err old_states_keep(const char *folder, const char *next, uint64_t era,
                          struct complaint *complaint);
+
+/* Renames the state that was kept by the replacement that began `era`, if `folder` has it. The
+ * command for going back then fails, instead of overwriting the node's state with one that its
+ * token cannot open. Returns ERR_IO on failure. */
+enum err old_states_retire(const char *folder, uint64_t era, struct complaint *complaint);
 
 /* Compares each state that `join --again` has set aside with the state that was converted. Prints a
  * warning for each that has further changes of keys, slots or PINs, or that cannot be compared, and

@@ -157,6 +157,7 @@ static enum err run_steps(struct replace_task *task)
 	if (err != ERR_OK)
 		return err;
 
+	replace_show_doubts(task);
 	if (task->options->is_dry_run) {
 		slot_pins_report(task->pins, false);
 		printf("\nThis token opens every object. Nothing was changed.\n");

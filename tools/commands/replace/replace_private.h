@@ -46,8 +46,7 @@ struct replace_task {
 	struct last_run *last_run;
 	struct slot_pins *pins;
 
-	/* The token's user PIN and settings. The token and its domains are NULL while it is closed.
-	 */
+	/* The token's user PIN and settings. The handles are NULL while it is closed. */
 	struct secret *pin;
 	struct token_config token_config;
 	struct token *token;
@@ -59,8 +58,7 @@ struct replace_task {
 	/* The new domain's number in the token. */
 	unsigned number;
 
-	/* True if that domain's keys exist already, from an interrupted run or from the operator.
-	 */
+	/* True if an interrupted run or the operator has already made that domain's keys. */
 	bool has_found_keys;
 
 	/* The records of the members' tokens during the first pass, or NULL. */
@@ -118,11 +116,14 @@ enum err replace_convert_state(struct replace_task *task, uint64_t *era);
 
 /* ---- replace_report.c: the output */
 
-/* Prints the state's position, and how to compare it with that of the other members. */
+/* Prints the state's node, domain, position and number of objects. */
 void replace_show_state(const struct replace_task *task);
 
 /* Prints the effects that the operator is to confirm. */
 void replace_show_effects(const struct replace_task *task);
+
+/* Warns if another member may be ahead, or if the operator may be repeating a complete run. */
+void replace_show_doubts(const struct replace_task *task);
 
 /* Prints the result of the replacement that began `era`, and the next steps. */
 void replace_show_result(const struct replace_task *task, uint64_t era);

@@ -1,6 +1,5 @@
 /* The output of `cratond domain replace`, as text and as JSON. */
 #include "common/base/text/format.h"
-#include "common/base/text/shell_word.h"
 #include "node/reconcile/gate.h"
 #include "tools/commands/replace/old_states.h"
 #include "tools/commands/replace/replace_private.h"
@@ -33,36 +32,6 @@ static void show_position(const struct replace_task *task)
 	json_put_unsigned(position, "entry", task->last.index);
 }
 
-/* A folder has no record of the entries that it has missed, so only a comparison gives certainty.
- */
-static void show_comparison(const struct recovery *recovery)
-{
-	const char *elected = NULL;
-	size_t others = 0;
-
-	for (size_t i = 0; i < recovery->member_count; i++) {
-		const Craton__Member *member = recovery->members[i];
-		if (!is_other_member(recovery, member))
-			continue;
-
-		others++;
-		if (member->id == recovery->past.vote)
-			elected = member->name;
-	}
-	if (!others)
-		return;
-
-	printf("\nOnly the most advanced node is sure to have every key. Run this command with "
-	       "--dry-run on each node with a token.\n"
-	       "Use the one with the highest era, then term, then entry. Nodes with equal "
-	       "positions are equally good.\n");
-	if (elected)
-		printf("This node last voted for %s as the leader, so %s may be ahead of it.\n",
-		       elected, elected);
-	if (recovery->self->learner)
-		printf("This node is a learner, so changes were acknowledged without it.\n");
-}
-
 void replace_show_state(const struct replace_task *task)
 {
 	const struct recovery *recovery = &task->recovery;
@@ -78,7 +47,6 @@ void replace_show_state(const struct replace_task *task)
 	             counts->total, counts->total - counts->by_state[SEALED_LIVE]);
 	json_put_unsigned(json_result(), "sealed_objects", counts->total);
 
-	show_comparison(recovery);
 	printf("\n");
 	fflush(stdout);
 }
@@ -137,6 +105,68 @@ void replace_show_effects(const struct replace_task *task)
 	warn_of_gate(recovery);
 }
 
+/* ---- The doubts that only the operator can settle */
+
+#define TIME_FORMAT "%Y-%m-%d %H:%M:%S UTC"
+
+/* A folder has no record of the entries that it has missed. Even a leader's folder looks the same
+ * whether the others stopped with it or elected a successor. */
+static void warn_of_other_members(const struct replace_task *task)
+{
+	const struct recovery *recovery = &task->recovery;
+	const char *elected = NULL;
+	size_t others = 0;
+
+	for (size_t i = 0; i < recovery->member_count; i++) {
+		const Craton__Member *member = recovery->members[i];
+		if (!is_other_member(recovery, member))
+			continue;
+
+		others++;
+		if (member->id == recovery->past.vote)
+			elected = member->name;
+	}
+	if (!others)
+		return;
+
+	fprintf(stderr,
+	        "cratond: warning: this node's state ends at %s, and lacks any key that the others "
+	        "made later.\n"
+	        "Compare the positions that --dry-run shows on all nodes with a token, and use the "
+	        "highest era, then term, then entry.\n",
+	        date_format(task->last.time_ms, TIME_FORMAT, "an unknown time").text);
+	if (elected)
+		fprintf(stderr,
+		        "This node last voted for %s as the leader, so %s may be ahead of it.\n",
+		        elected, elected);
+	if (recovery->self->learner)
+		fprintf(stderr,
+		        "This node is a learner, so changes were acknowledged without it.\n");
+}
+
+/* After a power failure, the service may have started with a state that was already converted. */
+static void warn_of_repetition(const struct replace_task *task)
+{
+	if (!task->formers.count)
+		return;
+
+	const struct former_domain *latest = &task->formers.list[task->formers.count - 1];
+	if (path_exists(old_states_locate(task->config->state_folder, latest->next_era)))
+		fprintf(stderr,
+		        "cratond: warning: this node's domain keys were already replaced at %s. If "
+		        "you are repeating that run, it is complete: start the node, and let the "
+		        "others join. Going on replaces the keys once more\n",
+		        date_format(latest->replaced_ms, TIME_FORMAT, "an unknown time").text);
+}
+
+void replace_show_doubts(const struct replace_task *task)
+{
+	printf("\n");
+	fflush(stdout);
+	warn_of_other_members(task);
+	warn_of_repetition(task);
+}
+
 /* ---- The result */
 
 void replace_show_result(const struct replace_task *task, uint64_t era)
@@ -163,9 +193,6 @@ void replace_show_result(const struct replace_task *task, uint64_t era)
 	       "  5. On each node with a token, remove the old keys with `cratond domain "
 	       "retire`.\n",
 	       config->name);
-	printf("\nTo go back before step 2, stop the node and run this. Its next start discards "
-	       "the new state, so first save a backup of any new keys:\n\n"
-	       "    mv %s %s\n",
-	       shell_word_quote(kept.text).text,
-	       shell_word_quote(path_join(config->state_folder, "adopted").text).text);
+	printf("\nUntil step 5 you can return to the old state; see \"Going back\" in "
+	       "domain.md.\n");
 }

@@ -3,6 +3,7 @@
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/format.h"
 #include "node/config/service_user.h"
+#include "node/left_behind.h"
 #include "store/domain_history.h"
 #include "tools/commands/backup_check.h"
 #include "tools/commands/command_audit.h"
@@ -93,6 +94,18 @@ static enum err read_state(struct retire_task *task)
 		                "%s has contents that take effect at the node's next start. "
 		                "Restart the node first",
 		                config->state_folder);
+
+	/* Such a state names the old domain as the present one, and --domain would remove the new.
+	 */
+	uint64_t later_era = 0;
+	err = left_behind_read(config->state_folder, &later_era, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+	if (later_era)
+		return complain(&task->complaint, ERR_REFUSED,
+		                "the cluster went on without node %s, so its state may not name "
+		                "the present domain. Let this node join again first",
+		                config->name);
 
 	return domain_history_read(config->state_folder, &task->history, &task->complaint);
 }
@@ -240,9 +253,12 @@ static enum err check_dispensable(struct retire_task *task)
 		return ERR_OK;
 
 	if (may_lack_keys)
-		return complain(&task->complaint, ERR_REFUSED,
-		                "an old state on this host may have keys that only the old domain "
-		                "keys open. If you do not need them, add --force");
+		return complain(
+			&task->complaint, ERR_REFUSED,
+			"an old state on this host may have keys that only these domain keys open. "
+		        "If you do not need them, erase that state or add --force");
+	if (!task->has_former)
+		return ERR_OK;
 	if (task->backup >= 0)
 		return try_backup(task);
 
@@ -264,11 +280,23 @@ static enum err confirm_removal(struct retire_task *task)
 	       "that is sealed under these keys.\n"
 	       "If you may need those, let one offline token keep the keys. Make sure that a "
 	       "second token has the present domain.\n");
+	if (task->has_former)
+		printf("The old states of other hosts were not checked. Go on only if each of them "
+		       "has joined again without a warning.\n");
 	fflush(stdout);
 
 	if (task->options->restore.is_yes)
 		return ERR_OK;
 	return prompt_yes("\nRemove these domain keys from the token? Type yes:", &task->complaint);
+}
+
+static enum err retire_kept_state(struct retire_task *task, const struct domain_entry *entry)
+{
+	if (task->config->is_spare || !is_former(task, entry))
+		return ERR_OK;
+
+	const struct former_domain *former = former_domains_find(&task->history.formers, entry->id);
+	return old_states_retire(task->config->state_folder, former->next_era, &task->complaint);
 }
 
 /* The record comes first, so that a kill cannot leave a removal without one. */
@@ -277,6 +305,8 @@ static enum err remove_domain(struct retire_task *task, const struct domain_entr
 	struct hex_text id = format_id(entry);
 	enum err err = command_audit_record_retirement(task->config, task->caller, id.text,
 	                                               &task->complaint);
+	if (err == ERR_OK)
+		err = retire_kept_state(task, entry);
 	if (err == ERR_OK)
 		err = domain_remove(task->token, entry, &task->complaint);
 	if (err != ERR_OK)
@@ -289,7 +319,7 @@ static enum err remove_domain(struct retire_task *task, const struct domain_entr
 
 static enum err remove_chosen(struct retire_task *task)
 {
-	enum err err = task->has_former ? check_dispensable(task) : ERR_OK;
+	enum err err = check_dispensable(task);
 	if (err == ERR_OK)
 		err = confirm_removal(task);
 	if (err != ERR_OK)
