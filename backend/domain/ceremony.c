@@ -105,7 +105,7 @@ enum err ceremony_find_keys(const struct ceremony *ceremony, struct domain_keys 
 	struct domain_list list;
 	*out = (struct domain_keys){ .level = ceremony->level };
 
-	enum err err = domain_search_labels(&search, &list, complaint);
+	enum err err = domain_search_for(&search, ceremony->preferred_domain, &list, complaint);
 	if (err != ERR_OK)
 		return err;
 	return domain_search_choose(&search, &list, ceremony->preferred_domain, out, complaint);

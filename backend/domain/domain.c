@@ -36,8 +36,8 @@ struct domain {
 
 	/* Only the thread that finds the keys uses these fields. */
 	struct domain_list list;
-	uint8_t preferred_id[DOMAIN_ID_SIZE]; /* zeros, which match no domain, for the highest */
-	bool may_choose;
+	uint8_t preferred_id[DOMAIN_ID_SIZE];
+	bool may_choose, has_preferred_id;
 };
 
 struct token *domain_token(struct domain *domain)
@@ -431,15 +431,32 @@ unsigned domain_number(const struct domain *domain)
 void domain_prefer(struct domain *domain, const uint8_t *id)
 {
 	domain->may_choose = true;
+	domain->has_preferred_id = id;
 	if (id)
 		memcpy(domain->preferred_id, id, DOMAIN_ID_SIZE);
+}
+
+static const uint8_t *get_wanted_id(const struct domain *domain)
+{
+	if (domain->is_known)
+		return domain->id;
+	return domain->has_preferred_id ? domain->preferred_id : NULL;
+}
+
+static bool may_choose(const struct domain *domain)
+{
+	return domain->is_known || domain->may_choose;
 }
 
 static enum err update_list(struct domain *domain, const struct domain_search *search,
                             struct complaint *complaint)
 {
 	struct domain_list list;
-	enum err err = domain_search_labels(search, &list, complaint);
+	enum err err;
+	if (may_choose(domain))
+		err = domain_search_for(search, get_wanted_id(domain), &list, complaint);
+	else
+		err = domain_search_quickly(search, &list, complaint);
 	if (err != ERR_OK)
 		return err;
 
@@ -477,11 +494,10 @@ static enum err choose_keys(struct domain *domain, CK_SESSION_HANDLE session,
 	if (err != ERR_OK)
 		return err;
 
-	if (domain->is_known)
-		domain_prefer(domain, domain->id);
-	if (domain->other_count && !domain->may_choose)
-		return complain(complaint, ERR_NOT_YET, "the token holds several domains");
-	return domain_search_choose(&search, &domain->list, domain->preferred_id, out, complaint);
+	bool may_have_others = domain->other_count || domain->list.is_partial;
+	if (may_have_others && !may_choose(domain))
+		return complain(complaint, ERR_NOT_YET, "the token may hold several domains");
+	return domain_search_choose(&search, &domain->list, get_wanted_id(domain), out, complaint);
 }
 
 static enum err find_with(struct domain *domain, CK_SESSION_HANDLE session,

@@ -236,7 +236,8 @@ static void try_loose_unwrap(struct domain_check *check)
 	if (unwrap(check, DOMAIN_CLOSED, &check->key_wrap, check->sealed, check->sealed_size, false,
 	           &back) != CKR_OK)
 		return;
-	if (is_readable(check, back))
+	check->keys->unwraps_readable = is_readable(check, back);
+	if (check->keys->unwraps_readable)
 		note_lack(check, "its closed domain key unwraps keys that can be read");
 	destroy(check, back);
 }
@@ -252,7 +253,9 @@ static void try_loose_wrap(struct domain_check *check)
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++)
 		if (check->keys->key[i] && wrap(check, DOMAIN_CLOSED, &check->key_wrap,
 		                                check->keys->key[i], wrapped, &size) == CKR_OK)
-			note_lack(check, "it wraps a domain key under the closed one");
+			check->keys->wraps_domain_key = true;
+	if (check->keys->wraps_domain_key)
+		note_lack(check, "it wraps a domain key under the closed one");
 }
 
 /* A closed key that decrypts opens what it wrapped: RFC 5649 is made of AES-ECB. */

@@ -13,13 +13,20 @@ static CK_ULONG key_size = 32;
 CK_RV template_find_all(const struct module *module, CK_SESSION_HANDLE session,
                         CK_ATTRIBUTE *wanted, CK_ULONG count, struct handle_list *out)
 {
+	return template_find_until(module, session, wanted, count, SIZE_MAX, out);
+}
+
+CK_RV template_find_until(const struct module *module, CK_SESSION_HANDLE session,
+                          CK_ATTRIBUTE *wanted, CK_ULONG count, size_t enough,
+                          struct handle_list *out)
+{
 	*out = (struct handle_list){ .count = 0 };
 	CK_RV rv = module->p11->C_FindObjectsInit(session, wanted, count);
 	if (rv != CKR_OK)
 		return rv;
 
 	CK_ULONG found = 1;
-	while (rv == CKR_OK && found > 0) {
+	while (rv == CKR_OK && found > 0 && out->count < enough) {
 		CK_OBJECT_HANDLE batch[64];
 		rv = module->p11->C_FindObjects(session, batch, COUNT(batch), &found);
 		for (CK_ULONG i = 0; rv == CKR_OK && i < found && i < COUNT(batch); i++)

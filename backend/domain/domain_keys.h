@@ -52,6 +52,10 @@ struct domain_keys {
 	 * domain_keys_check sets this field. */
 	bool is_trusted;
 
+	/* The tests of level trusted set these if the closed key unwraps keys that can be read, and
+	 * if it wraps a domain key. */
+	bool unwraps_readable, wraps_domain_key;
+
 	/* The handle of each key, indexed by enum domain_key. It is 0 for a key that has not been
 	 * found or created. */
 	CK_OBJECT_HANDLE key[DOMAIN_KEY_COUNT];

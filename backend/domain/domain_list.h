@@ -11,6 +11,7 @@
  * it open. Those that take a `token` borrow a session, so the caller must not hold one. */
 #pragma once
 #include "backend/domain/domain.h"
+#include "backend/domain/domain_label.h"
 
 /* The greatest number of domains that one token can hold at a time. */
 #define DOMAIN_LIST_MAX 64
@@ -21,6 +22,9 @@ struct domain_entry {
 	unsigned number;
 
 	enum domain_level level;
+
+	/* The label of one object that the token has of this domain. */
+	struct domain_label label;
 
 	/* True if the domain can be opened: it is finished, and each secret key exists once. */
 	bool is_complete;
@@ -40,6 +44,10 @@ struct domain_entry {
 struct domain_list {
 	struct domain_entry entries[DOMAIN_LIST_MAX];
 	size_t count;
+
+	/* True if domains may be missing (domain_search.h). This header's lists are never partial.
+	 */
+	bool is_partial;
 };
 
 /* ---- Listing */
@@ -94,7 +102,7 @@ unsigned domain_number(const struct domain *domain);
 /* ---- In a running node */
 
 /* Makes domain_find choose the domain `id`, or the highest if the token lacks it. Before this
- * call, domain_find returns ERR_NOT_YET for a token with several domains. Once a domain is found,
+ * call, domain_find returns ERR_NOT_YET if the token may have several. Once a domain is found,
  * the choice is final. Only the thread that calls domain_find may call this. */
 void domain_prefer(struct domain *domain, const uint8_t *id);
 

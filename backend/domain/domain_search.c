@@ -5,6 +5,13 @@
 #include "backend/token/token_private.h"
 #include <stdlib.h>
 
+/* A quick search reads the labels only in a token with fewer keys of each class than this. */
+#define MANY_KEYS 32
+
+/* Otherwise it tries the numbers up to this one, and stops after QUICK_GAP unused ones. */
+#define QUICK_NUMBER_MAX 32
+#define QUICK_GAP 2
+
 /* Another process may destroy an object at any time, and tokens differ in their code for that. */
 static CK_RV ignore_unusable_object(CK_RV rv)
 {
@@ -14,30 +21,45 @@ static CK_RV ignore_unusable_object(CK_RV rv)
 	return answer_ignore_refusal(rv);
 }
 
-/* Returns false if the list is full. */
-static bool add_label(struct domain_list *list, const struct parsed_domain_label *label)
+/* ---- The labels */
+
+/* Ignores a label that belongs to no domain. Returns false if the list is full. */
+static bool add_label(struct domain_list *list, struct domain_label text, size_t size)
 {
+	struct parsed_domain_label label;
+	if (size >= sizeof text.text ||
+	    !domain_label_parse((struct bytes){ text.text, size }, &label))
+		return true;
+	text.text[size] = '\0';
+
 	size_t place = 0;
-	while (place < list->count && list->entries[place].number < label->number)
+	while (place < list->count && list->entries[place].number < label.number)
 		place++;
 
 	struct domain_entry *entry = list->entries + place;
-	if (place == list->count || entry->number != label->number) {
+	if (place == list->count || entry->number != label.number) {
 		if (list->count == DOMAIN_LIST_MAX)
 			return false;
 
 		memmove(entry + 1, entry, (list->count - place) * sizeof *entry);
 		list->count++;
-		*entry = (struct domain_entry){ .number = label->number };
+		*entry = (struct domain_entry){ .number = label.number, .label = text };
 	}
 
-	entry->is_unfinished |= label->is_unfinished;
-	if (label->level > entry->level)
-		entry->level = label->level;
+	entry->is_unfinished |= label.is_unfinished;
+	if (label.level > entry->level)
+		entry->level = label.level;
 	return true;
 }
 
-static CK_RV read_labels(const struct domain_search *search, CK_OBJECT_CLASS class,
+static void note_progress(const struct domain_search *search)
+{
+	if (search->token)
+		token_note_progress(search->token);
+}
+
+/* Reads no label, and marks the list as partial, if the token has `limit` such keys or more. */
+static CK_RV read_labels(const struct domain_search *search, CK_OBJECT_CLASS class, size_t limit,
                          struct domain_list *list, bool *is_full)
 {
 	CK_ATTRIBUTE wanted[] = { { CKA_CLASS, &class, sizeof class },
@@ -45,20 +67,19 @@ static CK_RV read_labels(const struct domain_search *search, CK_OBJECT_CLASS cla
 		                  YES(CKA_WRAP) };
 	CK_ULONG count = COUNT(wanted) - (class == CKO_SECRET_KEY);
 	struct handle_list found;
-	CK_RV rv = template_find_all(search->module, search->session, wanted, count, &found);
+	CK_RV rv = template_find_until(search->module, search->session, wanted, count, limit,
+	                               &found);
+	list->is_partial = found.count >= limit;
 
-	for (size_t i = 0; rv == CKR_OK && i < found.count; i++) {
-		struct domain_label buffer;
-		struct parsed_domain_label parsed;
+	for (size_t i = 0; rv == CKR_OK && !list->is_partial && i < found.count; i++) {
+		struct domain_label buffer = { "" };
 		CK_ATTRIBUTE label = { CKA_LABEL, buffer.text, sizeof buffer.text };
-		if (search->token)
-			token_note_progress(search->token);
+		note_progress(search);
 
 		rv = search->module->p11->C_GetAttributeValue(search->session, found.handles[i],
 		                                              &label, 1);
-		if (rv == CKR_OK && label.ulValueLen <= sizeof buffer.text &&
-		    domain_label_parse((struct bytes){ buffer.text, label.ulValueLen }, &parsed))
-			*is_full |= !add_label(list, &parsed);
+		if (rv == CKR_OK)
+			*is_full |= !add_label(list, buffer, label.ulValueLen);
 		rv = ignore_unusable_object(rv);
 	}
 
@@ -66,15 +87,16 @@ static CK_RV read_labels(const struct domain_search *search, CK_OBJECT_CLASS cla
 	return rv;
 }
 
-enum err domain_search_labels(const struct domain_search *search, struct domain_list *out,
-                              struct complaint *complaint)
+static enum err list_labels(const struct domain_search *search, size_t limit,
+                            struct domain_list *out, struct complaint *complaint)
 {
 	bool is_full = false;
 	out->count = 0;
 
-	CK_RV rv = read_labels(search, CKO_SECRET_KEY, out, &is_full);
-	if (rv == CKR_OK)
-		rv = answer_ignore_refusal(read_labels(search, CKO_PUBLIC_KEY, out, &is_full));
+	CK_RV rv = read_labels(search, CKO_SECRET_KEY, limit, out, &is_full);
+	if (rv == CKR_OK && !out->is_partial)
+		rv = answer_ignore_refusal(
+			read_labels(search, CKO_PUBLIC_KEY, limit, out, &is_full));
 	if (rv != CKR_OK)
 		return module_complain(search->module, complaint, "its objects can't be listed",
 		                       rv);
@@ -88,11 +110,67 @@ enum err domain_search_labels(const struct domain_search *search, struct domain_
 	return ERR_OK;
 }
 
+enum err domain_search_labels(const struct domain_search *search, struct domain_list *out,
+                              struct complaint *complaint)
+{
+	return list_labels(search, SIZE_MAX, out, complaint);
+}
+
+static CK_RV try_label(const struct domain_search *search, struct domain_label label,
+                       struct domain_list *list)
+{
+	CK_OBJECT_HANDLE key;
+	CK_ULONG count;
+	note_progress(search);
+
+	CK_RV rv = template_find_labelled(search->module, search->session, CKO_SECRET_KEY,
+	                                  label.text, &key, &count);
+	if (rv == CKR_OK && count)
+		add_label(list, label, strlen(label.text));
+	return rv;
+}
+
+/* The HMAC key stands for its domain, because it is removed last. */
+static CK_RV try_number(const struct domain_search *search, enum domain_level lowest,
+                        unsigned number, struct domain_list *list)
+{
+	CK_RV rv = CKR_OK;
+	for (enum domain_level level = lowest; rv == CKR_OK && level < DOMAIN_LEVEL_COUNT; level++)
+		rv = try_label(search, domain_key_label(level, number, DOMAIN_MAC), list);
+
+	if (rv == CKR_OK && domain_list_find_number(list, number))
+		rv = try_label(search, domain_unfinished_label(number), list);
+	return rv;
+}
+
+enum err domain_search_quickly(const struct domain_search *search, struct domain_list *out,
+                               struct complaint *complaint)
+{
+	enum err err = list_labels(search, MANY_KEYS, out, complaint);
+	if (err != ERR_OK || !out->is_partial)
+		return err;
+
+	for (unsigned number = 1; number <= QUICK_NUMBER_MAX; number++) {
+		if (out->count && number > out->entries[out->count - 1].number + QUICK_GAP)
+			break;
+
+		CK_RV rv = try_number(search, DOMAIN_USER, number, out);
+		if (rv != CKR_OK)
+			return module_complain(search->module, complaint,
+			                       "its objects can't be listed", rv);
+	}
+	return out->count ? ERR_OK : domain_search_labels(search, out, complaint);
+}
+
+/* ---- The ids */
+
 static enum err describe_entry(const struct domain_search *search, struct domain_entry *entry,
                                struct complaint *complaint)
 {
 	struct domain_keys keys;
 	struct complaint why = { "" };
+	note_progress(search);
+
 	enum err err = domain_keys_find(search->module, search->session, entry->number, &keys,
 	                                &why);
 	if (err == ERR_NOT_FOUND)
@@ -134,16 +212,34 @@ enum err domain_search_all(const struct domain_search *search, struct domain_lis
 	return describe_entries(search, out, complaint);
 }
 
-enum err domain_search_choose(const struct domain_search *search, struct domain_list *list,
+/* The only domain of a token is chosen whatever its id is. */
+static enum err describe_choices(const struct domain_search *search, struct domain_list *list,
+                                 struct complaint *complaint)
+{
+	if (list->count <= 1 && !list->is_partial)
+		return ERR_OK;
+	return describe_entries(search, list, complaint);
+}
+
+enum err domain_search_for(const struct domain_search *search, const uint8_t *id,
+                           struct domain_list *out, struct complaint *complaint)
+{
+	enum err err = id ? domain_search_quickly(search, out, complaint)
+	                  : domain_search_labels(search, out, complaint);
+	if (err == ERR_OK)
+		err = describe_choices(search, out, complaint);
+
+	if (err == ERR_OK && out->is_partial && !domain_list_find(out, id))
+		return domain_search_all(search, out, complaint);
+	return err;
+}
+
+enum err domain_search_choose(const struct domain_search *search, const struct domain_list *list,
                               const uint8_t *id, struct domain_keys *out,
                               struct complaint *complaint)
 {
 	if (!list->count)
 		return domain_keys_find(search->module, search->session, 1, out, complaint);
-
-	enum err err = list->count > 1 ? describe_entries(search, list, complaint) : ERR_OK;
-	if (err != ERR_OK)
-		return err;
 
 	const struct domain_entry *entry = domain_list_find(list, id);
 	if (!entry)
@@ -157,31 +253,33 @@ enum err domain_search_choose(const struct domain_search *search, struct domain_
 	return domain_keys_find(search->module, search->session, entry->number, out, complaint);
 }
 
-static bool confirm_key(const struct domain_search *search, struct domain_label label,
-                        bool is_expected)
+/* ---- The periodic check */
+
+static bool confirm_entry(const struct domain_search *search, const struct domain_entry *entry)
 {
-	CK_OBJECT_HANDLE key;
-	CK_ULONG count;
-	CK_RV rv = template_find_labelled(search->module, search->session, CKO_SECRET_KEY,
-	                                  label.text, &key, &count);
-	return rv == CKR_OK && (count > 0) == is_expected;
+	CK_ATTRIBUTE wanted[] = { YES(CKA_TOKEN), LABELLED(entry->label.text) };
+	struct handle_list found;
+	note_progress(search);
+
+	CK_RV rv = template_find_until(search->module, search->session, wanted, COUNT(wanted), 1,
+	                               &found);
+	free(found.handles);
+	return rv == CKR_OK && found.count;
 }
 
 bool domain_search_confirm(const struct domain_search *search, const struct domain_list *list,
                            const struct domain_keys *own)
 {
-	for (size_t i = 0; i < list->count; i++) {
-		const struct domain_entry *entry = &list->entries[i];
-		struct domain_label label = domain_key_label(entry->level, entry->number,
-		                                             DOMAIN_MAC);
-		if (entry->number != own->number && !confirm_key(search, label, true))
+	for (size_t i = 0; i < list->count; i++)
+		if (list->entries[i].number != own->number &&
+		    !confirm_entry(search, &list->entries[i]))
 			return false;
-	}
+
+	unsigned next = domain_list_choose_number(list, NULL);
+	if (list->is_partial && next > QUICK_NUMBER_MAX)
+		return true;
 
 	/* A later domain never has a lower level. */
-	unsigned next = domain_list_choose_number(list, NULL);
-	for (enum domain_level level = own->level; level < DOMAIN_LEVEL_COUNT; level++)
-		if (!confirm_key(search, domain_key_label(level, next, DOMAIN_CLOSED), false))
-			return false;
-	return true;
+	struct domain_list added = { .count = 0 };
+	return try_number(search, own->level, next, &added) == CKR_OK && !added.count;
 }

@@ -332,13 +332,21 @@ static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size
 static enum err require_domain(struct ceremony *ceremony, const uint8_t *id,
                                struct complaint *complaint)
 {
-	struct domain_list list;
+	struct domain_keys keys;
+	uint8_t found[DOMAIN_ID_SIZE];
 	ceremony->preferred_domain = id;
 
-	enum err err = ceremony_list_domains(ceremony, &list, complaint);
-	if (err == ERR_OK && !domain_list_find(&list, id))
+	enum err err = ceremony_find_keys(ceremony, &keys, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	CK_RV rv = domain_keys_id(&ceremony->module, ceremony->session, &keys, found);
+	if (rv != CKR_OK)
+		return module_complain(&ceremony->module, complaint, "its domain key can't sign",
+		                       rv);
+	if (memcmp(found, id, sizeof found) != 0)
 		return domain_complain_absent(id, complaint);
-	return err;
+	return ERR_OK;
 }
 
 enum err domain_admit_id(const struct token_config *config, const struct secret *so_pin,

@@ -76,8 +76,9 @@ static struct searched_key describe_key(const struct exposure_trial *it, CK_OBJE
 	key.is_of_other_domain = is_parsed && parsed.number != own_number;
 	key.is_pair_half = is_parsed && parsed.is_pair && parsed.level == keys->level;
 
+	/* Beside a later domain, a label that only has the prefix may hide a copy of an old key. */
 	const char *prefix = domain_label_prefix(keys->level);
-	key.is_domain_key = !key.is_of_other_domain &&
+	key.is_domain_key = !key.is_of_other_domain && (is_parsed || own_number == 1) &&
 	                    strncmp(key.name, prefix, strlen(prefix)) == 0;
 	key.is_mac_key = handle == keys->key[DOMAIN_MAC] ||
 	                 strcmp(key.name,

@@ -176,8 +176,17 @@ static enum err refuse_lost_trust(const struct key_comparison *it)
 	enum err err = judge_keys(it, &old, false, &old_lack);
 	if (err == ERR_OK)
 		err = judge_keys(it, &next, false, &lack);
-	if (err != ERR_OK || *old_lack.text || !*lack.text)
+	if (err != ERR_OK)
 		return err;
+
+	/* These two faults reveal keys, so no other fault of the old keys excuses them. */
+	if (next.unwraps_readable && !old.unwraps_readable)
+		return refuse_key(it, DOMAIN_CLOSED, "unwraps keys that can be read",
+		                  ", unlike the old one");
+	if (next.wraps_domain_key && !old.wraps_domain_key)
+		return refuse_key(it, DOMAIN_CLOSED, "wraps a domain key", ", unlike the old one");
+	if (*old_lack.text || !*lack.text)
+		return ERR_OK;
 
 	/* This run names the keys by their real labels. */
 	judge_keys(it, it->next, true, &lack);

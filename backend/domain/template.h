@@ -66,3 +66,8 @@ struct handle_list {
  * code, or CKR_HOST_MEMORY. */
 CK_RV template_find_all(const struct module *module, CK_SESSION_HANDLE session,
                         CK_ATTRIBUTE *wanted, CK_ULONG count, struct handle_list *out);
+
+/* Does the same as template_find_all, but stops when it has at least `enough` objects. */
+CK_RV template_find_until(const struct module *module, CK_SESSION_HANDLE session,
+                          CK_ATTRIBUTE *wanted, CK_ULONG count, size_t enough,
+                          struct handle_list *out);

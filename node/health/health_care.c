@@ -91,7 +91,7 @@ static void log_exposure(struct node *node)
 		log_warn("node", "token exposes keys reason=\"%s\" do=\"see Exposed keys in security.md\"", exposure.by_other.text);
 }
 
-/* A token with several domains counts as open without one. take_in chooses it, once the directory can be read. */
+/* A token that may have several domains counts as open before one is chosen. take_in chooses it, once the directory can be read. */
 static enum err find_domain(struct node *node, struct complaint *why)
 {
 	enum err err = domain_find(node->domain, why);

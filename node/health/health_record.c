@@ -4,6 +4,7 @@
 #include "backend/token/records.h"
 #include "common/base/terminal/advice.h"
 #include "common/base/log/log.h"
+#include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
 #include "node/health/health_private.h"
 #include <string.h>
@@ -111,11 +112,11 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 	          memcmp(agreed.data, domain_id(node->domain), DOMAIN_ID_SIZE) != 0))
 		err = complain(
 			complaint, ERR_CONFIG,
-			"%s: this token belongs to another domain than the cluster; "
-			"if that domain is not needed, remove its keys (see \"Clearing a token\" "
-			"in tokens.md) and enrol the token: cratond -c FILE domain enroll. To keep "
-			"that domain, add --new-domain instead",
-			node->config->uri);
+			"%s: this token belongs to another domain than the cluster, whose domain "
+			"is %s. Stop the node, and enrol the token: cratond -c FILE domain enroll "
+			"--new-domain. With --from, name the cluster's domain by --domain",
+			node->config->uri,
+			hex_format(agreed.data, agreed.size < 8 ? agreed.size : 8).text);
 	buf_finish(&agreed);
 	return err;
 }

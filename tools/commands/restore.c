@@ -4,6 +4,7 @@
 #include "common/base/array.h"
 #include "common/base/escape.h"
 #include "common/base/terminal/progress.h"
+#include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
 #include "tools/commands/backup_check.h"
 #include "tools/commands/commands_private.h"
@@ -98,16 +99,19 @@ static enum err check_host(struct restoration *restoration)
 
 /* What is wrong with it, and what comes before it can be enrolled. */
 static enum err complain_of_token(struct restoration *restoration, const char *what,
-                                  const char *before)
+                                  const char *option)
 {
-	return complain(&restoration->refound.complaint, ERR_CONFIG,
-	                "this node's token %s, so it can't open the keys in %s. Name a token in "
-	                "[token] uri that was in that cluster, "
-	                "or %shave such a token, for example a spare one, give this one the keys: "
-	                "cratond -c %s domain enroll --from FILE, with the settings of "
-	                "the other one. With --new-domain, a token keeps the domains that it has",
-	                what, restoration->options->backup, before,
-	                shell_word_quote(restoration->refound.config->file).text);
+	const ProtobufCBinaryData *id = &backup_reader_head(restoration->reader)->domain;
+	return complain(
+		&restoration->refound.complaint, ERR_CONFIG,
+		"this node's token %s, so it can't open the keys in %s. Name a token of the "
+		"backup's domain in [token] uri, or copy the keys from one, such as a spare: "
+		"`cratond -c %s domain enroll --from FILE --domain %s%s`, where FILE has that "
+		"token's settings. If that domain was replaced after a theft, the backup may be "
+		"forged",
+		what, restoration->options->backup,
+		shell_word_quote(restoration->refound.config->file).text,
+		hex_format(id->data, id->len < 8 ? id->len : 8).text, option);
 }
 
 static enum err open_token(struct restoration *restoration, struct token **token,
@@ -156,9 +160,7 @@ static enum err check_backup(struct restoration *restoration)
 	if (err == ERR_OK)
 		err = open_token(restoration, &token, &domain);
 	if (err == ERR_OK && !backup_is_of(restoration->reader, domain))
-		err = complain_of_token(restoration, "is in another domain",
-		                        "remove this one's domain keys (see \"Clearing a token\" "
-		                        "in tokens.md) and ");
+		err = complain_of_token(restoration, "is in another domain", " --new-domain");
 	if (err == ERR_OK)
 		err = backup_check(restoration->reader, domain, restoration->options->backup,
 		                   restoration->hash, &restoration->slots,

@@ -369,6 +369,94 @@ static void adopted_keys_must_be_new_and_no_weaker(void)
 	check_opens(NULL, 2);
 }
 
+/* ---- Keys of the token's owner */
+
+static unsigned read_count;
+
+static CK_RV count_read(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template_,
+                        CK_ULONG count)
+{
+	read_count++;
+	return real.C_GetAttributeValue(session, object, template_, count);
+}
+
+/* Their labels are `prefix`, a number from 2, and "-mac". They cannot compute an HMAC. */
+static void add_owners_keys(const char *prefix, unsigned count)
+{
+	struct ceremony ceremony;
+	CHECK_EQUAL(ceremony_begin_as_user(&config, NULL, &ceremony, &complaint), ERR_OK);
+
+	for (unsigned i = 0; i < count; i++) {
+		struct path label = path_format("%s%u-mac", prefix, i + 2);
+		CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
+		CK_ULONG size = 16;
+		CK_ATTRIBUTE template_[] = { { CKA_VALUE_LEN, &size, sizeof size },
+			                     YES(CKA_TOKEN),
+			                     LABELLED(label.text) };
+		CK_OBJECT_HANDLE key;
+		CHECK_EQUAL(real.C_GenerateKey(ceremony.session, &generation, template_,
+		                               COUNT(template_), &key),
+		            CKR_OK);
+	}
+	ceremony_end(&ceremony);
+}
+
+/* Starts like a node of the domain `own`, and returns how often that has read attributes. */
+static unsigned check_start(const struct domain_entry *own, unsigned other_count)
+{
+	struct token *token = open_token();
+	struct domain *domain = domain_new(token);
+	table->C_GetAttributeValue = count_read;
+	read_count = 0;
+
+	token_shut(token);
+	CHECK_EQUAL(domain_find(domain, &complaint), ERR_NOT_YET);
+	domain_prefer(domain, own->id);
+	CHECK_EQUAL(domain_find(domain, &complaint), ERR_OK);
+	token_admit(token);
+	CHECK_EQUAL(domain_number(domain), own->number);
+
+	unsigned at_start = read_count;
+	domain_recount_others(domain);
+	CHECK_EQUAL(read_count, at_start);
+	CHECK_EQUAL(domain_count_others(domain), other_count);
+
+	table->C_GetAttributeValue = real.C_GetAttributeValue;
+	domain_close(domain);
+	token_close(token);
+	return at_start;
+}
+
+static void start_does_not_read_the_owners_keys(void)
+{
+	make_tokens();
+	create_domains(NULL, 2);
+	add_owners_keys("first-", 32);
+	unsigned before = check_start(&list.entries[1], 1);
+	CU_ASSERT_TRUE(before > 0);
+
+	add_owners_keys("second-", 8);
+	CHECK_EQUAL(check_start(&list.entries[1], 1), before);
+
+	put_adopted_keys(2030, "abc", true);
+	list_numbers();
+	check_start(&list.entries[2], 2);
+}
+
+static void stray_labels_neither_stop_nor_slow_a_node(void)
+{
+	make_tokens();
+	create_domains(NULL, 2);
+	struct ceremony ceremony;
+	CHECK_EQUAL(ceremony_begin_as_user(&config, NULL, &ceremony, &complaint), ERR_OK);
+	CHECK_EQUAL(ceremony_destroy_labelled(&ceremony, "craton-user-2-mac"), CKR_OK);
+	ceremony_end(&ceremony);
+	check_start(&list.entries[0], 1);
+
+	add_owners_keys("craton-user-", DOMAIN_LIST_MAX);
+	check_start(&list.entries[0], 31);
+}
+
 /* clang-format off */
 TESTS_WITH("backend: domain_list", NULL, remove_tokens,
            SAY(only_exact_labels_are_parsed),
@@ -376,6 +464,8 @@ TESTS_WITH("backend: domain_list", NULL, remove_tokens,
            SAY(domain_without_its_pair_is_never_complete),
            SAY(repeated_creation_keeps_the_domain),
            SAY(node_keeps_its_domain_while_others_go),
+           SAY(start_does_not_read_the_owners_keys),
+           SAY(stray_labels_neither_stop_nor_slow_a_node),
            SAY(killed_removal_keeps_the_id),
            SAY(clearing_removes_every_domain),
            SAY(enrolment_adds_the_chosen_domain_once),

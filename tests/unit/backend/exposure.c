@@ -529,6 +529,14 @@ static void unrepaired_pair_prevents_a_second_domain(void)
 	CHECK_EQUAL(domain_check_beside(&config, NULL, 2, &complaint), ERR_OK);
 }
 
+static void replace_key(const char *label, bool is_trusted)
+{
+	begin_session();
+	CHECK_EQUAL(ceremony_destroy_labelled(&ceremony, label), CKR_OK);
+	end_session();
+	ADD_KEY(label, false, YES(CKA_WRAP), YES(CKA_UNWRAP), FLAG(CKA_TRUSTED, is_trusted));
+}
+
 static void adopted_successor_must_stay_trusted(void)
 {
 	struct complaint lack = { "" };
@@ -539,17 +547,37 @@ static void adopted_successor_must_stay_trusted(void)
 	CU_ASSERT_STRING_EQUAL(lack.text, "");
 
 	for (int is_trusted = 0; is_trusted < 2; is_trusted++) {
-		begin_session();
-		CHECK_EQUAL(ceremony_destroy_labelled(&ceremony, "craton-adopted-2-closed"),
-		            CKR_OK);
-		end_session();
-
-		ADD_KEY("craton-adopted-2-closed", false, YES(CKA_WRAP), YES(CKA_UNWRAP),
-		        FLAG(CKA_TRUSTED, is_trusted));
+		replace_key("craton-adopted-2-closed", is_trusted);
 		const char *reason = is_trusted ? "unwraps keys that can be read" : "CKA_TRUSTED";
 		CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_CONFIG);
 		CHECK_TEXT(complaint.text, reason);
 	}
+}
+
+static void fault_of_old_adopted_keys_excuses_no_other(void)
+{
+	struct complaint lack = { "" };
+	make_tokens();
+	add_adopted_keys(1);
+	replace_key("craton-adopted-open", true);
+	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_OK);
+	CU_ASSERT_STRING_NOT_EQUAL(lack.text, "");
+
+	add_adopted_keys(2);
+	replace_key("craton-adopted-2-closed", true);
+	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_CONFIG);
+	CHECK_TEXT(complaint.text, "unwraps keys that can be read");
+}
+
+static void renamed_old_key_is_reported(void)
+{
+	struct complaint lack = { "" };
+	make_tokens();
+	add_adopted_keys(2);
+	ADD_KEY("craton-adopted-closed-old", false, YES(CKA_WRAP), YES(CKA_TRUSTED),
+	        WRAPS_NO_DOMAIN_KEY);
+	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_OK);
+	CHECK_TEXT(lack.text, "\"craton-adopted-closed-old\" wraps closed keys");
 }
 
 /* clang-format off */
@@ -557,6 +585,8 @@ TESTS_WITH("backend: exposure", NULL, remove_tokens,
            SAY(new_pair_exposes_nothing),
            SAY(unrepaired_pair_prevents_a_second_domain),
            SAY(adopted_successor_must_stay_trusted),
+           SAY(fault_of_old_adopted_keys_excuses_no_other),
+           SAY(renamed_old_key_is_reported),
            SAY(token_enrolled_from_an_exposed_one_is_safe),
            SAY(pair_without_wrap_template_is_reported_and_repaired),
            SAY(pair_that_is_a_padding_oracle_is_reported_and_repaired),

@@ -137,7 +137,7 @@ static void what_it_refuses_is_one_line_and_a_status(void)
 	house_write(&house, "pin", SOFTHSM_PIN "\n", 0600);
 	refuses(ARGUMENTS("-c", conf, "domain", "create"), EX_CONFIG, "SO PIN");
 	refuses(ARGUMENTS("-c", conf, "domain", "dance"), EX_USAGE,
-	        "enroll, admit, renew and show");
+	        "enroll, admit, renew, replace, retire and show");
 	refuses(ARGUMENTS("-c", conf, "recover", "--copy", "--yes"), EX_USAGE,
 	        "--copy is an option of restore");
 	house_write(&house, "so-pin", SOFTHSM_SO_PIN "\n", 0600);

@@ -176,6 +176,11 @@ static enum err show_all_domains(struct domain_invocation *task, struct domain *
 	enum err err = domain_list_read(domain_token(shown), &list, &task->complaint);
 	for (size_t i = 0; err == ERR_OK && i < list.count; i++)
 		show_entry(&list.entries[i], shown);
+
+	if (err == ERR_OK && list.count > 1)
+		show_fact("note:", "note",
+		          "a holder of the user PIN can wrap the keys of one domain for another; "
+		          "see \"Retiring the old keys\" in domain.md");
 	return err;
 }
 
@@ -318,6 +323,14 @@ int domain_command(struct node_config *config, const char *verb,
 	struct domain_invocation task = {
 		.config = config, .options = options, .caller = getuid(), .backup = -1
 	};
+	if (options->from && options->domain && access(options->from, R_OK) == 0 &&
+	    !config_find(options->from, "token", "module", NULL, 0)) {
+		fprintf(stderr,
+		        "cratond: --domain needs --from with the settings of another token; "
+		        "a cluster gives only its present domain\n");
+		return EX_USAGE;
+	}
+
 	if (options->from && strcmp(verb, "enroll") == 0)
 		return domain_pair_run(config, options);
 	for (size_t i = 0; i < COUNT(verbs); i++) {
@@ -349,7 +362,7 @@ int domain_command(struct node_config *config, const char *verb,
 	}
 	fprintf(stderr,
 	        "cratond: domain %s: no such command; there are check, create, adopt, enroll, "
-	        "admit, renew and show\n",
+	        "admit, renew, replace, retire and show\n",
 	        verb);
 	return EX_USAGE;
 }
