@@ -404,9 +404,9 @@ static void add_owners_keys(const char *prefix, unsigned count)
 /* Starts like a node of the domain `own`, and returns how often that has read attributes. */
 static unsigned check_start(const struct domain_entry *own, unsigned other_count)
 {
+	table->C_GetAttributeValue = count_read;
 	struct token *token = open_token();
 	struct domain *domain = domain_new(token);
-	table->C_GetAttributeValue = count_read;
 	read_count = 0;
 
 	token_shut(token);

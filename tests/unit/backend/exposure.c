@@ -534,7 +534,8 @@ static void replace_key(const char *label, bool is_trusted)
 	begin_session();
 	CHECK_EQUAL(ceremony_destroy_labelled(&ceremony, label), CKR_OK);
 	end_session();
-	ADD_KEY(label, false, YES(CKA_WRAP), YES(CKA_UNWRAP), FLAG(CKA_TRUSTED, is_trusted));
+	ADD_KEY(label, false, YES(CKA_WRAP), YES(CKA_UNWRAP), FLAG(CKA_TRUSTED, is_trusted),
+	        YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED));
 }
 
 static void adopted_successor_must_stay_trusted(void)
