@@ -20,6 +20,7 @@ teller_program = executable('teller', 'teller.c', link_with: bench_module_lib, i
 clock_ahead = shared_library('clock-ahead', 'clock_ahead.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 hold_backup = shared_library('hold-backup', 'hold_backup.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_rename = shared_library('kill-at-rename', 'kill_at_rename.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
+swap_directory = shared_library('swap-directory', 'swap_directory.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_sync = shared_library('kill-at-sync', 'kill_at_sync.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 kill_at_send = shared_library('kill-at-send', 'kill_at_send.c', override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 own_malloc = shared_library('own-malloc', 'own_malloc.c', override_options: ['b_sanitize=none'], c_args: ['-fno-sanitize=all', '-fno-builtin'])
@@ -80,7 +81,7 @@ system_needs = {
   'recertified': teller_program,
   'periods-release': clock_ahead,
   'domain-replace': [teller_program, kill_at_sync],
-  'domain-replace-cases': teller_program,
+  'domain-replace-cases': [teller_program, swap_directory],
   'domain-replace-back': teller_program,
   'domain-replace-faults': [teller_program, kill_at_program, fault_disk],
   'recover': [keys_program, teller_program, kill_at_program, fault_disk],
@@ -195,6 +196,7 @@ system_tests = {
   'domain-replace': {},
   'domain-replace-cases': { 'in': ['integration'] },
   'domain-replace-back': { 'in': ['integration'] },
+  'domain-replace-wrong-node': { 'in': ['integration'], 'waits': 40 },
   'domain-replace-faults': { 'in': ['integration'], 'waits': 40 },
   'recover': { 'waits': 40 },
   'rejoin': { 'in': ['integration'], 'waits': 20 },
