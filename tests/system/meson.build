@@ -212,6 +212,7 @@ system_tests = {
   'rights, beside 0.4.0': { 'run': ['rights', '0.4.0'], 'in': ['upgrade', 'integration'] },
   'service': { 'env': plain_env },
   'setup': {},
+  'domain-disasters': { 'in': ['integration'] },
   'several-domains': { 'in': ['integration'] },
   'slots': {},
   'seven commands on cloudhsm': { 'run': ['../standin/seven-commands', 'cloudhsm'], 'in': ['integration'] },
