@@ -282,7 +282,8 @@ static int run_child(void *context, struct detach_link *link)
 
 /* ---- the command */
 
-/* The states belong to the node's user, and this process must keep its own. */
+/* The comparison writes files as the node's user. It runs in a child, because this process still
+ * needs its own rights. */
 static void warn_of_former_state(struct node_config *config)
 {
 	if (!*former_state_find(config).text)

@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/base/state/state_folder.h"
+#include "common/base/text/shell_word.h"
 #include "node/daemon/node_id.h"
 #include "node/tls/tls_files.h"
 #include <dirent.h>
@@ -23,43 +24,60 @@ static struct path locate_aside(const struct node_config *config, long long time
 	                   time_s);
 }
 
-/* Returns the highest time in the names of the folders that were set aside, or 0. */
-static long long find_last_time(const struct node_config *config)
+/* Returns the highest number for which the path STATE, `suffix`, number exists, or 0. */
+static long long find_highest_number(const struct node_config *config, const char *suffix)
 {
-	struct path state = path_absolute(config->state_folder);
-	struct path prefix = path_format("%s" ASIDE_SUFFIX, basename(state.text));
-	size_t prefix_size = strlen(prefix.text);
-	long long last_s = 0;
+	struct path stem = path_format("%s%s", path_absolute(config->state_folder).text, suffix);
+	const char *prefix = basename(stem.text);
+	size_t prefix_size = strlen(prefix);
+	long long highest = 0;
 
-	DIR *parent = opendir(path_parent(state.text).text);
+	DIR *parent = opendir(path_parent(stem.text).text);
 	if (!parent)
 		return 0;
 
 	for (const struct dirent *entry; (entry = readdir(parent));) {
-		if (strncmp(entry->d_name, prefix.text, prefix_size) != 0)
+		if (strncmp(entry->d_name, prefix, prefix_size) != 0)
 			continue;
 
 		char *end;
-		long long time_s = strtoll(entry->d_name + prefix_size, &end, 10);
-		if (!*end && time_s > last_s && time_s < LLONG_MAX)
-			last_s = time_s;
+		long long number = strtoll(entry->d_name + prefix_size, &end, 10);
+		if (!*end && number > highest && number < LLONG_MAX)
+			highest = number;
 	}
 	closedir(parent);
-	return last_s;
+	return highest;
 }
 
 struct path former_state_find(const struct node_config *config)
 {
-	long long last_s = find_last_time(config);
+	long long last_s = find_highest_number(config, ASIDE_SUFFIX);
 	return last_s ? locate_aside(config, last_s) : (struct path){ "" };
 }
 
 /* The new name comes last in the order of times, also after the clock was set back. */
 static struct path choose_aside(const struct node_config *config)
 {
-	long long last_s = find_last_time(config);
+	long long last_s = find_highest_number(config, ASIDE_SUFFIX);
 	long long now_s = time(NULL);
 	return locate_aside(config, now_s > last_s ? now_s : last_s + 1);
+}
+
+/* The replacement leaves the folder replaced-ERA, and removes the record of the node's peers. */
+enum err former_state_check(const struct node_config *config, struct complaint *complaint)
+{
+	bool is_converted = find_highest_number(config, "/replaced-") != 0;
+	bool has_met_member = path_exists(path_join(config->state_folder, "acquaintances"));
+	if (!is_converted || has_met_member || node_id_is_removed(config))
+		return ERR_OK;
+
+	return complain(complaint, ERR_CONFIG,
+	                "the domain keys were replaced on %s, and no other node has its state; "
+	                "nothing was changed. Start it, and run this command on the other hosts. "
+	                "If the cluster goes on from another node, first run: mv %s %s",
+	                config->name,
+	                shell_word_quote(path_absolute(config->state_folder).text).text,
+	                shell_word_quote(choose_aside(config).text).text);
 }
 
 static enum err refuse_rename(const struct node_config *config, struct complaint *complaint)
@@ -116,6 +134,10 @@ static enum err mark_and_rename(const struct node_config *config, struct complai
 	struct path marker = locate_marker(config);
 	struct path aside = choose_aside(config);
 
+	enum err err = former_state_check(config, complaint);
+	if (err != ERR_OK)
+		return err;
+
 	former_state_end_rejoin(config);
 	if (symlink(aside.text, marker.text) != 0 || !file_sync_folder_of(marker.text))
 		return refuse_rename(config, complaint);
@@ -142,17 +164,32 @@ static enum err leave_state(const struct node_config *config, struct complaint *
 	return err;
 }
 
+/* If the TLS key is root's, the owner of the state folder determines the node's user. */
+static enum err recreate_folder(const struct node_config *config, struct complaint *complaint)
+{
+	struct path state = path_absolute(config->state_folder);
+	struct stat former;
+	if (geteuid() != 0 || path_exists(state) || stat(locate_marker(config).text, &former) != 0)
+		return ERR_OK;
+
+	if (mkdir(state.text, 0700) == 0 && lchown(state.text, former.st_uid, former.st_gid) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_IO, "%s: cannot be made: %s", state.text, strerror(errno));
+}
+
 enum err former_state_begin_rejoin(struct node_config *config, struct complaint *complaint)
 {
 	bool is_member = config->has_joined || state_folder_is_claimed(config->state_folder);
 	bool is_new_member = former_state_is_rejoining(config) && !node_id_is_removed(config);
 	if (!is_member || is_new_member)
-		return ERR_OK;
+		return recreate_folder(config, complaint);
 
 	enum err err = leave_state(config, complaint);
-	if (err == ERR_OK)
-		config->has_joined = false;
-	return err;
+	if (err != ERR_OK)
+		return err;
+
+	config->has_joined = false;
+	return recreate_folder(config, complaint);
 }
 
 /* The node replaces these files by renaming, so a hard link is as good as a copy. */

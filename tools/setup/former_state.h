@@ -4,6 +4,10 @@
 #include "common/base/path.h"
 #include "node/config/config.h"
 
+/* Returns ERR_CONFIG if `cratond domain replace` has converted this state, and no other node has
+ * joined since. Setting it aside would leave no cluster to join. */
+enum err former_state_check(const struct node_config *config, struct complaint *complaint);
+
 /* Renames the state folder of a node that does not run, and tells the operator. Returns ERR_IO if
  * that fails, as it does for a mount point. */
 enum err former_state_set_aside(const struct node_config *config, struct complaint *complaint);
@@ -20,7 +24,7 @@ struct path former_state_find(const struct node_config *config);
 bool former_state_is_rejoining(const struct node_config *config);
 
 /* Sets the former member's state folder aside, unless an interrupted command has done so.
- * Returns ERR_BUSY if the former member runs. */
+ * Returns ERR_BUSY if the former member runs, and the errors of the functions above. */
 enum err former_state_begin_rejoin(struct node_config *config, struct complaint *complaint);
 
 /* Copies the TLS files that the former member has renewed into the new state folder, because the

@@ -70,7 +70,11 @@ static enum err retire_node(struct setup *setup)
 	};
 	static setup_step *const steps[] = { setup_remove_founder, set_state_aside,     setup_begin,
 		                             note_again,           setup_read_settings, NULL };
-	enum err err = ERR_OK;
+
+	enum err err = former_state_check(&setup->config, &setup->complaint);
+	if (err != ERR_OK)
+		return err;
+
 	setup_stop_node(setup);
 	for (size_t i = 0; err == ERR_OK && i < COUNT(files); i++)
 		err = setup_rename(setup, files[i], path_format("%s.old", files[i].text));

@@ -8,6 +8,7 @@
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static char parent[] = "/tmp/craton-test-XXXXXX";
 static struct path state;
@@ -91,7 +92,7 @@ static void rejoin_goes_on_after_a_kill_before_the_rename(void)
 	config.has_joined = true;
 
 	begin_rejoin();
-	CU_ASSERT_FALSE(path_exists(state));
+	CHECK_EQUAL(read_id(state), 0);
 }
 
 static void removed_member_is_set_aside_despite_an_unfinished_rejoin(void)
@@ -116,6 +117,32 @@ static void state_of_a_running_node_stays(void)
 	state_folder_unlock(folder);
 }
 
+static void converted_state_stays_until_another_node_has_joined(void)
+{
+	create_member("converted");
+	CHECK_EQUAL(file_make_folder(path_join(state.text, "replaced-7").text, 0700), ERR_OK);
+	CHECK_EQUAL(former_state_begin_rejoin(&config, &complaint), ERR_CONFIG);
+	CHECK_EQUAL(read_id(state), 2);
+
+	CHECK_EQUAL(file_write(path_join(state.text, "acquaintances").text, "", 0, 0600), ERR_OK);
+	begin_rejoin();
+	CHECK_EQUAL(read_id(former_state_find(&config)), 2);
+}
+
+/* Only root can give the folder to another user. */
+static void node_keeps_its_user(void)
+{
+	struct stat folder;
+	uid_t user = geteuid() == 0 ? 4321 : geteuid();
+	create_member("owned");
+	CHECK_EQUAL(chown(state.text, user, (gid_t)-1), 0);
+
+	begin_rejoin();
+	give_id(5);
+	CHECK_EQUAL(stat(state.text, &folder), 0);
+	CHECK_EQUAL(folder.st_uid, user);
+}
+
 static void renewed_certificate_is_in_both_states(void)
 {
 	create_member("renewed");
@@ -135,4 +162,5 @@ TESTS_WITH("node: former_state", create_parent, remove_parent,
            SAY(later_rejoin_keeps_both_former_states),
            SAY(rejoin_goes_on_after_a_kill_before_the_rename),
            SAY(removed_member_is_set_aside_despite_an_unfinished_rejoin),
+           SAY(converted_state_stays_until_another_node_has_joined), SAY(node_keeps_its_user),
            SAY(state_of_a_running_node_stays), SAY(renewed_certificate_is_in_both_states))
