@@ -41,6 +41,7 @@ system_needs = {
   'bench': bench,
   'big-data': [bench, big_data_program],
   'clients': teller_program,
+  'rejoin-cases': standin_token,
   'clients-issue': [teller_program, kill_at_program],
   'command-guards': [fault_disk, fault_power],
   'damage': keys_program,
@@ -315,6 +316,9 @@ if get_option('b_sanitize') == 'none'
   system_tests += { 'own-malloc': { 'in': ['integration'], 'env': plain_env } }
 endif
 
+foreach case : ['nss', 'adopted', 'founder', 'approvals', 'revoked', 'marker', 'twice']
+  system_tests += { 'rejoin-cases, ' + case: { 'run': ['rejoin-cases', case], 'in': ['integration'], 'env': pooled_env } }
+endforeach
 foreach name, run : system_soak_runs
   system_tests += { name: { 'run': run, 'in': ['soak'], 'env': pooled_env } }
 endforeach
