@@ -72,9 +72,9 @@ const struct domain_entry *domain_list_find_number(const struct domain_list *lis
 enum err domain_list_match(const struct domain_list *list, const char *prefix,
                            const struct domain_entry **out, struct complaint *complaint);
 
-/* Returns the number for the successor of `present`, which is the highest number plus one. At level
- * adopted the operator creates the keys first. So if `present` and the last entry are two adopted
- * domains, the result is the last entry's number. `present` may be NULL. */
+/* Returns the number for the successor of `present`, which may be NULL. That is normally the
+ * highest number plus one. At level adopted, however, the operator creates the new keys beforehand.
+ * So if `present` is adopted, and the list ends with later adopted keys, it is their number. */
 unsigned domain_list_choose_number(const struct domain_list *list,
                                    const struct domain_entry *present);
 
@@ -130,8 +130,8 @@ enum err domain_check_beside(const struct token_config *config, const uint8_t *p
  * pair to the operator's keys, if the present domain has one.
  *
  * A failure leaves no new keys, and a kill at most an unfinished domain, which the next call with
- * this number replaces. If the domain `number` is complete already, the call keeps it and succeeds:
- * the caller must be sure that it is its own. */
+ * this number replaces. If the domain `number` is complete already, the call keeps it and succeeds,
+ * so pass the number of an existing domain only to resume the run that created it. */
 enum err domain_create_beside(const struct token_config *config, const struct secret *so_pin,
                               const uint8_t *present_id, unsigned number,
                               struct complaint *complaint);

@@ -38,9 +38,10 @@ enum err domain_search_for(const struct domain_search *search, const uint8_t *id
                            struct domain_list *out, struct complaint *complaint);
 
 /* Finds the keys of the domain `id` in `list`, which needs all fields if it has several entries. If
- * `id` is NULL or absent, it takes the complete domain with the highest number. Returns
- * ERR_NOT_FOUND if there are no domain keys, ERR_CONFIG if no domain is complete, and ERR_TOKEN if
- * the token fails. */
+ * `id` is NULL, it takes the complete domain with the highest number. It does so too if the list
+ * lacks `id`, so a caller that needs that very domain must compare the ids. Returns ERR_NOT_FOUND
+ * if there are no domain keys, ERR_CONFIG if no domain is complete, and ERR_TOKEN if the token
+ * fails. */
 enum err domain_search_choose(const struct domain_search *search, const struct domain_list *list,
                               const uint8_t *id, struct domain_keys *out,
                               struct complaint *complaint);
