@@ -42,7 +42,7 @@ static struct token_watch {
 	size_t damaged_byte;
 
 	bool has_bad_oaep;
-	unsigned value_reads, readable_keys;
+	unsigned wraps, value_reads, readable_keys;
 } watch;
 
 static void damage_wrapped(const struct secret *key, uint8_t *wrapped, size_t size)
@@ -65,6 +65,7 @@ static CK_RV watch_wrap(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
                         CK_OBJECT_HANDLE wrapping, CK_OBJECT_HANDLE key, CK_BYTE *out,
                         CK_ULONG *size)
 {
+	watch.wraps++;
 	CK_RV rv = real.C_WrapKey(session, mechanism, wrapping, key, out, size);
 	if (rv == CKR_OK && out)
 		damage_wrapped(watch.bad_wrapping, out, *size);
@@ -273,12 +274,18 @@ static struct secret *open_in_software(enum test_domain which, const Craton__Sea
 
 /* ---- Expectations. Those that check an outcome free the object. */
 
+static enum err check_object(enum test_domain from, const Craton__Object *object)
+{
+	enum seal_change change;
+	return seal_conversion_check(domains[from], object, &change, &complaint);
+}
+
 static void convert_object(enum test_domain from, Craton__Object *object)
 {
 	CK_ULONG objects = count_objects();
 	watch = (struct token_watch){ 0 };
 
-	expect_result(seal_conversion_check(domains[from], object, &complaint), ERR_OK);
+	expect_result(check_object(from, object), ERR_OK);
 	expect_result(seal_convert(domains[from], domains[NEW], object, &complaint), ERR_OK);
 
 	CHECK_EQUAL(seal_check(domains[NEW], object), CKR_OK);
@@ -418,6 +425,20 @@ static void length_that_cannot_be_kept_is_refused(void)
 	expect_refusal(OLD, BARE, make_foreign_secret(OLD, closed_secret, 20), "append zeros");
 	expect_refusal(OLD, BARE, make_foreign_secret(OLD, closed_secret, 100), "append zeros");
 	expect_refusal(OLD, NEW, make_foreign_secret(OLD, open_secret, 250), "append zeros");
+
+	/* An application can set CKA_DERIVE later. */
+	Craton__Object *key = import_secret(closed_secret, 20);
+	object_set_bool(key, CKA_DERIVE, false);
+	seal_in_software(OLD, (struct seal_way){ SEAL_CLOSED, SEAL_KEY_WRAP },
+	                 (struct bytes){ pattern, 20 }, key);
+	expect_refusal(OLD, BARE, key, "append zeros");
+}
+
+static enum err check_beside_member(enum test_domain from, const Craton__Object *key, bool has_pair)
+{
+	Craton__TokenRecord record = { .has_pair = has_pair };
+	struct proof_view view = { 2, .members = { { .id = 1 }, { .id = 2, .record = &record } } };
+	return other_tokens_check_object(&view, 1, domains[from], key, NULL);
 }
 
 static void key_of_another_pair_needs_its_padded_part(void)
@@ -438,6 +459,8 @@ static void key_of_another_pair_needs_its_padded_part(void)
 
 		object_set_bool(key, CKA_DERIVE, false);
 		seal_in_software(sources[i], both, padded, key);
+		CHECK_EQUAL(check_beside_member(sources[i], key, true), ERR_REFUSED);
+		CHECK_EQUAL(check_beside_member(sources[i], key, false), ERR_OK);
 		expect_same_bytes(sources[i], key, SEAL_KEY_WRAP);
 	}
 }
@@ -493,7 +516,7 @@ static void forged_object_gets_no_new_mac(void)
 
 	for (size_t i = 0; objects[i]; i++) {
 		object_set_bool(objects[i], CKA_EXTRACTABLE, true);
-		CHECK_EQUAL(seal_conversion_check(domains[OLD], objects[i], NULL), ERR_DAMAGED);
+		CHECK_EQUAL(check_object(OLD, objects[i]), ERR_DAMAGED);
 		CHECK_EQUAL(seal_convert(domains[OLD], domains[NEW], objects[i], NULL),
 		            ERR_DAMAGED);
 
@@ -520,13 +543,33 @@ static void proof_fails_if_the_token_damages_a_key(void)
 			NULL,
 		};
 		for (size_t j = 0; keys[j]; j++) {
-			/* In each encoding of the EC key, this byte is part of the private value.
-			 */
+			/* Each encoding of the EC key has its private value at this byte. */
 			watch = faults[i];
 			watch.damaged_byte = 45;
 			expect_refusal(OLD, NEW, keys[j], "the proof has failed");
 		}
 	}
+}
+
+static void check_finds_damage_that_a_round_trip_undoes(void)
+{
+	Craton__Object *key = import_secret(closed_secret, 48);
+	watch.bad_unwrapping = closed_keys[OLD];
+	watch.bad_wrapping = closed_keys[NEW];
+	CHECK_EQUAL(check_object(OLD, key), ERR_REFUSED);
+
+	watch = (struct token_watch){ 0 };
+	object_free(key);
+}
+
+/* Wrapping private keys takes most of a replacement's time. */
+static void key_is_wrapped_only_three_times(void)
+{
+	struct pair ec;
+	CHECK_EQUAL(pair_ec(domains[OLD], curve_p256, &ec), CKR_OK);
+	convert_object(OLD, ec.private);
+	CHECK_EQUAL(watch.wraps, 3);
+	pair_free(&ec);
 }
 
 static void proof_fails_if_rsa_oaep_gives_a_wrong_key(void)
@@ -551,7 +594,7 @@ static void key_is_refused_if_another_member_would_lose_it(void)
 {
 	Craton__Object *recoded = make_foreign_ec_key(false);
 	Craton__Object *kept = make_foreign_ec_key(true);
-	Craton__Object *odd = make_foreign_secret(OLD, closed_secret, 100);
+	Craton__Object *odd = make_foreign_secret(OLD, closed_secret, 20);
 
 	const Craton__KeySample sample = { .object = kept };
 	Craton__KeyRefusal refusal = { .sample = kept->sealed->mac, .rv = CKR_WRAPPED_KEY_INVALID };
@@ -582,5 +625,6 @@ TESTS_WITH("seals/conversion", open_domains, close_domains,
            SAY(data_objects_keep_their_value_and_format),
            SAY(node_generated_key_enters_the_host_only_if_allowed),
            SAY(forged_object_gets_no_new_mac), SAY(proof_fails_if_the_token_damages_a_key),
+           SAY(check_finds_damage_that_a_round_trip_undoes), SAY(key_is_wrapped_only_three_times),
            SAY(proof_fails_if_rsa_oaep_gives_a_wrong_key), SAY(new_domain_must_not_share_a_key),
            SAY(key_is_refused_if_another_member_would_lose_it))

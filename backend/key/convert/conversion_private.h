@@ -25,15 +25,6 @@ struct seal_conversion {
 	CK_OBJECT_HANDLE keys[CONVERSION_KEYS_MAX];
 	size_t key_count;
 
-	/* The latest result of evidence_hash_wrapping. The proof needs it twice, and wrapping a
-	 * private key is slow. */
-	struct wrapping_hash {
-		const struct domain *domain;
-		enum seal_kind kind;
-		CK_OBJECT_HANDLE key;
-		uint8_t hash[SHA256_SIZE];
-	} latest;
-
 	/* The reason for the latest failure, or NULL. */
 	const char *reason;
 };

@@ -43,22 +43,13 @@ CK_RV evidence_generate_key(struct seal_conversion *conversion, CK_KEY_TYPE type
 CK_RV evidence_hash_wrapping(struct seal_conversion *conversion, struct domain *domain,
                              enum seal_kind kind, CK_OBJECT_HANDLE key, uint8_t out[SHA256_SIZE])
 {
-	struct wrapping_hash *latest = &conversion->latest;
-	if (latest->domain == domain && latest->kind == kind && latest->key == key) {
-		memcpy(out, latest->hash, SHA256_SIZE);
-		return CKR_OK;
-	}
-
 	struct buf wrapped;
 	buf_init(&wrapped, SEALED_SIZE_MAX);
 
 	const struct seal_way way = { kind, SEAL_KEY_WRAP };
 	CK_RV rv = seal_wrap(domain, conversion->session, way, key, &wrapped);
-	if (rv == CKR_OK) {
+	if (rv == CKR_OK)
 		sha256(&(struct bytes){ wrapped.data, wrapped.size }, 1, out);
-		*latest = (struct wrapping_hash){ .domain = domain, .kind = kind, .key = key };
-		memcpy(latest->hash, out, SHA256_SIZE);
-	}
 
 	buf_finish(&wrapped);
 	return conversion_explain(conversion, rv, "this token cannot wrap such a key");

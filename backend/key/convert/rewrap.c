@@ -4,6 +4,8 @@
  * old domain gives the old seal again, byte for byte. Second, the new seal unwraps to an equal key.
  * The new seal then holds the very bytes of the old one, so the same tokens can open it.
  *
+ * The check has made the first half already, so the conversion usually makes one round trip.
+ *
  * The first half needs other evidence for RSA-OAEP, which is randomised, and for a seal that
  * another maker's token has encoded in a way that this token cannot reproduce. */
 #include "backend/domain/domain_private.h"
@@ -24,6 +26,9 @@
 
 #define REASON_UNWRAP "this token cannot unwrap it"
 #define REASON_OTHER_PAIR REASON_UNWRAP "; another member's RSA pair may have sealed it"
+#define REASON_NO_PAIR \
+	"this token would append zeros to it without an RSA pair, which `cratond domain renew` " \
+	"adds"
 #define REASON_LENGTH "this token would append zeros to it, and has no way to keep its length"
 
 /* The form in which a sealed secret is unwrapped. */
@@ -49,6 +54,13 @@ static enum seal_kind get_kind(const struct seal_conversion *conversion)
 static uint64_t get_length(const struct seal_conversion *conversion)
 {
 	return object_number(conversion->object, CKA_VALUE_LEN, 0);
+}
+
+static enum rewrap_form get_form(const struct seal_conversion *conversion)
+{
+	if (get_kind(conversion) == SEAL_VALUE || object_class(conversion->object) == CKO_DATA)
+		return FORM_OPAQUE;
+	return FORM_KEY;
 }
 
 /* A check assumes that the new domain will have an RSA pair if the old one has. */
@@ -154,20 +166,29 @@ static CK_RV make_seal(struct seal_conversion *conversion, enum seal_format form
 	return rv;
 }
 
-/* Unwraps `part`, and sets `*is_faithful` if wrapping the key gives the same bytes again. */
-static CK_RV try_form(struct seal_conversion *conversion, const Craton__Sealed *part,
-                      struct rewrap_key *key, bool *is_faithful)
+/* Sets `*is_same` if wrapping `key` under the old domain gives the bytes of the old `part`. */
+static CK_RV compare_with_old(struct seal_conversion *conversion, const Craton__Sealed *part,
+                              CK_OBJECT_HANDLE key, bool *is_same)
 {
 	uint8_t stored[SHA256_SIZE], repeated[SHA256_SIZE];
 	sha256(&(struct bytes){ part->wrapped.data, part->wrapped.len }, 1, stored);
 
-	CK_RV rv = unwrap_part(conversion, conversion->old_domain, part, key);
-	if (rv == CKR_OK)
-		rv = evidence_hash_wrapping(conversion, conversion->old_domain,
-		                            get_kind(conversion), key->handle, repeated);
-
-	*is_faithful = rv == CKR_OK && memcmp(stored, repeated, SHA256_SIZE) == 0;
+	CK_RV rv = evidence_hash_wrapping(conversion, conversion->old_domain, get_kind(conversion),
+	                                  key, repeated);
+	*is_same = rv == CKR_OK && memcmp(stored, repeated, SHA256_SIZE) == 0;
 	return rv;
+}
+
+/* Unwraps `part`, and sets `*is_faithful` if wrapping the key gives the same bytes again. */
+static CK_RV try_form(struct seal_conversion *conversion, const Craton__Sealed *part,
+                      struct rewrap_key *key, bool *is_faithful)
+{
+	*is_faithful = false;
+	CK_RV rv = unwrap_part(conversion, conversion->old_domain, part, key);
+	if (rv != CKR_OK)
+		return rv;
+
+	return compare_with_old(conversion, part, key->handle, is_faithful);
 }
 
 /* Unwraps an old AES key wrap, in a form that keeps its bytes if there is one. The token must first
@@ -175,11 +196,10 @@ static CK_RV try_form(struct seal_conversion *conversion, const Craton__Sealed *
 static CK_RV load_old_part(struct seal_conversion *conversion, const Craton__Sealed *part,
                            struct rewrap_key *key, bool *is_faithful)
 {
-	bool is_value = part->kind == SEAL_VALUE || object_class(conversion->object) == CKO_DATA;
-	*key = (struct rewrap_key){ .form = is_value ? FORM_OPAQUE : FORM_KEY };
+	*key = (struct rewrap_key){ .form = get_form(conversion) };
 
 	CK_RV rv = try_form(conversion, part, key, is_faithful);
-	if (rv != CKR_OK || *is_faithful || is_value)
+	if (rv != CKR_OK || *is_faithful || key->form == FORM_OPAQUE)
 		return rv;
 
 	struct rewrap_key opaque = { .form = FORM_OPAQUE };
@@ -262,7 +282,7 @@ static CK_RV reseal_odd_secret(struct seal_conversion *conversion, struct rewrap
 		return rv;
 
 	struct plan_token token = seal_token(conversion->old_domain);
-	token.has_pair = has_new_pair(conversion);
+	token.has_pair = true;
 	if (token.traits.keeps_length)
 		return refuse_changed(conversion);
 	if (get_kind(conversion) == SEAL_OPEN)
@@ -271,11 +291,10 @@ static CK_RV reseal_odd_secret(struct seal_conversion *conversion, struct rewrap
 	struct seal_way way;
 	if (plan_seal(&token, conversion->object, &way) != CKR_OK || way.kind != SEAL_CLOSED)
 		return conversion_refuse(conversion, REASON_LENGTH);
-	if (way.format == SEAL_KEY_WRAP && object_flag(conversion->object, CKA_DERIVE, false))
-		return conversion_refuse(conversion, REASON_LENGTH);
+	if (!has_new_pair(conversion))
+		return conversion_refuse(conversion, REASON_NO_PAIR);
 
-	if (way.format == SEAL_OAEP)
-		conversion->change = SEAL_CHANGE_NEEDS_PAIR;
+	conversion->change = SEAL_CHANGE_NEEDS_PAIR;
 	return make_seal(conversion, way.format, key, key);
 }
 
@@ -298,8 +317,36 @@ static CK_RV reseal_foreign(struct seal_conversion *conversion, struct rewrap_ke
 
 /* ---- The three formats */
 
+/* Makes the new seal, and sets `*is_proved` if converting it back gives the old seal. */
+static CK_RV try_round_trip(struct seal_conversion *conversion, bool *is_proved)
+{
+	const Craton__Sealed *old = conversion->object->sealed;
+	const struct seal_way way = { get_kind(conversion), SEAL_KEY_WRAP };
+	struct rewrap_key key = { .form = get_form(conversion) }, again = key;
+
+	CK_RV rv = unwrap_part(conversion, conversion->old_domain, old, &key);
+	if (rv == CKR_OK)
+		rv = seal_as(conversion->new_domain, conversion->session, way, key.handle,
+		             &conversion->converted);
+	if (rv == CKR_OK)
+		rv = unwrap_part(conversion, conversion->new_domain, conversion->converted.sealed,
+		                 &again);
+	if (rv == CKR_OK)
+		rv = compare_with_old(conversion, old, again.handle, is_proved);
+
+	conversion->reason = NULL;
+	return answer_is_transient(rv) ? rv : CKR_OK;
+}
+
 static CK_RV convert_key_wrap(struct seal_conversion *conversion)
 {
+	if (conversion->new_domain) {
+		bool is_proved = false;
+		CK_RV rv = try_round_trip(conversion, &is_proved);
+		if (rv != CKR_OK || is_proved)
+			return rv;
+	}
+
 	struct rewrap_key key;
 	bool is_faithful;
 	CK_RV rv = load_old_part(conversion, conversion->object->sealed, &key, &is_faithful);
@@ -405,6 +452,8 @@ static CK_RV convert_both(struct seal_conversion *conversion)
 	if (!exact.handle && object_flag(conversion->object, CKA_DERIVE, false))
 		return conversion_refuse(conversion, "its exact length is sealed under an RSA pair "
 		                                     "that this token lacks");
+
+	conversion->change = SEAL_CHANGE_ONLY_PADDED;
 	return make_seal(conversion, SEAL_KEY_WRAP, padded, padded);
 }
 

@@ -145,21 +145,14 @@ static enum err conversion_run(struct seal_conversion *conversion, struct compla
 	return conversion_end(conversion, rv, complaint);
 }
 
-enum err seal_conversion_predict(struct domain *old_domain, const Craton__Object *object,
-                                 enum seal_change *out, struct complaint *complaint)
+enum err seal_conversion_check(struct domain *old_domain, const Craton__Object *object,
+                               enum seal_change *out, struct complaint *complaint)
 {
 	struct seal_conversion conversion = { .old_domain = old_domain, .object = object };
 	enum err err = conversion_run(&conversion, complaint);
 
 	*out = conversion.change;
 	return err;
-}
-
-enum err seal_conversion_check(struct domain *old_domain, const Craton__Object *object,
-                               struct complaint *complaint)
-{
-	enum seal_change change;
-	return seal_conversion_predict(old_domain, object, &change, complaint);
 }
 
 enum err seal_convert(struct domain *old_domain, struct domain *new_domain, Craton__Object *object,

@@ -40,26 +40,26 @@ enum seal_route {
 /* Returns the route of `object`, for example to count it in a summary. It calls no token. */
 enum seal_route seal_conversion_route(const Craton__Object *object);
 
-/* Checks with the old domain alone that `object` can be converted: its MAC is right, and this token
- * unwraps it and can wrap it again. It succeeds for an object without a seal. */
-enum err seal_conversion_check(struct domain *old_domain, const Craton__Object *object,
-                               struct complaint *complaint);
-
 /* A difference between the old and the new seal that may matter to other tokens. It arises only for
- * a key that another maker's token has sealed. */
+ * a key that another token has sealed. */
 enum seal_change {
 	SEAL_CHANGE_NONE,
 
 	/* The private key gets this token's PKCS #8 encoding. */
 	SEAL_CHANGE_ENCODING,
 
-	/* The secret key moves from AES key wrap to the domain's RSA pair. */
+	/* The secret key's exact form moves from AES key wrap to the domain's RSA pair. */
 	SEAL_CHANGE_NEEDS_PAIR,
+
+	/* The secret key loses its exact form, which is under an RSA pair that this token lacks. */
+	SEAL_CHANGE_ONLY_PADDED,
 };
 
-/* Works like seal_conversion_check, and also reports how the seal will change. */
-enum err seal_conversion_predict(struct domain *old_domain, const Craton__Object *object,
-                                 enum seal_change *out, struct complaint *complaint);
+/* Checks with the old domain alone that `object` can be converted: its MAC is right, and this token
+ * unwraps it and can wrap it again. `*out` tells how the seal will change. It succeeds for an
+ * object without a seal. */
+enum err seal_conversion_check(struct domain *old_domain, const Craton__Object *object,
+                               enum seal_change *out, struct complaint *complaint);
 
 /* Checks once, before the first seal_convert, that `new_domain` can replace `old_domain`. It must
  * not have a lower protection level, and none of its keys may equal a key of the old domain.
@@ -70,6 +70,9 @@ enum err seal_conversion_check_domains(struct domain *old_domain, struct domain 
 /* Verifies the old MAC, seals the object's secret under `new_domain`, and proves that the new seal
  * holds the same secret as the old one. Only then does it replace `object->sealed`, which must have
  * been allocated with malloc. After a failure the object is unchanged. It succeeds for an object
- * without a seal. */
+ * without a seal.
+ *
+ * The object must have passed seal_conversion_check, which is part of the proof: only it finds a
+ * change that the token makes on the way to the new domain and undoes on the way back. */
 enum err seal_convert(struct domain *old_domain, struct domain *new_domain, Craton__Object *object,
                       struct complaint *complaint);

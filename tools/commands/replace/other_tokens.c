@@ -12,9 +12,10 @@ static bool refuses_encoding(const struct proof_member *member,
 	return sample && proof_refusal(member, sample) != CKR_OK;
 }
 
-const struct proof_member *other_tokens_find_affected(struct proof_view *view, uint64_t self,
-                                                      const Craton__Object *object,
-                                                      enum seal_change change)
+/* Returns a member that may lose a use of the key `object` by this `change`, or NULL. */
+static const struct proof_member *find_affected(struct proof_view *view, uint64_t self,
+                                                const Craton__Object *object,
+                                                enum seal_change change)
 {
 	const struct proof_member *converter = proof_view_find(view, self);
 
@@ -24,6 +25,8 @@ const struct proof_member *other_tokens_find_affected(struct proof_view *view, u
 			continue;
 
 		if (change == SEAL_CHANGE_NEEDS_PAIR && !member->record->has_pair)
+			return member;
+		if (change == SEAL_CHANGE_ONLY_PADDED && member->record->has_pair)
 			return member;
 		if (change == SEAL_CHANGE_ENCODING && refuses_encoding(member, converter, object))
 			return member;
@@ -36,13 +39,19 @@ enum err other_tokens_check_object(struct proof_view *view, uint64_t self,
                                    struct complaint *complaint)
 {
 	enum seal_change change;
-	enum err err = seal_conversion_predict(old_domain, object, &change, complaint);
+	enum err err = seal_conversion_check(old_domain, object, &change, complaint);
 	if (err != ERR_OK || !view)
 		return err;
 
-	const struct proof_member *member = other_tokens_find_affected(view, self, object, change);
+	const struct proof_member *member = find_affected(view, self, object, change);
 	if (!member)
 		return ERR_OK;
+
+	if (change == SEAL_CHANGE_ONLY_PADDED)
+		return complain(complaint, ERR_REFUSED,
+		                "its exact length is sealed under an RSA pair that this token "
+		                "lacks, and that the token of member %s may have",
+		                member->name);
 	return complain(
 		complaint, ERR_REFUSED,
 		"this token would seal it in a form that the token of member %s cannot open",

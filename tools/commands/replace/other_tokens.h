@@ -1,8 +1,8 @@
 /* Keeps a replacement of the domain keys from taking a key away from another member.
  *
- * A converted seal nearly always holds the same bytes as before. But a key that another maker's
- * token has sealed may get this token's encoding (enum seal_change). The members' token records
- * show which tokens cannot open that. */
+ * A converted seal nearly always holds the same bytes as before. But a key that another token has
+ * sealed may get another form (enum seal_change). The members' token records show which tokens
+ * depend on the old form. */
 #pragma once
 #include "backend/key/convert/seal_conversion.h"
 #include "node/proof/proof_view.h"
@@ -13,8 +13,3 @@
 enum err other_tokens_check_object(struct proof_view *view, uint64_t self,
                                    struct domain *old_domain, const Craton__Object *object,
                                    struct complaint *complaint);
-
-/* Returns a member that would lose the key `object` by this `change`, or NULL. It is pure. */
-const struct proof_member *other_tokens_find_affected(struct proof_view *view, uint64_t self,
-                                                      const Craton__Object *object,
-                                                      enum seal_change change);
