@@ -17,3 +17,12 @@ foreach name, tiers : seal_cases
   test('seals: ' + name, find_program('replacement'), args: name.split(), suite: ['seals'] + tiers, env: pooled_env,
     depends: [prime_pool, craton, cratond, craton_pkcs11, spy_token, standin_token], timeout: 600)
 endforeach
+
+foreach version : ['0.1.0', '0.2.0', '0.3.0', '0.4.0']
+  test('seals: logins of ' + version, find_program('released-logins'), args: version, suite: ['seals', 'upgrade', 'integration'], timeout: 600,
+    env: ['CRATON_BUILD=' + meson.project_build_root()], depends: [prime_pool, craton, cratond, teller_program])
+endforeach
+
+test('seals: post-quantum tokens', find_program('../support/with-token'), args: ['opencryptoki', files('post-quantum')],
+  suite: ['seals', 'post-quantum', 'integration'], timeout: 600, depends: [prime_pool, craton, cratond, craton_pkcs11],
+  env: ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_TOKENS=' + meson.project_build_root() / 'tokens'])
