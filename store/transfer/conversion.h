@@ -2,8 +2,10 @@
  * calls no token, so the caller supplies each new seal and each PIN verifier through a callback.
  *
  * A conversion is part of directory_refound (refounding.conversion), and works on a directory of
- * any level. Objects keep their ids, order, versions, attributes and history, and slots their ids
- * and serials. Nothing that was made under the old domain stays, not even in the file's free space.
+ * any format version (store/level.h). Objects keep their ids, order, versions, attributes and
+ * history, and slots their ids and serials. No seal or PIN verifier of the old domain stays, not
+ * even in the file's free space.
+ *
  * All logins end, no key counts as being in a backup, and no spare token counts as enrolled.
  *
  * The time grows linearly with the directory, and only one object is in memory at a time. */
@@ -44,7 +46,7 @@ enum err directory_count_sealed(struct directory *directory, struct sealed_count
 
 /* The treatment of one PIN in a conversion. */
 enum pin_fate {
-	/* The PIN matches no value until it is set again. */
+	/* The PIN is left for later: it becomes pending, and matches no value until it is set. */
 	PIN_FATE_LEFT,
 
 	/* The new verifier is of the same PIN. */
@@ -79,7 +81,7 @@ struct conversion {
 
 	/* Fills `out` for the PIN of `role` in `slot`, which still has its old verifiers. It is
 	 * called for each PIN with `is_set` in each slot of directory_slots. `out` arrives with
-	 * PIN_FATE_LEFT. The PINs of removed and erased slots are always left. */
+	 * PIN_FATE_LEFT. The PINs of removed and erased slots always become pending. */
 	enum err (*convert_pin)(void *context, const struct slot_record *slot, Craton__Role role,
 	                        struct converted_pin *out, struct complaint *complaint);
 

@@ -562,7 +562,7 @@ static void check_finds_damage_that_a_round_trip_undoes(void)
 	object_free(key);
 }
 
-/* Wrapping private keys takes most of a replacement's time. */
+/* The token's calls take most of a replacement's time. */
 static void key_is_wrapped_only_three_times(void)
 {
 	struct pair ec;

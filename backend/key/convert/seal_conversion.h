@@ -22,16 +22,18 @@ enum seal_route {
 	/* The record of a resident key has no secret, and only gets a new MAC. */
 	SEAL_ROUTE_RECORD,
 
-	/* The token unwraps the secret and wraps it again. Every closed key takes this route.
-	 * The node reads only an open secret key whose length another maker's token has kept and
-	 * this token would change, as it does when this token creates such a key. */
+	/* The token unwraps the secret and wraps it again. All keys take this route, except
+	 * those of SEAL_ROUTE_HOST_KEY.
+	 *
+	 * The node never reads a closed key here. It reads an open secret key in one case:
+	 * another token has sealed it with an odd length, and this token would pad it. */
 	SEAL_ROUTE_TOKEN,
 
 	/* A data object's value passes through locked memory, as it does whenever it is read. */
 	SEAL_ROUTE_HOST_DATA,
 
-	/* A node-generated key (backend/key/held.h) passes through locked memory, as it does
-	 * whenever it is loaded. The node's settings must allow its kind. */
+	/* A node-generated post-quantum key (backend/key/held.h) passes through locked memory, as
+	 * it does whenever it is loaded. The node's settings must allow its kind. */
 	SEAL_ROUTE_HOST_KEY,
 
 	SEAL_ROUTE_COUNT,
