@@ -71,8 +71,12 @@ static int follow(pid_t child, unsigned call)
 				return status;
 			continue;
 		}
-		if (WSTOPSIG(status) == SYSCALL_STOP && is_at_change(thread) && ++calls == call)
+		if (WSTOPSIG(status) == SYSCALL_STOP && is_at_change(thread) && ++calls == call) {
+			/* The thread may be in a process that the child has started, which would
+			 * otherwise still make the change. */
 			kill(child, SIGKILL);
+			kill(thread, SIGKILL);
+		}
 		ptrace(PTRACE_SYSCALL, thread, 0, signal_of(status));
 	}
 	return status;
