@@ -4,6 +4,7 @@
 #include "common/messages/bytes.h"
 #include "store/pending_pin.h"
 #include "store/transfer/conversion_private.h"
+#include <assert.h>
 #include <stdlib.h>
 
 struct sealed_walk {
@@ -221,6 +222,7 @@ static enum err walk_both_tables(struct sealed_walk *walk)
 enum err conversion_replace_seals(struct directory *directory, const struct conversion *conversion,
                                   uint64_t *count, struct complaint *complaint)
 {
+	assert(conversion);
 	struct sealed_walk walk = { directory, complaint, .conversion = conversion };
 	enum err err = walk_both_tables(&walk);
 	*count = walk.count;

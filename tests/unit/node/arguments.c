@@ -58,7 +58,7 @@ static void harmless_option_of_another_command_causes_a_warning(void)
 		messages,
 		"cratond: warning: --yes is an option of found, offer, withdraw, recover, "
 		"restore, extract, domain replace and domain retire, not of this command; it is "
-	        "ignored\n");
+		"ignored\n");
 	CHECK_LINE("restore backup --so-pin-file so --level user", "warned");
 	CHECK_LINE("domain admit --json", "warned");
 	CHECK_LINE("domain admit --level user", "warned");

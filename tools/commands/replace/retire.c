@@ -256,7 +256,7 @@ static enum err check_dispensable(struct retire_task *task)
 		return complain(
 			&task->complaint, ERR_REFUSED,
 			"an old state on this host may have keys that only these domain keys open. "
-		        "If you do not need them, erase that state or add --force");
+			"If you do not need them, erase that state or add --force");
 	if (!task->has_former)
 		return ERR_OK;
 	if (task->backup >= 0)
