@@ -38,10 +38,18 @@ static CK_KEY_TYPE key_rsa = CKK_RSA;
 
 struct enrolment {
 	struct ceremony ceremony;
-	CK_OBJECT_HANDLE transport; /* the private half */
-	bool is_beside;             /* true if the token may have other domains */
-	bool needs_pair;            /* true if an RSA pair that arrives must be stored */
-	uint8_t id[DOMAIN_ID_SIZE]; /* of the domain that has arrived */
+
+	/* The private half of the transport key. */
+	CK_OBJECT_HANDLE transport;
+
+	/* True if the token may have other domains. */
+	bool is_beside;
+
+	/* True if the enrolment fails unless a received RSA pair is stored. */
+	bool needs_pair;
+
+	/* The id of the domain whose keys were received. */
+	uint8_t id[DOMAIN_ID_SIZE];
 };
 
 static CK_RV make_transport(struct enrolment *enrolment, CK_OBJECT_HANDLE *public_half)
