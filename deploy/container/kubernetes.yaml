@@ -101,7 +101,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: craton}
       initContainers:
         - name: prepare
-          image: &image localhost/craton:0.4.0
+          image: &image localhost/craton:0.5.0
           command: [craton-prepare-pod]
           env:
             - &pod-name {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
