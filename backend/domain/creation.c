@@ -177,7 +177,7 @@ static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack,
 	               ? (err == ERR_OK ? ERR_OK : complain(complaint, err, "%s", why.text))
 	               : complain(complaint, err,
 	                          "%s. Create the key again as described under \"Adopting keys\" "
-	                          "in security.md",
+	                          "in protection.md",
 	                          why.text);
 }
 

@@ -4,7 +4,7 @@
  * authenticated by the HMAC. So every token of the domain can load every key.
  *
  * One wrapping key, the closed domain key, seals closed keys, which are sensitive and not
- * extractable. The open domain key seals all others. See "The domain" in docs/security.md.
+ * extractable. The open domain key seals all others. See "The domain" in docs/protection.md.
  *
  * The functions that take a `token_config` open the token themselves, and log in as its SO or user.
  * This process must not have the same token open through token_open. The other functions work on

@@ -1,6 +1,6 @@
 /* The protection level says how well a token protects the domain keys, under which the cluster
  * wraps all other keys. The operator chooses the level by name when the token gets these keys.
- * Later the labels of the keys show the level. See "Protection levels" in docs/security.md. */
+ * Later the labels of the keys show the level. See "Protection levels" in docs/protection.md. */
 #pragma once
 #include <stdbool.h>
 
@@ -17,7 +17,7 @@ enum domain_level {
 
 	/* The SO has created the domain keys, with CKA_TRUSTED and with wrap and unwrap templates.
 	 * A holder of the user PIN cannot extract sensitive, unextractable keys, except in the ways
-	 * that docs/security.md lists. */
+	 * that docs/protection.md lists. */
 	DOMAIN_TRUSTED,
 
 	DOMAIN_LEVEL_COUNT,

@@ -18,7 +18,7 @@ static enum err refuse_exporting_keys(const struct ceremony *ceremony,
 	if (!exposure_describe(&exposure))
 		return ERR_OK;
 
-	const char *repair = "See \"Exposed keys\" in security.md";
+	const char *repair = "See \"Exposed keys\" in protection.md";
 	if (*exposure.by_pair.text)
 		repair = "Repair it first: cratond -c FILE domain renew";
 	return complain(

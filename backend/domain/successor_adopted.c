@@ -15,7 +15,7 @@ static enum err refuse_key(const struct key_comparison *it, enum domain_key whic
 {
 	return complain(it->complaint, ERR_CONFIG,
 	                "the new key \"%s\" %s%s. Create it again as described under \"Adopting "
-	                "keys\" in security.md",
+	                "keys\" in protection.md",
 	                domain_key_label(DOMAIN_ADOPTED, it->next->number, which).text, fault,
 	                detail);
 }
@@ -192,7 +192,7 @@ static enum err refuse_lost_trust(const struct key_comparison *it)
 	judge_keys(it, it->next, true, &lack);
 	return complain(it->complaint, ERR_CONFIG,
 	                "the token protects the new keys less than the old ones: %s. Create them "
-	                "again as described under \"Adopting keys\" in security.md",
+	                "again as described under \"Adopting keys\" in protection.md",
 	                lack.text);
 }
 
@@ -213,7 +213,7 @@ enum err successor_check_adopted(const struct ceremony *ceremony, const struct d
 			complaint, ERR_CONFIG,
 			"the token's domain keys are adopted, so you must create the new ones "
 			"with the maker's tool: \"%s\", \"%s\" and \"%s\". See \"Adopting keys\" "
-			"in security.md, and repeat the command",
+			"in protection.md, and repeat the command",
 			domain_key_label(DOMAIN_ADOPTED, number, DOMAIN_CLOSED).text,
 			domain_key_label(DOMAIN_ADOPTED, number, DOMAIN_OPEN).text,
 			domain_key_label(DOMAIN_ADOPTED, number, DOMAIN_MAC).text);

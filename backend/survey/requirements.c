@@ -73,7 +73,7 @@ static const struct requirement requirements[REQUIREMENT_COUNT] = {
 		.text = "The SO makes trusted domain keys, and the token enforces their limits "
 		        "(level trusted)",
 		.consequence = "Level trusted is not available.",
-		.advice = "Take another level: see \"Protection levels\" in security.md.",
+		.advice = "Take another level: see \"Protection levels\" in protection.md.",
 	},
 	[REQUIREMENT_KEYS] = {
 		.name = "keys", .needs = REQUIREMENT_KEY_WRAP, .is_needed = true,

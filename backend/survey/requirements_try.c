@@ -275,7 +275,7 @@ static void try_held_keys(struct examination *exam, struct finding *finding)
 	finding->consequence = "So " EXPOSURE_RISK ".";
 	finding->advice = *exposure.by_pair.text
 	                          ? "Stop its node, and run `cratond -c FILE domain renew`."
-	                          : "See \"Exposed keys\" in security.md.";
+	                          : "See \"Exposed keys\" in protection.md.";
 }
 
 static void try_trusted_level(struct examination *exam, struct finding *finding)

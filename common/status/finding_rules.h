@@ -208,12 +208,12 @@ RULE(FINDING_PAIR_EXPOSES, "token_exposes_keys", WARNING, TRAIT_CLAUSE,
 	"set up its token",
 	"one node at a time: stop the node, run `cratond -c FILE domain renew` on its host with "
 	"the token's SO PIN, and start it. Repair spare "
-	"tokens too; see \"Exposed keys\" in security.md")
+	"tokens too; see \"Exposed keys\" in protection.md")
 RULE(FINDING_TOKEN_EXPOSES, "token_exposes_keys", WARNING, TRAIT_CLAUSE,
 	"root on its host may be able to export the domain keys and read every key, because its "
 	"token, or a key in it, allows too much",
 	"`cratond -c FILE domain check` on its host names the cause; see \"Exposed keys\" in "
-	"security.md")
+	"protection.md")
 RULE(FINDING_SECOND_DOMAIN, "second_domain", WARNING, TRAIT_CLAUSE,
 	"its token holds the keys of a second domain, so root on its host can wrap this cluster's "
 	"keys for any token of that domain",

@@ -4,8 +4,8 @@
  *
  * common/status/finding_rules.h lists all kinds of finding with their texts. common/status/judge.c
  * and common/status/judge_member.c have the conditions under which each is reported.
- * docs/monitoring.md lists the codes, and deploy/monitoring/craton.rules.yml uses the same
- * thresholds. */
+ * docs/monitoring-reference.md lists the codes, and deploy/monitoring/craton.rules.yml uses the
+ * same thresholds. */
 #pragma once
 #include "common/status/view.h"
 #include "common/messages/craton.pb-c.h"

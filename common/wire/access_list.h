@@ -16,8 +16,8 @@
  * and no certificate can have it. */
 #define ACCESS_LIST_NONE "client:@none"
 
-/* The rights of a client in a slot (docs/security.md). With RIGHTS_SIGN it may use stored keys only
- * to sign and verify, with RIGHTS_USE also for other operations such as decryption, and with
+/* The rights of a client in a slot (docs/permissions.md). With RIGHTS_SIGN it may use stored keys
+ * only to sign and verify, with RIGHTS_USE also for other operations such as decryption, and with
  * RIGHTS_ALL it may also change stored objects. Each value includes the rights of the lower values.
  * The protocol field SlotInfo.rights carries these numbers. */
 enum rights { RIGHTS_NONE, RIGHTS_SIGN, RIGHTS_USE, RIGHTS_ALL };

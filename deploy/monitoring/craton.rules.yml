@@ -1,4 +1,4 @@
-# Prometheus alerts for Craton HA; docs/monitoring.md explains each. One scrape job per cluster, with a name that begins with "craton".
+# Prometheus alerts for Craton HA; docs/monitoring-reference.md explains each. One scrape job per cluster, with a name that begins with "craton".
 groups:
   - name: craton
     rules:

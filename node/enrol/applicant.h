@@ -18,7 +18,7 @@
 /* The advice for a token whose domain keys were made with its maker's tool. */
 #define ADVICE_COPY_ADOPTED \
 	"copy the cluster's new domain keys into it with its maker's tool (\"Adopting keys\" in " \
-	"security.md)"
+	"protection.md)"
 
 /* A callback that durably stores the member `id` which the cluster has assigned to this host. It
  * runs before the host tells the cluster that it has joined. If the host joins with a join code,

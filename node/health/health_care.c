@@ -88,7 +88,7 @@ static void log_exposure(struct node *node)
 	if (*exposure.by_pair.text)
 		log_warn("node", "token exposes keys reason=\"%s\" do=\"stop the node, and run: cratond -c FILE domain renew\"", exposure.by_pair.text);
 	if (*exposure.by_other.text)
-		log_warn("node", "token exposes keys reason=\"%s\" do=\"see Exposed keys in security.md\"", exposure.by_other.text);
+		log_warn("node", "token exposes keys reason=\"%s\" do=\"see Exposed keys in protection.md\"", exposure.by_other.text);
 }
 
 /* A token that may have several domains counts as open before one is chosen. take_in chooses it, once the directory can be read. */

@@ -1,6 +1,6 @@
 /* The limits on stored keys for a client that has only the rights `use` or `sign` in a slot
- * (docs/security.md). Such a client may use a key, but must not learn its value. All functions are
- * pure.
+ * (docs/permissions.md). Such a client may use a key, but must not learn its value. All functions
+ * are pure.
  *
  * Such a client cannot change token objects either. The rules for a read-only session enforce that
  * (struct asker), and not this file. */

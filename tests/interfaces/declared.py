@@ -80,7 +80,8 @@ class Release:
     def list_metrics(self):
         if self.version == "0.1.0":
             return set()
-        rows = re.findall(r"^\| (?:[\w ]+ \| )?(`craton_.*?) \|", read_file(self.sources, "docs/monitoring.md"), re.M)
+        pages = "".join(read_file(page) for page in glob.glob(self.sources + "/docs/monitoring*.md"))
+        rows = re.findall(r"^\| (?:[\w ]+ \| )?(`craton_.*?) \|", pages, re.M)
         return {"metric " + name for row in rows for name in re.findall(r"`(craton_\w+)", row)}
 
     def list_settings(self):

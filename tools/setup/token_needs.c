@@ -67,7 +67,7 @@ static enum err check_transport(struct setup *setup)
 		                "token %s cannot get the domain keys by RSA-OAEP: %s. Allow "
 		                "wrapping by RSA keys in its policy (on some HSMs that erases "
 		                "every key), or "
-		                "see \"Adopting keys\" in security.md",
+		                "see \"Adopting keys\" in protection.md",
 		                setup_describe_token(setup).text,
 		                findings[REQUIREMENT_TRANSPORT].text);
 	fprintf(stderr,
@@ -88,7 +88,7 @@ static enum err offer_user_level(struct setup *setup, const char *reason)
 	if (setup->is_unfit)
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "%s; nor at level user: %.200s. Make them with its maker's tool "
-		                "(\"Adopting keys\" in security.md), "
+		                "(\"Adopting keys\" in protection.md), "
 		                "and run this command again",
 		                text.text, user->text);
 	enum err err = check_finding(setup, REQUIREMENT_USER_LEVEL);
@@ -102,7 +102,7 @@ static enum err offer_user_level(struct setup *setup, const char *reason)
 		                text.text);
 	fprintf(stderr,
 	        "The %s.\nIt reaches level user, at which " USER_LEVEL_RISK
-	        "; see \"Protection levels\" in security.md.\n",
+	        "; see \"Protection levels\" in protection.md.\n",
 	        text.text);
 	setup->level = DOMAIN_USER;
 	return prompt_yes("Go on at level user? (yes/no)", &setup->complaint);

@@ -35,7 +35,7 @@ struct join_offer {
 	const char *name;
 
 	/* The name of the protection level, such as "trusted", which says how well the host's token
-	 * will protect the domain keys (docs/security.md). These are the keys that all tokens of
+	 * will protect the domain keys (docs/protection.md). These are the keys that all tokens of
 	 * the cluster share to wrap the stored keys. The text is empty if the token already holds
 	 * them, and is JOIN_OFFER_WITNESS if the host has no token. */
 	const char *level;

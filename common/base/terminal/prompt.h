@@ -28,7 +28,7 @@ enum err prompt_line(const char *question, char *out, size_t size, struct compla
 
 /* Describes a new token that is to receive a copy of the domain keys (the keys that all tokens of
  * the cluster share to wrap the stored keys), but would protect them less well than the token that
- * exports them. docs/security.md explains the protection levels. */
+ * exports them. docs/protection.md explains the protection levels. */
 struct lower_level {
 	/* The name of the new node, or of the spare token (kept offline for recovery), that is to
 	 * receive a copy of the cluster's shared wrapping keys. */

@@ -1,5 +1,5 @@
 /* The rights of a client: every request with every right, sequences of calls, and the table in
- * docs/security.md. The client has connected and logged in while it had all rights. A stand-in
+ * docs/permissions.md. The client has connected and logged in while it had all rights. A stand-in
  * token with ML-KEM, consensus of one. The mechanisms are in rules_rights.c. */
 #include "backend/token/answer.h"
 #include "common/base/array.h"
@@ -530,7 +530,7 @@ static void manual_has_each_request_with_the_roles_and_rights_that_may_send_it(v
 	const char *head =
 		"| | requests | `all` | `use` | `sign` | `admin` | `auditor` | `backup` | root |";
 	size_t requests = 0, quotes = 0;
-	char *page = manual_load("docs/security.md"), *table = strstr(page, head);
+	char *page = manual_load("docs/permissions.md"), *table = strstr(page, head);
 	CU_ASSERT_PTR_NOT_NULL_FATAL(table);
 	table += strlen(head);
 	*strstr(table, "\n\n") = '\0';

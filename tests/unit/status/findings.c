@@ -572,7 +572,7 @@ static void details_stay_text_and_are_cut_to_fit(void)
 static void manual_lists_each_code_with_its_severity(void)
 {
 	static char manual[64 << 10];
-	FILE *file = fopen("docs/monitoring.md", "r");
+	FILE *file = fopen("docs/monitoring-reference.md", "r");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
 	CU_ASSERT(fread(manual, 1, sizeof manual - 1, file) < sizeof manual - 1);
 	fclose(file);

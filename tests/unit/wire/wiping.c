@@ -1,5 +1,5 @@
 /* No copy of a secret stays behind in the memory of a channel, of OpenSSL, or of a message, a
- * buffer or a list that was freed (docs/security.md). The test sees each block that the product's
+ * buffer or a list that was freed (docs/secrets.md). The test sees each block that the product's
  * code or OpenSSL frees. */
 #include "common/base/secret.h"
 #include "tests/unit/wire/pair.h"

@@ -214,7 +214,7 @@ static void check_token_level(struct checkup *checkup, const struct view_member 
 	if (strcmp(level, "user") == 0)
 		checkup_add_line(checkup, CHECKUP_WARNING,
 		                 "`cratond -c FILE domain check` on its host shows what the token "
-		                 "lacks; see \"Protection levels\" in security.md",
+		                 "lacks; see \"Protection levels\" in protection.md",
 		                 "the token of node %s has the level user, so root on its host can "
 		                 "read every key",
 		                 name);

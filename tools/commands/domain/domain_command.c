@@ -149,7 +149,7 @@ static enum err show_exposure(struct domain_invocation *task, struct domain *dom
 		                      shell_word_quote(task->config->file).text)
 		                  .text);
 	else
-		show_fact("remedy:", "remedy", "see \"Exposed keys\" in security.md");
+		show_fact("remedy:", "remedy", "see \"Exposed keys\" in protection.md");
 	return ERR_OK;
 }
 
