@@ -47,7 +47,7 @@ def measure_call_row(layers: Layers, rounds: int, task: str, title: str) -> list
         return found | {f"{layer} ratio": found[layer] / found["bare-hsm"] for layer in ("own", "second")}
 
     found = tables.medians([measure_round() for _ in range(rounds)])
-    return [title, tables.duration(found["bare-hsm"]), tables.ratio(found["own ratio"]), tables.ratio(found["second ratio"])]
+    return [title, tables.ratio(found["own ratio"]), tables.ratio(found["second ratio"])]
 
 
 def measure_call(layers: Layers, rounds: int) -> str:
@@ -74,7 +74,7 @@ def measure_call(layers: Layers, rounds: int) -> str:
         write(path, read(path).replace(section, section + "sessions = 1\n"))
         cluster.dev("start", "a")
     rows.append(measure_call_row(layers, rounds, "ecdsa", "ECDSA P-256, no C_SignInit in advance"))
-    return tables.table(["token: 1 ms for each call", "bare token", "in the node's own token / bare", "in a second token / bare"], rows)
+    return tables.table(["token: 1 ms for each call", "in the node's own token / bare", "in a second token / bare"], rows)
 
 
 # ---- Three holders beside one

@@ -17,32 +17,38 @@ LATENCY = [
     ("unused-key", "session AES key: created and destroyed", 1),
 ]
 REMOTED = ("random", "hmac", "ecdsa", "unused-key")   # p11-kit does not pass on the parameters of AES modes
-PEERS = {"softhsm": "SoftHSM in process", "one": "Craton HA", "p11-kit": "p11-kit's remoting"}
+PEERS = {"softhsm": "SoftHSM in process", "one": "Craton HA", "one-tls": "Craton HA, TLS", "p11-kit": "p11-kit's remoting"}
 PROCESSOR = [("hmac", 16, "HMAC-SHA256, 16 threads"), ("ecdsa", 4, "ECDSA P-256, 4 threads")]
 
 
-def latency_round(layers, what, trips):
-    words = [*(["--session"] if what == "unused-key" else []), what, 1, SECONDS]
+def time_call(layers, layer, what):
     # The peers get session keys, with which SoftHSM is fastest: it checks the file of a persistent key at each use.
-    peers = ["softhsm", "p11-kit"] if what in REMOTED else ["softhsm"]
-    found = {"one": layers.run("one", *words)["p50_us"]} | {layer: layers.run(layer, "--session", what, 1, SECONDS)["p50_us"] for layer in peers}
-    with layers.one_processor("one"):
-        pinned = layers.run("one", *words)["p50_us"]
-        baseline = trips * layers.run(None, "floor", SECONDS)["floor_us"] + layers.run("softhsm", "--session", what, 1, SECONDS)["p50_us"]
-    return found | {"pinned": pinned, "baseline": baseline, "ratio": pinned / baseline}
-
-
-def latency_row(title, found):
-    times = [tables.duration(found[name]) if name in found else "–" for name in (*PEERS, "pinned", "baseline")]
-    return [title, *times, tables.ratio(found["ratio"])]
+    has_session_keys = layer in ("softhsm", "p11-kit") or what == "unused-key"
+    return layers.run(layer, *(["--session"] if has_session_keys else []), what, 1, SECONDS)["p50_us"]
 
 
 def latency(layers, rounds):
-    rows = {title: tables.medians([latency_round(layers, what, trips) for _ in range(rounds)]) for what, title, trips in LATENCY}
+    def measure_round(what):
+        return {layer: time_call(layers, layer, what) for layer in PEERS if layer != "p11-kit" or what in REMOTED}
+    rows = {title: tables.medians([measure_round(what) for _ in range(rounds)]) for what, title, _ in LATENCY}
+
     groups = {title: {name: found[layer] for layer, name in PEERS.items()} for title, found in rows.items() if "p11-kit" in found}
     layers.pictures["peers.svg"] = chart.draw_times("Median time of one operation; shorter is better", groups, PEERS["one"])
-    return tables.table(["p50 of one thread, one local member", "SoftHSM in process", "slot", "p11-kit's remoting", "slot, pinned", "baseline, pinned",
-                         "slot / baseline"], [latency_row(*row) for row in rows.items()])
+    return tables.table(["one thread, one local member", *PEERS.values()],
+                        [[title, *(tables.duration(found[layer]) if layer in found else "–" for layer in PEERS)] for title, found in rows.items()])
+
+
+def baseline(layers, rounds):
+    def measure_round(what, trips):
+        with layers.one_processor("one"):
+            slot = time_call(layers, "one", what)
+            bare = trips * layers.run(None, "floor", SECONDS)["floor_us"] + time_call(layers, "softhsm", what)
+        return {"slot": slot, "bare": bare, "ratio": slot / bare}
+
+    def measure_row(what, title, trips):
+        found = tables.medians([measure_round(what, trips) for _ in range(rounds)])
+        return [title, tables.duration(found["slot"]), tables.duration(found["bare"]), tables.ratio(found["ratio"])]
+    return tables.table(["p50, all on one processor", "slot", "baseline", "slot / baseline"], [measure_row(*row) for row in LATENCY])
 
 
 def persistent_round(layers, slot):
@@ -110,7 +116,7 @@ def members_conf(layers, count):
     return path
 
 
-def slow_tokens(layers, rounds):
+def scaling(layers, rounds):
     """Tokens that take 5 ms for an operation and do one at a time; eight calls at once for each."""
     layers.start("slow", 8, "--transport", "unix", "--module", layers.shim)
     for node in "abcdefgh":
@@ -119,10 +125,11 @@ def slow_tokens(layers, rounds):
 
     def rate(count):
         return layers.run("slow", "sign", 8 * count, RATE_SECONDS, conf=members_conf(layers, count))["per_second"]
-    rows = [compared_row(f"ECDSA P-256, tokens of 200 a second: {count} members / one", [(rate(count), rate(1)) for _ in range(rounds)])
-            for count in (2, 4, 8)]
+    found = [{count: rate(count) for count in (1, 2, 4, 8)} for _ in range(rounds)]
     layers.destroy("slow")
-    return rows
+    return tables.table(["members", "signatures", "beside one member, in the worst round"],
+                        [[str(count), tables.rate(median), tables.ratio(min(each[count] / each[1] for each in found))]
+                         for count, median in tables.medians(found).items()])
 
 
 def many_threads(layers, layer):
@@ -134,7 +141,6 @@ def many_threads(layers, layer):
 def compare(layers, rounds):
     rows = [compared_row("HMAC-SHA256, one member: 64 threads / the better of 2 and 4", [many_threads(layers, "one") for _ in range(rounds)]),
             compared(layers, rounds, "ECDSA P-256, 4 threads: three members / one member", "three", "one", "sign", 4, RATE_SECONDS)]
-    rows += slow_tokens(layers, rounds)
     layers.run("memory", "fill", 10000)
     layers.fill("one", 10000)
     rows += [compared(layers, rounds, "find 1 of 10,000 by label: slot / SoftHSM in memory", "one", "memory", "find", 1, RATE_SECONDS, 10000),

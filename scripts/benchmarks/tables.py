@@ -44,6 +44,12 @@ def table(head, rows):
     return "".join("| " + " | ".join(cell.ljust(width) for cell, width in zip(line, widths)) + " |\n" for line in lines)
 
 
+def list_parts(path):
+    """The parts of scripts/bench that have a table in the page."""
+    with open(path, encoding="utf-8") as file:
+        return re.findall(r"<!-- figures: scripts/bench (\S+) -->", file.read())
+
+
 def write(path, command, figures):
     with open(path, encoding="utf-8") as file:
         before = file.read()

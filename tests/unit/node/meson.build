@@ -86,7 +86,7 @@ foreach file, link_args : {
     dependencies: [node_helpers['asks'], node_helpers['through_library'], crypto, cc.find_library('dl')],
     link_args: [patches_token, '-Wl,--wrap=dispatch_request,--wrap=key_cache_tidy'] + link_args),
     suite: ['unit', 'node'], timeout: 300, depends: craton_pkcs11,
-    env: ['CRATON_LIBRARY=' + craton_pkcs11.full_path(), 'PERFORMANCE_PAGE=' + meson.project_source_root() / 'docs/results/performance.md'])
+    env: ['CRATON_LIBRARY=' + craton_pkcs11.full_path(), 'TOKEN_CALLS_PAGE=' + meson.project_source_root() / 'docs/token-calls.md'])
 endforeach
 test('node: meanwhile', executable('test-node-meanwhile', 'meanwhile.c', include_directories: top, dependencies: node_helpers['asks'],
   link_args: ['-Wl,--wrap=directory_object', '-Wl,--wrap=attempts_enter', '-Wl,--wrap=audit_target_read']), suite: ['unit', 'node'], timeout: 300)

@@ -1,4 +1,4 @@
-/* The table "Token calls" of docs/results/performance.md, which PERFORMANCE_PAGE names. The clock
+/* The table of docs/token-calls.md, which TOKEN_CALLS_PAGE names. The clock
  * stands still, so no job counts as slow: every call is made on the connection's thread in a fixed
  * order, and is put into the column of the function from which a slow token's job would be handed
  * over. */
@@ -374,7 +374,7 @@ static const char *show_column(enum column which)
 static const char *read_table(void)
 {
 	static char page[PAGE_SIZE_MAX];
-	FILE *file = fopen(getenv("PERFORMANCE_PAGE"), "re");
+	FILE *file = fopen(getenv("TOKEN_CALLS_PAGE"), "re");
 	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
 	CU_ASSERT_TRUE(fread(page, 1, sizeof page - 1, file) > 0);
 	fclose(file);
