@@ -20,7 +20,7 @@ def draw_bar(top: int, name: str, us: float, longest_us: float, colour: str) -> 
 
 
 def draw_times(title: str, groups: dict[str, dict[str, float]], subject: str) -> str:
-    """`groups` has the microseconds of each bar by operation and name. The bars named `subject` stand out."""
+    """`groups` has the microseconds of each bar by operation and name. The bars whose names begin with `subject` stand out."""
     longest_us = max(us for bars in groups.values() for us in bars.values())
     shapes, top = [draw_text(MARGIN, MARGIN, title, ' font-size="15" font-weight="bold"')], HEAD_HEIGHT
     for operation, bars in groups.items():
@@ -28,7 +28,7 @@ def draw_times(title: str, groups: dict[str, dict[str, float]], subject: str) ->
         shapes.append(draw_text(BARS_LEFT, top, operation, ' font-weight="bold"'))
         for name, us in bars.items():
             top += LINE_HEIGHT
-            shapes.append(draw_bar(top, name, us, longest_us, STRONG_COLOUR if name == subject else PLAIN_COLOUR))
+            shapes.append(draw_bar(top, name, us, longest_us, STRONG_COLOUR if name.startswith(subject) else PLAIN_COLOUR))
         top += LINE_HEIGHT
     height = top + MARGIN
     head = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" viewBox="0 0 {WIDTH} {height}" role="img" '
