@@ -152,9 +152,10 @@ static void watch_seats(struct group *group, struct window_waiter *waiter)
  * queue. */
 static struct window_seat await_seat(struct group *group)
 {
-	struct window_waiter waiter = { .signalled = PTHREAD_COND_INITIALIZER };
+	struct window_waiter waiter = { 0 };
 	int cancel_state;
 	pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
+	pthread_cond_init(&waiter.signalled, NULL);
 	sem_init(&waiter.posted, 0, 0);
 
 	add_waiter(&group->window, &waiter);
