@@ -74,6 +74,7 @@ def probe_privileges():
 def run_test(test, reader):
     try:
         test(reader)
+        reader.judge_home_folders()
     except Untrue as error:
         reader.show_unfinished()
         for machine in reader.hosts.machines.values():

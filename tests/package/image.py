@@ -10,7 +10,7 @@ from pathlib import Path
 
 SOURCES = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("CRATON_BUILD", SOURCES / "build")).resolve()
-BASE = [["apt"], ["systemd"], ["passwd"], ["mawk"]]
+BASE = [["apt"], ["systemd"], ["passwd"], ["mawk"], ["sudo"]]
 LEFT_OUT = ("/usr/share/doc/", "/usr/share/man/", "/.")
 
 
@@ -78,6 +78,7 @@ def copy_image(root):
     (root / "usr/bin/which").symlink_to("which.debianutils")
     for kind in ("auth", "account", "password", "session"):
         (root / f"etc/pam.d/common-{kind}").write_text(f"{kind} required pam_unix.so\n")
+    (root / "etc/pam.d/common-session-noninteractive").symlink_to("common-session")
     (root / "etc/apt/sources.list").write_text("deb [trusted=yes] file:/srv/mirror ./\n")
 
 

@@ -1,6 +1,7 @@
 """Hosts that boot a real systemd from a root folder, each in namespaces of its own, on a network that only they share. They can't see the sources.
 
-Each has the packages in /root, an ordinary user, and /mnt/safe, a disk that all of them reach. To be used as root, inside run_apart (tests/fault/isolation.py)."""
+Each has the operator's account, with sudo and with the packages in its home folder, and /mnt/safe, a disk that all of them reach.
+To be used as root, inside run_apart (tests/fault/isolation.py)."""
 import os
 import shutil
 import subprocess
@@ -14,6 +15,12 @@ NAMES = ("hsm-a", "hsm-b", "hsm-c", "hsm-d", "hsm-e", "admin", "app", "db", "bob
 ADDRESSES = {name: f"10.77.0.{number}" for number, name in enumerate(NAMES, 1)}
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "HOME": "/root", "USER": "root", "TERM": "dumb", "SYSTEMD_PAGER": "",
                "DEBIAN_FRONTEND": "noninteractive"}
+OPERATOR = "me"
+HOME = "/home/" + OPERATOR
+# Unlike Debian's file, this one sets no use_pty, which would hide from terminal.py whether a command has turned the echo off.
+SUDOERS = f"""Defaults env_reset, !use_pty, secure_path="{ENVIRONMENT['PATH']}", env_keep+="SYSTEMD_PAGER DEBIAN_FRONTEND"
+root, {OPERATOR} ALL=(ALL:ALL) NOPASSWD: ALL
+"""
 MASKED = ("getty.target", "timers.target", "systemd-logind.service", "systemd-firstboot.service", "systemd-binfmt.service", "systemd-sysctl.service",
           "systemd-timesyncd.service", "systemd-networkd.service", "systemd-journal-catalog-update.service", "e2scrub_reap.service")
 
@@ -22,13 +29,17 @@ def run_ip(arguments):
     subprocess.run(["ip", *arguments.split()], check=True)
 
 
+def build_login(user):
+    return ["setpriv", "--reuid", user, "--regid", user, "--init-groups", "--reset-env"]
+
+
 class Machine:
     def __init__(self, name, hosts):
         self.name, self.hosts, self.process, self.pid = name, hosts, None, None
         self.folder, self.cgroup = hosts.folder / name, hosts.cgroup / name
         self.disk = self.folder / "changes"    # all that differs from the image
         self.old_disks = []    # the latest first
-        self.user = "web" if name == "app" else "me"
+        self.user = "web" if name == "app" else OPERATOR    # runs a test's own commands that are not root's
         for arguments in (f"netns add {name}", f"link add {name} type veth peer name eth0 netns {name}", f"link set {name} master switch",
                           f"-n {name} address add {ADDRESSES[name]}/24 dev eth0", f"-n {name} link set eth0 up"):
             run_ip(arguments)
@@ -42,9 +53,20 @@ class Machine:
         hosts = "".join(f"{address} {host}.example.org {host}\n" for host, address in names.items())
         for file, text in (("hosts", hosts), ("hostname", self.name), ("resolv.conf", ""), ("machine-id", os.urandom(16).hex())):
             (etc / file).write_text(text + "\n")
+        (etc / "sudoers").write_text(SUDOERS)
+
+        home, programs = self.disk / HOME[1:], self.disk / "usr/local/bin"
         (self.disk / "root").mkdir(mode=0o700)
+        home.mkdir(mode=0o700, parents=True)
+        programs.mkdir(parents=True)
+        shutil.copy(HERE / "scp", programs)
         for package in self.hosts.packages:
-            shutil.copy(package, self.disk / "root")
+            shutil.copy(package, home)
+
+    def create_users(self):
+        self.run(f"useradd --user-group {OPERATOR} && chown -R {OPERATOR}: {HOME}")
+        if self.user != OPERATOR:
+            self.run(f"useradd --create-home --user-group {self.user}")
 
     def is_on(self):
         return self.process is not None
@@ -62,7 +84,7 @@ class Machine:
         self.pid = until(self.name + " has started systemd", self.find_systemd)
         self.run("systemctl start basic.target; install -d -m 1777 /run/outbox")
         if is_new:
-            self.run(f"useradd --create-home --user-group {self.user}")
+            self.create_users()
 
     def find_systemd(self):
         if self.process.poll() is not None:
@@ -74,10 +96,22 @@ class Machine:
     def get_path(self, path):
         return Path(f"/proc/{self.pid}/root{path}")
 
-    def wrap_command(self, script, is_root=True, prefix=()):
-        as_user = [] if is_root else ["setpriv", "--reuid", self.user, "--regid", self.user, "--init-groups", "--reset-env"]
+    def wrap_shell(self, prefix, folder, script):
         return ["sh", "-c", 'echo $$ >"$0/init.scope/cgroup.procs" && exec "$@"', str(self.cgroup), "nsenter", "--target", str(self.pid), "--all",
-                *prefix, *as_user, "bash", "-e", "-o", "pipefail", "-c", "cd; [ ! -e .shell ] || . ./.shell\n" + script]
+                *prefix, "bash", "-e", "-o", "pipefail", "-c", f"cd {folder}; [ ! -e ~/.shell ] || . ~/.shell\n{script}"]
+
+    def wrap_command(self, script, is_root=True):
+        """For a test's own commands. Root works in the operator's home folder, as on the pages."""
+        if is_root:
+            return self.wrap_shell([], HOME, script)
+        return self.wrap_shell(build_login(self.user), "~", script)
+
+    def wrap_for_operator(self, script, is_root, prefix=()):
+        """For a page's commands. Root's shell has the folder and the variables that `sudo -s` gives it."""
+        login = [*prefix, *build_login(OPERATOR), "env", "SYSTEMD_PAGER=", "DEBIAN_FRONTEND=noninteractive"]
+        if is_root:
+            login += ["sudo", "env", "SUDO_COMMAND=/bin/bash"]
+        return self.wrap_shell(login, HOME, script)
 
     def try_run(self, script, is_root=True):
         return subprocess.run(self.wrap_command(script, is_root), env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,

@@ -1,6 +1,6 @@
 """The commands that a page of the manual quotes, and the comparison of their output with the page.
 
-A command has its host as the prompt, `#` for root and `$` for the host's ordinary user, and its output below it:
+A command has its host as the prompt, `$` for the operator's account and `#` for its `sudo -s`, and its output below it:
 
     admin$ craton member list
     MEMBER  ID  ROLE ...
@@ -15,6 +15,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from checks import Untrue
+from questions import find_announcements
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 FIRST_HOSTS = ["hsm-a", "hsm-b", "hsm-c"]
@@ -41,6 +42,7 @@ class Step:
     is_repeated: bool = False    # until it succeeds and prints what the page shows
     status: int = 0
     output: list = field(default_factory=list)
+    announcements: list | None = None    # see questions.py; None for a command that is not from today's manual
 
 
 def parse_prompts(block):
@@ -65,13 +67,10 @@ def parse_script(block, paragraph):
     return [Step(hosts, "\n".join(block.splitlines()[1:-1]))]
 
 
-def read_sections(name):
-    """{heading: [Step]}, of the sections that have commands."""
-    sections, steps, previous = {}, [], ""
-    for block in BLOCK.findall((DOCS / name).read_text()):
-        if block.startswith("#"):
-            steps = sections.setdefault(block.lstrip("# "), [])
-        elif event := re.fullmatch(r"<!-- (?!status \d|not run)(.*) -->", block):
+def parse_steps(blocks):
+    steps = []
+    for previous, block in zip(["", *blocks], blocks):
+        if event := re.fullmatch(r"<!-- (?!status \d|not run)(.*) -->", block):
             steps.append(Step([], event[1]))
         elif block.startswith(("    ", "```sh")) and previous != "<!-- not run -->":
             found = parse_script(block, previous) if block.startswith("```") else parse_prompts(block)
@@ -79,8 +78,43 @@ def read_sections(name):
                 found[0].status = int(status[1])
             found[0].is_repeated = "repeat this until" in previous or "After a moment" in previous
             steps += found
-        previous = block
-    return {heading: steps for heading, steps in sections.items() if steps}
+    return steps
+
+
+def split_sections(text):
+    """{heading: [block]}. The first section is the page's introduction."""
+    sections, blocks = {}, []
+    for block in BLOCK.findall(text):
+        if block.startswith("#"):
+            blocks = sections.setdefault(block.lstrip("# "), [])
+        else:
+            blocks.append(block)
+    return sections
+
+
+def read_sections(name):
+    """{heading: [Step]}, of the sections that have commands."""
+    sections, found = split_sections((DOCS / name).read_text()), {}
+    introduction = next(iter(sections.values()))
+    for heading, blocks in sections.items():
+        paragraphs = [block for block in introduction + blocks if not block.startswith(("    ", "```"))]
+        sentences = [sentence for paragraph in paragraphs for sentence in find_announcements(paragraph)]
+        for step in parse_steps(blocks):
+            step.announcements = sentences + step.output
+            found.setdefault(heading, []).append(step)
+    return found
+
+
+def adapt_released_step(step):
+    """The pages of releases up to 0.4.0 assume logins as root and as the application's user, and leave questions out."""
+    step.announcements = None
+    step.command = step.command.replace(" root@", " ").replace("~/db.tar", "db.tar")
+    if step.command.startswith("scp -r ~/craton-authority"):
+        step.command = read_sections("install.md")["The administrator's machine"][0].command + " && " + step.command
+        step.is_root = False
+    elif step.hosts == ["app"] and not step.is_root:
+        step.command = "sudo -u web " + step.command
+    return step
 
 
 def find_debian_packages(name):

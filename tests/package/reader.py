@@ -1,26 +1,28 @@
 """A user who follows pages of the manual on the hosts of machines.py, with one terminal on each host.
 
-Only scp is imitated, because the hosts have no SSH: it copies to a home folder, and the files arrive when the command has ended."""
+The user has sudo, but no login as root. Only scp is imitated, by the script of that name."""
+import os
 import re
 import shutil
 import subprocess
 
 from checks import Untrue, check_contains, until
 from events import apply_event
-from machines import ENVIRONMENT
-from page import CODE, FINGERPRINT, Step, find_difference, read_sections
+from machines import ENVIRONMENT, HOME
+from page import CODE, FINGERPRINT, Step, adapt_released_step, find_difference, read_sections
+from questions import is_announced
 from terminal import Terminal
 
 PIN, SO_PIN, NEW_PIN = "123456", "87654321", "24681357"
 WAITS_FOR_ADMINISTRATOR = re.compile(r"\bcratond .*\b(join|domain enroll(?! --from))\b")
 ADMITS = re.compile(r"craton member (?:add|admit|replace) (\w+)")
 # The pages must work with the strictest umask. Exported variables and the current folder last from command to command.
-BEFORE = 'umask 077; scp() { local to=/run/outbox/${!#}; mkdir -p "$to" && cp -r "${@:1:$#-1}" "$to"; }\n'
+BEFORE = "umask 077\n"
 AFTER = '\nstatus=$?; { export -p; echo "cd $PWD"; } >~/.shell; exit $status'
 
 
 class Reader:
-    """A command that ends with the wrong status ends the test. Wrong output is collected in `differences`, so that one run shows all of it."""
+    """A command that ends with the wrong status ends the test. Wrong output and unannounced questions are collected in `differences`, so that one run shows them all."""
 
     def __init__(self, hosts):
         self.hosts, self.terminals, self.differences = hosts, {}, []
@@ -74,6 +76,7 @@ class Reader:
         status = terminal.close()
         show_command(host, step, terminal.text)
         self.judge_command(host, step, status, terminal.text)
+        self.judge_questions(host, step, terminal.questions)
         self.deliver_files(self.hosts[host])
 
     def judge_command(self, host, step, status, text):
@@ -82,11 +85,25 @@ class Reader:
         if difference := find_difference(step, text.splitlines()):
             self.differences.append(f"{host}: {step.command}: {difference}")
 
+    def judge_questions(self, host, step, questions):
+        if step.announcements is None:
+            return
+        for question in questions:
+            if not is_announced(question, step.announcements):
+                self.differences.append(f"{host}: {step.command}: the page does not announce the question: {question}")
+
+    def judge_home_folders(self):
+        """An archive with a private key must be deleted on both hosts after it was copied."""
+        for name, machine in self.hosts.machines.items():
+            for archive in (machine.disk / HOME[1:]).glob("*.tar"):
+                if b"PRIVATE KEY-----" in archive.read_bytes():
+                    self.differences.append(f"{name}: {archive.name} is left in the home folder, and holds a private key")
+
     def deliver_files(self, machine):
         for folder in machine.get_path("/run/outbox").glob("*"):
-            user, host = re.fullmatch(r"(\w+)@([\w-]+):", folder.name).groups()
+            host = re.fullmatch(r"([\w-]+):", folder.name)[1]
             archive = subprocess.run(["tar", "-cC", folder, *(path.name for path in folder.iterdir())], check=True, stdout=subprocess.PIPE).stdout
-            subprocess.run(self.hosts[host].wrap_command(f"tar -x --no-same-owner -C ~{user}", user == "root"), env=ENVIRONMENT, input=archive, check=True)
+            subprocess.run(self.hosts[host].wrap_for_operator("tar -x -C ~", is_root=False), env=ENVIRONMENT, input=archive, check=True)
             shutil.rmtree(folder)
 
     def prepare_host(self, host, step):
@@ -94,7 +111,7 @@ class Reader:
         machine = self.hosts[host]
         has_daemon = any(machine.get_path(prefix + "/sbin/cratond").exists() for prefix in ("/usr", "/usr/local"))
         if host.startswith("hsm-") and "apt-get" not in step.command and not has_daemon:
-            machine.run(next(iter(read_sections("install.md").values()))[0].command)
+            machine.run(read_sections("install.md")["A cluster in seven commands"][0].command)
             if host in self.tokens:
                 subprocess.run(["cp", "-aT", self.tokens.pop(host), machine.get_path("/var/lib/craton-tokens")], check=True)
 
@@ -130,8 +147,12 @@ class Reader:
             self.finish_command(next(iter(self.terminals)))
 
     def follow_section(self, page, heading):
+        """`page` is a name in today's manual, or the full path of a released page."""
         print(f"\n## {page}: {heading}", flush=True)
-        self.run_steps(read_sections(page)[heading])
+        steps = read_sections(page)[heading]
+        if os.path.isabs(page):
+            steps = map(adapt_released_step, steps)
+        self.run_steps(steps)
 
     def install_cluster(self):
         """Nodes a, b and c, the slot `payments`, and the hosts `admin` and `app`. The tests make keys on `app`, without end, so it gets all rights and no quota."""

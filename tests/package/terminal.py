@@ -24,8 +24,9 @@ class Terminal:
 
     def __init__(self, machine, script, is_root, answer):
         self.text, self.answer = "", answer
+        self.questions = []    # those that were answered
         self.master, slave = pty.openpty()
-        self.process = subprocess.Popen(machine.wrap_command(script, is_root, OWN_SESSION), env=ENVIRONMENT, stdin=slave, stdout=slave, stderr=slave)
+        self.process = subprocess.Popen(machine.wrap_for_operator(script, is_root, OWN_SESSION), env=ENVIRONMENT, stdin=slave, stdout=slave, stderr=slave)
         os.close(slave)
         self.thread = threading.Thread(target=self.read_output, daemon=True)
         self.thread.start()
@@ -46,6 +47,7 @@ class Terminal:
             question = self.text.rsplit("\n", 1)[-1]
             keys = self.answer(question) if question else None
             if keys is not None:
+                self.questions.append(question)
                 self.wait_for_silence("PIN" in question or "pass phrase" in question)
                 self.press_keys(keys)
 
