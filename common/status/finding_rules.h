@@ -328,7 +328,7 @@ RULE(FINDING_BACKUP_BEHIND, "backup_behind", WARNING, TRAIT_NOT_DEV | TRAIT_CLAU
 RULE(FINDING_SPARE_MISSING, "spare_missing", NOTE, TRAIT_NOT_DEV,
 	"has no spare token: if the tokens of all nodes are lost, so is every key, backups "
 	"included",
-	"run `craton spare create NAME --dir DIR`; see \"A spare token\" in recovery.md")
+	"run `craton spare create NAME --dir DIR`; see \"A spare token\" in backups.md")
 RULE(FINDING_SPARE_OLD_DOMAIN, "spare_old_domain", WARNING, TRAIT_CLAUSE,
 	"spare token $1 is not enrolled in the new domain, so it opens no new backup",
 	"run `craton spare create $1 --dir DIR --new-domain`; if the token is lost, or kept only "

@@ -8,7 +8,7 @@ ANNOUNCING_WORDS = (
     (r"\(yes/no\)|Type yes", r"confirmation|\(yes/no\)"),
     (r"pass ?phrase", r"passphrase"),
     (r"^Fingerprint", r"fingerprint"),
-    (r"^Code", r"\bcode\b"),
+    (r"^Code", r"\bcodes?\b"),
     (r"^Share", r"\bshares\b"),
     (r"^Keep destroyed keys", r"destroyed keys"),
     (r"^Require a login", r"\blogin\b"),

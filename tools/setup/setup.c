@@ -397,10 +397,10 @@ static void print_disaster_list(const struct setup *setup)
 	struct path craton = format_craton(setup);
 	if (setup->is_witness)
 		return;
-	printf("\nKeep these for a disaster, away from the nodes (see recovery.md):\n");
+	printf("\nKeep these for a disaster, away from the nodes (see backups.md):\n");
 	if (setup->is_softhsm)
 		printf("  * the user PIN of this node's token, %s/token.pin, and its SO PIN%s; a "
-		       "restore on this token needs the user PIN\n",
+		       "recovery from this token needs both\n",
 		       folder,
 		       path_exists(setup_file(setup, "token.so-pin"))
 		               ? path_format(", %s/token.so-pin", folder).text

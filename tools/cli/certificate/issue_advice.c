@@ -88,7 +88,7 @@ static void advise_on_key(const struct issuance *issuance)
 		       output->folder, output->stem);
 	else if (output->form == OUTPUT_ARCHIVE)
 		printf("The archive holds the private key: copy it confidentially, then delete "
-		       "it.\n");
+		       "it on both hosts.\n");
 }
 
 static void print_unpacking(const struct issuance *issuance, const char *folder_word)
@@ -164,7 +164,7 @@ static void advise_backup(const struct issuance *issuance, const struct destinat
 		       "cratond and systemd, and run there as root:\n");
 		print_unpacking(issuance, SYSTEM_FOLDER);
 	} else if (place->is_default && path_exists(path_format("/run/systemd/system"))) {
-		printf("Start the nightly backup:\n");
+		printf("Start the nightly backup, as root:\n");
 	} else {
 		printf("Take a backup:\n    craton -c %s backup save FILE\n", place->settings.text);
 		return;

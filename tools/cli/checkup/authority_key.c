@@ -6,7 +6,7 @@
 #include "tools/cli/checkup/checkup_private.h"
 #include <string.h>
 
-#define CLEAR_NOTE "`install -m 644 /dev/null %s`"
+#define CLEAR_NOTE "`install -m 644 /dev/null %s` as root"
 
 /* Only the usual folder is known to hold nothing else, so of any other only the key is removed. */
 static void report_key(struct checkup *checkup, const char *node, const char *key,
@@ -16,10 +16,13 @@ static void report_key(struct checkup *checkup, const char *node, const char *ke
 	const char *name = strrchr(folder.text, '/');
 	bool is_usual = name && strcmp(name, "/craton-authority") == 0;
 
-	struct path remedy = path_format("on that host, move it to the administrator's machine: "
-	                                 "`scp -r %s USER@HOST: && rm %s%s`",
-	                                 shell_word_quote(folder.text).text, is_usual ? "-r " : "",
-	                                 shell_word_quote(is_usual ? folder.text : key).text);
+	/* Root may have no SSH key, and the operator may be unable to read the folder. */
+	struct path remedy = path_format(
+		"from your own account on that host, move it to the administrator's machine: "
+		"`copy=$(mktemp -d) && sudo cp -rL %s $copy && sudo chown -R $USER $copy && "
+		"scp -r $copy/* HOST: && sudo rm -r $copy %s`",
+		shell_word_quote(folder.text).text,
+		shell_word_quote(is_usual ? folder.text : key).text);
 	if (*upkeep->noted_key)
 		remedy = path_format("%s. Once it is gone, run " CLEAR_NOTE, remedy.text,
 		                     shell_word_quote(upkeep->note_file).text);

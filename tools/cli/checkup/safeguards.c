@@ -13,7 +13,7 @@
 
 #define ADVICE_BACKUP \
 	"run `craton backup save FILE`, and set up `systemctl enable --now craton-backup.timer` " \
-	"as in \"Nightly backups\" in recovery.md"
+	"as in \"Nightly backups\" in backups.md"
 #define ADVICE_FOLLOWER \
 	"on the host that takes the backups, run `systemctl enable --now craton-backup-follow`; " \
 	"`journalctl -u craton-backup-follow` shows its errors"

@@ -15,13 +15,13 @@
 #define SILENCE_MS_MAX (3 * DAY_MS)
 
 #define ADVICE_AUTHORITY_TIMER \
-	"on the authority's machine, run `systemctl enable --now " \
+	"on the authority's machine, run as root `systemctl enable --now " \
 	"craton-certificate-renew@USER.timer && " \
 	"systemctl start craton-certificate-renew@USER`"
 #define ADVICE_CLIENT_TIMER \
-	"on its host, run `systemctl enable --now craton-client-renew.timer && systemctl start " \
-	"craton-client-renew` (craton-client-renew@USER for a user's own files), with a release " \
-	"after 0.4.0"
+	"on its host, run as root `systemctl enable --now craton-client-renew.timer && " \
+	"systemctl start craton-client-renew` (craton-client-renew@USER for a user's own files), " \
+	"with a release after 0.4.0"
 
 /* A short-lived certificate needs a run between the days on which it is due and overdue. */
 static bool is_recent(const struct checkup *checkup, int64_t run_ms, int64_t lifetime_s)
