@@ -26,11 +26,11 @@ TAGS = {name: 0x420000 + number for name, number in dict(
     MaskGenerator=0x101, MaskGeneratorHashingAlgorithm=0x102, PSource=0x103,
     Certificate=0x13, CertificateType=0x1D, CertificateValue=0x1E, CommonTemplateAttribute=0x1F, CryptographicUsageMask=0x2C, LinkType=0x4B,
     LinkedObjectIdentifier=0x4C, Offset=0x58, OpaqueDataType=0x59, OpaqueDataValue=0x5A, OpaqueObject=0x5B, PrivateKey=0x64, PrivateKeyUniqueIdentifier=0x66,
-    PublicKey=0x6D, PublicKeyUniqueIdentifier=0x6F, SubjectDistinguishedName=0xB4).items()}
+    PublicKey=0x6D, PublicKeyUniqueIdentifier=0x6F, SubjectDistinguishedName=0xB4, SignatureData=0xC3).items()}
 TAG_NAMES = {number: name for name, number in TAGS.items()}
 OPERATIONS = dict(Create=1, Register=3, Locate=8, Get=10, GetAttributes=11, GetAttributeList=12, AddAttribute=13, ModifyAttribute=14, DeleteAttribute=15,
                   Activate=18, Revoke=19, Destroy=20, Query=24, DiscoverVersions=30, Encrypt=31, Decrypt=32,
-                  CreateKeyPair=2, ReKey=4, Check=9, Import=0x2A)
+                  CreateKeyPair=2, ReKey=4, Check=9, Sign=0x21, Import=0x2A)
 STRUCTURE, INTEGER, LONG, BIG, ENUMERATION, BOOLEAN, TEXT, BYTES, DATE, INTERVAL = range(1, 11)
 NUMBER_FORMATS = {INTEGER: ">i", LONG: ">q", ENUMERATION: ">I", BOOLEAN: ">Q", DATE: ">q", INTERVAL: ">I"}
 
@@ -50,7 +50,7 @@ PAYLOAD_FIELDS = dict.fromkeys(("Register", "Activate", "Revoke", "Destroy", "Re
     "Get": ("ObjectType", "UniqueIdentifier", "SymmetricKey", "SecretData", "Certificate", "OpaqueObject", "PrivateKey", "PublicKey"),
     "CreateKeyPair": ("PrivateKeyUniqueIdentifier", "PublicKeyUniqueIdentifier"), "GetAttributeList": ("UniqueIdentifier", "AttributeName"),
     "Query": ("Operation", "ObjectType", "VendorIdentification", "ServerInformation"), "Decrypt": ("UniqueIdentifier", "Data"),
-    "Encrypt": ("UniqueIdentifier", "Data", "IVCounterNonce", "AuthenticatedEncryptionTag")}
+    "Encrypt": ("UniqueIdentifier", "Data", "IVCounterNonce", "AuthenticatedEncryptionTag"), "Sign": ("UniqueIdentifier", "SignatureData")}
 FIELD_VERSIONS = {"LocatedItems": 3, "AuthenticatedEncryptionTag": 4}
 
 
