@@ -1,4 +1,5 @@
 """The parts about KMIP objects beside the rest of the product: PKCS#11 programs, `craton key`, and older releases."""
+import functools
 import os
 import signal
 import subprocess
@@ -8,12 +9,13 @@ from clusters import must, run, write
 from part_outages import add_key
 from ttlv import (ACTIVE, DEACTIVATED, GENERAL_FAILURE, ITEM_NOT_FOUND, PASSWORD, PERMISSION_DENIED, TEXT, act, aes_attributes,
                   attribute, create, must_equal, must_refuse, named, register_key, register_secret, revoke)
-from world import BUILD, passed
+from world import BUILD, Clients, passed
 
 MODULE = f"{BUILD}/libcraton-pkcs11.so"
 SENSITIVE, NOT_EXTRACTABLE = 0x16, 0x17  # Result Reasons of KMIP 1.4
 LATEST_RELEASE, RELEASE_BEFORE_KMIP = "0.4.0", "0.3.0"
 FIRST_KMIP_RELEASE = "0.4.0"  # It has no groups, and only symmetric keys and Secret Data.
+UPGRADE_CLIENTS = imitations.PgTde, imitations.LibmongocryptOpaque, imitations.MongoDbDelegated  # for keys, Secret Data and encryption
 
 
 def run_tool(world, *words, is_logged_in=True, **how):
@@ -136,26 +138,40 @@ def exchange_keys(servers, values):
 
     for server in servers:
         with server.connect() as kmip:
-            must_equal(sorted(kmip.locate()), sorted(values), f"the keys that {server.program} finds")
-            for uid, value in values.items():
+            for number, (uid, value) in enumerate(values.items()):
+                must_equal(kmip.locate(named(f"key-{number}")), [uid], f"the key that {server.program} finds")
                 must_equal(kmip.get(uid), value, f"the key that {server.program} reads")
 
 
 def release(world):
     released = build_release(LATEST_RELEASE)
     cluster = world.found(released)
-    servers, values = [world.add_server(build=released), world.add_server()], {}
+    old = world.add_server(build=released)
+    servers, values = [old, world.add_server()], {}
     exchange_keys(servers, values)
 
-    for build in (BUILD, released, BUILD):
-        for node in cluster.nodes:
-            replace_node(cluster, node, build)
+    clients = Clients([kind(old) for kind in UPGRADE_CLIENTS])
+    with old.connect() as lasting:
+        def work_through(*event):
+            clients.work_through(functools.partial(*event))
             exchange_keys(servers, values)
-    passed(f"the servers of {LATEST_RELEASE} and of this build share their keys while the nodes are upgraded, go back and are upgraded again")
+            must_equal({uid: lasting.get(uid) for uid in values}, values, "the keys on a connection from before the upgrade")
 
-    open_gate(cluster)
-    exchange_keys(servers, values)
-    passed("so they do after `craton cluster upgrade`")
+        for build in (BUILD, released, BUILD):
+            for node in cluster.nodes:
+                work_through(replace_node, cluster, node, build)
+        passed(f"the clients of a server of {LATEST_RELEASE} see no error while the nodes are upgraded, go back and are upgraded again")
+
+        work_through(open_gate, cluster)
+        passed("they see none while the gate opens, and a server of this build shares its keys with that one at each step")
+
+    for build in (BUILD, released):
+        old.stop()
+        old.program = f"{build}/craton-kmip"
+        old.start()
+        clients.end_all(clients.begin_all(clients.take_turn))
+        clients.end_all(clients.begin_all(clients.load_all))
+    passed(f"the server is upgraded and goes back, and the clients find the keys of all their {sum(clients.rounds.values())} turns")
 
 
 def gate(world):
