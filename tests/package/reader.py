@@ -22,7 +22,9 @@ AFTER = '\nstatus=$?; { export -p; echo "cd $PWD"; } >~/.shell; exit $status'
 
 
 class Reader:
-    """A command that ends with the wrong status ends the test. Wrong output and unannounced questions are collected in `differences`, so that one run shows them all."""
+    """A command that ends with the wrong status ends the test.
+
+    Wrong output and unannounced questions are collected in `differences`, so that one run shows them all."""
 
     def __init__(self, hosts):
         self.hosts, self.terminals, self.differences = hosts, {}, []
