@@ -5,7 +5,6 @@ import re
 
 # The first row that matches a question has the words that announce it.
 ANNOUNCING_WORDS = (
-    (r"\(yes/no\)|Type yes", r"confirmation|\(yes/no\)"),
     (r"pass ?phrase", r"passphrase"),
     (r"^Fingerprint", r"fingerprint"),
     (r"^Code", r"\bcodes?\b"),
@@ -15,6 +14,9 @@ ANNOUNCING_WORDS = (
     (r"^Set a quota", r"\bquota\b"),
     (r"^User who starts", r"\buser\b(?! PIN)"),
     (r"^Is the application a server", r"\bserver\b"),
+    (r"\(yes/no\)|Type yes", r"confirmation|\(yes/no\)"),
+    # --softhsm has chosen this PIN, so the page must name its file.
+    (r"SO PIN of this node's token \(pkcs11:token=craton-", r"token\.so-pin"),
     (r"SO PIN|security officer", r"\bSO PIN|\bPINs\b"),
     (r"user PIN", r"\buser PIN|\bPINs\b"),
     (r"PIN", r"\bPINs?\b"),
