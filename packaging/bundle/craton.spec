@@ -9,7 +9,10 @@
 # RHEL in FIPS mode refuses MD5 digests.
 %global _binary_filedigest_algorithm 8
 %global _binary_payload w6.gzdio
+# Each build of a commit gives the same bytes.
 %global _buildhost localhost
+%global use_source_date_epoch_as_buildtime 1
+%global clamp_mtime_to_source_date_epoch 1
 
 Name: cratond
 Version: %{craton_version}
@@ -68,6 +71,8 @@ mkdir -p etc/craton usr/share/doc/libcraton-pkcs11/examples
 cp -a usr/share/doc/craton/docs usr/share/doc/libcraton-pkcs11
 cp -a usr/share/doc/craton/examples/craton.conf usr/share/doc/craton/examples/databases usr/share/doc/libcraton-pkcs11/examples
 '%{_sourcedir}/packaging/adapt-links' usr/share/doc/libcraton-pkcs11
+# rpmbuild sets only later times to SOURCE_DATE_EPOCH, and this machine's clock may be behind that date.
+find . -exec touch --no-dereference --date=2100-01-01 {} +
 
 %post
 %include %{_sourcedir}/packaging/set-up-system
