@@ -1,6 +1,7 @@
 /* Functions that the portable library and its static libraries call, and that glibc 2.17 lacks.
  * None is exported. For x86-64 and AArch64, where glibc's struct stat and struct flock are the
- * kernel's. */
+ * kernel's. The library for musl has them too. */
+#include "packaging/portable/provide.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -10,11 +11,6 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-
-/* The symbols are named apart from the C functions, because glibc's headers rename some of them. */
-#define SYMBOL(name) __asm__(#name)
-#define PROVIDE(name, function) \
-	extern __typeof__(function) provided_##name SYMBOL(name) __attribute__((alias(#function)))
 
 /* ---- memory */
 
