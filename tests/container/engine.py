@@ -49,14 +49,14 @@ def read_log(name):
     return run("podman", "logs", name)
 
 
-def read_page_blocks(heading):
-    """The sh blocks of a section of docs/containers.md."""
+def read_page_blocks(heading, language="sh"):
+    """The code blocks of a section of docs/containers.md."""
     section = (SOURCES / "docs/containers.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"(?s)```sh\n(.*?)```", section)
+    return re.findall(rf"(?s)```{language}\n(.*?)```", section)
 
 
 def build_image():
-    packages, script = build_packages(), SOURCES / "scripts/image"
+    packages, script = build_packages("packages for the image", "deb,portable"), SOURCES / "scripts/image"
     inputs = [script, *sorted(CONTAINER.glob("craton-*")), *find_packages(packages)]
     return make_cached("container image", inputs, lambda folder: run(script, "--packages", packages, "--output", folder / "image.tar")) / "image.tar"
 

@@ -1,4 +1,5 @@
 """A stand-in for Kubernetes: it runs the pods of deploy/container/kubernetes.yaml with Podman. Users, commands, variables, mounts and probes come from that file."""
+import copy
 import itertools
 import os
 import re
@@ -55,6 +56,13 @@ class Kubelet:
         run("podman", "network", "create", "--disable-dns", f"--subnet={SUBNET}.0/24", NETWORK)
         HOSTS.touch()
 
+    def copy_for_pod(self, spec):
+        """A kubelet in the same network for a pod outside the StatefulSet. Its `node` is that pod's container."""
+        other = copy.copy(self)
+        other.spec, other.set = spec, {"volumeClaimTemplates": []}
+        (other.init,), (other.node,) = spec["initContainers"], spec["containers"]
+        return other
+
     def publish_names(self):
         """The containers share this file in place of a name server. It is overwritten, so that it is never empty in between."""
         with open(HOSTS, "r+") as file:
@@ -101,7 +109,7 @@ class Kubelet:
     def start_container(self, pod, container):
         """It is named POD-CONTAINER."""
         fields = {"metadata.name": pod, "metadata.namespace": NAMESPACE}
-        variables = {item["name"]: item.get("value") or fields[item["valueFrom"]["fieldRef"]["fieldPath"]] for item in container["env"]}
+        variables = {item["name"]: item.get("value") or fields[item["valueFrom"]["fieldRef"]["fieldPath"]] for item in container.get("env", [])}
         user, rights = self.spec["securityContext"], container["securityContext"]
         run("podman", "run", "--detach", "--pull=never", f"--name={pod}-{container['name']}", f"--hostname={pod}", f"--ip={self.addresses[pod]}", *NETWORK_OPTIONS,
             f"--user={user['runAsUser']}:{user['runAsGroup']}", f"--group-add={user['fsGroup']}",
