@@ -9,15 +9,13 @@
 #
 # The last four are empty in a native build.
 
-write_cross_file() { # write_cross_file FOLDER
-	local tools=$1/bin/$CROSS_COMPILE
-
+write_cross_file() {
 	# Meson 1.3 renamed pkgconfig to pkg-config.
 	cat >"$CRATON_CROSS_FILE.$$" <<-END
 		[binaries]
-		c = '''${tools}gcc'''
-		pkgconfig = '''${tools}pkg-config'''
-		pkg-config = '''${tools}pkg-config'''
+		c = '${CROSS_COMPILE}gcc'
+		pkgconfig = '${CROSS_COMPILE}pkg-config'
+		pkg-config = '${CROSS_COMPILE}pkg-config'
 		ar = '${CROSS_COMPILE}ar'
 		strip = '${CROSS_COMPILE}strip'
 
@@ -53,7 +51,7 @@ prepare_arm64() {
 	mkdir -p "$folder/bin"
 	for tool in gcc pkg-config ldd dpkg-query run; do ln -sfr "$scripts/cross-tool" "$folder/bin/$CROSS_COMPILE$tool"; done
 	PATH=$folder/bin:$PATH
-	write_cross_file "$folder"
+	write_cross_file
 
 	# debhelper reads these variables.
 	eval "$(CC=${CROSS_COMPILE}gcc dpkg-architecture --host-arch arm64 --force --print-set)"
