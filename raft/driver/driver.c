@@ -34,6 +34,7 @@ static void entries_written(struct driver *d, const struct log_job *job)
 	if (d->guard.installing || index <= d->stored)
 		return;
 	d->stored = index;
+	driver_election_note_write(d);
 	step.event.persisted_entries.index = index;
 	driver_step(d, &step);
 }

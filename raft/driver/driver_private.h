@@ -361,6 +361,7 @@ void driver_election_end(struct driver *d); /* there is a leader */
 void driver_election_note_reply(struct driver *d, const struct raft_update *update); /* of this node, to a RequestVote */
 void driver_election_note_transfer(struct driver *d); /* this node was asked to take over: a refused vote is repeated early, too */
 void driver_election_note_refusal(struct driver *d); /* of a vote for this node */
+void driver_election_note_write(struct driver *d); /* entries have become durable */
 void driver_election_chores(struct driver *d);
 int64_t driver_election_timeout(const struct driver *d);
 /* abstain.c */

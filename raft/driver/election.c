@@ -97,6 +97,15 @@ static void postpone_round(struct driver *d, int64_t ms)
 		d->election.next_ms = d->now.ms + ms;
 }
 
+/* A voter cannot stand while it writes the lost leader's last entries. All voters write the same
+ * entries, so slow disks can release them together, after their turns have passed. The turns
+ * therefore count from the end of the write; otherwise the vote would be split. */
+void driver_election_note_write(struct driver *d)
+{
+	if (d->election.is_on)
+		postpone_round(d, count_voters_ahead(d) * STAGGER_MS);
+}
+
 /* Reacts to this node's own replies to candidates. A candidate that got the vote repeats its rounds
  * itself. A candidate that got the pre-vote is given time to ask for the vote. A candidate that was
  * refused the vote may still win with the other votes, and a round in the next term would depose

@@ -181,6 +181,25 @@ static void election_begins_when_the_write_ends(void)
 	fake_destroy(world);
 }
 
+/* Node 3 may end its write at the same moment. This node declines, so it has the third turn. */
+static void voter_keeps_its_turn_after_a_slow_write(void)
+{
+	struct fake_world *world = fake_following(1);
+	struct entry *entry = fake_command(1, 1);
+	driver_decline(world->driver, true);
+	fake_append(world, 2, 1, 1, 1, 1, &entry, 1);
+	lose(world, 2);
+	run_for(world, ROUND_MS);
+
+	fake_written_all(world);
+	run_for(world, 2 * TURN_MS - 1);
+	CHECK_EQUAL(count_rounds(world), 0);
+
+	run_for(world, 1);
+	CHECK_EQUAL(count_rounds(world), 1);
+	fake_destroy(world);
+}
+
 static void voter_waits_for_its_candidate_until_that_is_lost_too(void)
 {
 	struct fake_world *world = fake_follower(5, 1, 0, 1);
@@ -309,7 +328,7 @@ TESTS("early elections", SAY(lost_leader_starts_a_pre_vote),
       SAY(refused_pre_vote_is_repeated_for_one_election_timeout),
       SAY(split_vote_is_repeated_from_the_pre_vote), SAY(slow_vote_is_not_interrupted),
       SAY(refused_vote_of_a_transfer_is_repeated_from_the_pre_vote),
-      SAY(election_begins_when_the_write_ends),
+      SAY(election_begins_when_the_write_ends), SAY(voter_keeps_its_turn_after_a_slow_write),
       SAY(voter_waits_for_its_candidate_until_that_is_lost_too),
       SAY(abstaining_node_does_not_stand_early),
       SAY(voter_with_a_longer_log_lets_a_running_vote_end), SAY(learner_does_not_stand),
