@@ -113,6 +113,7 @@ static struct member_connection *take_first(struct pool *pool, struct member_con
 static bool is_left_behind(const struct node_member *node,
                            const struct member_connection *connection)
 {
+	/* The load can be relaxed, because the era only rises and publishes no other data. */
 	return connection->era < atomic_load_explicit(&node->member.era, memory_order_relaxed);
 }
 

@@ -42,7 +42,8 @@ static bool is_slow(const struct job_timer *timer)
 	return atomic_load_explicit(&timer->score, memory_order_relaxed) >= SCORE_SLOW;
 }
 
-/* Of two updates at the same time one may be lost. */
+/* The score is only an estimate, so its accesses are relaxed. Of two updates at the same time one
+ * may be lost. */
 static void record_time(struct job_timer *timer, int64_t begun_us)
 {
 	int score = atomic_load_explicit(&timer->score, memory_order_relaxed);

@@ -121,6 +121,7 @@ static void renew_certificates(void *context)
 
 bool renewal_poll(struct renewal *renewal, int64_t now_ms)
 {
+	/* The load can be relaxed, because the exchange below fails on an outdated value. */
 	int64_t due_ms = atomic_load_explicit(&renewal->poll_at_ms, memory_order_relaxed);
 	if (now_ms < due_ms)
 		return false;

@@ -215,6 +215,14 @@ CK_RV session_enter_with_reply(CK_SESSION_HANDLE handle, struct session **out)
 	return CKR_OK;
 }
 
+/* Both this function and the logout exchange the flag, which orders them: either this thread sees the flag, or the logout sees the lock free.
+ * C11 allows a mere load to take effect before the unlock that precedes it. */
+static bool recheck_stale_pins(struct session *session)
+{
+	bool expected = false;
+	return !atomic_compare_exchange_strong(&session->has_stale_pins, &expected, false);
+}
+
 /* A logout sets has_stale_pins, then tries the session's lock. If a call holds the lock, that call wipes the PINs here: before it releases the
  * lock, or after, if the flag was set in between. */
 static void session_unlock(struct session *session)
@@ -223,7 +231,7 @@ static void session_unlock(struct session *session)
 		if (atomic_load(&session->has_stale_pins) && atomic_exchange(&session->has_stale_pins, false))
 			session->library->operation_functions->wipe_pins(session->operations);
 		pthread_mutex_unlock(&session->lock);
-	} while (atomic_load(&session->has_stale_pins) && pthread_mutex_trylock(&session->lock) == 0);
+	} while (recheck_stale_pins(session) && pthread_mutex_trylock(&session->lock) == 0);
 }
 
 void sessions_wipe_pins(struct library *library)
@@ -232,7 +240,7 @@ void sessions_wipe_pins(struct library *library)
 	size_t place = 0;
 	pthread_mutex_lock(&library->sessions_lock);
 	while ((session = table_next(&library->sessions, &place))) {
-		atomic_store(&session->has_stale_pins, true);
+		(void)atomic_exchange(&session->has_stale_pins, true);
 		if (pthread_mutex_trylock(&session->lock) == 0)
 			session_unlock(session);
 	}

@@ -18,6 +18,7 @@ struct entry *entry_create(uint64_t term, enum entry_type type, const void *data
 
 struct entry *entry_keep(struct entry *entry)
 {
+	/* The caller holds a reference, so only the decrement needs ordering. */
 	__atomic_fetch_add(&entry->references, 1, __ATOMIC_RELAXED);
 	return entry;
 }
