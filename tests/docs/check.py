@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""tests/docs/check.py: checks the manual's links, index and rendered man pages, and the references to it in all other files. Needs no build."""
+"""tests/docs/check.py: checks the manual's links, index, release numbers and rendered man pages, and the references to it. Needs no build."""
 import functools
 import os
 import pathlib
@@ -12,6 +12,8 @@ import urllib.parse
 
 SKIPPED_FOLDERS = re.compile(r"\.git|\.cache|build[^/]*|debian/[^/]+/usr|tests/docs|tests/fuzz/corpus|(.*/)?(__pycache__|node_modules)")
 MADE_BY_TESTS = {"page.md"}
+# The pages and man pages that describe only the present release. docs/man/ is checked through its sources.
+PRESENT_PAGES = re.compile(r"README\.md|docs/(?!upgrade\.md|man/).*\.md|(packaging|tools)/.*\.[158]")
 
 CODE = re.compile(r"^ *(```+).*?^ *\1|<!--.*?-->", re.M | re.S)
 CODE_SPAN = re.compile(r"(`+)[^`\n].*?\1")
@@ -125,10 +127,25 @@ def check_man_references(tree):
 
 
 def check_index(tree):
-    listed = {"docs/README.md"} | {target for _, target, _ in tree.find_links("docs/README.md")}
+    listed = ["docs/README.md"] + [target for _, target, _ in tree.find_links("docs/README.md")]
     for page in tree.pages:
         if page.startswith("docs/") and page not in listed:
             yield f"docs/README.md: {page} is not listed"
+        elif listed.count(page) > 1:
+            yield f"docs/README.md: {page} is listed more than once"
+
+
+def check_earlier_releases(tree):
+    """The releases are the headings of CHANGELOG.md. Other programs' versions, and IP addresses, may contain their numbers."""
+    present = re.search(r"\bversion: '([\d.]+)'", tree.texts["meson.build"])[1]
+    earlier = set(re.findall(r"^## (\d+\.\d+\.\d+)", tree.texts["CHANGELOG.md"], re.M)) - {present}
+    if not earlier:
+        yield "CHANGELOG.md: no heading names an earlier release"
+
+    for name in filter(PRESENT_PAGES.fullmatch, tree.texts):
+        for match in re.finditer(r"\d+(?:\.\d+)+", tree.texts[name]):
+            if match[0] in earlier:
+                yield f"{locate_match(name, match)}: only docs/upgrade.md may name release {match[0]}"
 
 
 def check_rendered_pages(tree):
@@ -146,7 +163,7 @@ def check_rendered_pages(tree):
 
 
 def find_problems(tree):
-    checks = (check_links, check_page_references, check_man_references, check_index, check_rendered_pages)
+    checks = (check_links, check_page_references, check_man_references, check_index, check_earlier_releases, check_rendered_pages)
     return [problem for check in checks for problem in check(tree)]
 
 

@@ -14,9 +14,12 @@ import check
 TOP = pathlib.Path(__file__).resolve().parents[2]
 FILES = {
     "README.md": "[a](docs/a.md#a-nodes-states-1) [b](https://example.org/b.md) `[c](code.md)`\n```\n[d](code.md)\n```\n",
-    "docs/README.md": "[a](a.md) [b](results/b.md) [cratond(8)](man/cratond.8.md#exit-status)\n",
+    "docs/README.md": "[a](a.md) [b](results/b.md) [c](upgrade.md) [cratond(8)](man/cratond.8.md#exit-status)\n",
     "docs/a.md": "# A node's `states`\n## A node's states\n```sh\n# comment\n```\n",
-    "docs/results/b.md": "# Results\n",
+    "docs/results/b.md": "# Results\nRelease 0.3.0 ran at 10.2.0.1 with libp11 0.1.01.\n",
+    "docs/upgrade.md": "# From 0.1.0\n",
+    "CHANGELOG.md": "## 0.3.0\n## 0.2.0\n## 0.1.0\n",
+    "meson.build": "project('a', version: '0.3.0')\n",
     "packaging/man/cratond.8": ".Dd May 1, 2026\n.Dt CRATOND 8\n.Os\n.Sh NAME\n.Nm cratond\n.Nd node\n.Sh EXIT STATUS\nSee\n.Pa a.md#a-nodes-states .\n",
     "a.c": '/* docs/a.md, "A node\'s states"; /usr/share/doc/craton/docs/a.md; EXIT STATUS in cratond(8) */\n',
 }
@@ -38,6 +41,10 @@ MISTAKES = [
     ("a.service", "# cratond(8), GONE", "a.service: cratond(8) has no section GONE"),
     ("a.service", "Documentation=man:cratond(1)", "a.service: there is no man page cratond(1)"),
     ("docs/new.md", "# New", "docs/README.md: docs/new.md is not listed"),
+    ("docs/README.md", "[x](a.md)", "docs/README.md: docs/a.md is listed more than once"),
+    ("README.md", "craton:0.2.0", "README.md: only docs/upgrade.md may name release 0.2.0"),
+    ("docs/results/b.md", "Faster than 0.1.0.", "docs/results/b.md: only docs/upgrade.md may name release 0.1.0"),
+    ("packaging/man/cratond.8", "Since 0.2.0,", "packaging/man/cratond.8: only docs/upgrade.md may name release 0.2.0"),
     ("packaging/man/cratond.8", "More.", "docs/man/cratond.8.md: it differs from its source; run scripts/render-man-pages"),
 ]
 
