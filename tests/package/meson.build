@@ -30,7 +30,10 @@ foreach name, about : host_tests
     depends: [craton, cratond, craton_kmip, craton_pkcs11, teller_program], env: package_environment + ('soak' in about[2] ? [] : ['LOAD_PAUSE_MS=5']))
 endforeach
 test('package: clean builds on Debian 12 and 13', find_program('release'), suite: ['package', 'soak'], timeout: 7200, is_parallel: false)
+test('package: two builds give the same bytes', find_program('reproducible'), suite: ['package', 'soak'], timeout: 3600, is_parallel: false)
 if has_portable
+  test('package: contents', find_program('contents'), suite: ['package', 'integration'], timeout: 900,
+    depends: [craton, cratond, craton_kmip, craton_pkcs11, portable_lib, musl_lib], env: package_environment)
   test('package: portable', find_program('portable'), suite: ['package', 'integration'], timeout: 600,
     depends: [craton, cratond, craton_kmip, craton_pkcs11, craton_pkcs11_portable, teller_program], env: package_environment)
   foreach script : ['bundles', 'links', 'needs', 'old-system']
