@@ -19,7 +19,7 @@ static struct {
 	uint8_t key_hash[SHA256_SIZE]; /* the hash of the key with which it answers TLS */
 	unsigned messages;             /* from the sponsor, on this connection */
 	bool is_enrolled, shows_chain, refuses_keys, is_revoked;
-	bool has_secret;
+	bool has_secret, lacks_code;
 	/* "ACTION DETAIL;" for each that the trail had of this member when its last message came */
 	char records[1024];
 	const char *name;
@@ -46,6 +46,7 @@ static void read_records(void)
 }
 
 #define WRAPPED(function) typeof(function) __wrap_##function
+WRAPPED(introduction_probe);
 WRAPPED(introduction_open);
 WRAPPED(introduction_send);
 WRAPPED(introduction_receive);
@@ -70,6 +71,15 @@ CK_RV __wrap_approval_take(struct context *context, const char *act, bool is_for
 	return approval.lacks_votes
 	               ? context_fail(context, CRATON__FAULT__FAULT_REFUSED, "the act waits")
 	               : CKR_OK;
+}
+
+enum err __wrap_introduction_probe(struct tls *tls, const struct address *address,
+                                   deadline_ms deadline, bool *needs_code,
+                                   struct complaint *complaint)
+{
+	(void)tls, (void)address, (void)deadline, (void)complaint;
+	*needs_code = !host.lacks_code;
+	return ERR_OK;
 }
 
 enum err __wrap_introduction_open(const struct introducer *introducer,
