@@ -62,6 +62,7 @@ def stage_page(page: Path, staged: Path) -> None:
 
     text = PARSER.render((SOURCES / page).read_text(encoding="utf-8-sig"))
     text = re.sub(r'(?P<tag><a|<img) (?P<attribute>href|src)="(?P<link>[^"]*)"', adapt_link, text)
+    text = text.replace("<table>", '<table class="docutils">')
 
     anchors: set[str] = set()
     text = re.sub(r"^<h(\d)>(.*)</h\1>$", lambda match: f"\n{'#' * int(match[1])} {match[2]} {{#{make_anchor(match[2], anchors)}}}\n", text, flags=re.M)
@@ -79,11 +80,19 @@ def read_navigation() -> list[dict[str, object]]:
     return menus + [{"Releases": [{"Release notes": "CHANGELOG.md"}, {"Reporting a vulnerability": "SECURITY.md"}]}]
 
 
+def complete_theme(staged: Path) -> None:
+    """The theme loads two scripts that Debian's package lacks. The menus need jQuery. The other script only gives tables their class, as stage_page does."""
+    (staged / "js").mkdir()
+    shutil.copyfile("/usr/share/javascript/jquery/jquery.min.js", staged / "js/jquery-3.6.0.min.js")
+    (staged / "js/theme_extra.js").touch()
+    shutil.copyfile(HERE / STYLE, staged / STYLE)
+
+
 def main(folder: Path) -> None:
     staged = folder / "pages"
     for page in (*SOURCES.glob("*.md"), *SOURCES.glob("docs/**/*.md")):
         stage_page(page.relative_to(SOURCES), staged)
-    shutil.copyfile(HERE / STYLE, staged / STYLE)
+    complete_theme(staged)
 
     settings = {
         "site_name": "Craton HA",
