@@ -1,13 +1,14 @@
 #include "node/access.h"
+#include "node/user_database.h"
 #include "store/ended_logins.h"
 #include <errno.h>
-#include <grp.h>
-#include <pwd.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define NO_NAME "-"
 
 /* Parses the name of a local user, such as "uid:1000". The channel took it from the kernel. */
 bool access_get_uid(const struct identity *identity, uid_t *uid)
@@ -25,37 +26,6 @@ static bool is_own(uid_t uid)
 	return uid == 0 || uid == geteuid();
 }
 
-#define LOOKUP_SIZE_MAX (1u << 20)
-
-/* Returns the id of the user or group, or -1 if none was found. *error is not 0 if the lookup
- * itself failed. The buffer grows because a group's list of members can be long. */
-static int64_t look_up(const struct node_visitor *visitor, int *error)
-{
-	int64_t id = -1;
-	*error = ERANGE;
-
-	for (size_t size = 4096; *error == ERANGE && size <= LOOKUP_SIZE_MAX; size *= 4) {
-		struct passwd user, *found_user = NULL;
-		struct group group, *found_group = NULL;
-		char *text = malloc(size);
-		if (!text)
-			return -1;
-
-		if (visitor->is_group)
-			*error = getgrnam_r(visitor->name, &group, text, size, &found_group);
-		else
-			*error = getpwnam_r(visitor->name, &user, text, size, &found_user);
-
-		if (found_group)
-			id = found_group->gr_gid;
-		if (found_user)
-			id = found_user->pw_uid;
-		free(text);
-	}
-
-	return id;
-}
-
 /* An id that was found is cached for the life of the process. */
 static int64_t find(struct node_visitor *visitor, int *error)
 {
@@ -64,10 +34,13 @@ static int64_t find(struct node_visitor *visitor, int *error)
 	if (id >= 0)
 		return id;
 
-	id = look_up(visitor, error);
-	if (id >= 0)
-		atomic_store(&visitor->id, id);
-	return id;
+	id_t found;
+	*error = user_database_find_id(visitor->name, visitor->is_group, &found);
+	if (*error)
+		return -1;
+
+	atomic_store(&visitor->id, found);
+	return found;
 }
 
 enum err access_find_users(const struct node_config *config, struct complaint *complaint)
@@ -79,7 +52,7 @@ enum err access_find_users(const struct node_config *config, struct complaint *c
 		if (find(visitor, &error) >= 0)
 			continue;
 
-		if (error)
+		if (error != ENOENT)
 			return complain(complaint, ERR_NOT_YET,
 			                "%s: the %s \"%s\" can't be looked up: %s",
 			                node_config_locate(config, "[listen] users").text, kind,
@@ -93,39 +66,31 @@ enum err access_find_users(const struct node_config *config, struct complaint *c
 	return ERR_OK;
 }
 
-#define GROUPS_MAX 256
-static int groups_of(uid_t uid, gid_t groups[GROUPS_MAX])
+static bool is_in_group(uid_t uid, int64_t id)
 {
-	struct passwd entry, *user = NULL;
-	char text[4096];
-	int count = GROUPS_MAX;
-	if (getpwuid_r(uid, &entry, text, sizeof text, &user) != 0 || !user)
-		return 0;
+	gid_t *groups;
+	size_t count = user_database_list_groups(uid, &groups);
+	bool is_member = false;
 
-	if (getgrouplist(user->pw_name, user->pw_gid, groups, &count) < 0)
-		return GROUPS_MAX; /* the user has more groups than fit */
-	return count;
+	for (size_t j = 0; j < count; j++)
+		if ((int64_t)groups[j] == id)
+			is_member = true;
+
+	free(groups);
+	return is_member;
 }
 
 static bool is_listed(const struct node_config *config, uid_t uid)
 {
-	gid_t groups[GROUPS_MAX];
-	int count = -1; /* the number of the user's groups; -1 until they are needed */
-	int error;
-
 	for (size_t i = 0; i < config->visitor_count; i++) {
 		struct node_visitor *visitor = &config->visitors[i];
+		int error;
 		int64_t id = find(visitor, &error);
+
 		if (!visitor->is_group && id == (int64_t)uid)
 			return true;
-		if (!visitor->is_group || id < 0)
-			continue;
-
-		if (count < 0)
-			count = groups_of(uid, groups);
-		for (int j = 0; j < count; j++)
-			if ((int64_t)groups[j] == id)
-				return true;
+		if (visitor->is_group && id >= 0 && is_in_group(uid, id))
+			return true;
 	}
 
 	return false;
@@ -160,14 +125,21 @@ bool access_is_root(const struct identity *identity)
 	return access_get_uid(identity, &uid) && uid == 0;
 }
 
+/* Writes "user:NAME", or NO_NAME. Returns false if the name service has failed. */
+static bool look_up_name(uid_t uid, char name[ACCESS_NAME_SIZE])
+{
+	char *user;
+	int error = user_database_find_name(uid, &user);
+	if (error || snprintf(name, ACCESS_NAME_SIZE, "user:%s", user) >= ACCESS_NAME_SIZE)
+		snprintf(name, ACCESS_NAME_SIZE, NO_NAME);
+
+	free(user);
+	return !error || error == ENOENT;
+}
+
 bool access_name_user(uid_t uid, char name[ACCESS_NAME_SIZE])
 {
-	struct passwd entry, *user = NULL;
-	char text[4096];
-	if (getpwuid_r(uid, &entry, text, sizeof text, &user) != 0 || !user)
-		return false;
-
-	return snprintf(name, ACCESS_NAME_SIZE, "user:%s", user->pw_name) < ACCESS_NAME_SIZE;
+	return look_up_name(uid, name) && strcmp(name, NO_NAME) != 0;
 }
 
 void access_name(const struct identity *identity, char name[ACCESS_NAME_SIZE])
@@ -176,17 +148,46 @@ void access_name(const struct identity *identity, char name[ACCESS_NAME_SIZE])
 	if (identity->kind == IDENTITY_CLIENT)
 		snprintf(name, ACCESS_NAME_SIZE, "client:%s", identity->name);
 	else if (!access_get_uid(identity, &uid) || !access_name_user(uid, name))
-		snprintf(name, ACCESS_NAME_SIZE, "-");
+		snprintf(name, ACCESS_NAME_SIZE, NO_NAME);
 }
 
-void access_name_own_users(struct own_users *out)
+/* Returns true if the rights of the user `uid` depend on its name. */
+static bool needs_name(uid_t uid, const struct slot_access *access)
+{
+	for (size_t i = 0; i < access->count; i++) {
+		const char *entry = access->allowed[i];
+		if (strncmp(entry, "user:", strlen("user:")) != 0)
+			continue;
+
+		if (!is_own(uid) || slot_access_get_rights(access, entry) != RIGHTS_ALL)
+			return true;
+	}
+	return false;
+}
+
+bool access_complete_name(const struct identity *identity, const struct slot_access *access,
+                          char name[ACCESS_NAME_SIZE])
+{
+	uid_t uid;
+	bool has_name = *name && strcmp(name, NO_NAME) != 0;
+	if (!has_name && access_get_uid(identity, &uid) && needs_name(uid, access))
+		return look_up_name(uid, name);
+
+	if (!*name)
+		access_name(identity, name);
+	return true;
+}
+
+bool access_name_own_users(struct own_users *out)
 {
 	const uid_t uids[OWN_USERS_MAX] = { 0, geteuid() };
+	bool is_complete = true;
+
 	for (size_t i = 0; i < OWN_USERS_MAX; i++) {
 		out->names[i] = out->texts[i];
-		if (!access_name_user(uids[i], out->texts[i]))
-			snprintf(out->texts[i], ACCESS_NAME_SIZE, "-");
+		is_complete &= look_up_name(uids[i], out->texts[i]);
 	}
+	return is_complete;
 }
 
 bool access_sees(const struct identity *identity, const char *name,
@@ -226,7 +227,10 @@ void access_add_own_users(Craton__Event *event, uint32_t level, struct own_users
 	if (level < ACCESS_LOSS_LEVEL)
 		return;
 
-	access_name_own_users(users);
+	/* Without the names, access_change_lifts_limit assumes that any user may be the node's. */
+	if (!access_name_own_users(users))
+		return;
+
 	event->own_users = users->names;
 	event->n_own_users = OWN_USERS_MAX;
 	event->level = ACCESS_LOSS_LEVEL;

@@ -30,6 +30,12 @@ bool access_get_uid(const struct identity *identity, uid_t *uid);
 /* Writes "user:NAME" for the local user `uid`. Returns false if no list can name that user. */
 bool access_name_user(uid_t uid, char name[ACCESS_NAME_SIZE]);
 
+/* Fills in a connection's `name`, which is empty at first, for a decision by the list `access`. A
+ * user without a name is looked up again. Returns false if the decision needs the name, and the
+ * name service has failed. */
+bool access_complete_name(const struct identity *identity, const struct slot_access *access,
+                          char name[ACCESS_NAME_SIZE]);
+
 #define OWN_USERS_MAX 2
 
 /* The names of root and of the daemon's user, as access_name gives them. `names` points into `texts`. */
@@ -37,7 +43,8 @@ struct own_users {
 	char *names[OWN_USERS_MAX];
 	char texts[OWN_USERS_MAX][ACCESS_NAME_SIZE];
 };
-void access_name_own_users(struct own_users *out);
+/* Returns false if the name service has failed. */
+bool access_name_own_users(struct own_users *out);
 
 /* Returns the mark for the logins of `identity` (store/ended_logins.h). `name` is from access_name. */
 uint64_t access_compute_mark(const struct identity *identity, const char *name);

@@ -25,19 +25,29 @@ void credentials_refused(struct context *context, const char *reason)
 
 /* ---- the slot */
 
-static enum err read_rights(struct context *context)
+/* Returns false, and sets the fault, if the rights cannot be determined now. */
+static bool read_rights(struct context *context)
 {
 	struct client *client = context->client;
 	struct slot_access access;
 	enum err err = directory_slot_access(context->node->directory, context->request->slot,
 	                                     &access);
-	if (err == ERR_OK)
+	bool is_decided = err == ERR_OK &&
+	                  access_complete_name(&client->identity, &access, client->called);
+
+	client->rights = RIGHTS_NONE;
+	if (is_decided)
 		client->rights = access_get_rights(&client->identity, client->called, &access);
-	else
-		client->rights = RIGHTS_NONE;
+	else if (err == ERR_OK)
+		context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
+		             "the name of the user %s cannot be looked up; check the host's name "
+		             "service",
+		             client->identity.name);
+	else if (err != ERR_NOT_FOUND)
+		context_fail_err(context, err, "reading the slot");
 
 	slot_access_finish(&access);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
+	return is_decided || err == ERR_NOT_FOUND;
 }
 
 /* A slot's access list changes only with the applied index. So a slot that was visible at this very
@@ -51,13 +61,8 @@ static bool find_slot(struct context *context)
 		return true;
 
 	client->has_slot = false;
-	if (!*client->called)
-		access_name(&client->identity, client->called);
-	enum err err = read_rights(context);
-	if (err != ERR_OK) {
-		context_fail_err(context, err, "reading the slot");
+	if (!read_rights(context))
 		return false;
-	}
 
 	if (client->rights == RIGHTS_NONE) {
 		context->reply->rv = CKR_SLOT_ID_INVALID;
