@@ -31,7 +31,7 @@ struct fake_node {
 	bool stopping;
 	atomic_uint requests;
 	_Atomic uint64_t era, era_heard;
-	atomic_bool is_outdated;
+	atomic_bool is_outdated, is_foreign;
 	struct fake_health health;
 };
 
@@ -89,13 +89,15 @@ static void call_done(struct fake_call *call)
 	}
 }
 
-static uint8_t cluster[16] = "fake";
+static uint8_t cluster[16] = "fake", foreign_cluster[16] = "foreign";
 
 static void greet(struct fake_node *node, Craton__Reply *reply, Craton__HelloReply *hello)
 {
 	hello->protocol = 1;
 	hello->node = (char *)(uintptr_t)node->name;
 	hello->cluster = (ProtobufCBinaryData){ sizeof cluster, cluster };
+	if (atomic_load(&node->is_foreign))
+		hello->cluster.data = foreign_cluster;
 	hello->era = atomic_load(&node->era);
 	reply->index = hello->era;
 	hello->knows_pkcs11_3_2 = !atomic_load(&node->is_outdated);
@@ -195,7 +197,7 @@ struct fake_node *fake_node_start(const char *name, const char *path, fake_answe
 	struct complaint complaint;
 	assert(node && strlen(path) < sizeof address.host);
 	*node = (struct fake_node){ .name = name, .answer = answer, .context = context };
-	strcpy(address.host, path);
+	snprintf(address.host, sizeof address.host, "%s", path);
 	pthread_mutex_init(&node->lock, NULL);
 	enum err err = address_listen(&address, 0600, &node->listening, &complaint);
 	assert(err == ERR_OK);
@@ -249,6 +251,11 @@ void fake_node_set_health(struct fake_node *node, struct fake_health health)
 	pthread_mutex_lock(&node->lock);
 	node->health = health;
 	pthread_mutex_unlock(&node->lock);
+}
+
+void fake_node_set_foreign(struct fake_node *node)
+{
+	atomic_store(&node->is_foreign, true);
 }
 
 void fake_node_set_outdated(struct fake_node *node)

@@ -4,7 +4,7 @@
 #include "tools/cli/backup/backup_folder.h"
 #include "tools/cli/program.h"
 #include "tests/check.h"
-#include "tests/support/fake_node.h"
+#include "tests/unit/cli/fake_backups.h"
 #include "tests/support/stepped_clock.h"
 #include "common/cryptoki/cryptoki.h"
 #include <dirent.h>
@@ -15,11 +15,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define OBJECTS 300
-#define PIECE 5000u
-#define TAKEN_MS 1766390400000
-
 static char folder[] = "/tmp/craton-test-XXXXXX", conf[64], out_path[64];
+static struct backup_node *const nodes = backup_nodes;
 static const struct id cluster = { "fake" }; /* the one of every fake node */
 
 static const char *in_folder(const char *name)
@@ -29,175 +26,6 @@ static const char *in_folder(const char *name)
 	char *path = paths[++turn % 4];
 	snprintf(path, sizeof paths[0], "%s/%s", folder, name);
 	return path;
-}
-
-/* ------------------------------------------------------------------ the nodes */
-
-static struct node {
-	const char *name;
-	struct fake_node *node;
-	uint8_t *data; /* the backup that it takes */
-	size_t size;
-	struct id id; /* of the one that it has; zero: none */
-	unsigned begun, ended, pieces;
-	unsigned cuts_after;     /* so many pieces; 0: never */
-	bool forgets, goes_down; /* when the connection is cut */
-	_Atomic bool is_down;    /* every connection is cut */
-	bool was_cut;
-	bool is_taken;       /* the backup is there already */
-	Craton__Fault fault; /* of BackupBegin */
-	bool is_cut_off;     /* from the majority */
-	uint32_t stray_slot; /* of the last object in its backup; 0: the usual one */
-	int64_t noted_ms;
-} nodes[2] = { { .name = "a" }, { .name = "b" } };
-
-static void write_record(struct backup_writer *writer, Craton__BackupRecord__ContentCase content,
-                         void *body)
-{
-	Craton__BackupRecord record = CRATON__BACKUP_RECORD__INIT;
-	record.content_case = content;
-	record.slot = body; /* a union */
-	CU_ASSERT_EQUAL_FATAL(backup_writer_add(writer, &record, NULL), ERR_OK);
-}
-
-static void write_slot(struct backup_writer *writer, uint32_t stray_slot)
-{
-	Craton__BackupSlot slot = CRATON__BACKUP_SLOT__INIT;
-	slot.slot = 7;
-	slot.label = (char *)(uintptr_t)"payments";
-	slot.state = (ProtobufCBinaryData){ 8, (uint8_t *)(uintptr_t)"anything" };
-	write_record(writer, CRATON__BACKUP_RECORD__CONTENT_SLOT, &slot);
-	for (int i = 0; i < OBJECTS; i++) {
-		uint8_t packed[200];
-		Craton__BackupObject body = CRATON__BACKUP_OBJECT__INIT;
-		random_bytes(packed, sizeof packed);
-		body.object = (ProtobufCBinaryData){ sizeof packed, packed };
-		body.slot = stray_slot && i == OBJECTS - 1 ? stray_slot : 7;
-		write_record(writer, CRATON__BACKUP_RECORD__CONTENT_OBJECT, &body);
-	}
-}
-
-static void take_backup(struct node *node)
-{
-	static const uint8_t domain[32] = { 0xd0 };
-	uint8_t hash[SHA256_SIZE];
-	struct backup_writer *writer = NULL;
-	Craton__BackupHead head = CRATON__BACKUP_HEAD__INIT;
-	const char *path = in_folder("source");
-	int fd = open(path, O_RDWR | O_CREAT | O_TRUNC, 0600);
-	head.node = (char *)(uintptr_t)node->name;
-	head.cluster = (ProtobufCBinaryData){ ID_SIZE, (uint8_t *)(uintptr_t)cluster.bytes };
-	head.domain = (ProtobufCBinaryData){ sizeof domain, (uint8_t *)(uintptr_t)domain };
-	head.taken_ms = TAKEN_MS;
-	head.objects = OBJECTS;
-	head.slots = 1;
-	CU_ASSERT_EQUAL_FATAL(backup_writer_begin(fd, path, &head, &writer, NULL), ERR_OK);
-	write_slot(writer, node->stray_slot);
-	CU_ASSERT_EQUAL_FATAL(backup_writer_close(writer, hash, NULL), ERR_OK);
-	CU_ASSERT_EQUAL_FATAL(backup_writer_seal(writer, hash, NULL), ERR_OK);
-	backup_writer_destroy(writer);
-	node->size = (size_t)lseek(fd, 0, SEEK_END);
-	free(node->data);
-	node->data = malloc(node->size);
-	CU_ASSERT_EQUAL_FATAL(pread(fd, node->data, node->size, 0), (ssize_t)node->size);
-	close(fd);
-	unlink(path);
-}
-
-static void fail(struct fake_call *call, Craton__Reply *reply, Craton__Fault fault, const char *why)
-{
-	reply->fault = fault;
-	reply->complaint = (char *)fake_bytes(call, why, strlen(why)).data;
-}
-
-static void reply_status(struct fake_call *call, Craton__Reply *reply)
-{
-	reply->body_case = CRATON__REPLY__BODY_STATUS;
-	reply->status = fake_alloc(call, sizeof *reply->status);
-	craton__status__init(reply->status);
-	reply->status->state = (char *)fake_bytes(call, "serving", 7).data;
-	reply->status->role = reply->status->leader = (char *)fake_bytes(call, "follower", 8).data;
-	reply->status->in_contact = true;
-}
-
-static void begin(struct node *node, struct fake_call *call, const ProtobufCBinaryData *id,
-                  Craton__Reply *reply)
-{
-	if (node->fault != CRATON__FAULT__FAULT_NONE) {
-		fail(call, reply, node->fault, "token out");
-		return;
-	}
-	bool is_new = memcmp(id->data, node->id.bytes, ID_SIZE) != 0;
-	if (is_new) {
-		if (!node->is_taken)
-			take_backup(node);
-		memcpy(node->id.bytes, id->data, ID_SIZE);
-		node->begun++;
-	}
-	reply->body_case = CRATON__REPLY__BODY_BACKUP_STATE;
-	reply->backup_state = fake_alloc(call, sizeof *reply->backup_state);
-	craton__backup_state__init(reply->backup_state);
-	reply->backup_state->size = is_new ? 0 : node->size;
-}
-
-static void read_piece(struct node *node, struct fake_call *call, const Craton__BackupRead *request,
-                       Craton__Reply *reply)
-{
-	if (memcmp(request->id.data, node->id.bytes, ID_SIZE) != 0) {
-		fail(call, reply, CRATON__FAULT__FAULT_UNKNOWN_OBJECT,
-		     "there is no such backup here");
-		return;
-	}
-	size_t left = node->size - request->offset,
-	       size = request->size < PIECE ? request->size : PIECE;
-	if (size && node->cuts_after && node->pieces == node->cuts_after && !node->was_cut) {
-		node->was_cut = true;
-		if (node->forgets)
-			node->id = (struct id){ { 0 } };
-		node->is_down = node->goes_down;
-		fake_connection_cut(call);
-		return;
-	}
-	node->pieces += size != 0;
-	reply->body_case = CRATON__REPLY__BODY_BACKUP_PIECE;
-	reply->backup_piece = fake_alloc(call, sizeof *reply->backup_piece);
-	craton__backup_piece__init(reply->backup_piece);
-	reply->backup_piece->data = fake_bytes(call, node->data + request->offset,
-	                                       size < left ? size : left);
-}
-
-static void answer(void *context, struct fake_call *call, const Craton__Request *request,
-                   Craton__Reply *reply)
-{
-	struct node *node = context;
-	if (node->is_down) {
-		fake_connection_cut(call);
-	} else if (request->body_case == CRATON__REQUEST__BODY_STATUS) {
-		reply_status(call, reply);
-		reply->status->in_contact = !node->is_cut_off;
-	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
-		fail(call, reply, CRATON__FAULT__FAULT_REFUSED, "no list");
-	} else if (request->body_case == CRATON__REQUEST__BODY_BACKUP_BEGIN) {
-		begin(node, call, &request->backup_begin->id, reply);
-	} else if (request->body_case == CRATON__REQUEST__BODY_BACKUP_READ) {
-		read_piece(node, call, request->backup_read, reply);
-	} else {
-		CU_ASSERT_EQUAL_FATAL(request->body_case, CRATON__REQUEST__BODY_BACKUP_END);
-		node->ended++;
-		node->noted_ms = request->backup_end->taken_ms;
-		node->id = (struct id){ { 0 } };
-		reply->body_case = CRATON__REPLY__BODY_DONE;
-		reply->done = fake_alloc(call, sizeof *reply->done);
-		craton__done__init(reply->done);
-	}
-}
-
-static void reset(void)
-{
-	for (int i = 0; i < 2; i++) {
-		struct node *node = &nodes[i];
-		*node = (struct node){ .name = node->name, .node = node->node, .data = node->data };
-	}
 }
 
 /* ------------------------------------------------------------------ the command */
@@ -256,11 +84,11 @@ static char *file_name(void)
 static void a_backup_is_saved_checked_and_noted(void)
 {
 	struct stat about;
-	reset();
+	fake_backups_reset();
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "/file: 300 objects in 1 slot, "));
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "taken 2025-12-22 08:00:00 UTC from a\n"));
-	CU_ASSERT_EQUAL(nodes[0].noted_ms, TAKEN_MS);
+	CU_ASSERT_EQUAL(nodes[0].noted_ms, FAKE_BACKUP_TAKEN_MS);
 	CU_ASSERT_EQUAL(stat(file_name(), &about), 0);
 	CU_ASSERT_EQUAL(about.st_mode & 0777, 0600);
 	CU_ASSERT_EQUAL((size_t)about.st_size, nodes[0].size);
@@ -276,7 +104,7 @@ static void a_backup_is_saved_checked_and_noted(void)
 
 static void a_file_that_exists_is_replaced_by_force_alone(void)
 {
-	reset();
+	fake_backups_reset();
 	close(open(file_name(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_FAILED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "exists; --force replaces it"));
@@ -294,7 +122,7 @@ static void a_file_that_exists_is_replaced_by_force_alone(void)
 
 static void a_lost_connection_is_made_again_and_the_backup_goes_on(void)
 {
-	reset();
+	fake_backups_reset();
 	nodes[0].cuts_after = 3;
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_OK);
 	CU_ASSERT_EQUAL(nodes[0].begun, 1);
@@ -305,7 +133,7 @@ static void a_lost_connection_is_made_again_and_the_backup_goes_on(void)
 
 static void another_member_takes_a_backup_when_the_first_has_lost_its_own(void)
 {
-	reset();
+	fake_backups_reset();
 	nodes[0].cuts_after = 3;
 	nodes[0].forgets = true;
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_OK);
@@ -318,7 +146,7 @@ static void another_member_takes_a_backup_when_the_first_has_lost_its_own(void)
 
 static void a_repeated_command_goes_on_where_the_first_ended(void)
 {
-	reset();
+	fake_backups_reset();
 	nodes[0].cuts_after = 3;
 	nodes[0].goes_down = true;
 	nodes[1].is_down = true;
@@ -331,7 +159,8 @@ static void a_repeated_command_goes_on_where_the_first_ended(void)
 	nodes[0].cuts_after = 0;
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_OK);
 	CU_ASSERT_EQUAL(nodes[0].begun, 1);
-	CU_ASSERT_EQUAL(nodes[0].pieces, (nodes[0].size + PIECE - 1) / PIECE);
+	CU_ASSERT_EQUAL(nodes[0].pieces,
+	                (nodes[0].size + FAKE_BACKUP_PIECE_SIZE - 1) / FAKE_BACKUP_PIECE_SIZE);
 	CU_ASSERT_EQUAL(count(folder, ".part"), 0);
 	CU_ASSERT_TRUE(is_whole(file_name()));
 	unlink(file_name());
@@ -339,7 +168,7 @@ static void a_repeated_command_goes_on_where_the_first_ended(void)
 
 static void a_member_without_its_token_is_passed_over(void)
 {
-	reset();
+	fake_backups_reset();
 	nodes[0].fault = CRATON__FAULT__FAULT_NOT_SERVING;
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "from b\n"));
@@ -352,11 +181,11 @@ static void a_member_without_its_token_is_passed_over(void)
 static void a_full_disk_leaves_nothing_behind(void)
 {
 	struct rlimit before, limit;
-	reset();
-	take_backup(&nodes[0]);
+	fake_backups_reset();
+	fake_backups_take(&nodes[0]);
 	nodes[0].is_taken = true;
 	getrlimit(RLIMIT_FSIZE, &before);
-	limit = (struct rlimit){ 2 * PIECE, before.rlim_max };
+	limit = (struct rlimit){ 2 * FAKE_BACKUP_PIECE_SIZE, before.rlim_max };
 	setrlimit(RLIMIT_FSIZE, &limit);
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_FAILED);
 	setrlimit(RLIMIT_FSIZE, &before);
@@ -368,7 +197,7 @@ static void a_full_disk_leaves_nothing_behind(void)
 
 static void damaged_and_short_files_are_told_from_whole_ones(void)
 {
-	reset();
+	fake_backups_reset();
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_OK);
 	int fd = open(file_name(), O_RDWR);
 	off_t size = lseek(fd, 0, SEEK_END);
@@ -408,7 +237,7 @@ static void a_folder_keeps_the_newest_backups_and_every_other_file(void)
 		                              "many/craton-66616b65-20200101T000000Z.backup",
 		                              "many/craton-66616b65-20200101T000000Z.backup.old" };
 	char many[160], name[BACKUP_NAME_SIZE];
-	reset();
+	fake_backups_reset();
 	snprintf(many, sizeof many, "%s", in_folder("many"));
 	CU_ASSERT_EQUAL(RUN("save", "--folder", many), COMMAND_FAILED);
 	CU_ASSERT_EQUAL(mkdir(many, 0700), 0);
@@ -416,7 +245,7 @@ static void a_folder_keeps_the_newest_backups_and_every_other_file(void)
 		touch(others[i], "no backup");
 	for (int day = 1; day <= 3; day++) { /* of earlier days */
 		char path[300];
-		backup_name(name, &cluster, TAKEN_MS - day * INT64_C(86400000));
+		backup_name(name, &cluster, FAKE_BACKUP_TAKEN_MS - day * INT64_C(86400000));
 		snprintf(path, sizeof path, "%s/%s", many, name);
 		CU_ASSERT_EQUAL(RUN("save", path), COMMAND_OK);
 	}
@@ -437,7 +266,7 @@ static void a_new_backup_stays_after_the_clock_was_set_back(void)
 	char many[160], name[BACKUP_NAME_SIZE], path[2][300];
 	snprintf(many, sizeof many, "%s", in_folder("many"));
 	CU_ASSERT_EQUAL(mkdir(many, 0700), 0);
-	reset();
+	fake_backups_reset();
 	for (int day = 0; day < 2; day++) {
 		backup_name(name, &cluster, clock_wall_ms() + (day + 1) * INT64_C(86400000));
 		snprintf(path[day], sizeof path[day], "%s/%s", many, name);
@@ -467,7 +296,7 @@ static void an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent(void)
 		snprintf(part, sizeof part, "many/%s.0123456789abcdef0123456789abcdef.part", name);
 		touch(part, "too old to go on");
 	}
-	reset();
+	fake_backups_reset();
 	nodes[0].cuts_after = 3;
 	nodes[0].goes_down = true;
 	nodes[1].is_down = true;
@@ -481,16 +310,16 @@ static void an_interrupted_backup_of_a_folder_goes_on_while_it_is_recent(void)
 	remove_tree(many);
 }
 
-static void take_damaged_backup(struct node *node)
+static void take_damaged_backup(struct backup_node *node)
 {
 	node->is_taken = true;
-	take_backup(node);
+	fake_backups_take(node);
 	node->data[node->size / 2] ^= 1;
 }
 
 static void second_member_replaces_a_damaged_backup(void)
 {
-	reset();
+	fake_backups_reset();
 	take_damaged_backup(&nodes[0]);
 
 	CU_ASSERT_EQUAL(RUN("save", file_name(), "--force"), COMMAND_OK);
@@ -504,11 +333,11 @@ static void damaged_backup_gets_no_name_and_displaces_no_other(void)
 	char many[160], name[BACKUP_NAME_SIZE], path[300];
 	snprintf(many, sizeof many, "%s", in_folder("many"));
 	CU_ASSERT_EQUAL(mkdir(many, 0700), 0);
-	backup_name(name, &cluster, TAKEN_MS);
+	backup_name(name, &cluster, FAKE_BACKUP_TAKEN_MS);
 	snprintf(path, sizeof path, "%s/%s", many, name);
-	reset();
+	fake_backups_reset();
 	CU_ASSERT_EQUAL(RUN("save", path), COMMAND_OK);
-	reset();
+	fake_backups_reset();
 	take_damaged_backup(&nodes[0]);
 	take_damaged_backup(&nodes[1]);
 	CU_ASSERT_EQUAL(RUN("save", "--folder", many, "--keep", "1"), COMMAND_FAILED);
@@ -521,7 +350,7 @@ static void damaged_backup_gets_no_name_and_displaces_no_other(void)
 
 static void backup_with_an_object_but_not_its_slot_is_refused(void)
 {
-	reset();
+	fake_backups_reset();
 	nodes[0].stray_slot = nodes[1].stray_slot = 8;
 	unlink(file_name());
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_FAILED);
@@ -530,7 +359,7 @@ static void backup_with_an_object_but_not_its_slot_is_refused(void)
 
 static void backup_without_a_majority_warns_and_does_not_count_as_recent(void)
 {
-	reset();
+	fake_backups_reset();
 	nodes[0].is_cut_off = nodes[1].is_cut_off = true;
 	CU_ASSERT_EQUAL(RUN("save", file_name(), "--force"), COMMAND_OK);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "may lack the latest changes"));
@@ -565,12 +394,13 @@ static void file_that_appears_during_the_backup_is_not_replaced(void)
 static void partial_file_with_holes_is_fetched_again(void)
 {
 	struct backup_file file;
-	reset();
+	fake_backups_reset();
 	unlink(file_name());
-	take_backup(&nodes[0]);
+	fake_backups_take(&nodes[0]);
 	CU_ASSERT_EQUAL_FATAL(backup_file_open(file_name(), false, &file, NULL), ERR_OK);
-	CU_ASSERT_EQUAL(backup_file_add(&file, nodes[0].data, PIECE, NULL), ERR_OK);
-	CU_ASSERT_EQUAL(ftruncate(file.fd, (off_t)2 * PIECE), 0);
+	CU_ASSERT_EQUAL(backup_file_add(&file, nodes[0].data, FAKE_BACKUP_PIECE_SIZE, NULL),
+	                ERR_OK);
+	CU_ASSERT_EQUAL(ftruncate(file.fd, (off_t)2 * FAKE_BACKUP_PIECE_SIZE), 0);
 	nodes[0].id = file.id;
 	backup_file_close(&file);
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_OK);
@@ -589,13 +419,14 @@ static void thinning_and_rotation_remove_only_their_own_files(void)
 	CHECK_EQUAL(backup_folder_lock(shared, &lock, NULL), ERR_OK);
 	CHECK_EQUAL(backup_folder_lock(shared, &second, NULL), ERR_BUSY);
 	close(lock);
-	reset();
-	CHECK_EQUAL(backup_folder_next(shared, &cluster, TAKEN_MS, nightly, NULL), ERR_OK);
+	fake_backups_reset();
+	CHECK_EQUAL(backup_folder_next(shared, &cluster, FAKE_BACKUP_TAKEN_MS, nightly, NULL),
+	            ERR_OK);
 	CHECK_EQUAL(RUN("save", nightly), COMMAND_OK);
 	for (int i = 0; i < 5; i++) { /* the last is no backup */
 		CHECK_EQUAL(backup_folder_name_followed(shared, &cluster,
-		                                        TAKEN_MS + i * INT64_C(1000), followed[i],
-		                                        NULL),
+		                                        FAKE_BACKUP_TAKEN_MS + i * INT64_C(1000),
+		                                        followed[i], NULL),
 		            ERR_OK);
 		CHECK_EQUAL(i < 4 ? link(nightly, followed[i]) : close(creat(followed[i], 0600)),
 		            0);
@@ -615,7 +446,7 @@ static void thinning_and_rotation_remove_only_their_own_files(void)
 
 static void follower_refuses_a_cluster_that_reports_no_changes(void)
 {
-	reset();
+	fake_backups_reset();
 	CHECK_EQUAL(RUN("follow", folder), COMMAND_FAILED);
 	CU_ASSERT_PTR_NOT_NULL(strstr(said, "craton cluster upgrade"));
 	CHECK_EQUAL(nodes[0].begun + nodes[1].begun, 0);
@@ -628,9 +459,9 @@ static void rotation_keeps_the_saved_file_and_backups_of_a_cluster_with_the_same
 	unsigned removed = 0;
 	snprintf(many, sizeof many, "%s", in_folder("many"));
 	CU_ASSERT_EQUAL(mkdir(many, 0700), 0);
-	reset();
+	fake_backups_reset();
 	for (int day = 0; day < 2; day++) {
-		backup_name(name, &cluster, TAKEN_MS + day * INT64_C(86400000));
+		backup_name(name, &cluster, FAKE_BACKUP_TAKEN_MS + day * INT64_C(86400000));
 		snprintf(path[day], sizeof path[day], "%s/%s", many, name);
 		CU_ASSERT_EQUAL(RUN("save", path[day]), COMMAND_OK);
 	}
@@ -648,26 +479,12 @@ static void start_nodes(void)
 	snprintf(conf, sizeof conf, "%s", in_folder("conf"));
 	snprintf(out_path, sizeof out_path, "%s", in_folder("out"));
 	setenv("CRATON_ADMIN_CONF", conf, 1);
-	FILE *file = fopen(conf, "we");
-	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
-	for (int i = 0; i < 2; i++) {
-		fprintf(file, "[member %s]\naddress = unix:%s\n", nodes[i].name,
-		        in_folder(nodes[i].name));
-		nodes[i].node = fake_node_start(nodes[i].name, in_folder(nodes[i].name), answer,
-		                                &nodes[i]);
-	}
-	fputs("[timeouts]\ncommand = 1s\n", file);
-	CU_ASSERT_EQUAL(fclose(file), 0);
+	fake_backups_start(conf);
 }
 
 static void stop_nodes(void)
 {
-	for (int i = 0; i < 2; i++) {
-		fake_node_stop(nodes[i].node);
-		unlink(in_folder(nodes[i].name));
-		free(nodes[i].data);
-	}
-	unlink(conf);
+	fake_backups_stop();
 	unlink(out_path);
 	rmdir(folder);
 }

@@ -1,16 +1,18 @@
 # `craton key` loads the slot as its module, and the test that links it sees the same objects.
 fake_slot_lib = shared_library('fake-slot', 'fake_slot.c', include_directories: top, dependencies: [crypto, p11kit_header, unoptimised, cc.find_library('dl')],
   c_args: '-fvisibility=default')
-cli_support_lib = static_library('cli-support', 'fake_offers.c', 'fake_renewal.c', 'fake_trail.c', 'key_case.c', 'runner.c', include_directories: top, dependencies: [cli_dep, cunit])
+cli_support_lib = static_library('cli-support', 'fake_backups.c', 'fake_offers.c', 'fake_renewal.c', 'fake_trail.c', 'key_case.c', 'runner.c', include_directories: top, dependencies: [cli_dep, cunit])
 cli_fakes_dep = declare_dependency(link_with: [cli_support_lib, fake_node_lib, fake_slot_lib, store_world])
 unit_programs += { 'cli': { 'needs': [cli_fakes_dep, cli_dep, node_state_dep, manual_support_dep], 'workdir': meson.project_source_root(), 'files': [
   'audit', 'clients', 'cluster_settings', 'command', 'dev', 'import_commands', 'import_renewal', 'import_secret',
   'issue', 'key_commands', 'key_due', 'key_import', 'key_kmip', 'key_lookup', 'key_versions', 'manual', 'master_key', 'print', 'redact', 'renewal', 'resident', 'revocation', 'slots', 'times', 'user_files',
 ] } }
 unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, certificates_support_dep, stepped_clock_dep], 'files': [
-  'approve', 'backup', 'backup_plan', 'member', 'member_code', 'stale',
+  'approve', 'backup', 'backup_plan', 'foreign_cluster', 'member', 'member_code', 'stale',
 ] } }
 unit_programs += { 'cli-checkup': { 'needs': [cli_checkup_dep, declare_dependency(sources: files('../status/cluster.c'))], 'files': ['checkup'] } }
+test('cli: backup_follow', executable('test-cli-backup_follow', 'backup_follow.c', include_directories: top, link_args: '-Wl,--wrap=fsync',
+  dependencies: [cli_fakes_dep, cli_dep, stepped_clock_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename',
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 foreach page : ['craton.1', 'craton.conf.5', 'cratond.8', 'cratond.conf.5']

@@ -1,6 +1,7 @@
 /* Automatic renewal through a node that lies: what the authority signs, and what the holder
  * installs. */
 #include "common/base/path.h"
+#include "common/base/text/format.h"
 #include "tools/cli/certificate/changeover.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
@@ -269,12 +270,13 @@ static void replace_text(char **field, char *text)
 	*field = text;
 }
 
-static void forge_chain(const struct authority *issuer, const char *identity, EVP_PKEY *key)
+static void forge_chain(const struct authority *issuer, const char *identity, EVP_PKEY *key,
+                        long left_days)
 {
 	struct renewal_claim claim;
 	CHECK_EQUAL(renewal_request_verify(fake_renewal.request, &claim, NULL), ERR_OK);
 	pki_certificates *chain = fake_renewal_issue(issuer, identity, key ? key : claim.next_key,
-	                                             1, 100);
+	                                             2, left_days);
 	replace_text(&fake_renewal.answer->chain, pki_certificates_format(chain));
 	pki_certificates_free(chain);
 	renewal_claim_finish(&claim);
@@ -303,7 +305,7 @@ static void check_list(const struct authority *signer, bool is_for_other_chain, 
 	request_and_answer();
 	forge_list(signer);
 	if (is_for_other_chain)
-		forge_chain(&fake_renewal.authority, "client:web", NULL);
+		forge_chain(&fake_renewal.authority, "client:web", NULL, 100);
 	check_command(HOLDER, 0, "client:web renewed");
 	CHECK_EQUAL(strcmp(runner_read("web/authority.pem"), runner_read("ca/authority.pem")) != 0,
 	            is_taken);
@@ -351,7 +353,7 @@ static void trusted_authority_that_is_not_the_issuer_does_not_become_it(void)
 	                                         .text);
 	runner_write("web/authority.pem", runner_read("ca/authority.pem"));
 	request_and_answer();
-	forge_chain(&other, "client:web", NULL);
+	forge_chain(&other, "client:web", NULL, 100);
 	check_kept("the present one has not signed that change");
 }
 
@@ -362,10 +364,35 @@ static void certificate_that_does_not_work_replaces_no_file(void)
 	fake_renewal.refuses_member_list = true;
 	check_kept("keeps its present certificate");
 	fake_renewal.refuses_member_list = false;
-	forge_chain(&fake_renewal.authority, "client:web", keys[0]);
+	forge_chain(&fake_renewal.authority, "client:web", keys[0], 100);
 	check_kept("does not belong");
-	forge_chain(&fake_renewal.authority, "client:other", NULL);
+	forge_chain(&fake_renewal.authority, "client:other", NULL, 100);
 	check_kept("craton:client:web is wanted");
+}
+
+static void check_requested_again(const struct authority *issuer, long left_days)
+{
+	begin_case();
+	struct pki_description before = describe_file("web/web.pem");
+	request_and_answer();
+	forge_chain(issuer, "client:web", NULL, left_days);
+
+	/* Each ECDSA signature differs, so this one identifies the first request. */
+	struct hex_text first = hex_format(fake_renewal.request->signature.data, SHA256_SIZE);
+	check_command(HOLDER, 0, "its request waits");
+	CU_ASSERT_STRING_NOT_EQUAL(
+		hex_format(fake_renewal.request->signature.data, SHA256_SIZE).text, first.text);
+	CU_ASSERT_STRING_EQUAL(describe_file("web/web.pem").serial, before.serial);
+}
+
+static void expired_answer_is_requested_again(void)
+{
+	check_requested_again(&fake_renewal.authority, -1);
+}
+
+static void answer_of_a_withdrawn_authority_is_requested_again(void)
+{
+	check_requested_again(&other, 100);
 }
 
 static void key_that_is_given_by_hand_gets_a_successor_of_its_own(void)
@@ -477,4 +504,6 @@ TESTS_WITH("cli: renewal", NULL, tear_down,
            SAY(certificate_that_does_not_work_replaces_no_file),
            SAY(key_that_is_given_by_hand_gets_a_successor_of_its_own),
            SAY(renewal_keeps_links_modes_and_the_span),
-           SAY(one_file_with_certificate_and_key_is_renewed))
+           SAY(one_file_with_certificate_and_key_is_renewed),
+           SAY(expired_answer_is_requested_again),
+           SAY(answer_of_a_withdrawn_authority_is_requested_again))

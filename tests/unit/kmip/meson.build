@@ -1,4 +1,4 @@
-unit_programs += { 'kmip-program': { 'needs': [kmip_dep], 'files': ['client_file', 'diagnosis', 'roster'] } }
+unit_programs += { 'kmip-program': { 'needs': [kmip_dep, certificates_support_dep], 'files': ['client_file', 'diagnosis', 'roster', 'trust'] } }
 kmip_fake_slot_dep = declare_dependency(dependencies: kmip_service_dep,
   link_with: static_library('kmip-fake-slot', 'fake_pairs.c', 'fake_slot.c', include_directories: top, dependencies: [kmip_service_dep, unoptimised]))
 kmip_client_dep = declare_dependency(dependencies: kmip_fake_slot_dep,

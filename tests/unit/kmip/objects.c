@@ -162,6 +162,43 @@ static void dates_decide_the_state_and_cannot_undo_it(void)
 	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(1) " [Cryptographic Usage Mask]=255", PERMISSION_DENIED);
 }
 
+static void protect_stop_date_is_fixed_once_it_has_passed(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE " [Protect Stop Date]=+9999", 1);
+	CHECK_REPLY(MODIFY_ATTRIBUTE, ID(1) " [Protect Stop Date]=5",
+	            ID(1) " [Protect Stop Date]=5");
+
+	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(1) " [Protect Stop Date]=+9999", PERMISSION_DENIED);
+	CHECK_FAILURE(ADD_ATTRIBUTE, ID(1) " [Protect Stop Date]=+9999", PERMISSION_DENIED);
+	CHECK_FAILURE(DELETE_ATTRIBUTE, ID(1) " ATTRIBUTE_NAME=Protect_Stop_Date",
+	              PERMISSION_DENIED);
+	CHECK_REPLY(GET_ATTRIBUTES, ID(1) " ATTRIBUTE_NAME=Protect_Stop_Date",
+	            ID(1) " [Protect Stop Date]=5");
+
+	CREATE_KEY(ACTIVE " [Protect Stop Date]=+0", 2);
+	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(2) " [Protect Stop Date]=+9999", PERMISSION_DENIED);
+}
+
+static void process_start_date_is_fixed_once_it_has_passed(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE, 1);
+	CHECK_REPLY(ADD_ATTRIBUTE, ID(1) " [Process Start Date]=5",
+	            ID(1) " [Process Start Date]=5");
+	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(1) " [Process Start Date]=+9999", PERMISSION_DENIED);
+}
+
+static void future_dates_of_a_deactivated_key_are_fixed(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE " [Protect Stop Date]=+9999", 1);
+	CHECK_REPLY(REVOKE, ID(1) DEACTIVATE, ID(1));
+
+	CHECK_FAILURE(MODIFY_ATTRIBUTE, ID(1) " [Protect Stop Date]=+99999", PERMISSION_DENIED);
+	CHECK_FAILURE(ADD_ATTRIBUTE, ID(1) " [Process Start Date]=+9999", PERMISSION_DENIED);
+}
+
 static void instances_of_an_attribute_keep_their_indexes(void)
 {
 	client_start();
@@ -250,4 +287,7 @@ TESTS_WITH("objects", NULL, client_stop, SAY(registered_values_come_back_before_
            SAY(dates_decide_the_state_and_cannot_undo_it),
            SAY(instances_of_an_attribute_keep_their_indexes),
            SAY(older_version_sees_no_newer_attribute), SAY(full_record_can_still_be_revoked),
-           SAY(changes_of_state_need_no_further_quota), SAY(other_clients_objects_are_invisible))
+           SAY(changes_of_state_need_no_further_quota), SAY(other_clients_objects_are_invisible),
+           SAY(protect_stop_date_is_fixed_once_it_has_passed),
+           SAY(process_start_date_is_fixed_once_it_has_passed),
+           SAY(future_dates_of_a_deactivated_key_are_fixed))

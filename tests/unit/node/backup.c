@@ -496,6 +496,21 @@ static void node_that_is_cut_off_gives_a_follower_nothing(void)
 	fake_majority(true);
 }
 
+static void backup_of_a_follower_is_not_confirmed_without_a_majority(void)
+{
+	struct id id = id_random();
+	uint64_t size;
+	Craton__Fault fault;
+	begin_without_backups();
+	become_follower("backup:one", "192.0.2.1:4000");
+	CHECK_EQUAL(take(&id, &size), CRATON__FAULT__FAULT_NONE);
+
+	fake_majority(false);
+	end(&id, clock_wall_ms(), &fault);
+	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_NO_MAJORITY);
+	fake_majority(true);
+}
+
 static void backup_of_a_killed_follower_expires_soon(void)
 {
 	struct id id = id_random();
@@ -544,6 +559,7 @@ TESTS_WITH("node backup", NULL, tear_down, SAY(a_fetched_backup_is_forgotten_and
            SAY(follower_gets_one_record_an_hour_and_save_gets_three),
            SAY(other_client_or_host_is_recorded_at_any_request),
            SAY(node_that_is_cut_off_gives_a_follower_nothing),
+           SAY(backup_of_a_follower_is_not_confirmed_without_a_majority),
            SAY(backup_of_a_killed_follower_expires_soon), SAY(a_node_that_stops_ends_its_backups),
            SAY(backup_has_the_format_that_its_client_reads),
            SAY(a_cluster_of_an_older_version_is_backed_up_without_a_note))

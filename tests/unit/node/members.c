@@ -1,6 +1,8 @@
 /* Requests of administrators that change the cluster's members, and the configuration that follows.
  * A real node; consensus in memory. */
+#include "node/daemon/lifecycle.h"
 #include "node/reconcile/member.h"
+#include "node/witness.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/asks.h"
 #include <string.h>
@@ -281,6 +283,46 @@ static void witness_has_no_address_for_any_library(void)
 	}
 }
 
+static void member_with_a_token_does_not_restart_as_a_witness(void)
+{
+	begin_with_voters(2);
+	house_stop(&house);
+
+	struct node_config config = house.config;
+	struct complaint why = { "" };
+	struct node *node = NULL;
+	config.is_witness = true;
+	CHECK_EQUAL(node_open(&config, &node, &why), ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "a joined with a token"));
+	node_close(node);
+
+	house_start(&house, false);
+	CHECK_EQUAL(node_state(house.node), NODE_SERVING);
+}
+
+static enum err check_role(uint64_t id, bool is_witness)
+{
+	struct node_config config = house.config;
+	struct node node = { .config = &config, .directory = house.node->directory };
+	config.id = (int64_t)id;
+	config.is_witness = is_witness;
+	return witness_check_settings(&node, NULL);
+}
+
+static void witness_keeps_its_role_from_its_admission_on(void)
+{
+	begin_with_voters(2);
+	uint64_t id = add("w", "third:7410", false);
+
+	/* A new witness may restart before it has applied its invitation or its admission. */
+	CHECK_EQUAL(check_role(id + 1, true), ERR_OK);
+	CHECK_EQUAL(check_role(id, true), ERR_OK);
+
+	CHECK_EQUAL(member_admitted(house.node, id, true, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	CHECK_EQUAL(check_role(id, true), ERR_OK);
+	CHECK_EQUAL(check_role(id, false), ERR_CONFIG);
+}
+
 static void node_without_majority_says_how_many_it_reaches(void)
 {
 	begin_with_voters(3);
@@ -311,4 +353,6 @@ TESTS_WITH("node: members", NULL, tear_down, SAY(founder_has_a_record),
            SAY(late_retry_of_a_removal_spares_the_successor), SAY(names_and_addresses_are_checked),
            SAY(clients_learn_where_applications_are_served_and_which_members_were_removed),
            SAY(witness_has_no_address_for_any_library),
-           SAY(node_without_majority_says_how_many_it_reaches))
+           SAY(node_without_majority_says_how_many_it_reaches),
+           SAY(member_with_a_token_does_not_restart_as_a_witness),
+           SAY(witness_keeps_its_role_from_its_admission_on))

@@ -58,6 +58,7 @@ foreach file, link_args : {
   'growth': '-Wl,--wrap=consensus_get_report,--wrap=disk_usage_measure,--wrap=creation_keep_given_curve',
   'health': patches_token,
   'kmip_level': '-Wl,--wrap=directory_level',
+  'name_service': '-Wl,--wrap=getpwnam_r,--wrap=getgrnam_r,--wrap=getpwuid_r,--wrap=getgrouplist',
   'object_access': '-Wl,--wrap=directory_object',
   'periods': '-Wl,--wrap=directory_level,--wrap=clock_wall_ms',
   'permissions': '-Wl,--wrap=audit_answer',
@@ -97,7 +98,7 @@ test('node: backup', executable('test-node-backup', 'backup.c', include_director
 test('node: certificate', executable('test-node-certificate', 'certificate.c', include_directories: top, dependencies: [node_house_dep, crypto],
   link_args: '-Wl,--wrap=ASN1_TIME_diff'), suite: ['unit', 'node'], timeout: 300)
 unit_programs += { 'node-connections': { 'needs': node_helpers['doors'], 'files': [
-  'calls', 'pace', 'revocation',
+  'calls', 'pace', 'renewal', 'revocation',
 ] } }
 test('node: certificate_entries', executable('test-node-certificate_entries', 'certificate_entries.c', include_directories: top,
   dependencies: node_helpers['doors'], link_args: '-Wl,--wrap=directory_level'), suite: ['unit', 'node'], timeout: 300)

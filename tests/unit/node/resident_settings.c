@@ -79,6 +79,18 @@ static void second_token_must_be_complete(void)
 	check_settings(TOKEN "[resident-environment A]\nvalue = b\n", "module: missing");
 }
 
+static void witness_has_no_token_and_is_no_founder(void)
+{
+	check_settings("witness = yes\n", NULL);
+	check_settings("witness = yes\n[token]\nmodule = m\n", "a witness has no token");
+	check_settings("witness = yes\n[token]\nuri = pkcs11:\n", "a witness has no token");
+	check_settings("witness = yes\n[token]\npin_file = p\n", "a witness has no token");
+
+	check_settings("witness = yes\nid = 1\n", "a witness cannot be a founder");
+	check_settings("witness = yes\n[founder a]\nid = 1\naddress = 127.0.0.1:1\n",
+	               "a witness cannot be a founder");
+}
+
 static void witness_has_neither_offers_nor_a_second_token(void)
 {
 	check_settings("witness = yes\n" OFFER, "a witness serves no keys");
@@ -88,4 +100,5 @@ static void witness_has_neither_offers_nor_a_second_token(void)
 TESTS("node: resident_settings", SAY(uri_may_select_by_token_label_id_and_type),
       SAY(uri_that_would_select_other_keys_than_it_shows_is_refused),
       SAY(uri_with_a_pin_is_refused), SAY(offer_needs_a_valid_uri_and_a_serial),
-      SAY(second_token_must_be_complete), SAY(witness_has_neither_offers_nor_a_second_token))
+      SAY(second_token_must_be_complete), SAY(witness_has_neither_offers_nor_a_second_token),
+      SAY(witness_has_no_token_and_is_no_founder))

@@ -115,6 +115,15 @@ static void each_stage_follows_its_predecessor_once(void)
 	world_end(&world);
 }
 
+static void holder_may_request_again_after_an_answer(void)
+{
+	begin_at("4");
+	CHECK_EQUAL(change_renewal(REQUESTED, 1, 2), OUTCOME_DONE);
+	CHECK_EQUAL(change_renewal(ISSUED, 1, 2), OUTCOME_DONE);
+	renew_key(1, 2);
+	world_end(&world);
+}
+
 static void key_has_one_successor_and_a_contest_stays(void)
 {
 	begin_at("4");
@@ -215,4 +224,5 @@ TESTS("store: renewals", SAY(nothing_is_stored_before_the_gate_is_open),
       SAY(contested_request_gets_no_answer_from_level_5),
       SAY(revocation_ends_all_successors_and_no_other_key),
       SAY(circle_of_successors_is_revoked_once), SAY(revoked_holder_or_successor_gets_no_answer),
-      SAY(waiting_requests_are_bounded_for_each_identity), SAY(only_an_expired_renewal_makes_room))
+      SAY(waiting_requests_are_bounded_for_each_identity), SAY(only_an_expired_renewal_makes_room),
+      SAY(holder_may_request_again_after_an_answer))
