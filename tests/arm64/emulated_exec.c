@@ -4,13 +4,24 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #define EXPORTED __attribute__((visibility("default")))
 #define ARGUMENTS_MAX 64
+#define OWN_FILE "/proc/self/exe"
 
 static char *emulator;
+static char own_path[PATH_MAX];
+
+/* The emulator resolves OWN_FILE to the emulated program. A forked child must not look up a path:
+ * qemu-user takes a lock for that, which another thread may have held during the fork. */
+__attribute__((constructor)) static void find_own_path(void)
+{
+	if (!realpath(OWN_FILE, own_path))
+		abort();
+}
 
 /* Native children cannot load this library. The script names it again for the others. */
 __attribute__((constructor)) static void read_environment(void)
@@ -23,16 +34,12 @@ __attribute__((constructor)) static void read_environment(void)
 
 EXPORTED int execve(const char *path, char *const arguments[], char *const environment[])
 {
-	/* The emulator resolves /proc/self/exe to the emulated program. */
-	char program[PATH_MAX];
-	if (!realpath(path, program))
-		return -1;
-
+	const char *program = strcmp(path, OWN_FILE) == 0 ? own_path : path;
 	syscall(SYS_execve, program, arguments, environment);
 	if (errno != ENOEXEC || !emulator)
 		return -1;
 
-	char *words[ARGUMENTS_MAX + 1] = { emulator, "-0", arguments[0], program };
+	const char *words[ARGUMENTS_MAX + 1] = { emulator, "-0", arguments[0], program };
 	size_t count = 4;
 	for (size_t i = 1; arguments[i]; i++) {
 		if (count == ARGUMENTS_MAX)
