@@ -11,7 +11,7 @@ import tempfile
 import urllib.parse
 
 SKIPPED_FOLDERS = re.compile(r"\.git|\.cache|build[^/]*|debian/[^/]+/usr|tests/docs|tests/fuzz/corpus|(.*/)?(__pycache__|node_modules)")
-MADE_BY_TESTS = {"page.md"}
+MADE_BY_TESTS = {"page.md", "docs/draft.md", "docs/.install.md"}
 # The pages and man pages that describe only the present release. docs/man/ is checked through its sources.
 PRESENT_PAGES = re.compile(r"README\.md|docs/(?!upgrade\.md|man/).*\.md|(packaging|tools)/.*\.[158]")
 
