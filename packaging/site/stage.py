@@ -100,7 +100,7 @@ def main(folder: Path) -> None:
         "use_directory_urls": False,
         "theme": {"name": "readthedocs", "highlightjs": False},  # The theme would load the highlighter from another host.
         "extra_css": [STYLE],
-        "markdown_extensions": ["attr_list", {"toc": {"permalink": True}}],
+        "markdown_extensions": ["attr_list"],
         "nav": read_navigation(),
     }
     (folder / "mkdocs.yml").write_text(json.dumps(settings), encoding="utf-8")  # JSON is valid YAML.
