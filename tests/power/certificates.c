@@ -3,6 +3,8 @@
 #include "common/base/path.h"
 #include "tools/cli/certificate/changeover.h"
 #include "tests/check.h"
+#include "common/wire/client_config_search.h"
+#include "tools/cli/install/install_private.h"
 #include "tests/power/command_scenario.h"
 #include "tests/support/reserved_port.h"
 #include "tests/unit/cli/fake_renewal.h"
@@ -366,6 +368,118 @@ static void tear_down(void)
 	command_tear_down();
 }
 
+/* ---- an installed client beside others */
+
+static const char *expected_mark;
+
+/* The whole command would also switch on this host's timer for a client in the system's folder. */
+static void install_in_system(void)
+{
+	static struct path system_file;
+	system_file = path_absolute("etc/craton.conf");
+	config_system_file = system_file.text;
+	unsetenv("CRATON_CONF");
+	unsetenv("XDG_CONFIG_HOME");
+
+	struct client_install job = { .options = &(struct options){ .folder = "etc/web" },
+		                      .complaint = &scenario_complaint,
+		                      .user = geteuid(),
+		                      .group = (gid_t)-1 };
+	struct bytes archive = { runner_read("web.tar"), (size_t)command_measure_file("web.tar") };
+	REQUIRE_OK(client_archive_parse(archive, "web.tar", &job.archive, job.complaint));
+	REQUIRE_OK(install_choose_folder(&job));
+	scenario_acknowledge(install_create_folder(&job) == ERR_OK);
+}
+
+static void check_default_mark(unsigned acknowledged)
+{
+	if (acknowledged || !path_is_absent("etc/web"))
+		CU_ASSERT_STRING_EQUAL(runner_list("etc/*/default"), expected_mark);
+}
+
+static void first_client_is_installed_only_with_its_default_mark(void)
+{
+	expected_mark = "etc/web/default";
+	scenario_fail_each_sync(&(struct scenario){ .prepare = prepare_archive,
+	                                            .work = install_in_system,
+	                                            .check = check_default_mark });
+}
+
+static void prepare_earlier_client(void)
+{
+	prepare_archive();
+	REQUIRE(runner_run(ISSUE "etc/old") == 0);
+}
+
+static void second_client_is_installed_only_after_the_first_is_marked(void)
+{
+	expected_mark = "etc/old/default";
+	scenario_fail_each_sync(&(struct scenario){ .prepare = prepare_earlier_client,
+	                                            .work = install_in_system,
+	                                            .check = check_default_mark });
+}
+
+static void check_listing(unsigned acknowledged)
+{
+	const char *expected = acknowledged ? "[client web]" : "[tls]";
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_read("etc/old/craton.conf"), expected));
+}
+
+static void listing_is_not_reported_after_a_failed_sync(void)
+{
+	command_words = INSTALL " --add-to etc/old";
+	scenario_fail_each_sync(&(struct scenario){ .prepare = prepare_earlier_client,
+	                                            .work = install_client,
+	                                            .check = check_listing });
+}
+
+/* ---- the copy of a signing request, and an encrypted key */
+
+static void prepare_given_request(void)
+{
+	prepare_company();
+	runner_check(ISSUE ".", 1, "--certificate FILE");
+}
+
+static void hand_out_copy(void)
+{
+	runner_run(ISSUE ". --csr client-web.csr");
+	scenario_acknowledge(strstr(runner_printed, "--certificate FILE") != NULL);
+}
+
+static void check_copy(unsigned acknowledged)
+{
+	if (acknowledged)
+		CU_ASSERT_STRING_EQUAL(runner_read("client-web.checked.csr"),
+		                       runner_read("client-web.csr"));
+}
+
+static void checked_request_is_not_handed_out_after_a_failed_sync(void)
+{
+	scenario_fail_each_sync(&(struct scenario){
+		.prepare = prepare_given_request, .work = hand_out_copy, .check = check_copy });
+}
+
+static void prepare_passphrase(void)
+{
+	prepare_authority();
+	runner_write("phrase", "two words\n");
+}
+
+static void check_encrypted(unsigned acknowledged)
+{
+	const char *expected = acknowledged ? "END ENCRYPTED PRIVATE KEY" : "-----END ";
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_read(files.key), expected));
+}
+
+static void encryption_is_not_reported_after_a_failed_sync(void)
+{
+	command_words = "authority encrypt --authority ca --new-passphrase-file phrase";
+	scenario_fail_each_sync(&(struct scenario){ .prepare = prepare_passphrase,
+	                                            .work = command_run_words,
+	                                            .check = check_encrypted });
+}
+
 TESTS_WITH("power: certificates", scenario_set_up, tear_down,
            SAY(authority_survives_or_can_be_created_again),
            SAY(added_authority_survives_or_can_be_added_again),
@@ -375,4 +489,9 @@ TESTS_WITH("power: certificates", scenario_set_up, tear_down,
            SAY(renewed_key_and_certificate_are_a_pair_at_every_moment),
            SAY(new_folder_survives_with_all_files), SAY(bundle_is_old_or_new),
            SAY(signing_request_survives_only_with_its_key),
-           SAY(installed_client_is_whole_or_missing), SAY(replaced_client_works_at_every_moment))
+           SAY(installed_client_is_whole_or_missing), SAY(replaced_client_works_at_every_moment),
+           SAY(first_client_is_installed_only_with_its_default_mark),
+           SAY(second_client_is_installed_only_after_the_first_is_marked),
+           SAY(listing_is_not_reported_after_a_failed_sync),
+           SAY(checked_request_is_not_handed_out_after_a_failed_sync),
+           SAY(encryption_is_not_reported_after_a_failed_sync))

@@ -1,8 +1,12 @@
-/* The checks of a client's archive, and the choice among installed clients. */
+/* The checks of a client's archive and of its installation, and the choice among installed clients.
+ */
 #include "common/base/file.h"
 #include "common/base/path.h"
 #include "common/wire/client_config_search.h"
 #include "tests/check.h"
+#include "common/pki/csr.h"
+#include "tests/support/reserved_port.h"
+#include "tests/unit/cli/fake_renewal.h"
 #include "tests/unit/cli/runner.h"
 #include "tools/cli/install/client_archive.h"
 #include <string.h>
@@ -112,6 +116,7 @@ static void check_found(uid_t user, enum err expected, const char *expected_file
 
 static void search_takes_the_only_client_or_the_default(void)
 {
+	runner_enter_folder();
 	config_system_file = "etc/craton.conf";
 	write_client("etc/.craton-install");
 	check_found(geteuid(), ERR_NOT_FOUND, "");
@@ -133,7 +138,204 @@ static void search_takes_the_only_client_or_the_default(void)
 	check_found(geteuid(), ERR_OK, "etc/web/craton.conf");
 }
 
+/* ---- the command */
+
+static void issue_files(const char *words)
+{
+	runner_check(path_format("certificate issue -c conf --authority ca %s", words).text, 0, "");
+}
+
+/* Creates an authority, and settings with a port on which no node listens. */
+static void create_cluster(void)
+{
+	struct authority_files files;
+	struct authority authority;
+	CHECK_EQUAL(authority_locate("ca", &files, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(authority_create(&files, NULL, &authority, NULL), ERR_OK);
+	authority_close(&authority);
+
+	struct path settings = path_format("[member a]\naddress = 127.0.0.1:%d\n" TLS "web.key\n",
+	                                   reserve_port());
+	runner_write("conf", settings.text);
+}
+
+static void begin_with_client(void)
+{
+	runner_enter_folder();
+	config_system_file = "etc/craton.conf";
+	create_cluster();
+	issue_files("client:web --output web");
+	issue_files("client:web --output web.tar");
+}
+
+/* The status is 1, because the doctor finds no node. */
+static void check_installed(const char *words)
+{
+	runner_check(path_format("client install %s", words).text, 1, "the client is installed");
+}
+
+static struct path read_client(void)
+{
+	return path_format("%s%s%s", runner_read("web/client-web.key"),
+	                   runner_read("web/client-web.pem"), runner_read("web/craton.conf"));
+}
+
+static void check_not_installed(const char *words, const char *expected)
+{
+	struct path before = read_client();
+	runner_check(path_format("client install %s", words).text, 1, expected);
+	CU_ASSERT_STRING_EQUAL(read_client().text, before.text);
+	CU_ASSERT_TRUE(path_is_absent("new"));
+}
+
+/* Writes own.tar, which has no key, and a certificate for the key in `key_file`. */
+static void issue_from_request(const char *key_file)
+{
+	EVP_PKEY *key = NULL;
+	struct buf request;
+	buf_init(&request, PKI_CSR_SIZE_MAX);
+	CU_ASSERT_EQUAL_FATAL(pki_key_load(key_file, NULL, &key, NULL), ERR_OK);
+	CHECK_EQUAL(
+		pki_csr_create(key, &(struct identity){ IDENTITY_CLIENT, "web" }, &request, NULL),
+		ERR_OK);
+	CHECK_EQUAL(file_write("own.csr", request.data, request.size, 0600), ERR_OK);
+	buf_finish(&request);
+	EVP_PKEY_free(key);
+
+	issue_files("client:web --csr own.csr --output own.tar --force");
+}
+
+static void given_key_must_fit_the_certificate(void)
+{
+	begin_with_client();
+	issue_files("client:dns --output dns");
+	issue_from_request("web/client-web.key");
+
+	check_not_installed("own.tar --folder new", "has no key");
+	check_not_installed("own.tar --folder new --key dns/client-dns.key", "for another key");
+	check_installed("own.tar --folder new --key web/client-web.key");
+}
+
+static void replacement_without_a_key_must_fit_the_installed_key(void)
+{
+	begin_with_client();
+	issue_files("client:dns --output dns");
+	issue_from_request("dns/client-dns.key");
+	check_not_installed("own.tar --folder web --replace", "its certificate is not for");
+
+	issue_from_request("web/client-web.key");
+	check_installed("own.tar --folder web --replace");
+}
+
+static void check_needs_force(const char *archive, const char *expected)
+{
+	check_not_installed(path_format("%s --folder web --replace", archive).text, expected);
+	check_installed(path_format("%s --folder web --replace --force", archive).text);
+}
+
+static void replacing_another_name_needs_force(void)
+{
+	begin_with_client();
+	issue_files("client:dns --output dns.tar");
+	check_needs_force("dns.tar", "a client of another name");
+}
+
+static void replacing_a_client_of_another_cluster_needs_force(void)
+{
+	begin_with_client();
+	CHECK_EQUAL(rename("ca", "first-ca"), 0);
+	create_cluster();
+	issue_files("client:web --output other.tar");
+	check_needs_force("other.tar", "a client of another cluster");
+}
+
+static void replacing_a_damaged_certificate_needs_force(void)
+{
+	begin_with_client();
+	runner_write("web/client-web.pem", "damaged");
+	check_needs_force("web.tar", "a certificate that cannot be read");
+}
+
+static void replacing_a_newer_certificate_needs_force(void)
+{
+	struct authority_files files;
+	struct authority authority;
+	begin_with_client();
+	CHECK_EQUAL(authority_locate("ca", &files, NULL), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(authority_open(&files, NULL, &authority, NULL), ERR_OK);
+
+	pki_certificates *newer = fake_renewal_issue(&authority, "client:web", authority.key, 0,
+	                                             AUTHORITY_ISSUE_DAYS + 1);
+	CHECK_EQUAL(pki_certificates_save(newer, "web/client-web.pem", NULL), ERR_OK);
+	pki_certificates_free(newer);
+	authority_close(&authority);
+
+	check_needs_force("web.tar", "a newer certificate");
+}
+
+static void wrong_archive_or_options_install_nothing(void)
+{
+	begin_with_client();
+	issue_files("backup:job --output backup.tar");
+	issue_files("auditor:eve --output auditor.tar");
+
+	runner_check("client install web.tar --folder new --server --no-server", 2, "only one of");
+	check_not_installed("absent.tar --folder new", "name the archive");
+	check_not_installed("backup.tar --folder new", "is for the backup job");
+	check_not_installed("auditor.tar --folder new", "is for an auditor");
+	check_not_installed("web.tar --folder new --key web/client-web.key", "leave out --key");
+	check_not_installed("web.tar --folder new --user no-such-user", "has no user");
+	check_not_installed("web.tar --folder new/../web", "without \"..\"");
+	check_not_installed("web.tar --folder new --replace", "has no client");
+	check_installed("web.tar --folder new");
+}
+
+static void folder_without_a_whole_client_is_not_changed(void)
+{
+	begin_with_client();
+	CHECK_EQUAL(unlink("web/client-web.key"), 0);
+	check_not_installed("web.tar --folder web --replace", "install it again");
+	runner_write("web/craton.conf", "[member a]\naddress = unix:/absent\n");
+	check_not_installed("web.tar --folder web --replace", "has no [tls] section");
+	runner_write("web/cratond.conf", "");
+	check_not_installed("web.tar --folder web", "is taken by a node");
+}
+
+#define ADD_TO_WEB "web.tar --folder new --add-to ./web"
+
+static void listing_that_would_break_the_settings_is_refused(void)
+{
+	begin_with_client();
+	struct path settings = path_format("%s", runner_read("web/craton.conf"));
+	check_not_installed("web.tar --folder new --add-to ./absent", "another installed client");
+	check_not_installed("web.tar --folder new/a]b --add-to ./web", "cannot be listed");
+	check_not_installed("web.tar --folder new/\"/a --add-to ./web", "cannot be listed");
+
+	runner_write("web/craton.conf",
+	             path_format("%s[client new]\nfile = other\n", settings.text).text);
+	check_not_installed(ADD_TO_WEB, "lists another [client new]");
+
+	struct path full = settings;
+	for (int i = 1; i < CLIENT_SLOTS_MAX; i++)
+		full = path_format("%s[client c%d]\nfile = c%d\n", full.text, i, i);
+	runner_write("web/craton.conf", full.text);
+	check_not_installed(ADD_TO_WEB, "has the most slots");
+
+	runner_write("web/craton.conf", path_format("%s[slot]\nlabel = web\n", settings.text).text);
+	check_not_installed(ADD_TO_WEB, "names its slot by a label");
+	check_installed(ADD_TO_WEB " --force");
+}
+
 TESTS_WITH("client install", runner_enter_folder, runner_leave_folder,
            SAY(settings_name_only_files_of_their_folder), SAY(archive_with_paths_is_refused),
            SAY(archive_beyond_the_limits_is_refused), SAY(damaged_archive_is_refused),
-           SAY(search_takes_the_only_client_or_the_default))
+           SAY(search_takes_the_only_client_or_the_default),
+           SAY(given_key_must_fit_the_certificate),
+           SAY(replacement_without_a_key_must_fit_the_installed_key),
+           SAY(replacing_another_name_needs_force),
+           SAY(replacing_a_client_of_another_cluster_needs_force),
+           SAY(replacing_a_damaged_certificate_needs_force),
+           SAY(replacing_a_newer_certificate_needs_force),
+           SAY(wrong_archive_or_options_install_nothing),
+           SAY(folder_without_a_whole_client_is_not_changed),
+           SAY(listing_that_would_break_the_settings_is_refused))

@@ -2,11 +2,14 @@
  * gets. */
 #include "tools/cli/command.h"
 #include "tests/check.h"
+#include "tools/cli/certificate/issue.h"
+#include "tools/cli/member/member.h"
 #include "tests/support/certificates.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/cli/runner.h"
 #include <sys/wait.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
@@ -49,6 +52,10 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		reply->approvals = &approvals;
 	} else if (request->body_case == CRATON__REQUEST__BODY_APPROVAL_VOTE) {
 		note_vote(request->approval_vote);
+	} else if (request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_RECORD) {
+		reply->fault = CRATON__FAULT__FAULT_REFUSED;
+		reply->body_case = CRATON__REPLY__BODY_WAITING_ACT;
+		reply->waiting_act = &act;
 	} else if (request->body_case == CRATON__REQUEST__BODY_APPROVER_SET) {
 		const Craton__Approver *given = request->approver_set->approver;
 		snprintf(sent, sizeof sent, "%d %s %s", (int)request->approver_set->change,
@@ -213,10 +220,61 @@ static void approver_needs_a_valid_administrators_certificate_without_its_key(vo
 	CU_ASSERT_STRING_EQUAL(sent, "0 bob admin:bob");
 }
 
+static void approver_commands_need_their_files(void)
+{
+	reset_node();
+	runner_check("-c conf approver add bob", COMMAND_FAILED, "--certificate FILE is missing");
+	runner_check("-c conf approver renew --key k", COMMAND_FAILED, "give the new certificate");
+	runner_check("-c conf approver renew --certificate c", COMMAND_FAILED, "and its key");
+	runner_check("-c conf approver renew --certificate c --key k", COMMAND_FAILED,
+	             "conf has no certificate");
+	CU_ASSERT_STRING_EQUAL(sent, "");
+}
+
+static void wait_for_votes_fails_if_the_act_is_gone(void)
+{
+	struct admin admin;
+	struct complaint why = { "" };
+	reset_node();
+	act.is_approved = true;
+	CU_ASSERT_EQUAL_FATAL(admin_open("conf", IDENTITY_ADMIN, &admin, &why), ERR_OK);
+
+	CHECK_EQUAL(act_await(&admin, 8, "no keys", &why), ERR_REFUSED);
+	CU_ASSERT_STRING_EQUAL(why.text, "act 8 was withdrawn or has expired; no keys");
+	CHECK_EQUAL(act_await(&admin, 7, "no keys", &why), ERR_OK);
+	admin_close(&admin);
+}
+
+static void failure_to_keep_the_key_of_a_waiting_act_is_reported(void)
+{
+	struct issuance job = { .options = &(struct options){ .yes = false },
+		                .output = { .folder = ".", .stem = "web" } };
+	struct complaint why = { "" };
+	reset_node();
+	test_authority_issue_identity(authority, "web",
+	                              &(struct identity){ IDENTITY_CLIENT, "web" });
+	CHECK_EQUAL(pki_certificates_read(test_authority_file(authority, "web", "crt"), &job.chain,
+	                                  &why),
+	            ERR_OK);
+	CHECK_EQUAL(pki_key_create(&job.key, &why), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(admin_open("conf", IDENTITY_ADMIN, &job.admin, &why), ERR_OK);
+
+	CHECK_EQUAL(mkdir(".web.waiting.key", 0700), 0);
+	CHECK_EQUAL(issue_record(&job, &why), ERR_IO);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, ".web.waiting.key"));
+
+	CHECK_EQUAL(rmdir(".web.waiting.key"), 0);
+	CHECK_EQUAL(issue_record(&job, &why), ERR_REFUSED);
+	CHECK_EQUAL(runner_read_mode(".web.waiting.key"), 0600);
+	issue_finish(&job);
+}
+
 TESTS_WITH("cli approve", set_up, tear_down, SAY(list_shows_words_as_text_with_votes_and_expiry),
            SAY(asker_with_an_approvers_name_but_another_key_is_no_approver),
            SAY(vote_carries_the_words_that_were_shown),
            SAY(nothing_is_approved_without_a_terminal_or_yes),
            SAY(vote_needs_the_exact_id_and_a_current_view),
            SAY(old_node_and_damaged_list_are_named),
-           SAY(approver_needs_a_valid_administrators_certificate_without_its_key))
+           SAY(approver_needs_a_valid_administrators_certificate_without_its_key),
+           SAY(approver_commands_need_their_files), SAY(wait_for_votes_fails_if_the_act_is_gone),
+           SAY(failure_to_keep_the_key_of_a_waiting_act_is_reported))

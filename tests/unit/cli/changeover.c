@@ -147,6 +147,43 @@ static void node_is_renewed_only_if_another_member_has_it_as_not_revoked(void)
 	                ERR_REFUSED);
 }
 
+/* ---- interrupted changes */
+
+static enum err run_prepare(const struct authority_files *files, const char *file,
+                            struct complaint *why)
+{
+	struct changeover changeover;
+	pki_certificates *added = NULL;
+	CU_ASSERT_EQUAL_FATAL(changeover_open(files, NULL, &changeover, NULL), ERR_OK);
+	enum err err = changeover_prepare(&changeover, file, &added, why);
+
+	pki_certificates_free(added);
+	changeover_close(&changeover);
+	return err;
+}
+
+static void interrupted_addition_excludes_another_authority(void)
+{
+	struct test_authority *folder = test_authority_create(), *other = test_authority_create();
+	struct authority_files files;
+	struct authority first;
+	CHECK_EQUAL(authority_locate(test_authority_folder(folder), &files, NULL), ERR_OK);
+	unlink(files.key);
+	CU_ASSERT_EQUAL_FATAL(authority_create(&files, NULL, &first, NULL), ERR_OK);
+
+	struct complaint why = { "" };
+	const char *file = test_authority_file(other, "authority", "crt");
+	CHECK_EQUAL(run_prepare(&files, file, &why), ERR_OK);
+	CHECK_EQUAL(run_prepare(&files, NULL, &why), ERR_OK);
+	CHECK_EQUAL(run_prepare(&files, file, &why), ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "was interrupted"));
+
+	authority_close(&first);
+	test_authority_destroy(folder);
+	test_authority_destroy(other);
+}
+
 TESTS("cli: changeover", SAY(commands_can_be_repeated_after_a_kill_at_each_step),
       SAY(node_is_renewed_only_if_another_member_has_it_as_not_revoked),
-      SAY(change_replaces_no_key_and_takes_only_a_valid_authority))
+      SAY(change_replaces_no_key_and_takes_only_a_valid_authority),
+      SAY(interrupted_addition_excludes_another_authority))

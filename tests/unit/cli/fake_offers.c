@@ -74,6 +74,17 @@ static void list_offers(const char *name, Craton__OfferList *list)
 	}
 }
 
+/* Refuses the request and returns false if its act must wait. */
+static bool require_approval(uint16_t act, Craton__Reply *reply)
+{
+	if (!fake_offers.needs_approval || fake_offers.is_approved[act])
+		return true;
+
+	reply->fault = CRATON__FAULT__FAULT_REFUSED;
+	REPLY_BODY(reply, WAITING_ACT, waiting_act)->id = act;
+	return false;
+}
+
 static void attach_keys(const char *name, const Craton__KeyAttach *request, Craton__Reply *reply)
 {
 	uint16_t act = read_key(request->references[0]);
@@ -83,11 +94,8 @@ static void attach_keys(const char *name, const Craton__KeyAttach *request, Crat
 		reply->fault = CRATON__FAULT__FAULT_NOT_SERVING;
 		return;
 	}
-	if (fake_offers.needs_approval && !fake_offers.is_approved[act]) {
-		reply->fault = CRATON__FAULT__FAULT_REFUSED;
-		REPLY_BODY(reply, WAITING_ACT, waiting_act)->id = act;
+	if (!require_approval(act, reply))
 		return;
-	}
 
 	Craton__KeyAttachReply *body = REPLY_BODY(reply, KEY_ATTACH, key_attach);
 	for (size_t i = 0; i < request->n_references; i++) {
@@ -164,6 +172,7 @@ static void fill_reply(const char *name, const Craton__Request *request, Craton_
 		attach_keys(name, request->key_attach, reply);
 	} else if (kind == CRATON__REQUEST__BODY_KEY_DETACH) {
 		note_change("detach", request->key_detach->objects, request->key_detach->n_objects);
+		require_approval(read_key(request->key_detach->objects[0]), reply);
 	} else if (kind == CRATON__REQUEST__BODY_INVENTORY) {
 		list_inventory(request->inventory->subject,
 		               REPLY_BODY(reply, INVENTORY, inventory));

@@ -2,6 +2,7 @@
  * certificate that exists, so no cluster is asked. */
 #include "common/pki/authority.h"
 #include "tests/check.h"
+#include "tools/cli/certificate/renew_private.h"
 #include "tests/unit/cli/runner.h"
 #include <openssl/x509v3.h>
 #include <sys/resource.h>
@@ -197,6 +198,82 @@ static void key_of_a_request_is_private_and_stays_until_its_certificate_comes(vo
 	CHECK_EQUAL(runner_read_mode("web/client-web.csr"), 0644);
 }
 
+/* ---- refusals */
+
+/* A draft of an interrupted run turns off the check that the certificate's place is free. */
+static void failed_rename_is_reported_and_leaves_no_settings(void)
+{
+	begin_case();
+	CU_ASSERT_TRUE(mkdir("web", 0755) == 0 && mkdir("web/client-web.pem", 0755) == 0);
+	runner_write("web/.client-web.1.new", "");
+	runner_check(ISSUE "--output web", 1, "client-web.pem: cannot be written");
+	CU_ASSERT_STRING_EQUAL(runner_list("web/*"), "web/client-web.pem");
+
+	CHECK_EQUAL(rmdir("web/client-web.pem"), 0);
+	runner_check(ISSUE "--output web", 0, "");
+}
+
+static void wrong_options_issue_nothing(void)
+{
+	begin_case();
+	runner_check(ISSUE "--output web --days 1 --lifetime 1d", 1, "does not go with --lifetime");
+	runner_check(ISSUE "--output web --days 1 --certificate x", 1, "has its own dates");
+	runner_check(ISSUE "--output web --days 0", 1, "from 1 to 36500");
+	runner_check(ISSUE "--output web --days 36501", 1, "from 1 to 36500");
+	runner_check(ISSUE "--output web --lifetime 0s", 1, "up to 36500d");
+	runner_check(ISSUE "--output web --lifetime 36501d", 1, "up to 36500d");
+	runner_check(ISSUE "--output web -c absent.conf", 1, "absent.conf");
+	runner_check("certificate issue web --output web", 1, "is no identity");
+	runner_check("client add --output web", 2, "NAME is missing");
+	runner_check("certificate renew --strict", 2, "--strict needs --due");
+	runner_check("certificate renew --due --output web", 2, "give only one of");
+	CHECK_EQUAL(runner_read_mode("web"), -1);
+
+	runner_check(ISSUE "--output web --lifetime 1d", 0, "");
+}
+
+static void sign_command_needs_valid_syntax_and_a_program(void)
+{
+	struct complaint why = { "" };
+	begin_case();
+	runner_write("sign", "touch signed\n");
+	CHECK_EQUAL(renew_check_sign_command("./sign 'web'", &why), ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "cannot run it"));
+
+	CHECK_EQUAL(renew_check_sign_command("sh sign 'web", &why), ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "cannot parse"));
+	CHECK_EQUAL(renew_check_sign_command("sh sign 'web'", &why), ERR_OK);
+	CHECK_EQUAL(runner_read_mode("signed"), -1);
+}
+
+#define ENCRYPT "authority encrypt --authority ca --new-passphrase-file phrase"
+
+static void encryption_fails_without_a_key_file(void)
+{
+	begin_case();
+	runner_write("phrase", "two words\n");
+	CHECK_EQUAL(rename("ca/authority.key", "real.key"), 0);
+	runner_check(ENCRYPT, 1, "has no key to encrypt");
+	CHECK_EQUAL(mkdir("ca/authority.key", 0700), 0);
+	runner_check(ENCRYPT, 1, "is not a regular file");
+
+	CU_ASSERT_TRUE(rmdir("ca/authority.key") == 0 &&
+	               rename("real.key", "ca/authority.key") == 0);
+	runner_check(ENCRYPT, 0, "Encrypted");
+}
+
+static void root_does_not_encrypt_the_key_of_another_user(void)
+{
+	if (geteuid() != 0)
+		CHECK_SKIP("only root can give a file away");
+
+	begin_case();
+	runner_write("phrase", "two words\n");
+	CHECK_EQUAL(chown("ca/authority.key", 1234, 0), 0);
+	runner_check(ENCRYPT, 1, "run the command as the key's owner");
+	CU_ASSERT_PTR_NULL(strstr(runner_read("ca/authority.key"), "ENCRYPTED"));
+}
+
 TESTS_WITH("cli: issue", NULL, runner_leave_folder,
            SAY(only_the_owner_can_read_a_key_or_change_a_file),
            SAY(replaced_key_keeps_its_owner_and_gets_no_wider_mode),
@@ -205,4 +282,8 @@ TESTS_WITH("cli: issue", NULL, runner_leave_folder,
            SAY(certificate_has_a_new_key_and_serial_and_cannot_issue),
            SAY(given_certificate_must_fit_the_authority_the_identity_and_the_key),
            SAY(weak_or_exposed_key_is_refused),
-           SAY(key_of_a_request_is_private_and_stays_until_its_certificate_comes))
+           SAY(key_of_a_request_is_private_and_stays_until_its_certificate_comes),
+           SAY(failed_rename_is_reported_and_leaves_no_settings), SAY(wrong_options_issue_nothing),
+           SAY(sign_command_needs_valid_syntax_and_a_program),
+           SAY(encryption_fails_without_a_key_file),
+           SAY(root_does_not_encrypt_the_key_of_another_user))

@@ -3,6 +3,7 @@
 #include "tools/cli/member/member.h"
 #include "tools/cli/program.h"
 #include "tests/check.h"
+#include "common/base/path.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/cli/runner.h"
@@ -25,7 +26,7 @@ static struct {
 	unsigned away_for; /* meetings in vain until the new host waits */
 	unsigned busy_for; /* requests of any kind without a majority */
 	unsigned admissions, removals;
-	bool is_enrolled;
+	bool is_enrolled, admits_spare;
 	bool is_classical, is_weaker;
 	bool loses_admission; /* the reply to it; the host runs its node from then on */
 } cluster;
@@ -119,7 +120,7 @@ static void admit(struct fake_call *call, const Craton__MemberAdmit *request, Cr
 static void meet_spare(struct fake_call *call, const Craton__SpareAdmit *request,
                        Craton__Reply *reply)
 {
-	if (request->so_pin.len) {
+	if (request->so_pin.len && !cluster.admits_spare) {
 		cluster.admissions++;
 		reply->rv = CKR_PIN_INCORRECT;
 		return;
@@ -129,6 +130,7 @@ static void meet_spare(struct fake_call *call, const Craton__SpareAdmit *request
 		reply->spare_admit = fake_alloc(call, sizeof *reply->spare_admit));
 	craton__spare_token__init(
 		reply->spare_admit->token = fake_alloc(call, sizeof *reply->spare_admit->token));
+	reply->spare_admit->answer = fake_bytes(call, "keys", 4);
 	reply->spare_admit->transport_key = fake_bytes(call, transport_key, sizeof transport_key);
 }
 
@@ -481,6 +483,68 @@ static void stop_nodes(void)
 	rmdir(folder);
 }
 
+static void check_spare_admission(const char *ending, int status, const char *expected)
+{
+	struct path words = path_format(
+		"-c %s spare admit --fingerprint 0123456789abcdef0000000000000000 <%s %s", conf,
+		out_path, ending);
+	runner_write(out_path, "-----END REQUEST-----\n");
+	runner_check(words.text, status, expected);
+}
+
+static void spare_admission_fails_if_the_keys_cannot_be_written(void)
+{
+	reset();
+	cluster.admits_spare = true;
+	check_spare_admission(">/dev/full", COMMAND_FAILED, "stdout can't be written");
+	CU_ASSERT_PTR_NULL(strstr(runner_printed, "spare token"));
+	check_spare_admission("--through a", COMMAND_OK, "keysThe cluster");
+}
+
+static void wrong_options_send_no_change(void)
+{
+	reset();
+	check_spare_admission("--through absent", COMMAND_FAILED, "absent");
+	runner_check(path_format("-c %s spare add s --label s", conf).text, COMMAND_FAILED,
+	             "--serial TEXT are required");
+	runner_check(path_format("-c %s member set d idle", conf).text, COMMAND_FAILED,
+	             "active, standby or draining");
+	CHECK_EQUAL(cluster.admissions, 0);
+	CU_ASSERT_FALSE(cluster.exists);
+}
+
+static bool replace_stored_pin(struct complaint *why)
+{
+	struct admin admin = { .config.file = conf };
+	struct sponsor_token token = {
+		.node = "a", .label = "hsm-a", .level = "", .folder = "", .is_pin_stored = true
+	};
+	struct secret *pin = secret_create("00000000", 8);
+	enum err err = complain(why, ERR_REFUSED, "the SO PIN is wrong");
+
+	bool is_tried = sponsor_token_replace_pin(&admin, &token, &pin, &err, why);
+	secret_destroy(pin);
+	return is_tried;
+}
+
+static void expect_second_try(void)
+{
+	CHECK_EQUAL(replace_stored_pin(&(struct complaint){ "" }), true);
+}
+
+static void expect_no_second_try(void)
+{
+	struct complaint why = { "" };
+	CHECK_EQUAL(replace_stored_pin(&why), false);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "has just refused that PIN"));
+}
+
+static void typed_pin_is_tried_only_if_it_differs_from_the_refused_one(void)
+{
+	CU_ASSERT_TRUE(runner_call_on_terminal(expect_no_second_try, "00000000"));
+	CU_ASSERT_TRUE(runner_call_on_terminal(expect_second_try, "87654321"));
+}
+
 TESTS_WITH("cli member", start_nodes, stop_nodes,
            SAY(progress_follows_from_record_and_configuration),
            SAY(add_returns_when_the_node_is_a_member),
@@ -495,4 +559,7 @@ TESTS_WITH("cli member", start_nodes, stop_nodes,
            SAY(commands_go_on_with_the_member_that_is_left),
            SAY(no_key_is_given_at_a_lower_level_than_was_accepted),
            SAY(no_key_is_given_for_a_short_fingerprint),
-           SAY(spare_gets_the_pin_only_for_its_whole_fingerprint), SAY(admission_wipes_the_so_pin))
+           SAY(spare_gets_the_pin_only_for_its_whole_fingerprint), SAY(admission_wipes_the_so_pin),
+           SAY(spare_admission_fails_if_the_keys_cannot_be_written),
+           SAY(wrong_options_send_no_change),
+           SAY(typed_pin_is_tried_only_if_it_differs_from_the_refused_one))

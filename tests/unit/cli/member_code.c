@@ -6,6 +6,8 @@
 #include "common/pki/authority.h"
 #include "common/pki/csr.h"
 #include "tests/check.h"
+#include "tests/unit/cli/runner.h"
+#include "common/base/path.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
 #include <fcntl.h>
@@ -225,7 +227,58 @@ static void tear_down(void)
 	EVP_PKEY_free(other_key);
 }
 
+/* ---- a replacement with a company's PKI */
+
+static void check_request_for(const struct identity *identity, enum err expected, const char *text)
+{
+	struct options options = { .code_file = code_file, .authority = folder };
+	struct admin admin = { .config.file = conf };
+	struct member_task task = { .admin = &admin, .options = &options, .is_replacing = true };
+	struct complaint why = { "" };
+	CHECK_EQUAL(member_code_read(&task, "b", &why), ERR_OK);
+
+	struct buf csr, certificate;
+	buf_init(&csr, PKI_CSR_SIZE_MAX);
+	buf_init(&certificate, PKI_CERTIFICATES_SIZE_MAX);
+	CHECK_EQUAL(pki_csr_create(host_key, identity, &csr, NULL), ERR_OK);
+
+	Craton__MemberMeetReply met = CRATON__MEMBER_MEET_REPLY__INIT;
+	met.transport_key = (ProtobufCBinaryData){ SHA256_SIZE,
+		                                   (uint8_t *)(uintptr_t)transport_key };
+	met.level = (char[]){ "trusted" };
+	met.csr = (ProtobufCBinaryData){ csr.size, csr.data };
+	CHECK_EQUAL(member_code_certify(&task, "b", &met, &certificate, &why), expected);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, text));
+
+	secret_destroy(task.code);
+	buf_finish(&csr);
+	buf_finish(&certificate);
+}
+
+static void request_own_name(void)
+{
+	check_request_for(&node_b, ERR_CONFIG, "sign the request above");
+}
+
+static void request_other_role(void)
+{
+	check_request_for(&(struct identity){ IDENTITY_ADMIN, "b" }, ERR_REFUSED,
+	                  "more than its own name");
+}
+
+static void request_for_another_role_is_refused_without_a_question(void)
+{
+	struct path aside = path_join(folder, "aside");
+	show_code();
+	CHECK_EQUAL(rename(authority_files.key, aside.text), 0);
+
+	CU_ASSERT_TRUE(runner_call_on_terminal(request_own_name, ""));
+	CU_ASSERT_FALSE(runner_call_on_terminal(request_other_role, ""));
+	CHECK_EQUAL(rename(aside.text, authority_files.key), 0);
+}
+
 TESTS_WITH("cli: member_code", set_up, tear_down, SAY(host_gets_a_certificate_for_its_key),
            SAY(node_gets_no_certificate_for_a_key_of_its_own),
            SAY(node_cannot_report_another_level), SAY(incomplete_code_invites_no_member),
-           SAY(member_whose_host_shows_a_code_must_be_removed_first))
+           SAY(member_whose_host_shows_a_code_must_be_removed_first),
+           SAY(request_for_another_role_is_refused_without_a_question))

@@ -245,6 +245,21 @@ static void detach_all_sends_batches(void)
 	CHECK_SENT("detach:101-2 detach:1-1 ");
 }
 
+static void detach_fails_while_the_act_of_one_batch_waits(void)
+{
+	fake_offers_reset();
+	add_many(101);
+	memset(fake_offers.is_attached, true, sizeof fake_offers.is_attached);
+	fake_offers.needs_approval = fake_offers.is_approved[1] = true;
+
+	runner_check("key detach --all --slot ca", 1, "stays attached while its act waits");
+	CHECK_SENT("detach:101-2 detach:1-1 ");
+	CU_ASSERT_PTR_NULL(strstr(runner_printed, "Key key-0002"));
+
+	fake_offers.is_approved[101] = true;
+	runner_check("key detach --all --slot ca", 0, "Key key-0002");
+}
+
 TESTS_WITH("cli resident", fake_offers_start, fake_offers_stop,
            SAY(offered_merges_by_identity_and_names_older_members),
            SAY(attach_asks_the_first_member_and_can_be_repeated),
@@ -257,4 +272,5 @@ TESTS_WITH("cli resident", fake_offers_start, fake_offers_stop,
            SAY(missing_check_value_makes_no_second_key), SAY(keys_without_label_can_be_chosen),
            SAY(batches_stay_the_same_while_acts_are_approved), SAY(thousand_keys_take_ten_requests),
            SAY(closed_version_gate_is_explained), SAY(wrong_command_lines_change_nothing),
-           SAY(list_names_holders_and_promises_no_backup), SAY(detach_all_sends_batches))
+           SAY(list_names_holders_and_promises_no_backup), SAY(detach_all_sends_batches),
+           SAY(detach_fails_while_the_act_of_one_batch_waits))

@@ -1,6 +1,10 @@
 /* The operand of `craton certificate revoke`, and when the command asks first. */
 #include "tools/cli/certificate/revocation.h"
 #include "tests/check.h"
+#include "tests/support/fake_node.h"
+#include "tests/unit/cli/fake_renewal.h"
+#include "tests/unit/cli/runner.h"
+#include "tools/cli/certificate/renew_private.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -184,10 +188,172 @@ static void certificate_is_untrusted_without_a_present_authority_above_it(void)
 	CU_ASSERT_TRUE(is_untrusted("", 499));
 }
 
-TESTS_WITH("cli: revocation", NULL, clear_cluster,
+/* ---- the commands, against a node that replies with `list` */
+
+static Craton__Renewal renewal, *renewals[] = { &renewal };
+static const char *command_line;
+static unsigned mutations;
+
+static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
+                           Craton__Reply *out)
+{
+	static Craton__MemberListReply members = CRATON__MEMBER_LIST_REPLY__INIT;
+	(void)context;
+	(void)call;
+
+	if (request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_LIST) {
+		out->body_case = CRATON__REPLY__BODY_CERTIFICATE_LIST;
+		out->certificate_list = &list;
+	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
+		out->body_case = CRATON__REPLY__BODY_MEMBER_LIST;
+		out->member_list = &members;
+	} else if (request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_REVOKE ||
+	           request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_FORGET) {
+		mutations++;
+	}
+}
+
+static struct fake_node *start_node(void)
+{
+	struct path socket = path_absolute("socket");
+	remove(socket.text);
+	runner_write("conf", path_format("[member a]\naddress = unix:%s\n", socket.text).text);
+
+	list.base.descriptor = &craton__certificate_list_reply__descriptor;
+	list.keeps_entries = true;
+	mutations = 0;
+	return fake_node_start("a", socket.text, answer_request, NULL);
+}
+
+static void check_command(const char *words, int status, const char *expected)
+{
+	struct fake_node *node = start_node();
+	runner_check(words, status, expected);
+	fake_node_stop(node);
+}
+
+static void expect_no_mutation(void)
+{
+	check_command(command_line, 1, "nothing was done");
+	CHECK_EQUAL(mutations, 0);
+}
+
+static void expect_mutation(void)
+{
+	check_command(command_line, 0, "");
+	CHECK_EQUAL(mutations, 1);
+}
+
+static void check_needs_yes(const char *words)
+{
+	command_line = words;
+	CU_ASSERT_TRUE(runner_call_on_terminal(expect_no_mutation, "no"));
+	CU_ASSERT_TRUE(runner_call_on_terminal(expect_mutation, "yes"));
+}
+
+static void list_one_renewal(void)
+{
+	clear_cluster();
+	craton__renewal__init(&renewal);
+	renewal.holder = add_entry("client:web", 0xab, 1);
+	renewal.successor = add_entry("client:web", 0xcd, 2);
+	list.renewals = renewals;
+	list.n_renewals = 1;
+}
+
+static void revocation_of_a_successor_needs_a_yes(void)
+{
+	list_one_renewal();
+	check_needs_yes("-c conf certificate revoke abababab </dev/tty");
+}
+
+static void revocation_of_a_shared_key_needs_a_yes(void)
+{
+	clear_cluster();
+	add_entry("client:web", 0xab, 1);
+	add_entry("client:shop", 0xab, 2)->expires_ms = INT64_MAX;
+	check_needs_yes("-c conf certificate revoke client:web </dev/tty");
+}
+
+static void forgetting_needs_a_yes(void)
+{
+	clear_cluster();
+	check_needs_yes("-c conf certificate forget --since 2d --until 1d");
+}
+
+static void list_with_a_damaged_renewal_is_refused(void)
+{
+	list_one_renewal();
+	check_command("-c conf certificate list", 0, "");
+
+	renewal.holder->key.len = 1;
+	check_command("-c conf certificate list", 1, "a renewal without its keys");
+	renewal.holder = NULL;
+	check_command("-c conf certificate list", 1, "a renewal without its keys");
+
+	list_one_renewal();
+	renewal.successor = NULL;
+	check_command("-c conf certificate list", 1, "a renewal without its keys");
+}
+
+static enum err answer_renewals(void)
+{
+	struct fake_node *node = start_node();
+	struct admin admin;
+	struct complaint why = { "" };
+	struct renew_job job = {
+		.view = { .admin = &admin, .count = 1, .members = { { .name = "a" } } }
+	};
+	CHECK_EQUAL(admin_open("conf", IDENTITY_ADMIN, &admin, &why), ERR_OK);
+
+	enum err err = renew_requests(&job, &why);
+	admin_close(&admin);
+	fake_node_stop(node);
+	return err;
+}
+
+static void authority_refuses_a_renewal_with_a_short_key_hash(void)
+{
+	list_one_renewal();
+	CHECK_EQUAL(answer_renewals(), ERR_OK);
+	renewal.successor->key.len = 1;
+	CHECK_EQUAL(answer_renewals(), ERR_MALFORMED);
+
+	list_one_renewal();
+	renewal.holder->key.len = 1;
+	CHECK_EQUAL(answer_renewals(), ERR_MALFORMED);
+}
+
+static void revoked_member_is_left_out_of_a_renewal(void)
+{
+	const char *words = "certificate renew --due -c admin.conf --authority ca";
+	Craton__Member member = CRATON__MEMBER__INIT;
+	member.name = (char[]){ "a" };
+	member.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+	fake_renewal_begin(path_absolute("socket").text);
+	fake_renewal.listed = &member;
+	CHECK_EQUAL(fake_renewal_run(words), 0);
+
+	member.is_revoked = true;
+	CHECK_EQUAL(fake_renewal_run(words), 1);
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_printed, "a: its certificate is revoked"));
+	fake_renewal_end();
+}
+
+static void tear_down(void)
+{
+	clear_cluster();
+	runner_leave_folder();
+}
+
+TESTS_WITH("cli: revocation", runner_enter_folder, tear_down,
            SAY(operand_is_an_identity_a_serial_or_a_key_hash),
            SAY(unknown_short_or_ambiguous_operand_is_refused),
            SAY(shown_certificate_takes_the_row_of_its_record_and_the_state_of_its_name),
            SAY(certificate_is_untrusted_without_a_present_authority_above_it),
            SAY(own_and_last_administrators_certificate_need_confirmation),
-           SAY(members_current_key_stands_for_the_member_and_an_earlier_one_does_not))
+           SAY(members_current_key_stands_for_the_member_and_an_earlier_one_does_not),
+           SAY(revocation_of_a_successor_needs_a_yes), SAY(revocation_of_a_shared_key_needs_a_yes),
+           SAY(forgetting_needs_a_yes), SAY(list_with_a_damaged_renewal_is_refused),
+           SAY(authority_refuses_a_renewal_with_a_short_key_hash),
+           SAY(revoked_member_is_left_out_of_a_renewal))

@@ -5,8 +5,10 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <glob.h>
+#include <pty.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define WORDS_MAX 24
@@ -77,6 +79,35 @@ void runner_check(const char *words, int status, const char *expected)
 		fprintf(stderr, "craton %s\nexpected status %d and: %s\ngot status %d and: %s\n",
 		        words, status, expected, actual, runner_printed);
 	CU_ASSERT_TRUE(is_expected);
+}
+
+bool runner_call_on_terminal(void (*work)(void), const char *answer)
+{
+	int keyboard, terminal;
+	CU_ASSERT_EQUAL_FATAL(openpty(&keyboard, &terminal, NULL, NULL, NULL), 0);
+	fflush(NULL);
+
+	pid_t child = fork();
+	if (child == 0) {
+		unsigned failures = CU_get_number_of_failures();
+		if (setsid() < 0 || ioctl(terminal, TIOCSCTTY, 0) != 0 ||
+		    dup2(terminal, STDIN_FILENO) < 0)
+			abort();
+		work();
+		_exit(CU_get_number_of_failures() != failures);
+	}
+	close(terminal);
+
+	char first;
+	bool has_question = read(keyboard, &first, 1) == 1;
+	if (has_question)
+		dprintf(keyboard, "%s\n", answer);
+
+	int status = -1;
+	waitpid(child, &status, 0);
+	close(keyboard);
+	CHECK_EQUAL(status, 0);
+	return has_question;
 }
 
 /* ---- files */

@@ -15,6 +15,11 @@ int runner_run(const char *words);
 /* The case also fails unless the command has this status and prints this text. */
 void runner_check(const char *words, int status, const char *expected);
 
+/* Calls `work` in a child process whose standard input is a new terminal, and types `answer` after
+ * its first question. Returns true if there was a question. The case fails if an assertion of
+ * `work` does; none of them may be fatal. */
+bool runner_call_on_terminal(void (*work)(void), const char *answer);
+
 /* Moves to a new, empty folder that is also $HOME, and removes the one before. The umask becomes 0,
  * so that it hides no mode. */
 void runner_enter_folder(void);

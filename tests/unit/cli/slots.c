@@ -1,6 +1,8 @@
 /* Words of a command line about slots: who may see one, and which one is meant. */
 #include "tools/cli/slot/slots.h"
 #include "tests/check.h"
+#include "tests/unit/cli/fake_offers.h"
+#include "tests/unit/cli/runner.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -102,4 +104,25 @@ static void a_label_that_cannot_be_is_refused_in_words(void)
 	}
 }
 
-TESTS("cli slots", SAY(a_label_that_cannot_be_is_refused_in_words), SAY(list_shows_rights_below_all), SAY(a_list_that_is_cut_says_so), SAY(a_list_is_names_with_commas), SAY(a_list_has_an_end), SAY(a_slot_is_meant_by_its_id_or_its_label))
+static void wrong_limits_are_refused(void)
+{
+	fake_offers_reset();
+	runner_check("slot set ca", 1, "nothing to set");
+	runner_check("slot set ca --max-objects 0", 1, "--max-objects: write a number");
+	runner_check("slot set ca --max-bytes much", 1, "--max-bytes: write a size");
+	runner_check("slot set ca --require-login true", 1, "write yes or no");
+	runner_check("slot set ca --max-objects none --max-bytes 1MiB --require-login no", 0, "");
+}
+
+static void contradictory_options_are_refused(void)
+{
+	runner_check("slot pin ca --so --reset", 1, "exclude each other");
+	runner_check("slot pin ca --so --pin-file pin", 1, "--pin-file is not used");
+	runner_check("slot pin ca --so-pin-file pin", 1, "--so-pin-file needs --so");
+	runner_check("slot access ca --add client:a=use,client:a=sign", 1, "--add has both");
+	runner_check("slot access ca --remove client:a=sign", 1, "give the name alone");
+}
+
+TESTS_WITH("cli slots", fake_offers_start, fake_offers_stop, SAY(a_label_that_cannot_be_is_refused_in_words), SAY(list_shows_rights_below_all), SAY(a_list_that_is_cut_says_so), SAY(a_list_is_names_with_commas), SAY(a_list_has_an_end), SAY(a_slot_is_meant_by_its_id_or_its_label),
+      SAY(wrong_limits_are_refused),
+      SAY(contradictory_options_are_refused))

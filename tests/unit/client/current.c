@@ -458,6 +458,49 @@ static void member_left_behind_does_not_replace_the_avoided_one(void)
 	CHECK_EQUAL(b->mutations, 0);
 }
 
+static void reply_that_is_impossibly_far_ahead_is_dropped(void)
+{
+	start_cluster(true);
+	a->health.index = NEW + CLAIM_LEAD_MAX;
+	CU_ASSERT_STRING_EQUAL(read_slots(), "a");
+
+	start_cluster(true);
+	a->health.index = NEW + CLAIM_LEAD_MAX + 1;
+	CU_ASSERT_STRING_EQUAL(read_slots(), "b");
+	CU_ASSERT_STRING_EQUAL(admin.overruled.name, "a");
+	CHECK_EQUAL(admin.index, NEW);
+}
+
+static void one_member_in_contact_refutes_an_impossible_index(void)
+{
+	struct member_claim list[] = { { .index = NEW + CLAIM_LEAD_MAX },
+		                       { .index = NEW, .is_in_contact = true } };
+	struct claims claims = { list, 2 };
+	CHECK_EQUAL(claims_find_index(&claims), NEW + CLAIM_LEAD_MAX);
+
+	list[0].index++;
+	CHECK_EQUAL(claims_find_index(&claims), NEW);
+}
+
+static void majority_refutes_another_leader_or_term(void)
+{
+	Craton__Status agreed = CRATON__STATUS__INIT;
+	agreed.in_contact = true;
+	agreed.leader = (char[]){ "b" };
+
+	Craton__Status own = agreed;
+	struct member_claim rival = { .is_in_contact = true, .voters = NODES, .status = &agreed };
+	struct member_claim list[] = { { .status = &own }, rival, rival };
+	struct claims claims = { list, NODES };
+	CU_ASSERT_PTR_NULL(claims_find_false(&claims, 0));
+
+	own.term++;
+	CU_ASSERT_STRING_EQUAL(claims_find_false(&claims, 0), "a leader or term");
+	own = agreed;
+	own.leader = (char[]){ "a" };
+	CU_ASSERT_STRING_EQUAL(claims_find_false(&claims, 0), "a leader or term");
+}
+
 TESTS_WITH("client current", set_up, tear_down,
            SAY(first_member_in_contact_replies_and_keeps_later_calls),
            SAY(member_out_of_contact_gets_no_read),
@@ -484,4 +527,7 @@ TESTS_WITH("client current", set_up, tear_down,
            SAY(refused_pin_goes_to_no_second_member),
            SAY(false_number_of_voters_keeps_no_false_index),
            SAY(restored_member_needs_no_confirmation_by_its_voters),
-           SAY(member_left_behind_does_not_replace_the_avoided_one))
+           SAY(member_left_behind_does_not_replace_the_avoided_one),
+           SAY(reply_that_is_impossibly_far_ahead_is_dropped),
+           SAY(one_member_in_contact_refutes_an_impossible_index),
+           SAY(majority_refutes_another_leader_or_term))

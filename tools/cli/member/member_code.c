@@ -205,7 +205,7 @@ static enum err issue_certificate(struct member_task *task, const char *name, EV
 		return err == ERR_OK ? ERR_OK : complain(complaint, ERR_CONFIG, "%s", why.text);
 
 	err = print_csr(csr, &identity, &why, complaint);
-	if (task->is_replacing && isatty(STDIN_FILENO))
+	if (err != ERR_REFUSED && task->is_replacing && isatty(STDIN_FILENO))
 		return prompt_certificate(task, complaint);
 	return err;
 }
