@@ -1,4 +1,6 @@
 #include "node/pin/pin_history.h"
+#include "common/base/file.h"
+#include "common/base/path.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -79,7 +81,14 @@ static int open_locked(const char *state_folder, int flags, int lock, struct pin
 int pin_history_open(const char *state_folder, struct pin_history *out)
 {
 	int fd = open_locked(state_folder, O_CREAT, LOCK_EX, out);
-	return fd < 0 || pin_history_write(fd, out) ? fd : close_failed(fd);
+	if (fd < 0)
+		return -1;
+
+	/* The file may be new. */
+	struct path path = path_join(state_folder, PIN_HISTORY_FILE);
+	if (!file_sync_folder_of(path.text) || !pin_history_write(fd, out))
+		return close_failed(fd);
+	return fd;
 }
 
 int pin_history_open_existing(const char *state_folder, struct pin_history *out)

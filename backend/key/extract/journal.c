@@ -81,12 +81,16 @@ enum err journal_open(const char *path, bool is_writable, struct extract_journal
 	if (!read_entries(out))
 		return complain(complaint, ERR_IO, "%s cannot be read: %s", path, strerror(errno));
 
-	if (is_writable) {
-		file_sync_folder_of(path);
-	} else {
+	if (!is_writable) {
 		close(out->fd);
 		out->fd = -1;
+		return ERR_OK;
 	}
+
+	/* The folder may be unreadable, or on a file system that syncs no folders. */
+	if (!file_sync_folder_of(path) && errno != EACCES && errno != EINVAL)
+		return complain(complaint, ERR_IO, "%s cannot be written: %s", path,
+		                strerror(errno));
 	return ERR_OK;
 }
 
