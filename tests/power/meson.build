@@ -13,6 +13,8 @@ foreach name, modules : power_programs
   test('power: ' + name, executable('test-power-' + name, name + '.c', include_directories: top, link_whole: power_scenario,
     dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name in ['commands', 'certificates', 'directory'] ? ['long', 'no-asan'] : []), timeout: 300)
 endforeach
+test('power: failed_syncs', executable('test-power-failed_syncs', 'failed_syncs.c', dependencies: [cratond_dep, cunit],
+  link_args: '-Wl,--wrap=fsync,--wrap=fdatasync'), suite: ['unit', 'power'], timeout: 300)
 
 power_procedures = ['creation', 'installation', 'join', 'snapshot', 'backup', 'restore', 'recovery', 'replacement', 'founding']
 # Name: suites, arguments.

@@ -41,6 +41,9 @@ static struct token_watch {
 	const struct secret *bad_wrapping, *bad_unwrapping;
 	size_t damaged_byte;
 
+	/* The number of MACs up to and including a wrong one, or 0 if none is wrong. */
+	unsigned macs_until_damage;
+
 	bool has_bad_oaep;
 	unsigned wraps, value_reads, readable_keys;
 } watch;
@@ -92,6 +95,15 @@ static CK_RV watch_unwrap(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 	memcpy(copy, wrapped, size);
 	damage_wrapped(watch.bad_unwrapping, copy, size);
 	return real.C_UnwrapKey(session, mechanism, unwrapping, copy, size, list, count, out);
+}
+
+static CK_RV watch_sign(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *out,
+                        CK_ULONG *out_size)
+{
+	CK_RV rv = real.C_Sign(session, data, size, out, out_size);
+	if (rv == CKR_OK && out && watch.macs_until_damage && --watch.macs_until_damage == 0)
+		out[0] ^= 1;
+	return rv;
 }
 
 static CK_RV watch_read(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *list,
@@ -174,6 +186,7 @@ static void open_domains(void)
 
 	CK_FUNCTION_LIST *p11 = token_functions(token);
 	real = *p11;
+	p11->C_Sign = watch_sign;
 	p11->C_WrapKey = watch_wrap;
 	p11->C_UnwrapKey = watch_unwrap;
 	p11->C_GetAttributeValue = watch_read;
@@ -582,6 +595,27 @@ static void proof_fails_if_rsa_oaep_gives_a_wrong_key(void)
 	}
 }
 
+/* The key that encrypts a data object is a MAC too. */
+static void data_object_keeps_its_seal_if_any_mac_is_wrong(void)
+{
+	unsigned call = 0;
+	for (bool is_damaged = true; is_damaged;) {
+		Craton__Object *data = import_secret((struct kind){ .class = CKO_DATA },
+		                                     sizeof pattern);
+		CHECK_EQUAL(data->sealed->format, SEAL_ENCRYPTED);
+
+		watch.macs_until_damage = ++call;
+		enum err err = seal_convert(domains[OLD], domains[NEW], data, &complaint);
+		is_damaged = watch.macs_until_damage == 0;
+		watch.macs_until_damage = 0;
+
+		CHECK_EQUAL(err != ERR_OK, is_damaged);
+		CHECK_EQUAL(seal_check(domains[is_damaged ? OLD : NEW], data), CKR_OK);
+		object_free(data);
+	}
+	CU_ASSERT(call > 1);
+}
+
 static void new_domain_must_not_share_a_key(void)
 {
 	expect_result(seal_conversion_check_domains(domains[OLD], domains[NEW], &complaint),
@@ -627,4 +661,5 @@ TESTS_WITH("seals/conversion", open_domains, close_domains,
            SAY(forged_object_gets_no_new_mac), SAY(proof_fails_if_the_token_damages_a_key),
            SAY(check_finds_damage_that_a_round_trip_undoes), SAY(key_is_wrapped_only_three_times),
            SAY(proof_fails_if_rsa_oaep_gives_a_wrong_key), SAY(new_domain_must_not_share_a_key),
-           SAY(key_is_refused_if_another_member_would_lose_it))
+           SAY(key_is_refused_if_another_member_would_lose_it),
+           SAY(data_object_keeps_its_seal_if_any_mac_is_wrong))

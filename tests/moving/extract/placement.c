@@ -2,7 +2,10 @@
 #include "backend/key/extract/placement.h"
 #include "backend/domain/own_objects.h"
 #include "backend/domain/template.h"
+#include "backend/key/held.h"
+#include "backend/key/seal_private.h"
 #include "tests/unit/backend/house.h"
+#include <fcntl.h>
 #include <stdlib.h>
 
 static struct house house;
@@ -61,7 +64,8 @@ static void expect_outcome(Craton__Object *object, enum placement_outcome outcom
 	object_free(object);
 	*p11 = real;
 
-	CU_ASSERT(strstr(result.reason.text, reason) != NULL);
+	if (result.outcome != outcome || !strstr(result.reason.text, reason))
+		CU_ASSERT_STRING_EQUAL(result.reason.text, reason);
 	CU_ASSERT_EQUAL(result.outcome, outcome);
 	CU_ASSERT_EQUAL(count_objects(), before + (outcome == PLACEMENT_DONE));
 	placed_count += outcome == PLACEMENT_DONE;
@@ -129,6 +133,104 @@ static void key_that_is_stored_wrongly_is_removed(void)
 	expect_outcome(key, PLACEMENT_FAILED, "changed its value");
 }
 
+/* The token reports this flag as false, either for its stored objects or for the others. */
+static CK_ATTRIBUTE_TYPE lost_flag;
+static bool is_lost_when_stored;
+
+static CK_RV read_without_flag(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
+                               CK_ATTRIBUTE *list, CK_ULONG count)
+{
+	CK_BBOOL is_stored = CK_FALSE;
+	real.C_GetAttributeValue(session, object, &(CK_ATTRIBUTE){ CKA_TOKEN, &is_stored, 1 }, 1);
+
+	CK_RV rv = real.C_GetAttributeValue(session, object, list, count);
+	for (CK_ULONG i = 0; is_stored == is_lost_when_stored && i < count; i++)
+		if (list[i].type == lost_flag && list[i].pValue)
+			*(CK_BBOOL *)list[i].pValue = CK_FALSE;
+	return rv;
+}
+
+static void lose_flag(CK_ATTRIBUTE_TYPE type, bool when_stored)
+{
+	lost_flag = type;
+	is_lost_when_stored = when_stored;
+	p11->C_GetAttributeValue = read_without_flag;
+}
+
+static void key_that_is_not_sensitive_in_the_token_does_not_stay_there(void)
+{
+	Craton__Object *key = make_key();
+
+	lose_flag(CKA_SENSITIVE, false);
+	expect_outcome(object_copy(key), PLACEMENT_FAILED, "does not make it sensitive");
+	lose_flag(CKA_SENSITIVE, true);
+	expect_outcome(object_copy(key), PLACEMENT_FAILED, "does not keep its CKA_SENSITIVE");
+	expect_outcome(key, PLACEMENT_DONE, "");
+}
+
+static void domain_keys_that_cannot_be_destroyed_are_noticed_first(void)
+{
+	const struct module *module = token_module(house.tokens[0]);
+	CK_SESSION_HANDLE session;
+	CU_ASSERT_FATAL(token_borrow(house.tokens[0], &session) == CKR_OK);
+	CHECK_EQUAL(own_objects_check_removal(module, session, NULL), ERR_OK);
+
+	lose_flag(CKA_DESTROYABLE, true);
+	CHECK_EQUAL(own_objects_check_removal(module, session, NULL), ERR_REFUSED);
+	*p11 = real;
+	token_return(house.tokens[0], session, CKR_OK);
+}
+
+static void key_is_not_stored_without_its_entry_in_the_journal(void)
+{
+	Craton__Object *key = make_key();
+	size_t before = count_objects();
+	struct extract_journal journal = { .fd = -1 };
+	struct placement *placement;
+	CHECK_EQUAL(placement_begin(house.domains[0], &journal, false, &placement, NULL), ERR_OK);
+
+	struct placement_result result;
+	journal.fd = open("/dev/full", O_WRONLY | O_CLOEXEC);
+	CHECK_EQUAL(placement_add(placement, key, &result, NULL), ERR_IO);
+	placement_end(placement);
+	journal_close(&journal);
+
+	CHECK_EQUAL(count_objects(), before);
+	expect_outcome(key, PLACEMENT_DONE, "");
+}
+
+static void resident_key_is_not_placed(void)
+{
+	uint8_t identity[RESIDENT_IDENTITY_SIZE] = { 1 };
+	Craton__ResidentRecord record = CRATON__RESIDENT_RECORD__INIT;
+	Craton__Object *key = object_new((struct kind){ CKO_SECRET_KEY, CKK_AES, CLOSED_KEY });
+	record.identity = (ProtobufCBinaryData){ sizeof identity, identity };
+
+	CHECK_EQUAL(seal_resident(house.domains[0], &record, key), CKR_OK);
+	expect_outcome(key, PLACEMENT_RESIDENT, "resident key");
+}
+
+static void node_generated_key_is_placed_only_if_allowed(void)
+{
+	static const uint8_t ed25519[] = { 6, 3, 0x2b, 0x65, 0x70 }, seed[32] = { 1 };
+	Craton__Object *key =
+		object_new((struct kind){ CKO_PRIVATE_KEY, CKK_EC_EDWARDS, CLOSED_KEY });
+	object_set_bytes(key, CKA_EC_PARAMS, ed25519, sizeof ed25519);
+	object_set_bool(key, CKA_SIGN, false);
+
+	CK_SESSION_HANDLE session;
+	CU_ASSERT_FATAL(token_borrow(house.tokens[0], &session) == CKR_OK);
+	CHECK_EQUAL(seal_value(house.domains[0], session, SEAL_VALUE,
+	                       &(struct bytes){ seed, sizeof seed }, key),
+	            CKR_OK);
+	token_return(house.tokens[0], session, CKR_OK);
+
+	domain_set_held(house.domains[0], HELD_ML_KEM, 0);
+	expect_outcome(object_copy(key), PLACEMENT_FAILED, "set node_generated");
+	domain_set_held(house.domains[0], held_kind(key), 0);
+	expect_outcome(key, PLACEMENT_DONE, "");
+}
+
 static CK_RV ignore_destruction(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
 {
 	(void)session;
@@ -154,4 +256,9 @@ static void removal_of_domain_keys_is_verified(void)
 TESTS_WITH("moving: extract placement", set_up, tear_down, SAY(placed_key_is_found_without_journal),
            SAY(key_with_edited_flag_is_refused), SAY(key_of_another_slot_is_refused),
            SAY(key_that_stays_extractable_is_not_stored),
-           SAY(key_that_is_stored_wrongly_is_removed), SAY(removal_of_domain_keys_is_verified))
+           SAY(key_that_is_stored_wrongly_is_removed),
+           SAY(key_that_is_not_sensitive_in_the_token_does_not_stay_there),
+           SAY(domain_keys_that_cannot_be_destroyed_are_noticed_first),
+           SAY(key_is_not_stored_without_its_entry_in_the_journal), SAY(resident_key_is_not_placed),
+           SAY(node_generated_key_is_placed_only_if_allowed),
+           SAY(removal_of_domain_keys_is_verified))

@@ -3,9 +3,11 @@
 #include "backend/domain/own_objects.h"
 #include "backend/domain/successor.h"
 #include "backend/domain/template.h"
+#include "backend/key/convert/seal_conversion.h"
 #include "common/base/path.h"
 #include "common/base/text/format.h"
 #include "tests/unit/backend/house.h"
+#include <ctype.h>
 #include <dlfcn.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -168,6 +170,19 @@ static void each_domain_opens_by_its_id(void)
 	token_close(token);
 }
 
+static void prefix_of_two_ids_chooses_neither(void)
+{
+	const struct domain_entry *entry = NULL;
+	list.count = 2;
+	list.entries[0] = (struct domain_entry){ .has_id = true, .id = { 0xab } };
+	list.entries[1] = (struct domain_entry){ .has_id = true, .id = { 0xac } };
+
+	CHECK_EQUAL(domain_list_match(&list, "a", &entry, &complaint), ERR_CONFIG);
+	CHECK_COMPLAINT("give more digits");
+	CHECK_EQUAL(domain_list_match(&list, "ac", &entry, &complaint), ERR_OK);
+	CU_ASSERT_PTR_EQUAL(entry, &list.entries[1]);
+}
+
 static void create_until_pair(void)
 {
 	pair_outcome = PAIR_KILLS;
@@ -303,6 +318,9 @@ static void enrolment_adds_the_chosen_domain_once(void)
 	run_until_killed(create_until_pair);
 	CHECK_EQUAL(enrol_beside(&sponsor, chosen.id, NULL), ERR_CONFIG);
 	CHECK_COMPLAINT("lower level");
+	CHECK_EQUAL(enrol_beside(&sponsor, (uint8_t[DOMAIN_ID_SIZE]){ 1 }, softhsm.so_pin),
+	            ERR_NOT_FOUND);
+	CHECK_COMPLAINT("does not hold all keys");
 
 	for (int run = 0; run < 2; run++) {
 		CHECK_EQUAL(enrol_beside(&sponsor, chosen.id, softhsm.so_pin), ERR_OK);
@@ -313,7 +331,7 @@ static void enrolment_adds_the_chosen_domain_once(void)
 
 /* ---- Adopted keys */
 
-/* Each letter of `values` stands for the value of one key. */
+/* Each letter of `values` stands for the value of one key. A capital has only 128 bits. */
 static void put_adopted_keys(unsigned number, const char *values, bool is_sensitive)
 {
 	struct ceremony ceremony;
@@ -324,9 +342,10 @@ static void put_adopted_keys(unsigned number, const char *values, bool is_sensit
 		CK_OBJECT_CLASS class = CKO_SECRET_KEY;
 		CK_KEY_TYPE type = i == DOMAIN_MAC ? CKK_GENERIC_SECRET : CKK_AES;
 		char value[32] = { values[i] };
+		CK_ULONG size = isupper(values[i]) ? 16 : sizeof value;
 		CK_ATTRIBUTE template_[] = { { CKA_CLASS, &class, sizeof class },
 			                     { CKA_KEY_TYPE, &type, sizeof type },
-			                     { CKA_VALUE, value, sizeof value },
+			                     { CKA_VALUE, value, size },
 			                     YES(CKA_TOKEN),
 			                     LABELLED(label.text),
 			                     FLAG(CKA_SENSITIVE, is_sensitive) };
@@ -358,6 +377,8 @@ static void adopted_keys_must_be_new_and_no_weaker(void)
 		put_adopted_keys(2, reused[i], true);
 		check_refused_successor("same value");
 	}
+	put_adopted_keys(2, "xYz", true);
+	check_refused_successor("fewer than 256 bits");
 	put_adopted_keys(2, "xyz", false);
 	check_refused_successor("CKA_SENSITIVE");
 
@@ -367,6 +388,78 @@ static void adopted_keys_must_be_new_and_no_weaker(void)
 	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_OK);
 	CHECK_EQUAL(domain_create_beside(&config, NULL, list.entries[0].id, 2, &complaint), ERR_OK);
 	check_opens(NULL, 2);
+}
+
+static void successor_needs_its_predecessor_and_a_free_higher_number(void)
+{
+	make_tokens();
+	create_domains(NULL, 1);
+	put_adopted_keys(2, "abc", true);
+	const uint8_t *id = list.entries[0].id, unknown[DOMAIN_ID_SIZE] = { 1 };
+
+	CHECK_EQUAL(domain_create_beside(&config, NULL, unknown, 3, &complaint), ERR_NOT_FOUND);
+	CHECK_EQUAL(domain_create_beside(&config, NULL, id, 1, &complaint), ERR_BUSY);
+	CHECK_EQUAL(domain_create_beside(&config, NULL, id, 2, &complaint), ERR_BUSY);
+	CHECK_EQUAL(domain_create_beside(&config, NULL, id, DOMAIN_NUMBER_MAX + 1, &complaint),
+	            ERR_CONFIG);
+	CHECK_COMPLAINT("with numbers up to");
+
+	CU_ASSERT_STRING_EQUAL(list_numbers(), "12");
+	CHECK_EQUAL(domain_check_beside(&config, id, DOMAIN_NUMBER_MAX, &complaint), ERR_OK);
+}
+
+static void keys_are_not_converted_to_a_lower_level(void)
+{
+	make_tokens();
+	create_domains(NULL, 1);
+	put_adopted_keys(2, "abc", true);
+
+	struct token *token = open_token();
+	struct domain *user = NULL, *adopted = NULL;
+	CHECK_EQUAL(domain_open_number(token, 3, &user, &complaint), ERR_NOT_FOUND);
+	CU_ASSERT_EQUAL_FATAL(domain_open_number(token, 1, &user, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(domain_open_number(token, 2, &adopted, &complaint), ERR_OK);
+
+	CHECK_EQUAL(seal_conversion_check_domains(adopted, user, &complaint), ERR_REFUSED);
+	CHECK_COMPLAINT("level would fall");
+	CHECK_EQUAL(seal_conversion_check_domains(user, adopted, &complaint), ERR_OK);
+	domain_close(adopted);
+	domain_close(user);
+	token_close(token);
+}
+
+static void renumber_mac_key(struct token *token, unsigned from, unsigned to)
+{
+	struct domain_label old = domain_key_label(DOMAIN_ADOPTED, from, DOMAIN_MAC);
+	struct domain_label new = domain_key_label(DOMAIN_ADOPTED, to, DOMAIN_MAC);
+	CK_SESSION_HANDLE session;
+	CK_OBJECT_HANDLE key;
+	CK_ULONG count;
+
+	CU_ASSERT_EQUAL_FATAL(token_borrow(token, &session), CKR_OK);
+	CHECK_EQUAL(template_find_labelled(token_module(token), session, CKO_SECRET_KEY, old.text,
+	                                   &key, &count),
+	            CKR_OK);
+	CHECK_EQUAL(real.C_SetAttributeValue(session, key, &(CK_ATTRIBUTE)LABELLED(new.text), 1),
+	            CKR_OK);
+	token_return(token, session, CKR_OK);
+}
+
+static void health_check_notices_another_key_under_the_domains_label(void)
+{
+	make_tokens();
+	put_adopted_keys(1, "abc", true);
+	put_adopted_keys(2, "xyz", true);
+	struct token *token = open_token();
+	struct domain *domain = NULL;
+	CU_ASSERT_EQUAL_FATAL(domain_open_number(token, 1, &domain, &complaint), ERR_OK);
+	CHECK_EQUAL(domain_probe(domain), CKR_OK);
+
+	renumber_mac_key(token, 1, 3);
+	renumber_mac_key(token, 2, 1);
+	CHECK_EQUAL(domain_probe(domain), CKR_TOKEN_NOT_RECOGNIZED);
+	domain_close(domain);
+	token_close(token);
 }
 
 /* ---- Keys of the token's owner */
@@ -469,4 +562,8 @@ TESTS_WITH("backend: domain_list", NULL, remove_tokens,
            SAY(killed_removal_keeps_the_id),
            SAY(clearing_removes_every_domain),
            SAY(enrolment_adds_the_chosen_domain_once),
-           SAY(adopted_keys_must_be_new_and_no_weaker))
+           SAY(adopted_keys_must_be_new_and_no_weaker),
+           SAY(prefix_of_two_ids_chooses_neither),
+           SAY(successor_needs_its_predecessor_and_a_free_higher_number),
+           SAY(keys_are_not_converted_to_a_lower_level),
+           SAY(health_check_notices_another_key_under_the_domains_label))

@@ -94,6 +94,34 @@ static void unknown_variant_is_neither_right_nor_wrong(void)
 	EVP_PKEY_free(key);
 }
 
+static void raw_rsa_signature_fits_only_its_number(void)
+{
+	const CK_MECHANISM raw = { CKM_RSA_X_509, NULL, 0 };
+	EVP_PKEY *key = GENERATE("RSA", (size_t)1024);
+
+	/* The number 1 is its own signature under every key. */
+	const uint8_t one[128] = { [127] = 1 };
+	const struct bytes signature = { one, sizeof one };
+	CHECK_EQUAL(signature_check(key, &raw, (struct bytes){ "\1", 1 }, signature),
+	            SIGNATURE_RIGHT);
+	CHECK_EQUAL(signature_check(key, &raw, text, signature), SIGNATURE_WRONG);
+	EVP_PKEY_free(key);
+}
+
+static void ecdsa_signature_of_zeros_is_wrong(void)
+{
+	const CK_MECHANISM ecdsa = { CKM_ECDSA_SHA384, NULL, 0 };
+	EVP_PKEY *key = GENERATE("EC", "P-256");
+	struct made_signature made = sign_text(key, ecdsa.mechanism);
+	const struct bytes signature = { made.data, made.size };
+	CHECK_EQUAL(signature_check(key, &ecdsa, text, signature), SIGNATURE_RIGHT);
+
+	memset(made.data, 0, made.size);
+	CHECK_EQUAL(signature_check(key, &ecdsa, text, signature), SIGNATURE_WRONG);
+	EVP_PKEY_free(key);
+}
+
 TESTS("backend: signature_check", SAY(rsa_signature_fits_only_its_key_and_data),
       SAY(curve_signature_fits_only_its_key_and_data),
-      SAY(unknown_variant_is_neither_right_nor_wrong))
+      SAY(unknown_variant_is_neither_right_nor_wrong), SAY(raw_rsa_signature_fits_only_its_number),
+      SAY(ecdsa_signature_of_zeros_is_wrong))

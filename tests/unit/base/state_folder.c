@@ -1,5 +1,6 @@
 #include "common/base/state/state_folder.h"
 #include "common/base/file.h"
+#include "common/base/path.h"
 #include "tests/check.h"
 #include "tests/unit/raft/scratch.h"
 #include <sys/wait.h>
@@ -327,6 +328,23 @@ static void owners_are_compared_without_a_change(void)
 	end();
 }
 
+static void state_file_of_another_node_is_refused(void)
+{
+	enum state_folder_step found;
+	begin();
+	complete();
+	struct path others = path_join(place, "state");
+
+	snprintf(place, sizeof place, "%s/second", scratch.path);
+	owner.id = 6;
+	complete();
+	CHECK_EQUAL(start(&owner, STATE_FOLDER_EMPTY, &found), ERR_OK);
+
+	CHECK_EQUAL(rename(others.text, path_join(place, "state").text), 0);
+	refuses(&owner, ERR_CONFIG, "id=5");
+	end();
+}
+
 TESTS("state_folder", SAY(folder_is_created_for_its_owner_alone),
       SAY(folder_that_others_can_reach_is_refused), SAY(new_volume_is_made_private),
       SAY(volume_of_the_own_group_is_used_unless_all_may_write),
@@ -339,4 +357,4 @@ TESTS("state_folder", SAY(folder_is_created_for_its_owner_alone),
       SAY(log_without_the_file_that_names_its_owner_is_damage),
       SAY(any_flipped_byte_of_the_state_file_is_refused),
       SAY(a_folder_that_a_command_made_is_complete_and_its_owners),
-      SAY(owners_are_compared_without_a_change))
+      SAY(owners_are_compared_without_a_change), SAY(state_file_of_another_node_is_refused))

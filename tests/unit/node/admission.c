@@ -4,7 +4,10 @@
 #include "common/base/crypto/join_code.h"
 #include "common/base/text/format.h"
 #include "node/enrol/sponsor.h"
+#include "node/propose.h"
+#include "node/reconcile/member.h"
 #include "node/request/approval.h"
+#include "store/approval/member_keys.h"
 #include "store/audit.h"
 #include "store/certificates.h"
 #include "tests/unit/node/asks.h"
@@ -19,7 +22,7 @@ static struct {
 	uint8_t key_hash[SHA256_SIZE]; /* the hash of the key with which it answers TLS */
 	unsigned messages;             /* from the sponsor, on this connection */
 	bool is_enrolled, shows_chain, refuses_keys, is_revoked;
-	bool has_secret, lacks_code;
+	bool has_secret, lacks_code, is_running, has_one_key_form;
 	/* "ACTION DETAIL;" for each that the trail had of this member when its last message came */
 	char records[1024];
 	const char *name;
@@ -90,7 +93,12 @@ enum err __wrap_introduction_open(const struct introducer *introducer,
 	(void)introducer, (void)address, (void)deadline, (void)complaint;
 	host.name = name;
 	*out = (struct introduction){ .id = id, .side = INTRODUCTION_WAITS };
-	key_forms_add(&out->key, (uint8_t[SHA256_SIZE]){ 1 }); /* the code may commit to any form */
+	if (host.is_running)
+		out->side = INTRODUCTION_RUNS;
+
+	/* The code may commit to any form of the key. */
+	if (!host.has_one_key_form)
+		key_forms_add(&out->key, (uint8_t[SHA256_SIZE]){ 1 });
 	key_forms_add(&out->key, host.key_hash);
 	host.messages = 0;
 	return ERR_OK;
@@ -152,6 +160,7 @@ static void write_request(struct tls *signer, struct enrol_request request)
 {
 	host.is_enrolled = host.shows_chain = host.refuses_keys = host.is_revoked =
 		host.has_secret = false;
+	host.lacks_code = host.is_running = host.has_one_key_form = false;
 	wrappings = 0;
 	buf_reset(&host.request);
 	enrol_request_set_key(&request, &transport_key);
@@ -467,6 +476,176 @@ static void spare_token_gets_keys_only_with_the_pin(void)
 	CHECK_EQUAL(wrappings, 1);
 }
 
+/* ---- members that were admitted earlier */
+
+#define OLD_ID 2
+
+static void begin_with_old_member(bool is_witness)
+{
+	house_renew(&house);
+	begin();
+	invite("old");
+	CHECK_EQUAL(member_admitted(house.node, OLD_ID, is_witness, NULL, deadline_in(PATIENCE_MS)),
+	            ERR_OK);
+	make_host(house.authority, IDENTITY_NODE, "old", true);
+	host.has_one_key_form = true;
+}
+
+static void check_reply(Craton__Request *request, Craton__Fault fault, const char *part)
+{
+	Craton__Reply *reply = talk_ask(&talk, request);
+	CHECK_EQUAL(reply->fault, fault);
+	if (reply->fault != fault || !strstr(reply->complaint, part))
+		CU_ASSERT_STRING_EQUAL(reply->complaint, part);
+	reply_free(reply);
+}
+
+static ProtobufCBinaryData hash_transport_key(void)
+{
+	static uint8_t digest[SHA256_SIZE];
+	sha256(&transport_key, 1, digest);
+	return (ProtobufCBinaryData){ sizeof digest, digest };
+}
+
+static void witness_that_returns_with_a_token_gets_no_keys(void)
+{
+	Craton__MemberAdmit body = CRATON__MEMBER_ADMIT__INIT;
+	body.name = "old";
+	body.transport_key = hash_transport_key();
+	body.so_pin = so_pin;
+	REQUEST(MEMBER_ADMIT, member_admit, body);
+
+	begin_with_old_member(true);
+	check_reply(&request, CRATON__FAULT__FAULT_REFUSED, "is a witness");
+	CHECK_EQUAL(wrappings, 0);
+
+	begin_with_old_member(false);
+	check_reply(&request, CRATON__FAULT__FAULT_NONE, "");
+	CHECK_EQUAL(wrappings, 1);
+}
+
+static Craton__MemberReplace replacement;
+
+static void reset_replacement(void)
+{
+	static uint8_t code[JOIN_CODE_SIZE];
+	struct secret *shown = make_code("old", "trusted", &transport_key);
+	memcpy(code, shown->data, sizeof code);
+	secret_destroy(shown);
+
+	craton__member_replace__init(&replacement);
+	replacement.name = "old";
+	replacement.address = "127.0.0.1:999";
+	replacement.old_id = OLD_ID;
+	replacement.code = (ProtobufCBinaryData){ sizeof code, code };
+	replacement.tls_key = (ProtobufCBinaryData){ SHA256_SIZE, host.key_hash };
+	replacement.transport_key = hash_transport_key();
+	replacement.certificate = (ProtobufCBinaryData){ host.chain.size, host.chain.data };
+}
+
+static void begin_replacement(void)
+{
+	begin_with_old_member(false);
+	reset_replacement();
+}
+
+/* Sends the replacement, and then undoes the test's alterations of it. */
+static void check_replacement(Craton__Fault fault, const char *part)
+{
+	REQUEST(MEMBER_REPLACE, member_replace, replacement);
+	check_reply(&request, fault, part);
+	CHECK_EQUAL(directory_has_removed(house.node->directory, OLD_ID),
+	            fault == CRATON__FAULT__FAULT_NONE);
+	reset_replacement();
+}
+
+static void replacement_needs_the_confirmed_member_and_keys(void)
+{
+	uint8_t other_hash[SHA256_SIZE] = { 2 };
+	begin_replacement();
+
+	replacement.name = "unknown";
+	check_replacement(CRATON__FAULT__FAULT_REFUSED, "has no member unknown");
+	replacement.code.len--;
+	check_replacement(CRATON__FAULT__FAULT_REFUSED, "the code has an unknown form");
+	replacement.certificate = nothing;
+	check_replacement(CRATON__FAULT__FAULT_REFUSED, "has no certificate");
+	replacement.old_id++;
+	check_replacement(CRATON__FAULT__FAULT_REFUSED, "another command has replaced");
+	replacement.tls_key.data = other_hash;
+	check_replacement(CRATON__FAULT__FAULT_REFUSED, "has other keys");
+	replacement.transport_key.data = other_hash;
+	check_replacement(CRATON__FAULT__FAULT_REFUSED, "has other keys");
+
+	check_replacement(CRATON__FAULT__FAULT_NONE, "");
+}
+
+static void replacement_is_refused_while_either_host_runs_a_node(void)
+{
+	begin_replacement();
+	host.is_running = true;
+	check_replacement(CRATON__FAULT__FAULT_REFUSED, "still answers");
+
+	host.lacks_code = true;
+	replacement.is_trial = true;
+	check_replacement(CRATON__FAULT__FAULT_REFUSED, "already runs");
+
+	host.is_running = host.lacks_code = false;
+	check_replacement(CRATON__FAULT__FAULT_NONE, "");
+}
+
+static void promote_old_member(void *unused)
+{
+	(void)unused;
+	struct talk other = talk;
+	Craton__MemberPromote body = CRATON__MEMBER_PROMOTE__INIT;
+	body.name = "old";
+	REQUEST(MEMBER_PROMOTE, member_promote, body);
+	CHECK_EQUAL(talk_rv(&other, &request, NULL), CKR_OK);
+}
+
+static void end_majority(void *unused)
+{
+	(void)unused;
+	fake_majority(false);
+}
+
+static void replacement_that_is_not_committed_fails(void)
+{
+	begin_replacement();
+	fake_before_next(promote_old_member, NULL);
+	check_replacement(CRATON__FAULT__FAULT_BUSY, "another command is changing");
+
+	fake_before_next(end_majority, NULL);
+	check_replacement(CRATON__FAULT__FAULT_NO_MAJORITY, "");
+	replacement.is_trial = true;
+	check_replacement(CRATON__FAULT__FAULT_NO_MAJORITY, "");
+	fake_majority(true);
+}
+
+typeof(certificates_judge) __real_certificates_judge;
+
+static void replacement_revokes_the_published_key_of_an_unseen_member(void)
+{
+	struct member_keys keys = { 0 };
+	struct buf record;
+	begin_replacement();
+	key_forms_add(&keys.present, (uint8_t[SHA256_SIZE]){ 3 });
+	buf_init(&record, SETTING_SIZE_MAX);
+	CU_ASSERT_TRUE(member_keys_pack(&keys, &record));
+	CHECK_EQUAL(node_publish_record(house.node, SETTING_MEMBER_KEYS, OLD_ID, &record,
+	                                &(bool){ false }),
+	            ERR_OK);
+	buf_finish(&record);
+
+	Craton__Revocation revocation;
+	check_replacement(CRATON__FAULT__FAULT_NONE, "");
+	CHECK_EQUAL(
+		__real_certificates_judge(house.node->directory, "", &keys.present, &revocation),
+		ERR_OK);
+	CHECK_EQUAL(revocation, CRATON__REVOCATION__REVOKED_KEY);
+}
+
 static void start_node(void)
 {
 	buf_init(&host.request, ENROL_TEXT_SIZE_MAX);
@@ -495,4 +674,9 @@ TESTS_WITH("node: admission", start_node, stop_node,
            SAY(member_out_of_contact_calls_no_host_for_a_certificate),
            SAY(joining_host_gets_nothing_before_one_approval_that_names_its_keys),
            SAY(host_that_needs_no_keys_is_admitted_only_with_an_approval),
-           SAY(spare_token_gets_keys_only_with_the_pin))
+           SAY(spare_token_gets_keys_only_with_the_pin),
+           SAY(witness_that_returns_with_a_token_gets_no_keys),
+           SAY(replacement_needs_the_confirmed_member_and_keys),
+           SAY(replacement_is_refused_while_either_host_runs_a_node),
+           SAY(replacement_that_is_not_committed_fails),
+           SAY(replacement_revokes_the_published_key_of_an_unseen_member))

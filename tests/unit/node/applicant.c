@@ -2,6 +2,7 @@
  * token is needed. */
 #include "node/enrol/applicant.h"
 #include "common/base/crypto/join_code.h"
+#include "node/enrol/enrol_private.h"
 #include "tests/check.h"
 #include "tests/support/await.h"
 #include "tests/support/certificates.h"
@@ -28,6 +29,9 @@ static struct applicant applicant;
 static pthread_t host_thread;
 static int stop_fd;
 
+/* Unless this is 0, the host starts as a witness whose state folder has this id. */
+static uint64_t witness_id;
+
 static void *answer_calls(void *unused)
 {
 	struct complaint complaint;
@@ -51,12 +55,15 @@ static void start_host(void)
 	sponsor_tls = test_authority_tls(authority, IDENTITY_NODE, "a");
 	test_authority_issue_identity(authority, "b", &(struct identity){ IDENTITY_NODE, "b" });
 	config = (struct node_config){ .name = "b",
+		                       .state_folder = "state",
 		                       .raft_listen = reserve_address(),
 		                       .message_age_ms_max = PATIENCE_MS };
 	config.key_file = strdup(test_authority_file(authority, "b", "key"));
 	config.certificate_file = config.authority_file =
 		strdup(test_authority_file(authority, "missing", "crt"));
 	applicant = (struct applicant){ .config = &config, .is_enrolled = true };
+	applicant.id = witness_id;
+	config.is_witness = witness_id != 0;
 	stop_fd = eventfd(0, EFD_CLOEXEC);
 	if (applicant_listen_with_code(&applicant, &complaint) != ERR_OK ||
 	    applicant_create_code(&applicant, &complaint) != ERR_OK ||
@@ -210,8 +217,49 @@ static void proof_of_the_code_does_not_pass_a_relay(void)
 	close(listening);
 }
 
+static void restart_host(uint64_t id)
+{
+	stop_host();
+	witness_id = id;
+	start_host();
+}
+
+/* `refusal` is a part of the host's complaint, or empty if the host must go on. */
+static void check_call(struct enrol_call call, const char *refusal)
+{
+	const struct introducer sponsor = { 1, sponsor_tls, applicant.code, PATIENCE_MS, true };
+	deadline_ms deadline = deadline_in(PATIENCE_MS);
+	struct introduction introduction;
+	CU_ASSERT_EQUAL_FATAL(introduction_open(&sponsor, &config.raft_listen, witness_id, "b",
+	                                        deadline, &introduction, NULL),
+	                      ERR_OK);
+
+	struct buf message;
+	buf_init(&message, INTRODUCTION_SIZE_MAX);
+	enrol_call_write(&call, &message);
+	CHECK_EQUAL(enrol_send_message(&introduction, &message), ERR_OK);
+
+	struct bytes received;
+	struct enrol_reply reply;
+	CU_ASSERT_EQUAL_FATAL(introduction_receive(&introduction, deadline, &received), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(enrol_reply_parse(&received, &reply), ERR_OK);
+	if (!*refusal || !strstr(reply.complaint.text, refusal))
+		CU_ASSERT_STRING_EQUAL(reply.complaint.text, refusal);
+	introduction_end(&introduction);
+}
+
+static void witness_refuses_another_id_and_a_sponsor_that_is_too_old(void)
+{
+	restart_host(2);
+	check_call((struct enrol_call){ .id = 3, .knows_witnesses = true }, "is that of id 2");
+	check_call((struct enrol_call){ .id = 2 }, "too old");
+	check_call((struct enrol_call){ .id = 2, .knows_witnesses = true }, "");
+	restart_host(0);
+}
+
 TESTS_WITH("node: applicant", start_host, stop_host, SAY(probe_tells_that_the_host_needs_a_code),
            SAY(only_the_right_code_and_name_are_accepted),
            SAY(silent_connections_do_not_block_the_sponsor),
            SAY(silent_connections_evict_only_those_of_their_address),
-           SAY(proof_of_the_code_does_not_pass_a_relay))
+           SAY(proof_of_the_code_does_not_pass_a_relay),
+           SAY(witness_refuses_another_id_and_a_sponsor_that_is_too_old))

@@ -1,8 +1,10 @@
 /* Approvals as a node's handlers see them. The rules themselves are tested in tests/unit/store. */
+#include "common/base/path.h"
 #include "node/propose.h"
 #include "node/reconcile/own_keys.h"
 #include "node/request/approval.h"
 #include "node/tls/tls_watch.h"
+#include "store/approvals.h"
 #include "tests/unit/node/pin_asks.h"
 #include <openssl/x509.h>
 #include <stdlib.h>
@@ -14,6 +16,7 @@
 static struct talk root, approver;
 static struct peer_certificate certificate;
 static uint32_t waiting_act;
+static struct complaint last_complaint;
 
 /* A refusal with CKR_OK in its reply is still a fault. */
 static Craton__Fault send_request(struct talk *sender, Craton__Request *request)
@@ -24,6 +27,7 @@ static Craton__Fault send_request(struct talk *sender, Craton__Request *request)
 	waiting_act = reply->body_case == CRATON__REPLY__BODY_WAITING_ACT ? reply->waiting_act->id
 	                                                                  : 0;
 	CHECK_EQUAL(strstr(reply->complaint, "craton approve ") != NULL, waiting_act != 0);
+	complain(&last_complaint, ERR_OK, "%s", reply->complaint);
 	reply_free(reply);
 	return fault;
 }
@@ -118,7 +122,7 @@ static Craton__Fault reset_pin(const char *pin)
 	return send_request(&root, &request);
 }
 
-static Craton__Fault take_approval(void)
+static Craton__Fault take_approval_of(const char *words)
 {
 	Craton__Request request = CRATON__REQUEST__INIT;
 	Craton__Reply reply = CRATON__REPLY__INIT;
@@ -127,11 +131,17 @@ static Craton__Fault take_approval(void)
 		                   .request = &request,
 		                   .reply = &reply,
 		                   .deadline = deadline_in(PATIENCE_MS) };
-	CK_RV rv = approval_take(&context, "export", false, NULL);
+	CK_RV rv = approval_take(&context, words, false, NULL);
 	Craton__Fault fault = reply.fault;
 	CHECK_EQUAL(rv == CKR_OK, fault == CRATON__FAULT__FAULT_NONE);
+	complain(&last_complaint, ERR_OK, "%s", reply.complaint);
 	context_clear_fault(&context);
 	return fault;
+}
+
+static Craton__Fault take_approval(void)
+{
+	return take_approval_of("export");
 }
 
 static void approved_reset_sets_only_the_pin_that_was_asked_for(void)
@@ -322,6 +332,144 @@ static void certificate_that_ends_soon_and_earlier_needs_votes(void)
 	check_install("fewer approvers than an act needs votes");
 }
 
+static void revoked_next_key_is_dropped(void)
+{
+	begin_without_approvers();
+	struct certificate_summary next = give_next_key(DAY_S);
+	struct path file = tls_files_locate(root.node->config, TLS_FILE_NEXT_KEY);
+	own_keys_drop_revoked(root.node);
+	CU_ASSERT_TRUE(path_exists(file));
+
+	Craton__CertificateInfo target = certificate_summary_message(&next);
+	revoke_target(&target);
+	own_keys_drop_revoked(root.node);
+	CU_ASSERT_FALSE(path_exists(file));
+}
+
+/* ---- refusals */
+
+static void check_refusal(Craton__Fault fault, const char *part)
+{
+	CHECK_EQUAL(fault, REFUSED);
+	if (!strstr(last_complaint.text, part))
+		CU_ASSERT_STRING_EQUAL(last_complaint.text, part);
+}
+
+static void check_counts(size_t approvers, size_t acts)
+{
+	Craton__Approvals *state = NULL;
+	CU_ASSERT_EQUAL_FATAL(approvals_read(root.node->directory, clock_wall_ms(), &state),
+	                      ERR_OK);
+	CHECK_EQUAL(state->n_approvers, approvers);
+	CHECK_EQUAL(state->n_acts, acts);
+	craton__approvals__free_unpacked(state, NULL);
+}
+
+static Craton__Fault add_with_new_key(const char *name)
+{
+	EVP_PKEY *key = EVP_EC_gen("P-256");
+	Craton__Fault fault = add_approver(name, key);
+	EVP_PKEY_free(key);
+	return fault;
+}
+
+static Craton__Fault change_without_key(Craton__ApproverChange change, char *name)
+{
+	Craton__Approver message = CRATON__APPROVER__INIT;
+	Craton__ApproverSet body = CRATON__APPROVER_SET__INIT;
+	message.name = name;
+	body.approver = &message;
+	body.change = change;
+
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = BODY(APPROVER_SET);
+	request.approver_set = &body;
+	return send_request(&root, &request);
+}
+
+static void approver_needs_a_name_a_valid_key_and_a_free_place(void)
+{
+	Craton__CertificateInfo revoked = CRATON__CERTIFICATE_INFO__INIT;
+	revoked.identity = "admin:eve";
+	begin_without_approvers();
+	revoke_target(&revoked);
+
+	CHECK_EQUAL(add_with_new_key("two words"), CRATON__FAULT__FAULT_MALFORMED);
+	CHECK_EQUAL(change_without_key(CRATON__APPROVER_CHANGE__APPROVER_RENEW, "a0"),
+	            CRATON__FAULT__FAULT_MALFORMED);
+	check_refusal(add_with_new_key("eve"), "is revoked");
+	check_refusal(change_without_key(CRATON__APPROVER_CHANGE__APPROVER_REMOVE, "a0"),
+	              "no approver is called a0");
+	check_counts(0, 0);
+
+	for (int i = 0; i < APPROVERS_MAX; i++)
+		CHECK_EQUAL(add_with_new_key(path_format("a%d", i).text),
+		            CRATON__FAULT__FAULT_NONE);
+	check_refusal(add_with_new_key("last"), "at most 16 approvers");
+	check_counts(APPROVERS_MAX, 0);
+	CHECK_EQUAL(change_without_key(CRATON__APPROVER_CHANGE__APPROVER_REMOVE, "a0"),
+	            CRATON__FAULT__FAULT_NONE);
+}
+
+static void acts_are_limited_in_length_and_number(void)
+{
+	static char words[ACT_WORDS_MAX + 1];
+	memset(words, 'w', ACT_WORDS_MAX);
+	begin_with_approvals();
+	check_refusal(take_approval_of(words), "too long for approvers");
+	check_counts(1, 0);
+
+	for (int i = 1; i <= ACTS_OF_ASKER_MAX; i++)
+		check_refusal(take_approval_of(words + ACT_WORDS_MAX - i), "craton approve ");
+	check_refusal(take_approval(), "too many acts wait");
+	check_counts(1, ACTS_OF_ASKER_MAX);
+}
+
+static void lose_majority(void *unused)
+{
+	(void)unused;
+	fake_majority(false);
+}
+
+static void act_whose_commit_fails_is_not_approved(void)
+{
+	begin_with_approvals();
+	fake_before_next(lose_majority, NULL);
+	CHECK_EQUAL(take_approval(), CRATON__FAULT__FAULT_NO_MAJORITY);
+	check_counts(1, 0);
+}
+
+static void vote_needs_an_act_that_waits(void)
+{
+	Craton__ApprovalVote body = CRATON__APPROVAL_VOTE__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = BODY(APPROVAL_VOTE);
+	request.approval_vote = &body;
+	begin_with_approvals();
+	CHECK_EQUAL(reset_pin("new pin"), REFUSED);
+
+	body.id = waiting_act + 1;
+	check_refusal(send_request(&approver, &request), "does not wait");
+	CHECK_EQUAL(reset_pin("new pin"), REFUSED);
+	vote();
+}
+
+static void administrator_requests_a_renewal_only_as_an_approver(void)
+{
+	Craton__RenewalRequest body = CRATON__RENEWAL_REQUEST__INIT;
+	Craton__Request request = CRATON__REQUEST__INIT;
+	request.body_case = BODY(RENEWAL_REQUEST);
+	request.renewal_request = &body;
+	begin_without_approvers();
+	CHECK_EQUAL(add_with_new_key("alice"), CRATON__FAULT__FAULT_NONE);
+	CHECK_EQUAL(send_request(&approver, &request), CRATON__FAULT__FAULT_NONE);
+
+	CHECK_EQUAL(change_without_key(CRATON__APPROVER_CHANGE__APPROVER_REMOVE, "alice"),
+	            CRATON__FAULT__FAULT_NONE);
+	check_refusal(send_request(&approver, &request), "only a client");
+	check_refusal(send_request(&root, &request), "only a client");
+}
+
 static void close_house(void)
 {
 	house_close(&house);
@@ -338,4 +486,9 @@ TESTS_WITH("node: approvals", NULL, close_house,
            SAY(node_installs_no_certificate_of_a_revoked_key),
            SAY(node_installs_no_unrecorded_certificate_of_a_revoked_name),
            SAY(node_that_is_cut_off_installs_only_a_published_key),
-           SAY(certificate_that_ends_soon_and_earlier_needs_votes))
+           SAY(certificate_that_ends_soon_and_earlier_needs_votes),
+           SAY(revoked_next_key_is_dropped),
+           SAY(approver_needs_a_name_a_valid_key_and_a_free_place),
+           SAY(acts_are_limited_in_length_and_number), SAY(act_whose_commit_fails_is_not_approved),
+           SAY(vote_needs_an_act_that_waits),
+           SAY(administrator_requests_a_renewal_only_as_an_approver))

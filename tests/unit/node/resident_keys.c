@@ -4,6 +4,7 @@
 #include "node/holders.h"
 #include "node/object/object.h"
 #include "node/resident/residents.h"
+#include "store/resident.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
 #include <sys/stat.h>
@@ -25,7 +26,24 @@ static struct {
 
 	/* The code with which each test of a key fails. */
 	CK_RV test_failure;
+
+	/* The number of coming signatures of `digest` that are wrong. */
+	unsigned wrong_signatures;
 } token;
+
+static uint8_t digest[SHA256_SIZE] = { 1, 2, 3 };
+
+static CK_RV sign_data(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, CK_BYTE *out,
+                       CK_ULONG *out_size)
+{
+	CK_RV rv = real.C_Sign(session, data, size, out, out_size);
+	if (rv == CKR_OK && out && secret_equal(data, size, digest, sizeof digest) &&
+	    token.wrong_signatures) {
+		token.wrong_signatures--;
+		out[0] ^= 1;
+	}
+	return rv;
+}
 
 static CK_RV begin_signing(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
@@ -61,6 +79,7 @@ CK_FUNCTION_LIST *__wrap_p11_kit_module_load(const char *path, int flags)
 	if (list && list->C_SignInit != begin_signing) {
 		real = *list;
 		list->C_SignInit = begin_signing;
+		list->C_Sign = sign_data;
 		list->C_GetAttributeValue = get_attributes;
 		list->C_DeriveKey = count_derivation;
 	}
@@ -424,6 +443,100 @@ static void derivation_that_would_copy_the_key_does_not_reach_the_token(void)
 	CU_ASSERT_NOT_EQUAL(token.derivations, 0);
 }
 
+static void loaded_key_is_not_tested_for_a_client_without_a_login(void)
+{
+	begin_offering(true);
+	struct id id = attach_key_to(talk.slot);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+	stepped_clock_advance(MINUTE_MS);
+	token.tests = 0;
+
+	talk.ticket_size = 0;
+	CHECK_EQUAL(use_key(&id), CKR_USER_NOT_LOGGED_IN);
+	CHECK_EQUAL(token.tests, 0);
+
+	CHECK_EQUAL(talk_login(&talk, CRATON__ROLE__ROLE_USER, USER_PIN), CKR_OK);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+	CHECK_EQUAL(token.tests, 1);
+}
+
+static void key_that_fails_its_test_is_not_attached(void)
+{
+	static const CK_RV failures[] = { CKR_USER_NOT_LOGGED_IN, CKR_KEY_FUNCTION_NOT_PERMITTED };
+	for (size_t i = 0; i < sizeof failures / sizeof *failures; i++) {
+		begin_offering(false);
+		token.test_failure = failures[i];
+		attach_key_to(talk.slot);
+		CU_ASSERT_NOT_EQUAL(token.tests, 0);
+		CHECK_EQUAL(count_of(label), 0);
+	}
+}
+
+static void attachment_needs_a_slot_and_has_a_limit(void)
+{
+	static ProtobufCBinaryData references[ATTACH_KEYS_MAX + 1];
+	Craton__KeyAttach body = CRATON__KEY_ATTACH__INIT;
+	Craton__Fault fault;
+	REQUEST(KEY_ATTACH, key_attach, body);
+	begin();
+	body.slot = talk.slot + 1;
+	body.references = references;
+	body.n_references = ATTACH_KEYS_MAX;
+	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_SLOT_ID_INVALID);
+
+	body.n_references++;
+	talk_rv(&talk, &request, &fault);
+	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_MALFORMED);
+}
+
+static void put_ec_pair(void)
+{
+	static const uint8_t p256[] = { 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7 };
+	struct physical halves[2] = { { .count = 0 }, { .count = 0 } };
+	for (size_t i = 0; i < 2; i++) {
+		physical_flag(&halves[i], CKA_TOKEN, true);
+		physical_bytes(&halves[i], CKA_LABEL, label, strlen(label));
+	}
+	physical_bytes(&halves[0], CKA_EC_PARAMS, p256, sizeof p256);
+
+	CK_MECHANISM generation = { CKM_EC_KEY_PAIR_GEN, NULL, 0 };
+	CK_OBJECT_HANDLE handles[2];
+	CK_SESSION_HANDLE session = borrow_session();
+	CHECK_EQUAL(real.C_GenerateKeyPair(session, &generation, halves[0].list, halves[0].count,
+	                                   halves[1].list, halves[1].count, &handles[0],
+	                                   &handles[1]),
+	            CKR_OK);
+	token_return(house.node->token, session, CKR_OK);
+}
+
+static void wrong_signature_of_the_right_key_is_repeated_once_and_never_returned(void)
+{
+	remove_key(begin_offering(false));
+	put_ec_pair();
+	take_turn_after(MINUTE_MS);
+	struct id id = attach_key_to(talk.slot);
+
+	Craton__ObjectRef key = CRATON__OBJECT_REF__INIT;
+	Craton__Mechanism ecdsa = mechanism_of(CKM_ECDSA);
+	Craton__Crypt body = CRATON__CRYPT__INIT;
+	key.id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
+	body.kind = CRATON__CRYPT_KIND__SIGN;
+	body.key = &key;
+	body.mechanism = &ecdsa;
+	body.data = (ProtobufCBinaryData){ sizeof digest, digest };
+	REQUEST(CRYPT, crypt, body);
+	request.knows_may_differ = true;
+
+	for (unsigned count = 0; count <= 2; count++) {
+		token.wrong_signatures = count;
+		Craton__Reply *reply = talk_ask(&talk, &request);
+		CHECK_EQUAL(token.wrong_signatures, 0);
+		CHECK_EQUAL(reply->rv, count < 2 ? CKR_OK : CKR_DEVICE_ERROR);
+		CHECK_EQUAL(reply->body_case == CRATON__REPLY__BODY_CRYPT, count < 2);
+		reply_free(reply);
+	}
+}
+
 static void tear_down(void)
 {
 	house_close(&house);
@@ -439,4 +552,8 @@ TESTS_WITH("node: resident_keys", NULL, tear_down,
            SAY(key_is_not_attached_to_another_slot),
            SAY(record_that_was_moved_to_another_slot_finds_no_key),
            SAY(eviction_leaves_the_key_in_the_token),
-           SAY(derivation_that_would_copy_the_key_does_not_reach_the_token))
+           SAY(derivation_that_would_copy_the_key_does_not_reach_the_token),
+           SAY(loaded_key_is_not_tested_for_a_client_without_a_login),
+           SAY(key_that_fails_its_test_is_not_attached),
+           SAY(attachment_needs_a_slot_and_has_a_limit),
+           SAY(wrong_signature_of_the_right_key_is_repeated_once_and_never_returned))

@@ -110,6 +110,23 @@ static void retried_reset_does_not_undo_a_later_change(void)
 	CHECK_EQUAL(talk_login(&talk, SO, "a later pin"), CKR_OK);
 }
 
+static void initialise_slot(void *unused)
+{
+	(void)unused;
+	CHECK_EQUAL(init_token(SO_PIN, "initialised"), CKR_OK);
+}
+
+static void reset_is_refused_if_the_slot_is_initialised_before_its_commit(void)
+{
+	begin_as_root();
+	fake_before_next(initialise_slot, NULL);
+	CHECK_EQUAL(send_reset(NEW_PIN), CKR_FUNCTION_FAILED);
+	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_REFUSED);
+
+	CHECK_EQUAL(talk_login(&talk, SO, SO_PIN), CKR_OK);
+	CHECK_EQUAL(send_reset(NEW_PIN), CKR_OK);
+}
+
 static void pending_pins_match_nothing_and_lock_no_client(void)
 {
 	begin_as_root();
@@ -140,4 +157,5 @@ TESTS_WITH("node SO PIN reset", NULL, tear_down, SAY(reset_ends_the_logins_and_l
            SAY(reset_leaves_the_user_logged_in), SAY(administrator_and_daemon_user_cannot_reset),
            SAY(reset_refuses_short_pin_and_unknown_slot),
            SAY(retried_reset_does_not_undo_a_later_change),
-           SAY(pending_pins_match_nothing_and_lock_no_client))
+           SAY(pending_pins_match_nothing_and_lock_no_client),
+           SAY(reset_is_refused_if_the_slot_is_initialised_before_its_commit))

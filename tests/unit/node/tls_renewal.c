@@ -7,6 +7,8 @@
 #include "tests/unit/node/house.h"
 #include "common/wire/transport/pem.h"
 #include <openssl/x509v3.h>
+#include <signal.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -386,6 +388,66 @@ static void signed_change_cannot_be_replayed(void)
 	CU_ASSERT_EQUAL(change_authorities(other.trusted, NULL, first), ERR_REFUSED);
 }
 
+/* ---- a failing disk */
+
+static void set_disk_full(bool is_full)
+{
+	struct rlimit limit;
+	signal(SIGXFSZ, SIG_IGN);
+	CHECK_EQUAL(getrlimit(RLIMIT_FSIZE, &limit), 0);
+	limit.rlim_cur = is_full ? 0 : limit.rlim_max;
+	CHECK_EQUAL(setrlimit(RLIMIT_FSIZE, &limit), 0);
+}
+
+static void key_that_cannot_be_stored_gets_no_request(void)
+{
+	struct buf request;
+	buf_init(&request, PKI_CSR_SIZE_MAX);
+	start_node();
+
+	set_disk_full(true);
+	enum err err = tls_watch_make_request(watch, &request, &complaint);
+	set_disk_full(false);
+	CHECK_EQUAL(err, ERR_IO);
+	CHECK_EQUAL(request.size, 0);
+
+	CHECK_EQUAL(tls_watch_make_request(watch, &request, &complaint), ERR_OK);
+	buf_finish(&request);
+}
+
+static void change_that_cannot_be_stored_fails_and_can_be_repeated(void)
+{
+	start_node();
+	EVP_PKEY *key = request_key();
+
+	set_disk_full(true);
+	enum err installed = install_for_key(&old, &node_a, EVP_PKEY_dup(key));
+	enum err changed = change_authorities(other.trusted, NULL, sign_by(&old));
+	set_disk_full(false);
+	CHECK_EQUAL(installed, ERR_IO);
+	CHECK_EQUAL(changed, ERR_IO);
+	CHECK_EQUAL(count_days_left(), CONFIGURED_DAYS);
+	CU_ASSERT_FALSE(is_trusted(&other));
+
+	CHECK_EQUAL(install_for_key(&old, &node_a, key), ERR_OK);
+	CHECK_EQUAL(change_authorities(other.trusted, NULL, sign_by(&old)), ERR_OK);
+}
+
+/* The configured file may still list an authority that was withdrawn. */
+static void unreadable_stored_authorities_are_not_replaced_by_the_configured_ones(void)
+{
+	struct path stored = tls_files_locate(&config, TLS_FILE_AUTHORITY);
+	start_node();
+	close_watch();
+
+	CHECK_EQUAL(file_make_folder(stored.text, S_IRWXU), ERR_OK);
+	CHECK_EQUAL(tls_watch_open(&config, &watch, &tls, &complaint), ERR_IO);
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "cannot be read"));
+
+	CHECK_EQUAL(rmdir(stored.text), 0);
+	restart_node();
+}
+
 TESTS_WITH("node: tls_renewal", set_up, tear_down,
            SAY(renewed_certificate_is_used_at_once_and_after_a_restart),
            SAY(request_keeps_its_key_until_the_certificate_comes),
@@ -399,4 +461,7 @@ TESTS_WITH("node: tls_renewal", set_up, tear_down,
            SAY(authority_is_withdrawn_only_after_the_renewal_and_stays_so),
            SAY(authority_is_not_added_without_the_signature_of_a_trusted_one),
            SAY(signed_change_cannot_be_replayed),
-           SAY(request_that_asks_for_another_name_is_recognised))
+           SAY(request_that_asks_for_another_name_is_recognised),
+           SAY(key_that_cannot_be_stored_gets_no_request),
+           SAY(change_that_cannot_be_stored_fails_and_can_be_repeated),
+           SAY(unreadable_stored_authorities_are_not_replaced_by_the_configured_ones))

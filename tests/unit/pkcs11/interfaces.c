@@ -47,6 +47,34 @@ static void vendor_interface_is_found_only_by_its_name(void)
 	EXPECT(vendor->get_unique_id(1, 1, NULL), CKR_CRYPTOKI_NOT_INITIALIZED);
 }
 
+static void vendor_functions_check_their_arguments(void)
+{
+	CK_INTERFACE *found = NULL;
+	EXPECT(C_GetInterface(BYTES(CRATON_INTERFACE_NAME), NULL, &found, 0), CKR_OK);
+	const struct craton_functions *vendor = found->pFunctionList;
+	CK_SESSION_HANDLE session = module_start();
+	CK_OBJECT_HANDLE key = make_aes(session, true, "key");
+
+	char id[ID_TEXT_SIZE];
+	EXPECT(vendor->get_unique_id(session, key, NULL), CKR_ARGUMENTS_BAD);
+	EXPECT(vendor->get_unique_id(session, CK_INVALID_HANDLE, id), CKR_OBJECT_HANDLE_INVALID);
+	EXPECT(vendor->get_unique_id(session, key, id), CKR_OK);
+
+	CK_ULONG state = CK_CRATON_BACKUP_HAS;
+	EXPECT(vendor->get_backup_state(session, key, NULL), CKR_ARGUMENTS_BAD);
+	EXPECT(vendor->get_backup_state(session, CK_INVALID_HANDLE, &state), CKR_OBJECT_HANDLE_INVALID);
+	EXPECT(vendor->get_backup_state(session, make_aes(session, false, "own"), &state), CKR_OK);
+	CHECK_EQUAL(state, CK_CRATON_BACKUP_LACKS);
+
+	char name[CK_CRATON_KMIP_NAME_MAX + 2] = "";
+	memset(name, 'n', sizeof name - 1);
+	EXPECT(vendor->set_kmip_client(session, NULL, ""), CKR_ARGUMENTS_BAD);
+	EXPECT(vendor->set_kmip_client(session, name, ""), CKR_ARGUMENTS_BAD);
+	EXPECT(vendor->set_kmip_client(session, "", name), CKR_ARGUMENTS_BAD);
+	EXPECT(vendor->set_kmip_client(session, name + 1, name + 1), CKR_OK);
+	module_stop();
+}
+
 /* A child of ours starts afresh, so none is fork safe in the standard's sense. */
 static void no_interface_claims_to_survive_a_fork(void)
 {
@@ -180,4 +208,5 @@ static void what_is_cancelled_is_over_and_the_rest_goes_on(void)
 TESTS("pkcs11 interfaces", SAY(three_versions_are_on_offer_and_3_2_is_the_default), SAY(no_interface_claims_to_survive_a_fork),
 	SAY(vendor_interface_is_found_only_by_its_name),
 	SAY(every_function_of_3_0_is_in_its_list), SAY(each_list_says_its_own_version), SAY(a_user_without_a_name_logs_in_as_ever),
-	SAY(nothing_works_without_a_session), SAY(what_is_cancelled_is_over_and_the_rest_goes_on))
+	SAY(nothing_works_without_a_session), SAY(what_is_cancelled_is_over_and_the_rest_goes_on),
+	SAY(vendor_functions_check_their_arguments))

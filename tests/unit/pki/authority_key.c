@@ -6,6 +6,7 @@
 #include "common/pki/authority_change.h"
 #include "tests/check.h"
 #include "tests/support/softhsm.h"
+#include "tests/unit/base/failing_sync.h"
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -228,6 +229,29 @@ static void refused_pin_is_not_sent_again_from_any_file(void)
 	run_shell("! ls ca/refused-pin-*");
 }
 
+static bool is_read_only;
+
+typeof(access) __real_access, __wrap_access;
+int __wrap_access(const char *path, int mode)
+{
+	return is_read_only && mode == W_OK ? -1 : __real_access(path, mode);
+}
+
+static void refusal_that_cannot_be_recorded_is_reported_and_not_repeated(void)
+{
+	begin_case(MAKE_ROOT(P256) " && " IMPORT("ca", "root"));
+	write_uri(files.key, KEY_URI, "");
+	is_read_only = true;
+	check_opens("pin");
+
+	syncs_until_failure = 1;
+	check_refused("wrong", "that cannot be recorded");
+	check_refused("wrong", "the token has refused a PIN, which may be this one");
+
+	is_read_only = false;
+	check_opens("pin");
+}
+
 static void check_for_a_timer_needs_the_token_its_pin_and_the_key(void)
 {
 	begin_case(MAKE_ROOT(P256) " && " IMPORT("ca", "root"));
@@ -306,4 +330,5 @@ TESTS_WITH("pki: authority_key", make_top, remove_top,
            SAY(check_for_a_timer_needs_the_token_its_pin_and_the_key),
            SAY(key_that_needs_a_login_for_each_use_signs),
            SAY(successor_of_an_encrypted_key_gets_its_passphrase),
-           SAY(passphrase_file_alone_encrypts_no_new_key))
+           SAY(passphrase_file_alone_encrypts_no_new_key),
+           SAY(refusal_that_cannot_be_recorded_is_reported_and_not_repeated))

@@ -7,7 +7,7 @@ foreach name, part : {
   'id_map': [raft_driver_lib, [raft_types_dep]],
 }
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', include_directories: top, link_whole: part[0],
-    link_args: name in ['snapshot_file', 'watermark'] ? '-Wl,--wrap=fsync' : [],
+    link_args: {'snapshot_file': '-Wl,--wrap=fsync,--wrap=file_write_all', 'watermark': '-Wl,--wrap=fsync'}.get(name, []),
     dependencies: [part[1], cunit]), suite: ['unit', 'raft'], timeout: 300)
 endforeach
 foreach name : ['log_sqlite', 'log_damage', 'log_rows']

@@ -1,4 +1,5 @@
 #include "raft/snapshot/file.h"
+#include "common/base/file.h"
 #include "tests/check.h"
 #include "tests/unit/base/failing_sync.h"
 #include "tests/unit/raft/scratch.h"
@@ -178,6 +179,43 @@ static void snapshot_is_not_kept_if_a_sync_fails(void)
 	fail_each_sync(try_keep);
 }
 
+static unsigned writes_until_failure;
+
+typeof(file_write_all) __real_file_write_all, __wrap_file_write_all;
+bool __wrap_file_write_all(int fd, const uint8_t *data, size_t size)
+{
+	if (!writes_until_failure || --writes_until_failure)
+		return __real_file_write_all(fd, data, size);
+
+	errno = ENOSPC;
+	return false;
+}
+
+static void each_failed_write_of_a_snapshot_or_its_copy_is_reported(void)
+{
+	unsigned call = 0;
+	for (bool has_failed = true; has_failed;) {
+		begin();
+		char *path = snapshots_scratch(snapshots);
+		scratch_write(plain, "state", 5);
+
+		writes_until_failure = ++call;
+		enum err err = wrap_check_and_place(path);
+		if (err == ERR_OK)
+			err = snapshots_unwrap(snapshots, 10, 3, back, NULL);
+		has_failed = writes_until_failure == 0;
+		writes_until_failure = 0;
+
+		CHECK_EQUAL(err, has_failed ? ERR_IO : ERR_OK);
+		CHECK_EQUAL(same_files(plain, back), !has_failed);
+		free(path);
+		end();
+	}
+
+	/* The head, the body, the MAC and the copy are written separately. */
+	CU_ASSERT(call > 4);
+}
+
 static void snapshot_under_the_name_of_another_is_refused(void)
 {
 	begin();
@@ -226,4 +264,5 @@ TESTS("snapshot_file", SAY(what_is_unwrapped_is_what_was_wrapped),
       SAY(snapshot_is_not_kept_if_a_sync_fails),
       SAY(snapshot_under_the_name_of_another_is_refused),
       SAY(snapshot_and_its_unwrapped_copy_are_private),
-      SAY(every_byte_of_the_secret_protects_a_snapshot))
+      SAY(every_byte_of_the_secret_protects_a_snapshot),
+      SAY(each_failed_write_of_a_snapshot_or_its_copy_is_reported))

@@ -1,5 +1,7 @@
 /* Records that no cluster can have written are refused, and leave nothing. */
 #include "store/transfer/transfer.h"
+#include "common/base/path.h"
+#include "common/messages/bytes.h"
 #include "tests/check.h"
 #include "tests/unit/base/failing_sync.h"
 #include "tests/unit/store/world.h"
@@ -162,6 +164,47 @@ static void invalid_settings_are_refused(void)
 	end(&import);
 }
 
+static void former_domain_must_be_whole(void)
+{
+	/* The record has an id and five numbers. */
+	struct path record = path_format("%0*d", SHA256_SIZE + 5 * 8, 0);
+	struct import import;
+	begin(&import);
+
+	CHECK_EQUAL(add_setting(&import, "former-domain.1", record.text + 1), ERR_MALFORMED);
+	CHECK_EQUAL(add_setting(&import, "former-domain.1", record.text), ERR_OK);
+	end(&import);
+}
+
+static enum err add_renewal(struct import *import, const char *successor_name)
+{
+	uint8_t key[SHA256_SIZE];
+	memset(key, 'k', sizeof key);
+	Craton__CertificateInfo holder = CRATON__CERTIFICATE_INFO__INIT;
+	holder.identity = wire_text("client:web");
+	holder.key = (ProtobufCBinaryData){ sizeof key, key };
+	Craton__CertificateInfo successor = holder;
+	successor.identity = wire_text(successor_name);
+
+	/* The packed record has no zero byte, so it can be passed as a text. */
+	char packed[256] = "";
+	Craton__Renewal renewal = CRATON__RENEWAL__INIT;
+	renewal.holder = &holder;
+	renewal.successor = &successor;
+	craton__renewal__pack(&renewal, (uint8_t *)packed);
+	return add_setting(import, "renewal.1", packed);
+}
+
+static void renewal_must_be_readable_and_keep_its_name(void)
+{
+	struct import import;
+	begin(&import);
+	CHECK_EQUAL(add_setting(&import, "renewal.1", "\1"), ERR_MALFORMED);
+	CHECK_EQUAL(add_renewal(&import, "client:other"), ERR_MALFORMED);
+	CHECK_EQUAL(add_renewal(&import, "client:web"), ERR_OK);
+	end(&import);
+}
+
 static void invalid_slots_are_refused(void)
 {
 	struct import import;
@@ -311,4 +354,5 @@ TESTS("store: import", SAY(invalid_settings_are_refused), SAY(invalid_slots_are_
       SAY(objects_in_an_invalid_place_are_refused), SAY(two_objects_of_one_id_are_refused),
       SAY(invalid_objects_are_refused), SAY(backup_of_a_later_level_is_refused),
       SAY(backup_without_a_place_in_the_log_is_refused), SAY(failed_writing_leaves_nothing),
-      SAY(import_fails_if_a_sync_fails))
+      SAY(import_fails_if_a_sync_fails), SAY(former_domain_must_be_whole),
+      SAY(renewal_must_be_readable_and_keep_its_name))

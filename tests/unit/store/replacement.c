@@ -181,6 +181,40 @@ static void event_cannot_do_more_than_its_words_say(void)
 	CHECK_EQUAL(send_change(), OUTCOME_DONE);
 }
 
+static void replacement_must_revoke_the_whole_name(void)
+{
+	prepare_cluster();
+	approve_change();
+
+	change.revoked = NULL;
+	CHECK_EQUAL(send_change(), OUTCOME_MALFORMED);
+	revoked.n_targets = 0;
+	CHECK_EQUAL(send_change(), OUTCOME_MALFORMED);
+	revoked.is_conditional = true;
+	CHECK_EQUAL(send_change(), OUTCOME_MALFORMED);
+	holder_describe(OLD_KEY, &revoked_name);
+	CHECK_EQUAL(send_change(), OUTCOME_MALFORMED);
+
+	CU_ASSERT_FALSE(directory_has_removed(cluster.directory, 3));
+	CHECK_EQUAL(send_change(), OUTCOME_DONE);
+}
+
+static void malformed_host_gets_no_act(void)
+{
+	prepare_cluster();
+	host.code_hash.len--;
+	CHECK_EQUAL(send_change(), OUTCOME_MALFORMED);
+	host.address = wire_text("");
+	CHECK_EQUAL(send_change(), OUTCOME_MALFORMED);
+	host.transport_key.len = 0;
+	CHECK_EQUAL(send_change(), OUTCOME_MALFORMED);
+
+	host.transport_key.len = 0;
+	host.level = wire_text("");
+	CHECK_EQUAL(send_change(), OUTCOME_WAITS);
+	CU_ASSERT_PTR_NOT_NULL(strstr(cluster_get_words(cluster_waiting), "no domain keys"));
+}
+
 static void approval_admits_only_the_named_host(void)
 {
 	prepare_cluster();
@@ -225,4 +259,5 @@ static void replacement_without_votes_approves_no_host(void)
 TESTS_WITH("store: replacement", NULL, cluster_end, SAY(one_act_removes_revokes_and_invites),
            SAY(each_other_parameter_needs_other_votes),
            SAY(event_cannot_do_more_than_its_words_say), SAY(approval_admits_only_the_named_host),
-           SAY(replacement_without_votes_approves_no_host))
+           SAY(replacement_without_votes_approves_no_host),
+           SAY(replacement_must_revoke_the_whole_name), SAY(malformed_host_gets_no_act))

@@ -300,6 +300,29 @@ static void only_the_present_life_of_a_slot_has_keys(void)
 	CHECK_EQUAL(count_keys(&cluster), 2);
 }
 
+static void short_identity_or_id_is_refused(void)
+{
+	begin();
+	Craton__KeysAttached *change = make_change(1, 1, "key");
+	ProtobufCBinaryData *packed = &change->keys[0]->key->sealed->wrapped;
+	Craton__ResidentRecord *record = craton__resident_record__unpack(NULL, packed->len,
+	                                                                 packed->data);
+	record->identity.len--;
+	packed->len = craton__resident_record__pack(record, packed->data);
+	craton__resident_record__free_unpacked(record, NULL);
+	CHECK_EQUAL(send_change(change), OUTCOME_MALFORMED);
+	CHECK_EQUAL(attach_keys(1, 1), OUTCOME_DONE);
+
+	struct id id = id_of(1);
+	Craton__KeyDetach detach = CRATON__KEY_DETACH__INIT;
+	detach.slot = 1;
+	detach.objects = &(ProtobufCBinaryData){ ID_SIZE - 1, id.bytes };
+	detach.n_objects = 1;
+	CHECK_EQUAL(cluster_send(ALICE, EVENT_WITH(KEY_DETACH, key_detach, &detach)),
+	            OUTCOME_MALFORMED);
+	CHECK_EQUAL(detach_keys(1, 0), OUTCOME_DONE);
+}
+
 static void invalid_attachment_changes_nothing(void)
 {
 	begin_with("4", "off");
@@ -475,4 +498,4 @@ TESTS_WITH("store: resident", NULL, cluster_end,
            SAY(events_of_ordinary_objects_leave_the_records_alone),
            SAY(attaching_needs_votes_for_exactly_these_keys_and_detaching_needs_none),
            SAY(act_names_the_most_keys_with_any_labels), SAY(snapshot_has_the_records),
-           SAY(backup_has_the_records))
+           SAY(backup_has_the_records), SAY(short_identity_or_id_is_refused))

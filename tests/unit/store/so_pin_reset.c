@@ -109,7 +109,31 @@ static void approval_ends_when_the_slot_is_removed(void)
 	CHECK_EQUAL(send_reset(SUPERUSER, 1, 'x'), OUTCOME_WAITS);
 }
 
+static void reset_needs_a_whole_verifier(void)
+{
+	struct pin_record record = { .mac = { 'x' } };
+	Craton__PinVerifier verifier = CRATON__PIN_VERIFIER__INIT;
+	Craton__SoPinReset change = CRATON__SO_PIN_RESET__INIT;
+	const Craton__Event *event = EVENT_WITH(SO_PIN_RESET, so_pin_reset, &change);
+	begin_with_approvals();
+	change.slot = 1;
+	change.life_start = read_life_start(1);
+	CHECK_EQUAL(cluster_send(SUPERUSER, event), OUTCOME_MALFORMED);
+
+	change.pin = &verifier;
+	verifier.salt = (ProtobufCBinaryData){ sizeof record.salt - 1, record.salt };
+	verifier.mac = (ProtobufCBinaryData){ sizeof record.mac, record.mac };
+	CHECK_EQUAL(cluster_send(SUPERUSER, event), OUTCOME_MALFORMED);
+
+	verifier.salt.len++;
+	verifier.mac.len--;
+	CHECK_EQUAL(cluster_send(SUPERUSER, event), OUTCOME_MALFORMED);
+
+	verifier.mac.len++;
+	CHECK_EQUAL(cluster_send(SUPERUSER, event), OUTCOME_WAITS);
+}
+
 TESTS_WITH("store SO PIN reset", NULL, cluster_end, SAY(reset_is_ignored_below_its_level),
            SAY(approval_serves_one_caller_slot_and_pin_once),
            SAY(approval_ends_when_the_slot_is_initialised),
-           SAY(approval_ends_when_the_slot_is_removed))
+           SAY(approval_ends_when_the_slot_is_removed), SAY(reset_needs_a_whole_verifier))
