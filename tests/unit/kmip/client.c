@@ -49,6 +49,10 @@ struct service_session *client_session_at(size_t index)
 static void print_item(struct ttlv message)
 {
 	struct ttlv item = ttlv_find(message, TAG_BATCH_ITEM);
+	struct bytes words = ttlv_find(item, TAG_RESULT_MESSAGE).value;
+	snprintf(client.message, sizeof client.message, "%.*s", (int)words.size,
+	         words.size ? (const char *)words.data : "");
+
 	if (ttlv_find_number(item, TAG_RESULT_STATUS, -1) != 0)
 		buf_add_format(&text, "failed %d",
 		               (int)ttlv_find_number(item, TAG_RESULT_REASON, -1));
@@ -129,4 +133,10 @@ const char *client_format_failure(enum reason reason)
 	static char failure[32];
 	snprintf(failure, sizeof failure, "failed %d", reason);
 	return failure;
+}
+
+void client_check_has(const char *reply, const char *expected)
+{
+	if (!strstr(reply, expected))
+		CU_ASSERT_STRING_EQUAL(reply, expected);
 }

@@ -11,6 +11,7 @@ struct client {
 	int minor;
 	unsigned waits;
 	void (*on_wait)(void); /* runs once, in the second wait */
+	char message[256];     /* the Result Message of the last client_send */
 };
 
 extern struct client client;
@@ -34,6 +35,8 @@ const char *client_send_to_other(enum operation_number operation, const char *pa
 	CU_ASSERT_STRING_EQUAL(client_send(OPERATION_##operation, payload), \
 	                       client_format_failure(REASON_##reason))
 const char *client_format_failure(enum reason reason);
+/* Fails the test, and prints both texts, unless `expected` is a part of `reply`. */
+void client_check_has(const char *reply, const char *expected);
 
 #define ID(number) "UNIQUE_IDENTIFIER=#" #number
 #define NAME(text) "[Name]{NAME_VALUE=" text " NAME_TYPE=1}"

@@ -102,6 +102,7 @@ static void damaged_annotation_fails_the_file(void)
 		"name=a group=%00",
 		"name=a%0Ab",
 		"name=a%2",
+		"name=\xd0\xbf",
 		"name=a grup=b",
 		"name=a group=b c",
 		"name=a name=b",

@@ -182,6 +182,40 @@ static void refusal_of_the_slot_is_final(void)
 	CHECK_EQUAL(client.waits, 0);
 }
 
+static void refused_mutation_is_never_reported_as_done(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE, 1);
+
+	fake.refusal = CKR_GENERAL_ERROR;
+	CHECK_FAILURE(REVOKE, ID(1) COMPROMISE, GENERAL_FAILURE);
+	fake.refusal = CKR_USER_NOT_LOGGED_IN;
+	CHECK_REPLY(REVOKE, ID(1) COMPROMISE, "closed");
+	fake.refusal = CKR_KEY_SIZE_RANGE;
+	CHECK_FAILURE(CREATE, NEW_KEY(""), FEATURE_NOT_SUPPORTED);
+	CHECK_REPLY(LOCATE, "[State]=2", ID(1));
+
+	fake.refusal = CKR_OK;
+	CHECK_REPLY(REVOKE, ID(1) COMPROMISE, ID(1));
+}
+
+static void end_refusal(void)
+{
+	fake.refusal = CKR_OK;
+}
+
+static void repeated_creation_does_not_adopt_another_key(void)
+{
+	client_start();
+	CREATE_KEY(NAME("a"), 1);
+	client.on_wait = end_refusal;
+
+	fake.refusal = CKR_DEVICE_ERROR;
+	CHECK_FAILURE(CREATE, NEW_KEY(NAME("a")), INVALID_FIELD);
+	fake.refusal = CKR_DEVICE_ERROR;
+	CREATE_KEY(NAME("b"), 2);
+}
+
 TESTS_WITH("failures", NULL, client_stop, SAY(known_key_is_served_without_a_majority),
            SAY(absence_is_never_reported_without_a_majority),
            SAY(failed_read_does_not_shorten_a_list), SAY(ended_login_does_not_empty_a_list),
@@ -190,4 +224,5 @@ TESTS_WITH("failures", NULL, client_stop, SAY(known_key_is_served_without_a_majo
            SAY(mutation_with_a_lost_reply_happens_once),
            SAY(concurrent_change_does_not_undo_a_revocation),
            SAY(key_that_has_just_been_activated_is_not_destroyed),
-           SAY(refusal_of_the_slot_is_final))
+           SAY(refusal_of_the_slot_is_final), SAY(refused_mutation_is_never_reported_as_done),
+           SAY(repeated_creation_does_not_adopt_another_key))

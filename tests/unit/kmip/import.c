@@ -128,9 +128,17 @@ static void closed_server_imports_closed_keys(void)
 	CHECK_FAILURE(GET, OLD, NOT_EXTRACTABLE);
 }
 
+static void compromise_date_without_a_state_revokes_the_key(void)
+{
+	start_at_1_4();
+	CHECK_REPLY(IMPORT, OLD_KEY(ACTIVE " [Compromise Date]=1000", VALUE_A), OLD);
+	CHECK_REPLY(GET_ATTRIBUTES, OLD STATE, OLD " [State]=4");
+}
+
 TESTS_WITH("import", NULL, client_stop, SAY(imported_key_keeps_its_identifier_state_and_dates),
            SAY(object_type_may_be_an_attribute_and_dates_give_the_state),
            SAY(same_object_is_imported_only_once), SAY(different_object_is_never_replaced),
            SAY(import_does_not_undo_a_revocation),
            SAY(imported_name_never_adopts_another_identifier), SAY(invalid_imports_store_nothing),
-           SAY(digest_of_an_imported_secret_is_not_stored), SAY(closed_server_imports_closed_keys))
+           SAY(digest_of_an_imported_secret_is_not_stored), SAY(closed_server_imports_closed_keys),
+           SAY(compromise_date_without_a_state_revokes_the_key))

@@ -24,7 +24,7 @@
 	"} PRIVATE_KEY{KEY_BLOCK{KEY_FORMAT=" #format " KEY_VALUE{KEY_MATERIAL" material "}}}"
 
 #define CHECK_HAS(operation, id, fields, expected) \
-	check_has(send_about(OPERATION_##operation, id, "%s", fields), expected)
+	client_check_has(send_about(OPERATION_##operation, id, "%s", fields), expected)
 #define CHECK_REFUSED(operation, id, fields, reason) \
 	CU_ASSERT_STRING_EQUAL(send_about(OPERATION_##operation, id, "%s", fields), \
 	                       client_format_failure(REASON_##reason))
@@ -51,19 +51,13 @@ __attribute__((format(printf, 3, 4))) static const char *send_about(enum operati
 	return client_send(operation, payload);
 }
 
-static void check_has(const char *reply, const char *expected)
-{
-	if (!strstr(reply, expected))
-		CU_ASSERT_STRING_EQUAL(reply, expected);
-}
-
 /* Returns the end of `reply`, from the text `start` on. */
 static struct reply_text copy_from(const char *reply, const char *start)
 {
 	struct reply_text copy = { "" };
 	const char *found = strstr(reply, start);
 
-	check_has(reply, start);
+	client_check_has(reply, start);
 	if (found)
 		snprintf(copy.text, sizeof copy.text, "%s", found);
 
@@ -139,10 +133,10 @@ static void pair_is_created_once_or_not_at_all(void)
 static void pair_is_not_created_if_its_reply_is_too_large(void)
 {
 	client_start();
-	check_has(client_send_message(LIMITED_CREATION(215)), "RESULT_REASON=2 ");
+	client_check_has(client_send_message(LIMITED_CREATION(215)), "RESULT_REASON=2 ");
 	CU_ASSERT_EQUAL(fake.count, 0);
 
-	check_has(client_send_message(LIMITED_CREATION(216)), "RESULT_STATUS=0 ");
+	client_check_has(client_send_message(LIMITED_CREATION(216)), "RESULT_STATUS=0 ");
 }
 
 /* Each byte of `formats` is a Key Format Type. The first is the default one. */
@@ -204,15 +198,17 @@ static void invalid_material_is_refused(void)
 
 	const char *refusal = "failed 7";
 	create_pair(COMMON(EC));
-	check_has(register_block(false, get_block(private_id, KEY_FORMAT_RAW).text), refusal);
+	client_check_has(register_block(false, get_block(private_id, KEY_FORMAT_RAW).text),
+	                 refusal);
 	create_pair(COMMON(RSA));
-	check_has(register_block(false, get_block(private_id, KEY_FORMAT_RAW).text), refusal);
-	check_has(register_block(true, get_block(public_id, KEY_FORMAT_RAW).text), refusal);
+	client_check_has(register_block(false, get_block(private_id, KEY_FORMAT_RAW).text),
+	                 refusal);
+	client_check_has(register_block(true, get_block(public_id, KEY_FORMAT_RAW).text), refusal);
 
 	/* The public exponent becomes 65539. */
 	struct reply_text block = get_block(private_id, KEY_FORMAT_TRANSPARENT_RSA_PRIVATE);
 	strstr(block.text, "1 P=")[0] = '3';
-	check_has(register_block(true, block.text), refusal);
+	client_check_has(register_block(true, block.text), refusal);
 }
 
 static void check_closed(void)
@@ -253,7 +249,7 @@ static void check_signature(const char *signed_fields, const char *verified_fiel
 
 	reply = send_about(OPERATION_SIGNATURE_VERIFY, public_id, "%s %s", verified_fields,
 	                   signature.text);
-	check_has(reply, is_valid ? "VALIDITY_INDICATOR=1" : "VALIDITY_INDICATOR=2");
+	client_check_has(reply, is_valid ? "VALIDITY_INDICATOR=1" : "VALIDITY_INDICATOR=2");
 }
 
 static void signature_is_valid_only_with_its_data_and_parameters(void)
@@ -300,6 +296,8 @@ static void unfitting_parameters_are_refused(void)
 	CHECK_REFUSED(DECRYPT, private_id, WITH("PADDING_METHOD=1"), FEATURE_NOT_SUPPORTED);
 	CHECK_REFUSED(ENCRYPT, public_id, WITH(OAEP) " ADDITIONAL_DATA=a", INVALID_FIELD);
 	CHECK_REFUSED(ENCRYPT, public_id, WITH(OAEP) SCALAR SCALAR, CRYPTOGRAPHIC_FAILURE);
+	CHECK_REFUSED(DECRYPT, private_id, WITH(OAEP), CRYPTOGRAPHIC_FAILURE);
+	client_check_has(client.message, "the length of the RSA key");
 }
 
 static void state_mask_and_limits_restrict_both_halves(void)
@@ -337,12 +335,13 @@ static void rsa_decrypts_only_with_the_same_padding(void)
 	client_start();
 	create_pair(COMMON(RSA ACTIVE));
 
-	check_has(encrypt_and_decrypt("PADDING_METHOD=8", "PADDING_METHOD=8"), " DATA=secret");
-	check_has(encrypt_and_decrypt(SHA256 "MASK_GENERATOR=1", OAEP), " DATA=secret");
-	check_has(encrypt_and_decrypt(OAEP "P_SOURCE=a", OAEP "P_SOURCE=a"), " DATA=secret");
-	check_has(encrypt_and_decrypt(OAEP "P_SOURCE=a", OAEP "P_SOURCE=b"), "failed 10");
-	check_has(encrypt_and_decrypt(OAEP, OAEP "MASK_GENERATOR_HASHING_ALGORITHM=4"),
-	          "failed 10");
+	client_check_has(encrypt_and_decrypt("PADDING_METHOD=8", "PADDING_METHOD=8"),
+	                 " DATA=secret");
+	client_check_has(encrypt_and_decrypt(SHA256 "MASK_GENERATOR=1", OAEP), " DATA=secret");
+	client_check_has(encrypt_and_decrypt(OAEP "P_SOURCE=a", OAEP "P_SOURCE=a"), " DATA=secret");
+	client_check_has(encrypt_and_decrypt(OAEP "P_SOURCE=a", OAEP "P_SOURCE=b"), "failed 10");
+	client_check_has(encrypt_and_decrypt(OAEP, OAEP "MASK_GENERATOR_HASHING_ALGORITHM=4"),
+	                 "failed 10");
 }
 
 TESTS_WITH("pairs", NULL, client_stop, SAY(halves_inherit_common_attributes_and_are_linked),
