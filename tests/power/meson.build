@@ -6,12 +6,13 @@ power_programs = {
   'files': [cli_dep],
   'commands': command_scenario_deps,
   'certificates': command_scenario_deps,
+  'kmip': [kmip_dep],
   'log': [raft_log_dep],
   'directory': [store_dep, sqlite, declare_dependency(link_with: store_world)],
 }
 foreach name, modules : power_programs
   test('power: ' + name, executable('test-power-' + name, name + '.c', include_directories: top, link_whole: power_scenario,
-    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name in ['commands', 'certificates', 'directory'] ? ['long', 'no-asan'] : []), timeout: 300)
+    dependencies: modules + [base_dep, cunit, threads], export_dynamic: true), suite: ['unit', 'power'] + (name in ['commands', 'certificates', 'kmip', 'directory'] ? ['long', 'no-asan'] : []), timeout: 300)
 endforeach
 test('power: failed_syncs', executable('test-power-failed_syncs', 'failed_syncs.c', dependencies: [cratond_dep, cunit],
   link_args: '-Wl,--wrap=fsync,--wrap=fdatasync'), suite: ['unit', 'power'], timeout: 300)
