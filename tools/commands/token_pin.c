@@ -153,7 +153,13 @@ static enum err install_pin(const struct pin_files *files, struct complaint *com
 		                "the token has the new PIN, but %s cannot be replaced: %s; write "
 		                "the new PIN into it",
 		                files->current, strerror(errno));
-	file_sync_folder_of(files->current);
+
+	/* The folder may be unreadable, or on a file system that syncs no folders. */
+	if (!file_sync_folder_of(files->current) && errno != EACCES && errno != EINVAL)
+		return complain(complaint, ERR_IO,
+		                "the token has the new PIN, but the folder of %s cannot be synced: "
+		                "%s; check the disk, and repeat the command with the same PIN",
+		                files->current, strerror(errno));
 	return ERR_OK;
 }
 

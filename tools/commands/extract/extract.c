@@ -313,6 +313,11 @@ static enum err complete_placement(struct extraction *task)
 		                "the command, or add --accept-missing to finish without them",
 		                task->failed);
 
+	/* SoftHSM does not sync its files. The objects must be on disk before the journal calls
+	 * them complete, and before the token loses the keys that could place them again. */
+	if (!task->options->is_dry_run)
+		sync();
+
 	const struct journal_entry slot = { JOURNAL_SLOT, JOURNAL_PLACED, task->slot.id };
 	const struct journal_entry completion = { find_completion(task).id, JOURNAL_PLACED,
 		                                  (uint32_t)(task->failed + task->resident) };
@@ -371,6 +376,9 @@ static enum err remove_domain(struct extraction *task)
 	if (err == ERR_OK)
 		err = own_objects_remove(token_module(task->token), session, &task->complaint);
 	token_return(task->token, session, CKR_OK);
+
+	/* A power failure must not bring the domain keys back into an application's token. */
+	sync();
 	return err == ERR_OK ? verify_removal(task) : err;
 }
 
