@@ -1,7 +1,7 @@
 # Files that need the same libraries share a program, and each is a test of its own: `test-base buf` is the test `base: buf`. A program's name begins
 # with its folder. A file that replaces a function, by --wrap or by defining it, has a program of its own.
 unit_programs = {}
-foreach module : ['base', 'keys', 'wire', 'pki', 'status', 'client', 'backup', 'raft', 'store', 'backend', 'node', 'ha', 'pkcs11', 'cli', 'kmip', 'mariadb']
+foreach module : ['base', 'keys', 'wire', 'pki', 'status', 'client', 'backup', 'raft', 'store', 'backend', 'node', 'commands', 'ha', 'pkcs11', 'cli', 'kmip', 'mariadb']
   subdir(module)
 endforeach
 foreach name, about : unit_programs

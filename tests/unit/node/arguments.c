@@ -88,6 +88,22 @@ static void each_command_takes_its_own_options(void)
 	CU_ASSERT_TRUE(arguments.restore.is_copy && arguments.restore.is_yes);
 }
 
+static void witness_takes_no_option_for_a_token(void)
+{
+	CHECK_WHOLE_LINE("join --witness", "accepted");
+	CHECK_WHOLE_LINE("join --witness --softhsm", "refused");
+	CU_ASSERT_PTR_NOT_NULL(strstr(messages, "leave out --softhsm or --witness"));
+	CHECK_WHOLE_LINE("join --resident-token a --witness", "refused");
+	CU_ASSERT_PTR_NOT_NULL(strstr(messages, "leave out --resident-token or --witness"));
+}
+
+static void extract_needs_a_slot(void)
+{
+	CHECK_LINE("extract backup --slot ca", "accepted");
+	CHECK_LINE("extract backup", "refused");
+	CU_ASSERT_PTR_NOT_NULL(strstr(messages, "add --slot"));
+}
+
 static void wrong_words_are_refused(void)
 {
 	CHECK_LINE("restore", "refused");
@@ -186,5 +202,6 @@ TESTS("node/arguments", SAY(every_command_takes_json_unless_it_prints_other_data
       SAY(option_that_would_change_the_meaning_is_refused),
       SAY(harmless_option_of_another_command_causes_a_warning),
       SAY(each_command_takes_its_own_options), SAY(wrong_words_are_refused),
+      SAY(witness_takes_no_option_for_a_token), SAY(extract_needs_a_slot),
       SAY(released_forms_of_getopt_keep_their_meaning),
       SAY(only_init_and_join_run_without_settings), SAY(tables_of_commands_and_options_agree))

@@ -98,6 +98,24 @@ static void address_that_no_host_can_reach_is_refused(void)
 		CU_ASSERT_STRING_EQUAL(choose_address(addresses[i]), "refused");
 }
 
+static void check_port_refusal(const char **option, const char *value, const char *words)
+{
+	CU_ASSERT_STRING_EQUAL(choose_address("127.0.0.1"), "127.0.0.1 own");
+	*option = value;
+	CHECK_EQUAL(setup_choose_addresses(&setup), ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(setup.complaint.text, words));
+}
+
+static void invalid_or_shared_port_is_refused(void)
+{
+	check_port_refusal(&options.port, "0", "--port 0: not a port");
+	check_port_refusal(&options.client_port, "65536", "--client-port 65536: not a port");
+	check_port_refusal(&options.http_port, "on", "--http-port on: not a port");
+	check_port_refusal(&options.client_port, raft_port, "need different ports");
+	check_port_refusal(&options.http_port, raft_port, "need different ports");
+	check_port_refusal(&options.http_port, client_port, "need different ports");
+}
+
 static void name_cannot_leave_its_folder(void)
 {
 	CU_ASSERT_TRUE(setup_is_name("hsm-1_a.example"));
@@ -177,6 +195,17 @@ static void option_for_the_token_is_checked_like_the_file(void)
 	CU_ASSERT_PTR_NULL(strstr(take_setting("pin=123456"), "123456"));
 }
 
+static void init_arguments_must_be_one_line(void)
+{
+	begin_setup(NULL);
+	options.init_arguments = "a\nsessions = 4";
+	CHECK_EQUAL(setup_take_token_settings(&setup), ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(setup.complaint.text, "must be one line"));
+
+	options.init_arguments = "a";
+	CHECK_EQUAL(setup_take_token_settings(&setup), ERR_OK);
+}
+
 static void write_settings(void)
 {
 	CHECK_EQUAL(check_values("/module.so", "value"), ERR_OK);
@@ -191,12 +220,28 @@ static void option_that_contradicts_the_settings_is_named(void)
 	options.module = "/module.so";
 	options.environment = (struct option_list){ { "NAME=value" }, 1 };
 	CU_ASSERT_PTR_NULL(setup_compare_settings(&setup));
+
+	/* Each further option is compared before the previous ones. */
+	options.http_port = "17";
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--http-port");
+	options.resident_environment = options.environment;
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-environment");
+	options.resident_pin_file = "pin";
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-pin-file");
+	options.resident_token = "a";
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-token");
+	options.resident_module = "/module.so";
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-module");
+	options.settings = (struct option_list){ { "sessions=4" }, 1 };
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--set");
 	options.environment.values[0] = "NAME=other";
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--environment");
 	options.token = "ab";
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--token");
 	options.is_softhsm = true;
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--softhsm");
+	options.is_witness = true;
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "choice of --witness");
 }
 
 /* "PEER RAFT TLS" after the options, with "moved" if the other nodes need another address; or
@@ -395,6 +440,7 @@ TESTS_WITH("node/setup", set_up, tear_down,
            SAY(address_that_no_host_can_reach_is_refused), SAY(each_key_of_the_token_is_an_option),
            SAY(option_for_the_token_is_checked_like_the_file),
            SAY(repeated_command_changes_only_the_addresses_that_it_names),
+           SAY(invalid_or_shared_port_is_refused), SAY(init_arguments_must_be_one_line),
            SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri),
            SAY(settings_keep_each_value_or_are_refused),
            SAY(option_that_contradicts_the_settings_is_named),
