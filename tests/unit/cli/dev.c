@@ -1,8 +1,11 @@
 /* What was planned for a dev cluster is what is found again. */
 #include "tools/cli/dev/dev.h"
+#include "common/base/path.h"
 #include "tests/check.h"
+#include "tests/unit/cli/runner.h"
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static char folder[64];
@@ -124,6 +127,39 @@ static void impossible_second_tokens_are_refused(void)
 	check_refusal(&(struct options){ .resident = "tpm" }, dir, "too long a path for the TPM's sockets");
 }
 
+/* The cluster lies two folders deep, so that a wrong removal stays within the test's folder. */
+static void begin_with_node(const char *name)
+{
+	runner_enter_folder();
+	CU_ASSERT_TRUE(mkdir("outer", 0700) == 0 && mkdir("outer/dev", 0700) == 0);
+	runner_write("outer/own", "own");
+	runner_write("outer/dev/dev.conf", path_format("[node %s]\npeer_port = 1\nclient_port = 2\n", name).text);
+}
+
+static void destruction_stays_in_the_folder_of_the_cluster(void)
+{
+	begin_with_node("..");
+	runner_check("dev destroy --dir outer/dev", 1, "must not begin with a dot");
+	runner_check("dev destroy --dir outer", 1, "no dev.conf in it");
+	CU_ASSERT_STRING_EQUAL(runner_list("outer/*"), "outer/dev outer/own");
+
+	begin_with_node("a");
+	runner_check("dev destroy --dir outer/dev", 0, "");
+	CU_ASSERT_STRING_EQUAL(runner_list("outer/*"), "outer/own");
+	runner_leave_folder();
+}
+
+static void unknown_node_is_not_killed(void)
+{
+	struct path longest_name = path_format("%064d", 0);
+	begin_with_node(longest_name.text);
+	runner_check("dev kill b --dir outer/dev", 1, "unknown node b");
+
+	begin_with_node("b");
+	runner_check("dev kill b --dir outer/dev", 1, "is not running");
+	runner_leave_folder();
+}
+
 TESTS("cli dev",
       SAY(seven_nodes_have_fourteen_ports),
       SAY(a_plan_survives_its_file),
@@ -131,4 +167,6 @@ TESTS("cli dev",
       SAY(wrong_wishes_are_refused),
       SAY(wrong_token_lists_are_refused),
       SAY(impossible_second_tokens_are_refused),
-      SAY(sockets_must_fit_their_addresses))
+      SAY(sockets_must_fit_their_addresses),
+      SAY(destruction_stays_in_the_folder_of_the_cluster),
+      SAY(unknown_node_is_not_killed))

@@ -80,6 +80,16 @@ enum err dev_folder(const struct options *options, char dir[DEV_PATH_MAX], struc
 	return ERR_OK;
 }
 
+/* `craton dev destroy` removes the folder that has a node's name, so "." and ".." must not pass. */
+static enum err check_node_names(const struct dev *dev, struct complaint *complaint)
+{
+	for (size_t i = 0; i < dev->node_count; i++)
+		if (dev->nodes[i].name[0] == '.')
+			return complain(complaint, ERR_CONFIG, "%s/dev.conf: [node %s]: the name must not begin with a dot; correct it", dev->dir,
+			                dev->nodes[i].name);
+	return ERR_OK;
+}
+
 enum err dev_load(const char *dir, struct dev *dev, struct complaint *complaint)
 {
 	*dev = (struct dev){ .dir = strdup(dir), .kmip.name = "kmip" };
@@ -94,6 +104,9 @@ enum err dev_load(const char *dir, struct dev *dev, struct complaint *complaint)
 	if (err != ERR_OK) {
 		free(dev->dir);
 		*dev = (struct dev){ 0 };
+	} else if (check_node_names(dev, complaint) != ERR_OK) {
+		dev_release(dev);
+		return ERR_CONFIG;
 	}
 	dev_export_nss_folder(dev);
 	return err;
@@ -148,7 +161,7 @@ const struct dev_node *dev_find_node(const struct dev *dev, const char *name, st
 	for (size_t i = 0; i < dev->node_count; i++) {
 		if (strcmp(dev->nodes[i].name, name) == 0)
 			return &dev->nodes[i];
-		strcat(strcat(names, " "), dev->nodes[i].name);
+		snprintf(names + strlen(names), sizeof names - strlen(names), " %s", dev->nodes[i].name);
 	}
 	complain(complaint, ERR_NOT_FOUND, "unknown node %s; the nodes are:%s", name, names);
 	return NULL;
