@@ -116,7 +116,7 @@ static enum err print_text(const struct options *options, const struct buf *text
 	} else {
 		fwrite(text->data, 1, text->size - 1, stdout);
 	}
-	return fflush(stdout) == 0
+	return fflush(stdout) == 0 && !ferror(stdout)
 	               ? ERR_OK
 	               : complain(complaint, ERR_IO, "the public key cannot be written: %s",
 	                          strerror(errno));
