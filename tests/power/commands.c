@@ -130,6 +130,41 @@ static void key_is_stored_only_when_its_escrow_file_survives(void)
 	                                           .check = check_escrow });
 }
 
+/* ---- exported keys */
+
+/* An AES key under RSA-2048 is followed by an AES-256 key under RFC 5649. */
+#define EXPORTED_KEY_SIZE (256 + 40)
+
+static void prepare_extractable_key(void)
+{
+	prepare_slot();
+	REQUIRE(runner_run("key create open --extractable") == 0);
+}
+
+static void check_exported_key(unsigned acknowledged)
+{
+	if (acknowledged || command_measure_file("output") >= 0)
+		CHECK_EQUAL(command_measure_file("output"), EXPORTED_KEY_SIZE);
+}
+
+static void check_redirected_key(unsigned acknowledged)
+{
+	if (acknowledged)
+		check_exported_key(acknowledged);
+}
+
+static void exported_key_survives(void)
+{
+	struct scenario scenario = { .prepare = prepare_extractable_key,
+		                     .work = command_run_words,
+		                     .check = check_exported_key };
+	command_run_everywhere("key export open --for recipient --output output", &scenario);
+
+	command_words = "key export open --for recipient >output";
+	scenario.check = check_redirected_key;
+	scenario_fail_each_sync(&scenario);
+}
+
 /* ---- audit exports and heads */
 
 #define EXPORT "audit export --head heads/head --output exports/trail"
@@ -302,4 +337,5 @@ TESTS_WITH("power: commands", scenario_set_up, command_tear_down,
            SAY(continued_export_loses_and_repeats_no_record),
            SAY(export_that_adopts_the_file_of_a_killed_run_syncs_it),
            SAY(redirected_export_survives_if_its_head_does), SAY(printed_head_survives),
-           SAY(backup_is_not_reported_after_a_failed_sync), SAY(debug_archive_is_old_or_new))
+           SAY(backup_is_not_reported_after_a_failed_sync), SAY(debug_archive_is_old_or_new),
+           SAY(exported_key_survives))

@@ -10,6 +10,7 @@
 #define GCM_IV_SIZE 12
 
 struct fake_slot *fake_slot;
+CK_FUNCTION_LIST fake_slot_functions;
 static CK_OBJECT_HANDLE found[FAKE_OBJECTS_MAX], cipher_key;
 static size_t found_count;
 static CK_MECHANISM cipher;
@@ -26,6 +27,8 @@ void fake_slot_reset(void)
 	if (fake_slot == MAP_FAILED || !dladdr(&found_count, &self))
 		abort();
 	fake_slot->manufacturer = "Craton";
+	fake_slot->change_refusal = CKR_DEVICE_ERROR;
+	fake_slot_functions = fake_slot_defaults;
 	setenv("CRATON_MODULE", self.dli_fname, 1);
 }
 
@@ -109,11 +112,23 @@ static bool admit_change(void)
 	return true;
 }
 
+static bool has_flag(const CK_ATTRIBUTE *template, size_t count, CK_ATTRIBUTE_TYPE type)
+{
+	for (size_t i = 0; i < count; i++)
+		if (template[i].type == type)
+			return *(const CK_BBOOL *)template[i].pValue;
+	return false;
+}
+
 static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count,
                            CK_OBJECT_HANDLE *out)
 {
 	if (!admit_change())
-		return CKR_DEVICE_ERROR;
+		return fake_slot->change_refusal;
+	if (fake_slot->storing_refusal && has_flag(template, count, CKA_TOKEN) &&
+	    has_flag(template, count, CKA_SENSITIVE))
+		return fake_slot->storing_refusal;
+
 	*out = fake_slot_add(session, template, count);
 	const struct fake_attribute *value = fake_slot_get(*out, CKA_VALUE);
 	if (value && fake_slot_flag(*out, CKA_CLASS) == CKO_SECRET_KEY)
@@ -124,6 +139,9 @@ static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK
 static CK_RV copy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template,
                          CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
+	if (fake_slot->storing_refusal)
+		return fake_slot->storing_refusal;
+
 	CK_RV rv = create_object(session, NULL, 0, out);
 	if (rv != CKR_OK)
 		return rv;
@@ -136,7 +154,7 @@ static CK_RV copy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_
 static CK_RV destroy_object(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
 {
 	if (session != fake_slot->objects[object].session || !admit_change())
-		return CKR_DEVICE_ERROR;
+		return fake_slot->change_refusal;
 	fake_slot->objects[object].is_destroyed = true;
 	return CKR_OK;
 }
@@ -151,7 +169,7 @@ static CK_RV set_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
 		    fake_slot_flag(object, CKA_WRAP_WITH_TRUSTED) == CK_TRUE)
 			return CKR_ATTRIBUTE_READ_ONLY;
 	if (session != fake_slot->objects[object].session || !admit_change())
-		return CKR_DEVICE_ERROR;
+		return fake_slot->change_refusal;
 	if (fake_slot->objects[object].backup_state == CK_CRATON_BACKUP_HAS)
 		fake_slot->objects[object].backup_state = CK_CRATON_BACKUP_OLDER;
 	apply_template(object, template, count);
@@ -429,34 +447,35 @@ static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_BYTE *pin, 
 	               : CKR_PIN_INCORRECT;
 }
 
+const CK_FUNCTION_LIST fake_slot_defaults = {
+	.C_Initialize = initialise_module,
+	.C_Finalize = finalise_module,
+	.C_GetInfo = get_info,
+	.C_GetSlotList = list_slots,
+	.C_GetTokenInfo = get_token_info,
+	.C_OpenSession = open_session,
+	.C_Login = log_in,
+	.C_CreateObject = create_object,
+	.C_CopyObject = copy_object,
+	.C_DestroyObject = destroy_object,
+	.C_GetAttributeValue = get_attributes,
+	.C_SetAttributeValue = set_attributes,
+	.C_FindObjectsInit = begin_search,
+	.C_FindObjects = continue_search,
+	.C_FindObjectsFinal = end_search,
+	.C_GenerateKey = generate_key,
+	.C_GenerateKeyPair = generate_pair,
+	.C_WrapKey = wrap_key,
+	.C_UnwrapKey = unwrap_key,
+	.C_EncryptInit = begin_encryption,
+	.C_Encrypt = encrypt_data,
+	.C_DecryptInit = begin_decryption,
+	.C_Decrypt = decrypt_data,
+};
+
 CK_RV C_GetFunctionList(CK_FUNCTION_LIST **out)
 {
-	static CK_FUNCTION_LIST functions = {
-		.C_Initialize = initialise_module,
-		.C_Finalize = finalise_module,
-		.C_GetInfo = get_info,
-		.C_GetSlotList = list_slots,
-		.C_GetTokenInfo = get_token_info,
-		.C_OpenSession = open_session,
-		.C_Login = log_in,
-		.C_CreateObject = create_object,
-		.C_CopyObject = copy_object,
-		.C_DestroyObject = destroy_object,
-		.C_GetAttributeValue = get_attributes,
-		.C_SetAttributeValue = set_attributes,
-		.C_FindObjectsInit = begin_search,
-		.C_FindObjects = continue_search,
-		.C_FindObjectsFinal = end_search,
-		.C_GenerateKey = generate_key,
-		.C_GenerateKeyPair = generate_pair,
-		.C_WrapKey = wrap_key,
-		.C_UnwrapKey = unwrap_key,
-		.C_EncryptInit = begin_encryption,
-		.C_Encrypt = encrypt_data,
-		.C_DecryptInit = begin_decryption,
-		.C_Decrypt = decrypt_data,
-	};
-	*out = &functions;
+	*out = &fake_slot_functions;
 	return CKR_OK;
 }
 
@@ -471,11 +490,20 @@ static CK_RV synchronize_view(CK_SESSION_HANDLE session, CK_BBOOL waits)
 
 static CK_RV get_backup_state(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ULONG *state)
 {
+	if (fake_slot->hides_backup_state)
+		return CKR_DEVICE_ERROR;
 	if (!object || object > fake_slot->count || session != fake_slot->objects[object].session ||
 	    fake_slot->objects[object].is_destroyed)
 		return CKR_OBJECT_HANDLE_INVALID;
 	*state = fake_slot->objects[object].backup_state;
 	return CKR_OK;
+}
+
+static CK_RV destroy_revision(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ULONG revision)
+{
+	if (revision && revision != fake_slot->kmip_revision)
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return destroy_object(session, object);
 }
 
 CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_PTR_PTR out,
@@ -484,7 +512,8 @@ CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_
 	static char vendor_name[] = CRATON_INTERFACE_NAME;
 	static struct craton_functions functions = { .version = { 1, 0 },
 		                                     .synchronize = synchronize_view,
-		                                     .get_backup_state = get_backup_state };
+		                                     .get_backup_state = get_backup_state,
+		                                     .destroy_kmip_object = destroy_revision };
 	static CK_INTERFACE interface = { vendor_name, &functions, 0 };
 	if (fake_slot->lacks_interface || fake_slot->has_source || !name ||
 	    strcmp((const char *)name, vendor_name) != 0 || flags ||

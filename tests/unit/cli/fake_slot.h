@@ -46,6 +46,20 @@ struct fake_slot {
 	/* The module also plays another maker's token, and so lacks Craton's interface. */
 	bool has_source;
 
+	/* The result of a change that fails by changes_until_failure. It is CKR_DEVICE_ERROR at
+	 * first. */
+	CK_RV change_refusal;
+
+	/* Unless it is CKR_OK, the creation of a sensitive token object or of a copy fails with it.
+	 */
+	CK_RV storing_refusal;
+
+	/* If true, `get_backup_state` fails. */
+	bool hides_backup_state;
+
+	/* The revision that `destroy_kmip_object` requires. */
+	CK_ULONG kmip_revision;
+
 	/* 1: every creation, change and destruction fails; 0: none will */
 	unsigned changes_until_failure;
 	bool lacks_interface;      /* like the library of 0.3.0, it has no vendor interface */
@@ -61,6 +75,10 @@ struct fake_slot {
 };
 
 extern struct fake_slot *fake_slot;
+
+/* A case may replace functions of the module. fake_slot_reset restores the defaults. */
+extern CK_FUNCTION_LIST fake_slot_functions;
+extern const CK_FUNCTION_LIST fake_slot_defaults;
 
 /* Begins with empty tokens, and points $CRATON_MODULE at this module. */
 void fake_slot_reset(void);

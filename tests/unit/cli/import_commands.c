@@ -1,8 +1,11 @@
 /* `craton key import` of pairs and from another token, on a slot in memory. */
+#include "common/base/path.h"
 #include "common/pki/authority.h"
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
+#include "tools/cli/key/module/session.h"
 #include <limits.h>
+#include <sys/stat.h>
 
 /* a.key, with the certificates a.pem and, from a day earlier, earlier.pem; and other.key with
  * other.pem. */
@@ -106,7 +109,164 @@ static void pin_of_the_source_goes_only_to_a_token_that_is_named(void)
 	CHECK_EQUAL(fake_slot->logins[FAKE_SOURCE], 0);
 }
 
+static void refused_private_key_leaves_no_public_key(void)
+{
+	begin_case();
+	write_key_files();
+	fake_slot->storing_refusal = CKR_TOKEN_WRITE_PROTECTED;
+	runner_check("key import a.key", 1, "refuses software keys");
+	CHECK_EQUAL(fake_slot_count_stored(), 0);
+
+	fake_slot->storing_refusal = CKR_OK;
+	runner_check("key import a.key", 0, "created");
+}
+
+/* ---- Moves that are refused */
+
+/* Object 1 is the extractable key "moved" in the other token. */
+static void begin_with_source(void)
+{
+	begin_case();
+	set_flag(add_key(FAKE_SOURCE, "moved", "an id of its own"), CKA_EXTRACTABLE, CK_TRUE);
+	runner_write("pin", "1234");
+	fake_slot->has_source = true;
+}
+
+static void check_move(const char *words, int status, const char *message)
+{
+	struct path line = path_format("key import %s --from-module %s --from-pin-file pin", words,
+	                               getenv("CRATON_MODULE"));
+	fake_slot->logins[FAKE_SLOT] = 0;
+	runner_check(line.text, status, message);
+}
+
+static void check_refused_move(const char *words, const char *message)
+{
+	size_t stored = fake_slot_count_stored();
+	check_move(words, 1, message);
+	CHECK_EQUAL(fake_slot_count_stored(), stored);
+}
+
+static void own_slot_does_not_get_the_pin_of_the_source(void)
+{
+	begin_with_source();
+
+	/* After a login, the module shows the same serial for both tokens. */
+	fake_slot->logins[FAKE_SLOT] = 1;
+	runner_check(compose_move(""), 1, "this command's own slot");
+	CHECK_EQUAL(fake_slot->logins[FAKE_SOURCE], 0);
+
+	check_move("moved", 0, "created");
+}
+
+static void move_needs_the_right_pin_from_a_private_file(void)
+{
+	begin_with_source();
+	CHECK_EQUAL(chmod("pin", 0644), 0);
+	check_refused_move("moved", "others may read it");
+	CHECK_EQUAL(chmod("pin", 0600), 0);
+
+	runner_write("pin", "4321");
+	check_refused_move("moved", "give that token's user PIN");
+	CHECK_EQUAL(fake_slot->logins[FAKE_SOURCE], 1);
+
+	runner_write("pin", "1234");
+	check_refused_move("moved --from-config conf", "--from-config names a craton.conf");
+	check_move("moved", 0, "created");
+}
+
+static void move_takes_only_one_extractable_key(void)
+{
+	begin_with_source();
+	CK_OBJECT_HANDLE namesake = add_key(FAKE_SOURCE, "moved", "another key's id");
+	check_refused_move("moved", "has 2 private or secret keys named");
+	fake_slot->objects[namesake].is_destroyed = true;
+
+	set_flag(1, CKA_EXTRACTABLE, CK_FALSE);
+	check_refused_move("moved", "is not extractable, so it cannot leave");
+	set_flag(1, CKA_EXTRACTABLE, CK_TRUE);
+	check_move("moved", 0, "created");
+}
+
+static void moved_key_takes_no_label_or_id_of_another_key(void)
+{
+	begin_with_source();
+	add_key(FAKE_SLOT, "taken", "another key's id");
+	check_refused_move("moved --label taken", "give another --label or --id");
+
+	add_key(FAKE_SLOT, "third", "an id of its own");
+	check_refused_move("moved", "--id");
+	check_move("moved --id 01", 0, "created");
+}
+
+static void key_that_the_slot_refuses_has_not_moved(void)
+{
+	begin_with_source();
+	fake_slot->storing_refusal = CKR_DEVICE_MEMORY;
+	check_refused_move("moved", "the slot cannot store the object");
+	fake_slot->storing_refusal = CKR_TEMPLATE_INCONSISTENT;
+	check_refused_move("moved", "has not moved");
+
+	fake_slot->storing_refusal = CKR_OK;
+	check_move("moved", 0, "created");
+}
+
+static void dry_run_predicts_the_refusals_of_the_slot(void)
+{
+	begin_with_source();
+	case_slot_info.own_rights = RIGHTS_USE;
+	check_refused_move("moved --dry-run", "rights in the slot allow no change");
+
+	begin_with_source();
+	case_slot_info.refuses_software_keys = true;
+	check_refused_move("moved --dry-run", "refuses software keys");
+
+	begin_with_source();
+	case_slot_info.objects = case_slot_info.objects_max = 5;
+	check_refused_move("moved --dry-run", "the slot's quota");
+	case_slot_info.objects = 4;
+	check_move("moved --dry-run", 0, "");
+}
+
+static CK_RV create_with_other_value(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template,
+                                     CK_ULONG count, CK_OBJECT_HANDLE *out)
+{
+	CK_RV rv = fake_slot_defaults.C_CreateObject(session, template, count, out);
+	if (rv == CKR_OK)
+		fake_slot_set(*out, CKA_VALUE, "other", strlen("other"));
+	return rv;
+}
+
+static void begin_with_data_object(void)
+{
+	begin_with_source();
+	fake_slot_set(1, CKA_CLASS, &(CK_OBJECT_CLASS){ CKO_DATA }, sizeof(CK_OBJECT_CLASS));
+}
+
+static void copy_with_another_value_is_destroyed_or_reported(void)
+{
+	begin_with_data_object();
+	check_move("--all", 0, "");
+	CHECK_EQUAL(fake_slot_count_stored(), 2);
+
+	begin_with_data_object();
+	fake_slot_functions.C_CreateObject = create_with_other_value;
+	check_refused_move("--all", "the copy differs in CKA_VALUE");
+
+	/* The trial takes two changes, and the stored copy the third. */
+	fake_slot->changes_until_failure = 4;
+	check_move("--all", 1, "do not use the copy");
+}
+
 TESTS_WITH("cli: import commands", NULL, end_case, SAY(imported_key_is_extractable_only_on_request),
            SAY(import_takes_no_foreign_name_and_no_foreign_or_earlier_certificate),
            SAY(moved_key_is_never_readable_on_its_way),
-           SAY(pin_of_the_source_goes_only_to_a_token_that_is_named))
+           SAY(pin_of_the_source_goes_only_to_a_token_that_is_named),
+           SAY(refused_private_key_leaves_no_public_key),
+           SAY(own_slot_does_not_get_the_pin_of_the_source),
+           SAY(move_needs_the_right_pin_from_a_private_file),
+           SAY(move_takes_only_one_extractable_key),
+           SAY(moved_key_takes_no_label_or_id_of_another_key),
+           SAY(key_that_the_slot_refuses_has_not_moved),
+           SAY(dry_run_predicts_the_refusals_of_the_slot),
+           SAY(copy_with_another_value_is_destroyed_or_reported))

@@ -3,18 +3,17 @@
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 
+Craton__SlotInfo case_slot_info;
 static struct fake_node *node;
 
 /* The cluster lists one slot, and one member that has not finished joining. It refuses all else. */
 static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
                            Craton__Reply *reply)
 {
-	static Craton__SlotInfo slot, *slots[] = { &slot };
+	static Craton__SlotInfo *slots[] = { &case_slot_info };
 	static Craton__Member member = CRATON__MEMBER__INIT, *members[] = { &member };
 	(void)context;
 	if (request->body_case == CRATON__REQUEST__BODY_SLOT_LIST) {
-		craton__slot_info__init(&slot);
-		slot.slot = 1;
 		reply->body_case = CRATON__REPLY__BODY_SLOT_LIST;
 		craton__slot_list_reply__init(
 			reply->slot_list = fake_alloc(call, sizeof *reply->slot_list));
@@ -45,6 +44,8 @@ void begin_case(void)
 	end_case();
 	runner_enter_folder();
 	fake_slot_reset();
+	craton__slot_info__init(&case_slot_info);
+	case_slot_info.slot = 1;
 	snprintf(socket, sizeof socket, "%s/socket", getenv("HOME"));
 	snprintf(settings, sizeof settings, "[member a]\naddress = unix:%s\n[slot]\nid = 1\n",
 	         socket);

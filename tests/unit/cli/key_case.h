@@ -1,12 +1,16 @@
 /* The setting of a test of `craton key`: an empty folder, a node that lists one slot, and that slot
  * in memory. */
 #pragma once
+#include "tests/support/fake_node.h"
 #include "tests/unit/cli/fake_slot.h"
 #include "tests/unit/cli/runner.h"
 
 #define SECRET "the database's password"
 #define CHECK_FLAGS(object, value, ...) \
 	check_flags(object, value, (const CK_ATTRIBUTE_TYPE[]){ __VA_ARGS__, CKA_CLASS }, __LINE__)
+
+/* The slot as the node lists it. A case may change it between commands. */
+extern Craton__SlotInfo case_slot_info;
 
 /* The folder has the files "plain", with SECRET, and "recipient", for --escrow. It ends an earlier
  * case. */

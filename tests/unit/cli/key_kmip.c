@@ -62,9 +62,10 @@ static void secret_data_is_listed_shown_and_destroyed(void)
 static void kmip_key_is_no_master_key(void)
 {
 	static const char *const commands[] = {
-		"key rotate db",      "key convert db", "key wrap db <plain",
-		"key retire db",      "key create db",  "key create db --escrow recipient",
-		"key rewrap db plain"
+		"key rotate db",       "key convert db",
+		"key wrap db <plain",  "key retire db",
+		"key create db",       "key create db --escrow recipient",
+		"key rewrap db plain", "key wrap pkcs11:object=db <plain"
 	};
 	begin_case();
 	struct fake_object before =
@@ -151,9 +152,24 @@ static void public_key_of_another_group_is_no_part_of_a_pair(void)
 	CU_ASSERT_FALSE(fake_slot->objects[other].is_destroyed);
 }
 
+static void key_that_a_kmip_client_has_just_changed_is_not_destroyed(void)
+{
+	begin_case();
+	CK_OBJECT_HANDLE key = add_owned(CKO_SECRET_KEY, 2, "sales", "first");
+	fake_slot_set(key, CKA_KEY_TYPE, &(CK_KEY_TYPE){ CKK_AES }, sizeof(CK_KEY_TYPE));
+
+	fake_slot->kmip_revision = 2;
+	runner_check("key destroy db --yes", 1, "a KMIP client has just changed the key");
+	CHECK_EQUAL(fake_slot_count_stored(), 1);
+
+	fake_slot->kmip_revision = 1;
+	runner_check("key destroy db --yes", 0, "is destroyed");
+}
+
 TESTS_WITH("cli: key_kmip", NULL, end_case, SAY(state_is_that_of_the_present_time),
            SAY(secret_data_is_listed_shown_and_destroyed), SAY(kmip_key_is_no_master_key),
            SAY(master_key_ignores_its_kmip_namesake),
            SAY(secret_data_is_not_the_record_of_the_last_version),
            SAY(data_objects_show_their_type_group_and_identifier),
-           SAY(public_key_of_another_group_is_no_part_of_a_pair))
+           SAY(public_key_of_another_group_is_no_part_of_a_pair),
+           SAY(key_that_a_kmip_client_has_just_changed_is_not_destroyed))
