@@ -5,7 +5,7 @@ cli_support_lib = static_library('cli-support', 'fake_backups.c', 'fake_offers.c
 cli_fakes_dep = declare_dependency(link_with: [cli_support_lib, fake_node_lib, fake_slot_lib, store_world])
 unit_programs += { 'cli': { 'needs': [cli_fakes_dep, cli_dep, node_state_dep, manual_support_dep], 'workdir': meson.project_source_root(), 'files': [
   'audit', 'clients', 'cluster_settings', 'command', 'dev', 'import_commands', 'import_renewal', 'import_secret',
-  'issue', 'key_commands', 'key_due', 'key_import', 'key_kmip', 'key_lookup', 'key_versions', 'manual', 'master_key', 'print', 'redact', 'renewal', 'resident', 'revocation', 'slots', 'times', 'user_files',
+  'issue', 'key_commands', 'key_due', 'key_import', 'key_kmip', 'key_lookup', 'key_refusals', 'key_versions', 'manual', 'master_key', 'print', 'redact', 'renewal', 'resident', 'revocation', 'slots', 'times', 'user_files',
 ] } }
 unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, certificates_support_dep, stepped_clock_dep], 'files': [
   'approve', 'backup', 'backup_plan', 'foreign_cluster', 'member', 'member_code', 'stale',
@@ -15,6 +15,9 @@ test('cli: backup_follow', executable('test-cli-backup_follow', 'backup_follow.c
   dependencies: [cli_fakes_dep, cli_dep, stepped_clock_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename',
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
+test('cli: key_files', executable('test-cli-key_files', 'key_files.c', include_directories: top,
+  link_args: '-Wl,--wrap=flock,--wrap=fchown,--wrap=getentropy,--wrap=fsetxattr,--wrap=renameat,--wrap=renameat2',
+  dependencies: [cli_fakes_dep, cli_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 foreach page : ['craton.1', 'craton.conf.5', 'cratond.8', 'cratond.conf.5']
   test('man page: ' + page, find_program('lint-page'), args: meson.project_source_root() / 'packaging/man' / page, suite: ['unit', 'cli'], timeout: 300)
 endforeach
