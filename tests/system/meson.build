@@ -99,7 +99,7 @@ system_needs = {
   'setup-kills': kill_at_program,
   'revoked-node-replaced': keys_program,
   'slots': [keys_program, hostile_program],
-  'spare-create': [kill_at_program, standin_token],
+  'spare-create': [kill_at_program, standin_token, fault_disk],
   'status': fault_token,
   'undelete': teller_program,
   'wrong-address-cases': kill_at_rename,
