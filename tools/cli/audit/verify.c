@@ -108,7 +108,7 @@ static enum err report_result(const struct export_check *check, struct complaint
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
 		print_chain(&check->chains[i], audit_chain_name((Craton__AuditChain)i),
 		            check->head != NULL);
-	if (fflush(stdout) != 0)
+	if (fflush(stdout) != 0 || ferror(stdout))
 		return complain(complaint, ERR_IO, "stdout: %s", strerror(errno));
 	if (!check->head)
 		fprintf(stderr, "craton: without --head, an export that was cut off or recomputed "
