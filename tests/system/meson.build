@@ -59,7 +59,7 @@ system_needs = {
   'key-faults': [kill_at_program, kill_at_send],
   'kinds-differ': standin_token,
   'kmip-objects': kmip_objects_program,
-  'kmip-program': craton_kmip,
+  'kmip-program': [craton_kmip, standin_token],
   'leader-killed': keys_program,
   'logins': teller_program,
   'member-changes': keys_program,
