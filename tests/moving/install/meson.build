@@ -1,5 +1,6 @@
 # craton client install, and the search for an installed client.
-test('moving: install units', executable('test-install', 'units.c', include_directories: top, dependencies: [cli_fakes_dep, cli_dep, cunit]),
+test('moving: install units', executable('test-install', 'units.c', include_directories: top, dependencies: [cli_fakes_dep, cli_dep, skipping_clock_dep, cunit],
+  link_args: '-Wl,--wrap=usleep,--wrap=geteuid'),
   suite: ['moving', 'unit'], timeout: 300)
 foreach name, about : {
   'two applications': ['applications', [], []],

@@ -6,10 +6,14 @@
 #include "tests/check.h"
 #include "common/pki/csr.h"
 #include "tests/support/reserved_port.h"
+#include "tests/support/skipping_clock.h"
 #include "tests/unit/cli/fake_renewal.h"
 #include "tests/unit/cli/runner.h"
 #include "tools/cli/install/client_archive.h"
+#include "tools/cli/install/install_private.h"
+#include <fcntl.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #define MEMBER "[member a]\naddress = a.invalid:7400\n"
@@ -326,6 +330,78 @@ static void listing_that_would_break_the_settings_is_refused(void)
 	check_installed(ADD_TO_WEB " --force");
 }
 
+/* ---- locks and users */
+
+/* The wait for a lock takes no real time. */
+int __wrap_usleep(useconds_t us);
+int __wrap_usleep(useconds_t us)
+{
+	skipping_clock_skip(us / 1000);
+	return 0;
+}
+
+static void check_locked_out(const char *locked, const char *words)
+{
+	int lock = open(locked, O_RDONLY | O_CLOEXEC);
+	CHECK_EQUAL(flock(lock, LOCK_EX), 0);
+	check_not_installed(words, "stays locked by another process");
+	close(lock);
+	skipping_clock_reset();
+}
+
+static void nothing_is_created_in_a_locked_folder(void)
+{
+	begin_with_client();
+	check_locked_out(".", "web.tar --folder new");
+	check_installed("web.tar --folder new");
+}
+
+static void locked_key_is_not_replaced(void)
+{
+	begin_with_client();
+	check_locked_out("web/client-web.key", "web.tar --folder web --replace --force");
+	check_installed("web.tar --folder web --replace --force");
+}
+
+static void locked_settings_get_their_listing_by_the_advised_command(void)
+{
+	begin_with_client();
+	check_locked_out("web", "web.tar --folder second --add-to ./web");
+	CU_ASSERT_PTR_NOT_NULL(
+		strstr(runner_printed, "not listed; repeat the command with --replace"));
+
+	check_installed("web.tar --folder second --add-to ./web --replace");
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_read("web/craton.conf"), "[client second]"));
+}
+
+/* Unless it is 0, geteuid returns this user. */
+static uid_t pretended_user;
+
+uid_t __real_geteuid(void);
+uid_t __wrap_geteuid(void);
+uid_t __wrap_geteuid(void)
+{
+	return pretended_user ? pretended_user : __real_geteuid();
+}
+
+static void ordinary_user_cannot_give_the_key_away(void)
+{
+	struct options options = { .user = "4002" };
+	struct client_install job = { .options = &options, .complaint = &complaint };
+	job.archive.user = "root";
+	pretended_user = 4001;
+	CHECK_EQUAL(install_choose_user(&job), ERR_CONFIG);
+	check_complaint("only root can give the key to user 4002");
+
+	options.user = "4001";
+	CHECK_EQUAL(install_choose_user(&job), ERR_OK);
+
+	options.user = NULL;
+	CHECK_EQUAL(install_choose_user(&job), ERR_OK);
+	CHECK_EQUAL(job.user, pretended_user);
+	pretended_user = 0;
+}
+
 TESTS_WITH("client install", runner_enter_folder, runner_leave_folder,
            SAY(settings_name_only_files_of_their_folder), SAY(archive_with_paths_is_refused),
            SAY(archive_beyond_the_limits_is_refused), SAY(damaged_archive_is_refused),
@@ -338,4 +414,7 @@ TESTS_WITH("client install", runner_enter_folder, runner_leave_folder,
            SAY(replacing_a_newer_certificate_needs_force),
            SAY(wrong_archive_or_options_install_nothing),
            SAY(folder_without_a_whole_client_is_not_changed),
-           SAY(listing_that_would_break_the_settings_is_refused))
+           SAY(listing_that_would_break_the_settings_is_refused),
+           SAY(nothing_is_created_in_a_locked_folder), SAY(locked_key_is_not_replaced),
+           SAY(locked_settings_get_their_listing_by_the_advised_command),
+           SAY(ordinary_user_cannot_give_the_key_away))

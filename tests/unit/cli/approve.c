@@ -2,6 +2,7 @@
  * gets. */
 #include "tools/cli/command.h"
 #include "tests/check.h"
+#include "tools/cli/approval/approval.h"
 #include "tools/cli/certificate/issue.h"
 #include "tools/cli/member/member.h"
 #include "tests/support/certificates.h"
@@ -24,7 +25,7 @@ static Craton__Act act, *acts[] = { &act };
 static Craton__Approvals approvals;
 static char *voters[] = { TEXT("alice"), TEXT("bob") };
 static char sent[256], authority_text[4096];
-static bool is_old_release;
+static bool is_old_release, accepts_records;
 
 static void note_vote(const Craton__ApprovalVote *vote)
 {
@@ -52,6 +53,9 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 		reply->approvals = &approvals;
 	} else if (request->body_case == CRATON__REQUEST__BODY_APPROVAL_VOTE) {
 		note_vote(request->approval_vote);
+	} else if (request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_RECORD &&
+	           accepts_records) {
+		snprintf(sent, sizeof sent, "record %s", request->certificate_record->identity);
 	} else if (request->body_case == CRATON__REQUEST__BODY_CERTIFICATE_RECORD) {
 		reply->fault = CRATON__FAULT__FAULT_REFUSED;
 		reply->body_case = CRATON__REPLY__BODY_WAITING_ACT;
@@ -86,7 +90,7 @@ static void reset_node(void)
 		                         .acts = acts,
 		                         .n_acts = 1 };
 	*sent = '\0';
-	is_old_release = false;
+	is_old_release = accepts_records = false;
 	fake_node_set_health(node, (struct fake_health){ .index = 0 });
 }
 
@@ -269,6 +273,116 @@ static void failure_to_keep_the_key_of_a_waiting_act_is_reported(void)
 	issue_finish(&job);
 }
 
+/* ---- an approver's renewal in a cluster that is not upgraded yet */
+
+#define RENEW_TO(stem) "-c alice.conf approver renew --certificate " stem ".crt --key " stem ".key"
+#define LOSS_WARNING "cancels your waiting acts and your votes, such as for act 7"
+
+static void copy_issued_file(const char *name, const char *suffix)
+{
+	runner_write(path_format("%s.%s", name, suffix).text,
+	             runner_read(test_authority_file(authority, name, suffix)));
+}
+
+static void issue_for_alice(const char *name)
+{
+	test_authority_issue_identity(authority, name,
+	                              &(struct identity){ IDENTITY_ADMIN, "alice" });
+	copy_issued_file(name, "crt");
+	copy_issued_file(name, "key");
+}
+
+/* The key in alice.conf is the approver's, and has requested the act. */
+static void begin_as_approver(void)
+{
+	static struct key_forms forms;
+	EVP_PKEY *key = NULL;
+	reset_node();
+	accepts_records = true;
+
+	issue_for_alice("present");
+	issue_for_alice("next");
+	copy_issued_file("authority", "crt");
+	struct path settings = path_format("%s[tls]\nauthority = authority.crt\ncertificate = "
+	                                   "present.crt\nkey = present.key\n",
+	                                   runner_read("conf"));
+	runner_write("alice.conf", settings.text);
+
+	CU_ASSERT_EQUAL_FATAL(pki_key_load("present.key", NULL, &key, NULL), ERR_OK);
+	CU_ASSERT_TRUE(pki_key_get_forms(key, &forms));
+	EVP_PKEY_free(key);
+	certificate.key.data = asker.key.data = forms.hashes[0];
+}
+
+static void check_handed_over(void)
+{
+	struct path expected = path_format("%d  admin:alice",
+	                                   CRATON__APPROVER_CHANGE__APPROVER_RENEW);
+	CU_ASSERT_STRING_EQUAL(sent, expected.text);
+	*sent = '\0';
+}
+
+static void same_key_is_only_recorded_if_a_renewal_would_cancel_its_act(void)
+{
+	begin_as_approver();
+	runner_check(RENEW_TO("present"), COMMAND_OK, "");
+	CU_ASSERT_STRING_EQUAL(sent, "record admin:alice");
+
+	approvals.has_routine_renewal = true;
+	runner_check(RENEW_TO("present"), COMMAND_OK, "");
+	check_handed_over();
+}
+
+static void script_is_warned_only_if_its_own_vote_is_lost(void)
+{
+	begin_as_approver();
+	asker.key.data = keys[1];
+	act.votes = &asker.key;
+	act.n_votes = 1;
+	runner_check(RENEW_TO("next"), COMMAND_OK, "has moved to the new key");
+	CU_ASSERT_PTR_NULL(strstr(runner_printed, LOSS_WARNING));
+	check_handed_over();
+
+	act.votes = &certificate.key;
+	runner_check(RENEW_TO("next"), COMMAND_OK, LOSS_WARNING);
+	check_handed_over();
+}
+
+static void check_declined_renewal(void)
+{
+	runner_check(RENEW_TO("next") " </dev/tty", COMMAND_FAILED, LOSS_WARNING);
+}
+
+static void check_confirmed_renewal(void)
+{
+	runner_check(RENEW_TO("next") " </dev/tty", COMMAND_OK, LOSS_WARNING);
+}
+
+static void loss_of_an_act_needs_a_yes_on_a_terminal(void)
+{
+	begin_as_approver();
+	CU_ASSERT_TRUE(runner_call_on_terminal(check_declined_renewal, "no"));
+	CU_ASSERT_STRING_EQUAL(sent, "");
+
+	CU_ASSERT_TRUE(runner_call_on_terminal(check_confirmed_renewal, "yes"));
+	check_handed_over();
+}
+
+static void timer_renews_no_approver_before_the_upgrade(void)
+{
+	struct admin admin;
+	struct complaint why = { "" };
+	begin_as_approver();
+	CU_ASSERT_EQUAL_FATAL(admin_open("alice.conf", IDENTITY_ADMIN, &admin, &why), ERR_OK);
+
+	CHECK_EQUAL(approver_check_timer(&admin, &why), ERR_NOT_FOUND);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "does not renew approvers yet"));
+
+	approvals.has_routine_renewal = true;
+	CHECK_EQUAL(approver_check_timer(&admin, &why), ERR_OK);
+	admin_close(&admin);
+}
+
 TESTS_WITH("cli approve", set_up, tear_down, SAY(list_shows_words_as_text_with_votes_and_expiry),
            SAY(asker_with_an_approvers_name_but_another_key_is_no_approver),
            SAY(vote_carries_the_words_that_were_shown),
@@ -277,4 +391,8 @@ TESTS_WITH("cli approve", set_up, tear_down, SAY(list_shows_words_as_text_with_v
            SAY(old_node_and_damaged_list_are_named),
            SAY(approver_needs_a_valid_administrators_certificate_without_its_key),
            SAY(approver_commands_need_their_files), SAY(wait_for_votes_fails_if_the_act_is_gone),
-           SAY(failure_to_keep_the_key_of_a_waiting_act_is_reported))
+           SAY(failure_to_keep_the_key_of_a_waiting_act_is_reported),
+           SAY(same_key_is_only_recorded_if_a_renewal_would_cancel_its_act),
+           SAY(script_is_warned_only_if_its_own_vote_is_lost),
+           SAY(loss_of_an_act_needs_a_yes_on_a_terminal),
+           SAY(timer_renews_no_approver_before_the_upgrade))

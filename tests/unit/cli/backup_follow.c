@@ -1,15 +1,17 @@
-/* `craton backup follow` with a failing disk, and with a cluster that has lost its majority. Time
- * passes only while all threads wait. */
+/* `craton backup follow` and `save` with a failing disk, a stalled member, and a cluster that has
+ * lost its majority. Time passes only while all threads wait. */
 #include "common/base/path.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/cli/fake_backups.h"
 #include "tests/unit/cli/runner.h"
+#include "tools/cli/backup/backup_folder.h"
 #include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define FOLLOW_MS 15000
+#define LONG_WRITE_MS 35000
 
 static struct backup_node *const a = &backup_nodes[0], *const b = &backup_nodes[1];
 
@@ -33,8 +35,33 @@ int __wrap_fsync(int fd)
 	return -1;
 }
 
+/* These numbers of the next calls fail. */
+static _Thread_local unsigned rename_faults, unlink_faults;
+
+static int take_fault(unsigned *count)
+{
+	--*count;
+	errno = EIO;
+	return -1;
+}
+
+int __real_rename(const char *from, const char *to);
+int __wrap_rename(const char *from, const char *to);
+int __wrap_rename(const char *from, const char *to)
+{
+	return rename_faults ? take_fault(&rename_faults) : __real_rename(from, to);
+}
+
+int __real_unlink(const char *path);
+int __wrap_unlink(const char *path);
+int __wrap_unlink(const char *path)
+{
+	return unlink_faults ? take_fault(&unlink_faults) : __real_unlink(path);
+}
+
 static void begin_case(void)
 {
+	rename_faults = unlink_faults = 0;
 	fake_backups_stop();
 	runner_enter_folder();
 	CHECK_EQUAL(mkdir("saved", 0700), 0);
@@ -121,6 +148,95 @@ static void majority_that_is_lost_during_the_backup_is_reported(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(runner_printed, "majority"));
 }
 
+static void failed_rename_leaves_no_partial_file(void)
+{
+	begin_case();
+	rename_faults = UINT_MAX;
+	runner_check("backup save saved/one -c conf", 1, "cannot rename the partial backup");
+	CU_ASSERT_STRING_EQUAL(runner_list("saved/*"), "");
+	CHECK_EQUAL(a->noted_ms + b->noted_ms, 0);
+
+	rename_faults = 1;
+	runner_check("backup save saved/one -c conf", 0, "saved/one");
+	CU_ASSERT_STRING_EQUAL(runner_list("saved/*"), "saved/one");
+}
+
+static struct path save_old_backup(unsigned second, const char *suffix)
+{
+	struct path path = path_format("saved/craton-66616b65-20200101T0000%02uZ%s.backup", second,
+	                               suffix);
+	runner_check(path_format("backup save %s -c conf", path.text).text, 0, path.text);
+	return path;
+}
+
+static void rotation_reports_a_failed_removal(void)
+{
+	begin_case();
+	struct path old = save_old_backup(0, "");
+
+	unlink_faults = UINT_MAX;
+	runner_check("backup save --folder saved --keep 1 -c conf", 1, "cannot remove");
+	CU_ASSERT_PTR_NULL(strstr(runner_printed, "older backup"));
+	CU_ASSERT_TRUE(path_exists(old));
+
+	unlink_faults = 0;
+	stepped_clock_advance(1000);
+	runner_check("backup save --folder saved --keep 1 -c conf", 0, "removed 2 older backups");
+	CU_ASSERT_FALSE(path_exists(old));
+}
+
+static size_t count_present(const struct path *files, size_t count)
+{
+	size_t present = 0;
+	for (size_t i = 0; i < count; i++)
+		present += path_exists(files[i]);
+	return present;
+}
+
+static void thinning_reports_a_failed_removal_and_goes_on(void)
+{
+	const struct id cluster = { "fake" };
+	struct complaint why = { "" };
+	struct path files[8];
+	const size_t count = sizeof files / sizeof *files;
+	begin_case();
+	for (unsigned i = 0; i < count; i++)
+		files[i] = save_old_backup(i, "-follow");
+
+	unlink_faults = 1;
+	CHECK_EQUAL(backup_folder_thin("saved", &cluster, 1, &why), ERR_IO);
+	CU_ASSERT_PTR_NOT_NULL(strstr(why.text, "cannot remove"));
+	size_t left = count_present(files, count);
+	CU_ASSERT_TRUE(left < count);
+
+	CHECK_EQUAL(backup_folder_thin("saved", &cluster, 1, &why), ERR_OK);
+	CHECK_EQUAL(count_present(files, count), left - 1);
+}
+
+static void only_a_member_without_progress_is_left(void)
+{
+	begin_case();
+	a->writes_until = deadline_in(LONG_WRITE_MS);
+	runner_check("backup save saved/slow -c conf", 0, "saved/slow");
+	CHECK_EQUAL(b->begun, 0);
+
+	a->writes_until = deadline_in(LONG_WRITE_MS);
+	a->is_stalled = true;
+	runner_check("backup save saved/stalled -c conf", 0, "a: its backup makes no progress");
+	CHECK_EQUAL(b->noted_ms, FAKE_BACKUP_TAKEN_MS);
+	CU_ASSERT_STRING_EQUAL(runner_list("saved/*"), "saved/slow saved/stalled");
+}
+
+static void last_member_gets_time_although_it_stalls(void)
+{
+	begin_case();
+	a->writes_until = deadline_in(LONG_WRITE_MS);
+	b->writes_until = a->writes_until + LONG_WRITE_MS;
+	a->is_stalled = b->is_stalled = true;
+	runner_check("backup save saved/one -c conf", 0, "a: its backup makes no progress");
+	CHECK_EQUAL(b->noted_ms, FAKE_BACKUP_TAKEN_MS);
+}
+
 static void tear_down(void)
 {
 	fake_backups_stop();
@@ -134,4 +250,8 @@ TESTS_WITH("cli: backup follow", NULL, tear_down,
            SAY(backup_is_not_recorded_if_the_sync_of_its_folder_fails),
            SAY(file_system_that_syncs_no_folder_is_accepted),
            SAY(no_backup_begins_without_a_majority),
-           SAY(majority_that_is_lost_during_the_backup_is_reported))
+           SAY(majority_that_is_lost_during_the_backup_is_reported),
+           SAY(failed_rename_leaves_no_partial_file), SAY(rotation_reports_a_failed_removal),
+           SAY(thinning_reports_a_failed_removal_and_goes_on),
+           SAY(only_a_member_without_progress_is_left),
+           SAY(last_member_gets_time_although_it_stalls))

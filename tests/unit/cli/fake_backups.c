@@ -106,7 +106,11 @@ static void begin_backup(struct backup_node *node, struct fake_call *call,
 	reply->body_case = CRATON__REPLY__BODY_BACKUP_STATE;
 	reply->backup_state = fake_alloc(call, sizeof *reply->backup_state);
 	craton__backup_state__init(reply->backup_state);
-	reply->backup_state->size = is_new ? 0 : node->size;
+
+	if (!node->is_stalled)
+		reply->backup_state->objects_written = ++node->objects_written;
+	if (!is_new && deadline_passed(node->writes_until))
+		reply->backup_state->size = node->size;
 }
 
 static void read_piece(struct backup_node *node, struct fake_call *call,

@@ -26,6 +26,11 @@ extern struct backup_node {
 	bool forgets, goes_down, was_cut;
 	_Atomic bool is_down;
 
+	/* The node writes its backup until this time. It reports progress unless it is stalled. */
+	deadline_ms writes_until;
+	bool is_stalled;
+	uint64_t objects_written;
+
 	bool is_taken;       /* The test has prepared `data`. */
 	Craton__Fault fault; /* The reply to BackupBegin. */
 	bool is_cut_off;     /* The status shows no contact with a majority. */

@@ -122,15 +122,21 @@ void backup_file_close(struct backup_file *file)
 enum err backup_file_restart(struct backup_file *file, const struct id *id,
                              struct complaint *complaint)
 {
+	struct id old_id = file->id;
 	char before[PATH_MAX];
 	memcpy(before, file->part, sizeof before);
 	if (ftruncate(file->fd, 0) != 0 || lseek(file->fd, 0, SEEK_SET) != 0)
 		return fail(file, "truncate the partial backup", complaint);
 	file->size = 0;
+
 	enum err err = name_part(file, id, complaint);
-	return err == ERR_OK && rename(before, file->part) != 0
-	               ? fail(file, "truncate the partial backup", complaint)
-	               : err;
+	if (err == ERR_OK && rename(before, file->part) != 0)
+		err = fail(file, "rename the partial backup", complaint);
+
+	/* The next attempt and backup_file_discard need the name that the file still has. */
+	if (err != ERR_OK)
+		name_part(file, &old_id, NULL);
+	return err;
 }
 
 enum err backup_file_reserve(struct backup_file *file, uint64_t size, struct complaint *complaint)
