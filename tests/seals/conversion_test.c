@@ -44,7 +44,7 @@ static struct token_watch {
 	/* The number of MACs up to and including a wrong one, or 0 if none is wrong. */
 	unsigned macs_until_damage;
 
-	bool has_bad_oaep;
+	struct bytes oaep_result;
 	unsigned wraps, value_reads, readable_keys;
 } watch;
 
@@ -84,10 +84,10 @@ static CK_RV watch_unwrap(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 			watch.readable_keys++;
 
 	/* Every result is the same wrong key, so a comparison of two results does not notice. */
-	if (watch.has_bad_oaep && mechanism->mechanism == CKM_RSA_PKCS_OAEP) {
+	if (watch.oaep_result.size && mechanism->mechanism == CKM_RSA_PKCS_OAEP) {
 		struct physical other = { .count = 0 };
 		physical_secret(&other, CKK_GENERIC_SECRET, true);
-		physical_bytes(&other, CKA_VALUE, pattern + 1, 100);
+		physical_bytes(&other, CKA_VALUE, watch.oaep_result.data, watch.oaep_result.size);
 		return real.C_CreateObject(session, other.list, other.count, out);
 	}
 
@@ -564,6 +564,23 @@ static void proof_fails_if_the_token_damages_a_key(void)
 	}
 }
 
+static void proof_fails_if_the_token_damages_a_value_or_its_length(void)
+{
+	for (size_t byte = 0; byte <= 8; byte += 8) {
+		Craton__Object *key = make_foreign_secret(OLD, open_secret, 100);
+		watch = (struct token_watch){ open_keys[NEW], .damaged_byte = byte };
+		expect_refusal(OLD, NEW, key, "the proof has failed");
+	}
+}
+
+static void seal_that_is_shorter_than_its_key_is_refused(void)
+{
+	Craton__Object *key = import_secret(closed_secret, 1000);
+	seal_in_software(OLD, (struct seal_way){ SEAL_CLOSED, SEAL_KEY_WRAP_AND_OAEP },
+	                 (struct bytes){ pattern, 24 }, key);
+	expect_refusal(OLD, NEW, key, "too short for its length");
+}
+
 static void check_finds_damage_that_a_round_trip_undoes(void)
 {
 	Craton__Object *key = import_secret(closed_secret, 48);
@@ -590,9 +607,15 @@ static void proof_fails_if_rsa_oaep_gives_a_wrong_key(void)
 	static const size_t sizes[] = { 20, 100 };
 	for (size_t i = 0; i < COUNT(sizes); i++) {
 		Craton__Object *key = import_secret(closed_secret, sizes[i]);
-		watch.has_bad_oaep = true;
+		watch.oaep_result = (struct bytes){ pattern + 1, 100 };
 		expect_refusal(OLD, NEW, key, "the proof has failed");
 	}
+
+	/* SoftHSM wraps a key with appended zeros like the exact one. Only the digests differ. */
+	static uint8_t padded[24];
+	Craton__Object *odd = make_foreign_secret(OLD, closed_secret, 20);
+	watch.oaep_result = (struct bytes){ memcpy(padded, pattern, 20), sizeof padded };
+	expect_refusal(OLD, NEW, odd, "the proof has failed");
 }
 
 /* The key that encrypts a data object is a MAC too. */
@@ -659,6 +682,8 @@ TESTS_WITH("seals/conversion", open_domains, close_domains,
            SAY(data_objects_keep_their_value_and_format),
            SAY(node_generated_key_enters_the_host_only_if_allowed),
            SAY(forged_object_gets_no_new_mac), SAY(proof_fails_if_the_token_damages_a_key),
+           SAY(proof_fails_if_the_token_damages_a_value_or_its_length),
+           SAY(seal_that_is_shorter_than_its_key_is_refused),
            SAY(check_finds_damage_that_a_round_trip_undoes), SAY(key_is_wrapped_only_three_times),
            SAY(proof_fails_if_rsa_oaep_gives_a_wrong_key), SAY(new_domain_must_not_share_a_key),
            SAY(key_is_refused_if_another_member_would_lose_it),

@@ -133,7 +133,7 @@ static void key_that_is_stored_wrongly_is_removed(void)
 	expect_outcome(key, PLACEMENT_FAILED, "changed its value");
 }
 
-/* The token reports this flag as false, either for its stored objects or for the others. */
+/* The token clears this attribute's first byte, for its stored objects or for the others. */
 static CK_ATTRIBUTE_TYPE lost_flag;
 static bool is_lost_when_stored;
 
@@ -166,6 +166,68 @@ static void key_that_is_not_sensitive_in_the_token_does_not_stay_there(void)
 	lose_flag(CKA_SENSITIVE, true);
 	expect_outcome(object_copy(key), PLACEMENT_FAILED, "does not keep its CKA_SENSITIVE");
 	expect_outcome(key, PLACEMENT_DONE, "");
+}
+
+/* Returns a closed secret of `size` bytes, sealed without an RSA pair, with the flag `type` set to
+ * `value`. All such secrets have the same CKA_ID. */
+static Craton__Object *import_secret(size_t size, CK_ATTRIBUTE_TYPE type, bool value)
+{
+	Craton__Object *key =
+		object_new((struct kind){ CKO_SECRET_KEY, CKK_GENERIC_SECRET, CLOSED_KEY });
+	object_set_bytes(key, CKA_ID, "id", 2);
+	object_set_bool(key, type, value);
+
+	uint8_t bytes[64];
+	random_bytes(bytes, sizeof bytes);
+	struct attribute_list secret = { 0 };
+	CHECK_EQUAL(attribute_list_set(&secret, CKA_VALUE, bytes, size), ERR_OK);
+	CHECK_EQUAL(seal_import(house.domains[0], &secret, key), CKR_OK);
+	attribute_list_finish(&secret);
+	return key;
+}
+
+static void key_that_loses_its_id_or_becomes_public_is_removed(void)
+{
+	Craton__Object *key = import_secret(32, CKA_PRIVATE, true);
+
+	lose_flag(CKA_PRIVATE, true);
+	expect_outcome(object_copy(key), PLACEMENT_FAILED, "does not keep its CKA_PRIVATE");
+	lose_flag(CKA_ID, true);
+	expect_outcome(object_copy(key), PLACEMENT_FAILED, "does not keep its CKA_ID");
+	expect_outcome(key, PLACEMENT_DONE, "");
+}
+
+static void padded_key_is_placed_only_if_it_does_not_derive(void)
+{
+	expect_outcome(import_secret(36, CKA_DERIVE, true), PLACEMENT_FAILED, "append zeros");
+	expect_outcome(import_secret(36, CKA_DERIVE, false), PLACEMENT_DONE, "");
+	expect_outcome(import_secret(40, CKA_DERIVE, true), PLACEMENT_DONE, "");
+}
+
+/* A new key gets the handle of the stored key with the same attributes, if there is one. */
+static CK_RV generate_in_place(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                               CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
+{
+	CK_ULONG found = 0;
+	CHECK_EQUAL(real.C_FindObjectsInit(session, list, count), CKR_OK);
+	CHECK_EQUAL(real.C_FindObjects(session, out, 1, &found), CKR_OK);
+	CHECK_EQUAL(real.C_FindObjectsFinal(session), CKR_OK);
+
+	if (found)
+		return CKR_OK;
+	return real.C_GenerateKey(session, mechanism, list, count, out);
+}
+
+static void key_does_not_overwrite_another_with_its_id(void)
+{
+	expect_outcome(import_secret(32, CKA_SIGN, true), PLACEMENT_DONE, "");
+	Craton__Object *same_id = import_secret(32, CKA_SIGN, true), *other = make_key();
+
+	p11->C_GenerateKey = generate_in_place;
+	expect_outcome(object_copy(same_id), PLACEMENT_FAILED, "would overwrite");
+	p11->C_GenerateKey = generate_in_place;
+	expect_outcome(other, PLACEMENT_DONE, "");
+	expect_outcome(same_id, PLACEMENT_DONE, "");
 }
 
 static void domain_keys_that_cannot_be_destroyed_are_noticed_first(void)
@@ -261,4 +323,6 @@ TESTS_WITH("moving: extract placement", set_up, tear_down, SAY(placed_key_is_fou
            SAY(domain_keys_that_cannot_be_destroyed_are_noticed_first),
            SAY(key_is_not_stored_without_its_entry_in_the_journal), SAY(resident_key_is_not_placed),
            SAY(node_generated_key_is_placed_only_if_allowed),
-           SAY(removal_of_domain_keys_is_verified))
+           SAY(key_that_loses_its_id_or_becomes_public_is_removed),
+           SAY(padded_key_is_placed_only_if_it_does_not_derive),
+           SAY(key_does_not_overwrite_another_with_its_id), SAY(removal_of_domain_keys_is_verified))

@@ -238,6 +238,48 @@ static void node_keeps_its_domain_while_others_go(void)
 	CHECK_EQUAL(domain_create(&config, NULL, &complaint), ERR_BUSY);
 }
 
+static CK_RV make_decrypting_key(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *out)
+{
+	CK_ULONG size = 32;
+	CK_ATTRIBUTE key[] = { YES(CKA_DECRYPT), { CKA_VALUE_LEN, &size, sizeof size } };
+	return real.C_GenerateKey(session, &(CK_MECHANISM){ CKM_AES_KEY_GEN, NULL, 0 }, key,
+	                          COUNT(key), out);
+}
+
+static CK_RV unwrap_also_by_ecb(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                                CK_OBJECT_HANDLE key, CK_BYTE *wrapped, CK_ULONG size,
+                                CK_ATTRIBUTE *template_, CK_ULONG count, CK_OBJECT_HANDLE *out)
+{
+	if (mechanism->mechanism == CKM_AES_ECB)
+		return make_decrypting_key(session, out);
+	return real.C_UnwrapKey(session, mechanism, key, wrapped, size, template_, count, out);
+}
+
+static CK_RV copy_with_new_use(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                               CK_ATTRIBUTE *template_, CK_ULONG count, CK_OBJECT_HANDLE *out)
+{
+	if (count && template_[0].type == CKA_DECRYPT)
+		return make_decrypting_key(session, out);
+	return real.C_CopyObject(session, key, template_, count, out);
+}
+
+static void token_that_would_decrypt_seals_gets_no_trusted_domain(void)
+{
+	make_tokens();
+	table->C_UnwrapKey = unwrap_also_by_ecb;
+	CHECK_EQUAL(domain_create(&config, softhsm.so_pin, &complaint), ERR_CONFIG);
+	CHECK_COMPLAINT("unwraps by AES-ECB or AES-CBC");
+	table->C_UnwrapKey = real.C_UnwrapKey;
+
+	table->C_CopyObject = copy_with_new_use;
+	CHECK_EQUAL(domain_create(&config, softhsm.so_pin, &complaint), ERR_CONFIG);
+	CHECK_COMPLAINT("C_CopyObject gives its domain keys uses");
+	table->C_CopyObject = real.C_CopyObject;
+
+	CU_ASSERT_STRING_EQUAL(list_numbers(), "");
+	CHECK_EQUAL(domain_create(&config, softhsm.so_pin, &complaint), ERR_OK);
+}
+
 /* ---- Removal */
 
 static CK_RV destroy_and_exit(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object)
@@ -559,6 +601,7 @@ TESTS_WITH("backend: domain_list", NULL, remove_tokens,
            SAY(node_keeps_its_domain_while_others_go),
            SAY(start_does_not_read_the_owners_keys),
            SAY(stray_labels_neither_stop_nor_slow_a_node),
+           SAY(token_that_would_decrypt_seals_gets_no_trusted_domain),
            SAY(killed_removal_keeps_the_id),
            SAY(clearing_removes_every_domain),
            SAY(enrolment_adds_the_chosen_domain_once),

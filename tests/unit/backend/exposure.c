@@ -1,7 +1,9 @@
 /* Keys that let the user PIN get at the domain keys: how they are found, refused and repaired. The
  * token is the stand-in, which is SoftHSM until a case gives it a habit. */
+#include "backend/domain/domain_list.h"
 #include "backend/domain/domain_pair.h"
 #include "backend/domain/template.h"
+#include "backend/key/convert/seal_conversion.h"
 #include "tests/unit/backend/house.h"
 #include <stdlib.h>
 
@@ -529,11 +531,16 @@ static void unrepaired_pair_prevents_a_second_domain(void)
 	CHECK_EQUAL(domain_check_beside(&config, NULL, 2, &complaint), ERR_OK);
 }
 
-static void replace_key(const char *label, bool is_trusted)
+static void remove_key(const char *label)
 {
 	begin_session();
 	CHECK_EQUAL(ceremony_destroy_labelled(&ceremony, label), CKR_OK);
 	end_session();
+}
+
+static void replace_key(const char *label, bool is_trusted)
+{
+	remove_key(label);
 	ADD_KEY(label, false, YES(CKA_WRAP), YES(CKA_UNWRAP), FLAG(CKA_TRUSTED, is_trusted),
 	        YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED));
 }
@@ -570,6 +577,63 @@ static void fault_of_old_adopted_keys_excuses_no_other(void)
 	CHECK_TEXT(complaint.text, "unwraps keys that can be read");
 }
 
+static void check_refused_adoption(const char *reason)
+{
+	struct complaint lack;
+	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_CONFIG);
+	CHECK_TEXT(complaint.text, reason);
+}
+
+static void adopted_successor_must_not_be_exposed(void)
+{
+	struct complaint lack;
+	make_tokens();
+	add_adopted_keys(1);
+	add_adopted_keys(2);
+
+	replace_key("craton-adopted-2-open", true);
+	check_refused_adoption("than the old ones: its key \"craton-adopted-2-open\" is trusted");
+	replace_key("craton-adopted-2-open", false);
+	CHECK_EQUAL(domain_adopt(&config, &lack, &complaint), ERR_OK);
+
+	CK_ATTRIBUTE sensitive = YES(CKA_SENSITIVE);
+	remove_key("craton-adopted-2-closed");
+	ADD_KEY("craton-adopted-2-closed", false, YES(CKA_WRAP), YES(CKA_UNWRAP), YES(CKA_TRUSTED),
+	        { CKA_UNWRAP_TEMPLATE, &sensitive, sizeof sensitive });
+	check_refused_adoption("wraps a domain key, unlike the old one");
+
+	replace_key("craton-adopted-closed", true);
+	check_refused_adoption("the old closed key can export it");
+}
+
+static void conversion_may_gain_trust_but_not_lose_it(void)
+{
+	make_tokens();
+	add_adopted_keys(1);
+	add_adopted_keys(2);
+	replace_key("craton-adopted-2-closed", false);
+
+	struct token *token = NULL;
+	struct domain *trusted = NULL, *plain = NULL;
+	CU_ASSERT_EQUAL_FATAL(token_open(&config, &token, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(domain_open_number(token, 1, &trusted, &complaint), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(domain_open_number(token, 2, &plain, &complaint), ERR_OK);
+	CHECK_EQUAL(seal_conversion_check_domains(trusted, plain, &complaint), ERR_REFUSED);
+	CHECK_TEXT(complaint.text, "has CKA_TRUSTED, but the new one does not");
+	CHECK_EQUAL(seal_conversion_check_domains(plain, trusted, &complaint), ERR_OK);
+
+	const struct kind closed = { CKO_SECRET_KEY, CKK_AES, CLOSED_KEY };
+	Craton__Object *key = NULL;
+	CU_ASSERT_EQUAL_FATAL(secret_key(plain, CKM_AES_KEY_GEN, closed, 32, &key), CKR_OK);
+	CHECK_EQUAL(seal_convert(plain, trusted, key, &complaint), ERR_OK);
+	CHECK_EQUAL(seal_check(trusted, key), CKR_OK);
+
+	object_free(key);
+	domain_close(plain);
+	domain_close(trusted);
+	token_close(token);
+}
+
 static void renamed_old_key_is_reported(void)
 {
 	struct complaint lack = { "" };
@@ -587,6 +651,8 @@ TESTS_WITH("backend: exposure", NULL, remove_tokens,
            SAY(unrepaired_pair_prevents_a_second_domain),
            SAY(adopted_successor_must_stay_trusted),
            SAY(fault_of_old_adopted_keys_excuses_no_other),
+           SAY(adopted_successor_must_not_be_exposed),
+           SAY(conversion_may_gain_trust_but_not_lose_it),
            SAY(renamed_old_key_is_reported),
            SAY(token_enrolled_from_an_exposed_one_is_safe),
            SAY(pair_without_wrap_template_is_reported_and_repaired),

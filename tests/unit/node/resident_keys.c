@@ -409,7 +409,7 @@ static void eviction_leaves_the_key_in_the_token(void)
 	remove_key(handle);
 }
 
-static CK_RV derive_from(struct id *id, Craton__Mechanism *mechanism)
+static Craton__Reply *derive_from(struct id *id, Craton__Mechanism *mechanism)
 {
 	Craton__ObjectRef base = CRATON__OBJECT_REF__INIT;
 	Craton__DeriveKey body = CRATON__DERIVE_KEY__INIT;
@@ -423,7 +423,7 @@ static CK_RV derive_from(struct id *id, Craton__Mechanism *mechanism)
 	body.attributes = template_.list;
 	body.n_attributes = template_.count;
 	REQUEST(DERIVE_KEY, derive_key, body);
-	return rv_of(talk_ask(&talk, &request));
+	return talk_ask(&talk, &request);
 }
 
 static void derivation_that_would_copy_the_key_does_not_reach_the_token(void)
@@ -437,10 +437,53 @@ static void derivation_that_would_copy_the_key_does_not_reach_the_token(void)
 	copying.raw = (ProtobufCBinaryData){ sizeof zeros, zeros };
 
 	token.derivations = 0;
-	CHECK_EQUAL(derive_from(&id, &copying), CKR_MECHANISM_INVALID);
+	CHECK_EQUAL(rv_of(derive_from(&id, &copying)), CKR_MECHANISM_INVALID);
 	CHECK_EQUAL(token.derivations, 0);
-	derive_from(&id, &hashing);
+	rv_of(derive_from(&id, &hashing));
 	CU_ASSERT_NOT_EQUAL(token.derivations, 0);
+}
+
+static void mark_cached_key(const struct id *id, bool is_in_second_token)
+{
+	struct loaded_key *key = key_cache_borrow(house.node->key_cache, id);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(key);
+	key->is_in_second_token = is_in_second_token;
+	key_cache_return(house.node->key_cache, key);
+}
+
+/* Also frees the reply. */
+static bool is_left_to_another_holder(Craton__Reply *reply)
+{
+	bool is_left = reply->fault == CRATON__FAULT__FAULT_UNABLE &&
+	               strstr(reply->complaint, "second token cannot");
+	reply_free(reply);
+	return is_left;
+}
+
+/* The key's attributes allow these uses if another holder has it in its own token. */
+static void key_in_a_second_token_does_not_wrap_unwrap_or_derive(void)
+{
+	begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+
+	struct key other = wrapping_key();
+	Craton__Mechanism hashing = mechanism_of(CKM_SHA256_KEY_DERIVATION);
+	const ProtobufCBinaryData wrapped = { sizeof digest, digest };
+	Craton__ObjectRef key = CRATON__OBJECT_REF__INIT;
+	key.id = (ProtobufCBinaryData){ ID_SIZE, id.bytes };
+
+	for (int is_second = 1; is_second >= 0; is_second--) {
+		mark_cached_key(&id, is_second);
+		CHECK_EQUAL(is_left_to_another_holder(wrap(&key, &other.ref)), is_second);
+		CHECK_EQUAL(is_left_to_another_holder(unwrap(&key, &wrapped, NULL, 0)), is_second);
+		CHECK_EQUAL(rv_of(wrap(&other.ref, &key)), CKR_KEY_UNEXTRACTABLE);
+
+		token.derivations = 0;
+		CHECK_EQUAL(is_left_to_another_holder(derive_from(&id, &hashing)), is_second);
+		CHECK_EQUAL(token.derivations == 0, is_second);
+	}
+	reply_free(other.reply);
 }
 
 static void loaded_key_is_not_tested_for_a_client_without_a_login(void)
@@ -553,6 +596,7 @@ TESTS_WITH("node: resident_keys", NULL, tear_down,
            SAY(record_that_was_moved_to_another_slot_finds_no_key),
            SAY(eviction_leaves_the_key_in_the_token),
            SAY(derivation_that_would_copy_the_key_does_not_reach_the_token),
+           SAY(key_in_a_second_token_does_not_wrap_unwrap_or_derive),
            SAY(loaded_key_is_not_tested_for_a_client_without_a_login),
            SAY(key_that_fails_its_test_is_not_attached),
            SAY(attachment_needs_a_slot_and_has_a_limit),
