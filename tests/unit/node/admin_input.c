@@ -34,6 +34,29 @@ static void access_edit_needs_a_valid_name_and_a_list_to_limit_rights(void)
 	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
 }
 
+static void access_edit_has_a_bounded_number_of_names(void)
+{
+	char texts[SLOT_ACCESS_MAX + 1][32], *names[SLOT_ACCESS_MAX + 1];
+	for (int i = 0; i <= SLOT_ACCESS_MAX; i++) {
+		snprintf(texts[i], sizeof texts[i], "client:web%d", i);
+		names[i] = texts[i];
+	}
+
+	Craton__SlotAccessEdit body = CRATON__SLOT_ACCESS_EDIT__INIT;
+	REQUEST(SLOT_ACCESS_EDIT, slot_access_edit, body);
+	body.slot = talk.slot;
+	body.added = body.removed = names;
+	body.n_removed = SLOT_ACCESS_MAX + 1;
+	check_malformed(&request, "access list");
+
+	body.n_removed = 0;
+	body.n_added = SLOT_ACCESS_MAX + 1;
+	check_malformed(&request, "access list");
+
+	body.n_added = SLOT_ACCESS_MAX;
+	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
+}
+
 static void quantity_outside_its_range_is_refused_with_the_range(void)
 {
 	static const struct {
@@ -125,4 +148,5 @@ TESTS_WITH("node: admin_input", begin, stop_node,
            SAY(quantity_outside_its_range_is_refused_with_the_range),
            SAY(forgetting_an_author_needs_its_key), SAY(inventory_is_not_searched_by_value),
            SAY(leadership_is_not_handed_to_an_unknown_node),
-           SAY(full_cluster_takes_no_further_member))
+           SAY(full_cluster_takes_no_further_member),
+           SAY(access_edit_has_a_bounded_number_of_names))

@@ -10,6 +10,7 @@
 #include "store/approval/member_keys.h"
 #include "store/audit.h"
 #include "store/certificates.h"
+#include "store/parts.h"
 #include "tests/unit/node/asks.h"
 
 static const struct bytes transport_key = { "a transport key", 15 },
@@ -580,6 +581,16 @@ static void replacement_needs_the_confirmed_member_and_keys(void)
 	check_replacement(CRATON__FAULT__FAULT_NONE, "");
 }
 
+static void replacement_needs_room_in_the_list_of_certificates(void)
+{
+	begin_replacement();
+	house.node->directory->certificates += CERTIFICATES_ROOT_MAX;
+	check_replacement(CRATON__FAULT__FAULT_REFUSED, "list of certificates is full");
+
+	house.node->directory->certificates -= CERTIFICATES_ROOT_MAX;
+	check_replacement(CRATON__FAULT__FAULT_NONE, "");
+}
+
 static void replacement_is_refused_while_either_host_runs_a_node(void)
 {
 	begin_replacement();
@@ -679,4 +690,5 @@ TESTS_WITH("node: admission", start_node, stop_node,
            SAY(replacement_needs_the_confirmed_member_and_keys),
            SAY(replacement_is_refused_while_either_host_runs_a_node),
            SAY(replacement_that_is_not_committed_fails),
-           SAY(replacement_revokes_the_published_key_of_an_unseen_member))
+           SAY(replacement_revokes_the_published_key_of_an_unseen_member),
+           SAY(replacement_needs_room_in_the_list_of_certificates))

@@ -80,6 +80,24 @@ static void users_and_groups_are_looked_up_when_they_are_needed(void)
 	free(text);
 }
 
+static void list_of_users_is_bounded(void)
+{
+	char line[32 + 2 * LISTEN_USERS_MAX], *end = stpcpy(line, "[listen]\nusers =");
+	for (int i = 0; i < LISTEN_USERS_MAX; i++)
+		end = stpcpy(end, " u");
+
+	struct node_config config;
+	struct complaint complaint;
+	char *text = with("[listen]", line);
+	CU_ASSERT_EQUAL_FATAL(parse(text, &config, &complaint), ERR_OK);
+	CHECK_EQUAL(config.visitor_count, LISTEN_USERS_MAX);
+	node_config_release(&config);
+	free(text);
+
+	stpcpy(end, " u");
+	refused("[listen]", line, "more than 64 names");
+}
+
 static void a_user_who_is_not_there_may_come_later(void)
 {
 	struct node_config config;
@@ -363,4 +381,4 @@ TESTS("node config", SAY(http_listens_on_loopback_unless_a_host_is_named),
       SAY(what_is_declared_of_the_token_reaches_the_probe),
       SAY(settings_of_the_token_reach_the_backend), SAY(pool_may_grow_unless_sessions_is_set),
       SAY(advertised_address_is_that_of_tls_unless_a_wildcard),
-      SAY(a_socket_path_that_the_kernel_would_cut_is_refused))
+      SAY(a_socket_path_that_the_kernel_would_cut_is_refused), SAY(list_of_users_is_bounded))

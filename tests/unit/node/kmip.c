@@ -159,6 +159,59 @@ static void imported_key_needs_its_level_and_a_revision_to_destroy(void)
 	reply_free(first.reply);
 }
 
+/* Makes a key with an imported identifier of one character, in place of `first`. */
+static void import_as_first(const char *name, char identifier)
+{
+	struct template wanted = { .count = 0 };
+	aes_key(&wanted, true, FLAGS({ CKA_SENSITIVE, true }));
+	template_bytes(&wanted, CKA_LABEL, name, strlen(name));
+	template_bytes(&wanted, CKA_CRATON_KMIP_ID, &identifier, 1);
+	template_bytes(&wanted, CKA_CRATON_KMIP, EXTENDED_RECORD(KMIP_ACTIVE, 1));
+
+	first.reply = generate_by(CKM_AES_KEY_GEN, &wanted);
+	first.ref = made_in(first.reply);
+}
+
+static void check_undelete_conflict(const char *name, char identifier, const char *refusal)
+{
+	begin();
+	import_as_first("old", '1');
+	CHECK_EQUAL(destroy_at_revision(1), CKR_OK);
+	reply_free(first.reply);
+
+	Craton__Undelete body = CRATON__UNDELETE__INIT;
+	REQUEST(UNDELETE, undelete, body);
+	body.slot = talk.slot;
+	body.numbers = &(uint64_t){ consensus_applied(house.node->consensus) };
+	body.n_numbers = 1;
+
+	import_as_first(name, identifier);
+	size_t before = count_of("old");
+	Craton__Reply *reply = talk_ask(&talk, &request);
+	CHECK_EQUAL(reply->fault, CRATON__FAULT__FAULT_REFUSED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(reply->complaint, refusal));
+	CHECK_EQUAL(count_of("old"), before);
+	reply_free(reply);
+
+	CHECK_EQUAL(destroy_at_revision(1), CKR_OK);
+	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
+	CHECK_EQUAL(count_of("old"), 1);
+	reply_free(first.reply);
+}
+
+static void undelete_is_refused_while_the_name_or_identifier_is_taken(void)
+{
+	Craton__ClusterSetting grace = CRATON__CLUSTER_SETTING__INIT;
+	REQUEST(CLUSTER_SET, cluster_set, grace);
+	grace.name = "keep-destroyed";
+	grace.value = "7d";
+	begin();
+	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
+
+	check_undelete_conflict("old", '2', "would have the same name");
+	check_undelete_conflict("new", '1', "would have the same KMIP identifier");
+}
+
 static void stop_node(void)
 {
 	house_close(&house);
@@ -170,4 +223,5 @@ TESTS_WITH("node: kmip", NULL, stop_node,
            SAY(destruction_at_a_revision_spares_a_changed_object),
            SAY(value_comes_from_the_key_cache_until_it_is_sensitive),
            SAY(taken_name_is_a_final_answer), SAY(events_carry_the_level),
-           SAY(imported_key_needs_its_level_and_a_revision_to_destroy))
+           SAY(imported_key_needs_its_level_and_a_revision_to_destroy),
+           SAY(undelete_is_refused_while_the_name_or_identifier_is_taken))

@@ -323,6 +323,31 @@ static void witness_keeps_its_role_from_its_admission_on(void)
 	CHECK_EQUAL(check_role(id, false), ERR_CONFIG);
 }
 
+static uint64_t join_witness(const char *name, const char *address)
+{
+	uint64_t id = add(name, address, false);
+	CHECK_EQUAL(member_admitted(house.node, id, true, NULL, deadline_in(PATIENCE_MS)), ERR_OK);
+	return id;
+}
+
+static void removal_needs_another_token_that_answers(void)
+{
+	begin_with_voters(1);
+	check_settled(join_witness("v", "second:7410"), "v second:7410 voter");
+	check_settled(join_witness("w", "third:7410"), "w third:7410 voter");
+
+	/* The new member is not connected until the configuration has followed. */
+	uint64_t id = join("b", "hsm-b:7410", false);
+	stepped_clock_expire_waits(true);
+	CHECK_EQUAL(remove_member("a"), 0);
+	stepped_clock_expire_waits(false);
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "only witnesses would answer"));
+	CU_ASSERT_FALSE_FATAL(directory_has_removed(house.node->directory, 1));
+
+	check_settled(id, "b hsm-b:7410 voter");
+	CHECK_EQUAL(remove_member("a"), 1);
+}
+
 static void node_without_majority_says_how_many_it_reaches(void)
 {
 	begin_with_voters(3);
@@ -355,4 +380,5 @@ TESTS_WITH("node: members", NULL, tear_down, SAY(founder_has_a_record),
            SAY(witness_has_no_address_for_any_library),
            SAY(node_without_majority_says_how_many_it_reaches),
            SAY(member_with_a_token_does_not_restart_as_a_witness),
-           SAY(witness_keeps_its_role_from_its_admission_on))
+           SAY(witness_keeps_its_role_from_its_admission_on),
+           SAY(removal_needs_another_token_that_answers))

@@ -55,6 +55,7 @@ foreach file, link_args : {
   'admission': ['-Wl,--wrap=introduction_open,--wrap=introduction_send,--wrap=introduction_receive,--wrap=introduction_end',
     '-Wl,--wrap=introduction_probe,--wrap=sponsor_answer_by_worker,--wrap=certificates_judge,--wrap=approval_take'],
   'exports': '-Wl,--wrap=sponsor_answer_by_worker,--wrap=approval_take',
+  'gate_refusals': '-Wl,--wrap=directory_level',
   'growth': '-Wl,--wrap=consensus_get_report,--wrap=disk_usage_measure,--wrap=creation_keep_given_curve',
   'health': patches_token,
   'kmip_level': '-Wl,--wrap=directory_level',
