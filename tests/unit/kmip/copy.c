@@ -149,9 +149,55 @@ static void copy_with_another_value_fails_its_check(void)
 	check_copy(change_compared_value, COPY_FAILED, "check failed: Get returns another value");
 }
 
+/* Copies into an empty slot. The * in `reply` stands for `count` repetitions of `part`. */
+static void check_long_reply(enum operation_number operation, const char *reply, const char *part,
+                             size_t count, enum kmip_copy_outcome outcome, const char *words)
+{
+	struct buf text = { .size_max = SIZE_MAX };
+	size_t star = strcspn(reply, "*");
+	buf_add(&text, reply, star);
+	for (size_t i = 0; i < count; i++)
+		buf_add(&text, part, strlen(part));
+	buf_add_format(&text, "%s", reply + star + 1);
+
+	start_source();
+	replies[operation] = (const char *)text.data;
+	check_copy(NULL, outcome, words);
+	CHECK_EQUAL(fake.count, outcome != COPY_FAILED);
+
+	buf_finish(&text);
+}
+
+static void oversized_attribute_is_reported(void)
+{
+	const enum operation_number operation = OPERATION_GET_ATTRIBUTES;
+	const char *reply = SUCCESS("[State]=2 [x-a]=*");
+
+	check_long_reply(operation, reply, "a", 28 << 10, COPY_CREATED, "");
+	check_long_reply(operation, reply, "a", 30 << 10, COPY_INCOMPLETE, "at most 30 KiB");
+	check_long_reply(operation, reply, "a", 1 << 20, COPY_FAILED, "they are far too large");
+}
+
+static void oversized_value_is_not_copied(void)
+{
+	const char *reply = SUCCESS("OBJECT_TYPE=7 " SECRET_BLOCK("*"));
+
+	check_long_reply(OPERATION_GET, reply, "a", 1 << 10, COPY_CREATED, "");
+	check_long_reply(OPERATION_GET, reply, "a", 512 << 10, COPY_FAILED, "it is far too large");
+}
+
+static void too_many_names_make_the_copy_incomplete(void)
+{
+	const enum operation_number operation = OPERATION_GET_ATTRIBUTE_LIST;
+
+	check_long_reply(operation, SUCCESS("*"), STATE, 1024, COPY_CREATED, "");
+	check_long_reply(operation, SUCCESS("*"), STATE, 1025, COPY_INCOMPLETE, "1024 of its 1025");
+}
+
 TESTS_WITH("copy", NULL, client_stop, SAY(invalid_reply_stores_nothing),
            SAY(key_is_not_copied_without_its_attributes),
            SAY(withheld_attribute_makes_the_copy_incomplete), SAY(failed_write_fails_the_copy),
            SAY(destroyed_original_needs_a_reliable_search),
            SAY(copy_that_has_vanished_fails_its_check),
-           SAY(copy_with_another_value_fails_its_check))
+           SAY(copy_with_another_value_fails_its_check), SAY(oversized_attribute_is_reported),
+           SAY(oversized_value_is_not_copied), SAY(too_many_names_make_the_copy_incomplete))

@@ -1,6 +1,8 @@
 /* Requests that the service refuses. Each has a twin that differs in one part, and is accepted. */
+#include "common/base/array.h"
 #include "common/cryptoki/kmip_head.h"
 #include "tests/unit/kmip/client.h"
+#include "tests/unit/kmip/notation.h"
 
 #define VALUE_64 VALUE_A VALUE_A VALUE_A VALUE_A
 #define BLOCK(format, material, fields) \
@@ -346,6 +348,38 @@ static void hash_of_a_long_closed_key_is_not_stored(void)
 	CU_ASSERT_PTR_NULL(memmem(record.data, record.size, hash, sizeof hash));
 }
 
+/* Release 0.4.0 stored the Digest of a closed key of any length. */
+static void stored_digest_of_a_long_closed_key_is_hidden(void)
+{
+	client_start();
+	CHECK_REPLY(REGISTER, LONG_HMAC_KEY("a"), ID(1));
+	CHECK_REPLY(REGISTER,
+	            SYMMETRIC("[Sensitive]=1", BLOCK("1", "=" VALUE_64, "ALGORITHM=9 LENGTH=512")),
+	            ID(2));
+
+	struct bytes stored = attribute_list_bytes(&fake.objects[1], CKA_CRATON_KMIP);
+	struct buf record = { .size_max = KMIP_RECORD_SIZE_MAX };
+	buf_add(&record, stored.data, stored.size);
+	notation_encode("[Digest]{HASHING_ALGORITHM=6 DIGEST_VALUE=" VALUE_B VALUE_B
+	                " KEY_FORMAT=1} [x-old]=yes",
+	                &record);
+	ttlv_end(&record, KMIP_HEAD_SIZE + TTLV_HEAD_SIZE);
+	attribute_list_set(&fake.objects[1], CKA_CRATON_KMIP, record.data, record.size);
+	buf_finish(&record);
+
+	CHECK_REPLY(GET_ATTRIBUTES, ID(1) " ATTRIBUTE_NAME=Digest", ID(1));
+	CHECK_FAILURE(DELETE_ATTRIBUTE, ID(1) " ATTRIBUTE_NAME=Digest", PERMISSION_DENIED);
+
+	const enum operation_number reads[] = { OPERATION_GET_ATTRIBUTES,
+		                                OPERATION_GET_ATTRIBUTE_LIST };
+	for (size_t i = 0; i < COUNT(reads); i++) {
+		const char *reply = client_send(reads[i], ID(1));
+		client_check_has(reply, "x-old");
+		CU_ASSERT_PTR_NULL(strstr(reply, "Digest"));
+		client_check_has(client_send(reads[i], ID(2)), "Digest");
+	}
+}
+
 static void damaged_object_is_not_returned(void)
 {
 	client_start();
@@ -369,4 +403,5 @@ TESTS_WITH("refusals", NULL, client_stop, SAY(weak_rsa_key_is_refused),
            SAY(date_that_has_passed_cannot_be_moved), SAY(invalid_change_is_refused),
            SAY(oversized_request_is_refused), SAY(nothing_is_imported_if_the_reply_is_too_large),
            SAY(nothing_is_destroyed_if_the_reply_is_too_large),
-           SAY(hash_of_a_long_closed_key_is_not_stored), SAY(damaged_object_is_not_returned))
+           SAY(hash_of_a_long_closed_key_is_not_stored),
+           SAY(stored_digest_of_a_long_closed_key_is_hidden), SAY(damaged_object_is_not_returned))
