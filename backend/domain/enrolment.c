@@ -19,6 +19,7 @@
 #include "backend/domain/successor.h"
 #include "backend/domain/template.h"
 #include "backend/token/answer.h"
+#include "backend/token/softhsm_files.h"
 #include "common/base/log/log.h"
 #include "common/base/secret.h"
 #include "common/cryptoki/openssl_key.h"
@@ -50,6 +51,9 @@ struct enrolment {
 
 	/* The id of the domain whose keys were received. */
 	uint8_t id[DOMAIN_ID_SIZE];
+
+	/* The text is set if the keys were stored, but could not be synced. */
+	struct complaint sync_failure;
 };
 
 static CK_RV make_transport(struct enrolment *enrolment, CK_OBJECT_HANDLE *public_half)
@@ -603,10 +607,18 @@ enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size
 		return complain(complaint, ERR_MALFORMED,
 		                "the answer does not contain wrapped domain keys; enrol again");
 
+	/* A repeated answer must not store the keys twice. */
+	struct complaint *failure = &enrolment->sync_failure;
+	if (*failure->text)
+		return complain(complaint, ERR_IO, "%s", failure->text);
+
 	memcpy(enrolment->id, id, DOMAIN_ID_SIZE);
-	if (enrolment->is_beside)
-		return store_beside(enrolment, in, complaint);
-	return store_domain(enrolment, in, complaint);
+	enum err err = enrolment->is_beside ? store_beside(enrolment, in, complaint)
+	                                    : store_domain(enrolment, in, complaint);
+	if (err == ERR_OK &&
+	    softhsm_sync_tokens(enrolment->ceremony.module.path, failure) != ERR_OK)
+		return complain(complaint, ERR_IO, "%s", failure->text);
+	return err;
 }
 
 /* ---- both sides in one token, for a trial */

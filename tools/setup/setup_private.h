@@ -483,8 +483,9 @@ enum err setup_inspect_token(struct setup *setup);
  * nothing if the token has domain keys, or with --settings-only. */
 enum err setup_note_empty_token(struct setup *setup);
 
-/* Creates the domain keys in the token, and notes their id in the file NOTE_DOMAIN. Does nothing
- * unless this node founds a cluster and its token has no domain keys yet. */
+/* Creates the domain keys in the token, and notes their id in the file NOTE_DOMAIN. Creates none
+ * unless this node founds a cluster and its token has no domain keys yet. Then syncs the files of
+ * a SoftHSM token. */
 enum err setup_create_domain(struct setup *setup);
 
 /* Removes the domain keys of a cluster that was never used, by running unused_discard_domain in a

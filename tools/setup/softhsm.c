@@ -1,11 +1,11 @@
 /* SoftHSM: the token that --softhsm creates, and tokens that an operator has made with
  * softhsm2-util. */
+#include "backend/token/softhsm_files.h"
 #include "common/base/file.h"
 #include "common/base/id.h"
 #include "common/base/secret_text.h"
 #include "common/base/terminal/prompt.h"
 #include "tools/setup/setup_private.h"
-#include <ctype.h>
 #include <dirent.h>
 #include <grp.h>
 #include <stdio.h>
@@ -13,7 +13,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define VARIABLE "SOFTHSM2_CONF"
 #define PIN_SIZE_MIN 4 /* SoftHSM's limits */
 #define PIN_SIZE_MAX 255
 #define TOKEN_FILE_SIZE_MAX 65536
@@ -39,18 +38,19 @@ enum err setup_choose_softhsm(struct setup *setup)
 		                "--softhsm needs libsofthsm2.so; install the package softhsm2 (on "
 		                "RHEL: softhsm), or name that "
 		                "file with --module");
-	if (strncmp(label.text, "pkcs11:", 7) == 0 || setup_find_variable(setup, VARIABLE))
-		return complain(
-			&setup->complaint, ERR_CONFIG,
-			"--softhsm creates its own token, and takes neither a URI nor " VARIABLE
-			"; for an existing token "
-			"use --module libsofthsm2.so instead");
+	if (strncmp(label.text, "pkcs11:", 7) == 0 ||
+	    setup_find_variable(setup, SOFTHSM_CONF_VARIABLE))
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "--softhsm creates its own token, and takes neither a URI "
+		                "nor " SOFTHSM_CONF_VARIABLE "; for an existing token "
+		                "use --module libsofthsm2.so instead");
 	if (strpbrk(setup->softhsm_tokens.text, "#="))
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "%s: SoftHSM cannot use a folder whose path has # or =; choose "
 		                "another --dir",
 		                setup->folder.text);
-	enum err err = setup_add_variable(setup, VARIABLE, strlen(VARIABLE),
+	enum err err = setup_add_variable(setup, SOFTHSM_CONF_VARIABLE,
+	                                  strlen(SOFTHSM_CONF_VARIABLE),
 	                                  setup_file(setup, "softhsm2.conf").text);
 	return err == ERR_OK ? setup_check_sandbox(setup) : err;
 }
@@ -184,35 +184,13 @@ enum err setup_create_softhsm(struct setup *setup)
 
 bool setup_uses_softhsm(const struct setup *setup)
 {
-	const char *name = strrchr(setup->module.text, '/');
-	return name && strstr(name, "softhsm");
-}
-
-static struct path find_conf(const struct setup *setup)
-{
-	const char *named = setup_find_variable(setup, VARIABLE);
-	struct path debian = path_format("/etc/softhsm/softhsm2.conf");
-	return named                 ? path_format("%s", named)
-	       : path_exists(debian) ? debian
-	                             : path_format("/etc/softhsm2.conf");
+	return softhsm_is_module(setup->module.text);
 }
 
 struct path setup_find_softhsm_tokens(const struct setup *setup)
 {
-	struct path folder = { "" };
-	char line[PATH_MAX];
-	FILE *file = setup_uses_softhsm(setup) ? fopen(find_conf(setup).text, "re") : NULL;
-	while (file && fgets(line, sizeof line, file)) {
-		int start = 0;
-		line[strcspn(line, "#")] = '\0';
-		for (size_t end = strlen(line); end && isspace((unsigned char)line[end - 1]); end--)
-			line[end - 1] = '\0';
-		if (sscanf(line, " directories.tokendir = %n", &start) == 0 && start)
-			folder = path_absolute(line + start);
-	}
-	if (file)
-		fclose(file);
-	return folder;
+	return softhsm_find_folder(setup->module.text,
+	                           setup_find_variable(setup, SOFTHSM_CONF_VARIABLE));
 }
 
 /* The token's file has its label in the clear, padded with blanks. NULL is any label. */
@@ -261,7 +239,8 @@ static void advise_mode(const struct setup *setup, const char *path, struct path
 
 bool setup_advise_softhsm(const struct setup *setup, const char *label)
 {
-	struct path commands = { "" }, conf = find_conf(setup),
+	struct path commands = { "" },
+		    conf = softhsm_find_conf(setup_find_variable(setup, SOFTHSM_CONF_VARIABLE)),
 		    folder = setup_find_softhsm_tokens(setup);
 	DIR *tokens = opendir(folder.text);
 	if (!tokens)

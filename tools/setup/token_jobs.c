@@ -7,6 +7,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/records.h"
 #include "backend/token/module.h"
+#include "backend/token/softhsm_files.h"
 #include "backend/worker/worker.h"
 #include "common/base/array.h"
 #include "common/base/file.h"
@@ -451,7 +452,7 @@ static enum err create_domain(struct token_job *job)
 	return err == ERR_OK ? open_domain(job, NULL) : err;
 }
 
-enum err setup_create_domain(struct setup *setup)
+static enum err create_founder_domain(struct setup *setup)
 {
 	struct token_job job = { .run = create_domain,
 		                 .pin = setup->level == DOMAIN_TRUSTED ? setup->so_pin->held
@@ -466,6 +467,16 @@ enum err setup_create_domain(struct setup *setup)
 		return ERR_OK;
 	enum err err = run_job(setup, &job, GENERATION_MS);
 	return err == ERR_OK ? setup_write_note(setup, NOTE_DOMAIN, job.result.domain.text) : err;
+}
+
+enum err setup_create_domain(struct setup *setup)
+{
+	enum err err = create_founder_domain(setup);
+	if (err != ERR_OK)
+		return err;
+
+	/* This also covers keys that an interrupted `init` or `join` has stored. */
+	return softhsm_sync_folder(setup_find_softhsm_tokens(setup).text, &setup->complaint);
 }
 
 static enum err discard_domain(struct token_job *job)

@@ -1,5 +1,6 @@
 /* The token's side of `craton spare create`: a folder with the settings of a spare token, made as a
  * node's is. No PIN is stored in it. */
+#include "backend/token/softhsm_files.h"
 #include "common/base/text/json_result.h"
 #include "node/daemon/daemon.h"
 #include "tools/setup/setup_private.h"
@@ -112,6 +113,10 @@ static enum err prepare_token(struct setup *setup)
 		err = setup->has_domain ? setup_verify_spare(setup) : check_authority_token(setup);
 	if (err == ERR_OK && is_recorded)
 		err = check_record(setup);
+
+	/* An interrupted run may have stored the keys without syncing them. */
+	if (err == ERR_OK && setup->has_domain)
+		err = softhsm_sync_folder(setup_find_softhsm_tokens(setup).text, &setup->complaint);
 	if (err == ERR_OK)
 		err = setup_begin(setup);
 	if (err == ERR_OK && !keeps_settings)

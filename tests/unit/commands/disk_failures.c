@@ -1,4 +1,5 @@
 /* No step of a command reports success after a failed sync or copy. */
+#include "backend/token/softhsm_files.h"
 #include "node/config/service_user.h"
 #include "node/pin/pin_check.h"
 #include "store/transfer/refounding.h"
@@ -81,6 +82,10 @@ static void create_host(unsigned failing)
 	scratch_write("state/acquaintances", "");
 	scratch_write("state/replaced-7/node", "earlier owner");
 	scratch_write("state.old-1/tls/node.pem", "certificate");
+	scratch_write("softhsm2.conf", "directories.tokendir = tokens\n");
+	scratch_write("tokens/1/token.object", "token");
+	scratch_write("tokens/1/key.object", "key");
+	scratch_write("tokens/1/key.lock", "");
 
 	config = (struct node_config){ .name = "a",
 		                       .state_folder = "state",
@@ -196,6 +201,26 @@ static void copy_of_a_renewed_certificate_reports_each_failed_sync(void)
 	CU_ASSERT_STRING_EQUAL(scratch_read("state/tls/node.pem").text, "certificate");
 }
 
+/* ---- The files of a SoftHSM token */
+
+static bool sync_softhsm(void)
+{
+	return softhsm_sync_tokens("/lib/libsofthsm2.so", &scratch_complaint) == ERR_OK;
+}
+
+static void token_files_and_their_folders_are_synced(void)
+{
+	setenv(SOFTHSM_CONF_VARIABLE, "softhsm2.conf", 1);
+	fail_each_call(sync_softhsm, "the token's files cannot be synced");
+	CHECK_EQUAL(calls, 4);
+
+	/* Other modules and unknown folders are skipped. */
+	create_host(1);
+	CHECK_EQUAL(softhsm_sync_tokens("/lib/other.so", &scratch_complaint), ERR_OK);
+	CHECK_EQUAL(unlink("softhsm2.conf"), 0);
+	CU_ASSERT_TRUE(sync_softhsm());
+}
+
 /* ---- domain replace and domain retire */
 
 static bool keep_old_state(void)
@@ -250,6 +275,7 @@ TESTS_WITH("commands: disk_failures", NULL, scratch_end,
            SAY(former_state_stays_unless_the_marker_is_synced),
            SAY(setting_a_state_aside_reports_a_failed_sync),
            SAY(copy_of_a_renewed_certificate_reports_each_failed_sync),
+           SAY(token_files_and_their_folders_are_synced),
            SAY(keeping_the_old_state_reports_each_failed_copy),
            SAY(old_state_with_an_unmerged_log_is_refused),
            SAY(retiring_the_old_state_reports_a_failed_sync),

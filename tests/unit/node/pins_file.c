@@ -3,6 +3,7 @@
 #include "node/login/pin.h"
 #include "tests/unit/node/pin_asks.h"
 #include "tools/commands/replace/slot_pins.h"
+#include "tools/commands/replace/slot_pins_plan.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -33,7 +34,7 @@ static void set_up(void)
 	house_write(&house, "short", "123\n", 0600);
 }
 
-static enum err collect_from(const char *text)
+static enum err load_from(const char *text)
 {
 	static char path[256];
 	snprintf(path, sizeof path, "%s", house_file(&house, "pins"));
@@ -43,6 +44,12 @@ static enum err collect_from(const char *text)
 	enum err err = slot_pins_load(path, &pins, &complaint);
 	if (err == ERR_OK)
 		err = slot_pins_list(pins, house.node->directory, &complaint);
+	return err;
+}
+
+static enum err collect_from(const char *text)
+{
+	enum err err = load_from(text);
 	if (err == ERR_OK)
 		err = slot_pins_collect(pins, house.node->domain, false, &complaint);
 	return err;
@@ -118,6 +125,31 @@ static void mistakes_are_refused_with_their_line(void)
 	}
 }
 
+static enum err collect_for_pending_pin(const char *text)
+{
+	static const struct pin_record pending = { .is_set = true };
+	CU_ASSERT_EQUAL_FATAL(load_from(text), ERR_OK);
+
+	pins->slots[0].pins[PIN_OF_SO].old = &pending;
+	return slot_pins_collect(pins, house.node->domain, false, &complaint);
+}
+
+static void pending_pin_can_be_replaced_but_not_kept(void)
+{
+	CHECK_EQUAL(collect_for_pending_pin("[slot 1]\nso_pin_file = so"), ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "is pending, so it cannot be checked"));
+	CHECK_EQUAL(collect_for_pending_pin("[slot 1]\nnew_so_pin_file = new"), ERR_OK);
+}
+
+static void file_of_more_than_a_mebibyte_is_refused(void)
+{
+	static char text[(1 << 20) + 2];
+	memset(text, '\n', sizeof text - 1);
+	CHECK_EQUAL(collect_from(text), ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "is larger than 1048576 bytes"));
+	CHECK_EQUAL(collect_from(text + 1), ERR_OK);
+}
+
 static void tear_down(void)
 {
 	slot_pins_destroy(pins);
@@ -126,4 +158,6 @@ static void tear_down(void)
 
 TESTS_WITH("node pins file", set_up, tear_down,
            SAY(file_from_an_editor_keeps_replaces_and_leaves_pins),
+           SAY(pending_pin_can_be_replaced_but_not_kept),
+           SAY(file_of_more_than_a_mebibyte_is_refused),
            SAY(star_covers_only_slots_without_a_section), SAY(mistakes_are_refused_with_their_line))

@@ -1,6 +1,7 @@
 #include "tools/commands/domain/domain_command.h"
 #include "backend/domain/domain_list.h"
 #include "backend/survey/pair_trial.h"
+#include "backend/token/softhsm_files.h"
 #include "common/base/array.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/format.h"
@@ -245,6 +246,8 @@ static enum err create(struct domain_invocation *task)
 		        "cratond: unextractable secret keys of more than 64 bytes whose length is "
 		        "no multiple of eight may be refused: %s\n",
 		        why.text);
+	if (err == ERR_OK)
+		err = softhsm_sync_tokens(task->token.module, &task->complaint);
 	return err == ERR_OK ? show(task) : err;
 }
 
@@ -262,6 +265,8 @@ static enum err renew(struct domain_invocation *task)
 	enum err err = domain_take_so_pin(task);
 	if (err == ERR_OK)
 		err = domain_renew(&task->token, task->so_pin, &change, &task->complaint);
+	if (err == ERR_OK)
+		err = softhsm_sync_tokens(task->token.module, &task->complaint);
 	if (err != ERR_OK)
 		return err;
 

@@ -1,0 +1,24 @@
+/* The files in which SoftHSM keeps its tokens. SoftHSM never syncs them, so a power failure can
+ * lose objects that it has reported as stored. */
+#pragma once
+#include "common/base/err.h"
+#include "common/base/path.h"
+
+#define SOFTHSM_CONF_VARIABLE "SOFTHSM2_CONF"
+
+bool softhsm_is_module(const char *module);
+
+/* Returns `named`, or the system's settings file if `named` is NULL. */
+struct path softhsm_find_conf(const char *named);
+
+/* Returns the token folder that the settings file `conf` names, or the system's file if `conf` is
+ * NULL. The result is empty if that folder is unknown, or if `module` is not SoftHSM. */
+struct path softhsm_find_folder(const char *module, const char *conf);
+
+/* Syncs the tokens in `folder`. Returns ERR_IO only for a failing or full disk. Files that are
+ * missing or unreadable, such as another user's token, are skipped. No thread may be in a call of
+ * the module, because closing a file releases the process's locks on it. */
+enum err softhsm_sync_folder(const char *folder, struct complaint *complaint);
+
+/* Calls softhsm_sync_folder for the folder that `module` uses in this process's environment. */
+enum err softhsm_sync_tokens(const char *module, struct complaint *complaint);
