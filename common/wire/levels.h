@@ -178,7 +178,7 @@
  * token (node/witness.h). */
 #define WITNESS_LEVEL 4
 
-/* ---- Features of the release after 0.4.0 */
+/* ---- Features of release 0.5.0 */
 
 /* From this cluster level (format version) on, a slot can have resident keys, which stay in their
  * owner's tokens, and members publish which of them they hold (store/resident.h). */
