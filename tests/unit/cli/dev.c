@@ -139,7 +139,7 @@ static void begin_with_node(const char *name)
 static void destruction_stays_in_the_folder_of_the_cluster(void)
 {
 	begin_with_node("..");
-	runner_check("dev destroy --dir outer/dev", 1, "must not begin with a dot");
+	runner_check("dev destroy --dir outer/dev", 1, "must not be one or two dots");
 	runner_check("dev destroy --dir outer", 1, "no dev.conf in it");
 	CU_ASSERT_STRING_EQUAL(runner_list("outer/*"), "outer/dev outer/own");
 

@@ -84,8 +84,8 @@ enum err dev_folder(const struct options *options, char dir[DEV_PATH_MAX], struc
 static enum err check_node_names(const struct dev *dev, struct complaint *complaint)
 {
 	for (size_t i = 0; i < dev->node_count; i++)
-		if (dev->nodes[i].name[0] == '.')
-			return complain(complaint, ERR_CONFIG, "%s/dev.conf: [node %s]: the name must not begin with a dot; correct it", dev->dir,
+		if (strcmp(dev->nodes[i].name, ".") == 0 || strcmp(dev->nodes[i].name, "..") == 0)
+			return complain(complaint, ERR_CONFIG, "%s/dev.conf: [node %s]: the name must not be one or two dots; correct it", dev->dir,
 			                dev->nodes[i].name);
 	return ERR_OK;
 }
