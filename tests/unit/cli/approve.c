@@ -19,7 +19,7 @@
 static struct fake_node *node;
 static struct test_authority *authority;
 static uint8_t keys[2][32] = { { 1 }, { 2 } };
-static Craton__CertificateInfo certificate, asker;
+static Craton__CertificateInfo certificate, requester;
 static Craton__Approver approver, *approvers[] = { &approver };
 static Craton__Act act, *acts[] = { &act };
 static Craton__Approvals approvals;
@@ -72,14 +72,14 @@ static void reset_node(void)
 	craton__certificate_info__init(&certificate);
 	certificate.identity = TEXT("admin:alice");
 	certificate.key = (ProtobufCBinaryData){ sizeof keys[0], keys[0] };
-	asker = certificate;
+	requester = certificate;
 	craton__approver__init(&approver);
 	approver.name = TEXT("alice");
 	approver.certificate = &certificate;
 	act = (Craton__Act){ PROTOBUF_C_MESSAGE_INIT(&craton__act__descriptor),
 		             .id = 7,
 		             .words = TEXT(WORDS),
-		             .asker = &asker,
+		             .asker = &requester,
 		             .voters = voters,
 		             .n_voters = 1,
 		             .expires_ms = INT64_C(1798243200000) };
@@ -137,7 +137,7 @@ static void list_shows_words_as_text_with_votes_and_expiry(void)
 static void asker_with_an_approvers_name_but_another_key_is_no_approver(void)
 {
 	reset_node();
-	asker.key.data = keys[1];
+	requester.key.data = keys[1];
 	runner_check("-c conf approve", COMMAND_OK, "admin:alice, who is no approver");
 }
 
@@ -311,7 +311,7 @@ static void begin_as_approver(void)
 	CU_ASSERT_EQUAL_FATAL(pki_key_load("present.key", NULL, &key, NULL), ERR_OK);
 	CU_ASSERT_TRUE(pki_key_get_forms(key, &forms));
 	EVP_PKEY_free(key);
-	certificate.key.data = asker.key.data = forms.hashes[0];
+	certificate.key.data = requester.key.data = forms.hashes[0];
 }
 
 static void check_handed_over(void)
@@ -336,8 +336,8 @@ static void same_key_is_only_recorded_if_a_renewal_would_cancel_its_act(void)
 static void script_is_warned_only_if_its_own_vote_is_lost(void)
 {
 	begin_as_approver();
-	asker.key.data = keys[1];
-	act.votes = &asker.key;
+	requester.key.data = keys[1];
+	act.votes = &requester.key;
 	act.n_votes = 1;
 	runner_check(RENEW_TO("next"), COMMAND_OK, "has moved to the new key");
 	CU_ASSERT_PTR_NULL(strstr(runner_printed, LOSS_WARNING));
