@@ -8,13 +8,15 @@
 /* The largest encoding of a request's signature algorithm, in bytes. RSA-PSS needs about 70. */
 #define ALGORITHM_SIZE_MAX 80
 
-/* Returns a request without a signature, or NULL. */
+/* Returns a request without a signature, or NULL. The version is set although it is the default,
+ * because OpenSSL 3.5 refuses to verify a request whose version was never set. */
 static X509_REQ *build_request(EVP_PKEY *key, const struct identity *identity,
                                const X509_EXTENSIONS *extensions)
 {
 	X509_REQ *request = X509_REQ_new_ex(digest_context(), NULL);
 	X509_NAME *subject = pki_subject_create(identity);
 	bool is_built = request && key && extensions && subject &&
+	                X509_REQ_set_version(request, X509_REQ_VERSION_1) &&
 	                X509_REQ_set_subject_name(request, subject) &&
 	                X509_REQ_set_pubkey(request, key) &&
 	                X509_REQ_add_extensions(request, extensions);
