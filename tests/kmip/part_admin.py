@@ -1,4 +1,5 @@
 """The parts about a server's own files: `init`, `renew`, `client`, cipher suites and expiry."""
+import contextlib
 import datetime
 import json
 import os
@@ -14,6 +15,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from part_slot import FIRST_KMIP_RELEASE, build_release
+from tls_errors import suppress_tls_errors
 from ttlv import aes_attributes, create, must_equal
 from world import BUILD, begin, passed
 
@@ -46,11 +48,9 @@ def load_client(server, stem, trusted="server.pem"):
 
 def find_keys(server, context, connection=None):
     """None if the client is refused."""
-    try:
-        with connection or ttlv.Connection(context, server.port) as kmip:
-            return kmip.locate()
-    except (ssl.SSLError, ConnectionError, Trouble):
-        return None
+    with suppress_tls_errors(), contextlib.suppress(Trouble), connection or ttlv.Connection(context, server.port) as kmip:
+        return kmip.locate()
+    return None
 
 
 def make_certificate(server, stem, left_seconds=400 * DAY):

@@ -10,6 +10,7 @@ from clusters import PATIENCE_SECONDS, must, read, run, until, write
 from part_outages import IMPATIENT, add_key, await_isolation, begin_request, check_waiting, end_request, kill_nodes, start_nodes
 from part_slot import FIRST_KMIP_RELEASE, build_release
 from servers import ACTIVATE, Server
+from tls_errors import suppress_tls_errors
 from ttlv import Refused, act, aes_attributes, create, locate, must_equal, named, read_material
 from world import BUILD, LoopbackCluster, begin, passed
 
@@ -18,11 +19,9 @@ PATIENT = "\n[recovery]\nwait = 1h\n"  # a call stays inside the library while n
 
 def is_closed(kmip):
     """Waits for the reply to the connection's request, or for its end."""
-    with kmip:
-        try:
-            return kmip.socket.recv(1) == b""
-        except (ConnectionError, ssl.SSLEOFError):
-            return True
+    with kmip, suppress_tls_errors(ssl.SSLEOFError):
+        return kmip.socket.recv(1) == b""
+    return True
 
 
 class Database:
