@@ -258,6 +258,9 @@ enum err consensus_start(const struct consensus_config *config, struct consensus
 	if (!c)
 		return complain(complaint, ERR_NO_MEMORY, "no memory to start");
 	c->config = *config;
+	c->config.founders = c->founders;
+	for (size_t i = 0; i < config->founder_count && i < NODES_MAX; i++) /* driver_start refuses a longer list */
+		c->founders[i] = config->founders[i];
 	c->abstains = config->has_forgotten;
 	c->suspension.log_fd = -1;
 	c->last = &c->first;

@@ -66,6 +66,7 @@ struct peer_service {
 
 struct consensus {
 	struct consensus_config config;
+	struct consensus_node founders[NODES_MAX]; /* config.founders points here, because a new driver reads the list after each suspension */
 	struct chain *chain;
 	struct snapshots *snapshots;
 	struct incarnations *incarnations;

@@ -26,7 +26,7 @@ prepare_sanitizers() {
 	keep_files_in_memory
 	share_surveyed_token
 	export PATIENCE_FACTOR=4 SURVEY_PROGRAM=$PWD/build/cratond # tests/unit/node/house.c
-	export ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=1:quarantine_size_mb=32:exitcode=99:log_path=$scratch/reports/address
+	export ASAN_OPTIONS=$ASAN_OPTIONS:detect_leaks=1:detect_stack_use_after_return=1:quarantine_size_mb=32:exitcode=99:log_path=$scratch/reports/address
 	export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1:log_path=$scratch/reports/undefined
 	export LSAN_OPTIONS=suppressions=$PWD/tests/leaks.supp:print_suppressions=0
 	export TSAN_OPTIONS=$TSAN_OPTIONS:exitcode=66:log_path=$scratch/reports/thread:suppressions=$PWD/tests/support/tsan.supp
