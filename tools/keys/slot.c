@@ -5,23 +5,26 @@
 
 #define FIND_STEP 256 /* handles */
 
-/* CK_INTERFACE, which older headers of p11-kit lack. */
-struct module_interface {
-	const char *name;
-	const void *functions;
+/* Older headers of p11-kit lack this type. */
+#if CRYPTOKI_VERSION_MAJOR < 3
+typedef struct ck_interface {
+	char *pInterfaceName;
+	void *pFunctionList;
 	CK_FLAGS flags;
-};
+} CK_INTERFACE;
+#endif
 
 const struct craton_functions *key_slot_find_interface(void *library)
 {
-	CK_RV (*get_interface)(const char *name, CK_VERSION *version, struct module_interface **out,
+	CK_RV (*get_interface)(CK_UTF8CHAR *name, CK_VERSION *version, CK_INTERFACE **out,
 	                       CK_FLAGS flags) = NULL;
-	struct module_interface *found = NULL;
 	*(void **)&get_interface = dlsym(library, "C_GetInterface");
-	return get_interface && get_interface(CRATON_INTERFACE_NAME, NULL, &found, 0) == CKR_OK &&
-	                       found
-	               ? found->functions
-	               : NULL;
+
+	CK_UTF8CHAR name[] = CRATON_INTERFACE_NAME;
+	CK_INTERFACE *found = NULL;
+	if (!get_interface || get_interface(name, NULL, &found, 0) != CKR_OK || !found)
+		return NULL;
+	return found->pFunctionList;
 }
 
 CK_RV key_slot_synchronize(const struct key_slot *slot, bool waits)
