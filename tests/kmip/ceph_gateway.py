@@ -1,6 +1,7 @@
 """Ceph's S3 gateway with SSE-KMS, as a client with the methods of imitations.py: one monitor and one OSD in memory, all on the loopback."""
 import base64
 import email.utils
+import glob
 import hmac
 import http.client
 import os
@@ -32,6 +33,8 @@ mon_allow_pool_size_one = true
 paxos_propose_interval = 0.01
 paxos_min_wait = 0.001
 osd_data = {folder}/osd
+# Debian 13's default is a relative path.
+osd_class_dir = {classes}
 osd_objectstore = memstore
 osd_crush_chooseleaf_type = 0
 osd_pool_default_size = 1
@@ -62,7 +65,8 @@ class CephGateway:
     def start(self):
         fsid, monitor_port = str(uuid.uuid4()), self.monitor_port
         os.makedirs(f"{self.folder}/osd")
-        write(f"{self.folder}/ceph.conf", SETTINGS.format(fsid=fsid, monitor_port=monitor_port, port=self.port, folder=self.folder, server=self.server))
+        write(f"{self.folder}/ceph.conf", SETTINGS.format(fsid=fsid, monitor_port=monitor_port, port=self.port, folder=self.folder, server=self.server,
+                                                          classes=glob.glob("/usr/lib/*/rados-classes")[0]))
         run(["monmaptool", "--create", "--fsid", fsid, "--addv", "a", f"[v2:127.0.0.1:{monitor_port}]", f"{self.folder}/monmap"])
         run(self.command("ceph-mon", "-i", "a", "--mkfs", "--monmap", f"{self.folder}/monmap"))
         self.start_daemon("ceph-mon", "-i", "a", "--public-addr", f"v2:127.0.0.1:{monitor_port}")
