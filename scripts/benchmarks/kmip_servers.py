@@ -16,7 +16,7 @@ from layers import Layers, processor_us
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests/kmip"))
 import ttlv  # noqa: E402
-from clusters import reserve_port, until, write  # noqa: E402
+from clusters import read, reserve_port, until, write  # noqa: E402
 from servers import Server  # noqa: E402
 
 FEW, MANY = 100, 100_000
@@ -36,8 +36,12 @@ class PyKmipServer:
         self.folder, self.files, self.reservation = folder, other.files, reserve_port()
         self.port = self.reservation.getsockname()[1]
         os.makedirs(f"{folder}/policies")
-        write(f"{folder}/server.conf", f"[server]\nhostname = 127.0.0.1\nport = {self.port}\ncertificate_path = {self.files.ca}\n"
-              f"key_path = {other.path('server.key')}\nca_path = {self.files.certificate}\nauth_suite = TLS1.2\npolicy_path = {folder}/policies\n"
+
+        # Debian 13's PyKMIP swaps the paths of the certificate and the key, so one file holds both.
+        both = f"{folder}/server.pem"
+        write(both, read(self.files.ca) + read(other.path("server.key")))
+        write(f"{folder}/server.conf", f"[server]\nhostname = 127.0.0.1\nport = {self.port}\ncertificate_path = {both}\n"
+              f"key_path = {both}\nca_path = {self.files.certificate}\nauth_suite = TLS1.2\npolicy_path = {folder}/policies\n"
               f"logging_level = ERROR\ndatabase_path = {folder}/keys.db\n")
 
     def is_listening(self) -> bool:
