@@ -22,7 +22,7 @@ struct consensus_config {
 	struct state_folder *folder; /* claimed by this node; it stays the caller's and must outlast consensus */
 	uint64_t self;           /* id */
 	struct address listen;
-	const struct consensus_node *founders; /* the cluster's first configuration, the same on every founder; copied */
+	const struct consensus_node *founders; /* the cluster's first configuration, the same on every founder */
 	size_t founder_count;    /* 1..NODES_MAX, of which the VOTERS_MAX lowest ids vote; 0 for a node that joins a running cluster */
 	struct tls *tls;
 	const struct secret *secret; /* the cluster's, 32 bytes */
