@@ -640,7 +640,10 @@ static bool enter_keeper_locked(struct token *token, struct pool_entry *lease)
 	is_open = open_session(token, lease, &session) == CKR_OK;
 	pthread_mutex_lock(&token->lock);
 
-	if (!is_open)
+	/* A caller that has begun to wait meanwhile may now open the next keeper. */
+	if (is_open)
+		pthread_cond_broadcast(&token->keeper_left);
+	else
 		leave_keeper_locked(token, lease, LEASE_ABSENT);
 	return is_open;
 }
