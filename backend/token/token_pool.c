@@ -640,7 +640,7 @@ static bool enter_keeper_locked(struct token *token, struct pool_entry *lease)
 	is_open = open_session(token, lease, &session) == CKR_OK;
 	pthread_mutex_lock(&token->lock);
 
-	/* A caller that has begun to wait meanwhile may now open the next keeper. */
+	/* A thread that began to wait during C_OpenSession may now open the next session. */
 	if (is_open)
 		pthread_cond_broadcast(&token->keeper_left);
 	else
