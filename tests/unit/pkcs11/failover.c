@@ -43,6 +43,7 @@ static void sessions_handles_and_login_outlive_any_member(void)
 
 struct signers {
 	CK_OBJECT_HANDLE key;
+	pthread_rwlock_t gate; /* while the test holds it, no thread begins a signature */
 	atomic_bool over;
 	atomic_uint signatures, failures;
 };
@@ -53,6 +54,8 @@ static void *sign_on(void *argument)
 	CK_SESSION_HANDLE session;
 	C_OpenSession(SLOT, RO, NULL, NULL, &session);
 	while (!atomic_load(&signers->over)) {
+		pthread_rwlock_rdlock(&signers->gate);
+		pthread_rwlock_unlock(&signers->gate);
 		CK_RV rv = sign(session, signers->key);
 		atomic_fetch_add(&signers->failures, rv != CKR_OK);
 		atomic_fetch_add(&signers->signatures, 1);
@@ -60,12 +63,23 @@ static void *sign_on(void *argument)
 	return NULL;
 }
 
+/* Moves the clock while no message is in flight. The library would count a step during a round trip as the member's distance, and it sends no calls to a
+ * distant member. Returns false, so that AWAIT checks its condition again. */
+static bool step_between_messages(struct signers *signers, int64_t ms)
+{
+	pthread_rwlock_wrlock(&signers->gate);
+	stepped_clock_settle();
+	stepped_clock_advance(ms);
+	pthread_rwlock_unlock(&signers->gate);
+	return false;
+}
+
 static void of_many_threads_none_notices_that_members_restart_one_after_the_other(void)
 {
 	module_command = "1h"; /* the clock is stepped while calls run */
 	CK_SESSION_HANDLE session = start_three();
 	CK_OBJECT_HANDLE open;
-	struct signers signers = { .over = false };
+	struct signers signers = { .gate = PTHREAD_RWLOCK_INITIALIZER };
 	pthread_t threads[THREADS];
 	make_ec(session, true, &open, &signers.key);
 	for (size_t i = 0; i < THREADS; i++)
@@ -73,9 +87,9 @@ static void of_many_threads_none_notices_that_members_restart_one_after_the_othe
 	for (size_t round = 0; round < 12; round++) {
 		unsigned before = atomic_load(&signers.signatures);
 		node_stop(round % 3);
-		AWAIT_STEPPING("signatures without the member", 5, signers.signatures >= before + 4 * THREADS);
+		AWAIT("signatures without the member", signers.signatures >= before + 4 * THREADS || step_between_messages(&signers, 5));
 		node_start(round % 3);
-		AWAIT_STEPPING("a request at the restarted member", 20, fake_node_requests(module.nodes[round % 3])); /* it was found again */
+		AWAIT("a request at the restarted member", fake_node_requests(module.nodes[round % 3]) || step_between_messages(&signers, 20));
 	}
 	atomic_store(&signers.over, true);
 	for (size_t i = 0; i < THREADS; i++)
