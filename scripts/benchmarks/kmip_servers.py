@@ -25,6 +25,14 @@ REQUESTS_PER_TURN = 20  # of each connection, between two readings of the clock
 FILL_CONNECTIONS, FILL_BATCH = 8, 10
 MINOR = 2
 Item = tuple[str, bytes]
+# PyKMIP 0.10 does not close its database sessions. With SQLAlchemy 2 they use up the pool of connections, and a request then hangs for 30 seconds.
+# This program starts the server without a pool, which is the default of SQLAlchemy 1.
+PYKMIP_SERVER = """
+import functools, sqlalchemy
+from kmip.services.server.server import main
+sqlalchemy.create_engine = functools.partial(sqlalchemy.create_engine, poolclass=sqlalchemy.pool.NullPool)
+main()
+"""
 
 
 class PyKmipServer:
@@ -49,7 +57,7 @@ class PyKmipServer:
             return probe.connect_ex(("127.0.0.1", self.port)) == 0
 
     def start(self) -> None:
-        self.process = subprocess.Popen(["pykmip-server", "-f", f"{self.folder}/server.conf", "-l", f"{self.folder}/log"],
+        self.process = subprocess.Popen(["/usr/bin/python3", "-c", PYKMIP_SERVER, "-f", f"{self.folder}/server.conf", "-l", f"{self.folder}/log"],
                                         env=os.environ | {"PYTHONWARNINGS": "ignore"}, start_new_session=True)
         until("PyKMIP's server listens", self.is_listening)
 
