@@ -6,8 +6,8 @@
 #define ROUNDS 12
 #define THREAD_COUNT 6
 
-static atomic_bool holds_destructions, holds_generations, refuses_generation, fails_in_background,
-	ends_macs;
+static atomic_bool holds_destructions, holds_generations, holds_openings, refuses_generation,
+	fails_in_background, ends_macs;
 static atomic_int held, background_calls, background_reads;
 
 static void hold_call(const atomic_bool *holds)
@@ -32,6 +32,8 @@ CK_RV intercept_token_call(const char *function)
 		return atomic_exchange(&refuses_generation, false) ? CKR_ATTRIBUTE_READ_ONLY
 		                                                   : CKR_OK;
 	}
+	if (strcmp(function, "C_OpenSession") == 0)
+		hold_call(&holds_openings);
 	if (!background_is_current() || strcmp(function, "C_OpenSession") == 0 ||
 	    strcmp(function, "C_CloseSession") == 0)
 		return CKR_OK;
@@ -251,6 +253,39 @@ static void keys_are_generated_in_parallel_and_the_loss_of_any_keeper_is_noticed
 	restart_token();
 }
 
+/* Occupies a keeper as a slow generation does, but uses no other session. */
+static void *occupy_keeper(void *token)
+{
+	CK_SESSION_HANDLE keeper;
+	MUST(token_keeper_enter_any(token, &keeper));
+	hold_call(&holds_generations);
+	token_keeper_leave(token);
+	return NULL;
+}
+
+static void thread_that_waited_while_a_keeper_opened_opens_the_next_one(void)
+{
+	pthread_t threads[3];
+	restart_token();
+	library_await_idle();
+	struct token *token = house.node->token;
+	token_sessions(token, 8);
+
+	/* One thread gets the open keeper, one stops in C_OpenSession, and the third waits. */
+	holds_generations = holds_openings = true;
+	for (size_t i = 0; i < 3; i++)
+		CU_ASSERT_EQUAL_FATAL(pthread_create(&threads[i], NULL, occupy_keeper, token), 0);
+	AWAIT("two threads to be in the token", held == 2);
+	stepped_clock_settle();
+	CU_ASSERT_EQUAL(held, 2);
+
+	holds_openings = false;
+	AWAIT("each thread to have a keeper", held == 3);
+	holds_generations = false;
+	for (size_t i = 0; i < 3; i++)
+		AWAIT_THREAD(threads[i], NULL);
+}
+
 static void key_is_generated_on_a_token_that_refuses_an_empty_check_value(void)
 {
 	use_new_keys(NULL);
@@ -269,4 +304,5 @@ TESTS_WITH("slow token", start_node, library_close,
            SAY(release_evicts_only_idle_session_keys_of_its_slot),
            SAY(calls_for_a_key_pair_overlap),
            SAY(keys_are_generated_in_parallel_and_the_loss_of_any_keeper_is_noticed),
+           SAY(thread_that_waited_while_a_keeper_opened_opens_the_next_one),
            SAY(key_is_generated_on_a_token_that_refuses_an_empty_check_value))
