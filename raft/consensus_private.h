@@ -66,7 +66,7 @@ struct peer_service {
 
 struct consensus {
 	struct consensus_config config;
-	struct consensus_node founders[NODES_MAX]; /* config.founders points here, because a new driver reads the list after each suspension */
+	struct consensus_node founders[NODES_MAX]; /* config.founders points to this copy, because the caller's list may be gone when the driver restarts */
 	struct chain *chain;
 	struct snapshots *snapshots;
 	struct incarnations *incarnations;

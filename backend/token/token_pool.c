@@ -640,7 +640,7 @@ static bool enter_keeper_locked(struct token *token, struct pool_entry *lease)
 	is_open = open_session(token, lease, &session) == CKR_OK;
 	pthread_mutex_lock(&token->lock);
 
-	/* A thread that began to wait during C_OpenSession may now open the next session. */
+	/* Other threads may have waited for this keeper to open before they open the next one. */
 	if (is_open)
 		pthread_cond_broadcast(&token->keeper_left);
 	else

@@ -26,7 +26,7 @@ FILL_CONNECTIONS, FILL_BATCH = 8, 10
 MINOR = 2
 Item = tuple[str, bytes]
 # PyKMIP 0.10 does not close its database sessions. With SQLAlchemy 2 they use up the pool of connections, and a request then hangs for 30 seconds.
-# This program starts the server without a pool, which is the default of SQLAlchemy 1.
+# The script below starts the server with pooling off, as it is by default in SQLAlchemy 1.
 PYKMIP_SERVER = """
 import functools, sqlalchemy
 from kmip.services.server.server import main

@@ -33,7 +33,7 @@ mon_allow_pool_size_one = true
 paxos_propose_interval = 0.01
 paxos_min_wait = 0.001
 osd_data = {folder}/osd
-# Debian 13's default is a relative path.
+# Debian 13's default is a relative path, under which the OSD does not find its classes.
 osd_class_dir = {classes}
 osd_objectstore = memstore
 osd_crush_chooseleaf_type = 0

@@ -6,8 +6,8 @@ import ssl
 
 @contextlib.contextmanager
 def suppress_tls_errors(kind=ssl.SSLError):
-    """Suppresses `kind` and ConnectionError. Python 3.13 leaves a broken pipe in OpenSSL's queue of errors, and would report it again for
-    the thread's other connections, so the queue is emptied."""
+    """Suppresses `kind` and ConnectionError, and then clears OpenSSL's error queue. Python 3.13 leaves the error "broken pipe" there, and would
+    raise it again for the thread's other connections."""
     try:
         yield
     except (kind, ConnectionError):

@@ -253,7 +253,8 @@ static void keys_are_generated_in_parallel_and_the_loss_of_any_keeper_is_noticed
 	restart_token();
 }
 
-/* Occupies a keeper as a slow generation does, but uses no other session. */
+/* Occupies a keeper as a slow key generation does. It uses no other session, so holds_openings
+ * stops only the opening of a keeper. */
 static void *occupy_keeper(void *token)
 {
 	CK_SESSION_HANDLE keeper;

@@ -63,8 +63,8 @@ static void *sign_on(void *argument)
 	return NULL;
 }
 
-/* Moves the clock while no message is in flight. The library would count a step during a round trip as the member's distance, and it sends no calls to a
- * distant member. Returns false, so that AWAIT checks its condition again. */
+/* Advances the clock while no message is in flight. Otherwise the library would take the jump for a member's round-trip time, and avoid that member.
+ * Always returns false, for use after `||` in AWAIT. */
 static bool step_between_messages(struct signers *signers, int64_t ms)
 {
 	pthread_rwlock_wrlock(&signers->gate);
