@@ -404,6 +404,9 @@ static void partial_file_with_holes_is_fetched_again(void)
 	nodes[0].id = file.id;
 	backup_file_close(&file);
 	CU_ASSERT_EQUAL(RUN("save", file_name()), COMMAND_OK);
+	/* The holes are this host's fault, so the command stays with the same member. */
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "from a\n"));
+	CU_ASSERT_EQUAL(nodes[1].begun, 0);
 	CU_ASSERT_TRUE(is_whole(file_name()));
 	unlink(file_name());
 }

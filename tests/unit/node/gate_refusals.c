@@ -1,7 +1,8 @@
-/* Requests that are refused until the version gate has reached their level. */
+/* Requests that are refused, or that do less, until the version gate has reached their level. */
+#include "common/cryptoki/key_state.h"
 #include "node/witness.h"
 #include "store/level.h"
-#include "tests/unit/node/asks.h"
+#include "tests/unit/node/key_asks.h"
 #include <sys/param.h>
 
 #define REFUSED CRATON__FAULT__FAULT_REFUSED
@@ -85,6 +86,32 @@ static void witness_needs_its_level(void)
 	CHECK_EQUAL(witness_check_cluster(house.node, &why), ERR_OK);
 }
 
+static bool does_copy_name_source(struct key *source)
+{
+	Craton__Reply *reply = copy(&source->ref, FLAGS({ CKA_TOKEN, false }));
+	const Craton__Object *object = made_in(reply).carried;
+	bool has_source = false;
+	for (size_t i = 0; i < object->n_attributes; i++)
+		has_source |= object->attributes[i]->type == CKA_CRATON_COPY_SOURCE;
+
+	reply_free(reply);
+	return has_source;
+}
+
+static void session_copy_names_its_source_from_its_level_on(void)
+{
+	gate_level = LEVEL_KNOWN;
+	begin(); /* a new slot, because another case makes the first one refuse software keys */
+	struct key source = loose_key(true);
+
+	gate_level = COPY_SOURCE_LEVEL - 1;
+	CU_ASSERT_FALSE(does_copy_name_source(&source));
+
+	gate_level = COPY_SOURCE_LEVEL;
+	CU_ASSERT_TRUE(does_copy_name_source(&source));
+	reply_free(source.reply);
+}
+
 static void stop_node(void)
 {
 	house_close(&house);
@@ -92,4 +119,5 @@ static void stop_node(void)
 
 TESTS_WITH("node: gate_refusals", begin, stop_node, SAY(each_setting_of_a_slot_needs_its_level),
            SAY(new_slot_beside_a_second_token_needs_its_level),
-           SAY(replacement_is_not_examined_below_its_level), SAY(witness_needs_its_level))
+           SAY(replacement_is_not_examined_below_its_level), SAY(witness_needs_its_level),
+           SAY(session_copy_names_its_source_from_its_level_on))
