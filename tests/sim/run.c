@@ -147,13 +147,22 @@ static void report_standstill(void)
 	}
 }
 
+/* A pause can outlast the other faults. A removed node learns of its removal only after its pause has ended. */
+static bool is_any_paused(void)
+{
+	for (uint64_t id = 1; id < sim.next_id; id++)
+		if (sim.nodes[id].up && !node_awake(&sim.nodes[id]))
+			return true;
+	return false;
+}
+
 static void come_right(void)
 {
 	int64_t right_since = 0;
 	while (!right_since || sim.now < right_since + QUIET_MS) {
 		sim.now = next_moment();
 		happen();
-		if (!oracle_converged())
+		if (!oracle_converged() || is_any_paused())
 			right_since = 0;
 		else if (!right_since)
 			right_since = sim.now;
