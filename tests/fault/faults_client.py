@@ -45,6 +45,8 @@ def greedy_client(world, dice):
     stored = cluster.until("there is room for an object", lambda: sum(run_greedy(cluster, "store", size, WRITERS) for size in OBJECT_SIZES))
     calls = run_greedy(cluster, "press", PRESS_SECONDS)
     cleared = run_greedy(cluster, "clear")
+    if world.owner:     # With --resident, the cluster has keep-destroyed, so the destroyed objects would still fill the disks.
+        world.owner.purge("craton")
     world.detail = "stored=%d calls=%d" % (stored, calls)
     if cleared != stored:
         raise Trouble("the greedy client stored %d objects, and destroyed %d" % (stored, cleared))

@@ -180,9 +180,14 @@ def full(path):
     os.remove(path)
 
 
+def has_run_for_a_while(world):
+    """Whether the cluster has been through an earlier fault, or through the set-up of resident keys."""
+    return any(world.injected.values()) or world.owner is not None
+
+
 @fault("disk-full", "space")
 def disk_full(world, dice):
-    suspend_by(world, dice, lambda node: full(node.path("state/filler")), may_have_room=any(world.injected.values()))
+    suspend_by(world, dice, lambda node: full(node.path("state/filler")), may_have_room=has_run_for_a_while(world))
 
 
 def await_success(world, name, *calls):
@@ -206,7 +211,7 @@ def disk_full_all(world, dice):
     with contextlib.ExitStack() as disks:
         for node in nodes:
             disks.enter_context(full(node.path("state/filler")))
-        await_suspension(world.cluster, nodes, (len(nodes) + 1) // 2, may_have_room=any(world.injected.values()))
+        await_suspension(world.cluster, nodes, (len(nodes) + 1) // 2, may_have_room=has_run_for_a_while(world))
         world.hold(seconds)
         if settings["minority"] == "serve" and settings["reads"] == "session":
             late = world.clients.start("late", "sign=1")
