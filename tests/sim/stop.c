@@ -30,6 +30,15 @@ static void cut_off(const struct sim_node *node)
 	}
 }
 
+/* A simulated snapshot can arrive long after its sender was killed. The receiver takes it for a sign of life, and ends its early election. */
+static bool is_sending_snapshot(const struct sim_node *node)
+{
+	for (uint64_t id = 1; id < sim.next_id; id++)
+		if (node->streaming[id])
+			return true;
+	return false;
+}
+
 static void strike(struct sim_node *node, uint64_t request)
 {
 	trace("node %llu is %s: request %llu %s", (unsigned long long)node->id, manners[stop.manner], (unsigned long long)request,
@@ -40,7 +49,7 @@ static void strike(struct sim_node *node, uint64_t request)
 	stop.term = node->disk.vote.term;
 	stop.next_ms = sim.now + (4 + roll(4)) * sim.profile.election_ms;
 	sim.count.stops++;
-	stop.is_early = stop.manner == KILLED && !sim.profile.mixed && sim.nodes_founding >= 3 && connection_are_all_made();
+	stop.is_early = stop.manner == KILLED && !sim.profile.mixed && sim.nodes_founding >= 3 && connection_are_all_made() && !is_sending_snapshot(node);
 	stop.snapshots = sim.count.snapshots;
 	if (stop.manner == KILLED)
 		node->crash = true;
