@@ -8,7 +8,7 @@
 #pragma once
 
 /* The highest level (format version) that this program can read and write. */
-#define LEVEL_KNOWN 5
+#define LEVEL_KNOWN 6
 
 /* ---- Features of release 0.2.0 */
 
@@ -219,3 +219,14 @@
 /* From this cluster level (format version) on, a master key can have a period
  * (common/cryptoki/key_period.h), and a rotation has its own audit record. */
 #define PERIOD_LEVEL 5
+
+/* ---- Features of release 0.6.0 */
+
+/* From this cluster level (format version) on, every node keeps a closed secret that has gained
+ * CKA_DERIVE from the mechanisms that copy its value, and a slot can refuse those mechanisms for
+ * all closed keys (node/rules/derivation.h). */
+#define COPYING_LEVEL 6
+
+/* From this cluster level (format version) on, the export of a key has its own audit record, which
+ * names the recipient. */
+#define KEY_EXPORT_LEVEL 6
