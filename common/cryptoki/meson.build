@@ -1,7 +1,7 @@
 # PKCS#11's constants and tables (attributes, mechanisms, key types, curves), and their encodings.
 cryptoki_deps = [messages_dep, p11kit_header]
 cryptoki_lib = static_library('cryptoki',
-  'attribute_form.c', 'attribute_match.c', 'attributes.c', 'attributes_native.c', 'curve.c',
+  'attribute_form.c', 'attribute_match.c', 'attributes.c', 'attributes_native.c', 'copying.c', 'curve.c',
   'der.c', 'key_forms.c', 'key_period.c', 'key_state.c', 'key_types.c', 'kmip_head.c', 'mechanism.c',
   'mechanism_field.c', 'mechanism_form.c', 'mechanism_kdf.c', 'mechanism_layout.c',
   'mechanism_table.c', 'openssl_key.c', 'parameter_set.c', 'portable.c', 'portable_read.c',

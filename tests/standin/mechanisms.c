@@ -40,7 +40,9 @@ bool values_are_needed(void)
 {
 	return switch_on(PKCS7_PAD) || switch_on(EXACT_LENGTH) || switch_on(LAX_COPY) ||
 	       switch_on(READABLE_KEYS) || switch_on(DEAF_CURVE) ||
-	       switch_on(UNWRAP_WANTS_LENGTH) || switch_on(TELLS_LENGTH) || switch_on(POST_QUANTUM);
+	       switch_on(UNWRAP_WANTS_LENGTH) || switch_on(TELLS_LENGTH) ||
+	       switch_on(POST_QUANTUM) || switch_on(COPYING) || switch_on(KDFS) ||
+	       switch_on(UNWRAP_SHORTENS);
 }
 
 /* ---- the list */
@@ -64,12 +66,15 @@ static CK_RV get_mechanism_list(CK_SLOT_ID slot, CK_MECHANISM_TYPE_PTR list, CK_
 	if (rv != CKR_OK)
 		return rv;
 	for (CK_ULONG i = 0; i < there; i++)
-		if (mechanism_is_there(all[i]) &&
+		if (mechanism_is_there(all[i]) && !derivation_is_there(all[i]) &&
 		    !(all[i] == CKM_AES_KEY_WRAP_PAD && switch_on(RFC5649)))
 			all[kept++] = all[i];
 	add_numbers(RFC5649, all, &kept);
 	add_numbers(PKCS7_PAD, all, &kept);
 	add_numbers(CRASHES, all, &kept);
+	for (size_t i = 0; i < DERIVATION_COUNT && kept < MECHANISMS_MAX; i++)
+		if (derivation_is_there(derivations[i]))
+			all[kept++] = derivations[i];
 	for (size_t i = 0; i < PQ_MECHANISM_COUNT && kept < MECHANISMS_MAX; i++)
 		if (pq_find_mechanism(pq_mechanisms[i].type, 0))
 			all[kept++] = pq_mechanisms[i].type;
@@ -90,6 +95,10 @@ static CK_RV get_mechanism_info(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECH
 	}
 	if (!mechanism_is_there(type))
 		return CKR_MECHANISM_INVALID;
+	if (derivation_is_there(type) && info) {
+		*info = (CK_MECHANISM_INFO){ .flags = CKF_DERIVE };
+		return CKR_OK;
+	}
 	if (switch_lists(CRASHES, type) && info) {
 		*info = (CK_MECHANISM_INFO){ .ulMinKeySize = 1,
 			                     .ulMaxKeySize = 128,

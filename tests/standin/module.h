@@ -45,6 +45,16 @@ bool key_value(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE handle, void *out, si
 CK_RV key_import_secret(CK_SESSION_HANDLE session, struct template *template_, CK_KEY_TYPE type,
                         void *value, CK_ULONG size, CK_OBJECT_HANDLE_PTR out);
 
+/* ---- derivations.c */
+
+#define DERIVATION_COUNT 7
+extern const CK_MECHANISM_TYPE derivations[DERIVATION_COUNT];
+/* Returns true if `type` is one of `derivations`, and the settings switch it on. */
+bool derivation_is_there(CK_MECHANISM_TYPE type);
+CK_RV derivation_run(CK_SESSION_HANDLE session, const CK_MECHANISM *mechanism,
+                     CK_OBJECT_HANDLE base, struct template *template_, CK_KEY_TYPE type,
+                     CK_OBJECT_HANDLE_PTR out);
+
 /* ---- pq_operations.c */
 
 #define PQ_MECHANISM_COUNT 6

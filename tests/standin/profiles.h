@@ -128,6 +128,9 @@ static const struct profile {
 	  "template+copyable+destroyable+"
 	  "allowed-mechanisms+sign-recover+verify-recover" },
 
+	/* No maker's: the ways to a key's value that the standard leaves open to a token. */
+	{ .name = "permissive", "copying,kdfs,unwrap-shortens,exact-length,tells-length" },
+
 	/* Kryoptic of August 2026. src/object/key.rs: CKA_TRUSTED can't be set, the templates are
 	 * kept as bytes; src/fns/keymgmt.rs: wrapping does not look at them; src/object/factory.rs:
 	 * a copy can have other uses; src/ossl/aes.rs: 0x210B and no 0x210A. */

@@ -31,6 +31,7 @@ SETTING(UNWRAP_WANTS_LENGTH,
                                   CKA_VALUE_LEN; =CODE without it */
 SETTING(UNWRAP_EXTENDS,
         "unwrap-extends") /* beside that: a greater length is accepted, and told afterwards */
+SETTING(UNWRAP_SHORTENS, "unwrap-shortens") /* a secret is cut to the template's CKA_VALUE_LEN */
 SETTING(TELLS_LENGTH,
         "tells-length") /* an unwrapped secret has its CKA_VALUE_LEN; in SoftHSM 2.6.1 that is 0 */
 SETTING(READABLE_KEYS, "readable-keys")
@@ -63,6 +64,10 @@ SETTING(SECRET_MAX_SIZE, "secret-max")    /* =BYTES of the longest secret key */
 SETTING(IGNORES, "ignores")               /* =ATTRIBUTES that it takes and tells, without effect */
 SETTING(HIDES, "hides")                   /* =ATTRIBUTES that C_GetAttributeValue does not tell */
 SETTING(SENSITIVE_WITH, "sensitive-with") /* =CODE in place of CKR_ATTRIBUTE_SENSITIVE */
+
+/* ---- derivations (derivations.c) */
+SETTING(COPYING, "copying") /* the five mechanisms that concatenate, XOR or extract */
+SETTING(KDFS, "kdfs")       /* CKM_SHA256_KEY_DERIVATION and CKM_HKDF_DERIVE */
 
 /* ---- logins, sessions, time */
 /* C_Initialize wants a text in pReserved: $CRATON_STANDIN_ARGUMENTS, if that is set */

@@ -293,6 +293,22 @@ static CK_RV unwrap_post_quantum(struct unwrapping *it, const struct template *t
 	return pq_import_pkcs8(it->session, type, it->value, it->value_size, template_, out);
 }
 
+/* SoftHSM first unwraps the whole secret, to apply its rules for the unwrapping key. */
+static CK_RV unwrap_shortened(struct unwrapping *it, struct template *template_, CK_KEY_TYPE type,
+                              CK_OBJECT_HANDLE_PTR out)
+{
+	CK_ULONG length = template_number(template_, CKA_VALUE_LEN);
+	CK_OBJECT_HANDLE whole;
+	template_drop(template_, CKA_VALUE_LEN);
+	CK_RV rv = real->C_UnwrapKey(it->session, &it->mechanism, it->key, it->wrapped,
+	                             it->wrapped_size, template_->list, template_->count, &whole);
+	if (rv != CKR_OK)
+		return rv;
+
+	real->C_DestroyObject(it->session, whole);
+	return key_import_secret(it->session, template_, type, it->value, length, out);
+}
+
 static CK_RV unwrap_real(struct unwrapping *it, struct template *template_, struct kind kind,
                          CK_OBJECT_HANDLE_PTR out)
 {
@@ -306,6 +322,10 @@ static CK_RV unwrap_real(struct unwrapping *it, struct template *template_, stru
 	if (kind.class == CKO_SECRET_KEY &&
 	    it->value_size > switch_number(SECRET_MAX_SIZE, SECRET_MAX))
 		return switch_refuse(SECRET_MAX_SIZE, it->value_size, CKR_WRAPPED_KEY_LEN_RANGE);
+	CK_ULONG length = template_number(template_, CKA_VALUE_LEN);
+	if (switch_on(UNWRAP_SHORTENS) && kind.class == CKO_SECRET_KEY && length &&
+	    length <= it->value_size)
+		return unwrap_shortened(it, template_, kind.type, out);
 	rv = take_length(it, template_, kind);
 	if (rv != CKR_OK)
 		return rv;
@@ -403,6 +423,8 @@ static CK_RV derive(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OB
 		rv = CKR_KEY_HANDLE_INVALID;
 	if (rv == CKR_OK)
 		rv = template_take(&template_, list, count, kind, session, 0);
+	if (rv == CKR_OK && derivation_is_there(mechanism->mechanism))
+		return derivation_run(session, mechanism, key, &template_, kind.type, out);
 	if (rv == CKR_OK && switch_on(LEADING_BYTES) && mechanism->mechanism == CKM_ECDH1_DERIVE)
 		rv = derive_leading(session, mechanism, key, &template_, out);
 	else if (rv == CKR_OK)
