@@ -1,6 +1,5 @@
 /* The standard's derivations that SoftHSM 2.6 lacks, with no restriction beyond the standard's
  * (PKCS#11 2.40 mechanisms, 2.31; 3.0, 2.62). */
-#include "common/cryptoki/cryptoki3.h"
 #include "tests/standin/module.h"
 #include "tests/standin/objects.h"
 #include <openssl/hmac.h>
