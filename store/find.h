@@ -27,3 +27,7 @@ struct find_query {
 
 enum err directory_find_page(struct directory *directory, const struct find_query *query,
                              Craton__FindReply *out);
+
+/* Counts the objects of this class in `slot` for which `is_counted` returns true. */
+enum err directory_count_objects(struct directory *directory, uint32_t slot, CK_OBJECT_CLASS class,
+                                 bool (*is_counted)(const Craton__Object *object), uint64_t *out);

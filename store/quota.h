@@ -18,6 +18,11 @@ struct slot_limits {
 	/* True if no new private or secret token key is stored in the slot. Resident keys can still
 	 * be attached (store/resident.h). */
 	bool refuses_software_keys;
+
+	/* True if the derivations that could reveal a secret key are also refused for keys that
+	 * were created with CKA_DERIVE (node/rules/derivation.h). The node that derives checks
+	 * this. */
+	bool refuses_copying;
 };
 
 /* An amount that counts against a quota: a number of token objects, and the sum of their packed

@@ -6,6 +6,7 @@
 #include "node/crypt/routing.h"
 #include "node/proof/proof.h"
 #include "node/object/creation.h"
+#include "node/request/derive_guard.h"
 #include <stdlib.h>
 
 /* The client of an abandoned generation has had its reply, so the result must not be stored. */
@@ -214,6 +215,8 @@ static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys
 	for (size_t i = 0; rv == CKR_OK && i < keys->count; i++) {
 		views[i] = object_list(keys->list[i]->object);
 		rv = rules_use(asker, &views[i], CKF_DERIVE, creation->context->mechanism);
+		if (rv == CKR_OK)
+			rv = derive_guard_check_use(creation->context, keys->list[i]->object);
 		if (rv == CKR_OK)
 			rv = key_check_length(creation->context, keys->list[i]);
 		if (rv == CKR_OK)

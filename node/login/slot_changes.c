@@ -221,7 +221,7 @@ void audit_slot_logout(struct audit *audit)
 	          audit->target->slot_label);
 }
 
-/* A slot's quota, whether its changes need a login, and whether it stores software keys. */
+/* Changes a slot's limits (store/quota.h). */
 CK_RV answer_slot_set(struct context *context)
 {
 	Craton__Event event = EVENT_OF(SLOT_SET, slot_set, context->request->slot_set);
@@ -233,6 +233,13 @@ CK_RV answer_slot_set(struct context *context)
 	if (directory_level(context->node->directory) < event.level)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
 		                    "--software-keys needs " UPGRADE_ADVICE);
+
+	if (event.slot_set->sets_refuses_copying) {
+		event.level = COPYING_LEVEL;
+		if (directory_level(context->node->directory) < COPYING_LEVEL)
+			return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+			                    "--copying-mechanisms needs " UPGRADE_ADVICE);
+	}
 
 	return change_once(context, &event, CKR_SLOT_ID_INVALID, NULL);
 }
@@ -256,11 +263,13 @@ void audit_slot_set(struct audit *audit)
 	char objects[24], bytes[24];
 	log_audit(audit,
 	          "change slot limits slot=%u label=\"%s\" max_objects=%s max_bytes=%s "
-	          "require_login=%s software_keys=%s",
+	          "require_login=%s software_keys=%s copying_mechanisms=%s",
 	          audit->target->slot, audit->target->slot_label,
 	          format_limit(objects, body->sets_objects_max, body->objects_max),
 	          format_limit(bytes, body->sets_bytes_max, body->bytes_max),
 	          format_switch(body->sets_requires_login, body->requires_login, "yes", "no"),
 	          format_switch(body->sets_refuses_software_keys, body->refuses_software_keys,
-	                        "refuse", "allow"));
+	                        "refuse", "allow"),
+	          format_switch(body->sets_refuses_copying, body->refuses_copying, "refuse",
+	                        "allow"));
 }

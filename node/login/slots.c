@@ -3,6 +3,7 @@
 #include "node/health/health.h"
 #include "node/login/guess.h"
 #include "node/request/contact.h"
+#include "node/request/derive_guard.h"
 #include "store/destroyed.h"
 #include "store/pending_pin.h"
 #include "store/slot_access.h"
@@ -96,6 +97,7 @@ static bool describe_slot(Craton__SlotInfo *info, const struct slot_record *slot
 	info->bytes_max = slot->limits.bytes_max;
 	info->requires_login = slot->limits.requires_login;
 	info->refuses_software_keys = slot->limits.refuses_software_keys;
+	info->refuses_copying = slot->limits.refuses_copying;
 	info->objects = slot->usage.objects;
 	info->bytes = slot->usage.bytes;
 	return info->label && info->serial && info->manufacturer && info->model;
@@ -239,6 +241,16 @@ static CK_RV add_own_users(Craton__SlotListReply *body)
 	return CKR_OK;
 }
 
+static CK_RV add_exposed_keys(struct context *context, Craton__SlotListReply *body)
+{
+	const Craton__SlotListRequest *request = context->request->slot_list;
+	if (!request || !request->wants_exposed_keys || !context->client->may_administer)
+		return CKR_OK;
+
+	enum err err = derive_guard_count_exposed(context->node, body);
+	return context_fail_err(context, err, "counting the keys that derive");
+}
+
 CK_RV answer_slot_list(struct context *context)
 {
 	struct slot_record *slots = NULL;
@@ -249,5 +261,7 @@ CK_RV answer_slot_list(struct context *context)
 	free(slots);
 	if (rv == CKR_OK && context->client->may_administer)
 		rv = add_own_users(context->reply->slot_list);
+	if (rv == CKR_OK)
+		rv = add_exposed_keys(context, context->reply->slot_list);
 	return rv == CKR_OK ? add_grace(context, context->reply->slot_list) : rv;
 }

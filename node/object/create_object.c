@@ -1,6 +1,7 @@
 /* Objects created from a template or from another object: C_CreateObject, C_CopyObject. */
 #include "backend/token/answer.h"
 #include "node/object/creation.h"
+#include "node/request/derive_guard.h"
 #include "node/rules/input.h"
 #include "common/cryptoki/key_types.h"
 
@@ -82,6 +83,8 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original,
 	CK_RV rv = rules_copy(&context->asker, &view, wanted, &id, &attributes);
 	if (rv == CKR_OK && rights_protect(context->client->rights, &view))
 		rv = CKR_ACTION_PROHIBITED;
+	if (rv == CKR_OK)
+		rv = derive_guard_apply_change(context, original, &attributes);
 	if (rv == CKR_OK)
 		rv = object_check_key_info(&view, wanted, &attributes);
 	if (rv == CKR_OK && directory_level(context->node->directory) >= COPY_SOURCE_LEVEL)

@@ -3,6 +3,7 @@
 #include "common/cryptoki/key_period.h"
 #include "common/cryptoki/kmip_head.h"
 #include "node/holders.h"
+#include "node/rules/derivation.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,6 +32,10 @@ uint32_t object_get_level(const struct context *context, const Craton__Object *o
 {
 	struct attribute_list view = object_list(object);
 	struct kmip_head head;
+	/* Below its level, only a key of a vendor's type can have this attribute. */
+	if (object_get(object, CKA_CRATON_GAINED_DERIVE) &&
+	    directory_level(context->node->directory) >= COPYING_LEVEL)
+		return COPYING_LEVEL;
 	if (key_period_is_stored(&view))
 		return PERIOD_LEVEL;
 	if (!object_get(object, CKA_CRATON_KMIP))

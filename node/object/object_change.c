@@ -3,6 +3,7 @@
 #include "node/object/creation.h"
 #include "node/object/period.h"
 #include "node/request/audit.h"
+#include "node/request/derive_guard.h"
 #include "store/resident.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,6 +56,8 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 			      attributes = { NULL, 0 }, secret = { NULL, 0 };
 	if (rv == CKR_OK)
 		rv = rules_change(&context->asker, &view, changes, &attributes);
+	if (rv == CKR_OK)
+		rv = derive_guard_apply_change(context, found->object, &attributes);
 	if (rv == CKR_OK)
 		rv = period_check_level(context, &attributes);
 	if (rv == CKR_OK)

@@ -1,6 +1,7 @@
 /* From an application's template to a new object's attributes. */
 #include "node/rules/rules_private.h"
 #include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/copying.h"
 #include "common/messages/bytes.h"
 #include "common/cryptoki/key_state.h"
 #include "common/cryptoki/key_types.h"
@@ -379,16 +380,7 @@ CK_RV rules_unwrap(const struct asker *asker, const struct attribute_list *key,
  * mechanisms let the template choose, and a vendor's may be of the one kind or the other. */
 bool rules_may_copy_base(CK_MECHANISM_TYPE mechanism)
 {
-	switch (mechanism) {
-	case CKM_CONCATENATE_BASE_AND_KEY:
-	case CKM_CONCATENATE_BASE_AND_DATA:
-	case CKM_CONCATENATE_DATA_AND_BASE:
-	case CKM_XOR_BASE_AND_DATA:
-	case CKM_EXTRACT_KEY_FROM_KEY:
-		return true;
-	default:
-		return mechanism >= CKM_VENDOR_DEFINED;
-	}
+	return mechanism_copies_key(mechanism) || mechanism >= CKM_VENDOR_DEFINED;
 }
 
 static CK_RV imply_bool(struct attribute_list *out, CK_ATTRIBUTE_TYPE type, bool value)

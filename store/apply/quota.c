@@ -128,9 +128,11 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 	if (change->sets_requires_login)
 		slot.limits.requires_login = change->requires_login;
 
-	/* A node of an earlier release passes this field on, but ignores it. */
+	/* A node of an earlier release passes these fields on, but ignores them. */
 	if (change->sets_refuses_software_keys && directory->level >= RESIDENT_LEVEL)
 		slot.limits.refuses_software_keys = change->refuses_software_keys;
+	if (change->sets_refuses_copying && directory->level >= COPYING_LEVEL)
+		slot.limits.refuses_copying = change->refuses_copying;
 
 	if (!was_counted || !quota_is_set(&slot.limits))
 		err = quota_recount(directory, &slot);
@@ -153,6 +155,9 @@ static enum err record_limits(struct event_record *record, const Craton__Event *
 	if (change->sets_refuses_software_keys && record->directory->level >= RESIDENT_LEVEL)
 		audit_detail_add(&record->detail, " software-keys=%s",
 		                 change->refuses_software_keys ? "refuse" : "allow");
+	if (change->sets_refuses_copying && record->directory->level >= COPYING_LEVEL)
+		audit_detail_add(&record->detail, " copying-mechanisms=%s",
+		                 change->refuses_copying ? "refuse" : "allow");
 
 	return audit_record_slot(record, "slot.set");
 }

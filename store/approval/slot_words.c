@@ -152,16 +152,22 @@ enum err act_describe_limits(const struct act_description *description)
 	                   !set->requires_login;
 	bool allows_software = slot.limits.refuses_software_keys &&
 	                       set->sets_refuses_software_keys && !set->refuses_software_keys;
+	bool allows_copying = slot.limits.refuses_copying && set->sets_refuses_copying &&
+	                      !set->refuses_copying;
 	if (drops_login)
 		err = add_slot(description, "let clients without a login change objects of",
 		               set->slot);
 	else if (allows_software)
 		err = add_slot(description, "allow software keys in", set->slot);
+	else if (allows_copying)
+		err = add_slot(description, "allow the copying mechanisms in", set->slot);
 	else
 		return ERR_OK;
 
 	if (drops_login && allows_software)
 		buf_add_format(description->text, ", and allow software keys in it");
+	if ((drops_login || allows_software) && allows_copying)
+		buf_add_format(description->text, ", and allow the copying mechanisms in it");
 	if (set->sets_objects_max)
 		buf_add_format(description->text, ", with max-objects %" PRIu64, set->objects_max);
 	if (set->sets_bytes_max)

@@ -215,3 +215,27 @@ void directory_find_release(Craton__FindReply *reply)
 	free(reply->list);
 	craton__find_reply__init(reply);
 }
+
+enum err directory_count_objects(struct directory *directory, uint32_t slot, CK_OBJECT_CLASS class,
+                                 bool (*is_counted)(const Craton__Object *object), uint64_t *out)
+{
+	uint8_t value[CANONICAL_ULONG_SIZE];
+	canonical_put(value, class);
+	struct search_key key = { CKA_CLASS, search_hash((struct bytes){ value, sizeof value }) };
+	struct find find = { .query = &(struct find_query){ .slot = slot } };
+	*out = 0;
+
+	enum err err = readers_begin(directory->readers, &find.reader);
+	sqlite3_stmt *statement = err == ERR_OK ? candidates(&find, &key) : NULL;
+	while (err == ERR_OK && (err = database_step(find.reader, statement)) == ERR_OK) {
+		Craton__Object *object = column_unpack(statement, 1, &craton__object__descriptor);
+		if (object)
+			*out += is_counted(object);
+		else
+			err = ERR_NO_MEMORY;
+		craton__object__free_unpacked(object, NULL);
+	}
+
+	readers_return(directory->readers, find.reader);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}

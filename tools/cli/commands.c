@@ -118,8 +118,8 @@ const struct option_text command_option_texts[] = {
 	    "The nodes' status and latest events need an administrator's rights. It lists what " \
 	    "it could not include.") \
 	ROW(slot_create_run, CURRENT_VIEW, "slot create", NULL, \
-	    "allow conf label max-bytes max-objects pin-file require-login so-pin-file " \
-	    "software-keys", \
+	    "allow conf copying-mechanisms label max-bytes max-objects pin-file require-login " \
+	    "so-pin-file software-keys", \
 	    "create a virtual slot", \
 	    "Prints the slot's id and serial number. Without --allow every client of the cluster " \
 	    "may use the slot.\n" \
@@ -140,8 +140,8 @@ const struct option_text command_option_texts[] = {
 	    "finished, all logins of the slot do.\n" \
 	    "A name without =all, =use or =sign keeps its present rights; a new one gets all.") \
 	ROW(slot_set_run, CURRENT_VIEW, "slot set", "SLOT", \
-	    "conf max-bytes max-objects require-login software-keys", \
-	    "set the quota of SLOT (an id or a label), require a login, or allow software keys", \
+	    "conf copying-mechanisms max-bytes max-objects require-login software-keys", \
+	    "set the quota of SLOT (an id or a label), require a login, or restrict its keys", \
 	    "Limits that are not named stay as they are. Beyond the quota applications get " \
 	    "CKR_DEVICE_MEMORY; no object is removed.") \
 	ROW(slot_pin_run, CURRENT_VIEW, "slot pin", "SLOT", \

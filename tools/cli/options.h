@@ -41,6 +41,9 @@
 	      "the craton.conf to use; also -c or --config; default: $CRATON_ADMIN_CONF (not for " \
 	      "doctor), $CRATON_CONF, " \
 	      "admin.conf in the authority's folder, then the file that the library uses") \
+	VALUE(copying_mechanisms, "copying-mechanisms", "allow|refuse", \
+	      "whether keys that were created with CKA_DERIVE may be concatenated, XORed or " \
+	      "cut, which can reveal them") \
 	VALUE(csr, "csr", "FILE", \
 	      "issue for the key of this certificate request; the key stays on its host") \
 	VALUE(date, "date", "TIME", "the day of the check; such as 2026-03-02; default: today") \

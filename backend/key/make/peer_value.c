@@ -14,12 +14,33 @@ static bool is_public_value(const BIGNUM *value, const BIGNUM *prime)
 	return good;
 }
 
+/* A value of small order would reveal the private key modulo that order (RFC 2785). Only X9.42
+ * keys name the order of their group. */
+static bool is_in_subgroup(const BIGNUM *value, const BIGNUM *prime, const Craton__Object *base)
+{
+	const Craton__Attribute *subprime = object_get(base, CKA_SUBPRIME);
+	if (!subprime)
+		return true;
+
+	BN_CTX *context = BN_CTX_new();
+	BIGNUM *order = BN_bin2bn(subprime->value.data, (int)subprime->value.len, NULL);
+	BIGNUM *power = BN_new();
+	bool is_member = context && order && power &&
+	                 BN_mod_exp(power, value, order, prime, context) && BN_is_one(power);
+
+	BN_free(power);
+	BN_free(order);
+	BN_CTX_free(context);
+	return is_member;
+}
+
 static CK_RV add_number(struct bytes value, const Craton__Object *base, struct buf *out)
 {
 	const Craton__Attribute *prime = object_get(base, CKA_PRIME);
 	BIGNUM *y = BN_bin2bn(value.data, (int)value.size, NULL),
 	       *p = prime ? BN_bin2bn(prime->value.data, (int)prime->value.len, NULL) : NULL;
-	bool good = y && !BN_is_zero(y) && (!prime || (p && is_public_value(y, p)));
+	bool good = y && !BN_is_zero(y) &&
+	            (!prime || (p && is_public_value(y, p) && is_in_subgroup(y, p, base)));
 	uint8_t *number = good ? buf_extend(out, (size_t)BN_num_bytes(y)) : NULL;
 	if (number)
 		BN_bn2bin(y, number);

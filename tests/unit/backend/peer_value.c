@@ -56,6 +56,23 @@ static void a_diffie_hellman_value_is_a_number_of_its_group(void)
 	attribute_list_finish(&list);
 }
 
+/* Modulo 31, the value 2 has the order 5, and the value 5 has the order 3. */
+static void value_outside_the_named_subgroup_is_refused(void)
+{
+	Craton__Object base = base_with(CKA_PRIME, "\x1f", 1);
+	CHECK_EQUAL(object_set_value(&base, CKA_SUBPRIME, (struct bytes){ "\5", 1 }), CKR_OK);
+	CK_BYTE value = 2;
+	CK_ECDH1_DERIVE_PARAMS parameter = { .pPublicData = &value, .ulPublicDataLen = 1 };
+	CK_MECHANISM mechanism = { CKM_X9_42_DH_DERIVE, &parameter, sizeof parameter };
+
+	becomes(mechanism, &base, CKR_OK, &value, 1);
+	value = 5;
+	becomes(mechanism, &base, CKR_MECHANISM_PARAM_INVALID, NULL, 0);
+
+	struct attribute_list list = object_list(&base);
+	attribute_list_finish(&list);
+}
+
 static void a_point_is_raw_and_not_compressed(void)
 {
 	uint8_t raw[67] = { 4, 65 }, compressed[33];
@@ -82,4 +99,4 @@ static void a_point_is_raw_and_not_compressed(void)
 }
 
 TESTS("backend: peer value", SAY(a_diffie_hellman_value_is_a_number_of_its_group),
-      SAY(a_point_is_raw_and_not_compressed))
+      SAY(value_outside_the_named_subgroup_is_refused), SAY(a_point_is_raw_and_not_compressed))

@@ -59,6 +59,7 @@ static void prepare_cluster(size_t count)
 		                         .n_approvers = NODES };
 	grace = (Craton__GraceStatus){ .period_ms = DAY_MS };
 	slot = (Craton__SlotInfo){ .label = TEXT("payments"), .n_allowed = 1 };
+	slots.copying = CRATON__COPYING_OFFER__COPYING_ABSENT;
 	leader->approvals = &approvals;
 	leader->grace = &grace;
 	leader->tokens = token_list;
@@ -167,7 +168,8 @@ static void missing_facts_are_unknown(void)
 	upkeep_list[2] = NULL;
 	facts.slots = NULL;
 	leader->n_tokens = 2;
-	CHECK_LINES("authority_timer? client_timers? authority_key? slots? protection?");
+	CHECK_LINES(
+		"authority_timer? client_timers? authority_key? slots? protection? derivation~");
 
 	prepare_cluster(NODES);
 	leader->level = 3;
@@ -181,10 +183,29 @@ static void no_check_passes_without_a_majority(void)
 	cluster_stop(2);
 	cluster_isolate(0);
 	CHECK_LINES("health! health? redundancy? backup? follower? spare? grace? authority_timer? "
-	            "client_timers? authority_key? slots? approvers? protection?");
+	            "client_timers? authority_key? slots? approvers? protection? derivation?");
+}
+
+static void keys_that_applications_may_read_only_warn(void)
+{
+	prepare_cluster(NODES);
+	leader->level = leader->level_known = COPYING_LEVEL;
+	slots.copying = CRATON__COPYING_OFFER__COPYING_OFFERED;
+	CU_ASSERT_PTR_NULL(strstr(summarise_checks(), "derivation"));
+	slot.exposed_keys = 2;
+	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "derivation~"));
+
+	slot.exposed_keys = 0;
+	slots.copying = CRATON__COPYING_OFFER__COPYING_UNKNOWN;
+	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "derivation~"));
+
+	slots.copying = CRATON__COPYING_OFFER__COPYING_OFFERED;
+	leader->level = cluster.nodes[1].status.level_known = COPYING_LEVEL - 1;
+	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "derivation~"));
 }
 
 TESTS("cli: checkup", SAY(optional_protections_only_warn), SAY(missing_safeguards_are_errors),
       SAY(neglected_safeguards_are_errors), SAY(remains_of_a_former_domain_are_errors),
       SAY(timers_need_a_recent_run), SAY(authority_key_is_found_by_command_note_or_timer),
-      SAY(missing_facts_are_unknown), SAY(no_check_passes_without_a_majority))
+      SAY(keys_that_applications_may_read_only_warn), SAY(missing_facts_are_unknown),
+      SAY(no_check_passes_without_a_majority))

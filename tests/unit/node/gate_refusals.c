@@ -1,5 +1,6 @@
 /* Requests that are refused, or that do less, until the version gate has reached their level. */
 #include "common/cryptoki/key_state.h"
+#include "node/rules/derivation.h"
 #include "node/witness.h"
 #include "store/level.h"
 #include "tests/unit/node/key_asks.h"
@@ -112,6 +113,20 @@ static void session_copy_names_its_source_from_its_level_on(void)
 	reply_free(source.reply);
 }
 
+/* SoftHSM 2.6 has no copying mechanism. */
+static void closed_key_gains_derive_without_a_mark_below_its_level(void)
+{
+	struct key key = make_key(false, FLAGS({ CKA_EXTRACTABLE, false }, { CKA_DERIVE, false }));
+	for (gate_level = COPYING_LEVEL - 1; gate_level <= COPYING_LEVEL; gate_level++) {
+		Craton__Reply *reply = copy(&key.ref, FLAGS({ CKA_DERIVE, true }));
+		struct attribute_list attributes = object_list(made_in(reply).carried);
+		CHECK_EQUAL(attribute_is_true(&attributes, CKA_CRATON_GAINED_DERIVE),
+		            gate_level == COPYING_LEVEL);
+		reply_free(reply);
+	}
+	reply_free(key.reply);
+}
+
 static void stop_node(void)
 {
 	house_close(&house);
@@ -120,4 +135,5 @@ static void stop_node(void)
 TESTS_WITH("node: gate_refusals", begin, stop_node, SAY(each_setting_of_a_slot_needs_its_level),
            SAY(new_slot_beside_a_second_token_needs_its_level),
            SAY(replacement_is_not_examined_below_its_level), SAY(witness_needs_its_level),
+           SAY(closed_key_gains_derive_without_a_mark_below_its_level),
            SAY(session_copy_names_its_source_from_its_level_on))

@@ -8,7 +8,7 @@ foreach file : ['last_run', 'signals']
 endforeach
 # Pure: links the rules and what is below them.
 unit_programs += { 'node-rules': { 'needs': rules_dep, 'files': [
-  'input', 'rules_keys', 'rules_kmip', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_post_quantum', 'rules_rights', 'rules_use',
+  'input', 'rules_derivation', 'rules_keys', 'rules_kmip', 'rules_making', 'rules_matrix', 'rules_objects', 'rules_post_quantum', 'rules_rights', 'rules_use',
 ] } }
 test('node: manual', executable('test-node-manual', 'manual.c', include_directories: top, dependencies: [cratond_dep, manual_support_dep, cunit]),
   args: [meson.project_source_root()], suite: ['unit', 'node'], timeout: 300)
@@ -74,6 +74,10 @@ endforeach
 test('node: encapsulation', executable('test-node-encapsulation', 'encapsulation.c', include_directories: top,
   dependencies: [node_helpers['asks'], node_helpers['key_asks']]), suite: ['unit', 'node'], timeout: 300, depends: standin_token,
   env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=post-quantum,kem-wants-length'])
+test('node: derive_guard', executable('test-node-derive_guard', 'derive_guard.c', include_directories: top,
+  dependencies: [node_helpers['asks'], node_helpers['key_asks']], link_args: '-Wl,--wrap=directory_level'),
+  suite: ['unit', 'node'], timeout: 300, depends: standin_token,
+  env: ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=copying'])
 test('node: rights', executable('test-node-rights', 'rights.c', include_directories: top,
   dependencies: [node_helpers['asks'], node_helpers['key_asks'], manual_support_dep], link_args: '-Wl,--wrap=mechanism_offered'),
   suite: ['unit', 'node'], timeout: 300, depends: standin_token,

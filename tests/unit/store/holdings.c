@@ -186,6 +186,46 @@ static void no_slot_refuses_software_keys_before_the_gate_opens(void)
 	CHECK_EQUAL(create_object(1, CKO_SECRET_KEY), OUTCOME_DONE);
 }
 
+/* ---- The copying mechanisms */
+
+static enum outcome set_copying_refusal(bool refuses)
+{
+	Craton__SlotSet change = CRATON__SLOT_SET__INIT;
+	change.slot = 1;
+	change.sets_refuses_copying = true;
+	change.refuses_copying = refuses;
+	return cluster_send(ALICE, EVENT_WITH(SLOT_SET, slot_set, &change));
+}
+
+static bool is_copying_refused(void)
+{
+	struct slot_record slot;
+	CHECK_EQUAL(directory_slot(cluster.directory, 1, &slot), ERR_OK);
+	return slot.limits.refuses_copying;
+}
+
+static void allowing_the_copying_mechanisms_needs_votes(void)
+{
+	begin_with("6", "2");
+	CHECK_EQUAL(set_copying_refusal(true), OUTCOME_DONE);
+	world_reopen(&cluster);
+	CHECK_EQUAL(set_copying_refusal(false), OUTCOME_WAITS);
+	CU_ASSERT_STRING_EQUAL(cluster_get_words(cluster_waiting),
+	                       "allow the copying mechanisms in slot 1 \"craton\"");
+	CU_ASSERT_TRUE(is_copying_refused());
+
+	cluster_vote(BOB, cluster_waiting);
+	CHECK_EQUAL(set_copying_refusal(false), OUTCOME_DONE);
+	CU_ASSERT_FALSE(is_copying_refused());
+}
+
+static void no_slot_refuses_copying_before_the_gate_opens(void)
+{
+	begin_with("5", "off");
+	CHECK_EQUAL(set_copying_refusal(true), OUTCOME_DONE);
+	CU_ASSERT_FALSE(is_copying_refused());
+}
+
 /* ---- The PINs of a slot with offers */
 
 static enum outcome unlock_slot(struct holder sender)
@@ -269,6 +309,8 @@ TESTS_WITH("store: holdings", NULL, cluster_end,
            SAY(removed_member_has_no_holdings),
            SAY(recovery_keeps_only_the_own_holdings_and_a_restore_keeps_none),
            SAY(only_new_slots_beside_a_second_token_refuse_software_keys),
+           SAY(allowing_the_copying_mechanisms_needs_votes),
+           SAY(no_slot_refuses_copying_before_the_gate_opens),
            SAY(allowing_software_keys_needs_votes),
            SAY(no_slot_refuses_software_keys_before_the_gate_opens),
            SAY(administrators_unlock_a_slot_with_offers_once_a_day),

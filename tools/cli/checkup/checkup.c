@@ -149,6 +149,7 @@ static const struct check_row check_rows[] = {
 	{ "slots", checkup_check_slots, 0 },
 	{ "approvers", checkup_check_approvers, APPROVALS_LEVEL },
 	{ "protection", checkup_check_protection, PROOF_LEVEL },
+	{ "derivation", checkup_check_derivation, 0 },
 };
 
 static void run_check(struct checkup *checkup, const struct check_row *row)

@@ -54,3 +54,6 @@ checkup_check checkup_check_authority_timer, checkup_check_client_timers;
 
 /* authority_key.c */
 checkup_check checkup_check_authority_key;
+
+/* derivation.c */
+checkup_check checkup_check_derivation;

@@ -88,7 +88,9 @@ static void fetch_replies(struct admin *admin, struct checkup_replies *replies)
 	               replies->members);
 
 	struct complaint ignored = { "" };
-	slots_fetch(admin, &replies->slots, &ignored);
+	Craton__SlotListRequest slots = CRATON__SLOT_LIST_REQUEST__INIT;
+	slots.wants_exposed_keys = true;
+	admin_read(admin, REQUEST_FOR(slot_list, &slots), &replies->slots, &ignored);
 }
 
 static enum err run_checks(struct admin *admin, const struct cluster_status *status,

@@ -56,6 +56,14 @@ static bool parse_limit(const char *text, enum quantity_kind kind, uint64_t *out
 	return quantity_parse(kind, text, out) ? *out > 0 : strcmp(text, "none") == 0;
 }
 
+/* `text` is "allow" or "refuse", or NULL if the option was not given. */
+static bool parse_refusal(const char *text, protobuf_c_boolean *is_set, protobuf_c_boolean *refuses)
+{
+	*is_set = text != NULL;
+	*refuses = text && strcmp(text, "refuse") == 0;
+	return !text || *refuses || strcmp(text, "allow") == 0;
+}
+
 enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
                            struct complaint *complaint)
 {
@@ -71,12 +79,14 @@ enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
 	if (login && strcmp(login, "yes") != 0 && strcmp(login, "no") != 0)
 		return complain(complaint, ERR_CONFIG, "--require-login: write yes or no");
 
-	const char *software = options->software_keys;
-	if (software && strcmp(software, "allow") != 0 && strcmp(software, "refuse") != 0)
+	if (!parse_refusal(options->software_keys, &out->sets_refuses_software_keys,
+	                   &out->refuses_software_keys))
 		return complain(complaint, ERR_CONFIG, "--software-keys: write allow or refuse");
+	if (!parse_refusal(options->copying_mechanisms, &out->sets_refuses_copying,
+	                   &out->refuses_copying))
+		return complain(complaint, ERR_CONFIG,
+		                "--copying-mechanisms: write allow or refuse");
 
-	out->sets_refuses_software_keys = software != NULL;
-	out->refuses_software_keys = software && strcmp(software, "refuse") == 0;
 	out->sets_objects_max = options->max_objects != NULL;
 	out->sets_bytes_max = options->max_bytes != NULL;
 	out->sets_requires_login = login != NULL;
@@ -87,12 +97,15 @@ enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
 bool slot_sets_limits(const Craton__SlotSet *limits)
 {
 	return limits->sets_objects_max || limits->sets_bytes_max || limits->sets_requires_login ||
-	       limits->sets_refuses_software_keys;
+	       limits->sets_refuses_software_keys || limits->sets_refuses_copying;
 }
 
-enum err slot_require_software_level(struct admin *admin, const Craton__SlotSet *limits,
-                                     struct complaint *complaint)
+enum err slot_require_limits_level(struct admin *admin, const Craton__SlotSet *limits,
+                                   struct complaint *complaint)
 {
+	if (limits->sets_refuses_copying)
+		return slots_require_level(admin, COPYING_LEVEL, "rules for the copying mechanisms",
+		                           complaint);
 	if (!limits->sets_refuses_software_keys)
 		return ERR_OK;
 	return slots_require_level(admin, RESIDENT_LEVEL, "rules for software keys", complaint);
@@ -114,6 +127,10 @@ static void warn_of_limits(const Craton__SlotInfo *slot, const Craton__SlotSet *
 		fprintf(stderr,
 		        "craton: warning: applications that store new keys in this slot, or "
 		        "rotate theirs, will fail\n");
+	if (limits->refuses_copying && !slot->refuses_copying)
+		fprintf(stderr,
+		        "craton: warning: applications that derive from a sensitive key by "
+		        "concatenation, XOR, extraction or a vendor's mechanism will fail\n");
 	if (is_tighter(limits->objects_max, slot->objects_max) ||
 	    is_tighter(limits->bytes_max, slot->bytes_max))
 		fprintf(stderr,
@@ -129,9 +146,9 @@ static enum err set_limits(struct admin *admin, const struct options *options,
 	if (err == ERR_OK && !slot_sets_limits(&body))
 		return complain(complaint, ERR_CONFIG,
 		                "slot set: nothing to set; use --max-objects, --max-bytes, "
-		                "--require-login or --software-keys");
+		                "--require-login, --software-keys or --copying-mechanisms");
 	if (err == ERR_OK)
-		err = slot_require_software_level(admin, &body, complaint);
+		err = slot_require_limits_level(admin, &body, complaint);
 	if (err == ERR_OK)
 		warn_of_limits(slot, &body);
 	body.slot = slot->slot;

@@ -330,7 +330,7 @@ ADMIN_COMMAND(slot_create_run)(struct admin *admin, const struct options *option
 	if (err == ERR_OK && slot_sets_limits(&slot.limits))
 		err = slots_require_level(admin, QUOTA_LEVEL, "limits of slots", complaint);
 	if (err == ERR_OK)
-		err = slot_require_software_level(admin, &slot.limits, complaint);
+		err = slot_require_limits_level(admin, &slot.limits, complaint);
 	if (err == ERR_OK && !options->label)
 		err = prompt_label(typed, sizeof typed, complaint);
 	if (err == ERR_OK)

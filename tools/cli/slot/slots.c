@@ -197,6 +197,8 @@ static void put_limits(json_t *object, const Craton__SlotInfo *slot)
 		json_put_bool(object, "require_login", true);
 	if (slot->refuses_software_keys)
 		json_put_text(object, "software_keys", "refuse");
+	if (slot->refuses_copying)
+		json_put_text(object, "copying_mechanisms", "refuse");
 }
 
 static void put_rights(json_t *object, const Craton__SlotInfo *slot)
@@ -243,6 +245,8 @@ static void print_slots(FILE *out, const Craton__SlotListReply *list)
 		}
 		if (slot->refuses_software_keys)
 			table_add_rare(&table, "SOFTWARE-KEYS", "refused");
+		if (slot->refuses_copying)
+			table_add_rare(&table, "COPYING", "refused");
 		if (slot->token_flags & CKF_SO_PIN_TO_BE_CHANGED)
 			table_add_rare(&table, "SO-PIN", "pending");
 	}

@@ -73,8 +73,8 @@ enum err slots_require_level(struct admin *admin, uint32_t level, const char *su
 enum err who_require_level(struct admin *admin, const struct who *who, struct complaint *complaint);
 
 /*
- * Parses --max-objects, --max-bytes, --require-login and --software-keys into `out`. The caller
- * sets out->slot. Returns ERR_CONFIG for an invalid value.
+ * Parses the options of `slot set`, such as --max-objects, into `out`. The caller sets out->slot.
+ * Returns ERR_CONFIG for an invalid value.
  */
 enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
                            struct complaint *complaint);
@@ -83,11 +83,11 @@ enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
 bool slot_sets_limits(const Craton__SlotSet *limits);
 
 /*
- * Returns ERR_REFUSED if `limits` allows or refuses software keys, and the cluster has not been
- * upgraded for that. An older node would ignore the setting.
+ * Returns ERR_REFUSED if `limits` has a setting for which the cluster has not been upgraded. An
+ * older node would ignore the setting.
  */
-enum err slot_require_software_level(struct admin *admin, const Craton__SlotSet *limits,
-                                     struct complaint *complaint);
+enum err slot_require_limits_level(struct admin *admin, const Craton__SlotSet *limits,
+                                   struct complaint *complaint);
 
 /* Returns a sentence which says that the slot `id` refuses software keys, and what to do. */
 struct complaint slot_explain_software_refusal(uint32_t id);

@@ -1,0 +1,146 @@
+#include "node/request/derive_guard.h"
+#include "common/base/log/log.h"
+#include "common/cryptoki/copying.h"
+#include "node/proof/proof_view.h"
+#include "node/rules/derivation.h"
+#include "store/find.h"
+#include "store/level.h"
+
+/* ---- the members' mechanisms */
+
+static Craton__CopyingOffer find_offer(const struct proof_view *view)
+{
+	Craton__CopyingOffer offer = CRATON__COPYING_OFFER__COPYING_ABSENT;
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__TokenRecord *record = view->members[i].record;
+		if (!record)
+			offer = CRATON__COPYING_OFFER__COPYING_UNKNOWN;
+
+		for (size_t n = 0; record && n < record->n_mechanisms; n++)
+			if (mechanism_copies_key(record->mechanisms[n]->type))
+				return CRATON__COPYING_OFFER__COPYING_OFFERED;
+	}
+	return offer;
+}
+
+/* The domain's id comes from the directory, because a witness has no token to tell it. */
+static enum err read_offer(struct node *node, Craton__CopyingOffer *out)
+{
+	struct proof_view *view = NULL;
+	struct buf domain;
+	buf_init(&domain, DOMAIN_ID_SIZE);
+
+	enum err err = directory_setting(node->directory, SETTING_DOMAIN, &domain);
+	if (err == ERR_OK && domain.size == DOMAIN_ID_SIZE)
+		err = proof_view_read(node->directory, domain.data, &view);
+	*out = view ? find_offer(view) : CRATON__COPYING_OFFER__COPYING_UNKNOWN;
+
+	proof_view_free(view);
+	buf_finish(&domain);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* The node's record in the directory may be missing, or describe an earlier token. */
+static bool does_own_token_copy(const struct node *node)
+{
+	for (size_t i = 0; i < COPYING_MECHANISM_COUNT; i++)
+		if (capabilities_find(&node->capabilities, copying_mechanisms[i]))
+			return true;
+	return false;
+}
+
+/* ---- requests of applications */
+
+static void log_refusal(const struct context *context, const char *reason)
+{
+	static struct seldom seldom;
+	unsigned untold;
+	if (seldom_may_tell(&seldom, &untold))
+		log_warn("node", "derivation refused slot=%u client=%s reason=\"%s\" suppressed=%u",
+		         context->request->slot, context->client->name, reason, untold);
+}
+
+CK_RV derive_guard_check_use(struct context *context, const Craton__Object *key)
+{
+	const Craton__Request *request = context->request;
+	enum derivation_verdict verdict = derivation_judge_use(key, request->derive_key->mechanism);
+	if (verdict == DERIVATION_ALLOWED)
+		return CKR_OK;
+	if (verdict == DERIVATION_REFUSED) {
+		log_refusal(context, "the mechanism could reveal the key");
+		return CKR_KEY_FUNCTION_NOT_PERMITTED;
+	}
+
+	struct slot_record slot;
+	enum err err = directory_slot(context->node->directory, request->slot, &slot);
+	if (err == ERR_NOT_FOUND)
+		return CKR_SLOT_ID_INVALID;
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the slot");
+	if (!slot.limits.refuses_copying)
+		return CKR_OK;
+
+	log_refusal(context, "the slot has --copying-mechanisms refuse");
+	return CKR_KEY_FUNCTION_NOT_PERMITTED;
+}
+
+static CK_RV add_mark(struct attribute_list *key)
+{
+	return attribute_list_rv(attribute_list_set_bool(key, CKA_CRATON_GAINED_DERIVE, true));
+}
+
+/* A node of an older release would ignore the mark. So until the gate opens, a key gains CKA_DERIVE
+ * without it, and only if no token has a copying mechanism. */
+static CK_RV gain_before_gate(struct context *context, struct attribute_list *key)
+{
+	struct node *node = context->node;
+	Craton__CopyingOffer offer;
+	enum err err = read_offer(node, &offer);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the members' mechanisms");
+	if (offer != CRATON__COPYING_OFFER__COPYING_OFFERED && !does_own_token_copy(node))
+		return CKR_OK;
+
+	/* This node may have missed the opening of the gate. */
+	err = context_catch_up(context, NODE_ELECTIONS_MS(node));
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the cluster's level");
+	if (directory_level(node->directory) >= COPYING_LEVEL)
+		return add_mark(key);
+
+	log_refusal(context, "a closed key gains CKA_DERIVE only after `craton cluster upgrade`");
+	return CKR_ATTRIBUTE_READ_ONLY;
+}
+
+CK_RV derive_guard_apply_change(struct context *context, const Craton__Object *before,
+                                struct attribute_list *after)
+{
+	enum derive_change change = derivation_judge_change(before, after);
+	if (change == DERIVE_CHANGE_ALLOWED)
+		return CKR_OK;
+	if (change == DERIVE_CHANGE_REFUSED) {
+		log_refusal(context, "a master key or a closed KMIP key cannot gain CKA_DERIVE");
+		return CKR_ATTRIBUTE_READ_ONLY;
+	}
+
+	if (directory_level(context->node->directory) < COPYING_LEVEL)
+		return gain_before_gate(context, after);
+	return add_mark(after);
+}
+
+/* ---- the checkup */
+
+enum err derive_guard_count_exposed(struct node *node, Craton__SlotListReply *list)
+{
+	enum err err = read_offer(node, &list->copying);
+	if (err != ERR_OK || list->copying != CRATON__COPYING_OFFER__COPYING_OFFERED)
+		return err;
+
+	for (size_t i = 0; err == ERR_OK && i < list->n_list; i++) {
+		Craton__SlotInfo *slot = list->list[i];
+		if (!slot->refuses_copying)
+			err = directory_count_objects(node->directory, slot->slot, CKO_SECRET_KEY,
+			                              derivation_exposes_key, &slot->exposed_keys);
+	}
+	return err;
+}

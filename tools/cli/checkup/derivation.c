@@ -1,0 +1,65 @@
+/* The check whether applications can read keys by deriving from them (node/rules/derivation.h).
+ * It only warns, because applications may need such derivations. */
+#include "tools/cli/checkup/checkup_private.h"
+#include <inttypes.h>
+
+static void check_releases(struct checkup *checkup)
+{
+	for (size_t i = 0; i < checkup->view->count; i++) {
+		const struct view_member *member = &checkup->view->members[i];
+		const Craton__Status *status = member->answer.status;
+		if (!checkup_is_member(member) || member->is_witness)
+			continue;
+
+		if (!status)
+			checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_UPGRADE,
+			                 "node %s could not be asked whether its release keeps "
+			                 "applications from reading closed keys",
+			                 member->answer.name);
+		else if (status->level_known < COPYING_LEVEL)
+			checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_UPGRADE,
+			                 "node %s runs an older release, which lets applications "
+			                 "read closed keys if a token has a copying mechanism",
+			                 member->answer.name);
+	}
+}
+
+static void report_slot(struct checkup *checkup, const Craton__SlotInfo *slot)
+{
+	bool needs_upgrade = checkup->view->facts->level < COPYING_LEVEL;
+	char remedy[300];
+	snprintf(remedy, sizeof remedy,
+	         "%srun `craton slot set %u --copying-mechanisms refuse`, unless its applications "
+	         "concatenate, XOR or extract keys; see \"Deriving keys\" in objects.md",
+	         needs_upgrade ? "after `craton cluster upgrade`, " : "", slot->slot);
+
+	checkup_add_line(checkup, CHECKUP_WARNING, remedy,
+	                 "slot %u (%s) has %" PRIu64 " closed key%s with CKA_DERIVE, which its "
+	                 "applications can read with a copying mechanism",
+	                 slot->slot, slot->label, slot->exposed_keys,
+	                 slot->exposed_keys == 1 ? "" : "s");
+}
+
+void checkup_check_derivation(struct checkup *checkup)
+{
+	const Craton__SlotListReply *slots = checkup->facts->slots;
+	if (slots && slots->copying == CRATON__COPYING_OFFER__COPYING_ABSENT) {
+		CHECKUP_PASS(checkup, "no member offers a mechanism that copies keys");
+		return;
+	}
+
+	if (checkup->view->facts->level < COPYING_LEVEL)
+		check_releases(checkup);
+	if (!slots || slots->copying != CRATON__COPYING_OFFER__COPYING_OFFERED) {
+		checkup_add_line(
+			checkup, CHECKUP_WARNING,
+			"run `craton checkup` again when all nodes serve with this release",
+			"the closed keys that applications can read were not counted");
+		return;
+	}
+
+	for (size_t i = 0; i < slots->n_list; i++)
+		if (slots->list[i]->exposed_keys)
+			report_slot(checkup, slots->list[i]);
+	CHECKUP_PASS(checkup, "the nodes refuse the copying mechanisms for all stored closed keys");
+}
