@@ -37,6 +37,7 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 	call->is_search = request_is_search(&request->message);
 	call->is_barrier = request_is_barrier(&request->message);
 	call->is_look = request->is_look;
+	call->unknown_rv = request->unknown_rv;
 	call->bound = multipart ? multipart->member : NULL;
 	call->is_repeatable = multipart && multipart->is_repeatable;
 

@@ -141,6 +141,9 @@ struct call {
 	 * recovery. It is a copy of request.is_look. */
 	bool is_look;
 
+	/* A copy of request.unknown_rv. */
+	uint32_t unknown_rv;
+
 	/* The member that holds the request's open multi-part operation. No other member can serve
 	 * the request. It is NULL if any member can. */
 	struct member *bound;

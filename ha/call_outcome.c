@@ -164,6 +164,12 @@ struct member_change call_replied(struct call *call, struct attempt *attempt, Cr
 	if (call->hint && holder_route_is_redirect(call, reply))
 		return keep_redirect(call, &ended, reply, now_us);
 
+	if (reply->is_unknown_request && call->unknown_rv) {
+		reply->fault = CRATON__FAULT__FAULT_NONE;
+		reply->rv = call->unknown_rv;
+		return keep_refusal(call, &ended, reply, now_us);
+	}
+
 	if (call->is_barrier &&
 	    (reply->may_be_stale || reply->fault == CRATON__FAULT__FAULT_BEHIND))
 		reply->fault = CRATON__FAULT__FAULT_NO_MAJORITY;
