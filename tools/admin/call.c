@@ -300,7 +300,7 @@ static bool connect_second(struct admin_call *call, struct admin_connection *out
 		const struct client_member *member = &admin->config.members[i];
 		if (call->is_tried[i] || member_mark_fits(&admin->demoted, member))
 			continue;
-		if (doubt_can_be_settled_by(&admin->standings[i]))
+		if (doubt_can_be_settled_by(&admin->standings[i], &call->request))
 			return connect_if_in_contact(admin, member, out);
 	}
 	return false;

@@ -49,9 +49,9 @@ bool doubt_applies_to_refusal(const Craton__Request *request,
 /* Returns true if `list` disagrees with the members that the census has found in contact. */
 bool doubt_applies_to_list(const struct admin *admin, const Craton__MemberListReply *list);
 
-/* Returns true if the reply of `member` may replace a doubted one. A node of an earlier release
- * could accept a request only because it lacks a check. */
-bool doubt_can_be_settled_by(const struct member_standing *member);
+/* Returns true if the reply of `member` to `request` may replace a doubted one. A node of an
+ * earlier release could accept a request only because it lacks a check. */
+bool doubt_can_be_settled_by(const struct member_standing *member, const Craton__Request *request);
 
 /* ---- census.c */
 

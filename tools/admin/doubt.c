@@ -7,6 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* The level of the last release that added checks to administrators' existing requests. */
+#define ADMIN_CHECKS_LEVEL 5
+
 /* ---- members */
 
 void member_mark_set(struct member_mark *mark, const char *name)
@@ -87,10 +90,20 @@ bool doubt_applies_to_refusal(const Craton__Request *request,
 	       !is_own_key(request->certificate_revoke, connection->member);
 }
 
-bool doubt_can_be_settled_by(const struct member_standing *member)
+/* Returns the level from which a node makes all of today's checks of `request`. A request that
+ * gains a check needs a case here, unless its command first requires the cluster's level. */
+static uint32_t get_checking_level(const Craton__Request *request)
+{
+	/* A node reports success as soon as the cluster has the highest level that it knows. */
+	if (request->body_case == BODY(CLUSTER_UPGRADE))
+		return LEVEL_KNOWN;
+	return ADMIN_CHECKS_LEVEL;
+}
+
+bool doubt_can_be_settled_by(const struct member_standing *member, const Craton__Request *request)
 {
 	return member->standing == STANDING_IN_CONTACT && !member->claim.is_witness &&
-	       member->claim.level_known >= LEVEL_KNOWN;
+	       member->claim.level_known >= get_checking_level(request);
 }
 
 static bool is_in_list(const struct admin *admin, const struct client_member *member,

@@ -419,6 +419,21 @@ static void refusal_goes_to_one_more_member_of_this_release(void)
 	CHECK_EQUAL(b->mutations, 0);
 }
 
+static void member_of_level_5_overrules_a_refusal_but_not_that_of_the_upgrade(void)
+{
+	start_cluster(true);
+	set_health(b, (struct fake_health){ .index = NEW, .level_known = 4 });
+	set_health(c, (struct fake_health){ .index = NEW, .level_known = 5 });
+	a->refuses = true;
+	CHECK_EQUAL(admin_mutate(&admin, REQUEST_FOR(cluster_upgrade, NULL), NULL, &complaint),
+	            ERR_REFUSED);
+	CHECK_EQUAL(c->mutations, 0);
+
+	CHECK_EQUAL(log_out(), ERR_OK);
+	CHECK_EQUAL(b->mutations, 0);
+	CHECK_EQUAL(c->mutations, 1);
+}
+
 static void refused_pin_goes_to_no_second_member(void)
 {
 	start_cluster(true);
@@ -524,6 +539,7 @@ TESTS_WITH("client current", set_up, tear_down,
            SAY(minority_cannot_refute_an_index), SAY(era_above_the_own_index_is_false),
            SAY(avoided_member_is_used_only_if_no_other_answers),
            SAY(refusal_goes_to_one_more_member_of_this_release),
+           SAY(member_of_level_5_overrules_a_refusal_but_not_that_of_the_upgrade),
            SAY(refused_pin_goes_to_no_second_member),
            SAY(false_number_of_voters_keeps_no_false_index),
            SAY(restored_member_needs_no_confirmation_by_its_voters),
