@@ -245,3 +245,19 @@ def run_spare_creation_0_4_0(w):
               "--from-so-pin-file dev/a/token.so-pin --json")
     carry_keys(w, f"cratond -c safe-10.conf domain enroll {SO_PIN}",
                f"cratond -c spares/safe-7/cratond.conf domain admit --fingerprint {{fingerprint}} {pins}")
+
+
+def run_replacement_0_5_0(w):
+    for verb in ("add", "replace"):
+        make_host(w, "n", is_founder=False)
+        join = w.start(f"cratond -c n.conf join --level user {SO_PIN}")
+        w.names["fingerprint"] = join.await_text(FINGERPRINT)[0]
+        w.succeed(f"craton member {verb} n --address {{n}} --learner --fingerprint {{fingerprint}} --json {SPONSOR}")
+        pid = int(join.await_text(r"as process (\d+) ")[1])
+        w.detached.append(pid)
+        join.record(when="member " + verb)
+
+        os.kill(pid, signal.SIGTERM)
+        w.await_output("flock --nonblock n/state/node.lock true")
+        w.detached.remove(pid)
+        shutil.rmtree(w.folder + "/n")

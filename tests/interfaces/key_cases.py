@@ -181,3 +181,31 @@ def run_follower_0_4_0(w):
     follower.record(is_success=False)
     w.covered |= follower.list_items()
     w.fail(f"craton backup follow followed --keep 0 {ADMIN}")
+
+
+def run_periods_0_5_0(w):
+    w.succeed(f"craton key create yearly --rotate-after 365d --json {SLOT}")
+    w.succeed(f"craton key rotate yearly --rotate-after 52w --json {SLOT}")
+    w.succeed(f"craton key rotate --due --strict --json {SLOT}")
+    w.fail(f"craton key set yearly --rotate-after soon {SLOT}")
+
+    w.prepare(f"craton key set yearly --rotate-after 1s {SLOT}")
+    w.await_output(STATUS, '"due":1', None).record(when="a key is due")
+    w.succeed(f"craton key rotate --due --json {SLOT}", "no backup has the key")
+    w.fail(f"craton key rotate --due --strict --json {SLOT}", "no backup has the key")
+    w.prepare(f"craton backup save due.backup {ADMIN}")
+    w.succeed(f"craton key rotate --due yearly --require majority --json {SLOT}")
+    w.succeed(f"craton key set yearly --rotate-after never --json {SLOT}")
+    w.succeed(f"craton audit --action key.rotate --json {ADMIN}")
+
+
+def run_routine_0_5_0(w):
+    w.prepare(f"craton slot create --label team --allow client:old {PINS} {ADMIN}")
+    w.succeed(f"craton slot access team --add client:new=sign --remove client:old --yes --json {ADMIN}")
+    w.fail(f"craton slot access team --add new {ADMIN}")
+    w.succeed(f"craton slot reset-so-pin team --new-pin-file new.pin --socket dev/a/socket --json {ADMIN}")
+    w.fail(f"craton slot reset-so-pin none --new-pin-file new.pin --socket dev/a/socket {ADMIN}")
+
+    checkup = w.start(f"craton checkup --authority dev/authority --json {ADMIN}")
+    checkup.record(False, "one node")
+    w.covered |= checkup.list_items()

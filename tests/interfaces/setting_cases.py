@@ -11,12 +11,25 @@ from host_cases import make_host
 
 SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 CONSTANTS = {"INT32_MAX": 2**31 - 1, "DAY_MS": 86400000, "1 << 30": 2**30, "TIME_MAX_MS": "8760h", "ROSTER_CONNECTIONS_MAX": 4096}
-SECTIONS = {"founder *": "founder s", "environment *": "environment SOFTHSM2_CONF", "mechanism *": "mechanism 0x80000001", "member *": "member a"}
+SECTIONS = {"founder *": "founder s", "environment *": "environment SOFTHSM2_CONF", "mechanism *": "mechanism 0x80000001", "member *": "member a",
+            "resident-environment *": "resident-environment SOFTHSM2_CONF", "offer *": "offer first", "client *": "client other"}
 # Values for the settings whose rows suggest none, and that the files of the cases lack.
 SAMPLES = {"token init_arguments": ["configdir='sql:/none'"], "token wrap_mechanism": ["0x80000001"], "token node_generated": ["ed25519, ed448, x25519, x448"],
            "listen unix_mode": ["0600", "0666"], "listen users": ["root, @root"], "listen tls": ["127.0.0.1:{port}", "localhost:{port}"],
            "listen advertise": ["localhost:{port}"], "http listen": ["{port}", "127.0.0.1:{port}"], "slot label": ["two words"],
-           "token entry_point": ["C_GetFunctionList"], "slot conf": ["dev/craton.conf"], "slot module": ["{library}"], "slot pin_file": ["dev/slot.pin"]}
+           "token entry_point": ["C_GetFunctionList"], "slot conf": ["dev/craton.conf"], "slot module": ["{library}"], "slot pin_file": ["dev/slot.pin"],
+           "resident entry_point": ["C_GetFunctionList"], "resident init_arguments": ["configdir='sql:/none'"]}
+SECOND_TOKEN = """
+[resident]
+module = {softhsm}
+uri = pkcs11:token=second
+pin_file = dev/a/token.pin
+[resident-environment SOFTHSM2_CONF]
+value = {here}/s/softhsm2.conf
+"""
+# A setting of one of these sections is tried in a file that also has this text.
+FURTHER_TEXTS = {"resident": SECOND_TOKEN, "resident-environment *": SECOND_TOKEN, "client *": "[client other]\nfile = dev/craton.conf\n",
+                 "offer *": "[offer first]\nuri = pkcs11:object=first\nslot = 0123456789abcdef\n"}
 INITIALIZE = """
 import ctypes, os, sys
 library, functions = ctypes.CDLL(sys.argv[1]), ctypes.POINTER(ctypes.c_void_p * 3)()
@@ -59,7 +72,7 @@ def compare_table(w, file, base, judge, *candidates):
     own_rows = read_table(w.release.sources if w.is_reference else SOURCES, *candidates)
     for (section, key), row in read_table(w.release.sources, *candidates).items():
         settings, title = configparser.ConfigParser(interpolation=None), SECTIONS.get(section, section)
-        settings.read_string(base)
+        settings.read_string(base + FURTHER_TEXTS.get(section, "").format(**w.names))
         w.names["written"] = settings.get(title, key, fallback=None)
         values = list_values(section, key, row, w.names["written"] and "{written}")
         wrong = ["nonsense"] if row["type"] in ("NUMBER", "MS", "BOOL", "CHOICE") else []

@@ -46,9 +46,13 @@ def sign_by_company(w, name, identity):
               f"-addext subjectAltName=URI:craton:{identity} -keyout {name}.key -out {name}.pem")
 
 
+def await_code(w, name, join):
+    w.write(name + ".code", w.await_true(f"{name} shows its code, or ends", lambda: join.read(".out") or join.process.poll() is not None and "none"))
+
+
 def join_node(w, name, options, admission):
     join = w.start(f"cratond join {options}")
-    w.write(name + ".code", w.await_true(f"{name} shows its code, or ends", lambda: join.read(".out") or join.process.poll() is not None and "none"))
+    await_code(w, name, join)
     w.succeed(f"craton member add {name} --address {{{name}}} --learner --code-file {name}.code {admission}")
     join.record()
     w.detached.append(find_node(w, name))

@@ -76,7 +76,7 @@ class Invocation:
         if world.is_reference and is_success != (code == 0):
             world.mistakes.append(f"{case}: the release exits with {code}: {self.read('.err')[-400:]}")
         facts = {f"exits with {code}"}
-        if "--json" in self.words and (text := self.read(".out")):
+        if "--json" in self.words and (text := self.read(".out").replace(world.folder, "{here}")):
             documents = text.splitlines() if PRINT_LINES.intersection(self.words) else [text]
             facts = facts.union(*(describe_json(json.loads(document)) for document in documents))
         world.record(case, facts)
