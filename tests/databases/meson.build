@@ -7,7 +7,7 @@ foreach script, nodes : { 'plugin': '3', 'rotation': '3', 'cut-off': '3', 'galer
   test('databases: ' + script, find_program('../clients/with-slot'), args: [nodes, files(script)], suite: ['databases', 'integration'], timeout: 900,
     depends: [mariadb_plugin, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
-foreach release : ['0.3.0', '0.4.0']
+foreach release : ['0.3.0', '0.4.0', '0.5.0']
   test('databases: released ' + release, find_program('../clients/with-slot'), args: ['1', files('released'), release], suite: ['databases', 'integration'],
     timeout: 900, depends: [mariadb_plugin, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach

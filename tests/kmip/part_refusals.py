@@ -230,7 +230,7 @@ def check_expired_nodes(world, database):
 
 
 def refused_certificate(world):
-    """The library is that of the latest release, which the server must not need for the cause."""
+    """The library is that of an earlier release, which the server must not need for the cause."""
     world.found()
     database = Database(world, PATIENT, f"{build_release(FIRST_KMIP_RELEASE)}/libcraton-pkcs11.so")
     world.admin("client", "remove", "db", "--yes", "--force")

@@ -13,7 +13,7 @@ from world import BUILD, Clients, passed
 
 MODULE = f"{BUILD}/libcraton-pkcs11.so"
 SENSITIVE, NOT_EXTRACTABLE = 0x16, 0x17  # Result Reasons of KMIP 1.4
-LATEST_RELEASE, RELEASE_BEFORE_KMIP = "0.4.0", "0.3.0"
+LATEST_RELEASE, RELEASE_BEFORE_KMIP = "0.5.0", "0.3.0"
 FIRST_KMIP_RELEASE = "0.4.0"  # It has no groups, and only symmetric keys and Secret Data.
 UPGRADE_CLIENTS = imitations.PgTde, imitations.LibmongocryptOpaque, imitations.MongoDbDelegated  # for keys, Secret Data and encryption
 

@@ -15,6 +15,7 @@ host_tests = {
   'lifecycle': ['lifecycle', [], ['package', 'integration']],
   'upgrade from 0.3.0': ['upgrade', ['0.3.0'], ['package', 'integration']],
   'upgrade from 0.4.0': ['upgrade', ['0.4.0'], ['package', 'integration']],
+  'upgrade from 0.5.0': ['upgrade', ['0.5.0'], ['package', 'integration']],
   'apparmor': ['apparmor', [], ['package', 'integration']],
   'kmip': ['kmip', [], ['package', 'integration']],
   'kmip sharing': ['kmip-sharing', [], ['package', 'integration']],

@@ -1,7 +1,6 @@
 """A user who follows pages of the manual on the hosts of machines.py, with one terminal on each host.
 
 The user has sudo, but no login as root. Only scp is imitated, by the script of that name."""
-import os
 import re
 import shutil
 import subprocess
@@ -148,11 +147,11 @@ class Reader:
         while self.terminals:
             self.finish_command(next(iter(self.terminals)))
 
-    def follow_section(self, page, heading):
+    def follow_section(self, page, heading, is_before_0_5_0=False):
         """`page` is a name in today's manual, or the full path of a released page."""
         print(f"\n## {page}: {heading}", flush=True)
         steps = read_sections(page)[heading]
-        if os.path.isabs(page):
+        if is_before_0_5_0:
             steps = map(adapt_released_step, steps)
         self.run_steps(steps)
 

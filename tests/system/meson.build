@@ -192,7 +192,7 @@ system_tests = {
   'process': { 'env': plain_env, 'waits': 20 },
   'quota': { 'in': ['integration'] },
   'domain-findings': { 'in': ['integration'], 'waits': 5 },
-  'domain-applications': { 'run': ['domain-applications', '0.1.0', '0.2.0', '0.3.0', '0.4.0'], 'in': ['upgrade', 'integration'], 'waits': 15 },
+  'domain-applications': { 'run': ['domain-applications', '0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0'], 'in': ['upgrade', 'integration'], 'waits': 15 },
   'recertified': {},
   'domain-replace': {},
   'domain-replace-cases': { 'in': ['integration'] },
@@ -211,6 +211,7 @@ system_tests = {
   'rights, beside 0.2.0': { 'run': ['rights', '0.2.0'], 'in': ['upgrade', 'integration'] },
   'rights, beside 0.3.0': { 'run': ['rights', '0.3.0'], 'in': ['upgrade', 'integration'] },
   'rights, beside 0.4.0': { 'run': ['rights', '0.4.0'], 'in': ['upgrade', 'integration'] },
+  'rights, beside 0.5.0': { 'run': ['rights', '0.5.0'], 'in': ['upgrade', 'integration'] },
   'service': { 'env': plain_env },
   'setup': {},
   'domain-disasters': { 'in': ['integration'] },
@@ -283,8 +284,8 @@ foreach token : ['nss-fips', 'luna-export', 'cloudhsm']
 endforeach
 
 # Mixed versions; tests/support/build-released has the commit of each release. .ci/run has only the latest.
-latest_release = '0.4.0'
-foreach release : ['0.1.0', '0.2.0', '0.3.0', latest_release]
+latest_release = '0.5.0'
+foreach release : ['0.1.0', '0.2.0', '0.3.0', '0.4.0', latest_release]
   upgrade_suites = release == latest_release ? ['upgrade'] : ['upgrade', 'integration']
   system_tests += { 'upgrade from ' + release: { 'run': ['upgrade', release], 'in': upgrade_suites, 'waits': 30 } }
   system_tests += { 'going back to ' + release: { 'run': ['going-back', release], 'in': ['upgrade', 'integration'], 'waits': 30 } }
@@ -295,7 +296,7 @@ foreach release : ['0.1.0', '0.2.0', '0.3.0', latest_release]
     'going back to @0@, at full load'.format(release): ['going-back', release],
   }
 endforeach
-foreach release : ['0.3.0', '0.4.0']
+foreach release : ['0.3.0', '0.4.0', latest_release]
   system_tests += { 'revocation beside ' + release: { 'run': ['revocation-release', release], 'in': ['upgrade', 'integration'], 'waits': 10 } }
 endforeach
 

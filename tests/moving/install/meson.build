@@ -7,6 +7,7 @@ foreach name, about : {
   'archives': ['archives', [], ['integration']],
   'archive of 0.3.0': ['released', ['0.3.0'], ['integration']],
   'archive of 0.4.0': ['released', ['0.4.0'], ['integration']],
+  'archive of 0.5.0': ['released', ['0.5.0'], ['integration']],
   'new files': ['new-files', [], ['integration']],
   'listed clients': ['listed', [], ['integration']],
   'locked key': ['locked-key', [], ['integration']],
