@@ -2,7 +2,7 @@
 standin_apart = '-fno-sanitize=all'
 standin_own_symbols = '-Wl,-Bsymbolic' # libp11-kit exports C_GetFunctionList too
 standin_sources = files('attributes.c', 'keys.c', 'known.c', 'mechanisms.c', 'meter.c', 'objects.c', 'operations.c', 'rules.c', 'sessions.c', 'switches.c', 'wrap.c',
-  'derivations.c', 'interface.c', 'pq_keys.c', 'pq_operations.c', 'pq_scheme.c')
+  'derivations.c', 'interface.c', 'options.c', 'pq_keys.c', 'pq_operations.c', 'pq_scheme.c')
 standin_deps = [p11kit_header, crypto, threads, unoptimised, cc.find_library('dl')]
 standin_softhsm = '-DSOFTHSM_MODULE="' + softhsm + '"'
 standin_lib = static_library('standin', standin_sources, include_directories: top, dependencies: standin_deps, c_args: [standin_softhsm, standin_apart])

@@ -44,6 +44,7 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST_
 		sessions_take_place(&list);
 		mechanisms_take_place(&list);
 		operations_take_place(&list);
+		options_take_place(&list);
 		pq_keys_take_place(&list);
 		pq_operations_take_place(&list);
 #ifdef STANDIN_REPLAYS

@@ -20,6 +20,7 @@ void sessions_take_place(CK_FUNCTION_LIST *list);  /* sessions.c: start, logins,
 /* mechanisms.c: the list, and operations' beginnings */
 void mechanisms_take_place(CK_FUNCTION_LIST *list);
 void operations_take_place(CK_FUNCTION_LIST *list); /* operations.c */
+void options_take_place(CK_FUNCTION_LIST *list);
 void pq_keys_take_place(CK_FUNCTION_LIST *list);
 void pq_operations_take_place(CK_FUNCTION_LIST *list);
 void replay_takes_place(CK_FUNCTION_LIST *list); /* replay.c, in replay-token.so only */

@@ -99,6 +99,14 @@ SETTING(OWN_IV, "own-iv")           /* AES-GCM encrypts only with an IV of 12 ze
                                        overwrites with its own */
 SETTING(CRASHES, "crashes")
 
+/* ---- options in parameters */
+SETTING(IGNORES_LABEL, "ignores-label")           /* of OAEP, in every use */
+SETTING(IGNORES_OAEP_HASH, "ignores-oaep-hash")   /* its hash and mask are always SHA-1 */
+SETTING(IGNORES_MASK, "ignores-mask")             /* of PSS with SHA-256 */
+SETTING(IGNORES_TAG_LENGTH, "ignores-tag-length") /* the tag of AES-GCM always has 128 bits */
+/* the context and the prehash flag change a signature, though not as RFC 8032 says */
+SETTING(OBEYS_EDDSA, "obeys-eddsa")
+
 /* ---- PKCS#11 3.2 */
 /* signatures are made and verified as if the context were empty */
 SETTING(POST_QUANTUM, "post-quantum") /* the 3.2 interface, ML-DSA, ML-KEM and SLH-DSA
