@@ -162,6 +162,11 @@ bool agreement_is_direct(const struct agreement *agreement)
 	return atomic_load(&agreement->is_direct);
 }
 
+atomic_uint *agreement_get_option_results(struct agreement *agreement)
+{
+	return &agreement->option_results;
+}
+
 enum err agreement_route(struct agreement *agreement, const struct route_call *call,
                          struct route *out)
 {

@@ -39,8 +39,13 @@ void agreement_wake(struct agreement *agreement);
 /* ---- Functions for request handlers. They may be called only while the token serves. */
 
 /* Returns true if this member is known to serve every call itself, with the mechanism that the
- * application names. The caller can then skip agreement_route. Costs one atomic load. */
+ * application names. The caller can then skip agreement_route, unless the call has an option
+ * (backend/survey/option.h). Costs one atomic load. */
 bool agreement_is_direct(const struct agreement *agreement);
+
+/* Returns the word in which node/crypt/option_check.c keeps the results of its trials with public
+ * keys. They complete this node's answers, but are not published. */
+atomic_uint *agreement_get_option_results(struct agreement *agreement);
 
 /* Decides whether this member serves `call`, and with which mechanism, and stores the decision in
  * `out`. If the directory cannot be read, the last state that was read decides. Without such a

@@ -47,6 +47,9 @@ struct agreement {
 	/* True once the token has been tested, so that node->capabilities is valid. */
 	atomic_bool is_surveyed;
 
+	/* The word that agreement_get_option_results returns. */
+	atomic_uint option_results;
+
 	/* The digest of the directory's records after the thread's last turn that left nothing to
 	 * do. Only the thread uses it. */
 	uint8_t seen[SHA256_SIZE];

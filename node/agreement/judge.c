@@ -1,6 +1,8 @@
 #include "node/agreement/judge.h"
+#include "backend/survey/option.h"
 #include "common/base/array.h"
 #include "node/agreement/meanings.h"
+#include "node/agreement/obedience.h"
 #include <stdlib.h>
 
 static uint32_t join_ways(const uint32_t servers[WAY_COUNT])
@@ -87,6 +89,11 @@ static bool judge_wrong_input(const struct agreement_view *view, const struct ru
 static bool judge_question(const struct agreement_view *view, const struct ruling *plain,
                            struct ruling *ruling)
 {
+	if (obedience_judge(view, ruling))
+		return true;
+	if (view->is_upgraded && !view->meanings.version)
+		return false;
+
 	find_givers(view, ruling);
 	if (way_is_wrong_input(ruling->id))
 		return judge_wrong_input(view, plain, ruling);
@@ -112,8 +119,6 @@ enum err rulings_judge(const struct agreement_view *view, struct rulings *out)
 {
 	size_t count;
 	*out = (struct rulings){ 0 };
-	if (view->is_upgraded && !view->meanings.version)
-		return ERR_OK;
 
 	uint64_t *ids = agreement_view_list_questions(view, &count);
 	out->list = ids ? calloc(count + 1, sizeof *out->list) : NULL;
@@ -139,10 +144,14 @@ static bool is_awaited(const struct agreement_view *view, size_t member)
 bool rulings_are_direct(const struct rulings *rulings, const struct agreement_view *view,
                         size_t member)
 {
-	for (size_t i = 0; !is_awaited(view, member) && i < rulings->count; i++)
-		if (!(rulings->list[i].servers[WAY_DIRECT] & 1u << member) ||
-		    rulings->list[i].meaning_count > 1)
+	for (size_t i = 0; !is_awaited(view, member) && i < rulings->count; i++) {
+		const struct ruling *ruling = &rulings->list[i];
+		if (ruling->is_about_option)
+			continue;
+
+		if (!(ruling->servers[WAY_DIRECT] & 1u << member) || ruling->meaning_count > 1)
 			return false;
+	}
 	return true;
 }
 
@@ -165,7 +174,8 @@ struct ruled_uses rulings_find_uses(const struct rulings *rulings, CK_MECHANISM_
 			served |= question.use;
 		if (servers & ~ruling->servers[WAY_DIRECT])
 			uses.translated |= question.use;
-		uses.unserved |= question.use;
+		if (!ruling->is_about_option)
+			uses.unserved |= question.use;
 	}
 
 	uses.unserved &= ~served;
@@ -265,6 +275,11 @@ static bool narrow_servers(struct narrowing *narrowing, const struct ruling *rul
 
 static void note_formats(struct narrowing *narrowing, const struct ruling *ruling)
 {
+	if (ruling->old_openers) {
+		narrowing->tries_all = narrowing->route.has_old_format = true;
+		if (ruling->servers[WAY_DIRECT] != ruling->old_openers)
+			narrowing->route.others_unwrap_more = true;
+	}
 	if (ruling->meaning_count < 2 || question_from_id(ruling->id).use != CKF_UNWRAP)
 		return;
 
@@ -299,6 +314,29 @@ static uint32_t find_candidates(const struct agreement_view *view, const struct 
 	return candidates;
 }
 
+/* Returns the ruling that binds the member in the question `id`, or NULL. */
+static const struct ruling *find_binding(const struct rulings *rulings,
+                                         const struct agreement_view *view, size_t member,
+                                         uint64_t id)
+{
+	const struct ruling *ruling = rulings_find(rulings, id);
+	if (ruling && !is_awaited(view, member))
+		return ruling;
+
+	if (!ruling && option_is_in_question(id))
+		ruling = rulings_find(rulings, option_find_general_question(id));
+	return ruling && ruling->is_about_option ? ruling : NULL;
+}
+
+static struct route refuse_call(const struct agreement_view *view, const struct ruling *ruling)
+{
+	bool are_answers_missing = !view->meanings.version || view->meanings.awaited.count;
+	return (struct route){ .action = ROUTE_REFUSE,
+		               .question = ruling->id,
+		               .rv = find_refusal(ruling->id),
+		               .may_differ = ruling->is_about_option && are_answers_missing };
+}
+
 /* An initial value has another size in each of the mechanisms that stand for each other, so a call
  * with one is never translated. */
 struct route route_find(const struct rulings *rulings, const struct agreement_view *view,
@@ -309,17 +347,16 @@ struct route route_find(const struct rulings *rulings, const struct agreement_vi
 	for (size_t way = 0; way < (call->has_parameter ? 1 : WAY_COUNT); way++)
 		narrowing.servers[way] = find_candidates(view, call) | narrowing.self;
 
-	for (size_t i = 0; !is_awaited(view, member) && i < call->questions.count; i++) {
-		const struct ruling *ruling = rulings_find(rulings, call->questions.ids[i]);
+	for (size_t i = 0; i < call->questions.count; i++) {
+		const struct ruling *ruling = find_binding(rulings, view, member,
+		                                           call->questions.ids[i]);
 		if (!ruling)
 			continue;
 
 		if (ruling->is_pending)
 			return (struct route){ .action = ROUTE_WAIT, .question = ruling->id };
 		if (!narrow_servers(&narrowing, ruling))
-			return (struct route){ .action = ROUTE_REFUSE,
-				               .question = ruling->id,
-				               .rv = find_refusal(ruling->id) };
+			return refuse_call(view, ruling);
 		note_formats(&narrowing, ruling);
 		is_ruled = true;
 	}

@@ -31,6 +31,14 @@ struct ruling {
 	/* True if the cluster is about to record which result of this test call is right. Until
 	 * then, no member may serve the real calls that the test call stands for. */
 	bool is_pending;
+
+	/* True if the ruling keeps an option from being ignored (obedience.h). `givers` is then
+	 * empty, and `meaning_count` is 1 if a recorded result has lost its members, and otherwise
+	 * 0. */
+	bool is_about_option;
+
+	/* The servers that ignore the option, and open what a release has made without it. */
+	uint32_t old_openers;
 };
 
 /* Returns the bit mask of all members that may serve the kind of call which `ruling` is about,
@@ -47,8 +55,8 @@ struct rulings {
 
 /* Computes which members may serve each kind of call. It compares the results of the members' token
  * tests in `view` with the results that the cluster has recorded as right. The caller frees `out`
- * with rulings_finish. The list is empty in a cluster that an older release founded and that has
- * recorded no results yet, so every member then serves every call. Returns ERR_NO_MEMORY on
+ * with rulings_finish. In a cluster that an older release founded and that has recorded no
+ * results yet, the list has only the rulings about ignored options. Returns ERR_NO_MEMORY on
  * failure. */
 enum err rulings_judge(const struct agreement_view *view, struct rulings *out);
 
@@ -60,7 +68,8 @@ const struct ruling *rulings_find(const struct rulings *rulings, uint64_t id);
 
 /* Returns true if view->members[member] may serve every call with the mechanism that the
  * application names. That member then need not ask route_find, for each call, whether to use
- * another mechanism or to leave the call to another member. */
+ * another mechanism or to leave the call to another member. Calls with an option (obedience.h) are
+ * not covered. */
 bool rulings_are_direct(const struct rulings *rulings, const struct agreement_view *view,
                         size_t member);
 
@@ -107,8 +116,14 @@ struct route {
 	CK_MECHANISM_TYPE mechanisms[WAY_COUNT];
 	size_t mechanism_count;
 
-	/* True if another member can unwrap a format of wrapped keys that this member cannot. */
+	/* True if another member can unwrap or decrypt a format that this member cannot. */
 	bool others_unwrap_more;
+
+	/* True if a release may have made the call's input on a token that ignores its option. */
+	bool has_old_format;
+
+	/* True if the action is ROUTE_REFUSE, but the answers of other members are not known. */
+	bool may_differ;
 };
 
 /* An application's call, described by the test calls to the tokens (survey questions) that resemble

@@ -1,4 +1,5 @@
 #include "node/agreement/meanings.h"
+#include "node/agreement/obedience.h"
 #include "node/agreement/ways.h"
 #include <stdlib.h>
 #include <string.h>
@@ -84,6 +85,7 @@ static size_t list_candidates(const struct agreement_view *view, uint32_t counte
 		size_t way = is_anchored ? find_way(&view->meanings, &view->members[i], anchor)
 		                         : WAY_DIRECT;
 		count += (counted & 1u << i) && way < WAY_COUNT &&
+		         !obedience_is_lacking(&view->members[i], id) &&
 		         way_find_answer(&view->members[i], id, way, &out[count]);
 	}
 	return count;
@@ -283,7 +285,8 @@ static bool is_given(const struct agreement_view *view, uint64_t id)
 static bool is_answered(const struct agreement_view *view, uint64_t id)
 {
 	for (size_t i = 0; i < view->count; i++)
-		if (question_is_answered(question_answers_find(&view->members[i].answers, id)))
+		if (question_is_answered(question_answers_find(&view->members[i].answers, id)) &&
+		    !obedience_is_lacking(&view->members[i], id))
 			return true;
 	return false;
 }
@@ -297,7 +300,14 @@ static enum err choose_question(struct agreement_view *view, struct meanings_cho
 	size_t count = count_meanings(meanings, id);
 	bool keeps_earlier = question_from_id(id).use == CKF_UNWRAP && !way_is_wrong_input(id);
 	bool is_disputed = count > 1 && !keeps_earlier, is_lost = count && !is_given(view, id);
-	if (!way_find_answer(member, id, WAY_DIRECT, &answer)) {
+	bool has_answer = way_find_answer(member, id, WAY_DIRECT, &answer) &&
+	                  !obedience_is_lacking(member, id);
+
+	/* Old ciphertexts open only as long as their meaning is recorded. */
+	if (obedience_find_old_openers(view, id) && !(has_answer && choice->is_forced))
+		return ERR_OK;
+
+	if (!has_answer) {
 		bool is_dropped = is_lost && !is_answered(view, id);
 		choice->changed += is_dropped;
 		if (is_dropped)

@@ -9,6 +9,10 @@
 
 #define ANSWERS_SIZE_MAX (AGREEMENT_RECORD_SIZE_MAX - 1024) /* beside the member's name */
 
+/* From this cluster level (format version) on, the members that obey an option of OAEP serve it
+ * beside those that open a release's ciphertexts without it (node/agreement/obedience.h). */
+#define OLD_FORMAT_LEVEL 6
+
 /* ---- sets of ids */
 
 bool member_ids_have(const struct member_ids *ids, uint64_t id)
@@ -333,6 +337,7 @@ static enum err read_origin(struct directory *directory, struct agreement_view *
 	buf_finish(&value);
 
 	view->is_upgraded = is_founded && founded < AGREEMENT_LEVEL;
+	view->passes_decryption_on = directory_level(directory) >= OLD_FORMAT_LEVEL;
 	view->is_kept = is_founded &&
 	                (!view->is_upgraded || directory_level(directory) >= AGREEMENT_LEVEL);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;

@@ -78,6 +78,10 @@ struct agreement_view {
 	 * of the members' tokens. Its members may then have served calls with differing results. */
 	bool is_upgraded;
 
+	/* True if every node passes a failed decryption on to the members that may know its format.
+	 */
+	bool passes_decryption_on;
+
 	struct meanings meanings;
 
 	/* The members that have published the test results of their tokens, sorted by id. */

@@ -275,12 +275,14 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 	const struct parameter_set *set = parameter_set_of(&call.key);
 	buf_init(&out, crypt->data.len + RESULT_MARGIN + (set ? set->signature_size : 0));
 
+	struct route route;
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv == CKR_OK)
-		rv = routing_check(context, &call, mechanism, NULL);
+		rv = routing_check(context, &call, mechanism, &route);
 	if (rv == CKR_OK) {
 		rv = perform_whole(context, &call, mechanism, key, &out);
 		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
+		rv = routing_pass_on(context, &route, rv);
 	}
 	if (rv == CKR_OK && key->resident)
 		rv = resident_check_result(context, &call, mechanism, key, bytes_of_buf(&out));

@@ -25,6 +25,14 @@ static bool verifies_mac(const struct key_call *call)
 	       attribute_list_ulong(&call->key, CKA_CLASS, CKO_PUBLIC_KEY) == CKO_SECRET_KEY;
 }
 
+/* SoftHSM encrypts with a tag of no bits, and then cannot decrypt the result. */
+static bool encrypts_without_tag(const struct key_call *call)
+{
+	return (call->use & (CKF_ENCRYPT | CKF_WRAP)) &&
+	       call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM &&
+	       !call->wire->gcm->tag_bits;
+}
+
 /* A MAC of the wrong length crashes some modules, and more data than RSA can take ends SoftHSM's
  * process and disables NSS's FIPS token. Keys with a parameter set have fixed lengths, which not
  * every token checks. */
@@ -33,6 +41,8 @@ CK_RV key_call_admit(const struct context *context, const struct key_call *call)
 	CK_RV refusal = rights_check_call(context->client->rights, call);
 	if (refusal != CKR_OK)
 		return refusal;
+	if (encrypts_without_tag(call))
+		return CKR_MECHANISM_PARAM_INVALID;
 
 	/* Nothing is known about a second token, so it counts as another model. */
 	bool are_unlike = proofs_are_tokens_unlike(context->node) ||

@@ -34,12 +34,24 @@ CK_RV key_check_length(struct context *context, const struct loaded_key *key)
 }
 
 /* The rules see the data only in a single-part operation, because a part does not show whether the
- * whole has the form of a digest. */
+ * whole has the form of a digest. A trial of PSS stands for a digest of its parameter's hash. */
+static struct bytes find_shown_data(const Craton__Crypt *crypt)
+{
+	static const uint8_t any_digest[64];
+	if (crypt->stage == CRATON__CRYPT_STAGE__WHOLE)
+		return bytes_of_field(crypt->data);
+
+	const struct hash_facts *hash = NULL;
+	if (crypt->stage == CRATON__CRYPT_STAGE__TRY &&
+	    crypt->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_PSS)
+		hash = hash_facts((CK_MECHANISM_TYPE)crypt->mechanism->pss->hash);
+	return (struct bytes){ any_digest, hash ? hash->size : 0 };
+}
+
 CK_RV key_may(struct context *context, const struct loaded_key *key, const Craton__Crypt *crypt)
 {
 	struct attribute_list view = object_list(key->object);
-	struct bytes data = { crypt->data.data,
-		              crypt->stage == CRATON__CRYPT_STAGE__WHOLE ? crypt->data.len : 0 };
+	struct bytes data = find_shown_data(crypt);
 
 	CK_RV rv = rules_use_data(&context->asker, &view, rules_use_of(crypt->kind),
 	                          context->mechanism, data);

@@ -1,9 +1,11 @@
 #include "node/crypt/routing.h"
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
+#include "backend/survey/option.h"
 #include "backend/token/answer.h"
 #include "node/agreement/agreement.h"
 #include "node/crypt/key_call.h"
+#include "node/crypt/option_check.h"
 #include "node/holders.h"
 
 /* Lists the holders that have the request's resident key in a surveyed token. */
@@ -61,14 +63,9 @@ static bool is_beyond_survey(const struct context *context, const struct key_cal
 	return is_verified || key->is_in_second_token || !key_call_is_surveyed(context, call);
 }
 
-CK_RV routing_check(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism,
-                    struct route *out)
+static CK_RV follow_route(struct context *context, const struct key_call *call,
+                          CK_MECHANISM *mechanism, struct route *out)
 {
-	if (out)
-		*out = route_direct(mechanism->mechanism);
-	if (agreement_is_direct(context->node->agreement) || is_beyond_survey(context, call))
-		return CKR_OK;
-
 	struct route route;
 	CK_RV rv = find_route(context, call, &route);
 	if (rv != CKR_OK)
@@ -85,7 +82,7 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 		                    question_name(route.question).text);
 	case ROUTE_REFUSE:
 		/* A holder with a second token may still serve the call. */
-		if (context->resident_key)
+		if (context->resident_key || route.may_differ)
 			context->failure.is_refused = true;
 		return route.rv;
 	case ROUTE_SERVE:
@@ -96,6 +93,35 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	if (out)
 		*out = route;
 	return CKR_OK;
+}
+
+/* Releases encrypted for a key in a second token with the node's own token. */
+static CK_RV check_resident_options(struct context *context, const struct key_call *call,
+                                    CK_MECHANISM *mechanism)
+{
+	struct route route;
+	CK_RV rv = find_route(context, call, &route);
+	if (rv != CKR_OK || route.has_old_format)
+		return rv;
+	return option_check_resident_key(context, call, mechanism);
+}
+
+CK_RV routing_check(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism,
+                    struct route *out)
+{
+	if (out)
+		*out = route_direct(mechanism->mechanism);
+
+	bool has_option = option_list(call->wire) != 0;
+	if (!has_option && agreement_is_direct(context->node->agreement))
+		return CKR_OK;
+	if (is_beyond_survey(context, call))
+		return has_option ? check_resident_options(context, call, mechanism) : CKR_OK;
+
+	CK_RV rv = follow_route(context, call, mechanism, out);
+	if (rv == CKR_OK && has_option)
+		rv = option_check_public_key(context, call);
+	return rv;
 }
 
 /* The formats are authenticated, so a key opens in one at most. A later code counts only if it says
@@ -123,14 +149,14 @@ CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECH
 }
 
 /* The reply keeps the code, for the case that every member passes the call on. */
-CK_RV routing_pass_unwrap(struct context *context, const struct route *route, CK_RV rv)
+CK_RV routing_pass_on(struct context *context, const struct route *route, CK_RV rv)
 {
 	if (rv == CKR_OK || !route->others_unwrap_more ||
 	    context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
 
 	context_fail(context, CRATON__FAULT__FAULT_UNABLE,
-	             "the wrapped key may have a format that only other members open");
+	             "the input may have a format that only other members open");
 	context->reply->may_differ = true;
 	return rv;
 }

@@ -24,7 +24,7 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECHANISM *mechanism,
                      const struct loaded_key *key, Craton__Object *object);
 
-/* Sets FAULT_UNABLE if an unwrap has failed with `rv` in every format of `route`, and another
- * member's token knows a further format. The library then tries the other members. Always returns
- * `rv`. */
-CK_RV routing_pass_unwrap(struct context *context, const struct route *route, CK_RV rv);
+/* Sets FAULT_UNABLE if an unwrap or a decryption has failed with `rv` in every format of `route`,
+ * and another member's token knows a further format. The library then tries the other members.
+ * Always returns `rv`. */
+CK_RV routing_pass_on(struct context *context, const struct route *route, CK_RV rv);

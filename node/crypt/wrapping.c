@@ -108,7 +108,7 @@ static CK_RV unwrap_into(struct context *context, struct loaded_key *key, CK_MEC
 		return rv;
 	rv = routing_unwrap(context, &route, mechanism, key, object);
 	call.other = object_list(object); /* the list has changed */
-	return routing_pass_unwrap(
+	return routing_pass_on(
 		context, &route,
 		key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv));
 }

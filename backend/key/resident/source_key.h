@@ -9,6 +9,7 @@
  * the token. */
 #pragma once
 #include "backend/key/resident/key_test.h"
+#include <stdatomic.h>
 
 struct source_key;
 
@@ -96,3 +97,7 @@ EVP_PKEY *source_key_get_public_key(const struct source_key *key);
 /* Returns the RESIDENT_IDENTITY_SIZE bytes that identify a private key, as a test has shown them or
  * else as the token's public attributes claim. Returns NULL if they are not known. */
 const uint8_t *source_key_get_identity(const struct source_key *key);
+
+/* Returns the word in which node/crypt/option_check.c keeps the results of its trials with `key`.
+ */
+atomic_uint *source_key_get_option_results(struct source_key *key);

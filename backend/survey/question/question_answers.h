@@ -68,6 +68,10 @@ enum question_parts {
 /* The token replaces the caller's IV with an IV of its own. */
 #define MEANING_OWN_IV 3
 
+/* The token refuses the test call's input, but accepts one that was made without the call's option
+ * (backend/survey/option.h). The outcome is OUTCOME_REFUSED. */
+#define MEANING_OPTION_IGNORED 4
+
 /* The highest value that is reserved for the MEANING_ constants. The digest of a result is always
  * greater. */
 #define MEANING_NAMED_MAX 15

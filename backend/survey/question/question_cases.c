@@ -209,7 +209,8 @@ uint64_t question_cases(struct mechanism_row row, const struct question *questio
 	if (question_has_set(row))
 		return list_set_cases(row, question);
 	if (row.facts && row.facts->is_split)
-		return BIT(PLAIN) | (question->use == CKF_VERIFY ? BIT(WRONG_SIGNATURE) : 0);
+		return BIT(PLAIN) | (form_cases[question_form(row)] & BIT(OTHER_MGF)) |
+		       (question->use == CKF_VERIFY ? BIT(WRONG_SIGNATURE) : 0);
 	struct question general = question_find_general(row, question);
 	uint64_t cases = BIT(PLAIN) | list_use_cases(row, question) |
 	                 list_parameter_cases(row, question) | list_key_cases(row, question);

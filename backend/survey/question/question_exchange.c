@@ -1,6 +1,7 @@
 /* The answers that follow from a token's replies. */
 #include "backend/survey/question/question_exchange.h"
 #include "backend/key/physical.h"
+#include "backend/survey/option.h"
 #include "backend/survey/question/question_reference.h"
 #include <string.h>
 
@@ -304,6 +305,68 @@ static void ask_back(struct exchange *exchange)
 		open_standard_ciphertext(exchange);
 }
 
+/* ---- options */
+
+static bool accepts_input(struct exchange *exchange, const struct blob *input)
+{
+	struct token_reply reply;
+	exchange_call(exchange, exchange->back_use, input, &reply);
+	return reply.rv == CKR_OK;
+}
+
+/* Returns true if the second direction accepts the input of the plain case, or its own input with
+ * another label, context or tag. */
+static bool is_option_unchecked(struct exchange *exchange)
+{
+	enum question_case kind = exchange->question.kind;
+	const struct exchange *plain = exchange->plain;
+	if (plain->replies[BACK].rv == CKR_OK && accepts_input(exchange, &plain->given))
+		return true;
+	if (exchange->replies[BACK].rv != CKR_OK || !exchange->given.size ||
+	    kind == CASE_OTHER_MGF || kind == CASE_PREHASH)
+		return false;
+
+	uint8_t *changed = &exchange->given.data[exchange->given.size - 1];
+	if (kind == CASE_LABEL || kind == CASE_CONTEXT)
+		changed = exchange->input.text;
+
+	*changed ^= 0x01;
+	bool is_accepted = accepts_input(exchange, &exchange->given);
+	*changed ^= 0x01;
+	return is_accepted;
+}
+
+static bool is_result_plain(struct exchange *exchange)
+{
+	Craton__Mechanism own = exchange->input.mechanism;
+	exchange->input.mechanism = exchange->plain->input.mechanism;
+	bool is_plain = accepts_input(exchange, &exchange->replies[FORTH].output);
+	exchange->input.mechanism = own;
+	return is_plain;
+}
+
+/* This needs neither OpenSSL nor a fixed key. A result keeps its meaning, which clusters may have
+ * recorded. Post-quantum signatures have ignores_context. */
+static void judge_option(struct exchange *exchange)
+{
+	struct question_answer *forth = &exchange->answers[FORTH], *back = &exchange->answers[BACK];
+	if (!exchange->plain || !exchange->back_use || exchange->signature ||
+	    back->outcome == OUTCOME_CRASHED ||
+	    option_list(&exchange->input.mechanism) ==
+	            option_list(&exchange->plain->input.mechanism))
+		return;
+
+	bool is_unchecked = is_option_unchecked(exchange);
+	if (is_unchecked && question_is_answered(back))
+		back->outcome = OUTCOME_OTHER;
+	else if (is_unchecked)
+		back->meaning = MEANING_OPTION_IGNORED;
+
+	bool is_open = forth->outcome == OUTCOME_NOT_JUDGED || forth->outcome == OUTCOME_OWN_KEY;
+	if (is_open && (is_unchecked || is_result_plain(exchange)))
+		forth->outcome = OUTCOME_OTHER;
+}
+
 /* ---- wrong inputs */
 
 static void ask_wrong_input(struct exchange *exchange, enum direction direction,
@@ -420,6 +483,7 @@ void exchange_run(struct exchange *exchange)
 	                  (!size || forth->is_sealed || forth->output.size == size);
 	if (exchange->back_use)
 		ask_back(exchange);
+	judge_option(exchange);
 	if (ignores_context(exchange))
 		exchange->answers[FORTH] = exchange->answers[BACK] = make_answer(OUTCOME_OTHER,
 		                                                                 MEANING_UNKNOWN);

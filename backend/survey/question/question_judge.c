@@ -144,6 +144,38 @@ enum verdict reference_check_signature(const struct question_input *input,
 	               : VERDICT_NONE;
 }
 
+static bool sign_eddsa(const struct fixed_key *key, const struct blob *data, struct blob *out)
+{
+	EVP_MD_CTX *context = EVP_MD_CTX_new();
+	bool is_done = context &&
+	               EVP_DigestSignInit_ex(context, NULL, NULL, digest_context(), NULL, key->pair,
+	                                     NULL) == 1 &&
+	               EVP_DigestSign(context, out->data, &out->size, data->data, data->size) == 1;
+	EVP_MD_CTX_free(context);
+	return is_done;
+}
+
+bool reference_sign(const struct question_input *input, const struct fixed_key *key,
+                    struct blob *out)
+{
+	const struct mechanism_facts *facts = input->row.facts;
+	struct blob digest = input->data;
+	if (!key->pair || !facts ||
+	    (facts->hash && !reference_compute_hash(facts->hash, &input->data, &digest)))
+		return false;
+
+	out->size = sizeof out->data;
+	if (question_form(input->row) == FORM_EDDSA)
+		return sign_eddsa(key, &input->data, out);
+
+	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key->pair, NULL);
+	bool is_done = context && EVP_PKEY_sign_init(context) == 1 &&
+	               set_pss(context, input->mechanism.pss) &&
+	               EVP_PKEY_sign(context, out->data, &out->size, digest.data, digest.size) == 1;
+	EVP_PKEY_CTX_free(context);
+	return is_done;
+}
+
 /* ---- ciphertexts */
 
 static bool set_oaep(EVP_PKEY_CTX *context, const Craton__OaepParameter *oaep)

@@ -7,7 +7,8 @@
 #include "common/base/log/log.h"
 #include <stdlib.h>
 
-#define LOADED_KEYS_MAX 6               /* some tokens have room for few objects */
+#define LOADED_KEYS_MAX 6 /* some tokens have room for few objects */
+#define FIXED_RSA_BITS 2048
 #define RESTARTS_MAX 64                 /* of the token, for one kind of key */
 #define STEP_OF_KEY (UINT64_C(1) << 63) /* not the step of any question */
 
@@ -66,6 +67,25 @@ Craton__Object *question_create_template(CK_KEY_TYPE type, size_t size)
 	if (!create_objects(&key, find_kind(type, question_curve_of(row->examples)), size))
 		drop_objects(&key);
 	return key.object;
+}
+
+Craton__Object *question_create_public_key(const struct question *question, struct fixed_key *fixed)
+{
+	const struct trial_key *kind = find_kind(question->key_type, question->curve);
+	const struct key_example *example = question_find_key(question->key_type, question->curve);
+	if (!kind || !fixed_key_init(fixed, key_type_find(question->key_type), example,
+	                             FIXED_RSA_BITS, "key", NULL))
+		return NULL;
+
+	struct question_key key = { .uses = CKF_SIGN | CKF_VERIFY };
+	if (question->use == CKF_ENCRYPT)
+		key.uses = CKF_ENCRYPT | CKF_DECRYPT;
+	if (!create_objects(&key, kind, 0) ||
+	    !add_parts(key.public_object, &fixed->shared_parts, &fixed->public_parts))
+		drop_objects(&key);
+
+	craton__object__free_unpacked(key.object, NULL);
+	return key.public_object;
 }
 
 /* ---- loading */

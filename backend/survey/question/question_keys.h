@@ -90,3 +90,8 @@ Craton__Object *question_create_template(CK_KEY_TYPE type, size_t size);
  * error. Returns true if the token was restarted and works again. If the restart fails, or there
  * were too many, the survey's results are marked as doubtful. */
 bool question_restore_token(struct question_keys *keys, CK_RV rv);
+
+/* Builds the fixed RSA or Edwards key of `question` in the zeroed `fixed`, and returns its public
+ * key as a new object, or NULL on failure. The caller calls fixed_key_finish in either case. */
+Craton__Object *question_create_public_key(const struct question *question,
+                                           struct fixed_key *fixed);

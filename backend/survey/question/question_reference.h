@@ -42,6 +42,10 @@ bool reference_derive(const struct question_input *input, const struct fixed_key
 enum verdict reference_check_signature(const struct question_input *input,
                                        const struct fixed_key *key, const struct blob *signature);
 
+/* Signs input->data with PSS or with plain EdDSA. Returns false if OpenSSL cannot. */
+bool reference_sign(const struct question_input *input, const struct fixed_key *key,
+                    struct blob *out);
+
 /* Encrypts `in` in software with the mechanism in `input`. `key` is a secret key or an RSA key.
  * Returns false if OpenSSL cannot do that. */
 bool reference_encrypt(const struct question_input *input, const struct fixed_key *key,

@@ -81,7 +81,13 @@ static uint64_t list_cases(const struct topic *topic, enum direction direction)
 {
 	struct question question = topic->question;
 	question.use = direction == FORTH ? question.use : topic->back_use;
-	return question.use ? question_cases(topic->row, &question) : 0;
+	uint64_t cases = question.use ? question_cases(topic->row, &question) : 0;
+
+	/* The answer of raw PSS counts for the mechanisms that hash too (option.h). */
+	const struct mechanism_facts *facts = topic->row.facts;
+	if (facts && facts->is_split && survey_listed(topic->keys->survey, facts->raw).flags)
+		cases &= ~BIT(OTHER_MGF);
+	return cases;
 }
 
 /* CKR_OK if the token has the keys. */

@@ -1,6 +1,7 @@
 /* The survey's answers on the stand-in, with the habits of other tokens. */
 #include "backend/key/held.h"
 #include "backend/key/trial.h"
+#include "backend/survey/option.h"
 #include "backend/survey/question/question_private.h"
 #include "backend/survey/sample.h"
 #include "tests/unit/backend/house.h"
@@ -24,7 +25,8 @@ static CK_FUNCTION_LIST *open_token(const char *rules)
 
 static void survey_and_close(void)
 {
-	static const struct survey_settings settings = { .node_generated = HELD_ED25519 };
+	static const struct survey_settings settings = { .node_generated = HELD_ED25519 |
+		                                                           HELD_ED448 };
 	capabilities_finish(&found);
 	CHECK_EQUAL(survey_token(house.domains[0], &settings, &found), ERR_OK);
 	*token_functions(house.tokens[0]) = real;
@@ -80,6 +82,21 @@ static bool is_rejected_implicitly(const char *name)
 	        strcmp(name, "CKM_RSA_PKCS/unwrap/damaged-key") == 0);
 }
 
+static void check_ignored(const char *name, bool is_ignored)
+{
+	struct question_answer answer = find_answer(name);
+	bool is_so = answer.id && option_is_ignored(&answer, &found.answers) == is_ignored;
+	CU_ASSERT_STRING_EQUAL(is_so ? name : "", name);
+}
+
+/* Releases up to 0.5.0 published the same results without judging them. */
+static bool is_ignored_eddsa_option(struct question_answer answer)
+{
+	answer.outcome = OUTCOME_NOT_JUDGED;
+	return question_from_id(answer.id).mechanism == CKM_EDDSA &&
+	       option_is_ignored(&answer, &found.answers);
+}
+
 static void softhsm_gives_the_standards_results(void)
 {
 	survey_with("");
@@ -87,7 +104,7 @@ static void softhsm_gives_the_standards_results(void)
 	for (size_t i = 0; i < found.answers.count; i++) {
 		const struct question_answer *answer = &found.answers.list[i];
 		if (answer->outcome == OUTCOME_OWN_KEY ||
-		    (answer->outcome == OUTCOME_OTHER &&
+		    (answer->outcome == OUTCOME_OTHER && !is_ignored_eddsa_option(*answer) &&
 		     !is_rejected_implicitly(question_name(answer->id).text)))
 			CU_ASSERT_STRING_EQUAL(question_name(answer->id).text, "");
 	}
@@ -118,6 +135,10 @@ static void softhsm_gives_the_standards_results(void)
 	            CKR_SIGNATURE_INVALID);
 	CHECK_EQUAL(find_answer("CKM_AES_GCM/decrypt/wrong-tag").outcome, OUTCOME_REFUSED);
 	CHECK_EQUAL(found.is_doubtful, false);
+	check_ignored("CKM_RSA_PKCS_OAEP/decrypt/SHA1/label", true);
+	check_ignored("CKM_EDDSA/sign/Ed25519/context", true);
+	check_ignored("CKM_EDDSA/verify/Ed448/prehash", true);
+	check_ignored("CKM_EDDSA/sign/Ed448/parameter", false);
 	/* Members of other releases compare these, so keys and inputs must never change. */
 	CHECK_EQUAL(find_answer("CKM_RSA_PKCS/sign").meaning, 0xe506451f);
 	CHECK_EQUAL(find_answer("CKM_AES_KEY_WRAP_PAD/wrap").meaning, 0xe381ee0);
@@ -180,6 +201,28 @@ static void token_without_fixed_keys_agrees_with_itself(void)
 	CHECK_EQUAL(find_answer("CKM_ECDH1_DERIVE/derive/EC-P-256").outcome, OUTCOME_OWN_KEY);
 	CHECK_EQUAL(find_answer("CKM_AES_CTR/decrypt/16-byte-key").outcome, OUTCOME_OWN_KEY);
 	CHECK_EQUAL(find_answer("CKM_AES_KEY_WRAP/unwrap").outcome, OUTCOME_OWN_KEY);
+}
+
+static void ignored_options_are_found_with_and_without_fixed_keys(void)
+{
+	static const char *const tokens[] = { "obeys-eddsa", "no-clear-secrets,no-oaep-wrap" };
+	for (size_t i = 0; i < 2; i++) {
+		char rules[256];
+		snprintf(rules, sizeof rules,
+		         "%s,lacks=0x10+0x20+0x2000+0x2001+0x1040,ignores-label,ignores-mask,"
+		         "ignores-tag-length",
+		         tokens[i]);
+		survey_with(rules);
+
+		check_ignored("CKM_RSA_PKCS_OAEP/encrypt/SHA1/label", true);
+		check_ignored("CKM_RSA_PKCS_OAEP/decrypt/SHA1/label", true);
+		check_ignored("CKM_RSA_PKCS_PSS/sign/SHA256/other-mgf", true);
+		check_ignored("CKM_RSA_PKCS_PSS/verify/SHA256/other-mgf", true);
+		check_ignored("CKM_AES_GCM/encrypt/short-tag", true);
+		check_ignored("CKM_AES_GCM/decrypt/tiny-tag", true);
+		if (i == 0)
+			check_ignored("CKM_EDDSA/sign/Ed25519/context", false);
+	}
 }
 
 /* ---- habits that the stand-in lacks */
@@ -370,6 +413,7 @@ TESTS_WITH("backend: question_run", NULL, tear_down, SAY(softhsm_gives_the_stand
            SAY(wrapping_is_offered_if_it_works_on_the_nodes_path),
            SAY(own_iv_and_missing_parts_are_answers),
            SAY(token_without_fixed_keys_agrees_with_itself),
+           SAY(ignored_options_are_found_with_and_without_fixed_keys),
            SAY(truncation_at_the_wrong_end_is_another_meaning),
            SAY(unusable_key_is_a_lasting_refusal),
            SAY(question_that_disables_the_token_costs_no_other_answer),

@@ -391,6 +391,144 @@ static void answers_beyond_the_size_of_a_setting_are_left_out(void)
 	question_answers_finish(&survey);
 }
 
+/* ---- ignored options */
+
+#define LABEL_ID(use) \
+	question_id(&(struct question){ CKM_RSA_PKCS_OAEP, use, CKK_RSA, 0, 1, CASE_LABEL })
+#define ENCRYPT_LABEL LABEL_ID(CKF_ENCRYPT)
+#define DECRYPT_LABEL LABEL_ID(CKF_DECRYPT)
+
+static const struct question_answer obeys = { .outcome = OUTCOME_STANDARD };
+static const struct question_answer ignores = { .outcome = OUTCOME_OTHER, .meaning = 0x100 };
+static const struct question_answer refuses = { .outcome = OUTCOME_REFUSED };
+static const struct question_answer takes_only_unlabelled = { .meaning = MEANING_OPTION_IGNORED };
+static const struct question_answer takes_any_label = { .outcome = OUTCOME_OTHER,
+	                                                .meaning = MEANING_STANDARD };
+
+static void add_label_answers(struct question_answers *answers, struct question_answer encryption,
+                              struct question_answer decryption)
+{
+	add_answer(answers, way_find_plain(ENCRYPT_LABEL), OUTCOME_STANDARD, 0);
+	add_answer(answers, way_find_plain(DECRYPT_LABEL), OUTCOME_STANDARD, 0);
+	add_answer(answers, ENCRYPT_LABEL, encryption.outcome, encryption.meaning);
+	add_answer(answers, DECRYPT_LABEL, decryption.outcome, decryption.meaning);
+}
+
+static void publish_label(uint64_t id, struct question_answer encryption,
+                          struct question_answer decryption)
+{
+	struct member_answers member = { .id = id, .name = { (char)('a' + id - 1) } };
+	add_label_answers(&member.answers, encryption, decryption);
+	agreement_view_set(view, &member);
+	if (view->is_kept)
+		record_meanings(false);
+}
+
+static void begin_released_cluster(struct question_answer recorded)
+{
+	begin_cluster(false, 1);
+	add_label_answers(&view->meanings.lists[0], recorded, recorded);
+	view->meanings.version = 1;
+}
+
+#define CHECK_LABEL_ROUTES(encryption, decryption) \
+	do { \
+		CU_ASSERT_STRING_EQUAL(list_routes(ENCRYPT_LABEL), encryption); \
+		CU_ASSERT_STRING_EQUAL(list_routes(DECRYPT_LABEL), decryption); \
+	} while (0)
+
+static void ignored_label_is_refused_until_a_member_obeys(void)
+{
+	const struct question_answer tokens[][2] = { { refuses, takes_only_unlabelled },
+		                                     { ignores, ignores } };
+	for (size_t i = 0; i < 2; i++) {
+		begin_cluster(false, 1);
+		publish_label(A, tokens[i][0], tokens[i][1]);
+		CHECK_EQUAL(choose_member(A, CKM_RSA_PKCS_OAEP, true), 0);
+		CHECK_LABEL_ROUTES("R", "R");
+		CHECK_EQUAL(find_route(A, DECRYPT_LABEL).rv, CKR_MECHANISM_PARAM_INVALID);
+		CU_ASSERT_STRING_EQUAL(describe_cluster(), "");
+
+		struct rulings rulings;
+		CHECK_EQUAL(rulings_judge(view, &rulings), ERR_OK);
+		CU_ASSERT_TRUE(rulings_are_direct(&rulings, view, 0));
+		rulings_finish(&rulings);
+
+		publish_label(B, obeys, obeys);
+		CHECK_LABEL_ROUTES("LS", "LS");
+
+		remove_member(B);
+		CHECK_LABEL_ROUTES("R", "R");
+		CU_ASSERT_PTR_NOT_NULL(strstr(describe_cluster(), "cluster: refuses"));
+		CHECK_EQUAL(choose_member(A, CKM_RSA_PKCS_OAEP, false), 2);
+		CU_ASSERT_STRING_EQUAL(describe_cluster(), "");
+	}
+}
+
+static void slot_does_not_encrypt_what_no_member_decrypts(void)
+{
+	const struct question_answer decryptions[] = { refuses, takes_only_unlabelled,
+		                                       takes_any_label };
+	for (size_t i = 0; i < 3; i++) {
+		begin_cluster(false, 1);
+		publish_label(A, obeys, decryptions[i]);
+		CU_ASSERT_STRING_EQUAL(list_routes(ENCRYPT_LABEL), "R");
+		publish_label(B, obeys, obeys);
+		CHECK_LABEL_ROUTES("SS", "LS");
+	}
+}
+
+static void ciphertext_of_a_release_opens_although_its_label_was_ignored(void)
+{
+	begin_released_cluster(ignores);
+	publish_label(A, ignores, ignores);
+	CHECK_LABEL_ROUTES("R", "S");
+	CU_ASSERT_STRING_EQUAL(describe_cluster(), "");
+
+	publish_label(B, obeys, obeys);
+	CHECK_LABEL_ROUTES("RR", "SL");
+	view->passes_decryption_on = true;
+	CHECK_LABEL_ROUTES("LS", "SS");
+	CU_ASSERT_TRUE(find_route(A, DECRYPT_LABEL).others_unwrap_more);
+	CU_ASSERT_TRUE(find_route(B, DECRYPT_LABEL).others_unwrap_more);
+
+	choose_member(B, CKM_RSA_PKCS_OAEP, true);
+	CHECK_LABEL_ROUTES("LS", "LS");
+}
+
+static void unchecked_label_of_a_release_opens_until_a_member_obeys(void)
+{
+	begin_released_cluster(obeys);
+	publish_label(A, obeys, takes_any_label);
+	CHECK_LABEL_ROUTES("R", "S");
+	publish_label(B, obeys, obeys);
+	CHECK_LABEL_ROUTES("SS", "LS");
+}
+
+static void choice_keeps_the_format_that_a_release_left_unjudged(void)
+{
+	const struct question_answer with_own_key = { .outcome = OUTCOME_OTHER };
+	begin_released_cluster((struct question_answer){ .outcome = OUTCOME_OWN_KEY });
+	publish_label(A, with_own_key, with_own_key);
+	choose_member(A, MEANINGS_ALL_MECHANISMS, false);
+	CHECK_LABEL_ROUTES("R", "S");
+	CU_ASSERT_STRING_EQUAL(describe_cluster(), "");
+}
+
+static void ignored_label_is_refused_in_a_cluster_without_meanings(void)
+{
+	begin_cluster(true, 1);
+	view->is_kept = false;
+	publish_label(A, refuses, takes_only_unlabelled);
+	CHECK_LABEL_ROUTES("R", "R");
+	CU_ASSERT_TRUE(find_route(A, DECRYPT_LABEL).may_differ);
+
+	publish_label(A, ignores, ignores);
+	CHECK_LABEL_ROUTES("R", "S");
+	record_meanings(false);
+	CHECK_LABEL_ROUTES("R", "S");
+}
+
 static void free_view(void)
 {
 	agreement_view_free(view);
@@ -411,4 +549,10 @@ TESTS_WITH("node: meanings", NULL, free_view,
            SAY(new_member_waits_for_the_answers_of_the_upgraded_ones),
            SAY(derivation_with_two_meanings_goes_on_until_the_choice),
            SAY(unwrapping_tries_both_formats_and_wrapping_takes_one),
+           SAY(ignored_label_is_refused_until_a_member_obeys),
+           SAY(slot_does_not_encrypt_what_no_member_decrypts),
+           SAY(ciphertext_of_a_release_opens_although_its_label_was_ignored),
+           SAY(unchecked_label_of_a_release_opens_until_a_member_obeys),
+           SAY(choice_keeps_the_format_that_a_release_left_unjudged),
+           SAY(ignored_label_is_refused_in_a_cluster_without_meanings),
            SAY(answers_beyond_the_size_of_a_setting_are_left_out))

@@ -1,0 +1,226 @@
+#include "node/agreement/obedience.h"
+#include "backend/survey/option.h"
+#include "node/agreement/meanings.h"
+
+/* The two directions of one test call. */
+struct question_pair {
+	uint64_t forth, back;
+
+	/* The first direction: CKF_SIGN, CKF_ENCRYPT or CKF_WRAP. */
+	CK_FLAGS use;
+};
+
+static struct question_pair find_pair(uint64_t id)
+{
+	struct question forth = question_from_id(id), back = forth;
+	if (forth.use & (CKF_ENCRYPT | CKF_DECRYPT)) {
+		forth.use = CKF_ENCRYPT;
+		back.use = CKF_DECRYPT;
+	} else if (forth.use & (CKF_WRAP | CKF_UNWRAP)) {
+		forth.use = CKF_WRAP;
+		back.use = CKF_UNWRAP;
+	} else {
+		forth.use = CKF_SIGN;
+		back.use = CKF_VERIFY;
+	}
+
+	return (struct question_pair){ question_id(&forth), question_id(&back), forth.use };
+}
+
+/* ---- The members' answers */
+
+static bool is_ignoring(const struct member_answers *member, uint64_t id)
+{
+	return option_is_ignored(question_answers_find(&member->answers, id), &member->answers);
+}
+
+static bool is_answering(const struct member_answers *member, uint64_t id)
+{
+	return question_is_answered(question_answers_find(&member->answers, id));
+}
+
+static bool was_asked(const struct member_answers *member, uint64_t id)
+{
+	return question_answers_find(&member->answers, id) != NULL;
+}
+
+bool obedience_is_lacking(const struct member_answers *member, uint64_t id)
+{
+	if (!option_is_in_question(id))
+		return false;
+
+	struct question_pair pair = find_pair(id);
+	return is_ignoring(member, pair.forth) || is_ignoring(member, pair.back);
+}
+
+static uint32_t select_members(const struct agreement_view *view, uint64_t id,
+                               bool (*is_wanted)(const struct member_answers *, uint64_t))
+{
+	uint32_t members = 0;
+	for (size_t i = 0; i < view->count; i++)
+		if (is_wanted(&view->members[i], id))
+			members |= 1u << i;
+	return members;
+}
+
+/* ---- The recorded meanings */
+
+struct sorted_meanings {
+	/* A wrong meaning is a result that ignores the option. */
+	bool has_right, has_wrong;
+
+	/* The members that give a right meaning. */
+	uint32_t givers;
+};
+
+static struct sorted_meanings sort_meanings(const struct agreement_view *view, uint64_t id)
+{
+	const struct question_answer *meanings[MEANINGS_MAX];
+	size_t count = meanings_find(&view->meanings, id, meanings);
+	struct sorted_meanings sorted = { 0 };
+
+	for (size_t n = 0; n < count; n++) {
+		if (option_is_ignored(meanings[n], &view->meanings.lists[0])) {
+			sorted.has_wrong = true;
+			continue;
+		}
+
+		sorted.has_right = true;
+		for (size_t i = 0; i < view->count; i++)
+			if (way_gives_meaning(&view->members[i], meanings[n], WAY_DIRECT))
+				sorted.givers |= 1u << i;
+	}
+	return sorted;
+}
+
+static uint32_t find_obeying(const struct agreement_view *view, uint64_t id)
+{
+	struct sorted_meanings meanings = sort_meanings(view, id);
+	uint32_t members = meanings.givers;
+	if (!meanings.has_right)
+		members = select_members(view, id, is_answering);
+
+	return members & ~select_members(view, id, is_ignoring);
+}
+
+/* ---- What releases have encrypted */
+
+/* Outcomes are compared loosely, because a release may have left the same result unjudged. */
+static bool is_recorded(const struct agreement_view *view, uint64_t id,
+                        const struct question_answer *answer)
+{
+	const struct question_answer *meanings[MEANINGS_MAX];
+	size_t count = meanings_find(&view->meanings, id, meanings);
+	bool is_standard = answer->outcome == OUTCOME_STANDARD;
+
+	for (size_t i = 0; i < count; i++)
+		if (meanings[i]->meaning == answer->meaning &&
+		    (meanings[i]->outcome == OUTCOME_STANDARD) == is_standard)
+			return true;
+	return false;
+}
+
+static bool has_served_without_record(const struct agreement_view *view,
+                                      const struct member_answers *member)
+{
+	return (view->is_upgraded && !view->meanings.version) || view->meanings.is_full ||
+	       member_ids_have(&view->meanings.awaited, member->id);
+}
+
+static bool is_old_opener(const struct agreement_view *view, const struct member_answers *member,
+                          struct question_pair pair)
+{
+	const struct question_answer *made = question_answers_find(&member->answers, pair.forth);
+	if (!question_is_answered(made) || !is_answering(member, pair.back) ||
+	    !is_ignoring(member, pair.back))
+		return false;
+
+	/* Any member that obeys opens the standard's ciphertext. */
+	if (made->outcome == OUTCOME_STANDARD && find_obeying(view, pair.back))
+		return false;
+
+	return is_recorded(view, pair.forth, made) || is_recorded(view, pair.back, made) ||
+	       has_served_without_record(view, member);
+}
+
+uint32_t obedience_find_old_openers(const struct agreement_view *view, uint64_t id)
+{
+	struct question_pair pair = find_pair(id);
+	if (!option_is_in_question(id) || pair.use == CKF_SIGN)
+		return 0;
+
+	uint32_t members = 0;
+	for (size_t i = 0; i < view->count; i++)
+		if (is_old_opener(view, &view->members[i], pair))
+			members |= 1u << i;
+	return members;
+}
+
+/* Beside the old format, the standard's needs every node to pass a failed decryption on to the
+ * others. Nodes of older releases do not, and a long decryption with GCM cannot be repeated. */
+static uint32_t find_servers(const struct agreement_view *view, uint64_t id)
+{
+	bool allows_two_formats = view->passes_decryption_on &&
+	                          question_from_id(id).key_type == CKK_RSA;
+	struct sorted_meanings meanings = sort_meanings(view, id);
+
+	if (!meanings.has_right && !allows_two_formats && obedience_find_old_openers(view, id))
+		return 0;
+	return find_obeying(view, id);
+}
+
+/* ---- Rulings */
+
+static bool is_ignored_anywhere(const struct agreement_view *view, uint64_t id)
+{
+	struct question_pair pair = find_pair(id);
+	return select_members(view, id, obedience_is_lacking) ||
+	       sort_meanings(view, pair.forth).has_wrong ||
+	       sort_meanings(view, pair.back).has_wrong;
+}
+
+static bool needs_ruling(const struct agreement_view *view, uint64_t id)
+{
+	if (!option_is_in_question(id))
+		return false;
+	if (is_ignored_anywhere(view, id))
+		return true;
+	if (!select_members(view, id, is_answering))
+		return false;
+
+	struct question_pair pair = find_pair(id);
+	bool is_one_way = pair.use == CKF_ENCRYPT && !select_members(view, pair.back, is_answering);
+	return is_one_way || is_ignored_anywhere(view, way_find_plain(id));
+}
+
+/* The status warns of a meaning that no member serves. That is due if the members that obeyed have
+ * left, or those that opened the old format. A corrected result is no loss. */
+static bool is_meaning_lost(const struct agreement_view *view, uint64_t id)
+{
+	struct question_pair pair = find_pair(id);
+	struct sorted_meanings meanings = sort_meanings(view, id);
+	bool has_old_format = meanings.has_wrong && id == pair.back && pair.use != CKF_SIGN;
+
+	return (has_old_format || (meanings.has_right && !meanings.givers)) &&
+	       !obedience_find_old_openers(view, id);
+}
+
+bool obedience_judge(const struct agreement_view *view, struct ruling *ruling)
+{
+	if (!needs_ruling(view, ruling->id))
+		return false;
+
+	struct question_pair pair = find_pair(ruling->id);
+	uint32_t servers = find_servers(view, ruling->id);
+
+	/* The slot makes nothing that it cannot open. A token may lack unwrapping altogether. */
+	if (!find_servers(view, pair.back) && select_members(view, pair.back, was_asked))
+		servers = 0;
+	if (ruling->id == pair.back)
+		ruling->old_openers = obedience_find_old_openers(view, ruling->id);
+
+	ruling->is_about_option = true;
+	ruling->servers[WAY_DIRECT] = servers | ruling->old_openers;
+	ruling->meaning_count = is_meaning_lost(view, ruling->id);
+	return true;
+}

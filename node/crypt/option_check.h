@@ -1,0 +1,15 @@
+/* Refuses a call with an option (backend/survey/option.h) that the key's token ignores, where the
+ * survey cannot tell. The node then makes a trial (backend/survey/option_trial.h), and keeps its
+ * result. Both functions return CKR_OK if the call may go on. After CKR_MECHANISM_PARAM_INVALID the
+ * library tries the other members, whose tokens may obey. */
+#pragma once
+#include "node/request/context.h"
+#include "node/rules/input.h"
+
+/* Checks a call with a key that is not resident. Only public keys can be beyond the survey. */
+CK_RV option_check_public_key(struct context *context, const struct key_call *call);
+
+/* Checks a call with context->resident_key. If the token fails the trial, that counts as its
+ * failure of the call (key_call_judge). */
+CK_RV option_check_resident_key(struct context *context, const struct key_call *call,
+                                CK_MECHANISM *mechanism);
