@@ -1,5 +1,6 @@
 #include "pkcs11/operation/operations.h"
 #include "pkcs11/session/request.h"
+#include "common/base/array.h"
 #include "common/base/crypto/digest.h"
 #include <string.h>
 
@@ -83,8 +84,21 @@ static bool is_size_in_doubt(const struct operation *operation, const struct off
 	       (size < offered->info.ulMinKeySize || size > offered->info.ulMaxKeySize);
 }
 
-/* Parameters that every token accepts need no check: OAEP with SHA-1, PSS with MGF1 of the signed
- * hash, GCM with tags of 12 bytes or more and IVs of 12 bytes. */
+static bool has_usual_mask(const Craton__PssParameter *pss)
+{
+	static const CK_MECHANISM_TYPE hashes[] = {
+		[CKG_MGF1_SHA1] = CKM_SHA_1,        [CKG_MGF1_SHA224] = CKM_SHA224,
+		[CKG_MGF1_SHA256] = CKM_SHA256,     [CKG_MGF1_SHA384] = CKM_SHA384,
+		[CKG_MGF1_SHA512] = CKM_SHA512,     [CKG_MGF1_SHA3_224] = CKM_SHA3_224,
+		[CKG_MGF1_SHA3_256] = CKM_SHA3_256, [CKG_MGF1_SHA3_384] = CKM_SHA3_384,
+		[CKG_MGF1_SHA3_512] = CKM_SHA3_512,
+	};
+	return pss->mgf < COUNT(hashes) && hashes[pss->mgf] == pss->hash;
+}
+
+/* Parameters that every token obeys need no check: OAEP with SHA-1 and no label, PSS with MGF1 of
+ * the signed hash, GCM with a whole tag and an IV of 12 bytes, and signatures without a context or
+ * prehashing. */
 static bool is_parameter_in_doubt(const Craton__Mechanism *mechanism)
 {
 	switch (mechanism->parameter_case) {
@@ -92,11 +106,13 @@ static bool is_parameter_in_doubt(const Craton__Mechanism *mechanism)
 		return mechanism->oaep->hash != CKM_SHA_1 ||
 		       mechanism->oaep->mgf != CKG_MGF1_SHA1 || mechanism->oaep->label.len;
 	case CRATON__MECHANISM__PARAMETER_PSS:
-		if (mechanism->pss->hash == CKM_SHA_1)
-			return mechanism->pss->mgf != CKG_MGF1_SHA1;
-		return mechanism->pss->mgf == CKG_MGF1_SHA1;
+		return !has_usual_mask(mechanism->pss);
+	case CRATON__MECHANISM__PARAMETER_EDDSA:
+		return mechanism->eddsa->prehashed || mechanism->eddsa->context.len;
+	case CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT:
+		return mechanism->sign_context->context.len;
 	case CRATON__MECHANISM__PARAMETER_GCM:
-		return mechanism->gcm->tag_bits < 96 ||
+		return mechanism->gcm->tag_bits < 128 ||
 		       (mechanism->gcm->iv.len && mechanism->gcm->iv.len != 12);
 	default:
 		return false;
@@ -126,6 +142,13 @@ static uint64_t hash_combination(const struct operation *operation,
 	else if (mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_GCM)
 		memcpy(&fields[4], (uint64_t[]){ mechanism->gcm->tag_bits, mechanism->gcm->iv.len },
 		       2 * sizeof fields[0]);
+	else if (mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_EDDSA)
+		/* The signature's size tells the curve. */
+		memcpy(&fields[4],
+		       (uint64_t[]){ mechanism->eddsa->prehashed != 0,
+		                     mechanism->eddsa->context.len != 0,
+		                     operation->fixed_size.size },
+		       3 * sizeof fields[0]);
 
 	/* A resident key may be in a second token, which accepts other parameters. */
 	fields[7] = operation->key->hint != NULL;
@@ -171,13 +194,15 @@ static bool is_refusal(CK_RV rv)
 }
 
 /* If the library hashes the data, the member signs with the raw mechanism, so check that mechanism.
- * A key with CKA_ALLOWED_MECHANISMS is checked only by the request with its data. */
+ * A key's CKA_ALLOWED_MECHANISMS may permit it only with the data, so of such a key only the
+ * parameter is checked. */
 CK_RV fitness_check(struct session *session, struct operation *operation)
 {
 	struct offered offered;
 	Craton__Mechanism mechanism = *operation->mechanism;
 	CK_RV rv = check_sizes(operation);
-	if (rv != CKR_OK || operation->key->brief->allowed)
+	bool is_restricted = operation->key->brief->allowed != NULL;
+	if (rv != CKR_OK || (is_restricted && !is_parameter_in_doubt(&mechanism)))
 		return rv;
 
 	if (operation->hashes_here)
@@ -196,5 +221,7 @@ CK_RV fitness_check(struct session *session, struct operation *operation)
 	rv = operation_request(session, operation, &trial, NULL);
 	if (rv == CKR_OK)
 		add_known(&session->library->shared_operations->fitness, hash);
+	if (is_restricted && rv != CKR_MECHANISM_PARAM_INVALID)
+		return CKR_OK;
 	return is_refusal(rv) ? rv : CKR_OK;
 }

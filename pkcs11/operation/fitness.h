@@ -6,8 +6,8 @@
  * So the library checks by itself what follows from sizes, such as a modulus that is too short for
  * the hash. It asks a member to try the combination of key and mechanism only in doubtful cases:
  * when the key's size is outside the range in the slot's mechanism list, or when some tokens are
- * known to refuse the parameter. The mechanism list is only advice, and the token decides. The
- * library remembers a successful trial and does not repeat it. */
+ * known to refuse or ignore the parameter. The mechanism list is only advice, and the token
+ * decides. The library remembers a successful trial and does not repeat it. */
 #pragma once
 #include "common/messages/craton.pb-c.h"
 #include "common/cryptoki/cryptoki.h"

@@ -28,6 +28,8 @@ static void a_parameter_that_tokens_may_refuse_is_tried_once(void)
 	CU_ASSERT_EQUAL(module.toy.trials, 1);
 	EXPECT(begin(session, key, 32), CKR_OK);
 	CU_ASSERT_EQUAL(module.toy.trials, 2);
+	EXPECT(begin(session, key, 96), CKR_OK);
+	CU_ASSERT_EQUAL(module.toy.trials, 3);
 	module_stop();
 }
 

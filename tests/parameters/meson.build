@@ -1,0 +1,11 @@
+# Options in mechanisms' parameters (docs/mechanisms.md), on real clusters.
+foreach part, suites : {
+  'softhsm': [],
+  'ignoring': ['integration'],
+  'mixed': ['integration'],
+  'resident': ['integration'],
+  'release': ['upgrade', 'integration'],
+}
+  test('parameters: ' + part, find_program('run'), args: part, suite: ['system'] + suites, env: pooled_env,
+    depends: [prime_pool, craton, cratond, craton_pkcs11, standin_token], timeout: 600)
+endforeach
