@@ -1,4 +1,5 @@
 #include "node/agreement/judge.h"
+#include "backend/survey/option.h"
 #include "common/base/array.h"
 #include "node/agreement/meanings.h"
 #include "node/message.h"
@@ -237,6 +238,9 @@ enum err report_token(const struct question_answers *survey, Craton__Status *sta
 		if (answer->outcome == OUTCOME_CRASHED)
 			add_call(&reporting, KIND(REFUSED), 0, "its module crashed or hung",
 			         answer->id);
+		else if (option_is_ignored(answer, survey))
+			add_call(&reporting, KIND(NOT_STANDARD), 0,
+			         "it ignores a part of the parameter", answer->id);
 		else if (answer->outcome == OUTCOME_REFUSED && !is_wrong)
 			add_call(&reporting, KIND(REFUSED), 0,
 			         "a member with another token may serve them", answer->id);
