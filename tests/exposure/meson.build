@@ -1,6 +1,8 @@
-# What the user PIN can do on a node's token (search), and the repair of the tokens that older releases set up.
+# What the user PIN can do on a node's token (search) and a client in the slot (slot), and the repair of the tokens that older releases set up.
 foreach name, about : {
   'new token': { 'run': ['fresh'], 'in': [] },
+  'no way through the slot': { 'run': ['slot', 'search'], 'in': [] },
+  'keys of 0.5.0 are read, and safe after the upgrade': { 'run': ['slot', 'upgrade'], 'in': [] },
   'tokens of 0.4.0 are repaired': { 'run': ['repair', '0.4.0'], 'in': ['upgrade', 'integration'] },
   'tokens of 0.2.0 are repaired and searched': { 'run': ['repair', '0.2.0', '--all'], 'in': ['upgrade', 'integration'] },
   'tokens of 0.3.0 are repaired and searched': { 'run': ['repair', '0.3.0', '--all'], 'in': ['upgrade', 'integration'] },

@@ -1,4 +1,4 @@
-"""Direct PKCS#11 calls to a node's token, as root on that node could make them.
+"""Direct PKCS#11 calls to a node's token, as root on that node could make them, or to the slot.
 
 Numbers and layouts are the standard's, and independent of the product's headers. A call that the
 token refuses returns None."""
@@ -11,7 +11,7 @@ from pathlib import Path
 # A template is a dictionary with these names.
 ATTRIBUTES = {
     "class": 0x0, "token": 0x1, "private": 0x2, "label": 0x3, "value": 0x11, "trusted": 0x86,
-    "key_type": 0x100, "sensitive": 0x103, "encrypt": 0x104, "decrypt": 0x105, "wrap": 0x106,
+    "key_type": 0x100, "id": 0x102, "sensitive": 0x103, "encrypt": 0x104, "decrypt": 0x105, "wrap": 0x106,
     "unwrap": 0x107, "sign": 0x108, "sign_recover": 0x109, "verify": 0x10a, "derive": 0x10c,
     "modulus": 0x120, "modulus_bits": 0x121, "public_exponent": 0x122, "private_exponent": 0x123,
     "prime_1": 0x124, "value_len": 0x161, "extractable": 0x162, "modifiable": 0x170,
@@ -77,21 +77,12 @@ def encode_template(template):
     return array
 
 
-class Token:
-    """A session with the first token of the module that a cratond.conf names."""
+class Session:
+    """A logged-in session with the first token of a module."""
 
-    def __init__(self, settings_file, pin=None, user=CKU_USER):
-        settings = configparser.ConfigParser(interpolation=None, strict=False)
-        settings.read(settings_file)
-        for section in settings.sections():
-            if section.startswith("environment "):
-                os.environ[section.split()[1]] = settings[section]["value"]
-        if pin is None:
-            pin_file = Path(settings_file).parent / settings["token"].get("pin_file", "token.pin")
-            pin = pin_file.read_bytes().strip()
-
+    def __init__(self, module, pin, user=CKU_USER):
         self.calls = self.code = 0
-        self.library = ctypes.CDLL(settings["token"]["module"])
+        self.library = ctypes.CDLL(module)
         self.functions = self.list_functions()
         self.session = c_ulong()
         slots, count = (c_ulong * 16)(), c_ulong(16)
@@ -104,7 +95,7 @@ class Token:
     def list_functions(self):
         """A module need not export any function but C_GetFunctionList."""
         positions = {
-            "Initialize": 0, "GetSlotList": 4, "OpenSession": 12, "Login": 18, "CreateObject": 20,
+            "Initialize": 0, "Finalize": 1, "GetSlotList": 4, "OpenSession": 12, "Login": 18, "CreateObject": 20,
             "CopyObject": 21, "DestroyObject": 22, "GetAttributeValue": 24, "SetAttributeValue": 25,
             "FindObjectsInit": 26, "FindObjects": 27, "FindObjectsFinal": 28, "EncryptInit": 29,
             "Encrypt": 30, "DecryptInit": 33, "Decrypt": 34, "SignInit": 42, "Sign": 43,
@@ -176,3 +167,19 @@ class Token:
         if not self.call(function + "Init", mechanism, key):
             return None
         return self.call_for_bytes(function, data, len(data))
+
+
+class Token(Session):
+    """A session with the first token of the module that a cratond.conf names."""
+
+    def __init__(self, settings_file, pin=None, user=CKU_USER):
+        settings = configparser.ConfigParser(interpolation=None, strict=False)
+        settings.read(settings_file)
+        for section in settings.sections():
+            if section.startswith("environment "):
+                os.environ[section.split()[1]] = settings[section]["value"]
+        if pin is None:
+            pin_file = Path(settings_file).parent / settings["token"].get("pin_file", "token.pin")
+            pin = pin_file.read_bytes().strip()
+
+        super().__init__(settings["token"]["module"], pin, user)

@@ -44,7 +44,11 @@ static CK_RV set_flag(struct key *key, CK_ATTRIBUTE_TYPE type, bool value)
 {
 	struct template changes = { .count = 0 };
 	template_bool(&changes, type, value);
-	return change(&key->ref, &changes, NULL);
+
+	Craton__Reply *reply;
+	CK_RV rv = change(&key->ref, &changes, &reply);
+	reply_free(reply);
+	return rv;
 }
 
 static CK_RV set_refusal(bool refuses, Craton__Fault *fault)
