@@ -23,6 +23,7 @@ struct domain {
 	struct domain_keys keys;  /* guarded by lock; valid in `generation` of the token */
 	struct domain_pair pair;  /* guarded by lock; valid in `generation` of the token */
 	struct exposure exposure; /* guarded by lock */
+	_Atomic unsigned disclosure_flags;
 	_Atomic bool has_pair, is_pair_refused, is_pair_unique;
 	_Atomic int64_t pair_id;
 	uint64_t generation;
@@ -333,6 +334,7 @@ struct domain *domain_new(struct token *token)
 
 	pthread_mutex_init(&domain->lock, NULL);
 	domain->token = token;
+	domain->disclosure_flags = DISCLOSURE_UNTESTED;
 	domain->level = DOMAIN_TRUSTED;
 
 	domain->background = background_create(token);
@@ -557,6 +559,42 @@ struct exposure domain_exposure(struct domain *domain)
 	struct exposure exposure = domain->exposure;
 	pthread_mutex_unlock(&domain->lock);
 	return exposure;
+}
+
+static struct disclosure borrow_and_test(struct domain *domain, unsigned avoided)
+{
+	pthread_mutex_lock(&domain->lock);
+	struct domain_keys keys = domain->keys;
+	pthread_mutex_unlock(&domain->lock);
+
+	/* All calls of the test share one time limit. */
+	const struct token_need need = { .work = TOKEN_WORK_LONG };
+	struct disclosure_test test = { token_module(domain->token), 0, &keys, avoided };
+	CK_RV rv = token_borrow_for(domain->token, &need, &test.session);
+	if (rv != CKR_OK)
+		return (struct disclosure){ .flags = DISCLOSURE_UNTESTED, .failure = rv };
+
+	struct disclosure disclosure = disclosure_test_run(&test);
+
+	/* This code closes the session, in which SoftHSM leaves an empty object for each template
+	 * that it has refused. */
+	token_return(domain->token, test.session, CKR_FUNCTION_FAILED);
+	return disclosure;
+}
+
+struct disclosure domain_test_disclosure(struct domain *domain, unsigned avoided)
+{
+	struct disclosure disclosure = { .flags = 0 };
+	if (domain->level != DOMAIN_USER)
+		disclosure = borrow_and_test(domain, avoided);
+
+	domain->disclosure_flags = disclosure.flags;
+	return disclosure;
+}
+
+unsigned domain_disclosure_flags(const struct domain *domain)
+{
+	return domain->disclosure_flags;
 }
 
 /* The limit for a hanging token then applies to each key that is tried, and not to all together. */

@@ -10,6 +10,7 @@
  * This process must not have the same token open through token_open. The other functions work on
  * the open token of a running node. */
 #pragma once
+#include "backend/domain/disclosure_test.h"
 #include "backend/domain/exposure.h"
 #include "backend/domain/level.h"
 #include "backend/token/token.h"
@@ -179,6 +180,14 @@ struct exposure domain_exposure(struct domain *domain);
  * keeps the result for domain_exposure. Call it after domain_open, which does not search. Returns
  * ERR_TOKEN if the token fails. */
 enum err domain_search_exposure(struct domain *domain, struct complaint *complaint);
+
+/* Runs disclosure_test_run on a token that accepts calls. At level user it tests and finds nothing,
+ * because that level does not promise to keep closed keys from a holder of the user PIN. */
+struct disclosure domain_test_disclosure(struct domain *domain, unsigned avoided);
+
+/* Returns the flags of the last domain_test_disclosure, or DISCLOSURE_UNTESTED before the first.
+ * Any thread may call this. */
+unsigned domain_disclosure_flags(const struct domain *domain);
 
 /* Returns true once the domain keys have been found in the token for the first time. */
 bool domain_is_known(const struct domain *domain);

@@ -1,7 +1,7 @@
 /* An exposure is a way in which a holder of the token's user PIN, such as root on a node, can
  * extract the domain keys or closed keys (keys that are sensitive and not extractable). Protection
  * level trusted promises that there is none, except those that docs/protection.md states, such as
- * key derivation. The search in this file does not look for those exceptions.
+ * key derivation. disclosure_test.h looks for those exceptions.
  *
  * domain_check.c tests only the three secret domain keys. This search covers the rest of the token.
  * It tries every key that can wrap, including the token owner's own keys, against every domain key.

@@ -224,6 +224,23 @@ RULE(FINDING_TOKEN_UNTESTED, "token_untested", NOTE, 0,
 	"upgrade it. Root can do that if release 0.2.0 to 0.4.0 set up its token, unless `cratond "
 	"domain renew` of a later release has repaired it")
 
+/* Findings about a token that may reveal closed keys piece by piece. */
+RULE(FINDING_TOKEN_DERIVES, "token_reveals_keys", WARNING, TRAIT_CLAUSE,
+	"root on its host can " DISCLOSURE_LOSS ", because its token derives pieces of such a key",
+	"one node at a time: " DISCLOSURE_REMEDY_DERIVES "; see " DISCLOSURE_PAGE)
+RULE(FINDING_TOKEN_SHORTENS, "token_reveals_keys", WARNING, TRAIT_CLAUSE,
+	"root on its host can " DISCLOSURE_LOSS ", because its token shortens such a key when it "
+	"unwraps it",
+	DISCLOSURE_REMEDY_SHORTENS "; see " DISCLOSURE_PAGE)
+RULE(FINDING_REVEAL_TEST_FAILED, "reveal_test_failed", WARNING, 0,
+	"could not test whether root on its host can " DISCLOSURE_LOSS,
+	"its log and `cratond -c FILE domain check` on its host name the cause. A restart of the "
+	"node repeats the test; see " DISCLOSURE_PAGE)
+RULE(FINDING_REVEAL_TEST_MISSING, "reveal_test_missing", NOTE, 0,
+	"runs a release that cannot tell whether root on its host can " DISCLOSURE_LOSS,
+	"upgrade it, or run `cratond -c FILE domain check` of this release on its host; see "
+	DISCLOSURE_PAGE)
+
 /* Findings about resident keys, which stay in their owner's tokens. */
 RULE(FINDING_NO_HOLDER, "key_without_holder", CRITICAL, TRAIT_FAILS,
 	"has no working holder for $1",

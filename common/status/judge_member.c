@@ -1,5 +1,6 @@
 /* The conditions of the findings about one member. */
 #include "common/base/array.h"
+#include "common/cryptoki/disclosure.h"
 #include "common/status/resident.h"
 #include "common/status/expiry.h"
 #include "common/status/status_private.h"
@@ -254,6 +255,28 @@ static void judge_exposure(const struct judging *judging, const struct view_memb
 		judge_report(judging, FINDING_TOKEN_UNTESTED, member->answer.name, NO_DETAILS);
 }
 
+static void judge_disclosure(const struct judging *judging, const struct view_member *member)
+{
+	const char *name = member->answer.name;
+	const char *level = view_find_protection(judging->view, member);
+	const Craton__Status *status = member->answer.status;
+	int64_t flags = member->has_vitals ? member->vitals.numbers[VITAL_DISCLOSURE] : 0;
+	if (flags < 0 || (status && !status->vitals.len)) {
+		if (strcmp(level, "trusted") == 0 || strcmp(level, "adopted") == 0)
+			judge_report(judging, FINDING_REVEAL_TEST_MISSING, name, NO_DETAILS);
+		return;
+	}
+
+	if (flags & DISCLOSURE_DERIVES)
+		judge_report(judging, FINDING_TOKEN_DERIVES, name, NO_DETAILS);
+	if (flags & DISCLOSURE_SHORTENS)
+		judge_report(judging, FINDING_TOKEN_SHORTENS, name, NO_DETAILS);
+
+	/* A token that does not serve has its own finding, and is tested when it returns. */
+	if (flags == DISCLOSURE_UNTESTED && member->vitals.numbers[VITAL_STATE] == NODE_SERVING)
+		judge_report(judging, FINDING_REVEAL_TEST_FAILED, name, NO_DETAILS);
+}
+
 static void judge_credentials(const struct judging *judging, const struct view_member *member)
 {
 	judge_expiry(judging, member, VITAL_CERTIFICATE_S, FINDING_CERTIFICATE_EXPIRED,
@@ -264,6 +287,7 @@ static void judge_credentials(const struct judging *judging, const struct view_m
 		add_with_reason(judging, FINDING_RELOAD_FAILED, member, VITAL_RELOAD_FAILURE);
 	judge_pin(judging, member);
 	judge_exposure(judging, member);
+	judge_disclosure(judging, member);
 }
 
 static void judge_resources(const struct judging *judging, const struct view_member *member)

@@ -140,6 +140,10 @@ enum vital {
 	 * have the same pair. 0 if the token has no such pair, or has not been opened yet. */
 	VITAL_PAIR_ID,
 
+	/* The ways in which the node's token reveals closed keys, as flags of enum disclosure_flag
+	 * (common/cryptoki/disclosure.h). */
+	VITAL_DISCLOSURE,
+
 	VITAL_COUNT
 };
 

@@ -126,6 +126,14 @@ groups:
           summary: "Root on a node of {{ $labels.job }} can export the domain keys and read every key"
           description: "`craton status` names the node and the remedy. If release 0.2.0 to 0.4.0 set up its token, stop the node and run `cratond -c FILE domain renew`."
 
+      - alert: CratonTokenRevealsKeys
+        expr: max by (job) (craton_findings{code=~"token_reveals_keys|reveal_test_failed"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Root on a node of {{ $labels.job }} may be able to read keys that are not extractable"
+          description: "Its token has revealed a test key, or could not be tested. `craton status` names the node and the remedy."
+
       - alert: CratonPinPending
         expr: max by (job) (craton_findings{code="pin_pending"}) > 0
         for: 5m

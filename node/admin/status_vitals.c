@@ -24,6 +24,7 @@ static void describe_token(struct node *node, struct vitals *out)
 	out->numbers[VITAL_PAIR_EXPOSES] = *exposure.by_pair.text != '\0';
 	out->numbers[VITAL_TOKEN_EXPOSES] = *exposure.by_other.text != '\0';
 	out->numbers[VITAL_PAIR_ID] = domain_pair_id(node->domain);
+	out->numbers[VITAL_DISCLOSURE] = domain_disclosure_flags(node->domain);
 }
 
 static void describe_consensus(struct node *node, const struct consensus_status *consensus,

@@ -168,6 +168,7 @@ static enum err take_in(struct health *health, struct complaint *why)
 	err = health_probe(health, why);
 	if (err != ERR_OK)
 		return err;
+	health_test_disclosure(health);
 	health_write_record(health);
 	health_say(health, NODE_SERVING, "");
 	node_learn_domain(node); /* in case the cluster agreed on one right now */

@@ -106,6 +106,11 @@ enum err health_open_token(struct health *health, struct complaint *why);
  * and `why` explains it. */
 enum err health_probe(struct health *health, struct complaint *why);
 
+/* Tests whether the token reveals closed keys, and logs a new result (health_probe.c). It follows
+ * health_probe, which finds the mechanisms that crash the module. The result is never cached,
+ * because a token's policy can change while its identity stays. */
+void health_test_disclosure(struct health *health);
+
 /* Reads from the token the id of the cluster in which it has served (health_record.c). The care
  * thread calls this during its first attempt to open the token. Returns ERR_REFUSED if the node
  * would otherwise found a second cluster with that token. */

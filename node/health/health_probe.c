@@ -6,6 +6,7 @@
 #include "backend/survey/survey_worker.h"
 #include "common/base/log/log.h"
 #include "common/base/text/shell_word.h"
+#include "common/cryptoki/copying.h"
 #include "node/health/health_private.h"
 #include <string.h>
 
@@ -148,4 +149,31 @@ enum err health_probe(struct health *health, struct complaint *why)
 		capabilities_finish(&found);
 	health->is_probed = err == ERR_OK;
 	return err;
+}
+
+/* ---- closed keys */
+
+static unsigned find_crashing_mechanisms(const struct capabilities *found)
+{
+	unsigned crashing = 0;
+	for (size_t i = 0; i < COPYING_MECHANISM_COUNT; i++)
+		for (size_t j = 0; j < found->exclusion_count; j++)
+			if (found->exclusions[j].mechanism == copying_mechanisms[i])
+				crashing |= 1u << i;
+	return crashing;
+}
+
+void health_test_disclosure(struct health *health)
+{
+	struct node *node = health->node;
+	unsigned before = domain_disclosure_flags(node->domain);
+	unsigned avoided = find_crashing_mechanisms(&node->capabilities);
+	struct disclosure result = domain_test_disclosure(node->domain, avoided);
+
+	if (result.flags == DISCLOSURE_UNTESTED)
+		log_warn("node", "closed key test failed reason=\"%s\"",
+		         disclosure_describe(&result).text);
+	else if (result.flags && result.flags != before)
+		log_warn("node", "token reveals closed keys reason=\"%s\" do=\"%s\"",
+		         disclosure_describe(&result).text, disclosure_advise(&result));
 }

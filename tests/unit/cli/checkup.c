@@ -1,4 +1,5 @@
 /* Each case spoils a cluster that is ready, and names the checks that are then not ok. */
+#include "common/cryptoki/disclosure.h"
 #include "tools/cli/checkup/checkup.h"
 #include "common/base/crypto/digest.h"
 #include "tests/check.h"
@@ -104,6 +105,20 @@ static void optional_protections_only_warn(void)
 	CHECK_LINES("follower~ approvers~ protection~");
 }
 
+static void revealing_or_untested_token_only_warns(void)
+{
+	static const int64_t results[] = { DISCLOSURE_DERIVES, DISCLOSURE_SHORTENS, -1,
+		                           DISCLOSURE_UNTESTED };
+	for (size_t i = 0; i < sizeof results / sizeof *results; i++) {
+		prepare_cluster(NODES);
+		cluster.nodes[1].vitals.numbers[VITAL_DISCLOSURE] = results[i];
+		CHECK_LINES("protection~");
+	}
+
+	cluster.nodes[1].vitals.numbers[VITAL_STATE] = NODE_TOKEN_OUT;
+	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "protection~"));
+}
+
 static void missing_safeguards_are_errors(void)
 {
 	prepare_cluster(1);
@@ -204,7 +219,8 @@ static void keys_that_applications_may_read_only_warn(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "derivation~"));
 }
 
-TESTS("cli: checkup", SAY(optional_protections_only_warn), SAY(missing_safeguards_are_errors),
+TESTS("cli: checkup", SAY(optional_protections_only_warn),
+      SAY(revealing_or_untested_token_only_warns), SAY(missing_safeguards_are_errors),
       SAY(neglected_safeguards_are_errors), SAY(remains_of_a_former_domain_are_errors),
       SAY(timers_need_a_recent_run), SAY(authority_key_is_found_by_command_note_or_timer),
       SAY(keys_that_applications_may_read_only_warn), SAY(missing_facts_are_unknown),

@@ -1,4 +1,5 @@
 /* Each finding, from a view of the cluster. */
+#include "common/cryptoki/disclosure.h"
 #include "common/base/crypto/digest.h"
 #include "common/status/findings.h"
 #include "common/status/onsets.h"
@@ -81,6 +82,9 @@ static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
 		{ VITAL_PAIR_EXPOSES, -1, "" },
 		{ VITAL_TOKEN_EXPOSES, 1, "c:token_exposes_keys" },
 		{ VITAL_TOKEN_EXPOSES, -1, "" },
+		{ VITAL_DISCLOSURE, DISCLOSURE_DERIVES, "c:token_reveals_keys" },
+		{ VITAL_DISCLOSURE, DISCLOSURE_SHORTENS, "c:token_reveals_keys" },
+		{ VITAL_DISCLOSURE, DISCLOSURE_UNTESTED, "c:reveal_test_failed" },
 		{ VITAL_MISADDRESSED, 2, "b:member_misaddressed!" },
 		{ VITAL_MISADDRESSED, 1, "a:member_misaddressed!" },
 		{ VITAL_MISADDRESSED, -1, "" },
@@ -104,6 +108,8 @@ static void trusted_token_of_an_older_release_is_noted_as_untested(void)
 
 	c->vitals.numbers[VITAL_PAIR_EXPOSES] = -1;
 	CHECK_BOTH("c:token_untested");
+	c->vitals.numbers[VITAL_DISCLOSURE] = -1;
+	CHECK_BOTH("c:token_untested c:reveal_test_missing");
 
 	token.level = TEXT("user");
 	CHECK_BOTH("");

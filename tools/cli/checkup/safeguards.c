@@ -1,6 +1,7 @@
 /* The checks of the safeguards that the cluster's own records show. Each adds to the findings that
  * checkup.c has placed under it. */
 #include "common/base/text/quantity.h"
+#include "common/cryptoki/disclosure.h"
 #include "common/status/approvers.h"
 #include "tools/cli/checkup/checkup_private.h"
 #include <string.h>
@@ -205,6 +206,16 @@ void checkup_check_approvers(struct checkup *checkup)
 		check_votes(checkup, approvals);
 }
 
+/* The findings report a failed test only for a member that serves. */
+static bool is_test_pending(const struct view_member *member)
+{
+	const int64_t *numbers = member->vitals.numbers;
+	if (!member->has_vitals)
+		return true;
+	return numbers[VITAL_DISCLOSURE] == DISCLOSURE_UNTESTED &&
+	       numbers[VITAL_STATE] != NODE_SERVING;
+}
+
 /* A lower protection level is only a warning, because some tokens cannot achieve a higher one, and
  * the operator had to accept it. */
 static void check_token_level(struct checkup *checkup, const struct view_member *member)
@@ -228,6 +239,10 @@ static void check_token_level(struct checkup *checkup, const struct view_member 
 		checkup_add_line(checkup, CHECKUP_UNKNOWN,
 		                 "`cratond -c FILE domain show` on its host shows it",
 		                 "node %s does not report its token's protection", name);
+	else if (is_test_pending(member))
+		checkup_add_line(checkup, CHECKUP_WARNING, "`craton status` shows the node's state",
+		                 "node %s has not reported whether its token reveals closed keys",
+		                 name);
 }
 
 void checkup_check_protection(struct checkup *checkup)

@@ -20,6 +20,8 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#define LESS_THAN_TRUSTED "less than level trusted: "
+
 /* The PIN of a token that lies in a safe is hardly in a file. */
 enum err domain_load_pin(const struct node_config *config, const struct domain_options *options,
                          struct secret **out, struct complaint *complaint)
@@ -124,33 +126,70 @@ static void show_fact(const char *title, const char *field, const char *text)
 	json_put_text(json_result(), field, text);
 }
 
-/* `lack` NULL: there is none. */
-static void show_safety(const char *lack)
+/* The lines `safety`, `risk` and `remedy`. An empty text is not shown. */
+struct safety_report {
+	struct path safety, remedy;
+	const char *risk;
+};
+
+static void add_clause(struct path *to, const char *opening, const char *clause)
 {
-	show_fact("safety:", "safety",
-	          lack ? path_format("less than level trusted: %s", lack).text
-	               : "as level trusted");
+	*to = path_format("%s%s%s", to->text, *to->text ? "; " : opening, clause);
 }
 
-static enum err show_exposure(struct domain_invocation *task, struct domain *domain)
+static enum err report_exposure(struct domain_invocation *task, struct domain *domain,
+                                struct safety_report *report)
 {
 	enum err err = domain_search_exposure(domain, &task->complaint);
-	if (err != ERR_OK)
+	struct exposure exposure = domain_exposure(domain);
+	if (err != ERR_OK || !exposure_describe(&exposure))
 		return err;
 
-	struct exposure exposure = domain_exposure(domain);
-	show_safety(exposure_describe(&exposure));
-	if (!exposure_describe(&exposure))
-		return ERR_OK;
-
-	show_fact("risk:", "risk", EXPOSURE_RISK);
+	add_clause(&report->safety, LESS_THAN_TRUSTED, exposure_describe(&exposure));
+	report->risk = EXPOSURE_RISK;
 	if (*exposure.by_pair.text)
-		show_fact("remedy:", "remedy",
-		          path_format("cratond -c %s domain renew",
-		                      shell_word_quote(task->config->file).text)
-		                  .text);
+		report->remedy = path_format("cratond -c %s domain renew",
+		                             shell_word_quote(task->config->file).text);
 	else
-		show_fact("remedy:", "remedy", "see \"Exposed keys\" in protection.md");
+		report->remedy = path_format("see \"Exposed keys\" in protection.md");
+	return ERR_OK;
+}
+
+/* The risk of an exposure includes that of a disclosure. */
+static void report_disclosure(struct domain *domain, struct safety_report *report)
+{
+	struct disclosure disclosure = domain_test_disclosure(domain, 0);
+	if (!disclosure.flags)
+		return;
+
+	bool is_found = disclosure_is_found(&disclosure);
+	add_clause(&report->safety, is_found ? LESS_THAN_TRUSTED : "unknown: ",
+	           disclosure_describe(&disclosure).text);
+	add_clause(&report->remedy, "", disclosure_advise(&disclosure));
+	if (is_found && !*report->risk)
+		report->risk = DISCLOSURE_RISK;
+}
+
+/* `lack` is the result of domain_adopt, or NULL if that has not run. */
+static enum err show_safety(struct domain_invocation *task, struct domain *domain, const char *lack)
+{
+	struct safety_report report = { .risk = "" };
+	if (lack && *lack)
+		add_clause(&report.safety, LESS_THAN_TRUSTED, lack);
+	enum err err = report_exposure(task, domain, &report);
+	if (err != ERR_OK)
+		return err;
+	report_disclosure(domain, &report);
+
+	if (*report.safety.text)
+		show_fact("safety:", "safety", report.safety.text);
+	else if (lack || domain_level(domain) == DOMAIN_TRUSTED)
+		show_fact("safety:", "safety", "as level trusted");
+
+	if (*report.risk)
+		show_fact("risk:", "risk", report.risk);
+	if (*report.remedy.text)
+		show_fact("remedy:", "remedy", report.remedy.text);
 	return ERR_OK;
 }
 
@@ -193,7 +232,7 @@ static enum err open_shown_domain(struct domain_invocation *task, struct token *
 	return domain_open_preferred(token, task->token.preferred_domain, out, &task->complaint);
 }
 
-static enum err show(struct domain_invocation *task)
+static enum err show_with_lack(struct domain_invocation *task, const char *lack)
 {
 	struct token *token = NULL;
 	struct domain *domain = NULL;
@@ -208,8 +247,7 @@ static enum err show(struct domain_invocation *task)
 		show_fact("token:", "label", TOKEN_TEXT(info.label));
 		show_fact("serial:", "serial", TOKEN_TEXT(info.serialNumber));
 		show_fact("level:", "protection_level", domain_level_name(domain_level(domain)));
-		if (domain_level(domain) == DOMAIN_TRUSTED)
-			err = show_exposure(task, domain);
+		err = show_safety(task, domain, lack);
 		if (err == ERR_OK)
 			err = show_all_domains(task, domain);
 		if (err == ERR_OK && task->options->backup)
@@ -221,6 +259,11 @@ static enum err show(struct domain_invocation *task)
 	}
 	token_close(token);
 	return err == ERR_OK && task->options->backup ? domain_try_backup(task, &info) : err;
+}
+
+static enum err show(struct domain_invocation *task)
+{
+	return show_with_lack(task, NULL);
 }
 
 enum err domain_warn_of_pairs(const struct node_config *config, const struct token_config *token,
@@ -279,12 +322,7 @@ static enum err adopt(struct domain_invocation *task)
 {
 	struct complaint lack = { "" };
 	enum err err = domain_adopt(&task->token, &lack, &task->complaint);
-	if (err == ERR_OK)
-		err = show(task);
-	if (err != ERR_OK)
-		return err;
-	show_safety(*lack.text ? lack.text : NULL);
-	return ERR_OK;
+	return err == ERR_OK ? show_with_lack(task, lack.text) : err;
 }
 
 static const struct {
