@@ -1,6 +1,7 @@
 #include "node/agreement/judge.h"
 #include "backend/survey/option.h"
 #include "common/base/array.h"
+#include "common/cryptoki/copying.h"
 #include "node/agreement/meanings.h"
 #include "node/message.h"
 #include <stdio.h>
@@ -154,6 +155,13 @@ static const char *explain_leaving(const struct member_answers *member, uint64_t
 	                                          : "the token gives another result";
 }
 
+/* Owners are advised to switch the copying mechanisms off, so no note asks for a member with them.
+ */
+static bool is_worth_serving(uint64_t id)
+{
+	return !mechanism_copies_key(question_from_id(id).mechanism);
+}
+
 /* A member that leaves the plain case is not listed for the others. */
 static void report_members(struct reporting *reporting, const struct ruling *ruling,
                            const struct ruling *plain)
@@ -169,7 +177,7 @@ static void report_members(struct reporting *reporting, const struct ruling *rul
 		else if (bit & servers & ~ruling->servers[WAY_DIRECT])
 			add_call(reporting, KIND(TRANSLATED), reporting->twins[i],
 			         "it gives the cluster's result", ruling->id);
-		if (servers == bit && view->count > 1)
+		if (servers == bit && view->count > 1 && is_worth_serving(ruling->id))
 			add_call(reporting, KIND(SOLE), bit,
 			         "they fail while it is down; add a member with such a token",
 			         ruling->id);
@@ -191,8 +199,9 @@ static void report_question(struct reporting *reporting, const struct rulings *r
 	if (ruling->is_pending || !(ruling->meaning_count || ruling_find_servers(ruling)))
 		return;
 	if (!ruling_find_servers(ruling)) {
-		add_call(reporting, KIND(UNSERVED), 0, explain_unserved(reporting->view, ruling),
-		         ruling->id);
+		if (is_worth_serving(ruling->id))
+			add_call(reporting, KIND(UNSERVED), 0,
+			         explain_unserved(reporting->view, ruling), ruling->id);
 		return;
 	}
 	if (ruling->meaning_count > 1)
