@@ -1,4 +1,6 @@
 #include "backend/token/softhsm_files.h"
+#include "common/base/file.h"
+#include "common/cryptoki/disclosure.h"
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
@@ -7,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define CONF_SIZE_MAX 65536
 
 bool softhsm_is_module(const char *module)
 {
@@ -23,22 +27,81 @@ struct path softhsm_find_conf(const char *named)
 	return path_exists(debian) ? debian : path_format("/etc/softhsm2.conf");
 }
 
-struct path softhsm_find_folder(const char *module, const char *conf)
+/* As in SoftHSM, the last line with this name and a value counts. */
+static struct path read_setting(const char *conf, const char *name)
 {
-	struct path folder = { "" };
+	struct path value = { "" };
 	char line[PATH_MAX];
-	FILE *file = softhsm_is_module(module) ? fopen(softhsm_find_conf(conf).text, "re") : NULL;
+	FILE *file = fopen(conf, "re");
 	while (file && fgets(line, sizeof line, file)) {
-		int start = 0;
 		line[strcspn(line, "#")] = '\0';
 		for (size_t end = strlen(line); end && isspace((unsigned char)line[end - 1]); end--)
 			line[end - 1] = '\0';
-		if (sscanf(line, " directories.tokendir = %n", &start) == 0 && start)
-			folder = path_absolute(line + start);
+
+		char found[32];
+		int start = 0;
+		bool has_value = sscanf(line, " %31[a-z.] = %n", found, &start) == 1 && start &&
+		                 line[start];
+		if (has_value && strcmp(found, name) == 0)
+			value = path_format("%s", line + start);
 	}
+
 	if (file)
 		fclose(file);
-	return folder;
+	return value;
+}
+
+struct path softhsm_find_folder(const char *module, const char *conf)
+{
+	struct path folder = { "" };
+	if (softhsm_is_module(module))
+		folder = read_setting(softhsm_find_conf(conf).text, "directories.tokendir");
+	return *folder.text ? path_absolute(folder.text) : folder;
+}
+
+static enum err append_line(const char *conf, const char *line, struct complaint *complaint)
+{
+	struct buf text;
+	buf_init(&text, CONF_SIZE_MAX);
+	enum err err = file_read(conf, &text);
+	bool lacks_newline = text.size && text.data[text.size - 1] != '\n';
+	buf_add_format(&text, "%s%s\n", lacks_newline ? "\n" : "", line);
+	if (err == ERR_OK)
+		err = text.failed ? ERR_TOO_BIG : file_replace(conf, text.data, text.size);
+	buf_finish(&text);
+
+	if (err != ERR_OK)
+		return complain(complaint, ERR_IO,
+		                "%s: cannot be changed (%s); add this line to it: %s", conf,
+		                err_name(err), line);
+	return ERR_OK;
+}
+
+/* SoftHSM splits the list only at commas, and ignores a name with a blank beside it. */
+static bool list_allows_copying(const char *list)
+{
+	if (*list != '-')
+		return strstr(list, "CKM_CONCATENATE_") != NULL;
+
+	struct path names = path_format(",%s,", list + 1);
+	return !strstr(names.text, "," SOFTHSM_COPYING_MECHANISMS ",");
+}
+
+enum err softhsm_forbid_copying(const char *conf, bool *has_changed, struct complaint *complaint)
+{
+	struct path list = read_setting(conf, SOFTHSM_MECHANISMS_SETTING);
+	*has_changed = !*list.text || strcmp(list.text, "ALL") == 0;
+	if (*has_changed)
+		return append_line(conf, SOFTHSM_NO_COPYING_LINE, complaint);
+
+	if (!list_allows_copying(list.text))
+		return ERR_OK;
+	return complain(complaint, ERR_CONFIG,
+	                "%s has its own list in " SOFTHSM_MECHANISMS_SETTING
+	                ", and was not changed; %s: " SOFTHSM_COPYING_MECHANISMS,
+	                conf,
+	                *list.text == '-' ? "add these to it, without blanks"
+	                                  : "remove these from it");
 }
 
 static enum err sync_path(const char *path, struct complaint *complaint)

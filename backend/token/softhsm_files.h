@@ -15,6 +15,11 @@ struct path softhsm_find_conf(const char *named);
  * NULL. The result is empty if that folder is unknown, or if `module` is not SoftHSM. */
 struct path softhsm_find_folder(const char *module, const char *conf);
 
+/* Adds the line that switches off the copying mechanisms to the settings file `conf`, unless they
+ * are off already. Returns ERR_CONFIG if that line would override the owner's own list of
+ * mechanisms, and ERR_IO if the file cannot be changed. */
+enum err softhsm_forbid_copying(const char *conf, bool *has_changed, struct complaint *complaint);
+
 /* Syncs the tokens in `folder`. Returns ERR_IO only for a failing or full disk. Files that are
  * missing or unreadable, such as another user's token, are skipped. No thread may be in a call of
  * the module, because closing a file releases the process's locks on it. */

@@ -12,15 +12,15 @@ x-container: &container
 services:
   a:
     <<: *container
-    command: [init, a]
+    command: [init, a, --no-copying]
     volumes: ["shared:/etc/craton", "a:/var/lib/craton"]
   b:
     <<: *container
-    command: [join, b]
+    command: [join, b, --no-copying]
     volumes: ["shared:/etc/craton", "b:/var/lib/craton"]
   c:
     <<: *container
-    command: [join, c]
+    command: [join, c, --no-copying]
     volumes: ["shared:/etc/craton", "c:/var/lib/craton"]
   client:
     <<: *container

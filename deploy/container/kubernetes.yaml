@@ -102,7 +102,7 @@ spec:
       initContainers:
         - name: prepare
           image: &image localhost/craton:0.5.0
-          command: [craton-prepare-pod]
+          command: [craton-prepare-pod, --no-copying]
           env:
             - &pod-name {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}

@@ -124,6 +124,7 @@
 	VALUE(new_passphrase_file, "new-passphrase-file", "FILE", \
 	      "read the new passphrase from this file; mode 0600, default: ask") \
 	VALUE(new_pin_file, "new-pin-file", "FILE", "read the new PIN from this file; mode 0600") \
+	FLAG(no_copying, "no-copying", "switch off SoftHSM's mechanisms that copy bytes of a key") \
 	FLAG(no_server, "no-server", "let calls fail at once while no node answers") \
 	VALUE(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3") \
 	FLAG(not_extractable, "not-extractable", \

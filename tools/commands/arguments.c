@@ -15,7 +15,8 @@
 /* The first words of the commands that need no -c on a host with one node. */
 #define FINDS_SETTINGS "offer offers withdraw token"
 #define TOKEN_OPTIONS \
-	"module token softhsm pin-file so-pin-file level environment init-arguments set allow"
+	"module token softhsm no-copying pin-file so-pin-file level environment init-arguments " \
+	"set allow"
 
 /* The options that a command ignores with a warning, although they are not its own. */
 static const struct {
@@ -176,6 +177,13 @@ static bool check_command(const struct options *options, FILE *messages)
 	if (is_command(options, "extract") && !options->slot) {
 		fprintf(messages, "cratond: extract places the objects of one slot; add --slot "
 		                  "with its label or id\n");
+		return false;
+	}
+	if (options->setup.forbids_copying && !options->setup.is_softhsm &&
+	    !options->setup.is_witness && is_taken(options, "no-copying")) {
+		fprintf(messages,
+		        "cratond: --no-copying needs --softhsm; for another token, leave it out, "
+		        "and switch the copying mechanisms off in the token's policy\n");
 		return false;
 	}
 	if (options->config_file && is_command(options, "init")) {

@@ -141,6 +141,8 @@ static const struct option option_rows[] = {
 	    "the token's label; or a pkcs11: URI; default: choose from a list"),
 	ROW(setup.is_softhsm, "softhsm", NULL,
 	    "create a SoftHSM token with random PINs; for evaluation, or beside a second token"),
+	ROW(setup.forbids_copying, "no-copying", NULL,
+	    "with --softhsm: switch off the mechanisms that copy bytes of a key"),
 	ROW(setup.is_witness, "witness", NULL,
 	    "join without a token; the node only votes and stores the log"),
 	ROW(setup.pin_file, "pin-file", "FILE",
@@ -250,7 +252,7 @@ static const struct option option_rows[] = {
 
 #define SETUP \
 	"name address module token softhsm pin-file so-pin-file level environment init-arguments " \
-	"set allow listen port client-port http-port dir " \
+	"no-copying set allow listen port client-port http-port dir " \
 	"authority-file certificate key passphrase-file " RESIDENT_OPTIONS
 #define REPEATABLE \
 	"Asks on the terminal for what is missing. If the command is interrupted, run it again " \
@@ -346,7 +348,7 @@ static const struct command command_rows[] = {
 	  false, tls_reload_run },
 	{ "create-spare", NULL,
 	  "name dir domain module token softhsm level pin-file so-pin-file environment set from "
-	  "from-pin-file from-so-pin-file "
+	  "from-pin-file from-so-pin-file no-copying "
 	  "accept-level through recorded-serial outdated new-domain",
 	  "for `craton spare create`", NULL, true, run_create_spare },
 	{ "completion", "SHELL", "no-json", "print the completion script for bash, zsh or fish",

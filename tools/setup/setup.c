@@ -124,8 +124,9 @@ static enum err report_finished(struct setup *setup)
 {
 	const char *option = setup_compare_settings(setup);
 	if (setup_is_member(setup) && setup_needs_move(setup))
-		return run_steps(setup, (setup_step *const[]){ setup_begin_move, setup_start_node,
-		                                               setup_finish_move, NULL });
+		return run_steps(
+			setup, (setup_step *const[]){ setup_begin_move, setup_forbid_copying,
+		                                      setup_start_node, setup_finish_move, NULL });
 	if (setup->options->is_new_domain && !setup_is_running(setup))
 		return complain(
 			&setup->complaint, ERR_CONFIG,
@@ -138,8 +139,13 @@ static enum err report_finished(struct setup *setup)
 		                "%s is set up already, with another %s; nothing was changed. Edit "
 		                "%s, or choose another --name",
 		                setup->name, option, setup->file.text);
-	printf("%s is set up already, in %s; nothing was changed.\n", setup->name,
-	       setup->folder.text);
+
+	enum err err = setup_forbid_copying(setup);
+	if (err != ERR_OK)
+		return err;
+
+	printf("%s is set up already, in %s; nothing %swas changed.\n", setup->name,
+	       setup->folder.text, setup->has_changed_softhsm ? "else " : "");
 	if (setup->options->keep_destroyed)
 		printf("--keep-destroyed was not applied; use `craton cluster set keep-destroyed "
 		       "%s`.\n",
@@ -292,7 +298,8 @@ static enum err prepare_node(struct setup *setup)
 		NULL,
 	};
 	static setup_step *const resume_member[] = { setup_locate_authority, setup_adopt_settings,
-		                                     ask_grace, setup_open_sandbox, NULL };
+		                                     setup_forbid_copying,   ask_grace,
+		                                     setup_open_sandbox,     NULL };
 	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
 	if (setup_is_member(setup) && setup_needs_move(setup))
 		return setup_begin_move(setup) == ERR_OK ? run_steps(setup, resume_member)
@@ -418,7 +425,7 @@ static void print_disaster_list(const struct setup *setup)
 	       setup->authority_files.folder);
 	printf("  * a recent backup: %s backup save FILE\n", craton.text);
 	printf("  * a spare token, its folder and its PINs: %s spare create NAME --dir DIR%s\n",
-	       craton.text, setup->is_softhsm ? " --softhsm" : "");
+	       craton.text, setup->is_softhsm ? " --softhsm --no-copying" : "");
 }
 
 static void print_result(const struct setup *setup)
@@ -516,7 +523,8 @@ int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
 	umask(mask);
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
-	json_put_bool(json_result(), "changed", !setup.is_finished || setup.is_moving);
+	json_put_bool(json_result(), "changed",
+	              !setup.is_finished || setup.is_moving || setup.has_changed_softhsm);
 	if (setup.is_init && *setup.authority_files.folder)
 		json_put_text(json_result(), "authority", setup.authority_files.folder);
 	if (setup.config.file)

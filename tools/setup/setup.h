@@ -38,7 +38,7 @@ struct setup_options {
 
 	const char *authority, *passphrase_file, *admin, *keep_destroyed;
 	const char *authority_file, *certificate, *key, *admin_certificate, *admin_key;
-	bool is_softhsm, is_witness, is_again, is_settings_only, is_new_domain;
+	bool is_softhsm, forbids_copying, is_witness, is_again, is_settings_only, is_new_domain;
 };
 
 /* The operator's choices for the enrolment of a joining host. */

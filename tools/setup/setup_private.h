@@ -138,6 +138,9 @@ struct setup {
 	 * `is_witness` is true if the node is a witness, which votes but has no token. */
 	bool is_softhsm, is_witness;
 
+	/* True if --no-copying has changed the softhsm2.conf of an earlier run. */
+	bool has_changed_softhsm;
+
 	/* The path of the token's PKCS#11 module. */
 	struct path module;
 
@@ -585,6 +588,10 @@ enum err setup_choose_softhsm(struct setup *setup);
 /* Creates the SoftHSM token for the option --softhsm, with its softhsm2.conf and its PINs. Does
  * nothing without that option, and keeps a token that exists already. */
 enum err setup_create_softhsm(struct setup *setup);
+
+/* Applies the option --no-copying, if it was given, to an existing softhsm2.conf. The errors are
+ * those of softhsm_forbid_copying. */
+enum err setup_forbid_copying(struct setup *setup);
 
 /* Returns true if the chosen module is SoftHSM, judging by its file name. The token need not come
  * from --softhsm. */

@@ -5,6 +5,7 @@
 #include "common/base/id.h"
 #include "common/base/secret_text.h"
 #include "common/base/terminal/prompt.h"
+#include "common/cryptoki/disclosure.h"
 #include "tools/setup/setup_private.h"
 #include <dirent.h>
 #include <grp.h>
@@ -141,18 +142,46 @@ static enum err create_spare_token(struct setup *setup, const char *label)
 	return err;
 }
 
+enum err setup_forbid_copying(struct setup *setup)
+{
+	if (!setup->options->forbids_copying)
+		return ERR_OK;
+
+	struct path file = setup_file(setup, "softhsm2.conf");
+	enum err err = softhsm_forbid_copying(file.text, &setup->has_changed_softhsm,
+	                                      &setup->complaint);
+	if (err != ERR_OK || !setup->has_changed_softhsm)
+		return err;
+
+	fprintf(stderr, "Switched off the copying mechanisms in %s.\n", file.text);
+	if (!setup->is_spare && setup->config.file && setup_is_running(setup))
+		fprintf(stderr, "The node keeps them until you restart it.\n");
+	return ERR_OK;
+}
+
+static enum err write_conf(struct setup *setup)
+{
+	struct path file = setup_file(setup, "softhsm2.conf");
+	if (path_exists(file))
+		return setup_forbid_copying(setup);
+
+	const char *mechanisms = setup->options->forbids_copying ? SOFTHSM_NO_COPYING_LINE "\n"
+	                                                         : "";
+	struct path text = path_format("directories.tokendir = %s\nlog.level = ERROR\n%s",
+	                               setup->softhsm_tokens.text, mechanisms);
+	return setup_write(setup, file, text.text, strlen(text.text), 0644, false);
+}
+
 enum err setup_create_softhsm(struct setup *setup)
 {
-	struct path file = setup_file(setup, "softhsm2.conf"), label = choose_label(setup);
-	struct path text = path_format("directories.tokendir = %s\nlog.level = ERROR\n",
-	                               setup->softhsm_tokens.text);
+	struct path label = choose_label(setup);
 	struct token_list list;
 	bool has_usable = false;
 	if (!setup->is_softhsm)
 		return ERR_OK;
 	enum err err = setup_begin(setup);
-	if (err == ERR_OK && !path_exists(file))
-		err = setup_write(setup, file, text.text, strlen(text.text), 0644, false);
+	if (err == ERR_OK)
+		err = write_conf(setup);
 	if (err == ERR_OK)
 		err = setup_make_token_folder(setup);
 	if (err == ERR_OK)

@@ -107,6 +107,8 @@ static enum err prepare_token(struct setup *setup)
 		err = setup_check_settings(setup);
 	if (err == ERR_OK && (!keeps_settings || setup->is_resumed))
 		err = setup_create_softhsm(setup);
+	else if (err == ERR_OK)
+		err = setup_forbid_copying(setup);
 	if (err == ERR_OK)
 		err = setup_check_token(setup);
 	if (err == ERR_OK)
@@ -163,9 +165,9 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 	if (status == EX_OK)
 		status = exit_report(setup_finish(&setup), &setup.complaint);
 	if (status == EX_OK && is_unchanged)
-		printf("Spare token %s is there already, and holds the domain keys; nothing was "
+		printf("Spare token %s is there already, and holds the domain keys; nothing %swas "
 		       "changed.\n",
-		       setup.name);
+		       setup.name, setup.has_changed_softhsm ? "else " : "");
 	else if (status == EX_OK)
 		printf("Spare token %s holds the domain keys. Its settings, for `cratond domain "
 		       "enroll --from`, are in %s.\nIts PINs are stored nowhere: keep "
@@ -173,7 +175,7 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 		       setup.name, setup.file.text);
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
-	json_put_bool(json_result(), "changed", !is_unchanged);
+	json_put_bool(json_result(), "changed", !is_unchanged || setup.has_changed_softhsm);
 	setup_release(&setup);
 	return status;
 }

@@ -91,6 +91,9 @@ static void each_command_takes_its_own_options(void)
 static void witness_takes_no_option_for_a_token(void)
 {
 	CHECK_WHOLE_LINE("join --witness", "accepted");
+	CHECK_WHOLE_LINE("join --softhsm --no-copying", "accepted");
+	CHECK_WHOLE_LINE("join --module m --no-copying", "refused");
+	CHECK_WHOLE_LINE("join --witness --no-copying", "refused");
 	CHECK_WHOLE_LINE("join --witness --softhsm", "refused");
 	CU_ASSERT_PTR_NOT_NULL(strstr(messages, "leave out --softhsm or --witness"));
 	CHECK_WHOLE_LINE("join --resident-token a --witness", "refused");

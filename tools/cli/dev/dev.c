@@ -186,6 +186,11 @@ static enum err start_existing(const struct options *options, struct locked_dev 
 			complaint, ERR_CONFIG,
 			"%s has a cluster already; leave out --resident, or choose another --dir",
 			dev->dir);
+	if (options->no_copying && !dev->forbids_copying)
+		return complain(
+			complaint, ERR_CONFIG,
+			"%s has a cluster already; leave out --no-copying, or choose another --dir",
+			dev->dir);
 	if (options->witness)
 		return complain(complaint, ERR_CONFIG,
 		                "%s has a cluster already; leave out --witness, or use `craton dev "

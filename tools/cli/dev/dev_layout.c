@@ -21,6 +21,7 @@ static const struct config_key keys[] = {
 	ROW("dev", "module", CONFIG_PATH, dev, module, NULL, .hint = "the PKCS#11 module under the nodes"),
 	ROW("dev", "nss_module", CONFIG_PATH, dev, nss_module, NULL, .hint = "the path of libsoftokn3.so"),
 	ROW("dev", "softhsm", CONFIG_BOOL, dev, is_softhsm, "yes", .hint = "yes or no"),
+	ROW("dev", "no_copying", CONFIG_BOOL, dev, forbids_copying, "no", .hint = "yes or no"),
 	ROW("dev", "resident", CONFIG_CHOICE, dev, resident, "none", .choices = residents, .hint = "none, tpm or softhsm"),
 	ROW("dev", "resident_module", CONFIG_PATH, dev, resident_module, NULL, .hint = "the PKCS#11 module of the second tokens"),
 	ROW("dev", "transport", CONFIG_CHOICE, dev, transport, "unix", .choices = transports, .hint = "unix or tls"),
@@ -129,6 +130,8 @@ enum err dev_save(const struct dev *dev, struct complaint *complaint)
 		buf_add_format(&text, "nss_module = %s\n", dev->nss_module);
 	if (dev->resident != DEV_RESIDENT_NONE)
 		buf_add_format(&text, "resident = %s\nresident_module = %s\n", residents[dev->resident], dev->resident_module);
+	if (dev->forbids_copying)
+		buf_add_format(&text, "no_copying = yes\n");
 	if (dev->kmip.client_port)
 		buf_add_format(&text, "kmip_port = %d\n", (int)dev->kmip.client_port);
 	buf_add_format(&text, "softhsm = %s\ntransport = %s\nmade = %s\n",

@@ -296,6 +296,20 @@ static enum err plan_resident(const char *text, struct dev *dev, struct complain
 	return ERR_OK;
 }
 
+static enum err plan_no_copying(struct dev *dev, struct complaint *complaint)
+{
+	if (!dev->module)
+		return complain(complaint, ERR_CONFIG,
+		                "no node has a SoftHSM token; leave out --no-copying");
+	if (!dev->is_softhsm && getenv("SOFTHSM2_CONF"))
+		return complain(complaint, ERR_CONFIG,
+		                "--no-copying does not change the file that SOFTHSM2_CONF names; "
+		                "unset that variable");
+
+	dev->forbids_copying = true;
+	return ERR_OK;
+}
+
 enum err dev_plan(const struct options *options, const char *dir, struct dev *dev,
                   struct complaint *complaint)
 {
@@ -324,6 +338,8 @@ enum err dev_plan(const struct options *options, const char *dir, struct dev *de
 		err = complain(complaint, ERR_CONFIG,
 		               "%s is too long a path for Unix sockets; choose a shorter --dir",
 		               dev->dir);
+	if (err == ERR_OK && options->no_copying)
+		err = plan_no_copying(dev, complaint);
 	if (err == ERR_OK && options->resident)
 		err = plan_resident(options->resident, dev, complaint);
 	if (err != ERR_OK)

@@ -51,6 +51,8 @@ static enum err become_cratond(const struct options *options, const char *conf, 
 	char program[PATH_MAX];
 	for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++)
 		add_option(&list, forwarded[i][0], forwarded[i][1]);
+	if (options->no_copying)
+		list.words[list.count++] = "--no-copying";
 	if (options->new_domain)
 		list.words[list.count++] = "--new-domain";
 	if (record && record->needs_enrolment)
