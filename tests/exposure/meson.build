@@ -3,6 +3,8 @@ foreach name, about : {
   'new token': { 'run': ['fresh'], 'in': [] },
   'no way through the slot': { 'run': ['slot', 'search'], 'in': [] },
   'keys of 0.5.0 are read, and safe after the upgrade': { 'run': ['slot', 'upgrade'], 'in': [] },
+  'revealing token is reported': { 'run': ['revealing'], 'in': [] },
+  'set-up switches copying off': { 'run': ['no-copying'], 'in': [] },
   'tokens of 0.4.0 are repaired': { 'run': ['repair', '0.4.0'], 'in': ['upgrade', 'integration'] },
   'tokens of 0.2.0 are repaired and searched': { 'run': ['repair', '0.2.0', '--all'], 'in': ['upgrade', 'integration'] },
   'tokens of 0.3.0 are repaired and searched': { 'run': ['repair', '0.3.0', '--all'], 'in': ['upgrade', 'integration'] },
