@@ -1,6 +1,7 @@
 #include "backend/survey/requirements.h"
 #include "backend/key/trial.h"
 #include "backend/token/answer.h"
+#include "common/cryptoki/disclosure.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -74,6 +75,11 @@ static const struct requirement requirements[REQUIREMENT_COUNT] = {
 		        "(level trusted)",
 		.consequence = "Level trusted is not available.",
 		.advice = "Take another level: see \"Protection levels\" in protection.md.",
+	},
+	[REQUIREMENT_NO_PIECES] = {
+		.name = "no-pieces", .needs = REQUIREMENT_KEY_WRAP,
+		.text = "Neither derives nor unwraps a piece of a closed key",
+		.consequence = "It may reveal closed keys to a holder of its user PIN.",
 	},
 	[REQUIREMENT_KEYS] = {
 		.name = "keys", .needs = REQUIREMENT_KEY_WRAP, .is_needed = true,

@@ -51,6 +51,9 @@ enum requirement_id {
 	 * the attributes that restrict their use (protection level DOMAIN_TRUSTED). */
 	REQUIREMENT_TRUSTED_LEVEL,
 
+	/* The token passes the test of backend/domain/disclosure_test.h. */
+	REQUIREMENT_NO_PIECES,
+
 	/* The token can generate, wrap, unwrap and use at least one kind of application key. */
 	REQUIREMENT_KEYS,
 

@@ -303,6 +303,49 @@ static void try_trusted_level(struct examination *exam, struct finding *finding)
 	}
 }
 
+/* A token without a domain gets temporary keys. */
+static enum err obtain_keys(struct examination *exam, struct domain_keys *keys,
+                            struct complaint *why)
+{
+	struct ceremony *ceremony = &exam->ceremony;
+	enum err err = enter_token(exam, why);
+	if (err != ERR_OK)
+		return err;
+
+	*keys = (struct domain_keys){ .level = DOMAIN_USER, .number = 1, .is_trial = true };
+	if (!exam->report->has_domain)
+		return ceremony_make_keys(ceremony, keys, why);
+
+	err = ceremony_find_keys(ceremony, keys, why);
+	if (err != ERR_OK)
+		return err;
+	return domain_keys_check(&ceremony->module, ceremony->session, keys, false, why);
+}
+
+static void try_disclosure(struct examination *exam, struct finding *finding)
+{
+	struct complaint why = { "" };
+	struct domain_keys keys;
+	if (obtain_keys(exam, &keys, &why) != ERR_OK) {
+		note(finding, FINDING_UNKNOWN, "not tried, because that needs working domain keys");
+		return;
+	}
+
+	const struct disclosure_test test = { &exam->ceremony.module, exam->ceremony.session, &keys,
+		                              0 };
+	struct disclosure result = disclosure_test_run(&test);
+	if (!exam->report->has_domain)
+		domain_keys_destroy(test.module, test.session, &keys);
+
+	note(finding, result.flags ? FINDING_UNKNOWN : FINDING_MET, "%s",
+	     disclosure_describe(&result).text);
+	finding->advice = disclosure_advise(&result);
+	if (disclosure_is_found(&result)) {
+		finding->result = FINDING_LIMITED;
+		finding->consequence = "So " DISCLOSURE_RISK ".";
+	}
+}
+
 /* ---- keys of applications */
 
 static bool is_named(const char *const names[], size_t count, const char *name)
@@ -412,6 +455,7 @@ static void (*const trials[REQUIREMENT_COUNT])(struct examination *exam,
 	[REQUIREMENT_TRANSPORT] = try_as_user,
 	[REQUIREMENT_USER_LEVEL] = try_as_user,
 	[REQUIREMENT_TRUSTED_LEVEL] = try_trusted_level,
+	[REQUIREMENT_NO_PIECES] = try_disclosure,
 	[REQUIREMENT_KEYS] = try_keys,
 };
 

@@ -8,7 +8,7 @@ on_softhsm = [
   'plain_points', 'plan', 'pool', 'pool_size', 'question', 'reseal', 'rsa_signature', 'run_count', 'sample', 'seal', 'survey', 'token', 'traits',
   'signature_check', 'unwrap', 'wrap',
 ]
-on_standin = ['exposure', 'held_set', 'level', 'question_run', 'single', 'strict', 'values']
+on_standin = ['disclosure', 'exposure', 'held_set', 'level', 'question_run', 'single', 'strict', 'values']
 long_tests = ['answer', 'held', 'question_run', 'survey_worker', 'values']
 sources = ['post_quantum.c']
 foreach name : on_softhsm + on_standin
