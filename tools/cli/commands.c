@@ -494,7 +494,7 @@ const struct option_text command_option_texts[] = {
 	    "list the spare tokens; they hold the domain keys but belong to no node", NULL) \
 	ROW(spare_create_run, ANY_VIEW, "spare create", "NAME", \
 	    "accept-level conf dir environment from-pin-file from-so-pin-file level module " \
-	    "new-domain pin-file set so-pin-file softhsm through token", \
+	    "new-domain no-copying pin-file set so-pin-file softhsm through token", \
 	    "give the domain keys to a token of this host, and register it as a spare", \
 	    "Writes its settings to DIR/NAME/cratond.conf, and stores no PIN. Needs the package " \
 	    "cratond. With approvals on, it waits for them.\n" \
@@ -521,7 +521,7 @@ const struct option_text command_option_texts[] = {
 	    "write a snapshot and shorten the Raft log, on NODE or on every member", NULL) \
 	ROW(transfer_run, CURRENT_VIEW, "transfer", "NODE", "conf", "make NODE the leader", NULL) \
 	ROW(dev_start_run, PLAIN, "dev start", "[NODE]", \
-	    "dir nodes module resident token transport witness kmip", \
+	    "dir nodes module no-copying resident token transport witness kmip", \
 	    "create a cluster on this machine, or start an existing one (or one node of it)", \
 	    "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, " \
 	    "so\n" \
