@@ -18,6 +18,20 @@
 #define WRAPPING_SIZE_MAX 16u /* bytes that RFC 5649 adds */
 #define VALUE_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 4 * WRAPPING_SIZE_MAX)
 
+static _Thread_local bool has_exposed_key;
+
+void transfer_note_exposure(void)
+{
+	has_exposed_key = true;
+}
+
+bool transfer_take_exposure(void)
+{
+	bool result = has_exposed_key;
+	has_exposed_key = false;
+	return result;
+}
+
 /* ---- the node's key pair */
 
 /* Generated at its first use, and kept until the process ends. NULL on failure. */
@@ -255,6 +269,8 @@ static bool may_be_policy(CK_RV rv)
 CK_RV transfer_create_key(const struct module *module, CK_SESSION_HANDLE session,
                           const CK_ATTRIBUTE *list, CK_ULONG count, CK_OBJECT_HANDLE *out)
 {
+	transfer_note_exposure();
+
 	CK_RV direct = module->traits.takes_clear_keys
 	                       ? module_create_object(module, session, list, count, out)
 	                       : CKR_FUNCTION_NOT_SUPPORTED;
@@ -372,5 +388,10 @@ CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session
 	/* some then deny that the key has the attribute */
 	bool hides_values = module->traits.hides_secrets || module->traits.hides_private_keys;
 	bool is_hidden = rv == CKR_ATTRIBUTE_SENSITIVE || (hides_values && answer_is_refusal(rv));
-	return is_hidden ? read_wrapped(module, session, key, type, out) : rv;
+	if (is_hidden)
+		rv = read_wrapped(module, session, key, type, out);
+
+	if (rv == CKR_OK)
+		transfer_note_exposure();
+	return rv;
 }

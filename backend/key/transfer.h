@@ -25,3 +25,10 @@ CK_RV transfer_create_key(const struct module *module, CK_SESSION_HANDLE session
  * CKR_FUNCTION_NOT_SUPPORTED if the token gives the value neither in the clear nor wrapped. */
 CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session,
                           CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out);
+
+/* Notes that the calling thread works with a key whose value has been in the node's memory. The
+ * functions above do so themselves. */
+void transfer_note_exposure(void);
+
+/* Returns true if the calling thread has noted an exposure since its previous call. */
+bool transfer_take_exposure(void);

@@ -39,6 +39,11 @@ CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct load
 	CK_SESSION_HANDLE session;
 	if (wrapping->generation != key->generation)
 		return CKR_SESSION_CLOSED;
+
+	/* The node has read such a key to load it, perhaps for an earlier request. */
+	if (key->object->sealed->kind == SEAL_VALUE)
+		transfer_note_exposure();
+
 	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation },
 	                            &session);
 	if (rv != CKR_OK)

@@ -226,7 +226,3 @@
  * CKA_DERIVE from the mechanisms that copy its value, and a slot can refuse those mechanisms for
  * all closed keys (node/rules/derivation.h). */
 #define COPYING_LEVEL 6
-
-/* From this cluster level (format version) on, the export of a key has its own audit record, which
- * names the recipient. */
-#define KEY_EXPORT_LEVEL 6

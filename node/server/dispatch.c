@@ -1,4 +1,5 @@
 #include "node/server/dispatch.h"
+#include "backend/key/transfer.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"
 #include "store/members.h"
@@ -197,6 +198,19 @@ static void run_handler(struct context *context)
 		token_end_use(token, classify_use(context->request));
 }
 
+/* Tells the client whether its key has passed through this node's memory. A handler that has used
+ * no key has repeated the reply to an earlier attempt, about which it knows nothing. */
+static void run_transport_handler(struct context *context)
+{
+	transfer_take_exposure();
+	run_handler(context);
+
+	if (transfer_take_exposure())
+		context->reply->exposure = CRATON__KEY_EXPOSURE__EXPOSURE_NODE;
+	else if (context->client->usage.count)
+		context->reply->exposure = CRATON__KEY_EXPOSURE__EXPOSURE_NONE;
+}
+
 int64_t dispatch_patience_ms(const struct node *node, const Craton__Request *request)
 {
 	int64_t ms = request->timeout_ms ? request->timeout_ms : node->config->command_ms;
@@ -235,7 +249,10 @@ Craton__Reply *dispatch_request(struct node *node, struct client *client,
 
 	count_one(&node->counters, COUNTER_CALLS);
 	count_begin_request(client);
-	run_handler(&context);
+	if (request->body_case == BODY(WRAP_KEY) || request->body_case == BODY(UNWRAP_KEY))
+		run_transport_handler(&context);
+	else
+		run_handler(&context);
 	count_end_request(&context);
 
 	if (context.waiting_act && reply->fault == CRATON__FAULT__FAULT_REFUSED)

@@ -3,6 +3,7 @@
 #include "common/base/text/format.h"
 #include "common/messages/bytes.h"
 #include <stdlib.h>
+#include <string.h>
 
 #define EVENT_SUMS_MAX 256 /* applying an event delays other changes for a few milliseconds */
 
@@ -17,14 +18,15 @@ static Craton__UsageCounted begin_batch(void)
 {
 	Craton__UsageCounted event = CRATON__USAGE_COUNTED__INIT;
 	random_bytes(&event.run, sizeof event.run);
+	event.number = 1;
 	return event;
 }
 
 static void add_event(struct buf *out, Craton__UsageCounted *event)
 {
-	event->number++;
 	buf_add_u32(out, (uint32_t)craton__usage_counted__get_packed_size(event));
 	wire_pack_into(&event->base, out);
+	event->number++;
 }
 
 static char *describe_sum(const struct sum *sum, struct audit_detail *out)
@@ -105,7 +107,7 @@ size_t batch_pack_sums(struct buf *out, struct sum *list)
 	return count;
 }
 
-void batch_pack_record(struct buf *out, Craton__AuditRecord *record)
+void batch_pack_record(struct buf *out, Craton__AuditRecord *record, const struct id *request)
 {
 	Craton__UsageSum sum = CRATON__USAGE_SUM__INIT;
 	Craton__UsageSum *list[] = { &sum };
@@ -113,5 +115,18 @@ void batch_pack_record(struct buf *out, Craton__AuditRecord *record)
 	sum.record = record;
 	event.sums = list;
 	event.n_sums = 1;
+
+	if (request) {
+		memcpy(&event.run, request->bytes, sizeof event.run);
+		memcpy(&event.number, request->bytes + sizeof event.run, sizeof event.number);
+	}
 	add_event(out, &event);
+}
+
+struct id batch_get_request(const Craton__UsageCounted *event)
+{
+	struct id request;
+	memcpy(request.bytes, &event->run, sizeof event->run);
+	memcpy(request.bytes + sizeof event->run, &event->number, sizeof event->number);
+	return request;
 }

@@ -14,5 +14,9 @@
  * number of sums. Sets out->failed if memory runs out. */
 size_t batch_pack_sums(struct buf *out, struct sum *list);
 
-/* Appends to `out` a batch that holds only the audit record `record`. */
-void batch_pack_record(struct buf *out, Craton__AuditRecord *record);
+/* Appends to `out` a batch that holds only the audit record `record`. Unless `request` is NULL, the
+ * event is proposed under that id, so it is applied once even if several nodes propose it. */
+void batch_pack_record(struct buf *out, Craton__AuditRecord *record, const struct id *request);
+
+/* Returns the id under which `event` is proposed. */
+struct id batch_get_request(const Craton__UsageCounted *event);

@@ -37,7 +37,7 @@ static enum err list_files(const char *state_folder, bool sweeps, struct spool_l
 }
 
 static enum err add_file(const char *state_folder, int64_t order_us, const struct buf *batch,
-                         bool is_limited)
+                         size_t files_max)
 {
 	struct spool_listing listing;
 	uint64_t number;
@@ -45,7 +45,7 @@ static enum err add_file(const char *state_folder, int64_t order_us, const struc
 	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "-%016" PRIx64,
 	                               state_folder, (uint64_t)order_us, number);
 	enum err err = batch->failed ? ERR_NO_MEMORY : list_files(state_folder, false, &listing);
-	if (err == ERR_OK && is_limited && listing.count >= SPOOL_FILES_MAX)
+	if (err == ERR_OK && listing.count >= files_max)
 		err = ERR_TOO_BIG;
 	if (err == ERR_OK)
 		err = file_make_folder(path_parent(path.text).text, 0700);
@@ -54,21 +54,33 @@ static enum err add_file(const char *state_folder, int64_t order_us, const struc
 
 enum err spool_add(const char *state_folder, int64_t order_us, const struct buf *batch)
 {
-	return add_file(state_folder, order_us, batch, true);
+	return add_file(state_folder, order_us, batch, SPOOL_FILES_MAX);
 }
 
-enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record,
-                          bool is_limited)
+static enum err add_change(const char *state_folder, const Craton__AuditRecord *record,
+                           const struct id *request, size_t files_max)
 {
 	Craton__AuditRecord change = *record;
 	struct buf batch;
 	change.chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES;
 	change.time_ms = clock_wall_ms();
 	buf_init(&batch, BATCH_SIZE_MAX);
-	batch_pack_record(&batch, &change);
-	enum err err = add_file(state_folder, clock_wall_us(), &batch, is_limited);
+	batch_pack_record(&batch, &change, request);
+	enum err err = add_file(state_folder, clock_wall_us(), &batch, files_max);
 	buf_finish(&batch);
 	return err;
+}
+
+enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record,
+                          bool is_limited)
+{
+	return add_change(state_folder, record, NULL, is_limited ? SPOOL_FILES_MAX : SIZE_MAX);
+}
+
+enum err spool_add_request(const char *state_folder, const Craton__AuditRecord *record,
+                           const struct id *request)
+{
+	return add_change(state_folder, record, request, SPOOL_CLIENT_FILES_MAX);
 }
 
 enum err spool_find_first(const char *state_folder, char **path)

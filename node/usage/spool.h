@@ -8,10 +8,14 @@
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/err.h"
+#include "common/base/id.h"
 #include "common/messages/craton.pb-c.h"
 
 #define SPOOL_FOLDER "audit"
 #define SPOOL_FILES_MAX 1024
+
+/* Applications can fill only this part of the spool, so that they cannot block an administrator. */
+#define SPOOL_CLIENT_FILES_MAX (SPOOL_FILES_MAX / 4)
 
 /* Writes `batch`, a sequence of packed audit records, to a new file in the spool (the queue on disk
  * for records that are not in the Raft log yet). The file is durable when the function returns. The
@@ -25,6 +29,11 @@ enum err spool_add(const char *state_folder, int64_t order_us, const struct buf 
  * meant for root's records, so that a client which has filled the spool cannot block a recovery. */
 enum err spool_add_change(const char *state_folder, const Craton__AuditRecord *record,
                           bool is_limited);
+
+/* Works like spool_add_change for a record that an application has asked for, up to
+ * SPOOL_CLIENT_FILES_MAX files. The trail gets one record for each `request`. */
+enum err spool_add_request(const char *state_folder, const Craton__AuditRecord *record,
+                           const struct id *request);
 
 /* Sets *path to the path of the first file in the spool, the queue on disk for audit records that
  * the node must still propose to Raft. The caller frees it with free(). Returns ERR_NOT_FOUND if

@@ -94,9 +94,7 @@ static enum err propose_event(struct node *node, const Craton__UsageCounted *cou
 	Craton__Event event = EVENT_OF(USAGE_COUNTED, usage_counted, &own);
 	struct request_record record;
 
-	struct id request;
-	memcpy(request.bytes, &own.run, sizeof own.run);
-	memcpy(request.bytes + sizeof own.run, &own.number, sizeof own.number);
+	struct id request = batch_get_request(counted);
 	if (directory_request(node->directory, &request, &record) == ERR_OK)
 		return ERR_OK;
 
@@ -348,6 +346,23 @@ enum err usage_spool_change(struct usage *usage, const struct usage_call *call, 
 	if (err == ERR_OK)
 		request_turn(usage);
 	return err;
+}
+
+enum err usage_commit_change(struct usage *usage, const Craton__AuditRecord *record,
+                             const struct id *request, deadline_ms deadline)
+{
+	enum err err = spool_add_request(usage->node->config->state_folder, record, request);
+	if (err != ERR_OK)
+		return err;
+
+	/* Another thread or node may commit the record, so only the directory knows the result. */
+	struct request_record applied;
+	claim_and_propose(usage, clock_wall_ms(), deadline);
+	if (directory_request(usage->node->directory, request, &applied) == ERR_OK)
+		return ERR_OK;
+
+	request_turn(usage);
+	return ERR_TIMEOUT;
 }
 
 void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label)

@@ -44,6 +44,12 @@ enum err usage_spool_change(struct usage *usage, const struct usage_call *call, 
  * change is counted in memory like a use of a key. Does nothing in a cluster below AUDIT_LEVEL. */
 void usage_record_change(struct usage *usage, const struct usage_call *call, const char *label);
 
+/* Writes `record` durably to this node's disk, and waits until it is in the trail, which gets one
+ * record for each `request`. Returns ERR_TIMEOUT if the record is only on this disk so far, from
+ * where the thread proposes it. The other errors are those of spool_add_request. */
+enum err usage_commit_change(struct usage *usage, const Craton__AuditRecord *record,
+                             const struct id *request, deadline_ms deadline);
+
 /* Proposes all waiting counts and records, and returns when they are applied on this node. Returns
  * ERR_TIMEOUT at the deadline, or at once if no leader is known. Returns ERR_BUSY if the voters'
  * disks are too full, or ERR_IO or ERR_NO_MEMORY. */

@@ -17,6 +17,12 @@
 /* Another object in the slot already has this KMIP identifier. */
 #define CKR_CRATON_ID_TAKEN (CKR_VENDOR_DEFINED | 0x43720003UL)
 
+/* The audit record is on a member's disk, and joins the trail when the cluster can commit it. */
+#define CKR_CRATON_RECORD_PENDING (CKR_VENDOR_DEFINED | 0x43720004UL)
+
+/* No member has written the audit record. Of two members' codes, the library returns the lower. */
+#define CKR_CRATON_NOT_RECORDED (CKR_VENDOR_DEFINED | 0x43720005UL)
+
 /* A result of get_backup_state: the cluster or the library cannot tell whether the latest backup
  * contains the object. */
 #define CK_CRATON_BACKUP_UNKNOWN 0UL
@@ -37,6 +43,18 @@
 
 /* The length of the longest name that set_kmip_client accepts, in bytes. */
 #define CK_CRATON_KMIP_NAME_MAX 64
+
+/* The length of the longest recipient that record_export accepts, in bytes. */
+#define CK_CRATON_RECIPIENT_MAX 400
+
+/* A result of get_exposure: the call has failed, or its node is of release 0.5.0 or earlier. */
+#define CK_CRATON_EXPOSURE_UNKNOWN 0UL
+
+/* Only the node's token has had the key's value. */
+#define CK_CRATON_EXPOSURE_NONE 1UL
+
+/* The key's value has passed through the node's memory. */
+#define CK_CRATON_EXPOSURE_NODE 2UL
 
 struct craton_functions {
 	/* The version of this interface, which is 1.1. */

@@ -43,7 +43,7 @@ unit_programs += { 'node-requests': { 'needs': node_helpers['asks'], 'files': [
   'admin_input', 'audit', 'contact', 'dispatch', 'domain_backup', 'members', 'objects', 'outcomes', 'policy', 'proofs', 'settings', 'slots', 'spare',
 ] } }
 unit_programs += { 'node-key-requests': { 'needs': [node_helpers['asks'], node_helpers['key_asks']], 'files': [
-  'agreement', 'copying', 'credentials', 'gate_members', 'given_curve', 'kmip', 'kmip_closed', 'kmip_trail', 'object_end', 'padded', 'usage', 'wrapping',
+  'agreement', 'copying', 'credentials', 'gate_members', 'given_curve', 'key_export', 'kmip', 'kmip_closed', 'kmip_trail', 'object_end', 'padded', 'usage', 'wrapping',
 ] } }
 foreach file, link_args : { 'keys': patches_token, 'parts': [] }
   exe = executable('test-node-' + file, file + '.c', include_directories: top, dependencies: node_helpers['asks'], link_args: link_args)

@@ -39,6 +39,7 @@ static const struct permission {
 	{ "find", READS_OBJECTS },
 	{ "object_size", READS_OBJECTS },
 	{ "kmip_report", SLOT | CURRENT | TICKET },
+	{ "key_export", READS_OBJECTS | ID },
 	{ "crypt", READS_OBJECTS },
 	{ "wrap_key", READS_OBJECTS },
 	{ "create_object", WRITES_OBJECTS },

@@ -211,6 +211,8 @@ static const struct request_case request_cases[] = {
 	{ BODY(RANDOM), BOTH(OK), .object = NO_OBJECT },
 	{ BODY(FIND), BOTH(OK), .object = NO_OBJECT },
 	{ BODY(KMIP_REPORT), BOTH(OK), .object = NO_OBJECT },
+	{ BODY(KEY_EXPORT), BOTH(READ_ONLY), .object = AES },
+	{ BODY(KEY_EXPORT), BOTH(READ_ONLY), .object = AES_SESSION },
 	{ BODY(OBJECT_SIZE), BOTH(OK), .object = AES },
 	{ BODY(LOGIN), BOTH(OK), .number = CRATON__ROLE__ROLE_USER },
 	{ BODY(LOGIN), BOTH(CKR_SESSION_READ_ONLY_EXISTS), .number = CRATON__ROLE__ROLE_SO },
@@ -381,6 +383,8 @@ static Craton__Reply *send_case(const struct request_case *test)
 	case BODY(KMIP_REPORT):
 		return SEND(&talk, KmipReport, kmip_report, .operation = "get", .refusal = "",
 		            .detail = "");
+	case BODY(KEY_EXPORT):
+		return SEND(&talk, KeyExport, key_export, .key = object, .recipient = "cloud");
 	case BODY(OBJECT_SIZE):
 		return SEND(&talk, ObjectSize, object_size, .object = object);
 	case BODY(GET_ATTRIBUTES):
