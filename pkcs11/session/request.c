@@ -253,6 +253,7 @@ CK_RV session_send(struct session *session, struct request *request, Craton__Rep
 
 	CK_RV rv = request_send(session->library, request, wanted, reply);
 	request->message.kmip_claim = NULL;
+	session->exposure = *reply ? (*reply)->exposure : CK_CRATON_EXPOSURE_UNKNOWN;
 	return rv;
 }
 

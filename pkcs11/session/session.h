@@ -69,6 +69,9 @@ struct session {
 
 	struct kept_reply kept;
 
+	/* Reply.exposure of the latest session_send, for the vendor function get_exposure. */
+	CK_ULONG exposure;
+
 	/* The names from the vendor function set_kmip_client. They are empty in a new session. */
 	char kmip_client[CK_CRATON_KMIP_NAME_MAX + 1], kmip_group[CK_CRATON_KMIP_NAME_MAX + 1];
 
