@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define REPORT_TIMEOUT_MS 2000
+#define EXPORT_TIMEOUT_MS 8000
 
 static void raise_barrier_index(struct library *library, uint64_t index)
 {
@@ -181,8 +182,65 @@ static CK_RV vendor_report_kmip_result(CK_SESSION_HANDLE handle, const char *ope
 	return session_leave(session, rv);
 }
 
+static CK_RV send_key_export(struct session *session, const struct object *key,
+                             const char *recipient)
+{
+	Craton__KeyExport body = CRATON__KEY_EXPORT__INIT;
+	Craton__ObjectRef ref;
+	object_ref_init(key, &ref);
+	body.key = &ref;
+	body.recipient = wire_text(recipient);
+
+	struct request request = REQUEST_INIT;
+	request.message.body_case = CRATON__REQUEST__BODY_KEY_EXPORT;
+	request.message.key_export = &body;
+	request.is_look = true;
+	request.most_ms = EXPORT_TIMEOUT_MS;
+	request.unknown_rv = CKR_CRATON_NOT_RECORDED;
+
+	Craton__Reply *reply;
+	CK_RV rv = request_send(session->library, &request, CRATON__REPLY__BODY_DONE, &reply);
+	reply_free(reply);
+	return rv_for_key(rv);
+}
+
+static CK_RV vendor_record_export(CK_SESSION_HANDLE handle, CK_OBJECT_HANDLE key_handle,
+                                  const char *recipient)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	if (!recipient)
+		return session_leave(session, CKR_ARGUMENTS_BAD);
+
+	struct object *key = session_object(session, key_handle);
+	if (!key)
+		return session_leave(session, CKR_KEY_HANDLE_INVALID);
+
+	rv = send_key_export(session, key, recipient);
+	object_release(key);
+	return session_leave(session, rv);
+}
+
+static CK_RV vendor_get_exposure(CK_SESSION_HANDLE handle, CK_ULONG *exposure)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	if (!exposure)
+		return session_leave(session, CKR_ARGUMENTS_BAD);
+
+	/* A later release may know further values. */
+	*exposure = session->exposure;
+	if (*exposure > CK_CRATON_EXPOSURE_NODE)
+		*exposure = CK_CRATON_EXPOSURE_UNKNOWN;
+	return session_leave(session, CKR_OK);
+}
+
 struct craton_functions vendor_functions = {
-	{ 1, 1 },
+	{ 1, 2 },
 	vendor_synchronize,
 	vendor_get_backup_state,
 	vendor_get_pin_generation,
@@ -192,4 +250,6 @@ struct craton_functions vendor_functions = {
 	vendor_set_kmip_client,
 	vendor_report_kmip_result,
 	vendor_get_unique_id,
+	vendor_record_export,
+	vendor_get_exposure,
 };

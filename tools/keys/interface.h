@@ -57,7 +57,7 @@
 #define CK_CRATON_EXPOSURE_NODE 2UL
 
 struct craton_functions {
-	/* The version of this interface, which is 1.1. */
+	/* The version of this interface, which is 1.2. */
 	CK_VERSION version;
 
 	/* Brings this process up to date. After CKR_OK, all its calls see every change that any
@@ -118,4 +118,18 @@ struct craton_functions {
 	 * function sends no request, so it may succeed although another process has destroyed the
 	 * object. It returns CKR_OBJECT_HANDLE_INVALID for a session object. */
 	CK_RV (*get_unique_id)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, char id[33]);
+
+	/* ---- from version 1.2 on */
+
+	/* Adds the record key.export to the audit trail, with `recipient` as the application's
+	 * claim. The user must be logged in with all rights, and `key` must be extractable. After
+	 * CKR_OK a majority has the record on disk. The call waits only a few seconds for that, and
+	 * may return CKR_CRATON_RECORD_PENDING, CKR_CRATON_NOT_RECORDED or an error of C_WrapKey.
+	 */
+	CK_RV (*record_export)(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+	                       const char *recipient);
+
+	/* Stores a CK_CRATON_EXPOSURE_* value in *exposure, for the key of the session's latest
+	 * call, which must be C_WrapKey or C_UnwrapKey. The function sends no request. */
+	CK_RV (*get_exposure)(CK_SESSION_HANDLE session, CK_ULONG *exposure);
 };

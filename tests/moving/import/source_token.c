@@ -2,6 +2,8 @@
  * SoftHSM with faults that labels select. When it is wrapped, the key "wrong" is exchanged for a
  * new one, and the key "halt" raises the signal $HALT_SIGNAL. The object "vendor" has a vendor's
  * class. The module allows one session, and aborts if it wraps or reads in two threads at once.
+ * With $KEEP_KEYS it aborts if a key with a label is wrapped, and with $HARDWARE it has
+ * CKF_HW_SLOT.
  */
 #include <dlfcn.h>
 #include <p11-kit/pkcs11.h>
@@ -76,6 +78,8 @@ static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 	const char *halt = getenv("HALT_SIGNAL");
 
 	begin_call();
+	if (getenv("KEEP_KEYS") && !has_label(session, key, ""))
+		abort();
 	if (halt && has_label(session, key, "halt")) {
 		raise((int)strtol(halt, NULL, 10));
 		unsetenv("HALT_SIGNAL");
@@ -83,6 +87,14 @@ static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 	if (has_label(session, key, "wrong"))
 		key = generate_key(session);
 	return end_call(softhsm->C_WrapKey(session, mechanism, wrapping_key, key, out, size));
+}
+
+static CK_RV get_slot_info(CK_SLOT_ID slot, CK_SLOT_INFO *info)
+{
+	CK_RV rv = softhsm->C_GetSlotInfo(slot, info);
+	if (rv == CKR_OK && getenv("HARDWARE"))
+		info->flags |= CKF_HW_SLOT;
+	return rv;
 }
 
 __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST **function_list)
@@ -96,6 +108,7 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST 
 
 	functions = *softhsm;
 	functions.C_GetAttributeValue = get_values;
+	functions.C_GetSlotInfo = get_slot_info;
 	functions.C_OpenSession = open_session;
 	functions.C_WrapKey = wrap_key;
 	*function_list = &functions;

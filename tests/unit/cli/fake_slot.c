@@ -410,6 +410,13 @@ static CK_RV get_info(CK_INFO *info)
 	return CKR_OK;
 }
 
+static CK_RV get_slot_info(CK_SLOT_ID slot, CK_SLOT_INFO *info)
+{
+	(void)slot;
+	*info = (CK_SLOT_INFO){ .flags = CKF_TOKEN_PRESENT };
+	return CKR_OK;
+}
+
 static CK_RV list_slots(CK_BBOOL has_token, CK_SLOT_ID *slots, CK_ULONG *count)
 {
 	(void)has_token;
@@ -452,6 +459,7 @@ const CK_FUNCTION_LIST fake_slot_defaults = {
 	.C_Finalize = finalise_module,
 	.C_GetInfo = get_info,
 	.C_GetSlotList = list_slots,
+	.C_GetSlotInfo = get_slot_info,
 	.C_GetTokenInfo = get_token_info,
 	.C_OpenSession = open_session,
 	.C_Login = log_in,

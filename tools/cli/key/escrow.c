@@ -1,6 +1,8 @@
 #include "tools/cli/key/escrow.h"
 #include "common/base/file.h"
+#include "common/base/path.h"
 #include "common/base/text/format.h"
+#include "tools/cli/key/transfer/export_record.h"
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -103,6 +105,14 @@ enum err escrow_write_file(const struct escrow *escrow, const struct key_session
 		                   "no key was made, because it cannot be wrapped with RSA-OAEP "
 		                   "for the escrow key of %zu bits",
 		                   8 * escrow->recipient.modulus_size);
+
+	struct path recipient = path_format("escrow for %s", escrow->recipient.description);
+	enum record_state record = RECORD_UNNEEDED;
+	rv = export_record_write(session, key, recipient.text, &record);
+	if (rv != CKR_OK)
+		return key_explain(rv, complaint,
+		                   "no key was made, because the slot refuses its export");
+
 	name_file(escrow, label, id, hash, &file);
 	if (file_write(file.path, wrapped, size, 0600) != ERR_OK)
 		return complain(complaint, ERR_IO,

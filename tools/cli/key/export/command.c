@@ -65,6 +65,7 @@ enum err export_find_key(const struct options *options, struct catalog *catalog,
                          struct key_search *search, struct found_keys *keys,
                          struct exported_key *out, struct complaint *complaint)
 {
+	key_session_warn_if_stale(&catalog->session);
 	search->takes_versions = true;
 	enum err err = key_lookup(catalog, search, keys, complaint);
 	if (err != ERR_OK)
@@ -95,7 +96,22 @@ enum err export_find_key(const struct options *options, struct catalog *catalog,
 	return err;
 }
 
-void export_report_key(const struct exported_key *key, FILE *out)
+void export_report_exposure(enum node_exposure exposure, FILE *out)
+{
+	if (exposure == NODE_EXPOSURE_POSSIBLE) {
+		fprintf(out, "The key may have passed through a node's memory. A node does not "
+		             "tell after a failure, or with release 0.5.0 or earlier.\n");
+		json_put(json_result(), "in_node_memory", json_null());
+		return;
+	}
+
+	if (exposure == NODE_EXPOSURE_CERTAIN)
+		fprintf(out, "The key has passed through a node's memory, because that node's "
+		             "token cannot handle such a key alone.\n");
+	json_put_bool(json_result(), "in_node_memory", exposure == NODE_EXPOSURE_CERTAIN);
+}
+
+void export_report_key(const struct exported_key *key, enum record_state record, FILE *out)
 {
 	struct bytes id = key_object_bytes(key->object, CKA_ID);
 	json_t *result = json_result();
@@ -104,6 +120,7 @@ void export_report_key(const struct exported_key *key, FILE *out)
 	         key_describe_label_json(key_object_bytes(key->object, CKA_LABEL)));
 	json_put(result, "id", json_from_bytes(id.data, id.size));
 	json_put_text(result, "type", key_describe_type(key->found).text);
+	json_put_text(result, "audit_record", export_record_name_state(record));
 
 	fprintf(out,
 	        "The key is still in slot %lu. When the copy is in use, `craton key destroy` "
@@ -126,11 +143,10 @@ COMMAND(key_export_run)(const struct options *options, struct complaint *complai
 		                "--output, --oaep-hash and --oaep-on-host need --for");
 
 	if (options->to_module)
-		return key_lookup_run(options, CATALOG_CURRENT_MODULE, export_copy_to_token,
-		                      complaint);
+		return key_lookup_run(options, CATALOG_MODULE, export_copy_to_token, complaint);
 
 	enum err err = export_check_file_options(options, complaint);
 	if (err != ERR_OK)
 		return err;
-	return key_lookup_run(options, CATALOG_CURRENT_MODULE, export_write_file, complaint);
+	return key_lookup_run(options, CATALOG_MODULE, export_write_file, complaint);
 }

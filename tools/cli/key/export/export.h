@@ -2,10 +2,13 @@
  * `craton key export` gives a copy of an extractable key to another system, as an encrypted file
  * (file.c) or as objects of another token (token.c). The key stays in the slot.
  *
- * The command is an ordinary client. The nodes decide on each C_WrapKey, and record it.
+ * The command is an ordinary client. The nodes decide on each C_WrapKey, and record it. The command
+ * adds a durable record with the recipient before it delivers the key.
  */
 #pragma once
 #include "tools/cli/key/describe.h"
+#include "tools/cli/key/transfer/export_record.h"
+#include "tools/cli/key/transfer/exposure.h"
 
 /* A private or secret key that the command has found. */
 struct exported_key {
@@ -23,8 +26,12 @@ enum err export_find_key(const struct options *options, struct catalog *catalog,
                          struct key_search *search, struct found_keys *keys,
                          struct exported_key *out, struct complaint *complaint);
 
-/* Adds the key to the JSON result, and tells on `out` that the slot still has it. */
-void export_report_key(const struct exported_key *key, FILE *out);
+/* Adds the key and its `record` to the JSON result, and tells on `out` that the slot still has it.
+ */
+void export_report_key(const struct exported_key *key, enum record_state record, FILE *out);
+
+/* Tells on `out` and in the JSON result whether a node has had the value of the key. */
+void export_report_exposure(enum node_exposure exposure, FILE *out);
 
 /* The command's bodies for --for and for --to-module. */
 key_command export_write_file, export_copy_to_token;

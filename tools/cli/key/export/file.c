@@ -134,7 +134,8 @@ static enum err write_content(const struct options *options, const struct buf *c
 	return ERR_OK;
 }
 
-static void report_file(const struct exported_key *key, const struct rsa_aes_request *request)
+static void report_file(const struct exported_key *key, const struct rsa_aes_request *request,
+                        enum node_exposure exposure, enum record_state record)
 {
 	const char *path = has_file(key->options) ? key->options->output : NULL;
 	FILE *out = path ? stdout : stderr;
@@ -145,18 +146,39 @@ static void report_file(const struct exported_key *key, const struct rsa_aes_req
 	fprintf(out, "  format: CKM_RSA_AES_KEY_WRAP with AES-256, and %s for OAEP and MGF1\n",
 	        request->hash->name);
 	if (request->is_on_host)
-		fprintf(out,
-		        "Because of --oaep-on-host, the key was exposed to this host's memory.\n");
+		fprintf(out, "Because of --oaep-on-host, the key was exposed to this host's "
+		             "memory, and the AES key that opens the file also to a node's.\n");
 	else if (request->is_private_key)
 		fprintf(out, "SoftHSM appends up to 7 zeros to a private key. If the recipient "
 		             "refuses them, add --oaep-on-host.\n");
-	export_report_key(key, out);
+	export_report_exposure(exposure, out);
+	export_report_key(key, record, out);
 
 	json_t *result = json_result();
 	json_put(result, "output", path ? json_from_text(path) : json_null());
 	json_put_text(result, "recipient", request->recipient->description);
 	json_put_text(result, "oaep_hash", request->hash->name);
 	json_put_bool(result, "in_host_memory", request->is_on_host);
+}
+
+/* The session's latest call must be the one that has wrapped the key into `content`. */
+static enum err deliver_key(const struct exported_key *key, const struct rsa_aes_request *request,
+                            const struct buf *content, struct complaint *complaint)
+{
+	enum node_exposure exposure = exposure_judge_call(key->session, &key->object->attributes);
+	struct path recipient = path_format("file for %s", request->recipient->description);
+	enum record_state record = RECORD_UNNEEDED;
+
+	CK_RV rv = export_record_write(key->session, request->key, recipient.text, &record);
+	enum err err = key_explain(rv, complaint, "the slot refuses the export");
+	if (err == ERR_OK)
+		err = write_content(key->options, content, complaint);
+
+	if (err == ERR_OK)
+		report_file(key, request, exposure, record);
+	else
+		export_report_exposure(exposure, stderr);
+	return err;
 }
 
 enum err export_write_file(const struct options *options, struct catalog *catalog,
@@ -182,9 +204,7 @@ enum err export_write_file(const struct options *options, struct catalog *catalo
 	struct buf content = { .data = NULL };
 	err = rsa_aes_wrap_key(&request, &content, complaint);
 	if (err == ERR_OK)
-		err = write_content(options, &content, complaint);
-	if (err == ERR_OK)
-		report_file(&key, &request);
+		err = deliver_key(&key, &request, &content, complaint);
 
 	buf_finish(&content);
 	return err;

@@ -111,6 +111,12 @@ static enum err select_objects(struct move *move, const struct exported_key *key
 {
 	json_result_list("omitted");
 	enum err err = move_select_handle(move, key->object->handle, complaint);
+
+	/* The search for companions may try the key, so its own label is checked first. */
+	if (err == ERR_OK && !move->target->craton)
+		err = check_labels(move, complaint);
+	if (err == ERR_OK)
+		err = move_select_companions(move, complaint);
 	if (err != ERR_OK || move->target->craton)
 		return err;
 
@@ -157,10 +163,28 @@ static void report_object(const struct move_object *object)
 	printf("\n");
 }
 
+static void report_exposure(const struct move_object *key, FILE *out)
+{
+	enum node_exposure exposure = NODE_EXPOSURE_NONE;
+	if (key->remarks & (REMARK_NODE_MEMORY | REMARK_BY_VALUE))
+		exposure = NODE_EXPOSURE_CERTAIN;
+	else if (key->remarks & REMARK_MAYBE_NODE_MEMORY)
+		exposure = NODE_EXPOSURE_POSSIBLE;
+	export_report_exposure(exposure, out);
+
+	if (key->remarks & REMARK_BY_VALUE)
+		fprintf(out,
+		        "The key is not sensitive, and has passed through this host's memory.\n");
+	if (key->remarks & REMARK_SOFTWARE_TOKEN)
+		fprintf(out, "The key has gone from hardware to a software token, which has it in "
+		             "its host's memory.\n");
+	json_put_bool(json_result(), "in_host_memory", key->remarks & REMARK_BY_VALUE);
+	json_put_bool(json_result(), "left_hardware", key->remarks & REMARK_SOFTWARE_TOKEN);
+}
+
 static void report_move(const struct move *move, const struct exported_key *key)
 {
 	bool is_proved = !(move->key->remarks & REMARK_UNPROVED);
-	bool is_by_value = move->key->remarks & REMARK_BY_VALUE;
 
 	printf("the %s key %s is in the token \"%s\"\n", key_describe_type(key->found).text,
 	       key_describe_label(key->object).text, move->target->slot_label);
@@ -173,13 +197,11 @@ static void report_move(const struct move *move, const struct exported_key *key)
 	else
 		printf("The copy could not be proved, because the key permits no test. Try it with "
 		       "its application.\n");
-	if (is_by_value)
-		printf("The key is not sensitive, and has passed through this host's memory.\n");
-	export_report_key(key, stdout);
+	report_exposure(move->key, stdout);
+	export_report_key(key, move->record, stdout);
 
 	json_put_text(json_result(), "token", move->target->slot_label);
 	json_put_bool(json_result(), "proved", is_proved);
-	json_put_bool(json_result(), "in_host_memory", is_by_value);
 }
 
 static enum err run_move(struct move *move, const struct exported_key *key,
@@ -190,6 +212,8 @@ static enum err run_move(struct move *move, const struct exported_key *key,
 		err = move_run(move, complaint);
 	if (err == ERR_OK)
 		err = check_arrival(move->key, complaint);
+	if (err != ERR_OK && move->key)
+		report_exposure(move->key, stderr);
 	if (err != ERR_OK)
 		return err;
 

@@ -210,6 +210,8 @@ static void print_json(const struct import_command *command, const char *label)
 			json_put_text(object, "subject",
 			              import_format_subject(step->certificate).text);
 	}
+	if (command->token.move.key)
+		json_put(result, "remarks", move_report_list_remarks(command->token.move.key));
 	json_put(result, "changes", json_incref(import->changes));
 	json_put(result, "notes", json_incref(import->notes));
 	json_print(result);
@@ -302,8 +304,10 @@ static enum err move_key(struct import_command *command, struct complaint *compl
 	                                   &command->import, complaint);
 	if (err == ERR_OK)
 		err = select_chain(command, &token->certificates, complaint);
-	if (err != ERR_OK)
+	if (err != ERR_OK) {
+		move_report_add_remarks(&token->move, REMARKS_OF_EXPOSURE, command->import.notes);
 		return err;
+	}
 
 	if (command->options->dry_run)
 		return import_run_move(&token->move, command->options, complaint);

@@ -101,9 +101,11 @@ enum err token_import_select(struct token_import *token, const struct options *o
 		return err;
 
 	move->sharing = choose_sharing(move->key, import);
-	if (protect_key(&move->key->attributes, import) != ERR_OK)
+	if (protect_key(&move->key->attributes, import) != ERR_OK ||
+	    rename_object(&move->key->attributes, &import->name) != ERR_OK)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 
+	err = move_select_companions(move, complaint);
 	for (size_t i = 0; err == ERR_OK && i < move->objects.count; i++)
 		if (move->objects.list[i].outcome == MOVE_PENDING)
 			err = prepare_object(token, &move->objects.list[i], import, complaint);
@@ -122,6 +124,11 @@ static enum err supply_id(struct move *move, const struct import *import,
 	if (attribute_list_bytes(&move->key->attributes, CKA_ID).size || !import->public_key.count)
 		return ERR_OK;
 
+	/* The public key of an untried key may be another key's. */
+	if (move->key->outcome == MOVE_CONFLICT &&
+	    !neighbours_mark_key(&move->key->attributes).is_known)
+		return ERR_OK;
+
 	key_parts_choose_id(&import->public_key, hash);
 	for (size_t i = 0; i < move->existing.count; i++) {
 		const struct move_object *stored = &move->existing.list[i];
@@ -136,7 +143,7 @@ static enum err supply_id(struct move *move, const struct import *import,
 			continue;
 
 		object->outcome = MOVE_PENDING;
-		object->remarks &= REMARK_LOST_DATES | REMARK_BY_VALUE;
+		object->remarks &= REMARK_LOST_DATES | REMARKS_OF_EXPOSURE;
 		if (attribute_list_set(&object->attributes, CKA_ID, id.data, id.size) != ERR_OK)
 			return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}

@@ -45,6 +45,9 @@ enum err import_run_move(struct move *move, const struct options *options,
 /* Appends a sentence to `notes` for each of the `remarks` that an arrived object has. */
 void move_report_add_remarks(const struct move *move, unsigned remarks, json_t *notes);
 
+/* Returns a new array with the words for the object's remarks. */
+json_t *move_report_list_remarks(const struct move_object *object);
+
 /* Returns the number of selected objects that have not arrived. */
 size_t move_report_count_missing(const struct move *move);
 

@@ -37,7 +37,17 @@ static const struct remark_text {
 	{ REMARK_UNPROVED, "unproved",
 	  "not proved, because the key permits no test; try it with the application" },
 	{ REMARK_BY_VALUE, "by-value",
-	  "not sensitive and not wrappable, so its value has passed through this host's memory" },
+	  "not sensitive and not wrappable, so its value has passed through this host's memory and "
+	  "a node's" },
+	{ REMARK_NODE_MEMORY, "node-memory",
+	  "sensitive, but its value has passed through a node's memory, because that node's token "
+	  "cannot handle such a key alone" },
+	{ REMARK_MAYBE_NODE_MEMORY, "maybe-node-memory",
+	  "sensitive, but its value may have passed through a node's memory; a node does not tell "
+	  "after a failure, or with release 0.5.0 or earlier" },
+	{ REMARK_SOFTWARE_TOKEN, "software-token",
+	  "sensitive and from hardware, but sent to a software token, which has it in its host's "
+	  "memory" },
 	{ REMARK_DIFFERS, "differs", "in the slot before, and left there with a different " },
 	{ REMARK_SHARES_NAME, "shares-name",
 	  "another object in the slot has the same label or id, and a program may take either" },
@@ -103,13 +113,14 @@ size_t move_report_count_missing(const struct move *move)
 
 /* ---- Notes */
 
-/* A key's value may have passed through this host even if the key has not arrived. */
+/* A key's value may have passed through a host even if the key has not arrived. */
 static bool has_remark(const struct move_object *object, enum move_remark remark)
 {
 	return (object->remarks & remark) &&
-	       (move_object_has_arrived(object) || remark == REMARK_BY_VALUE);
+	       (move_object_has_arrived(object) || (remark & REMARKS_OF_EXPOSURE));
 }
 
+/* Each exposed key is named. Of the objects with another remark, only the first is. */
 static void add_remark(const struct move *move, const struct remark_text *remark, json_t *notes)
 {
 	const struct move_object *first = NULL;
@@ -120,6 +131,12 @@ static void add_remark(const struct move *move, const struct remark_text *remark
 		const struct move_object *object = &move->objects.list[i];
 		if (!has_remark(object, remark->remark))
 			continue;
+		if (remark->remark & REMARKS_OF_EXPOSURE) {
+			import_say(notes, "%s %s: %s", move_object_name_class(object),
+			           format_name(object).text, remark->text);
+			continue;
+		}
+
 		if (!first)
 			first = object;
 		count++;
@@ -213,8 +230,8 @@ static bool may_offer_class(const struct move *move, CK_OBJECT_CLASS class)
 		                attribute_list_bytes(&key->attributes, CKA_ID).size;
 		if (key->outcome == MOVE_STAYS)
 			count++;
-		else if (key->outcome == MOVE_CONFLICT || !has_name ||
-		         (key->remarks & REMARK_NOT_PRIVATE))
+		else if (key->outcome == MOVE_CONFLICT || key->outcome == MOVE_PENDING ||
+		         !has_name || (key->remarks & REMARK_NOT_PRIVATE))
 			return false;
 	}
 	return count > SINGLE_OFFERS_MAX && !move->source->craton;
@@ -309,6 +326,16 @@ static void print_text(const struct move_report *report)
 
 /* ---- JSON */
 
+json_t *move_report_list_remarks(const struct move_object *object)
+{
+	json_t *remarks = json_array();
+
+	for (size_t i = 0; i < COUNT(remark_texts); i++)
+		if (has_remark(object, remark_texts[i].remark))
+			json_append(remarks, json_from_text(remark_texts[i].word));
+	return remarks;
+}
+
 static json_t *convert_object(const struct move *move, const struct move_object *object)
 {
 	struct bytes label = attribute_list_bytes(&object->attributes, CKA_LABEL);
@@ -322,10 +349,7 @@ static json_t *convert_object(const struct move *move, const struct move_object 
 	if (object->reason)
 		json_put_text(result, "reason", object->reason);
 
-	json_t *remarks = json_put(result, "remarks", json_array());
-	for (size_t i = 0; i < COUNT(remark_texts); i++)
-		if (has_remark(object, remark_texts[i].remark))
-			json_append(remarks, json_from_text(remark_texts[i].word));
+	json_put(result, "remarks", move_report_list_remarks(object));
 	return result;
 }
 
@@ -371,7 +395,7 @@ void move_report_print(const struct move *move, bool has_stopped, bool wants_jso
 
 	move_report_add_remarks(move, ~0U, report.notes);
 	add_advice(&report);
-	if (!report.counts[MOVE_PENDING] || move->key)
+	if (!report.counts[MOVE_PENDING] || move->key || move->refusal != CKR_OK)
 		add_commands(&report);
 
 	if (wants_json)

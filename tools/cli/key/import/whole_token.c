@@ -1,59 +1,15 @@
 /* craton key import --all */
-#include "common/wire/access_list.h"
 #include "tools/cli/key/import/from_token.h"
 #include "tools/cli/key/transfer/other_token.h"
-#include "tools/cli/slot/slots.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
 
-/* Returns the code with which the slot would stop the move. A trial meets none of these limits. */
-static CK_RV predict_refusal(const struct move *move, const Craton__SlotInfo *slot)
-{
-	size_t count = 0;
-	bool has_key = false;
-
-	for (size_t i = 0; i < move->objects.count; i++) {
-		const struct move_object *object = &move->objects.list[i];
-		if (object->outcome == MOVE_CREATED) {
-			count++;
-			has_key |= portable_is_wrapped(&object->attributes);
-		}
-	}
-
-	if (count && (slot->own_rights == RIGHTS_SIGN || slot->own_rights == RIGHTS_USE))
-		return CKR_SESSION_READ_ONLY;
-	if (has_key && slot->refuses_software_keys)
-		return CKR_TOKEN_WRITE_PROTECTED;
-	if (count && slot->objects_max && slot->objects + count > slot->objects_max)
-		return CKR_DEVICE_MEMORY;
-	return CKR_OK;
-}
-
-static enum err check_limits(const struct move *move, struct complaint *complaint)
-{
-	/* A request changes only the client's view of the members. */
-	struct admin *client = (struct admin *)(uintptr_t)&move->target->settings.client;
-	const Craton__SlotInfo *slot = NULL;
-	Craton__Reply *reply = NULL;
-
-	enum err err = slots_fetch(client, &reply, complaint);
-	if (err == ERR_OK)
-		slot = slot_with_id(reply->slot_list, move->target->slot);
-	if (slot)
-		err = key_explain(predict_refusal(move, slot), complaint, "the move would stop");
-
-	reply_free(reply);
-	return err;
-}
-
 enum err import_run_move(struct move *move, const struct options *options,
                          struct complaint *complaint)
 {
 	enum err err = move_run(move, complaint);
-	if (err == ERR_OK && move->is_dry_run)
-		err = check_limits(move, complaint);
 	move_report_print(move, err != ERR_OK, options->json);
 
 	size_t missing = move_report_count_missing(move);

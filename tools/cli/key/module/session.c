@@ -134,6 +134,11 @@ void key_session_close(struct key_session *session)
 	module_settings_close(&session->settings);
 }
 
+bool key_session_is_slot(const struct key_session *session)
+{
+	return session->craton || !session->is_other;
+}
+
 static CK_RV synchronize_session(const struct key_session *session, bool waits)
 {
 	if (!session->craton)

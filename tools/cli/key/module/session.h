@@ -56,6 +56,9 @@ enum err key_session_open(const struct options *options, const struct key_name *
 
 void key_session_close(struct key_session *session);
 
+/* Returns true for a slot of Craton, and false for another maker's token. */
+bool key_session_is_slot(const struct key_session *session);
+
 /* Sets the session's slot, label and serial to those of `slot`, and reads its token's flags. */
 CK_RV key_session_read_token(struct key_session *session, CK_SLOT_ID slot, CK_FLAGS *flags);
 

@@ -1,6 +1,7 @@
 /* Copies one object. A key is first tried and proved as a session object of the target. */
 #include "common/base/path.h"
 #include "tools/cli/key/move/move_private.h"
+#include "tools/cli/key/transfer/exposure.h"
 #include "tools/cli/key/transfer/key_proof.h"
 #include "tools/cli/key/transfer/other_token.h"
 #include "common/naming/naming.h"
@@ -37,6 +38,25 @@ static bool is_under_way(const struct object_copy *copy, enum err err)
 	return err == ERR_OK && copy->object->outcome == MOVE_PENDING;
 }
 
+/* Remarks on the key that the latest call of `side` has wrapped or unwrapped. */
+static void note_exposure(struct object_copy *copy, const struct key_session *side)
+{
+	struct move_object *key = copy->object;
+	if (copy->packed.value || !attribute_list_bool(&key->attributes, CKA_SENSITIVE, true))
+		return;
+
+	enum node_exposure exposure = exposure_judge_call(side, &key->attributes);
+	if (exposure == NODE_EXPOSURE_CERTAIN)
+		key->remarks |= REMARK_NODE_MEMORY;
+	else if (exposure == NODE_EXPOSURE_POSSIBLE)
+		key->remarks |= REMARK_MAYBE_NODE_MEMORY;
+
+	if (key->remarks & REMARK_NODE_MEMORY)
+		key->remarks &= ~(unsigned)REMARK_MAYBE_NODE_MEMORY;
+	if (side != copy->move->source && copy->move->leaves_hardware)
+		key->remarks |= REMARK_SOFTWARE_TOKEN;
+}
+
 /* ---- The source */
 
 /* Without a transport key, keys can still be proved, and readable ones can still travel. */
@@ -46,6 +66,7 @@ static enum err open_transport(struct move *move)
 		return ERR_OK;
 
 	move->has_tried_transport = true;
+	move->leaves_hardware = exposure_leaves_hardware(move->source, move->target);
 	enum err err = transport_open(move->source, move->target, &move->transport,
 	                              &move->transport_failure);
 	if (err != ERR_CLOSED)
@@ -53,17 +74,24 @@ static enum err open_transport(struct move *move)
 	return complain(move->complaint, err, "%s", move->transport_failure.text);
 }
 
+/* A trial gives the key to the target as a stored copy does, so a dry run is recorded too. */
+static enum err record_export(struct move *move, struct move_object *key)
+{
+	if (key->is_recorded || !key_session_is_slot(move->source))
+		return ERR_OK;
+
+	struct path recipient = path_format("token %s (serial %s)%s", move->target->slot_label,
+	                                    move->target->serial,
+	                                    move->is_dry_run ? ", dry run" : "");
+	CK_RV rv = export_record_write(move->source, key->handle, recipient.text, &move->record);
+	key->is_recorded = rv == CKR_OK;
+	return move_check_code(move, key, move->source, rv, "refuses the export");
+}
+
 static enum err pack_key(struct object_copy *copy)
 {
 	struct move *move = copy->move;
 	struct move_object *key = copy->object;
-	if (key->is_resident)
-		return move_leave_object(move, key, MOVE_STAYS,
-		                         "it is a resident key, so it cannot leave its token");
-	if (!key->is_extractable)
-		return move_leave_object(move, key, MOVE_STAYS,
-		                         "it is not extractable, so it cannot leave its token");
-
 	enum err err = open_transport(move);
 	if (err != ERR_OK)
 		return err;
@@ -71,15 +99,16 @@ static enum err pack_key(struct object_copy *copy)
 	CK_RV rv = transport_pack_key(&move->transport, key->handle, &copy->packed);
 	if (copy->packed.value)
 		key->remarks |= REMARK_BY_VALUE;
+	if (rv == CKR_OK) {
+		note_exposure(copy, move->source);
+		return record_export(move, key);
+	}
 	if (rv != CKR_KEY_UNEXTRACTABLE && rv != CKR_KEY_NOT_WRAPPABLE)
 		return move_check_code(move, key, move->source, rv, "cannot wrap the key");
 
 	const char *reason = "its token does not let this key out";
 	if (!move->transport.target_key)
 		reason = move->transport_failure.text;
-	else if (attribute_list_bool(&key->attributes, CKA_WRAP_WITH_TRUSTED, false))
-		reason = "it has CKA_WRAP_WITH_TRUSTED, so only a key that its SO trusts can wrap "
-			 "it";
 	return move_leave_object(move, key, MOVE_STAYS, reason);
 }
 
@@ -121,11 +150,13 @@ static CK_RV create_object(struct object_copy *copy, const struct attribute_list
 	if (rv != CKR_OK)
 		return rv;
 
-	if (portable_is_wrapped(attributes))
+	if (portable_is_wrapped(attributes)) {
 		rv = transport_unpack_key(&copy->transport, &copy->packed, template, count,
 		                          &copy->handle);
-	else
+		note_exposure(copy, target);
+	} else {
 		rv = target->p11->C_CreateObject(target->handle, template, count, &copy->handle);
+	}
 	if (rv != CKR_OK)
 		copy->handle = 0;
 
@@ -214,6 +245,19 @@ static CK_RV destroy_copy(struct object_copy *copy)
 
 /* ---- Trials */
 
+enum err move_adopt_identity(struct move *move, struct move_object *key,
+                             const struct attribute_list *copy)
+{
+	move_hash_content(copy, key->hashes.content);
+	key->is_identified = true;
+
+	struct bytes info = attribute_list_bytes(copy, CKA_PUBLIC_KEY_INFO);
+	if (info.size && attribute_list_set(&key->attributes, CKA_PUBLIC_KEY_INFO, info.data,
+	                                    info.size) != ERR_OK)
+		return move_report_memory(move);
+	return ERR_OK;
+}
+
 /* A key that does not travel may still be present, so a failed trial leaves its outcome alone. */
 static enum err identify_key(struct move *move, struct move_object *key)
 {
@@ -224,19 +268,13 @@ static enum err identify_key(struct move *move, struct move_object *key)
 	scratch.reason = NULL;
 
 	enum err err = pack_key(&copy);
-	key->remarks = scratch.remarks;
 	if (is_under_way(&copy, err))
 		err = create_copy(&copy, COPY_TRIAL);
+	key->remarks = scratch.remarks;
+	key->is_recorded = scratch.is_recorded;
 
 	if (is_under_way(&copy, err))
-		move_hash_content(&copy.arrived, key->hashes.content);
-	else if (move_object_get_class(key) == CKO_PRIVATE_KEY)
-		move_hash_content(&key->attributes, key->hashes.content);
-
-	struct bytes info = attribute_list_bytes(&copy.arrived, CKA_PUBLIC_KEY_INFO);
-	if (info.size && attribute_list_set(&key->attributes, CKA_PUBLIC_KEY_INFO, info.data,
-	                                    info.size) != ERR_OK)
-		err = move_report_memory(move);
+		err = move_adopt_identity(move, key, &copy.arrived);
 
 	destroy_copy(&copy);
 	packed_key_finish(&copy.packed);
@@ -250,10 +288,16 @@ enum err move_identify_object(struct move *move, struct move_object *object)
 		return ERR_OK;
 
 	object->is_identified = true;
-	if (portable_is_wrapped(&object->attributes))
-		return identify_key(move, object);
-	move_hash_content(&object->attributes, object->hashes.content);
-	return ERR_OK;
+	bool is_key = portable_is_wrapped(&object->attributes);
+	bool can_leave = is_key && !move_explain_staying(object);
+	bool is_withheld = can_leave && !move_may_send_keys(move);
+
+	/* Tokens compute check values differently, so the source's is only a last resort. */
+	if (is_withheld || move_object_get_class(object) != CKO_SECRET_KEY)
+		move_hash_content(&object->attributes, object->hashes.content);
+	if (!can_leave || is_withheld)
+		return ERR_OK;
+	return identify_key(move, object);
 }
 
 static enum err prove_copy(struct object_copy *copy, enum key_proof *proof)

@@ -94,6 +94,9 @@ static CK_RV read_object(const struct key_session *side, struct move_object *obj
 	CK_RV rv = portable_read(&source, &object->attributes, &has_unreadable_date);
 	object->is_read = true;
 	object->is_extractable = attribute_list_bool(&object->attributes, CKA_EXTRACTABLE, true);
+	object->needs_trusted_key = attribute_list_bool(&object->attributes, CKA_WRAP_WITH_TRUSTED,
+	                                                false) &&
+	                            attribute_list_bool(&object->attributes, CKA_SENSITIVE, true);
 	if (has_unreadable_date)
 		object->remarks |= REMARK_LOST_DATES;
 	if (rv != CKR_OK || !side->craton)

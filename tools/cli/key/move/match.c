@@ -9,6 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* With more namesakes than this, a trial that identifies a key is cheaper than a proof with each.
+ */
+#define PROVED_NAMESAKES_MAX 16
+
 static bool is_wanted(const struct move_object *object)
 {
 	return object->outcome == MOVE_PENDING || move_object_has_arrived(object);
@@ -135,13 +139,19 @@ static void pair_objects(struct move_object *object, struct move_object *copy, u
 	move_remark_on_copy(object, &copy->attributes);
 }
 
+static bool is_candidate(const struct match_pass *pass, const struct move_object *object,
+                         const struct move_object *copy)
+{
+	CK_ATTRIBUTE_TYPE type;
+	return may_stand_for(copy, object) &&
+	       portable_find_difference(&object->attributes, &copy->attributes, &type) !=
+	               pass->is_exact;
+}
+
 static enum err try_candidate(const struct match_pass *pass, struct move_object *object,
                               struct move_object *copy)
 {
-	CK_ATTRIBUTE_TYPE type;
-	if (!may_stand_for(copy, object) ||
-	    portable_find_difference(&object->attributes, &copy->attributes, &type) ==
-	            pass->is_exact)
+	if (!is_candidate(pass, object, copy))
 		return ERR_OK;
 
 	if (!portable_is_wrapped(&object->attributes)) {
@@ -175,15 +185,55 @@ static enum err try_candidates(const struct match_pass *pass, struct move_object
 	return err;
 }
 
+/* Compares the key with its `namesakes` by using them, for which it stays in its token. */
+static enum err match_in_place(const struct match_pass *pass, struct move_object *key,
+                               struct move_index namesakes, bool *is_decided)
+{
+	*is_decided = true;
+
+	for (size_t i = 0; i < namesakes.count; i++) {
+		struct move_object *copy = namesakes.list[i];
+		enum key_proof proof = KEY_UNPROVED;
+		if (!is_candidate(pass, key, copy))
+			continue;
+
+		enum err err = move_prove_key(pass->move, key, copy->handle, &proof);
+		if (err != ERR_OK)
+			return err;
+		if (proof == KEY_PROVED_SAME) {
+			pair_objects(key, copy, 0);
+			return move_adopt_identity(pass->move, key, &copy->attributes);
+		}
+		*is_decided &= proof == KEY_PROVED_DIFFERENT;
+	}
+	return ERR_OK;
+}
+
+static bool prefers_proofs(const struct move *move, const struct move_object *object,
+                           size_t namesake_count)
+{
+	if (!portable_is_wrapped(&object->attributes) || move_explain_staying(object))
+		return false;
+	return namesake_count <= PROVED_NAMESAKES_MAX || !move_may_send_keys(move);
+}
+
 /* `key import` gives an id to a single key that has none, so its copy may have any id. */
 static enum err match_object(const struct match_pass *pass, struct move_object *object)
 {
 	bool takes_any_id = pass->move->key && !move_object_get_id(object).size;
 	enum move_order order = takes_any_id ? BY_LABEL : BY_NAME;
-	if (!move_index_find(&pass->existing, order, &object->hashes).count)
+	struct move_index namesakes = move_index_find(&pass->existing, order, &object->hashes);
+	if (!namesakes.count)
 		return ERR_OK;
 
-	enum err err = move_identify_object(pass->move, object);
+	bool is_decided = false;
+	enum err err = ERR_OK;
+	if (prefers_proofs(pass->move, object, namesakes.count))
+		err = match_in_place(pass, object, namesakes, &is_decided);
+	if (err != ERR_OK || is_decided || object->is_matched)
+		return err;
+
+	err = move_identify_object(pass->move, object);
 	if (err != ERR_OK)
 		return err;
 	if (takes_any_id || !move_hash_is_known(object->hashes.content))

@@ -99,6 +99,8 @@ enum err move_plan(struct move *move, struct complaint *complaint)
 
 	enum err err = move_search_target(move);
 	if (err == ERR_OK)
+		err = move_fetch_limits(move);
+	if (err == ERR_OK)
 		err = move_match_objects(move);
 	if (err == ERR_OK)
 		err = move_find_conflicts(move);
@@ -119,9 +121,11 @@ static size_t count_pending(const struct move *move)
 enum err move_run(struct move *move, struct complaint *complaint)
 {
 	enum err err = move->is_planned ? ERR_OK : move_plan(move, complaint);
-	size_t total = count_pending(move);
 	move->complaint = complaint;
+	if (err == ERR_OK)
+		err = move_admit_pending(move);
 
+	size_t total = count_pending(move);
 	if (err == ERR_OK && total)
 		err = move_copy_pending(move, total);
 

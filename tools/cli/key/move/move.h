@@ -5,12 +5,17 @@
  * Each missing key is proved as a session object of the target before it is stored, and each stored
  * object is read back. If two moves run at once, each removes its own surplus copies at the end.
  *
- * The caller zeroes a struct move and sets its first fields. It then calls move_select_all or
- * move_select_key, may change the attributes of the selected objects, and calls move_run.
+ * No key is sent to a slot that refuses keys. Names and the quota are checked first too, as far as
+ * that is possible without the key. A key that leaves a slot is first recorded in its audit trail.
+ *
+ * The caller zeroes a struct move and sets its first fields. It then calls move_select_all, or
+ * move_select_key and move_select_companions. It may change the attributes of the selected objects
+ * after each of these, and calls move_run.
  */
 #pragma once
 #include "common/base/terminal/progress.h"
 #include "common/cryptoki/portable.h"
+#include "tools/cli/key/transfer/export_record.h"
 #include "tools/cli/key/transfer/transport.h"
 #include <openssl/types.h>
 
@@ -57,7 +62,14 @@ enum move_remark {
 	REMARK_RESIDENT = 1 << 9,
 	REMARK_NOT_PRIVATE = 1 << 10,
 	REMARK_EXTRACTABLE = 1 << 11,
+	REMARK_NODE_MEMORY = 1 << 12,
+	REMARK_MAYBE_NODE_MEMORY = 1 << 13,
+	REMARK_SOFTWARE_TOKEN = 1 << 14,
 };
+
+/* The remarks that say where a key's value has been. They hold even if the key has not arrived. */
+#define REMARKS_OF_EXPOSURE \
+	(REMARK_BY_VALUE | REMARK_NODE_MEMORY | REMARK_MAYBE_NODE_MEMORY | REMARK_SOFTWARE_TOKEN)
 
 /* Hashes by which objects are sorted. Those of the label and the id include the class. */
 struct move_hashes {
@@ -80,13 +92,24 @@ struct move_object {
 	unsigned remarks;
 	CK_ATTRIBUTE_TYPE difference;
 
-	/* True for a certificate that move_select_key has selected as an issuer. */
+	/* True for a certificate that move_select_companions has selected as an issuer. */
 	bool is_authority;
 
 	/* The remaining fields are written only in this folder. */
 	struct move_hashes hashes;
 	size_t place;
 	bool is_read, is_extractable, is_identified, is_kmip, is_resident;
+
+	/* True if the source wraps the key only under a key that its SO trusts, and never reveals
+	 * it. */
+	bool needs_trusted_key;
+
+	/* True if the source's audit trail has been told that this key leaves. */
+	bool is_recorded;
+
+	/* True for a public key or certificate whose id allows that it belongs to the move's key,
+	 * and for one that has the id or label by which programs link it to that key. */
+	bool may_be_companion, is_linked;
 
 	/* True if the other token is known to have this object. */
 	bool is_matched;
@@ -120,6 +143,14 @@ enum move_sharing {
 	SHARING_ALWAYS,
 };
 
+/* The limits of a target that is a slot. All fields are zero for another token. */
+struct move_limits {
+	bool is_read_only, refuses_keys;
+
+	/* The quota, or 0 if there is none, and the part of it that is in use. */
+	uint64_t objects_max, bytes_max, objects, bytes;
+};
+
 struct move {
 	const struct key_session *source, *target;
 	bool is_dry_run;
@@ -133,6 +164,14 @@ struct move {
 
 	/* The target's objects that have the label or the id of a selected object. */
 	struct move_objects existing;
+
+	struct move_limits limits;
+
+	/* The code with which the target would stop the move. No key is sent once it is set. */
+	CK_RV refusal;
+
+	enum record_state record;
+	bool leaves_hardware;
 
 	struct transport transport;
 	bool has_tried_transport, is_planned;
@@ -149,7 +188,7 @@ struct move {
 enum err move_select_all(struct move *move, struct complaint *complaint);
 
 /*
- * Selects one private or secret key with its public keys, its certificates and their issuers.
+ * Selects one private or secret key.
  * `name` (common/pki/key_name.h) names the key, or else its certificate or public key. Returns
  * ERR_NOT_FOUND unless that is exactly one key.
  */
@@ -157,6 +196,12 @@ enum err move_select_key(struct move *move, const char *name, struct complaint *
 
 /* Works like move_select_key, for a key that the caller has found. */
 enum err move_select_handle(struct move *move, CK_OBJECT_HANDLE key, struct complaint *complaint);
+
+/*
+ * Selects the public keys and certificates of move->key, and their issuers. The key may be tried in
+ * the target for this, so it must have its final attributes, and move->sharing must be set.
+ */
+enum err move_select_companions(struct move *move, struct complaint *complaint);
 
 /* Finds the selected objects that are present or in conflict. It stores nothing. */
 enum err move_plan(struct move *move, struct complaint *complaint);

@@ -20,6 +20,23 @@ enum err move_leave_object(struct move *move, struct move_object *object, enum m
 enum err move_check_code(struct move *move, struct move_object *object,
                          const struct key_session *side, CK_RV rv, const char *what);
 
+/* ---- admission.c */
+
+/* Reads the current move->limits. */
+enum err move_fetch_limits(struct move *move);
+
+/* Returns false if no key may be sent to the target, not even for a trial. */
+bool move_may_send_keys(const struct move *move);
+
+/* Returns the reason why the attributes of `key` keep it in its token, or NULL. */
+const char *move_explain_staying(const struct move_object *key);
+
+/* Sets move->refusal if the target's limits do not admit all pending objects that can leave. */
+void move_predict_refusal(struct move *move);
+
+/* Sets the outcome of the keys that must stay. Returns an error if the target refuses the rest. */
+enum err move_admit_pending(struct move *move);
+
 /* ---- inventory.c */
 
 /* Appends the token objects of `side` that have the attributes `wanted`, without reading them. */
@@ -112,9 +129,14 @@ void move_thread_pass_turn(struct move_thread *thread);
 
 /*
  * Sets object->hashes.content. Many tokens do not show a private key's public key, so the key is
- * tried in the target for this, and gains its CKA_PUBLIC_KEY_INFO.
+ * tried in the target for this, and gains its CKA_PUBLIC_KEY_INFO. If no key may be sent, its
+ * attributes must do.
  */
 enum err move_identify_object(struct move *move, struct move_object *object);
+
+/* Gives `key` the content hash and the CKA_PUBLIC_KEY_INFO of its `copy`. */
+enum err move_adopt_identity(struct move *move, struct move_object *key,
+                             const struct attribute_list *copy);
 
 enum err move_prove_key(struct move *move, const struct move_object *key, CK_OBJECT_HANDLE copy,
                         enum key_proof *out);

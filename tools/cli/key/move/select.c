@@ -7,6 +7,7 @@
 #include "tools/cli/key/import/import.h"
 #include "tools/cli/key/move/move_private.h"
 #include <openssl/x509.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* The most certificates that are followed to their issuers, or to their keys, for one name. */
@@ -130,26 +131,76 @@ static enum err read_namesakes(struct move *move, size_t place)
 	return err == ERR_OK ? move_read_objects(move, move->source) : err;
 }
 
+/* Compares the names in the source, before the caller can give the key another name. */
+static void link_objects(struct move *move, size_t key)
+{
+	const struct move_object *owner = &move->objects.list[key];
+	const Craton__Attribute *link = key_find_link(&owner->attributes);
+	struct bytes key_id = move_object_get_id(owner);
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		struct move_object *object = &move->objects.list[i];
+		CK_OBJECT_CLASS class = move_object_get_class(object);
+		struct bytes id = move_object_get_id(object);
+		bool has_other_id = key_id.size && id.size && !bytes_equal(key_id, id);
+
+		object->may_be_companion = move_object_get_class(owner) == CKO_PRIVATE_KEY &&
+		                           (class == CKO_PUBLIC_KEY || class == CKO_CERTIFICATE) &&
+		                           !has_other_id;
+		object->is_linked = link && bytes_equal(attribute_bytes(link),
+		                                        get_value(move, i, link->type));
+	}
+}
+
 /* Several keys may have one id, so the public key decides where it is known. */
 static bool is_companion(const struct move *move, size_t key, size_t place)
 {
 	const struct move_object *owner = &move->objects.list[key],
 				 *object = &move->objects.list[place];
-	CK_OBJECT_CLASS class = move_object_get_class(object);
-	if (move_object_get_class(owner) != CKO_PRIVATE_KEY ||
-	    (class != CKO_PUBLIC_KEY && class != CKO_CERTIFICATE))
-		return false;
-
-	struct bytes key_id = move_object_get_id(owner), id = move_object_get_id(object);
-	if (key_id.size && id.size && !bytes_equal(key_id, id))
+	if (!object->may_be_companion)
 		return false;
 
 	struct key_mark mark = neighbours_mark_key(&object->attributes);
-	if (mark.is_known && move_hash_is_known(owner->hashes.content))
+	if (!mark.is_known)
+		return object->is_linked;
+	if (move_hash_is_known(owner->hashes.content))
 		return memcmp(mark.hash, owner->hashes.content, sizeof mark.hash) == 0;
 
-	const Craton__Attribute *link = key_find_link(&owner->attributes);
-	return link && bytes_equal(attribute_bytes(link), get_value(move, place, link->type));
+	struct key_mark shown = neighbours_mark_key(&owner->attributes);
+	return shown.is_known ? key_mark_equal(mark, shown) : object->is_linked;
+}
+
+/* Finds the keys to which one of the first `named` objects belongs. */
+static struct key_choice find_owners(struct move *move, size_t named)
+{
+	struct key_choice choice = { 0, 0 };
+
+	for (size_t key = named; key < move->objects.count; key++) {
+		bool is_named = false;
+		if (!is_owners_key(move, key))
+			continue;
+
+		link_objects(move, key);
+		for (size_t i = 0; !is_named && i < named; i++)
+			is_named = is_companion(move, key, i);
+		if (is_named)
+			choice = (struct key_choice){ key, choice.count + 1 };
+	}
+	return choice;
+}
+
+/* Tries the private keys whose token does not show their public keys. */
+static enum err identify_owners(struct move *move, size_t named)
+{
+	enum err err = move_fetch_limits(move);
+
+	for (size_t i = named; err == ERR_OK && i < move->objects.count; i++) {
+		struct move_object *key = &move->objects.list[i];
+		if (is_owners_key(move, i) && move_object_get_class(key) == CKO_PRIVATE_KEY &&
+		    !neighbours_mark_key(&key->attributes).is_known)
+			err = move_identify_object(move, key);
+	}
+	return err;
 }
 
 /* Java and NSS name a key by the label of its certificate, which is among the objects so far. */
@@ -162,18 +213,10 @@ static enum err find_key_by_companion(struct move *move, struct key_choice *choi
 
 	for (size_t i = 0; err == ERR_OK && i < named; i++)
 		err = read_namesakes(move, i);
+	if (err == ERR_OK && find_owners(move, named).count != 1)
+		err = identify_owners(move, named);
 
-	for (size_t key = named; err == ERR_OK && key < move->objects.count; key++) {
-		bool is_named = false;
-		if (!is_owners_key(move, key))
-			continue;
-
-		err = move_identify_object(move, &move->objects.list[key]);
-		for (size_t i = 0; !is_named && i < named; i++)
-			is_named = is_companion(move, key, i);
-		if (is_named)
-			*choice = (struct key_choice){ key, choice->count + 1 };
-	}
+	*choice = find_owners(move, named);
 	return err;
 }
 
@@ -265,10 +308,11 @@ static enum err select_issuers(struct move *move, X509 *certificate,
 	return err;
 }
 
-static enum err select_companions(struct move *move, size_t key)
+static enum err select_companions(struct move *move)
 {
+	size_t key = move->key->place;
 	struct certificate_queue queue = { .count = 0 };
-	enum err err = move_identify_object(move, &move->objects.list[key]);
+	enum err err = ERR_OK;
 
 	for (size_t i = 0; err == ERR_OK && i < move->objects.count; i++)
 		if (is_companion(move, key, i))
@@ -280,6 +324,59 @@ static enum err select_companions(struct move *move, size_t key)
 		err = select_issuers(move, certificate, &queue);
 		X509_free(certificate);
 	}
+
+	move->key = &move->objects.list[key];
+	return err;
+}
+
+/* Leaves only the key selected, as it was before the plan. */
+static void discard_plan(struct move *move)
+{
+	move->is_planned = false;
+
+	for (size_t i = 0; i < move->objects.count; i++) {
+		struct move_object *object = &move->objects.list[i];
+		if (object->outcome == MOVE_FAILED || object->outcome == MOVE_UNSUPPORTED)
+			continue;
+
+		free(object->reason);
+		object->reason = NULL;
+		object->outcome = object == move->key ? MOVE_PENDING : MOVE_UNSELECTED;
+		object->remarks &= REMARK_LOST_DATES | REMARKS_OF_EXPOSURE;
+		object->is_authority = false;
+	}
+}
+
+/* A trial shows the key's public key, and so its true companions. The key is tried only if a plan
+ * with the likely companions admits it. */
+static enum err confirm_companions(struct move *move)
+{
+	enum err err = move_plan(move, move->complaint);
+	if (err == ERR_OK && move->key->outcome == MOVE_PENDING) {
+		move_predict_refusal(move);
+		err = move_identify_object(move, move->key);
+	}
+	if (err != ERR_OK)
+		return err;
+
+	discard_plan(move);
+	return select_companions(move);
+}
+
+enum err move_select_companions(struct move *move, struct complaint *complaint)
+{
+	move->complaint = complaint;
+	if (move_object_get_class(move->key) != CKO_PRIVATE_KEY)
+		return ERR_OK;
+
+	/* A slot has checked the public key that it shows. */
+	bool is_known = move->source->craton &&
+	                neighbours_mark_key(&move->key->attributes).is_known;
+	enum err err = select_companions(move);
+	if (err == ERR_OK && !is_known)
+		err = confirm_companions(move);
+
+	progress_end(&move->progress);
 	return err;
 }
 
@@ -288,9 +385,8 @@ static enum err select_key(struct move *move, size_t key)
 	enum err err = read_namesakes(move, key);
 	if (err == ERR_OK)
 		err = select_object(move, &move->objects.list[key]);
-	if (err == ERR_OK && move_object_get_class(&move->objects.list[key]) == CKO_PRIVATE_KEY)
-		err = select_companions(move, key);
 
+	link_objects(move, key);
 	move->key = &move->objects.list[key];
 	return err;
 }

@@ -8,6 +8,9 @@
 
 #define RSA_BITS 3072
 
+/* The length in bytes of the longest secret that such a key wraps with either hash. */
+#define EXACT_SIZE_MAX (RSA_BITS / 8 - 2 * SHA256_SIZE - 2)
+
 /* The attributes that make up the value of a key of some type. */
 static const CK_ATTRIBUTE_TYPE value_parts[] = {
 	CKA_VALUE,
@@ -53,7 +56,7 @@ static CK_RV unwrap_key(const struct key_session *target, CK_MECHANISM mechanism
                         CK_ATTRIBUTE *template, size_t count, CK_OBJECT_HANDLE *out)
 {
 	const struct buf *wrapped = &key->wrapped;
-	bool is_slot = target->craton || !target->is_other;
+	bool is_slot = key_session_is_slot(target);
 	bool is_padded = key->format == WRAP_RFC3394 && key->length % 8;
 
 	if (!key->length || (!is_slot && !is_padded)) {
@@ -111,6 +114,17 @@ CK_RV transport_unpack_key(const struct transport *transport, const struct packe
 		                                   out);
 	}
 
+	if (key->exact.size) {
+		const struct packed_key exact = { .wrapped = key->exact, .length = key->length };
+		CK_RV rv = unwrap_key(target, wrapping_make_oaep(transport->hash),
+		                      transport->exact_pair.private_in_target, &exact, list, kept,
+		                      out);
+
+		/* After CKR_FUNCTION_FAILED, a slot may have stored the key. */
+		if (rv == CKR_OK || rv == CKR_FUNCTION_FAILED || other_token_is_failure(rv))
+			return rv;
+	}
+
 	CK_MECHANISM mechanism = wrapping_make_aes(transport->formats[key->format].in_target,
 	                                           key->iv);
 	return unwrap_key(target, mechanism, transport->target_key, key, list, kept, out);
@@ -119,6 +133,7 @@ CK_RV transport_unpack_key(const struct transport *transport, const struct packe
 void packed_key_finish(struct packed_key *key)
 {
 	buf_finish(&key->wrapped);
+	buf_finish(&key->exact);
 	secret_destroy(key->value);
 	*key = (struct packed_key){ .value = NULL };
 }
@@ -181,11 +196,6 @@ static enum err require_format(struct transport *transport, struct complaint *co
 
 /* ---- The transport key */
 
-/* The RSA key pair under which the transport key travels. */
-struct transport_pair {
-	CK_OBJECT_HANDLE public_in_source, private_in_target;
-};
-
 static CK_RV generate_pair(const struct key_session *target, CK_OBJECT_HANDLE *private_key,
                            struct attribute_list *numbers)
 {
@@ -223,7 +233,7 @@ static CK_RV generate_pair(const struct key_session *target, CK_OBJECT_HANDLE *p
 	return rv;
 }
 
-static enum err create_keys(struct transport *transport, struct transport_pair *pair,
+static enum err create_pair(const struct transport *transport, struct transport_pair *pair,
                             struct complaint *complaint)
 {
 	const struct key_session *source = transport->source;
@@ -238,11 +248,19 @@ static enum err create_keys(struct transport *transport, struct transport_pair *
 	                         attribute_list_bytes(&numbers, CKA_PUBLIC_EXPONENT),
 	                         &pair->public_in_source);
 	attribute_list_finish(&numbers);
-	if (rv != CKR_OK)
-		return other_token_explain_side(source, rv, "takes no RSA public key for wrapping",
-		                                complaint);
+	return other_token_explain_side(source, rv, "takes no RSA public key for wrapping",
+	                                complaint);
+}
 
-	rv = wrapping_generate_aes(source, &transport->source_key);
+static enum err create_keys(struct transport *transport, struct transport_pair *pair,
+                            struct complaint *complaint)
+{
+	const struct key_session *source = transport->source;
+	enum err err = create_pair(transport, pair, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	CK_RV rv = wrapping_generate_aes(source, &transport->source_key);
 	return other_token_explain_side(source, rv, "cannot generate an AES key for the transport",
 	                                complaint);
 }
@@ -256,7 +274,8 @@ static enum err move_transport_key(struct transport *transport, const struct tra
 
 	for (size_t i = 0; i < COUNT(hashes); i++) {
 		struct packed_key key = { .length = WRAPPING_KEY_SIZE };
-		CK_MECHANISM oaep = wrapping_make_oaep(&oaep_hashes[hashes[i]]);
+		transport->hash = &oaep_hashes[hashes[i]];
+		CK_MECHANISM oaep = wrapping_make_oaep(transport->hash);
 		source_rv = wrapping_wrap_key(transport->source, oaep, pair->public_in_source,
 		                              transport->source_key, &key.wrapped);
 		if (source_rv == CKR_OK)
@@ -355,6 +374,21 @@ static CK_RV pack_wrapped(struct transport *transport, CK_OBJECT_HANDLE key, str
 	return CKR_KEY_NOT_WRAPPABLE;
 }
 
+/* After a failure, the key travels only under the transport key. */
+static void pack_exact(struct transport *transport, CK_OBJECT_HANDLE key, struct packed_key *out)
+{
+	struct transport_pair *pair = &transport->exact_pair;
+	if (out->length % 8 == 0 || out->length > EXACT_SIZE_MAX || !transport->target_key ||
+	    !key_session_is_slot(transport->target))
+		return;
+
+	if (!pair->private_in_target)
+		create_pair(transport, pair, &(struct complaint){ "" });
+	if (pair->public_in_source)
+		wrapping_wrap_key(transport->source, wrapping_make_oaep(transport->hash),
+		                  pair->public_in_source, key, &out->exact);
+}
+
 static CK_RV pack_described(struct transport *transport, CK_OBJECT_HANDLE key,
                             const struct attribute_list *attributes, struct packed_key *out)
 {
@@ -376,6 +410,7 @@ static CK_RV pack_described(struct transport *transport, CK_OBJECT_HANDLE key,
 			out->length = read_size(transport->source, key, CKA_VALUE);
 	}
 
+	pack_exact(transport, key, out);
 	CK_RV rv = pack_wrapped(transport, key, out);
 	if (rv == CKR_KEY_NOT_WRAPPABLE && is_readable)
 		return pack_value(transport->source, key, out);

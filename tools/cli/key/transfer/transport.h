@@ -5,6 +5,9 @@
  * The target generates an RSA key pair. The source generates an AES-256 transport key, and wraps it
  * for that pair. It then wraps any number of keys under the transport key, by RFC 5649 if both
  * tokens have that. All helper keys are session objects, so the source stays unchanged.
+ *
+ * Some tokens pad a secret to whole blocks, and a node may have to read it to cut the padding off.
+ * So a short secret of another length travels to a slot under RSA-OAEP, if both tokens allow that.
  */
 #pragma once
 #include "tools/cli/key/transfer/wrapping.h"
@@ -15,6 +18,11 @@ struct transport_format {
 	CK_MECHANISM_TYPE in_source, in_target;
 };
 
+/* An RSA key pair of the target, under which a short key travels. */
+struct transport_pair {
+	CK_OBJECT_HANDLE public_in_source, private_in_target;
+};
+
 struct transport {
 	const struct key_session *source, *target;
 
@@ -22,6 +30,12 @@ struct transport {
 	CK_OBJECT_HANDLE source_key, target_key;
 
 	struct transport_format formats[WRAP_FORMAT_COUNT];
+
+	/* The hash with which the transport key has arrived. */
+	const struct oaep_hash *hash;
+
+	/* The pair for secrets that would be padded. The first such secret creates it. */
+	struct transport_pair exact_pair;
 };
 
 /*
@@ -39,6 +53,9 @@ struct packed_key {
 	struct buf wrapped;
 	enum wrap_format format;
 	uint8_t iv[WRAPPING_IV_SIZE];
+
+	/* The same key under transport.exact_pair, or empty. */
+	struct buf exact;
 
 	/* The length of a secret key in bytes, or 0 if it is unknown or its type fixes it. */
 	CK_ULONG length;
