@@ -226,3 +226,7 @@
  * CKA_DERIVE from the mechanisms that copy its value, and a slot can refuse those mechanisms for
  * all closed keys (node/rules/derivation.h). */
 #define COPYING_LEVEL 6
+
+/* From this cluster level (format version) on, the members that obey an option of OAEP serve it
+ * beside those that open a release's ciphertexts without it (node/agreement/obedience.h). */
+#define OLD_FORMAT_LEVEL 6

@@ -9,10 +9,6 @@
 
 #define ANSWERS_SIZE_MAX (AGREEMENT_RECORD_SIZE_MAX - 1024) /* beside the member's name */
 
-/* From this cluster level (format version) on, the members that obey an option of OAEP serve it
- * beside those that open a release's ciphertexts without it (node/agreement/obedience.h). */
-#define OLD_FORMAT_LEVEL 6
-
 /* ---- sets of ids */
 
 bool member_ids_have(const struct member_ids *ids, uint64_t id)
