@@ -136,6 +136,12 @@ def await_suspension(cluster, nodes, count=1, may_have_room=False):
         nonlocal changes
         if sum(bool(node.status().get("suspended")) for node in nodes) >= count or (may_have_room and changes >= CHANGES_ON_FULL_DISK):
             return True
+
+        # A node that cuts its write-ahead logs back frees space, which would last for thousands of changes.
+        for filler in (node.path("state/filler") for node in nodes):
+            if not may_have_room and os.path.exists(filler):
+                fill_disk(filler)
+
         change = ask(cluster.craton, cluster.folder + "/status.conf", "cluster", "set", "minority", cluster.settings["minority"])
         change.communicate()
         changes += change.returncode == 0
@@ -166,16 +172,20 @@ def write_error(world, dice):
     suspend_by(world, dice, lambda node: disk_is(node, "write_error = %s\nfile = %s\n" % (error, name)))
 
 
-@contextlib.contextmanager
-def full(path):
-    """The file system of this file has not a byte to spare."""
-    with open(path, "wb", buffering=0) as file:
+def fill_disk(path):
+    with open(path, "ab", buffering=0) as file:
         size = 1 << 20
         while size:
             try:
                 file.write(bytes(size))
             except OSError:
                 size //= 2
+
+
+@contextlib.contextmanager
+def full(path):
+    """The file system of this file has not a byte to spare."""
+    fill_disk(path)
     yield
     os.remove(path)
 
