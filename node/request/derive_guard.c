@@ -8,12 +8,14 @@
 
 /* ---- the members' mechanisms */
 
-static Craton__CopyingOffer find_offer(const struct proof_view *view)
+/* A missing record makes the result unknown, except that of the member `excused`, which may be 0.
+ */
+static Craton__CopyingOffer find_offer(const struct proof_view *view, uint64_t excused)
 {
 	Craton__CopyingOffer offer = CRATON__COPYING_OFFER__COPYING_ABSENT;
 	for (size_t i = 0; i < view->count; i++) {
 		const Craton__TokenRecord *record = view->members[i].record;
-		if (!record)
+		if (!record && view->members[i].id != excused)
 			offer = CRATON__COPYING_OFFER__COPYING_UNKNOWN;
 
 		for (size_t n = 0; record && n < record->n_mechanisms; n++)
@@ -23,19 +25,18 @@ static Craton__CopyingOffer find_offer(const struct proof_view *view)
 	return offer;
 }
 
-/* The domain's id comes from the directory, because a witness has no token to tell it. */
-static enum err read_offer(struct node *node, Craton__CopyingOffer *out)
+/* Sets *view to NULL if the cluster keeps no records of its members. The domain's id comes from the
+ * directory, because a witness has no token to tell it. */
+static enum err read_records(struct node *node, struct proof_view **view)
 {
-	struct proof_view *view = NULL;
 	struct buf domain;
 	buf_init(&domain, DOMAIN_ID_SIZE);
+	*view = NULL;
 
 	enum err err = directory_setting(node->directory, SETTING_DOMAIN, &domain);
 	if (err == ERR_OK && domain.size == DOMAIN_ID_SIZE)
-		err = proof_view_read(node->directory, domain.data, &view);
-	*out = view ? find_offer(view) : CRATON__COPYING_OFFER__COPYING_UNKNOWN;
+		err = proof_view_read(node->directory, domain.data, view);
 
-	proof_view_free(view);
 	buf_finish(&domain);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -94,11 +95,16 @@ static CK_RV add_mark(struct attribute_list *key)
 static CK_RV gain_before_gate(struct context *context, struct attribute_list *key)
 {
 	struct node *node = context->node;
-	Craton__CopyingOffer offer;
-	enum err err = read_offer(node, &offer);
+	struct proof_view *view;
+	enum err err = read_records(node, &view);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' mechanisms");
-	if (offer != CRATON__COPYING_OFFER__COPYING_OFFERED && !does_own_token_copy(node))
+
+	uint64_t self = (uint64_t)node->config->id;
+	bool may_others_copy = view &&
+	                       find_offer(view, self) != CRATON__COPYING_OFFER__COPYING_ABSENT;
+	proof_view_free(view);
+	if (!may_others_copy && !does_own_token_copy(node))
 		return CKR_OK;
 
 	/* This node may have missed the opening of the gate. */
@@ -132,7 +138,10 @@ CK_RV derive_guard_apply_change(struct context *context, const Craton__Object *b
 
 enum err derive_guard_count_exposed(struct node *node, Craton__SlotListReply *list)
 {
-	enum err err = read_offer(node, &list->copying);
+	struct proof_view *view;
+	enum err err = read_records(node, &view);
+	list->copying = view ? find_offer(view, 0) : CRATON__COPYING_OFFER__COPYING_UNKNOWN;
+	proof_view_free(view);
 	if (err != ERR_OK || list->copying != CRATON__COPYING_OFFER__COPYING_OFFERED)
 		return err;
 
