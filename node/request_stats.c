@@ -40,6 +40,9 @@ static enum stats_result classify_rv(CK_RV rv)
 	case CKR_CRATON_NAME_TAKEN:
 	case CKR_CRATON_ID_TAKEN:
 		return STATS_REJECTED;
+	case CKR_CRATON_RECORD_PENDING:
+	case CKR_CRATON_NOT_RECORDED:
+		return STATS_RETRY;
 	case CKR_GENERAL_ERROR:
 	case CKR_FUNCTION_FAILED:
 	case CKR_HOST_MEMORY:

@@ -103,6 +103,7 @@ static void records_wait_for_a_majority_and_leave_space_for_administrators(void)
 	for (int i = 1; i < SPOOL_CLIENT_FILES_MAX; i++)
 		CHECK_EQUAL(usage_spool_change(house.node->usage, &backup, "", true), ERR_OK);
 	CHECK_EQUAL(record_export(id_random(), "late"), CKR_CRATON_NOT_RECORDED);
+	CHECK_EQUAL(house.node->stats.failed_ms, 0);
 	CHECK_EQUAL(usage_spool_change(house.node->usage, &backup, "", true), ERR_OK);
 
 	fake_majority(true);
