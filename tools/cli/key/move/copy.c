@@ -331,7 +331,10 @@ static enum err try_key(struct object_copy *copy)
 	enum err err = pack_key(copy);
 	if (is_under_way(copy, err))
 		err = run_trial(copy, COPY_TRIAL, &proof);
-	if (is_under_way(copy, err) && proof == KEY_UNPROVED &&
+
+	/* A node may have to read an extractable secret whose length is no multiple of 8 bytes. */
+	bool has_whole_blocks = copy->packed.length % 8 == 0;
+	if (is_under_way(copy, err) && proof == KEY_UNPROVED && has_whole_blocks &&
 	    !attribute_list_bool(&key->attributes, CKA_EXTRACTABLE, true))
 		err = run_trial(copy, COPY_WRAPPABLE_TRIAL, &proof);
 
