@@ -116,7 +116,8 @@ static CK_RV unseal_sample(struct disclosure_trial *it, CK_KEY_TYPE type, bool d
 
 /* ---- derivation */
 
-/* A code without a reason counts as a refusal only if the token does not claim the mechanism. */
+/* Returns true if `rv` is an ambiguous or vendor code for a mechanism that the token claims to
+ * have. Such a code may be a failure, so it does not prove that the token refuses the call. */
 static bool is_vague_answer(const struct disclosure_trial *it, CK_MECHANISM_TYPE type, CK_RV rv)
 {
 	enum answer_class class = answer_classify(rv);
@@ -247,7 +248,7 @@ static void judge_length(struct disclosure_trial *it, CK_OBJECT_HANDLE key)
 		it->result.flags |= DISCLOSURE_SHORTENS;
 }
 
-/* unwrap_key_as would leave out a length that the token refuses. */
+/* Calls C_UnwrapKey directly, because unwrap_key_as drops a CKA_VALUE_LEN that is refused. */
 static void unwrap_piece(struct disclosure_trial *it, struct wrapped_sample *from,
                          struct key_shape *shape)
 {

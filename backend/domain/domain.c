@@ -576,8 +576,8 @@ static struct disclosure borrow_and_test(struct domain *domain, unsigned avoided
 
 	struct disclosure disclosure = disclosure_test_run(&test);
 
-	/* This code closes the session, in which SoftHSM leaves an empty object for each template
-	 * that it has refused. */
+	/* CKR_FUNCTION_FAILED makes token_return close the session. That removes the empty object
+	 * which SoftHSM leaves for each template that it has refused. */
 	token_return(domain->token, test.session, CKR_FUNCTION_FAILED);
 	return disclosure;
 }

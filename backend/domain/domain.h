@@ -181,7 +181,7 @@ struct exposure domain_exposure(struct domain *domain);
  * ERR_TOKEN if the token fails. */
 enum err domain_search_exposure(struct domain *domain, struct complaint *complaint);
 
-/* Runs disclosure_test_run on a token that accepts calls. At level user it tests and finds nothing,
+/* Runs disclosure_test_run on a token that accepts calls. At level user it skips the test,
  * because that level does not promise to keep closed keys from a holder of the user PIN. */
 struct disclosure domain_test_disclosure(struct domain *domain, unsigned avoided);
 

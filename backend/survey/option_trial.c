@@ -44,7 +44,8 @@ static void copy_mechanism(const Craton__Mechanism *mechanism, struct question_i
 	}
 }
 
-/* OpenSSL 3.0 has only plain EdDSA, so there the call with the option loses the other option. */
+/* The two calls must differ in one option only. OpenSSL 3.0 has only plain EdDSA, so a trial of the
+ * context also clears the prehash flag in `with`, and vice versa. */
 static void remove_option(struct option_calls *calls)
 {
 	struct question_input *without = &calls->without;

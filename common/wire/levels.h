@@ -222,8 +222,8 @@
 
 /* ---- Features of release 0.6.0 */
 
-/* From this cluster level (format version) on, every node keeps a closed secret that has gained
- * CKA_DERIVE from the mechanisms that copy its value, and a slot can refuse those mechanisms for
+/* From this cluster level (format version) on, every node refuses the copying mechanisms for a
+ * closed secret that has gained CKA_DERIVE, and a slot can refuse those mechanisms for
  * all closed keys (node/rules/derivation.h). */
 #define COPYING_LEVEL 6
 

@@ -37,7 +37,8 @@ struct ruling {
 	 * 0. */
 	bool is_about_option;
 
-	/* The servers that ignore the option, and open what a release has made without it. */
+	/* The bit mask of the members that ignore the option, but still serve the call so that
+	 * ciphertexts from releases up to 0.5.0 open. */
 	uint32_t old_openers;
 };
 
@@ -119,7 +120,7 @@ struct route {
 	/* True if another member can unwrap or decrypt a format that this member cannot. */
 	bool others_unwrap_more;
 
-	/* True if a release may have made the call's input on a token that ignores its option. */
+	/* True if an older release may have made the input on a token that ignores its option. */
 	bool has_old_format;
 
 	/* True if the action is ROUTE_REFUSE, but the answers of other members are not known. */

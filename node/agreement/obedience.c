@@ -103,9 +103,9 @@ static uint32_t find_obeying(const struct agreement_view *view, uint64_t id)
 	return members & ~select_members(view, id, is_ignoring);
 }
 
-/* ---- What releases have encrypted */
+/* ---- Ciphertexts from releases up to 0.5.0 */
 
-/* Outcomes are compared loosely, because a release may have left the same result unjudged. */
+/* Outcomes are compared loosely, because an older node may have left the result unjudged. */
 static bool is_recorded(const struct agreement_view *view, uint64_t id,
                         const struct question_answer *answer)
 {
@@ -156,8 +156,9 @@ uint32_t obedience_find_old_openers(const struct agreement_view *view, uint64_t 
 	return members;
 }
 
-/* Beside the old format, the standard's needs every node to pass a failed decryption on to the
- * others. Nodes of older releases do not, and a long decryption with GCM cannot be repeated. */
+/* Ciphertexts that obey the option can coexist with old ones that ignore it only if a failed
+ * decryption is retried on the other members. Nodes up to 0.5.0 do not ask for that retry, and a
+ * multi-part GCM decryption cannot be repeated. */
 static uint32_t find_servers(const struct agreement_view *view, uint64_t id)
 {
 	bool allows_two_formats = view->passes_decryption_on &&
@@ -193,8 +194,9 @@ static bool needs_ruling(const struct agreement_view *view, uint64_t id)
 	return is_one_way || is_ignored_anywhere(view, way_find_plain(id));
 }
 
-/* The status warns of a meaning that no member serves. That is due if the members that obeyed have
- * left, or those that opened the old format. A corrected result is no loss. */
+/* The status warns of a meaning that no member serves. That warning applies if all members that
+ * obeyed the option have left, or all that opened old ciphertexts. It does not apply to a call that
+ * is refused only because its recorded result ignored the option. */
 static bool is_meaning_lost(const struct agreement_view *view, uint64_t id)
 {
 	struct question_pair pair = find_pair(id);

@@ -14,7 +14,8 @@
 bool obedience_is_lacking(const struct member_answers *member, uint64_t id);
 
 /* Returns the bit mask of the members that ignore the option of the question `id`, and are needed
- * to open what a release has encrypted or wrapped with it. `id` may have either direction. */
+ * to open what an older release has encrypted or wrapped with it. `id` may have either
+ * direction. */
 uint32_t obedience_find_old_openers(const struct agreement_view *view, uint64_t id);
 
 /* Fills `ruling`, of which only the id is set. Returns false, and changes nothing, if the recorded

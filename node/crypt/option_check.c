@@ -34,8 +34,8 @@ static CK_RV try_options(struct context *context, const struct key_call *call, C
 	if (resident) {
 		results = source_key_get_option_results(resident->resident);
 
-		/* OAEP with SHA-256 is too usual a call to cost the owner's token a wrong
-		 * ciphertext. */
+		/* The trial sends an invalid ciphertext to the owner's token. OAEP with SHA-256 is
+		 * too common to justify that, so the hash is not tried. */
 		options &= ~(unsigned)OPTION_OAEP_HASH;
 	}
 
@@ -78,7 +78,7 @@ static CK_FLAGS choose_public_use(const struct context *context, const struct ke
 	return call->row.type == CKM_RSA_PKCS_OAEP ? call->use & CKF_ENCRYPT : 0;
 }
 
-/* A token that refuses the trial gives the call its own code. */
+/* If the token refuses the trial, the real call goes ahead and gets the token's own code. */
 CK_RV option_check_public_key(struct context *context, const struct key_call *call)
 {
 	CK_FLAGS use = choose_public_use(context, call);
@@ -94,8 +94,8 @@ CK_RV option_check_public_key(struct context *context, const struct key_call *ca
 
 /* ---- Resident keys */
 
-/* Decryption with GCM is not tried. A token that ignores the length demands the whole tag, which
- * only the ciphertexts have that it has made under an earlier release. */
+/* Decryption with GCM is not tried. A token that ignores the tag length expects a 128-bit tag.
+ * So it rejects a short tag, and still opens what it encrypted under a release up to 0.5.0. */
 static CK_FLAGS choose_resident_use(const struct key_call *call)
 {
 	switch (call->wire->parameter_case) {
@@ -111,8 +111,9 @@ static CK_FLAGS choose_resident_use(const struct key_call *call)
 	}
 }
 
-/* Releases encrypted for a resident key in the node's own token. If that is beyond the survey, no
- * record tells whether they did. */
+/* Releases up to 0.5.0 encrypted with a resident key's public half in the node's own token, even if
+ * that ignored an option. If the survey does not cover the mechanism, no recorded meaning shows
+ * this, so the function tests that token. */
 static bool may_be_old_ciphertext(struct context *context, const struct key_call *call)
 {
 	bool is_ignored = false;

@@ -95,7 +95,8 @@ static CK_RV follow_route(struct context *context, const struct key_call *call,
 	return CKR_OK;
 }
 
-/* Releases encrypted for a key in a second token with the node's own token. */
+/* The node's own token encrypts with the public half of a resident key. If it ignored the option
+ * under a release up to 0.5.0, those ciphertexts must still open, so the option is not checked. */
 static CK_RV check_resident_options(struct context *context, const struct key_call *call,
                                     CK_MECHANISM *mechanism)
 {

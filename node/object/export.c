@@ -2,7 +2,7 @@
  * The audit record of a key that a client is about to give away. The node names the client and the
  * key itself, and only the recipient is the client's claim.
  *
- * The record takes the way of the changes that are made outside the log (node/usage/spool.h). So it
+ * The record is written to the spool (node/usage/spool.h) before it is proposed to Raft. So it
  * is durable without a majority, and every release that has an audit trail can apply it.
  */
 #include "backend/key/physical.h"
@@ -37,7 +37,8 @@ static CK_RV check_key(const struct context *context, const Craton__Object *key)
 	return is_readable ? CKR_OK : rules_wrap(&context->asker, &any_wrapper, &attributes);
 }
 
-/* The claim comes last, and cannot close its quotes. */
+/* The client's text comes last in the detail, and its double quotes are replaced, so that it cannot
+ * forge another field. */
 static void describe_recipient(const char *claim, struct export_record *out)
 {
 	audit_escape_text(out->recipient, sizeof out->recipient, claim, strlen(claim));

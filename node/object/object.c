@@ -32,7 +32,8 @@ uint32_t object_get_level(const struct context *context, const Craton__Object *o
 {
 	struct attribute_list view = object_list(object);
 	struct kmip_head head;
-	/* Below its level, only a key of a vendor's type can have this attribute. */
+	/* Nodes set this attribute only from COPYING_LEVEL on. Before that, an application may have
+	 * put the same attribute number on a key of a vendor's type. */
 	if (object_get(object, CKA_CRATON_GAINED_DERIVE) &&
 	    directory_level(context->node->directory) >= COPYING_LEVEL)
 		return COPYING_LEVEL;

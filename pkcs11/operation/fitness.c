@@ -194,8 +194,8 @@ static bool is_refusal(CK_RV rv)
 }
 
 /* If the library hashes the data, the member signs with the raw mechanism, so check that mechanism.
- * A key's CKA_ALLOWED_MECHANISMS may permit it only with the data, so of such a key only the
- * parameter is checked. */
+ * For a key with CKA_ALLOWED_MECHANISMS, the node may need the data to permit the raw mechanism.
+ * So for such a key only a refusal of the parameter counts. */
 CK_RV fitness_check(struct session *session, struct operation *operation)
 {
 	struct offered offered;

@@ -42,7 +42,7 @@
 	      "doctor), $CRATON_CONF, " \
 	      "admin.conf in the authority's folder, then the file that the library uses") \
 	VALUE(copying_mechanisms, "copying-mechanisms", "allow|refuse", \
-	      "whether keys that were created with CKA_DERIVE may be concatenated, XORed or " \
+	      "whether sensitive secret keys with CKA_DERIVE may be concatenated, XORed or " \
 	      "cut, which can reveal them") \
 	VALUE(csr, "csr", "FILE", \
 	      "issue for the key of this certificate request; the key stays on its host") \

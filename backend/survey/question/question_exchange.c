@@ -345,8 +345,9 @@ static bool is_result_plain(struct exchange *exchange)
 	return is_plain;
 }
 
-/* This needs neither OpenSSL nor a fixed key. A result keeps its meaning, which clusters may have
- * recorded. Post-quantum signatures have ignores_context. */
+/* Marks the answers if the token ignores the case's option. It compares only the token's own
+ * results, so it needs neither OpenSSL nor a fixed key. A successful answer keeps its `meaning`,
+ * which clusters may have recorded. ignores_context checks post-quantum signatures instead. */
 static void judge_option(struct exchange *exchange)
 {
 	struct question_answer *forth = &exchange->answers[FORTH], *back = &exchange->answers[BACK];

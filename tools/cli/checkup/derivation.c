@@ -27,10 +27,11 @@ static void check_releases(struct checkup *checkup)
 static void report_slot(struct checkup *checkup, const Craton__SlotInfo *slot)
 {
 	bool needs_upgrade = checkup->view->facts->level < COPYING_LEVEL;
-	char remedy[300];
+	char remedy[400];
 	snprintf(remedy, sizeof remedy,
 	         "%srun `craton slot set %u --copying-mechanisms refuse`, unless its applications "
-	         "concatenate, XOR or extract keys; see \"Deriving keys\" in objects.md",
+	         "concatenate, XOR or extract keys. To find out whether a key has been read, see "
+	         "\"Keys that applications could read\" in upgrade.md",
 	         needs_upgrade ? "after `craton cluster upgrade`, " : "", slot->slot);
 
 	checkup_add_line(checkup, CHECKUP_WARNING, remedy,

@@ -99,8 +99,9 @@ enum err export_find_key(const struct options *options, struct catalog *catalog,
 void export_report_exposure(enum node_exposure exposure, FILE *out)
 {
 	if (exposure == NODE_EXPOSURE_POSSIBLE) {
-		fprintf(out, "The key may have passed through a node's memory. A node does not "
-		             "tell after a failure, or with release 0.5.0 or earlier.\n");
+		fprintf(out, "The key may have passed through a node's memory. This is unknown "
+		             "because a call "
+		             "failed, or the node or the library is of an older release.\n");
 		json_put(json_result(), "in_node_memory", json_null());
 		return;
 	}

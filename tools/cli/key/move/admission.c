@@ -1,5 +1,5 @@
-/* Finds the refusals that are known before a key leaves its token. A trial meets none of a slot's
- * limits, because it is a session object. */
+/* Finds the refusals that are known before a key leaves its token. A trial copy cannot show them,
+ * because a slot's limits do not apply to session objects. */
 #include "common/wire/access_list.h"
 #include "tools/cli/key/move/move_private.h"
 #include "tools/cli/slot/slots.h"
@@ -125,6 +125,13 @@ enum err move_admit_pending(struct move *move)
 		return err;
 
 	move_predict_refusal(move);
-	return key_explain(move->refusal, move->complaint, "nothing can move into the slot \"%s\"",
+	if (move->refusal == CKR_DEVICE_MEMORY)
+		return complain(
+			move->complaint, ERR_REFUSED,
+			"nothing was moved into the slot \"%s\": the slot's quota has no space "
+			"for all missing objects. `craton slot list` shows its use, and `craton "
+			"slot set` raises it",
+			move->target->slot_label);
+	return key_explain(move->refusal, move->complaint, "nothing was moved into the slot \"%s\"",
 	                   move->target->slot_label);
 }

@@ -8,7 +8,7 @@ static const struct {
 	[RECORD_COMMITTED] = { "committed", NULL },
 	[RECORD_PENDING] = { "pending", "the export is not in the audit trail yet, because no "
 	                                "majority has stored its record; a member keeps it on disk "
-	                                "until then (see `craton status`)" },
+	                                "until the majority is back" },
 	[RECORD_MISSING] = { "missing", "the audit trail may lack this export, because no member "
 	                                "has stored its record; that needs a member with disk "
 	                                "space, and cratond and libcraton-pkcs11.so newer than "
