@@ -274,7 +274,7 @@ static void unwrap_pieces(struct disclosure_trial *it, struct wrapped_sample *fr
 			unwrap_piece(it, from, &pieces[i]);
 }
 
-/* A holder of the PIN can wrap a closed key anew, by each mechanism that the domain key allows. */
+/* A holder of the PIN can rewrap a closed key by each mechanism that the domain key allows. */
 static void try_shortening_by_aes(struct disclosure_trial *it)
 {
 	static const CK_MECHANISM_TYPE types[] = { CKM_AES_KEY_WRAP, CKM_AES_KEY_WRAP_PAD,
