@@ -17,10 +17,14 @@ static bool is_stored(const struct attribute_list *object)
 	return attribute_list_bool(object, CKA_TOKEN, false);
 }
 
+static bool is_stored_or_copy(const struct attribute_list *object)
+{
+	return is_stored(object) || attribute_list_get(object, CKA_CRATON_COPY_SOURCE);
+}
+
 bool rights_protect(enum rights rights, const struct attribute_list *object)
 {
-	return rights != RIGHTS_ALL && rules_has_secret(object) &&
-	       (is_stored(object) || attribute_list_get(object, CKA_CRATON_COPY_SOURCE));
+	return rights != RIGHTS_ALL && rules_has_secret(object) && is_stored_or_copy(object);
 }
 
 /* ---- `use`: calls that reveal the key */
@@ -48,6 +52,13 @@ static bool reveals_key(const struct key_call *call)
 {
 	return call->row.type == CKM_POLY1305 ||
 	       (call->use == CKF_DERIVE && !is_one_way_derivation(call));
+}
+
+/* No client may learn a stored key that cannot be extracted, whatever its rights. */
+static bool reveals_unextractable_key(const struct key_call *call)
+{
+	return call->row.type == CKM_POLY1305 && call->use == CKF_SIGN &&
+	       is_stored_or_copy(&call->key) && !attribute_is_true(&call->key, CKA_EXTRACTABLE);
 }
 
 /* ---- `sign`: signatures that decrypt */
@@ -94,6 +105,8 @@ static bool could_decrypt(const struct key_call *call)
 /* The mechanism comes first, so that a signature costs no search of the key's attributes. */
 CK_RV rights_check_call(enum rights rights, const struct key_call *call)
 {
+	if (reveals_unextractable_key(call))
+		return CKR_KEY_FUNCTION_NOT_PERMITTED;
 	if (rights == RIGHTS_ALL)
 		return CKR_OK;
 

@@ -28,5 +28,6 @@ bool rights_match(enum rights rights, const struct attribute_list *object,
 /* Checks that a client with these `rights` may make `call` with keys that rights_protect covers.
  * Returns CKR_KEY_FUNCTION_NOT_PERMITTED if the call could reveal the key, or could serve to
  * decrypt while the client may only sign. Returns CKR_KEY_NOT_WRAPPABLE if the call would wrap such
- * a key. */
+ * a key. Even a client with all rights may not sign by Poly1305 with a stored, non-extractable key.
+ */
 CK_RV rights_check_call(enum rights rights, const struct key_call *call);

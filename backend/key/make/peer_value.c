@@ -1,7 +1,12 @@
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
 #include "common/cryptoki/curve.h"
+#include "common/cryptoki/openssl_key.h"
 #include <openssl/bn.h>
+#include <openssl/core_names.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/param_build.h>
 
 /* "verify that 2 ≤ y ≤ p − 2" (SP 800-56A, 5.6.2.3.1): with any other value the secret is known in
  * advance. */
@@ -14,23 +19,57 @@ static bool is_public_value(const BIGNUM *value, const BIGNUM *prime)
 	return good;
 }
 
-/* A value of small order would reveal the private key modulo that order (RFC 2785). Only X9.42
- * keys name the order of their group. */
-static bool is_in_subgroup(const BIGNUM *value, const BIGNUM *prime, const Craton__Object *base)
+/* Returns the order of the key's group if OpenSSL knows that group, and otherwise NULL. */
+static BIGNUM *find_named_order(const BIGNUM *prime, const Craton__Object *base)
 {
-	const Craton__Attribute *subprime = object_get(base, CKA_SUBPRIME);
-	if (!subprime)
-		return true;
+	struct attribute_list attributes = object_list(base);
+	struct bytes encoded = attribute_list_bytes(&attributes, CKA_BASE);
+	BIGNUM *generator = BN_bin2bn(encoded.data, (int)encoded.size, NULL);
+	OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
 
+	EVP_PKEY *group = NULL;
+	if (generator && builder && OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_FFC_P, prime) &&
+	    OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_FFC_G, generator))
+		group = openssl_key_build("DH", EVP_PKEY_KEY_PARAMETERS, builder);
+
+	BIGNUM *order = NULL;
+	if (group)
+		EVP_PKEY_get_bn_param(group, OSSL_PKEY_PARAM_FFC_Q, &order);
+
+	EVP_PKEY_free(group);
+	OSSL_PARAM_BLD_free(builder);
+	BN_free(generator);
+	ERR_clear_error();
+	return order;
+}
+
+static bool has_order(const BIGNUM *value, const BIGNUM *order, const BIGNUM *prime)
+{
 	BN_CTX *context = BN_CTX_new();
-	BIGNUM *order = BN_bin2bn(subprime->value.data, (int)subprime->value.len, NULL);
 	BIGNUM *power = BN_new();
 	bool is_member = context && order && power &&
 	                 BN_mod_exp(power, value, order, prime, context) && BN_is_one(power);
 
 	BN_free(power);
-	BN_free(order);
 	BN_CTX_free(context);
+	return is_member;
+}
+
+/* A value of small order would reveal the private key modulo that order (RFC 2785). An X9.42 key
+ * states the order of its group. A CKK_DH key does not, so the value is checked only in a published
+ * group, such as those of RFC 5114. A safe prime leaves no small subgroup to check for. */
+static bool is_in_subgroup(const BIGNUM *value, const BIGNUM *prime, const Craton__Object *base)
+{
+	const Craton__Attribute *subprime = object_get(base, CKA_SUBPRIME);
+	BIGNUM *order;
+	if (subprime)
+		order = BN_bin2bn(subprime->value.data, (int)subprime->value.len, NULL);
+	else
+		order = find_named_order(prime, base);
+
+	bool needs_check = subprime || (order && BN_num_bits(order) < BN_num_bits(prime) - 1);
+	bool is_member = !needs_check || has_order(value, order, prime);
+	BN_free(order);
 	return is_member;
 }
 

@@ -1,8 +1,11 @@
 /* What a token is given of the other party's public value, whatever form it came in. */
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
+#include "common/cryptoki/openssl_key.h"
 #include "tests/check.h"
+#include <openssl/core_names.h>
 #include <openssl/ec.h>
+#include <openssl/evp.h>
 #include <openssl/obj_mac.h>
 #include <string.h>
 
@@ -73,6 +76,40 @@ static void value_outside_the_named_subgroup_is_refused(void)
 	attribute_list_finish(&list);
 }
 
+/* The generator is in the group. The value p − 2 is outside it in all groups of this test. */
+static void check_published_group(const char *name, CK_RV outside_rv)
+{
+	EVP_PKEY *group = NULL;
+	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "DHX", NULL);
+	CU_ASSERT_FATAL(EVP_PKEY_paramgen_init(context) == 1 &&
+	                EVP_PKEY_CTX_set_group_name(context, name) == 1 &&
+	                EVP_PKEY_generate(context, &group) == 1);
+
+	uint8_t p[256], g[256];
+	size_t p_size = 0, g_size = 0;
+	openssl_key_copy_number(group, OSSL_PKEY_PARAM_FFC_P, p, sizeof p, &p_size);
+	openssl_key_copy_number(group, OSSL_PKEY_PARAM_FFC_G, g, sizeof g, &g_size);
+	Craton__Object base = base_with(CKA_PRIME, p, p_size);
+	CHECK_EQUAL(object_set_value(&base, CKA_BASE, (struct bytes){ g, g_size }), CKR_OK);
+
+	becomes((CK_MECHANISM){ CKM_DH_PKCS_DERIVE, g, g_size }, &base, CKR_OK, g, g_size);
+	p[p_size - 1] -= 2;
+	becomes((CK_MECHANISM){ CKM_DH_PKCS_DERIVE, p, p_size }, &base, outside_rv, p, p_size);
+
+	struct attribute_list list = object_list(&base);
+	attribute_list_finish(&list);
+	EVP_PKEY_free(group);
+	EVP_PKEY_CTX_free(context);
+}
+
+static void value_outside_a_published_group_needs_a_safe_prime(void)
+{
+	check_published_group("dh_1024_160", CKR_MECHANISM_PARAM_INVALID);
+	check_published_group("dh_2048_224", CKR_MECHANISM_PARAM_INVALID);
+	check_published_group("dh_2048_256", CKR_MECHANISM_PARAM_INVALID);
+	check_published_group("ffdhe2048", CKR_OK);
+}
+
 static void a_point_is_raw_and_not_compressed(void)
 {
 	uint8_t raw[67] = { 4, 65 }, compressed[33];
@@ -99,4 +136,6 @@ static void a_point_is_raw_and_not_compressed(void)
 }
 
 TESTS("backend: peer value", SAY(a_diffie_hellman_value_is_a_number_of_its_group),
-      SAY(value_outside_the_named_subgroup_is_refused), SAY(a_point_is_raw_and_not_compressed))
+      SAY(value_outside_the_named_subgroup_is_refused),
+      SAY(value_outside_a_published_group_needs_a_safe_prime),
+      SAY(a_point_is_raw_and_not_compressed))

@@ -48,6 +48,7 @@ static struct attribute_list make_key(CK_KEY_TYPE type, enum place place, CK_FLA
 	                                     type == KEY_TYPE_NONE ? CKK_GENERIC_SECRET : type),
 	            ERR_OK);
 	CHECK_EQUAL(attribute_list_set_bool(&key, CKA_TOKEN, place == STORED), ERR_OK);
+	CHECK_EQUAL(attribute_list_set_bool(&key, CKA_EXTRACTABLE, true), ERR_OK);
 	if (place == COPY)
 		CHECK_EQUAL(
 			attribute_list_set(&key, CKA_CRATON_COPY_SOURCE, "0123456789abcdef", 16),
@@ -113,6 +114,16 @@ static void each_use_of_each_mechanism_needs_the_rights_of_its_class(void)
 		for (CK_FLAGS use = 1; use; use <<= 1)
 			if (all[i].uses & use & ~WITHOUT_KEY)
 				check_use(&all[i], use);
+}
+
+static void unextractable_poly1305_key_signs_only_as_a_session_key(void)
+{
+	for (enum place place = STORED; place <= SESSION; place++) {
+		struct attribute_list key = make_key(CKK_POLY1305, place, SIGNING);
+		CHECK_EQUAL(attribute_list_set_bool(&key, CKA_EXTRACTABLE, false), ERR_OK);
+		CHECK_EQUAL(find_least_with(CKM_POLY1305, CKF_SIGN, key),
+		            place == SESSION ? RIGHTS_SIGN : RIGHTS_NONE);
+	}
 }
 
 static enum rights find_least_for_data(const uint8_t *data, size_t size)
@@ -250,6 +261,7 @@ static void readable_version_of_a_master_key_does_not_look_generated(void)
 }
 
 TESTS("node: rules_rights", SAY(each_use_of_each_mechanism_needs_the_rights_of_its_class),
+      SAY(unextractable_poly1305_key_signs_only_as_a_session_key),
       SAY(sign_takes_only_a_digest_info_or_36_bytes_for_pkcs1),
       SAY(sign_takes_a_block_ciphers_mac_only_with_a_key_that_has_no_other_use),
       SAY(unknown_mechanism_is_taken_for_the_worst_of_its_use), SAY(flags_agree_with_the_rights),
