@@ -6,6 +6,7 @@
 #include "tests/standin/module.h"
 #include "tests/standin/objects.h"
 #include "tests/standin/pq_keys.h"
+#include <signal.h>
 #include <string.h>
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
@@ -423,6 +424,8 @@ static CK_RV derive(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OB
 		rv = CKR_KEY_HANDLE_INVALID;
 	if (rv == CKR_OK)
 		rv = template_take(&template_, list, count, kind, session, 0);
+	if (rv == CKR_OK && switch_lists(CRASHES, mechanism->mechanism))
+		raise(SIGSEGV);
 	if (rv == CKR_OK && derivation_is_there(mechanism->mechanism))
 		return derivation_run(session, mechanism, key, &template_, kind.type, out);
 	if (rv == CKR_OK && switch_on(LEADING_BYTES) && mechanism->mechanism == CKM_ECDH1_DERIVE)

@@ -1,7 +1,7 @@
 /* Declarations that the source files of the `cratond domain` commands share.
  * tools/commands/domain/domain_command.h explains these commands and their terms.
- * domain_enrolment.c has `enroll` and `admit`, domain_check.c has `check`, and domain_command.c has
- * the others. */
+ * domain_enrolment.c has `enroll` and `admit`, domain_check.c has `check`, domain_show.c has
+ * `show`, and domain_command.c has the others. */
 #pragma once
 #include "common/base/path.h"
 #include "backend/domain/domain.h"
@@ -70,6 +70,10 @@ enum err domain_admit_other(struct domain_invocation *task);
 /* Performs `cratond domain check`. Tests what the token can do, and prints the results. Returns
  * ERR_CONFIG if the token is not fit to serve a node. */
 enum err domain_check_token(struct domain_invocation *task);
+
+/* Performs `cratond domain show`. `lack` is the result of domain_adopt, or NULL if that has not
+ * run. The function forks, so the process must have no threads and no open token. */
+enum err domain_show(struct domain_invocation *task, const char *lack);
 
 /* Loads the token's user PIN. For a spare token, the terminal is the last source. */
 enum err domain_load_pin(const struct node_config *config, const struct domain_options *options,
