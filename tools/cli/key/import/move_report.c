@@ -40,10 +40,10 @@ static const struct remark_text {
 	  "not sensitive and not wrappable, so its value has passed through this host's memory and "
 	  "a node's" },
 	{ REMARK_NODE_MEMORY, "node-memory",
-	  "sensitive, but its value has passed through a node's memory, because that node's token "
+	  "its value has passed through a node's memory, because that node's token "
 	  "cannot handle such a key alone" },
 	{ REMARK_MAYBE_NODE_MEMORY, "maybe-node-memory",
-	  "sensitive, but its value may have passed through a node's memory; this is unknown "
+	  "its value may have passed through a node's memory; this is unknown "
 	  "because the call failed, or the node or the library is of an older release" },
 	{ REMARK_SOFTWARE_TOKEN, "software-token",
 	  "sensitive and from hardware, but sent to a software token, which has it in its host's "

@@ -42,7 +42,7 @@ static bool is_under_way(const struct object_copy *copy, enum err err)
 static void note_exposure(struct object_copy *copy, const struct key_session *side)
 {
 	struct move_object *key = copy->object;
-	if (copy->packed.value || !attribute_list_bool(&key->attributes, CKA_SENSITIVE, true))
+	if (copy->packed.value)
 		return;
 
 	enum node_exposure exposure = exposure_judge_call(side, &key->attributes);
@@ -53,7 +53,9 @@ static void note_exposure(struct object_copy *copy, const struct key_session *si
 
 	if (key->remarks & REMARK_NODE_MEMORY)
 		key->remarks &= ~(unsigned)REMARK_MAYBE_NODE_MEMORY;
-	if (side != copy->move->source && copy->move->leaves_hardware)
+
+	bool is_sensitive = attribute_list_bool(&key->attributes, CKA_SENSITIVE, true);
+	if (is_sensitive && side != copy->move->source && copy->move->leaves_hardware)
 		key->remarks |= REMARK_SOFTWARE_TOKEN;
 }
 
