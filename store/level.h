@@ -43,3 +43,6 @@ bool level_parse(const struct bytes *text, uint32_t *level);
 /* Reads the cluster's level (the version of its formats) from the settings in `database`. *level is
  * LEVEL_FIRST if the setting does not exist. Returns ERR_DAMAGED if its value is invalid. */
 enum err level_read(struct database *database, uint32_t *level);
+
+/* Reads the level of the program that founded the cluster. */
+enum err directory_read_founding_level(struct directory *directory, uint32_t *level);

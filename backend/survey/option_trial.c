@@ -2,6 +2,7 @@
 #include "backend/key/physical.h"
 #include "backend/key/resident/source_key.h"
 #include "backend/key/use/operate.h"
+#include "backend/key/wrap.h"
 #include "backend/survey/question/question_keys.h"
 #include "backend/survey/question/question_reference.h"
 #include "backend/token/answer.h"
@@ -12,9 +13,11 @@
 
 /* The prefix keeps a signature of the test value from meaning anything elsewhere. */
 #define TEST_PREFIX "craton option"
-#define TEST_RANDOM_SIZE 16
 
-/* One call with the option and one without it, and the key for the token and for OpenSSL. */
+/* The test value also serves as an AES key to unwrap. */
+#define TEST_SIZE 32
+
+/* One call with options and one without some of them, and the key for the token and for OpenSSL. */
 struct option_calls {
 	struct option_trial *trial;
 	struct question_input with, without;
@@ -32,6 +35,12 @@ static void copy_mechanism(const Craton__Mechanism *mechanism, struct question_i
 	if (question_form(out->row) == FORM_OAEP) {
 		out->oaep = *mechanism->oaep;
 		out->mechanism.oaep = &out->oaep;
+	} else if (question_form(out->row) == FORM_RSA_AES) {
+		out->oaep = *mechanism->rsa_aes->oaep;
+		out->parameter.rsa_aes = *mechanism->rsa_aes;
+		out->parameter.rsa_aes.aes_bits = 256;
+		out->parameter.rsa_aes.oaep = &out->oaep;
+		out->mechanism.rsa_aes = &out->parameter.rsa_aes;
 	} else if (question_form(out->row) == FORM_PSS) {
 		out->parameter.pss = *mechanism->pss;
 		out->mechanism.pss = &out->parameter.pss;
@@ -44,58 +53,49 @@ static void copy_mechanism(const Craton__Mechanism *mechanism, struct question_i
 	}
 }
 
-/* The two calls must differ in one option only. OpenSSL 3.0 has only plain EdDSA, so a trial of the
- * context also clears the prehash flag in `with`, and vice versa. */
-static void remove_option(struct option_calls *calls)
+static void remove_options(struct option_calls *calls, unsigned options)
 {
 	struct question_input *without = &calls->without;
-	switch (calls->trial->option) {
-	case OPTION_OAEP_LABEL:
+	if (options & OPTION_OAEP_LABEL)
 		without->oaep.label.len = 0;
-		break;
-	case OPTION_OAEP_HASH:
+	if (options & OPTION_OAEP_HASH)
 		without->oaep.hash = CKM_SHA_1;
-		without->oaep.mgf = CKG_MGF1_SHA1;
-		break;
-	case OPTION_OAEP_MASK:
+	if (options & (OPTION_OAEP_HASH | OPTION_OAEP_MASK))
 		without->oaep.mgf = question_mgf_of_hash(without->oaep.hash);
-		break;
-	case OPTION_PSS_MASK:
+	if (options & OPTION_PSS_MASK)
 		without->parameter.pss.mgf = question_mgf_of_hash(without->parameter.pss.hash);
-		break;
-	case OPTION_CONTEXT:
+
+	/* OpenSSL 3.0 has only plain EdDSA. So `with` loses the option that is not under trial. */
+	if (options & (OPTION_CONTEXT | OPTION_PREHASH))
+		without->mechanism.parameter_case = CRATON__MECHANISM__PARAMETER__NOT_SET;
+	if (options == OPTION_CONTEXT)
 		calls->with.parameter.eddsa.prehashed = false;
-		without->mechanism.parameter_case = CRATON__MECHANISM__PARAMETER__NOT_SET;
-		break;
-	case OPTION_PREHASH:
+	if (options == OPTION_PREHASH)
 		calls->with.parameter.eddsa.context.len = 0;
-		without->mechanism.parameter_case = CRATON__MECHANISM__PARAMETER__NOT_SET;
-		break;
-	case OPTION_TAG_LENGTH:
-		break;
-	}
 }
 
-static void prepare_calls(struct option_calls *calls)
+/* Makes two calls that have the same fresh test value, and differ only in the set `options`. */
+static void prepare_calls(struct option_calls *calls, unsigned options)
 {
 	const Craton__Mechanism *mechanism = calls->trial->mechanism;
 	copy_mechanism(mechanism, &calls->with);
 	copy_mechanism(mechanism, &calls->without);
-	remove_option(calls);
+	remove_options(calls, options);
 
-	struct blob text = { sizeof TEST_PREFIX + TEST_RANDOM_SIZE, TEST_PREFIX };
-	random_bytes(text.data + sizeof TEST_PREFIX, TEST_RANDOM_SIZE);
+	struct blob text = { TEST_SIZE, TEST_PREFIX };
+	random_bytes(text.data + sizeof TEST_PREFIX, TEST_SIZE - sizeof TEST_PREFIX);
 
 	/* Raw PSS takes a digest, and so does EdDSA with prehashing on some tokens. */
 	calls->with.data = text;
 	if (mechanism->type == CKM_RSA_PKCS_PSS)
 		reference_compute_hash(mechanism->pss->hash, &text, &calls->with.data);
-	else if (calls->trial->option == OPTION_PREHASH)
+	else if (options == OPTION_PREHASH)
 		calls->with.data.size = hash_facts(CKM_SHA512)->size;
 	calls->without.data = calls->with.data;
 }
 
-/* The token always gets the option. `result` is the signature to verify, or receives the output. */
+/* The token always gets the options. `result` is the signature to verify, or receives the output.
+ */
 static CK_RV call_token(const struct option_calls *calls, Craton__CryptKind kind,
                         const struct blob *data, struct blob *result)
 {
@@ -107,8 +107,8 @@ static CK_RV call_token(const struct option_calls *calls, Craton__CryptKind kind
 
 	struct buf output;
 	buf_init(&output, BLOB_SIZE_MAX);
-	rv = operate(calls->trial->token, kind, mechanism, calls->key, data->data, data->size,
-	             result->data, result->size, &output);
+	rv = operate(domain_token(calls->trial->domain), kind, mechanism, calls->key, data->data,
+	             data->size, result->data, result->size, &output);
 	if (rv == CKR_OK && output.size)
 		blob_add(result, output.data, output.size);
 
@@ -117,9 +117,9 @@ static CK_RV call_token(const struct option_calls *calls, Craton__CryptKind kind
 	return rv;
 }
 
-/* ---- Resident keys */
+/* ---- Signatures */
 
-static CK_RV try_signing(struct option_calls *calls)
+static CK_RV try_signing(struct option_calls *calls, bool *is_ignored)
 {
 	struct blob signature = { 0 };
 	CK_RV rv = call_token(calls, CRATON__CRYPT_KIND__SIGN, &calls->with.data, &signature);
@@ -127,25 +127,144 @@ static CK_RV try_signing(struct option_calls *calls)
 		return rv;
 
 	enum verdict plain = reference_check_signature(&calls->without, &calls->known, &signature);
-	calls->trial->is_ignored = plain == VERDICT_RIGHT;
+	*is_ignored = plain == VERDICT_RIGHT;
 	return CKR_OK;
 }
 
-/* The failure of the first ciphertext proves nothing unless the token decrypts the second. */
-static CK_RV try_decrypting(struct option_calls *calls)
+static CK_RV try_verifying(struct option_calls *calls, bool *is_ignored)
 {
-	const struct blob *text = &calls->with.data;
-	struct blob wrong, right, decrypted = { 0 };
-	if (!reference_encrypt(&calls->without, &calls->known, text, &wrong) ||
-	    !reference_encrypt(&calls->with, &calls->known, text, &right))
-		return CKR_OK;
+	struct blob signature;
+	if (!reference_sign(&calls->without, &calls->known, &signature))
+		return CKR_MECHANISM_INVALID;
 
-	CK_RV rv = call_token(calls, CRATON__CRYPT_KIND__DECRYPT, &wrong, &decrypted);
-	calls->trial->is_ignored = rv == CKR_OK;
-	if (rv == CKR_OK)
-		return CKR_OK;
-	return call_token(calls, CRATON__CRYPT_KIND__DECRYPT, &right, &decrypted);
+	CK_RV rv = call_token(calls, CRATON__CRYPT_KIND__VERIFY, &calls->with.data, &signature);
+	*is_ignored = rv == CKR_OK;
+	return rv == CKR_SIGNATURE_INVALID ? CKR_OK : rv;
 }
+
+static CK_RV try_signature_options(struct option_calls *calls)
+{
+	struct option_trial *trial = calls->trial;
+	unsigned options = option_list(trial->mechanism);
+	CK_RV rv = CKR_OK;
+
+	for (unsigned option = 1; rv == CKR_OK && option <= options; option <<= 1) {
+		if (!(option & options))
+			continue;
+
+		bool is_ignored = false;
+		prepare_calls(calls, option);
+		if (trial->use == CKF_SIGN)
+			rv = try_signing(calls, &is_ignored);
+		else
+			rv = try_verifying(calls, &is_ignored);
+		if (is_ignored)
+			trial->ignored |= option;
+	}
+	return rv;
+}
+
+/* ---- OAEP
+ *
+ * A token may ignore several options at once, so these trials go through all subsets of them. */
+
+/* Returns the subset of `options` that follows `subset` in descending order. The last is 0. */
+static unsigned get_next_subset(unsigned subset, unsigned options)
+{
+	return (subset - 1) & options;
+}
+
+static CK_RV unwrap_test_key(const struct option_calls *calls, const struct blob *wrapped)
+{
+	Craton__Object *object = question_create_template(CKK_AES, 0);
+	if (!object)
+		return CKR_HOST_MEMORY;
+
+	CK_MECHANISM *mechanism = NULL;
+	CK_RV rv = mechanism_from_wire(calls->with.row, &calls->with.mechanism, false, NULL,
+	                               &mechanism);
+	if (rv == CKR_OK)
+		rv = unwrap_key(calls->trial->domain, mechanism, calls->key, wrapped->data,
+		                wrapped->size, object);
+
+	struct id id;
+	id_from_bytes(&id, object->id.data, object->id.len);
+	key_cache_remove(calls->trial->cache, &id);
+	craton__object__free_unpacked(object, NULL);
+	free(mechanism);
+	return rv;
+}
+
+/* Encrypts in software without the options `removed`, and lets the token open the result with all
+ * options. */
+static CK_RV open_ciphertext(struct option_calls *calls, unsigned removed)
+{
+	struct blob encrypted, decrypted = { 0 };
+	prepare_calls(calls, removed);
+	if (!reference_encrypt(&calls->without, &calls->known, &calls->with.data, &encrypted))
+		return CKR_MECHANISM_PARAM_INVALID;
+
+	if (calls->trial->use == CKF_UNWRAP)
+		return unwrap_test_key(calls, &encrypted);
+	return call_token(calls, CRATON__CRYPT_KIND__DECRYPT, &encrypted, &decrypted);
+}
+
+/* OpenSSL's policy may forbid the hash, and the key may be too short for the test value. */
+static bool can_reference_encrypt(const struct option_calls *calls)
+{
+	struct blob encrypted;
+	return reference_encrypt(&calls->with, &calls->known, &calls->with.data, &encrypted);
+}
+
+/* A token that opens the right ciphertext has used the hash and the mask. But it may have skipped
+ * the comparison of the label, so a label is first tried with a ciphertext that lacks it. */
+static CK_RV try_opening(struct option_calls *calls)
+{
+	unsigned options = option_list(calls->trial->mechanism);
+	if (!can_reference_encrypt(calls))
+		return CKR_OK;
+	if (options & OPTION_OAEP_LABEL && open_ciphertext(calls, OPTION_OAEP_LABEL) == CKR_OK) {
+		calls->trial->ignored = OPTION_OAEP_LABEL;
+		return CKR_OK;
+	}
+
+	CK_RV rv = open_ciphertext(calls, 0);
+	if (!answer_is_refusal(rv) || rv == CKR_MECHANISM_PARAM_INVALID)
+		return rv;
+
+	for (unsigned subset = options; subset; subset = get_next_subset(subset, options)) {
+		if (subset != OPTION_OAEP_LABEL && open_ciphertext(calls, subset) == CKR_OK) {
+			calls->trial->ignored = subset;
+			return CKR_OK;
+		}
+	}
+	return rv;
+}
+
+/* If no subset explains a wrong ciphertext, all options count as ignored. */
+static CK_RV try_encrypting(struct option_calls *calls)
+{
+	if (!can_reference_encrypt(calls))
+		return CKR_MECHANISM_PARAM_INVALID;
+
+	struct blob encrypted = { 0 }, decrypted;
+	CK_RV rv = call_token(calls, CRATON__CRYPT_KIND__ENCRYPT, &calls->with.data, &encrypted);
+	if (rv != CKR_OK || reference_decrypt(&calls->with, &calls->known, &encrypted, &decrypted))
+		return rv;
+
+	unsigned options = option_list(calls->trial->mechanism);
+	unsigned subset = options;
+	for (; subset; subset = get_next_subset(subset, options)) {
+		prepare_calls(calls, subset);
+		if (reference_decrypt(&calls->without, &calls->known, &encrypted, &decrypted))
+			break;
+	}
+
+	calls->trial->ignored = subset ? subset : options;
+	return CKR_OK;
+}
+
+/* ---- GCM */
 
 /* The application's IV must not be used twice. An IV of zeros asks some tokens for their own. */
 static CK_RV try_tag_length(struct option_calls *calls)
@@ -162,10 +281,13 @@ static CK_RV try_tag_length(struct option_calls *calls)
 
 	struct blob encrypted = { 0 };
 	CK_RV rv = call_token(calls, CRATON__CRYPT_KIND__ENCRYPT, &with->data, &encrypted);
-	calls->trial->is_ignored = encrypted.size != with->data.size + gcm->tag_bits / 8;
+	if (rv == CKR_OK && encrypted.size != with->data.size + gcm->tag_bits / 8)
+		calls->trial->ignored = OPTION_TAG_LENGTH;
 	secret_wipe(&encrypted, sizeof encrypted);
 	return rv;
 }
+
+/* ---- Keys */
 
 CK_RV option_try_resident_key(struct option_trial *trial, const struct loaded_key *key)
 {
@@ -173,48 +295,25 @@ CK_RV option_try_resident_key(struct option_trial *trial, const struct loaded_ke
 	calls.known.type = object_number(key->object, CKA_KEY_TYPE, KEY_TYPE_NONE);
 	calls.known.shared_parts = object_list(key->object);
 	calls.known.pair = source_key_get_public_key(key->resident);
-	prepare_calls(&calls);
+	prepare_calls(&calls, 0);
 
 	CK_RV rv;
 	if (trial->use == CKF_SIGN)
-		rv = try_signing(&calls);
-	else if (trial->use == CKF_DECRYPT)
-		rv = try_decrypting(&calls);
-	else
+		rv = try_signature_options(&calls);
+	else if (trial->use == CKF_ENCRYPT)
 		rv = try_tag_length(&calls);
+	else
+		rv = try_opening(&calls);
 
 	/* The thread's TLS connection shares OpenSSL's error queue. */
 	ERR_clear_error();
 	return rv;
 }
 
-/* ---- Public keys */
-
-static CK_RV try_verifying(struct option_calls *calls)
-{
-	struct blob signature;
-	if (!reference_sign(&calls->without, &calls->known, &signature))
-		return CKR_MECHANISM_INVALID;
-
-	CK_RV rv = call_token(calls, CRATON__CRYPT_KIND__VERIFY, &calls->with.data, &signature);
-	calls->trial->is_ignored = rv == CKR_OK;
-	return rv == CKR_SIGNATURE_INVALID ? CKR_OK : rv;
-}
-
-static CK_RV try_encrypting(struct option_calls *calls)
-{
-	struct blob encrypted = { 0 }, decrypted;
-	CK_RV rv = call_token(calls, CRATON__CRYPT_KIND__ENCRYPT, &calls->with.data, &encrypted);
-	if (rv == CKR_OK)
-		calls->trial->is_ignored = reference_decrypt(&calls->without, &calls->known,
-		                                             &encrypted, &decrypted);
-	return rv;
-}
-
 /* Takes ownership of `object`. */
-static CK_RV try_public_object(struct option_calls *calls, struct key_cache *cache,
-                               Craton__Object *object)
+static CK_RV try_public_object(struct option_calls *calls, Craton__Object *object)
 {
+	struct key_cache *cache = calls->trial->cache;
 	struct id id;
 	struct loaded_key *key;
 	id_from_bytes(&id, object->id.data, object->id.len);
@@ -223,18 +322,17 @@ static CK_RV try_public_object(struct option_calls *calls, struct key_cache *cac
 		return rv;
 
 	calls->key = key;
-	rv = calls->trial->use == CKF_VERIFY ? try_verifying(calls) : try_encrypting(calls);
+	rv = calls->trial->use == CKF_VERIFY ? try_signature_options(calls) : try_encrypting(calls);
 
 	key_cache_return(cache, key);
 	key_cache_remove(cache, &id);
 	return rv;
 }
 
-CK_RV option_try_public_key(struct option_trial *trial, struct key_cache *cache,
-                            const struct attribute_list *like)
+CK_RV option_try_public_key(struct option_trial *trial, const struct attribute_list *like)
 {
 	struct option_calls calls = { .trial = trial };
-	prepare_calls(&calls);
+	prepare_calls(&calls, 0);
 
 	const struct question_call call = {
 		.row = calls.with.row,
@@ -247,7 +345,7 @@ CK_RV option_try_public_key(struct option_trial *trial, struct key_cache *cache,
 	struct question question = question_from_id(questions.ids[0]);
 
 	Craton__Object *object = question_create_public_key(&question, &calls.known);
-	CK_RV rv = object ? try_public_object(&calls, cache, object) : CKR_KEY_TYPE_INCONSISTENT;
+	CK_RV rv = object ? try_public_object(&calls, object) : CKR_KEY_TYPE_INCONSISTENT;
 
 	fixed_key_finish(&calls.known);
 	ERR_clear_error();

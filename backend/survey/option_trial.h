@@ -1,5 +1,5 @@
-/* Tries whether a token obeys an option (option.h), for the keys that the survey does not cover:
- * resident keys, and public keys of a type that the token cannot seal. A trial uses the
+/* Tries whether a token obeys the options of a call (option.h), for the keys that the survey does
+ * not cover: resident keys, and public keys of a type that the token cannot seal. A trial uses the
  * application's mechanism on a fresh test value. Its output never leaves the node. The caller must
  * hold no session of the token. */
 #pragma once
@@ -7,24 +7,23 @@
 #include "backend/survey/option.h"
 
 struct option_trial {
-	struct token *token;
+	struct domain *domain;
+	struct key_cache *cache;
 
-	/* The application's mechanism, its use as one CKF_ flag, and one of its options. */
+	/* The application's mechanism, and the use to try as one CKF_ flag. */
 	const Craton__Mechanism *mechanism;
 	CK_FLAGS use;
-	enum parameter_option option;
 
-	/* Output: true if the token has computed as if the option were not there. */
-	bool is_ignored;
+	/* Output: the set of the mechanism's options that the token has ignored. */
+	unsigned ignored;
 };
 
-/* Runs the trial with the resident `key`, in at most two operations. The use is signing, decrypting
- * with CKM_RSA_PKCS_OAEP, or encrypting with GCM. Any code but CKR_OK is the token's, and leaves
- * the question open. */
+/* Runs the trial with the resident `key`. The use is signing, decrypting or unwrapping with OAEP,
+ * or encrypting with GCM. A token that obeys performs at most two operations. Any code but CKR_OK
+ * is the token's, and means that the trial has no result. */
 CK_RV option_try_resident_key(struct option_trial *trial, const struct loaded_key *key);
 
 /* Runs the trial with the survey's fixed key of the same type and curve as `like`, whose public
- * half it loads into `cache` for that time. The use is verifying with EdDSA or PSS, or encrypting
- * with CKM_RSA_PKCS_OAEP. Any code but CKR_OK leaves the question open. */
-CK_RV option_try_public_key(struct option_trial *trial, struct key_cache *cache,
-                            const struct attribute_list *like);
+ * half it loads into the cache for that time. The use is verifying with EdDSA or PSS, or encrypting
+ * with CKM_RSA_PKCS_OAEP. Any code but CKR_OK means that the trial has no result. */
+CK_RV option_try_public_key(struct option_trial *trial, const struct attribute_list *like);

@@ -319,18 +319,10 @@ static void drop_removed(struct directory *directory, struct agreement_view *vie
 static enum err read_origin(struct directory *directory, struct agreement_view *view)
 {
 	uint32_t founded = LEVEL_FIRST;
-	struct buf value;
-	buf_init(&value, 1024);
-
-	enum err err = directory_setting(directory, SETTING_CLUSTER, &value);
+	enum err err = directory_find_setting(directory, SETTING_CLUSTER);
 	bool is_founded = err == ERR_OK;
-	buf_reset(&value);
-	if (is_founded) {
-		err = directory_setting(directory, SETTING_FOUNDED, &value);
-		if (err == ERR_OK)
-			level_parse(&(struct bytes){ value.data, value.size }, &founded);
-	}
-	buf_finish(&value);
+	if (is_founded)
+		err = directory_read_founding_level(directory, &founded);
 
 	view->is_upgraded = is_founded && founded < AGREEMENT_LEVEL;
 	view->passes_decryption_on = directory_level(directory) >= OLD_FORMAT_LEVEL;

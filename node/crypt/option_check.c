@@ -2,9 +2,11 @@
 #include "backend/key/resident/source_key.h"
 #include "backend/survey/option_trial.h"
 #include "backend/token/answer.h"
+#include "common/base/log/log.h"
 #include "node/agreement/agreement.h"
 #include "node/crypt/key_call.h"
 #include "node/resident/residents.h"
+#include "store/level.h"
 
 /* The results of trials are one atomic word. Its low half has the options that were tried, and its
  * high half those that the token has ignored. */
@@ -15,7 +17,7 @@ static CK_RV run_trial(struct context *context, const struct key_call *call,
 {
 	struct node *node = context->node;
 	if (!resident)
-		return option_try_public_key(trial, node->key_cache, &call->key);
+		return option_try_public_key(trial, &call->key);
 
 	/* The token's own log counts this use, so the audit trail does too. */
 	CK_RV rv = option_try_resident_key(trial, resident);
@@ -24,33 +26,42 @@ static CK_RV run_trial(struct context *context, const struct key_call *call,
 	return rv;
 }
 
-/* Tries the call's options that have no result yet, with the `resident` key, or with a public key
- * if that is NULL. Returns the code of a trial that has failed. */
+static atomic_uint *find_results(const struct context *context, const struct key_call *call,
+                                 const struct loaded_key *resident)
+{
+	if (!resident)
+		return agreement_get_option_results(context->node->agreement);
+
+	struct option_results *results = source_key_get_option_results(resident->resident);
+	if (call->use != CKF_UNWRAP)
+		return &results->crypt;
+	if (call->row.type == CKM_RSA_AES_KEY_WRAP)
+		return &results->rsa_aes_unwrap;
+	return &results->oaep_unwrap;
+}
+
+/* Runs a trial unless each of the call's options has a result. It uses the `resident` key, or a
+ * public key if that is NULL. Returns the code of a trial that has failed. */
 static CK_RV try_options(struct context *context, const struct key_call *call, CK_FLAGS use,
                          const struct loaded_key *resident, bool *is_ignored)
 {
 	unsigned options = option_list(call->wire);
-	atomic_uint *results = agreement_get_option_results(context->node->agreement);
-	if (resident) {
-		results = source_key_get_option_results(resident->resident);
-
-		/* The trial sends an invalid ciphertext to the owner's token. OAEP with SHA-256 is
-		 * too common to justify that, so the hash is not tried. */
-		options &= ~(unsigned)OPTION_OAEP_HASH;
-	}
-
+	atomic_uint *results = find_results(context, call, resident);
 	CK_RV rv = CKR_OK;
-	for (unsigned option = 1; rv == CKR_OK && option <= options; option <<= 1) {
-		if (!(option & options & ~atomic_load(results)))
-			continue;
 
-		struct option_trial trial = { context->node->token, call->wire, use, option,
-			                      false };
+	if (options & ~atomic_load(results)) {
+		struct option_trial trial = {
+			.domain = context->node->domain,
+			.cache = context->node->key_cache,
+			.mechanism = call->wire,
+			.use = use,
+		};
 		rv = run_trial(context, call, resident, &trial);
-		if (rv == CKR_OK && trial.is_ignored)
-			atomic_fetch_or(results, option | option << IGNORED_SHIFT);
-		else if (rv == CKR_OK)
-			atomic_fetch_or(results, option);
+		unsigned tried = rv == CKR_OK ? options : trial.ignored;
+		atomic_fetch_or(results, tried | trial.ignored << IGNORED_SHIFT);
+		if (trial.ignored)
+			log_warn("node", "token ignores a parameter mechanism=%s slot=%u",
+			         mechanism_name(call->row.type), context->request->slot);
 	}
 
 	*is_ignored = atomic_load(results) >> IGNORED_SHIFT & options;
@@ -94,8 +105,7 @@ CK_RV option_check_public_key(struct context *context, const struct key_call *ca
 
 /* ---- Resident keys */
 
-/* Decryption with GCM is not tried. A token that ignores the tag length expects a 128-bit tag.
- * So it rejects a short tag, and still opens what it encrypted under a release up to 0.5.0. */
+/* Returns the use with which the call's options are tried, or 0 if they are not. */
 static CK_FLAGS choose_resident_use(const struct key_call *call)
 {
 	switch (call->wire->parameter_case) {
@@ -103,38 +113,56 @@ static CK_FLAGS choose_resident_use(const struct key_call *call)
 	case CRATON__MECHANISM__PARAMETER_PSS:
 		return CKF_SIGN;
 	case CRATON__MECHANISM__PARAMETER_OAEP:
-		return attribute_list_bool(&call->key, CKA_DECRYPT, false) ? CKF_DECRYPT : 0;
+	case CRATON__MECHANISM__PARAMETER_RSA_AES:
+		return call->use;
 	case CRATON__MECHANISM__PARAMETER_GCM:
-		return call->use & CKF_ENCRYPT;
+		return attribute_list_bool(&call->key, CKA_ENCRYPT, false) ? CKF_ENCRYPT : 0;
 	default:
 		return 0;
 	}
 }
 
-/* Releases up to 0.5.0 encrypted with a resident key's public half in the node's own token, even if
- * that ignored an option. If the survey does not cover the mechanism, no recorded meaning shows
- * this, so the function tests that token. */
-static bool may_be_old_ciphertext(struct context *context, const struct key_call *call)
+/* Returns true if a release up to 0.5.0 may have made the call's input while ignoring an option. */
+static bool allow_old_format(struct context *context, const struct key_call *call)
 {
+	uint32_t founded;
+	enum err err = directory_read_founding_level(context->node->directory, &founded);
+	if (err != ERR_OK || founded >= OLD_FORMAT_LEVEL)
+		return false;
+
+	/* A token that ignores the tag length has made full tags, and accepts no others. */
+	if (call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM)
+		return call->use & (CKF_DECRYPT | CKF_UNWRAP);
+
+	/* The node's own token has encrypted with the public half of the key. If the survey does
+	 * not cover OAEP, only a trial shows whether that token ignores the option. */
 	bool is_ignored = false;
-	if (!key_call_is_surveyed(context, call))
+	if (call->row.type == CKM_RSA_PKCS_OAEP && !key_call_is_surveyed(context, call))
 		try_options(context, call, CKF_ENCRYPT, NULL, &is_ignored);
 	return is_ignored;
 }
 
 CK_RV option_check_resident_key(struct context *context, const struct key_call *call,
-                                CK_MECHANISM *mechanism)
+                                CK_MECHANISM *mechanism, bool *opens_only_old_format)
 {
+	*opens_only_old_format = false;
 	CK_FLAGS use = choose_resident_use(call);
 	if (!use)
 		return CKR_OK;
 
 	bool is_ignored;
 	CK_RV rv = try_options(context, call, use, context->resident_key, &is_ignored);
-	if (is_ignored && use == CKF_DECRYPT && may_be_old_ciphertext(context, call))
+	if ((is_ignored || answer_is_refusal(rv)) && allow_old_format(context, call)) {
+		*opens_only_old_format = is_ignored;
 		return CKR_OK;
+	}
 	if (is_ignored)
 		return refuse_option(context);
+
+	/* These trials differ from the call in their template or use, so a token that refuses them
+	 * may still serve the call. */
+	if (answer_is_refusal(rv) && (use == CKF_UNWRAP || use != call->use))
+		return CKR_OK;
 
 	/* key_call_judge only reads the key. */
 	struct loaded_key *key = (struct loaded_key *)(uintptr_t)context->resident_key;

@@ -10,6 +10,9 @@
 CK_RV option_check_public_key(struct context *context, const struct key_call *call);
 
 /* Checks a call with context->resident_key. If the token fails the trial, that counts as its
- * failure of the call (key_call_judge). */
+ * failure of the call (key_call_judge).
+ *
+ * *opens_only_old_format is set if the token ignores an option, but serves the call so that data of
+ * an older release opens. If the call then fails, the other holders must get it. */
 CK_RV option_check_resident_key(struct context *context, const struct key_call *call,
-                                CK_MECHANISM *mechanism);
+                                CK_MECHANISM *mechanism, bool *opens_only_old_format);

@@ -98,13 +98,18 @@ static CK_RV follow_route(struct context *context, const struct key_call *call,
 /* The node's own token encrypts with the public half of a resident key. If it ignored the option
  * under a release up to 0.5.0, those ciphertexts must still open, so the option is not checked. */
 static CK_RV check_resident_options(struct context *context, const struct key_call *call,
-                                    CK_MECHANISM *mechanism)
+                                    CK_MECHANISM *mechanism, struct route *out)
 {
 	struct route route;
 	CK_RV rv = find_route(context, call, &route);
 	if (rv != CKR_OK || route.has_old_format)
 		return rv;
-	return option_check_resident_key(context, call, mechanism);
+
+	bool opens_only_old_format;
+	rv = option_check_resident_key(context, call, mechanism, &opens_only_old_format);
+	if (out)
+		out->others_unwrap_more = opens_only_old_format;
+	return rv;
 }
 
 CK_RV routing_check(struct context *context, const struct key_call *call, CK_MECHANISM *mechanism,
@@ -117,7 +122,7 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	if (!has_option && agreement_is_direct(context->node->agreement))
 		return CKR_OK;
 	if (is_beyond_survey(context, call))
-		return has_option ? check_resident_options(context, call, mechanism) : CKR_OK;
+		return has_option ? check_resident_options(context, call, mechanism, out) : CKR_OK;
 
 	CK_RV rv = follow_route(context, call, mechanism, out);
 	if (rv == CKR_OK && has_option)

@@ -1,4 +1,5 @@
 /* The settings as their types have them (store/setting_types.h), read from any thread. */
+#include "store/level.h"
 #include "store/old_tickets.h"
 #include "store/parts.h"
 #include <string.h>
@@ -22,6 +23,20 @@ enum err directory_find_setting(struct directory *directory, const char *name)
 	enum err err = directory_setting(directory, name, &value);
 	buf_finish(&value);
 	return err;
+}
+
+enum err directory_read_founding_level(struct directory *directory, uint32_t *level)
+{
+	struct buf value;
+	buf_init(&value, SETTING_SIZE_MAX);
+	*level = LEVEL_FIRST;
+
+	enum err err = directory_setting(directory, SETTING_FOUNDED, &value);
+	if (err == ERR_OK)
+		level_parse(&(struct bytes){ value.data, value.size }, level);
+
+	buf_finish(&value);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
 bool directory_has_old_tickets(struct directory *directory)

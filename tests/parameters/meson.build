@@ -4,6 +4,8 @@ foreach part, suites : {
   'ignoring': ['integration'],
   'mixed': ['integration'],
   'resident': ['integration'],
+  'unsealed': ['integration'],
+  'resident_release': ['upgrade', 'integration'],
   'release': ['upgrade', 'integration'],
 }
   test('parameters: ' + part, find_program('run'), args: part, suite: ['system'] + suites, env: pooled_env,

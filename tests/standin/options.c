@@ -20,12 +20,16 @@ struct changed_mechanism {
 	} parameter;
 };
 
+static void drop_label(CK_RSA_PKCS_OAEP_PARAMS *oaep)
+{
+	oaep->pSourceData = NULL;
+	oaep->ulSourceDataLen = 0;
+}
+
 static void drop_oaep_options(CK_RSA_PKCS_OAEP_PARAMS *oaep)
 {
-	if (switch_on(IGNORES_LABEL)) {
-		oaep->pSourceData = NULL;
-		oaep->ulSourceDataLen = 0;
-	}
+	if (switch_on(IGNORES_LABEL))
+		drop_label(oaep);
 	if (switch_on(IGNORES_OAEP_HASH)) {
 		oaep->hashAlg = CKM_SHA_1;
 		oaep->mgf = CKG_MGF1_SHA1;
@@ -124,8 +128,11 @@ static CK_RV unwrap_without_options(CK_SESSION_HANDLE session, CK_MECHANISM_PTR 
                                     CK_ATTRIBUTE_PTR list, CK_ULONG count, CK_OBJECT_HANDLE_PTR out)
 {
 	struct changed_mechanism changed;
-	return inner.C_UnwrapKey(session, drop_options(mechanism, &changed), key, wrapped, size,
-	                         list, count, out);
+	mechanism = drop_options(mechanism, &changed);
+	if (switch_on(UNWRAP_IGNORES_LABEL) && mechanism &&
+	    mechanism->mechanism == CKM_RSA_PKCS_OAEP)
+		drop_label(&changed.parameter.oaep);
+	return inner.C_UnwrapKey(session, mechanism, key, wrapped, size, list, count, out);
 }
 
 void options_take_place(CK_FUNCTION_LIST *list)

@@ -100,10 +100,11 @@ SETTING(OWN_IV, "own-iv")           /* AES-GCM encrypts only with an IV of 12 ze
 SETTING(CRASHES, "crashes")
 
 /* ---- options in parameters */
-SETTING(IGNORES_LABEL, "ignores-label")           /* of OAEP, in every use */
+SETTING(IGNORES_LABEL, "ignores-label")           /* the label of OAEP, in every use */
 SETTING(IGNORES_OAEP_HASH, "ignores-oaep-hash")   /* its hash and mask are always SHA-1 */
-SETTING(IGNORES_MASK, "ignores-mask")             /* of PSS with SHA-256 */
+SETTING(IGNORES_MASK, "ignores-mask")             /* the mask of PSS with SHA-256 */
 SETTING(IGNORES_TAG_LENGTH, "ignores-tag-length") /* the tag of AES-GCM always has 128 bits */
+SETTING(UNWRAP_IGNORES_LABEL, "unwrap-ignores-label")
 /* the context and the prehash flag change a signature, though not as RFC 8032 says */
 SETTING(OBEYS_EDDSA, "obeys-eddsa")
 

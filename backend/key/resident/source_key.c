@@ -52,7 +52,7 @@ struct source_key {
 
 	_Atomic size_t references;
 	_Atomic bool is_dropped, has_proved, was_tested;
-	atomic_uint option_results;
+	struct option_results option_results;
 
 	/* The last code that may be transient, the pause that it has caused, and the end of that
 	 * pause. */
@@ -504,7 +504,7 @@ CK_RV source_key_identify(struct source_key *key, const uint8_t input[KEY_TEST_I
 	return rv;
 }
 
-atomic_uint *source_key_get_option_results(struct source_key *key)
+struct option_results *source_key_get_option_results(struct source_key *key)
 {
 	return &key->option_results;
 }

@@ -98,6 +98,10 @@ EVP_PKEY *source_key_get_public_key(const struct source_key *key);
  * else as the token's public attributes claim. Returns NULL if they are not known. */
 const uint8_t *source_key_get_identity(const struct source_key *key);
 
-/* Returns the word in which node/crypt/option_check.c keeps the results of its trials with `key`.
- */
-atomic_uint *source_key_get_option_results(struct source_key *key);
+/* The results of the trials that node/crypt/option_check.c makes with a key. A token may obey an
+ * option in one kind of call and ignore it in another, so each kind has its own word. */
+struct option_results {
+	atomic_uint crypt, oaep_unwrap, rsa_aes_unwrap;
+};
+
+struct option_results *source_key_get_option_results(struct source_key *key);

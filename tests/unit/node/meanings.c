@@ -478,12 +478,17 @@ static void slot_does_not_encrypt_what_no_member_decrypts(void)
 	}
 }
 
+#define OLD_FORMAT_NOTE \
+	"a: departs from the standard in 1 kind of call (CKM_RSA_PKCS_OAEP): the token ignores a " \
+	"part of the parameter, and serves them only so that data of an older release opens; see " \
+	"\"Data with an ignored option\" in upgrade.md\n"
+
 static void ciphertext_of_a_release_opens_although_its_label_was_ignored(void)
 {
 	begin_released_cluster(ignores);
 	publish_label(A, ignores, ignores);
 	CHECK_LABEL_ROUTES("R", "S");
-	CU_ASSERT_STRING_EQUAL(describe_cluster(), "");
+	CU_ASSERT_STRING_EQUAL(describe_cluster(), OLD_FORMAT_NOTE);
 
 	publish_label(B, obeys, obeys);
 	CHECK_LABEL_ROUTES("RR", "SL");
@@ -512,7 +517,7 @@ static void choice_keeps_the_format_that_a_release_left_unjudged(void)
 	publish_label(A, with_own_key, with_own_key);
 	choose_member(A, MEANINGS_ALL_MECHANISMS, false);
 	CHECK_LABEL_ROUTES("R", "S");
-	CU_ASSERT_STRING_EQUAL(describe_cluster(), "");
+	CU_ASSERT_STRING_EQUAL(describe_cluster(), OLD_FORMAT_NOTE);
 }
 
 static void ignored_label_is_refused_in_a_cluster_without_meanings(void)
