@@ -13,9 +13,10 @@
 
 /* The prefix keeps a signature of the test value from meaning anything elsewhere. */
 #define TEST_PREFIX "craton option"
-
-/* The test value also serves as an AES key to unwrap. */
 #define TEST_SIZE 32
+
+/* The test value of OAEP must fit a short modulus, and serves as an AES key to unwrap. */
+#define OAEP_TEST_SIZE 16
 
 /* One call with options and one without some of them, and the key for the token and for OpenSSL. */
 struct option_calls {
@@ -65,7 +66,8 @@ static void remove_options(struct option_calls *calls, unsigned options)
 	if (options & OPTION_PSS_MASK)
 		without->parameter.pss.mgf = question_mgf_of_hash(without->parameter.pss.hash);
 
-	/* OpenSSL 3.0 has only plain EdDSA. So `with` loses the option that is not under trial. */
+	/* OpenSSL 3.0 has only plain EdDSA, so `without` has neither option. `with` keeps only the
+	 * one under trial. */
 	if (options & (OPTION_CONTEXT | OPTION_PREHASH))
 		without->mechanism.parameter_case = CRATON__MECHANISM__PARAMETER__NOT_SET;
 	if (options == OPTION_CONTEXT)
@@ -84,6 +86,8 @@ static void prepare_calls(struct option_calls *calls, unsigned options)
 
 	struct blob text = { TEST_SIZE, TEST_PREFIX };
 	random_bytes(text.data + sizeof TEST_PREFIX, TEST_SIZE - sizeof TEST_PREFIX);
+	if (calls->with.oaep.hash)
+		text.size = OAEP_TEST_SIZE;
 
 	/* Raw PSS takes a digest, and so does EdDSA with prehashing on some tokens. */
 	calls->with.data = text;
@@ -216,20 +220,32 @@ static bool can_reference_encrypt(const struct option_calls *calls)
 	return reference_encrypt(&calls->with, &calls->known, &calls->with.data, &encrypted);
 }
 
+/* Some tokens give CKR_DEVICE_ERROR for an invalid ciphertext. */
+static bool may_reject_ciphertext(CK_RV rv)
+{
+	return rv == CKR_DEVICE_ERROR ||
+	       (answer_is_refusal(rv) && rv != CKR_MECHANISM_PARAM_INVALID);
+}
+
 /* A token that opens the right ciphertext has used the hash and the mask. But it may have skipped
  * the comparison of the label, so a label is first tried with a ciphertext that lacks it. */
 static CK_RV try_opening(struct option_calls *calls)
 {
 	unsigned options = option_list(calls->trial->mechanism);
-	if (!can_reference_encrypt(calls))
+	calls->trial->is_for_this_call_only = !can_reference_encrypt(calls);
+	if (calls->trial->is_for_this_call_only)
 		return CKR_OK;
-	if (options & OPTION_OAEP_LABEL && open_ciphertext(calls, OPTION_OAEP_LABEL) == CKR_OK) {
-		calls->trial->ignored = OPTION_OAEP_LABEL;
-		return CKR_OK;
+
+	if (options & OPTION_OAEP_LABEL) {
+		CK_RV label_rv = open_ciphertext(calls, OPTION_OAEP_LABEL);
+		if (label_rv == CKR_OK)
+			calls->trial->ignored = OPTION_OAEP_LABEL;
+		if (!may_reject_ciphertext(label_rv))
+			return label_rv;
 	}
 
 	CK_RV rv = open_ciphertext(calls, 0);
-	if (!answer_is_refusal(rv) || rv == CKR_MECHANISM_PARAM_INVALID)
+	if (!may_reject_ciphertext(rv))
 		return rv;
 
 	for (unsigned subset = options; subset; subset = get_next_subset(subset, options)) {
@@ -241,7 +257,7 @@ static CK_RV try_opening(struct option_calls *calls)
 	return rv;
 }
 
-/* If no subset explains a wrong ciphertext, all options count as ignored. */
+/* If no subset explains a wrong ciphertext, all options of this call count as ignored. */
 static CK_RV try_encrypting(struct option_calls *calls)
 {
 	if (!can_reference_encrypt(calls))
@@ -261,6 +277,7 @@ static CK_RV try_encrypting(struct option_calls *calls)
 	}
 
 	calls->trial->ignored = subset ? subset : options;
+	calls->trial->is_for_this_call_only = !subset;
 	return CKR_OK;
 }
 

@@ -16,14 +16,17 @@ struct option_trial {
 
 	/* Output: the set of the mechanism's options that the token has ignored. */
 	unsigned ignored;
+
+	/* Output: true if the result says nothing about other calls with one of these options. */
+	bool is_for_this_call_only;
 };
 
 /* Runs the trial with the resident `key`. The use is signing, decrypting or unwrapping with OAEP,
  * or encrypting with GCM. A token that obeys performs at most two operations. Any code but CKR_OK
- * is the token's, and means that the trial has no result. */
+ * means that the trial is incomplete. `ignored` then has the options found so far. */
 CK_RV option_try_resident_key(struct option_trial *trial, const struct loaded_key *key);
 
 /* Runs the trial with the survey's fixed key of the same type and curve as `like`, whose public
  * half it loads into the cache for that time. The use is verifying with EdDSA or PSS, or encrypting
- * with CKM_RSA_PKCS_OAEP. Any code but CKR_OK means that the trial has no result. */
+ * with CKM_RSA_PKCS_OAEP. Any code but CKR_OK means that the trial is incomplete. */
 CK_RV option_try_public_key(struct option_trial *trial, const struct attribute_list *like);

@@ -208,9 +208,9 @@ static void report_question(struct reporting *reporting, const struct rulings *r
 		report_meanings(reporting, ruling);
 	if (ruling->old_openers)
 		add_call(reporting, KIND(NOT_STANDARD), ruling->old_openers,
-		         "the token ignores a part of the parameter, and serves them only so that "
-		         "data of an older release opens; see \"Data with an ignored option\" in "
-		         "upgrade.md",
+		         "the token ignores a part of the parameter, and serves such calls only so "
+		         "that data of an older release opens; see \"Data with an ignored "
+		         "option\" in upgrade.md",
 		         ruling->id);
 	report_members(reporting, ruling, rulings_find(rulings, way_find_plain(ruling->id)));
 }

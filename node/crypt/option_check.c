@@ -26,6 +26,12 @@ static CK_RV run_trial(struct context *context, const struct key_call *call,
 	return rv;
 }
 
+static bool opens_with_gcm(const struct key_call *call)
+{
+	return call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM &&
+	       call->use & (CKF_DECRYPT | CKF_UNWRAP);
+}
+
 static atomic_uint *find_results(const struct context *context, const struct key_call *call,
                                  const struct loaded_key *resident)
 {
@@ -33,6 +39,8 @@ static atomic_uint *find_results(const struct context *context, const struct key
 		return agreement_get_option_results(context->node->agreement);
 
 	struct option_results *results = source_key_get_option_results(resident->resident);
+	if (opens_with_gcm(call))
+		return &results->gcm_decrypt;
 	if (call->use != CKF_UNWRAP)
 		return &results->crypt;
 	if (call->row.type == CKM_RSA_AES_KEY_WRAP)
@@ -40,31 +48,34 @@ static atomic_uint *find_results(const struct context *context, const struct key
 	return &results->oaep_unwrap;
 }
 
-/* Runs a trial unless each of the call's options has a result. It uses the `resident` key, or a
+/* Runs a trial unless earlier ones decide about the call. It uses the `resident` key, or a
  * public key if that is NULL. Returns the code of a trial that has failed. */
 static CK_RV try_options(struct context *context, const struct key_call *call, CK_FLAGS use,
                          const struct loaded_key *resident, bool *is_ignored)
 {
 	unsigned options = option_list(call->wire);
 	atomic_uint *results = find_results(context, call, resident);
-	CK_RV rv = CKR_OK;
+	unsigned known = atomic_load(results);
+	*is_ignored = known >> IGNORED_SHIFT & options;
+	if (*is_ignored || !(options & ~known))
+		return CKR_OK;
 
-	if (options & ~atomic_load(results)) {
-		struct option_trial trial = {
-			.domain = context->node->domain,
-			.cache = context->node->key_cache,
-			.mechanism = call->wire,
-			.use = use,
-		};
-		rv = run_trial(context, call, resident, &trial);
-		unsigned tried = rv == CKR_OK ? options : trial.ignored;
-		atomic_fetch_or(results, tried | trial.ignored << IGNORED_SHIFT);
-		if (trial.ignored)
-			log_warn("node", "token ignores a parameter mechanism=%s slot=%u",
-			         mechanism_name(call->row.type), context->request->slot);
-	}
+	struct option_trial trial = {
+		.domain = context->node->domain,
+		.cache = context->node->key_cache,
+		.mechanism = call->wire,
+		.use = use,
+	};
+	CK_RV rv = run_trial(context, call, resident, &trial);
+	*is_ignored = trial.ignored != 0;
+	if (trial.is_for_this_call_only)
+		return rv;
 
-	*is_ignored = atomic_load(results) >> IGNORED_SHIFT & options;
+	unsigned tried = rv == CKR_OK ? options : trial.ignored;
+	atomic_fetch_or(results, tried | trial.ignored << IGNORED_SHIFT);
+	if (trial.ignored)
+		log_warn("node", "token ignores a parameter mechanism=%s slot=%u",
+		         mechanism_name(call->row.type), context->request->slot);
 	return rv;
 }
 
@@ -122,6 +133,27 @@ static CK_FLAGS choose_resident_use(const struct key_call *call)
 	}
 }
 
+/* An unwrap trial uses its own template, and a GCM trial always encrypts. A token that refuses a
+ * trial for that reason may still serve the call, and is not asked again. */
+static CK_RV try_resident_options(struct context *context, const struct key_call *call,
+                                  CK_FLAGS use, bool *is_ignored)
+{
+	const struct loaded_key *key = context->resident_key;
+	CK_RV rv = try_options(context, call, use, key, is_ignored);
+
+	bool refuses_template = rv == CKR_TEMPLATE_INCONSISTENT || rv == CKR_TEMPLATE_INCOMPLETE ||
+	                        rv == CKR_ATTRIBUTE_VALUE_INVALID;
+	bool can_decrypt = call->row.type == CKM_RSA_PKCS_OAEP &&
+	                   attribute_list_bool(&call->key, CKA_DECRYPT, false);
+	if (refuses_template && can_decrypt)
+		return try_options(context, call, CKF_DECRYPT, key, is_ignored);
+	if (!refuses_template && !(opens_with_gcm(call) && answer_is_refusal(rv)))
+		return rv;
+
+	atomic_fetch_or(find_results(context, call, key), option_list(call->wire));
+	return CKR_OK;
+}
+
 /* Returns true if a release up to 0.5.0 may have made the call's input while ignoring an option. */
 static bool allow_old_format(struct context *context, const struct key_call *call)
 {
@@ -130,9 +162,9 @@ static bool allow_old_format(struct context *context, const struct key_call *cal
 	if (err != ERR_OK || founded >= OLD_FORMAT_LEVEL)
 		return false;
 
-	/* A token that ignores the tag length has made full tags, and accepts no others. */
-	if (call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM)
-		return call->use & (CKF_DECRYPT | CKF_UNWRAP);
+	/* Old ciphertexts of such a token have 128-bit tags, and it accepts no shorter ones. */
+	if (opens_with_gcm(call))
+		return true;
 
 	/* The node's own token has encrypted with the public half of the key. If the survey does
 	 * not cover OAEP, only a trial shows whether that token ignores the option. */
@@ -151,7 +183,7 @@ CK_RV option_check_resident_key(struct context *context, const struct key_call *
 		return CKR_OK;
 
 	bool is_ignored;
-	CK_RV rv = try_options(context, call, use, context->resident_key, &is_ignored);
+	CK_RV rv = try_resident_options(context, call, use, &is_ignored);
 	if ((is_ignored || answer_is_refusal(rv)) && allow_old_format(context, call)) {
 		*opens_only_old_format = is_ignored;
 		return CKR_OK;
@@ -159,9 +191,8 @@ CK_RV option_check_resident_key(struct context *context, const struct key_call *
 	if (is_ignored)
 		return refuse_option(context);
 
-	/* These trials differ from the call in their template or use, so a token that refuses them
-	 * may still serve the call. */
-	if (answer_is_refusal(rv) && (use == CKF_UNWRAP || use != call->use))
+	/* The token may have a format of its own for wrapped keys, which no trial can produce. */
+	if (use == CKF_UNWRAP && answer_is_refusal(rv))
 		return CKR_OK;
 
 	/* key_call_judge only reads the key. */

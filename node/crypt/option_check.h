@@ -13,6 +13,7 @@ CK_RV option_check_public_key(struct context *context, const struct key_call *ca
  * failure of the call (key_call_judge).
  *
  * *opens_only_old_format is set if the token ignores an option, but serves the call so that data of
- * an older release opens. If the call then fails, the other holders must get it. */
+ * an older release opens. If the call then fails, the library should retry it on the other holders.
+ */
 CK_RV option_check_resident_key(struct context *context, const struct key_call *call,
                                 CK_MECHANISM *mechanism, bool *opens_only_old_format);

@@ -54,7 +54,7 @@ static bool reveals_key(const struct key_call *call)
 	       (call->use == CKF_DERIVE && !is_one_way_derivation(call));
 }
 
-/* No client may learn a stored key that cannot be extracted, whatever its rights. */
+/* No client may sign with a stored, non-extractable Poly1305 key, or with a copy of one. */
 static bool reveals_unextractable_key(const struct key_call *call)
 {
 	return call->row.type == CKM_POLY1305 && call->use == CKF_SIGN &&

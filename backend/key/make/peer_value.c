@@ -56,8 +56,8 @@ static bool has_order(const BIGNUM *value, const BIGNUM *order, const BIGNUM *pr
 }
 
 /* A value of small order would reveal the private key modulo that order (RFC 2785). An X9.42 key
- * states the order of its group. A CKK_DH key does not, so the value is checked only in a published
- * group, such as those of RFC 5114. A safe prime leaves no small subgroup to check for. */
+ * states the order of its group. A CKK_DH key does not, so the value is checked only in a group
+ * that OpenSSL knows by name, such as those of RFC 5114. A safe prime needs no check. */
 static bool is_in_subgroup(const BIGNUM *value, const BIGNUM *prime, const Craton__Object *base)
 {
 	const Craton__Attribute *subprime = object_get(base, CKA_SUBPRIME);

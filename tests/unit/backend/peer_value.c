@@ -102,7 +102,7 @@ static void check_published_group(const char *name, CK_RV outside_rv)
 	EVP_PKEY_CTX_free(context);
 }
 
-static void value_outside_a_published_group_needs_a_safe_prime(void)
+static void value_outside_the_subgroup_is_refused_unless_the_prime_is_safe(void)
 {
 	check_published_group("dh_1024_160", CKR_MECHANISM_PARAM_INVALID);
 	check_published_group("dh_2048_224", CKR_MECHANISM_PARAM_INVALID);
@@ -137,5 +137,5 @@ static void a_point_is_raw_and_not_compressed(void)
 
 TESTS("backend: peer value", SAY(a_diffie_hellman_value_is_a_number_of_its_group),
       SAY(value_outside_the_named_subgroup_is_refused),
-      SAY(value_outside_a_published_group_needs_a_safe_prime),
+      SAY(value_outside_the_subgroup_is_refused_unless_the_prime_is_safe),
       SAY(a_point_is_raw_and_not_compressed))

@@ -71,8 +71,9 @@ enum err domain_admit_other(struct domain_invocation *task);
  * ERR_CONFIG if the token is not fit to serve a node. */
 enum err domain_check_token(struct domain_invocation *task);
 
-/* Performs `cratond domain show`. `lack` is the result of domain_adopt, or NULL if that has not
- * run. The function forks, so the process must have no threads and no open token. */
+/* Performs `cratond domain show`. `lack` is domain_adopt's reason why the keys fall short of level
+ * trusted: empty if they do not, and NULL if it has not run. The function forks, so the process
+ * must have no threads and no open token. */
 enum err domain_show(struct domain_invocation *task, const char *lack);
 
 /* Loads the token's user PIN. For a spare token, the terminal is the last source. */

@@ -1,4 +1,4 @@
-/* `cratond domain show`, with whose output `create`, `adopt` and `renew` end too. */
+/* `cratond domain show`. `create`, `adopt` and `renew` print the same report when they finish. */
 #include "backend/domain/domain_list.h"
 #include "backend/worker/worker.h"
 #include "common/base/text/format.h"
