@@ -1,10 +1,13 @@
 /* Copies one object. A key is first tried and proved as a session object of the target. */
 #include "common/base/path.h"
+#include "common/base/text/format.h"
+#include "tools/cli/key/describe.h"
 #include "tools/cli/key/move/move_private.h"
 #include "tools/cli/key/transfer/exposure.h"
 #include "tools/cli/key/transfer/key_proof.h"
 #include "tools/cli/key/transfer/other_token.h"
 #include "common/naming/naming.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,25 +41,44 @@ static bool is_under_way(const struct object_copy *copy, enum err err)
 	return err == ERR_OK && copy->object->outcome == MOVE_PENDING;
 }
 
+/* Adds some of REMARKS_OF_EXPOSURE to the key. A move of many keys also names the key at once,
+ * because it prints no report if it is interrupted, and its next run skips that key. */
+static void add_exposure(struct object_copy *copy, unsigned remarks)
+{
+	struct move_object *key = copy->object;
+	if (remarks && !(key->remarks & REMARKS_OF_EXPOSURE) && !copy->move->key) {
+		const struct key_object named = { .attributes = key->attributes };
+		struct bytes id = attribute_list_bytes(&key->attributes, CKA_ID);
+		fprintf(stderr, "%scraton: the key %s%s%s %s been in a host's memory\n",
+		        copy->move->progress.is_terminal ? "\r\033[K" : "",
+		        key_describe_label(&named).text, id.size ? " with id " : "",
+		        hex_format(id.data, id.size).text,
+		        remarks == REMARK_MAYBE_NODE_MEMORY ? "may have" : "has");
+	}
+
+	key->remarks |= remarks;
+	if (key->remarks & REMARK_NODE_MEMORY)
+		key->remarks &= ~(unsigned)REMARK_MAYBE_NODE_MEMORY;
+}
+
 /* Remarks on the key that the latest call of `side` has wrapped or unwrapped. */
 static void note_exposure(struct object_copy *copy, const struct key_session *side)
 {
-	struct move_object *key = copy->object;
+	const struct attribute_list *key = &copy->object->attributes;
 	if (copy->packed.value)
 		return;
 
-	enum node_exposure exposure = exposure_judge_call(side, &key->attributes);
+	unsigned remarks = 0;
+	enum node_exposure exposure = exposure_judge_call(side, key);
 	if (exposure == NODE_EXPOSURE_CERTAIN)
-		key->remarks |= REMARK_NODE_MEMORY;
+		remarks = REMARK_NODE_MEMORY;
 	else if (exposure == NODE_EXPOSURE_POSSIBLE)
-		key->remarks |= REMARK_MAYBE_NODE_MEMORY;
+		remarks = REMARK_MAYBE_NODE_MEMORY;
 
-	if (key->remarks & REMARK_NODE_MEMORY)
-		key->remarks &= ~(unsigned)REMARK_MAYBE_NODE_MEMORY;
-
-	bool is_sensitive = attribute_list_bool(&key->attributes, CKA_SENSITIVE, true);
+	bool is_sensitive = attribute_list_bool(key, CKA_SENSITIVE, true);
 	if (is_sensitive && side != copy->move->source && copy->move->leaves_hardware)
-		key->remarks |= REMARK_SOFTWARE_TOKEN;
+		remarks |= REMARK_SOFTWARE_TOKEN;
+	add_exposure(copy, remarks);
 }
 
 /* ---- The source */
@@ -100,7 +122,7 @@ static enum err pack_key(struct object_copy *copy)
 
 	CK_RV rv = transport_pack_key(&move->transport, key->handle, &copy->packed);
 	if (copy->packed.value)
-		key->remarks |= REMARK_BY_VALUE;
+		add_exposure(copy, REMARK_BY_VALUE);
 	if (rv == CKR_OK) {
 		note_exposure(copy, move->source);
 		return record_export(move, key);
