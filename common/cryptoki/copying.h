@@ -5,6 +5,11 @@
 #include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 
+/* The mark of a key that serves none of them (node/rules/derivation.h). It is sealed with the key's
+ * other attributes, copies inherit it, and no call removes it. Nodes set it from COPYING_LEVEL on.
+ */
+#define CKA_CRATON_GAINED_DERIVE (CKA_VENDOR_DEFINED | 0x03720004UL)
+
 #define COPYING_MECHANISM_COUNT 5
 
 extern const CK_MECHANISM_TYPE copying_mechanisms[COPYING_MECHANISM_COUNT];

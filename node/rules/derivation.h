@@ -7,10 +7,7 @@
  * key that was created with CKA_DERIVE has no mark, because its owner may need such derivations. */
 #pragma once
 #include "common/cryptoki/attributes.h"
-
-/* The mark. It is sealed with the key's other attributes, copies inherit it, and no call removes
- * it. Nodes set it from COPYING_LEVEL on. */
-#define CKA_CRATON_GAINED_DERIVE (CKA_VENDOR_DEFINED | 0x03720004UL)
+#include "common/cryptoki/copying.h"
 
 enum derivation_verdict {
 	DERIVATION_ALLOWED,

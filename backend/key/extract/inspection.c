@@ -3,6 +3,7 @@
 #include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/copying.h"
 #include "common/cryptoki/key_state.h"
 #include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/openssl_key.h"
@@ -147,6 +148,7 @@ static bool is_restriction(const struct attribute_list *object, CK_ATTRIBUTE_TYP
 	case CKA_SENSITIVE:
 	case CKA_WRAP_WITH_TRUSTED:
 	case CKA_ALWAYS_AUTHENTICATE:
+	case CKA_CRATON_GAINED_DERIVE:
 		return attribute_list_bool(object, type, false);
 	case CKA_CRATON_KMIP:
 		return kmip_head_of_object(object, &head) &&

@@ -3,6 +3,7 @@
 #include "common/base/escape.h"
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
+#include "common/cryptoki/copying.h"
 #include "common/cryptoki/key_period.h"
 #include "common/cryptoki/kmip_head.h"
 #include "common/cryptoki/portable.h"
@@ -110,6 +111,8 @@ static struct path name_attribute(CK_ATTRIBUTE_TYPE type)
 		return path_format("CKA_CRATON_KMIP_ID");
 	if (type == CKA_CRATON_ROTATE_AFTER)
 		return path_format("CKA_CRATON_ROTATE_AFTER");
+	if (type == CKA_CRATON_GAINED_DERIVE)
+		return path_format("CKA_CRATON_GAINED_DERIVE");
 	if (type == CKA_VALUE_LEN)
 		return path_format("CKA_VALUE_LEN");
 	if (type >= CKA_VENDOR_DEFINED)
