@@ -59,8 +59,15 @@ void checkup_check_derivation(struct checkup *checkup)
 		return;
 	}
 
-	for (size_t i = 0; i < slots->n_list; i++)
+	const char *limit = "";
+	for (size_t i = 0; i < slots->n_list; i++) {
 		if (slots->list[i]->exposed_keys)
 			report_slot(checkup, slots->list[i]);
-	CHECKUP_PASS(checkup, "the nodes refuse the copying mechanisms for all stored closed keys");
+		if (!slots->list[i]->refuses_copying)
+			limit = ". Not every slot refuses them for other keys, such as session "
+				"copies from before an upgrade; see \"Deriving keys\" in "
+				"objects.md";
+	}
+	CHECKUP_PASS(checkup,
+	             "the nodes refuse the copying mechanisms for all stored closed keys%s", limit);
 }
