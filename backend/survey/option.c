@@ -6,6 +6,9 @@
 #define MEANING_PLAIN_ED25519 0x2c3f73c2
 #define MEANING_PLAIN_ED448 0x482120e4
 
+/* The meaning of the plain case of wrapping by CKM_AES_CBC, if the token uses an IV of zeros. */
+#define MEANING_CBC_WITHOUT_IV 0xe7a1b787
+
 /* ---- Calls */
 
 static unsigned list_oaep_options(const Craton__OaepParameter *oaep)
@@ -43,6 +46,33 @@ unsigned option_list(const Craton__Mechanism *mechanism)
 	}
 }
 
+static bool wraps_by_cbc(CK_MECHANISM_TYPE mechanism, CK_FLAGS use)
+{
+	return mechanism == CKM_AES_CBC && use & (CKF_WRAP | CKF_UNWRAP);
+}
+
+unsigned option_list_for_use(const Craton__Mechanism *mechanism, CK_FLAGS use)
+{
+	/* RFC 3394, 2.2.3.1, and RFC 5649, 3. */
+	static const struct bytes kw_default = { "\xa6\xa6\xa6\xa6\xa6\xa6\xa6\xa6", 8 };
+	static const struct bytes kwp_default = { "\xa6\x59\x59\xa6", 4 };
+
+	if (mechanism->parameter_case != CRATON__MECHANISM__PARAMETER_RAW || !mechanism->raw.len)
+		return option_list(mechanism);
+
+	struct bytes iv = bytes_of_field(mechanism->raw);
+	bool is_rfc_default = bytes_equal(iv, kw_default) || bytes_equal(iv, kwp_default);
+	if (mechanism->type == CKM_AES_KEY_WRAP && !is_rfc_default)
+		return OPTION_KW_IV;
+	if (mechanism->type == CKM_AES_KEY_WRAP_KWP && !is_rfc_default)
+		return OPTION_KWP_IV;
+	if (mechanism->type == CKM_AES_KEY_WRAP_PAD && !is_rfc_default)
+		return OPTION_KW_PAD_IV;
+	if (wraps_by_cbc(mechanism->type, use) && bytes_skip_zeros(iv).size)
+		return OPTION_CBC_IV;
+	return 0;
+}
+
 /* ---- Questions */
 
 bool option_is_in_question(uint64_t id)
@@ -50,8 +80,13 @@ bool option_is_in_question(uint64_t id)
 	struct question question = question_from_id(id);
 	struct mechanism_row row = mechanism_find(question.mechanism);
 	enum form_kind form = question_form(row);
+	if (wraps_by_cbc(question.mechanism, question.use))
+		return question.kind < CASE_WRONG_LENGTH;
 
 	switch (question.kind) {
+	case CASE_GIVEN_IV:
+		return row.type == CKM_AES_KEY_WRAP || row.type == CKM_AES_KEY_WRAP_KWP ||
+		       row.type == CKM_AES_KEY_WRAP_PAD;
 	case CASE_LABEL:
 	case CASE_OTHER_MGF:
 	case CASE_CONTEXT:
@@ -79,17 +114,31 @@ uint64_t option_find_general_question(uint64_t id)
 	return question_id(&question);
 }
 
-/* If the call without any option departs from the standard too, the token has a format of its own,
- * and the option is not the reason. */
-static bool has_own_format(uint64_t id, const struct question_answers *answers)
+static const struct question_answer *find_plain_answer(uint64_t id,
+                                                       const struct question_answers *answers)
 {
 	struct question question = question_from_id(id);
 	question.kind = CASE_PLAIN;
 	question.variant = question_usual_variant(mechanism_find(question.mechanism));
+	return question_answers_find(answers, question_id(&question));
+}
 
-	const struct question_answer *plain = question_answers_find(answers,
-	                                                            question_id(&question));
+/* If the call without any option departs from the standard too, the token has a format of its own,
+ * and the option is not the reason. */
+static bool has_own_format(uint64_t id, const struct question_answers *answers)
+{
+	const struct question_answer *plain = find_plain_answer(id, answers);
 	return plain && plain->outcome == OUTCOME_OTHER;
+}
+
+/* Every test call of CBC has an IV, so the known wrong result of the plain case decides. */
+static bool lacks_cbc_iv(const struct question_answer *answer,
+                         const struct question_answers *others)
+{
+	const struct question_answer *plain = answer;
+	if (question_from_id(answer->id).kind != CASE_PLAIN)
+		plain = find_plain_answer(answer->id, others);
+	return question_is_answered(answer) && plain && plain->meaning == MEANING_CBC_WITHOUT_IV;
 }
 
 bool option_is_ignored(const struct question_answer *answer, const struct question_answers *others)
@@ -97,6 +146,9 @@ bool option_is_ignored(const struct question_answer *answer, const struct questi
 	if (!answer || answer->outcome == OUTCOME_STANDARD || !option_is_in_question(answer->id))
 		return false;
 
+	struct question question = question_from_id(answer->id);
+	if (wraps_by_cbc(question.mechanism, question.use))
+		return lacks_cbc_iv(answer, others);
 	if (answer->outcome == OUTCOME_OTHER)
 		return !has_own_format(answer->id, others);
 	return answer->meaning == MEANING_OPTION_IGNORED ||

@@ -25,10 +25,21 @@ enum parameter_option {
 
 	/* The tag of GCM has fewer than 128 bits. */
 	OPTION_TAG_LENGTH = 1 << 6,
+
+	/* AES key wrap, without or with padding, has another IV than its RFC's default. */
+	OPTION_KW_IV = 1 << 7,
+	OPTION_KWP_IV = 1 << 8,
+	OPTION_KW_PAD_IV = 1 << 9,
+
+	/* AES-CBC wraps or unwraps with an IV that is not all zeros. */
+	OPTION_CBC_IV = 1 << 10,
 };
 
-/* Returns the set of options in the parameter of `mechanism`. */
+/* Returns the set of options in the parameter of `mechanism`, except those of an IV. */
 unsigned option_list(const Craton__Mechanism *mechanism);
+
+/* Returns all options of a call. `use` is one CKF_ flag. */
+unsigned option_list_for_use(const Craton__Mechanism *mechanism, CK_FLAGS use);
 
 /* Returns true if the test call of the question `id` has an option and a correct input. */
 bool option_is_in_question(uint64_t id);

@@ -281,7 +281,26 @@ static CK_RV try_encrypting(struct option_calls *calls)
 	return CKR_OK;
 }
 
-/* ---- GCM */
+/* ---- Secret keys */
+
+/* Two IVs must give two ciphertexts. */
+static CK_RV try_iv(struct option_calls *calls)
+{
+	struct question_input *with = &calls->with;
+	if (with->mechanism.raw.len > sizeof with->iv)
+		return CKR_MECHANISM_PARAM_INVALID;
+	with->mechanism.raw.data = with->iv;
+
+	struct blob first = { 0 }, second = { 0 };
+	CK_RV rv = call_token(calls, CRATON__CRYPT_KIND__ENCRYPT, &with->data, &first);
+	with->iv[0] ^= 1;
+	if (rv == CKR_OK)
+		rv = call_token(calls, CRATON__CRYPT_KIND__ENCRYPT, &with->data, &second);
+
+	if (rv == CKR_OK && memcmp(first.data, second.data, first.size) == 0)
+		calls->trial->ignored = option_list_for_use(calls->trial->mechanism, CKF_WRAP);
+	return rv;
+}
 
 /* The application's IV must not be used twice. An IV of zeros asks some tokens for their own. */
 static CK_RV try_tag_length(struct option_calls *calls)
@@ -317,6 +336,8 @@ CK_RV option_try_resident_key(struct option_trial *trial, const struct loaded_ke
 	CK_RV rv;
 	if (trial->use == CKF_SIGN)
 		rv = try_signature_options(&calls);
+	else if (trial->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_RAW)
+		rv = try_iv(&calls);
 	else if (trial->use == CKF_ENCRYPT)
 		rv = try_tag_length(&calls);
 	else

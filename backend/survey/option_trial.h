@@ -22,7 +22,7 @@ struct option_trial {
 };
 
 /* Runs the trial with the resident `key`. The use is signing, decrypting or unwrapping with OAEP,
- * or encrypting with GCM. A token that obeys performs at most two operations. Any code but CKR_OK
+ * or encrypting with AES. A token that obeys performs at most two operations. Any code but CKR_OK
  * means that the trial is incomplete. `ignored` then has the options found so far. */
 CK_RV option_try_resident_key(struct option_trial *trial, const struct loaded_key *key);
 

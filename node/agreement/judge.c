@@ -202,6 +202,8 @@ void route_classify(const struct question_call *call, bool is_trial, struct rout
 	*out = (struct route_call){ .mechanism = call->row.type };
 	out->has_parameter = call->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_RAW &&
 	                     call->mechanism->raw.len;
+	out->has_default_iv = out->has_parameter &&
+	                      !option_list_for_use(call->mechanism, call->use);
 
 	question_classify(call, &shown);
 	if (shown.count)
@@ -227,9 +229,11 @@ void route_classify(const struct question_call *call, bool is_trial, struct rout
 }
 
 /* The code of a token that lacks what the question asks for. */
-static CK_RV find_refusal(uint64_t id)
+static CK_RV find_refusal(const struct ruling *ruling)
 {
-	struct question question = question_from_id(id);
+	struct question question = question_from_id(ruling->id);
+	if (question.kind == CASE_PLAIN && ruling->is_about_option)
+		return CKR_MECHANISM_PARAM_INVALID;
 	if (question.kind == CASE_PLAIN)
 		return question.variant > 1 ? CKR_MECHANISM_PARAM_INVALID : CKR_MECHANISM_INVALID;
 	if (question.kind <= CASE_LONG_INPUT)
@@ -333,7 +337,7 @@ static struct route refuse_call(const struct agreement_view *view, const struct 
 	bool are_answers_missing = !view->meanings.version || view->meanings.awaited.count;
 	return (struct route){ .action = ROUTE_REFUSE,
 		               .question = ruling->id,
-		               .rv = find_refusal(ruling->id),
+		               .rv = find_refusal(ruling),
 		               .may_differ = ruling->is_about_option && are_answers_missing };
 }
 
@@ -350,7 +354,7 @@ struct route route_find(const struct rulings *rulings, const struct agreement_vi
 	for (size_t i = 0; i < call->questions.count; i++) {
 		const struct ruling *ruling = find_binding(rulings, view, member,
 		                                           call->questions.ids[i]);
-		if (!ruling)
+		if (!ruling || (ruling->is_about_option && call->has_default_iv))
 			continue;
 
 		if (ruling->is_pending)

@@ -137,6 +137,9 @@ struct route_call {
 	 * a call is never translated to another mechanism. */
 	bool has_parameter;
 
+	/* True if that parameter is an IV which a token may ignore without changing the result. */
+	bool has_default_iv;
+
 	/* The test calls to the tokens (survey questions) whose results decide which members may
 	 * serve this call. `questions` holds the tests with valid input. `wrong_inputs` holds the
 	 * tests with a kind of invalid input that this call has or may have, such as a damaged

@@ -133,13 +133,11 @@ static bool truncates_wrongly(const struct question_answer *answer)
 	       answer->meaning == MEANING_LEADING_BYTES;
 }
 
-/* A token that ignores the initial value of RFC 5649 does not check it either. A DES key without
- * parity bits is changed by the tokens that set them. */
+/* A DES key without parity bits is changed by the tokens that set them. */
 static bool is_unfit_for_mixing(const struct question_answer *answer)
 {
-	struct question question = question_from_id(answer->id);
-	bool has_iv = question.mechanism == CKM_AES_KEY_WRAP_KWP && question.kind == CASE_GIVEN_IV;
-	return (has_iv || question.kind == CASE_DES_KEY) && answer->outcome == OUTCOME_OTHER;
+	return question_from_id(answer->id).kind == CASE_DES_KEY &&
+	       answer->outcome == OUTCOME_OTHER;
 }
 
 /* Tokens of one kind answer the same questions. */

@@ -19,16 +19,18 @@ static CK_RV run_trial(struct context *context, const struct key_call *call,
 	if (!resident)
 		return option_try_public_key(trial, &call->key);
 
-	/* The token's own log counts this use, so the audit trail does too. */
+	/* The token's own log counts this use, so the audit trail does too. A token that refuses
+	 * the parameter has not used the key. */
 	CK_RV rv = option_try_resident_key(trial, resident);
-	residents_count_proof(node->residents, resident->object->slot, &resident->object->id,
-	                      &call->key, rv);
+	if (rv != CKR_MECHANISM_PARAM_INVALID && rv != CKR_ARGUMENTS_BAD)
+		residents_count_proof(node->residents, resident->object->slot,
+		                      &resident->object->id, &call->key, rv);
 	return rv;
 }
 
-static bool opens_with_gcm(const struct key_call *call)
+static bool opens_with_secret_key(const struct key_call *call)
 {
-	return call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM &&
+	return attribute_list_ulong(&call->key, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY &&
 	       call->use & (CKF_DECRYPT | CKF_UNWRAP);
 }
 
@@ -39,8 +41,8 @@ static atomic_uint *find_results(const struct context *context, const struct key
 		return agreement_get_option_results(context->node->agreement);
 
 	struct option_results *results = source_key_get_option_results(resident->resident);
-	if (opens_with_gcm(call))
-		return &results->gcm_decrypt;
+	if (opens_with_secret_key(call))
+		return &results->secret_decrypt;
 	if (call->use != CKF_UNWRAP)
 		return &results->crypt;
 	if (call->row.type == CKM_RSA_AES_KEY_WRAP)
@@ -53,7 +55,7 @@ static atomic_uint *find_results(const struct context *context, const struct key
 static CK_RV try_options(struct context *context, const struct key_call *call, CK_FLAGS use,
                          const struct loaded_key *resident, bool *is_ignored)
 {
-	unsigned options = option_list(call->wire);
+	unsigned options = option_list_for_use(call->wire, call->use);
 	atomic_uint *results = find_results(context, call, resident);
 	unsigned known = atomic_load(results);
 	*is_ignored = known >> IGNORED_SHIFT & options;
@@ -126,6 +128,7 @@ static CK_FLAGS choose_resident_use(const struct key_call *call)
 	case CRATON__MECHANISM__PARAMETER_OAEP:
 	case CRATON__MECHANISM__PARAMETER_RSA_AES:
 		return call->use;
+	case CRATON__MECHANISM__PARAMETER_RAW:
 	case CRATON__MECHANISM__PARAMETER_GCM:
 		return attribute_list_bool(&call->key, CKA_ENCRYPT, false) ? CKF_ENCRYPT : 0;
 	default:
@@ -133,8 +136,8 @@ static CK_FLAGS choose_resident_use(const struct key_call *call)
 	}
 }
 
-/* An unwrap trial uses its own template, and a GCM trial always encrypts. A token that refuses a
- * trial for that reason may still serve the call, and is not asked again. */
+/* An unwrap trial uses its own template, and a trial with a secret key always encrypts. A token
+ * that refuses a trial for that reason may still serve the call, and is not asked again. */
 static CK_RV try_resident_options(struct context *context, const struct key_call *call,
                                   CK_FLAGS use, bool *is_ignored)
 {
@@ -147,10 +150,11 @@ static CK_RV try_resident_options(struct context *context, const struct key_call
 	                   attribute_list_bool(&call->key, CKA_DECRYPT, false);
 	if (refuses_template && can_decrypt)
 		return try_options(context, call, CKF_DECRYPT, key, is_ignored);
-	if (!refuses_template && !(opens_with_gcm(call) && answer_is_refusal(rv)))
+	if (!refuses_template && !(opens_with_secret_key(call) && answer_is_refusal(rv)))
 		return rv;
 
-	atomic_fetch_or(find_results(context, call, key), option_list(call->wire));
+	atomic_fetch_or(find_results(context, call, key),
+	                option_list_for_use(call->wire, call->use));
 	return CKR_OK;
 }
 
@@ -162,8 +166,8 @@ static bool allow_old_format(struct context *context, const struct key_call *cal
 	if (err != ERR_OK || founded >= OLD_FORMAT_LEVEL)
 		return false;
 
-	/* Old ciphertexts of such a token have 128-bit tags, and it accepts no shorter ones. */
-	if (opens_with_gcm(call))
+	/* This same token has encrypted with the secret key. */
+	if (opens_with_secret_key(call))
 		return true;
 
 	/* The node's own token has encrypted with the public half of the key. If the survey does

@@ -118,7 +118,7 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	if (out)
 		*out = route_direct(mechanism->mechanism);
 
-	bool has_option = option_list(call->wire) != 0;
+	bool has_option = option_list_for_use(call->wire, call->use) != 0;
 	if (!has_option && agreement_is_direct(context->node->agreement))
 		return CKR_OK;
 	if (is_beyond_survey(context, call))

@@ -1,9 +1,12 @@
 # Options in mechanisms' parameters (docs/mechanisms.md), on real clusters.
 foreach part, suites : {
   'softhsm': [],
+  'iv': [],
+  'iv_release': ['upgrade', 'integration'],
   'ignoring': ['integration'],
   'mixed': ['integration'],
   'resident': ['integration'],
+  'resident_iv': ['integration'],
   'unsealed': ['integration'],
   'resident_release': ['upgrade', 'integration'],
   'release': ['upgrade', 'integration'],

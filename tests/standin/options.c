@@ -118,6 +118,11 @@ static CK_RV wrap_without_options(CK_SESSION_HANDLE session, CK_MECHANISM_PTR me
                                   CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key,
                                   CK_BYTE_PTR out, CK_ULONG_PTR size)
 {
+	CK_BYTE zeros[16] = { 0 };
+	CK_MECHANISM without_iv = { CKM_AES_CBC, zeros, sizeof zeros };
+	if (switch_on(WRAP_IGNORES_IV) && mechanism && mechanism->mechanism == CKM_AES_CBC)
+		mechanism = &without_iv;
+
 	struct changed_mechanism changed;
 	return inner.C_WrapKey(session, drop_options(mechanism, &changed), wrapping_key, key, out,
 	                       size);

@@ -101,7 +101,7 @@ const uint8_t *source_key_get_identity(const struct source_key *key);
 /* The results of the trials that node/crypt/option_check.c makes with a key. A token may obey an
  * option in one kind of call and ignore it in another, so each kind has its own word. */
 struct option_results {
-	atomic_uint crypt, gcm_decrypt, oaep_unwrap, rsa_aes_unwrap;
+	atomic_uint crypt, secret_decrypt, oaep_unwrap, rsa_aes_unwrap;
 };
 
 struct option_results *source_key_get_option_results(struct source_key *key);
