@@ -6,7 +6,8 @@
 #define MEANING_PLAIN_ED25519 0x2c3f73c2
 #define MEANING_PLAIN_ED448 0x482120e4
 
-/* The meaning of the plain case of wrapping by CKM_AES_CBC, if the token uses an IV of zeros. */
+/* The meaning of the plain CKM_AES_CBC wrap on a token that replaces the given IV with zeros, as
+ * SoftHSM 2.7 does. */
 #define MEANING_CBC_WITHOUT_IV 0xe7a1b787
 
 /* ---- Calls */
@@ -61,12 +62,14 @@ unsigned option_list_for_use(const Craton__Mechanism *mechanism, CK_FLAGS use)
 		return option_list(mechanism);
 
 	struct bytes iv = bytes_of_field(mechanism->raw);
-	bool is_rfc_default = bytes_equal(iv, kw_default) || bytes_equal(iv, kwp_default);
-	if (mechanism->type == CKM_AES_KEY_WRAP && !is_rfc_default)
+	bool is_kw_default = bytes_equal(iv, kw_default);
+	bool is_kwp_default = bytes_equal(iv, kwp_default);
+
+	if (mechanism->type == CKM_AES_KEY_WRAP && !is_kw_default)
 		return OPTION_KW_IV;
-	if (mechanism->type == CKM_AES_KEY_WRAP_KWP && !is_rfc_default)
+	if (mechanism->type == CKM_AES_KEY_WRAP_KWP && !is_kwp_default)
 		return OPTION_KWP_IV;
-	if (mechanism->type == CKM_AES_KEY_WRAP_PAD && !is_rfc_default)
+	if (mechanism->type == CKM_AES_KEY_WRAP_PAD && !is_kw_default && !is_kwp_default)
 		return OPTION_KW_PAD_IV;
 	if (wraps_by_cbc(mechanism->type, use) && bytes_skip_zeros(iv).size)
 		return OPTION_CBC_IV;
@@ -131,9 +134,10 @@ static bool has_own_format(uint64_t id, const struct question_answers *answers)
 	return plain && plain->outcome == OUTCOME_OTHER;
 }
 
-/* Every test call of CBC has an IV, so the known wrong result of the plain case decides. */
-static bool lacks_cbc_iv(const struct question_answer *answer,
-                         const struct question_answers *others)
+/* CBC has no test call without an IV to compare with. A token ignores the IV in all cases if its
+ * plain case gives MEANING_CBC_WITHOUT_IV. */
+static bool ignores_cbc_iv(const struct question_answer *answer,
+                           const struct question_answers *others)
 {
 	const struct question_answer *plain = answer;
 	if (question_from_id(answer->id).kind != CASE_PLAIN)
@@ -148,7 +152,7 @@ bool option_is_ignored(const struct question_answer *answer, const struct questi
 
 	struct question question = question_from_id(answer->id);
 	if (wraps_by_cbc(question.mechanism, question.use))
-		return lacks_cbc_iv(answer, others);
+		return ignores_cbc_iv(answer, others);
 	if (answer->outcome == OUTCOME_OTHER)
 		return !has_own_format(answer->id, others);
 	return answer->meaning == MEANING_OPTION_IGNORED ||

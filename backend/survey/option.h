@@ -26,7 +26,7 @@ enum parameter_option {
 	/* The tag of GCM has fewer than 128 bits. */
 	OPTION_TAG_LENGTH = 1 << 6,
 
-	/* AES key wrap, without or with padding, has another IV than its RFC's default. */
+	/* The IV of CKM_AES_KEY_WRAP, _KWP or _PAD differs from the RFC's default. */
 	OPTION_KW_IV = 1 << 7,
 	OPTION_KWP_IV = 1 << 8,
 	OPTION_KW_PAD_IV = 1 << 9,

@@ -5,9 +5,9 @@
 #include "common/cryptoki/cryptoki.h"
 #include <stdbool.h>
 
-/* The mark of a key that serves none of them (node/rules/derivation.h). It is sealed with the key's
- * other attributes, copies inherit it, and no call removes it. Nodes set it from COPYING_LEVEL on.
- */
+/* Marks a non-extractable key that gained CKA_DERIVE after its creation. Nodes refuse the copying
+ * mechanisms for such a key (node/rules/derivation.h), and set the mark from COPYING_LEVEL on. It
+ * is sealed with the key's other attributes, copies inherit it, and no call removes it. */
 #define CKA_CRATON_GAINED_DERIVE (CKA_VENDOR_DEFINED | 0x03720004UL)
 
 #define COPYING_MECHANISM_COUNT 5

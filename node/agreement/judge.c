@@ -202,8 +202,8 @@ void route_classify(const struct question_call *call, bool is_trial, struct rout
 	*out = (struct route_call){ .mechanism = call->row.type };
 	out->has_parameter = call->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_RAW &&
 	                     call->mechanism->raw.len;
-	out->has_default_iv = out->has_parameter &&
-	                      !option_list_for_use(call->mechanism, call->use);
+	out->has_plain_parameter = out->has_parameter &&
+	                           !option_list_for_use(call->mechanism, call->use);
 
 	question_classify(call, &shown);
 	if (shown.count)
@@ -354,8 +354,14 @@ struct route route_find(const struct rulings *rulings, const struct agreement_vi
 	for (size_t i = 0; i < call->questions.count; i++) {
 		const struct ruling *ruling = find_binding(rulings, view, member,
 		                                           call->questions.ids[i]);
-		if (!ruling || (ruling->is_about_option && call->has_default_iv))
+		if (!ruling)
 			continue;
+
+		struct ruling for_default_iv = { .id = ruling->id };
+		if (ruling->is_about_option && call->has_plain_parameter) {
+			for_default_iv.servers[WAY_DIRECT] = ruling->default_iv_servers;
+			ruling = &for_default_iv;
+		}
 
 		if (ruling->is_pending)
 			return (struct route){ .action = ROUTE_WAIT, .question = ruling->id };

@@ -40,6 +40,10 @@ struct ruling {
 	/* The bit mask of the members that ignore the option, but still serve the call so that
 	 * ciphertexts from releases up to 0.5.0 open. */
 	uint32_t old_openers;
+
+	/* The members that obey the option, and those that ignore it. All of them give the right
+	 * result for a call that passes the default IV. */
+	uint32_t default_iv_servers;
 };
 
 /* Returns the bit mask of all members that may serve the kind of call which `ruling` is about,
@@ -137,8 +141,8 @@ struct route_call {
 	 * a call is never translated to another mechanism. */
 	bool has_parameter;
 
-	/* True if that parameter is an IV which a token may ignore without changing the result. */
-	bool has_default_iv;
+	/* True if that parameter contains no option (backend/survey/option.h), as a default IV. */
+	bool has_plain_parameter;
 
 	/* The test calls to the tokens (survey questions) whose results decide which members may
 	 * serve this call. `questions` holds the tests with valid input. `wrong_inputs` holds the

@@ -215,14 +215,18 @@ bool obedience_judge(const struct agreement_view *view, struct ruling *ruling)
 	struct question_pair pair = find_pair(ruling->id);
 	uint32_t servers = find_servers(view, ruling->id);
 
-	/* The slot makes nothing that it cannot open. A token may lack unwrapping altogether. */
-	if (!find_servers(view, pair.back) && select_members(view, pair.back, was_asked))
+	/* The slot makes nothing that it cannot open. A token may lack unwrapping altogether, and
+	 * C_Decrypt opens a key that CBC has wrapped. */
+	bool is_cbc = question_from_id(ruling->id).mechanism == CKM_AES_CBC;
+	if (!find_servers(view, pair.back) && !is_cbc && select_members(view, pair.back, was_asked))
 		servers = 0;
 	if (ruling->id == pair.back)
 		ruling->old_openers = obedience_find_old_openers(view, ruling->id);
 
 	ruling->is_about_option = true;
 	ruling->servers[WAY_DIRECT] = servers | ruling->old_openers;
+	ruling->default_iv_servers = find_obeying(view, ruling->id) |
+	                             select_members(view, ruling->id, is_ignoring);
 	ruling->meaning_count = is_meaning_lost(view, ruling->id);
 	return true;
 }

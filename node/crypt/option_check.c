@@ -19,8 +19,8 @@ static CK_RV run_trial(struct context *context, const struct key_call *call,
 	if (!resident)
 		return option_try_public_key(trial, &call->key);
 
-	/* The token's own log counts this use, so the audit trail does too. A token that refuses
-	 * the parameter has not used the key. */
+	/* The token's own log counts this use, so the audit trail does too. A trial that ends with
+	 * a refused parameter is not counted, because each such call repeats it. */
 	CK_RV rv = option_try_resident_key(trial, resident);
 	if (rv != CKR_MECHANISM_PARAM_INVALID && rv != CKR_ARGUMENTS_BAD)
 		residents_count_proof(node->residents, resident->object->slot,
@@ -166,7 +166,7 @@ static bool allow_old_format(struct context *context, const struct key_call *cal
 	if (err != ERR_OK || founded >= OLD_FORMAT_LEVEL)
 		return false;
 
-	/* This same token has encrypted with the secret key. */
+	/* That release may have encrypted with this key on this same token. */
 	if (opens_with_secret_key(call))
 		return true;
 

@@ -64,8 +64,8 @@ void checkup_check_derivation(struct checkup *checkup)
 		if (slots->list[i]->exposed_keys)
 			report_slot(checkup, slots->list[i]);
 		if (!slots->list[i]->refuses_copying)
-			limit = ". Not every slot refuses them for other keys, such as session "
-				"copies from before an upgrade; see \"Deriving keys\" in "
+			limit = ". Session keys were not checked: one that gained CKA_DERIVE "
+				"before an upgrade may be readable; see \"Deriving keys\" in "
 				"objects.md";
 	}
 	CHECKUP_PASS(checkup,

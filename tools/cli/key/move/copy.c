@@ -41,8 +41,8 @@ static bool is_under_way(const struct object_copy *copy, enum err err)
 	return err == ERR_OK && copy->object->outcome == MOVE_PENDING;
 }
 
-/* Adds some of REMARKS_OF_EXPOSURE to the key. A move of many keys also names the key at once,
- * because it prints no report if it is interrupted, and its next run skips that key. */
+/* Adds `remarks`, a subset of REMARKS_OF_EXPOSURE. With --all, it also names the key on stderr,
+ * because an interrupted move prints no report, and its next run skips the keys that arrived. */
 static void add_exposure(struct object_copy *copy, unsigned remarks)
 {
 	struct move_object *key = copy->object;
