@@ -61,8 +61,9 @@ fault_runs = {
   'power mix': [['soak'], 90, 20261225, ['power-one', 'power-all', 'kill', 'kill-all'], []],
   'cut off, refuse and linearizable': [['soak'], 90, 20261123, fault_cutting, ['--minority', 'refuse', '--reads', 'linearizable']],
 }
+# The greedy client loads the nodes fully, and its run keeps the default timeouts. So no other test may take their processors.
 foreach name, run : fault_runs
-  test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800,
+  test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800, is_parallel: name != 'greedy client',
     args: ['--seconds', run[1].to_string(), '--seed', run[2].to_string(), '--only', ','.join(run[3]), '--each', '--complete', '--pace-us', '100000'] + run[4],
     depends: [fault_relay, fault_client, fault_greedy, fault_token, fault_disk, fault_power, craton, cratond, craton_pkcs11],
     env: ['CRATON_BUILD=' + meson.project_build_root()])
