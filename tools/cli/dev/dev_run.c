@@ -98,10 +98,13 @@ static void say_why_not(const struct dev_node *node, const struct member_status 
 /* How many more nodes have to run before they can elect a leader. */
 static size_t count_missing(const struct dev *dev, const struct process_status *processes)
 {
-	size_t voters = dev->node_count < DEV_VOTERS_MAX ? dev->node_count : DEV_VOTERS_MAX,
-	       majority = voters / 2 + 1, running = 0;
-	for (size_t i = 0; i < voters; i++)
+	size_t voters = 0, running = 0;
+	for (size_t i = 0; i < dev->node_count && voters < DEV_VOTERS_MAX; i++) {
+		voters += !dev_has_left(dev, &dev->nodes[i], &processes[i]);
 		running += processes[i].state != PROCESS_STOPPED;
+	}
+
+	size_t majority = voters / 2 + 1;
 	return running < majority ? majority - running : 0;
 }
 
@@ -112,10 +115,9 @@ static enum err say_no_majority(const struct dev *dev, const struct dev_node *no
 {
 	char text[512] = "";
 	size_t size = 0, named = 0;
-	for (size_t i = 0;
-	     i < dev->node_count && i < DEV_VOTERS_MAX && named < missing && size < sizeof text;
-	     i++) {
-		if (processes[i].state != PROCESS_STOPPED)
+	for (size_t i = 0; i < dev->node_count && named < missing && size < sizeof text; i++) {
+		if (processes[i].state != PROCESS_STOPPED ||
+		    dev_has_left(dev, &dev->nodes[i], &processes[i]))
 			continue;
 		size += (size_t)snprintf(text + size, sizeof text - size,
 		                         "%scraton dev start %s --dir %s", named ? "; " : "",
@@ -125,7 +127,8 @@ static enum err say_no_majority(const struct dev *dev, const struct dev_node *no
 	return complain(
 		complaint, ERR_REFUSED,
 		"node %s is started, but has no majority until %zu more of the %zu nodes run%s: %s",
-		node->name, missing, dev->node_count, missing == 1 ? "s" : "", text);
+		node->name, missing, dev_count_members(dev, false) + dev_count_members(dev, true),
+		missing == 1 ? "s" : "", text);
 }
 
 /* *done once all that are waited for serve; ERR_REFUSED once all do but those for which waiting is
