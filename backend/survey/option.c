@@ -1,14 +1,20 @@
 #include "backend/survey/option.h"
 #include "backend/survey/question/question_private.h"
+#include "common/base/array.h"
 
 /* The meanings of the fixed keys' signatures without a context or prehashing. Releases up to 0.5.0
  * have published and recorded them for those two cases as well, without judging them. */
 #define MEANING_PLAIN_ED25519 0x2c3f73c2
 #define MEANING_PLAIN_ED448 0x482120e4
 
-/* The meaning of the plain CKM_AES_CBC wrap on a token that replaces the given IV with zeros, as
- * SoftHSM 2.7 does. */
-#define MEANING_CBC_WITHOUT_IV 0xe7a1b787
+/* The meanings of the plain CBC wraps on a token that replaces the given IV with zeros, as SoftHSM
+ * 2.7 does in CKM_AES_CBC. Each pair has the wrap without and with padding. */
+static const uint32_t meanings_without_iv[] = {
+	0xe7a1b787, 0x170cafbb, /* AES */
+	0x69e097f2, 0x9d3d430b, /* DES3 */
+	0x4ac905d2, 0xca12b869, /* DES2 */
+	0x91bf7fb4, 0x986c6eca, /* DES */
+};
 
 /* ---- Calls */
 
@@ -47,9 +53,19 @@ unsigned option_list(const Craton__Mechanism *mechanism)
 	}
 }
 
-static bool wraps_by_cbc(CK_MECHANISM_TYPE mechanism, CK_FLAGS use)
+bool option_wraps_by_cbc(CK_MECHANISM_TYPE mechanism, CK_FLAGS use)
 {
-	return mechanism == CKM_AES_CBC && use & (CKF_WRAP | CKF_UNWRAP);
+	switch (mechanism) {
+	case CKM_AES_CBC:
+	case CKM_AES_CBC_PAD:
+	case CKM_DES3_CBC:
+	case CKM_DES3_CBC_PAD:
+	case CKM_DES_CBC:
+	case CKM_DES_CBC_PAD:
+		return use & (CKF_WRAP | CKF_UNWRAP);
+	default:
+		return false;
+	}
 }
 
 unsigned option_list_for_use(const Craton__Mechanism *mechanism, CK_FLAGS use)
@@ -71,7 +87,7 @@ unsigned option_list_for_use(const Craton__Mechanism *mechanism, CK_FLAGS use)
 		return OPTION_KWP_IV;
 	if (mechanism->type == CKM_AES_KEY_WRAP_PAD && !is_kw_default && !is_kwp_default)
 		return OPTION_KW_PAD_IV;
-	if (wraps_by_cbc(mechanism->type, use) && bytes_skip_zeros(iv).size)
+	if (option_wraps_by_cbc(mechanism->type, use) && bytes_skip_zeros(iv).size)
 		return OPTION_CBC_IV;
 	return 0;
 }
@@ -83,7 +99,7 @@ bool option_is_in_question(uint64_t id)
 	struct question question = question_from_id(id);
 	struct mechanism_row row = mechanism_find(question.mechanism);
 	enum form_kind form = question_form(row);
-	if (wraps_by_cbc(question.mechanism, question.use))
+	if (option_wraps_by_cbc(question.mechanism, question.use))
 		return question.kind < CASE_WRONG_LENGTH;
 
 	switch (question.kind) {
@@ -135,14 +151,20 @@ static bool has_own_format(uint64_t id, const struct question_answers *answers)
 }
 
 /* CBC has no test call without an IV to compare with. A token ignores the IV in all cases if its
- * plain case gives MEANING_CBC_WITHOUT_IV. */
+ * plain case gives one of meanings_without_iv. */
 static bool ignores_cbc_iv(const struct question_answer *answer,
                            const struct question_answers *others)
 {
 	const struct question_answer *plain = answer;
 	if (question_from_id(answer->id).kind != CASE_PLAIN)
 		plain = find_plain_answer(answer->id, others);
-	return question_is_answered(answer) && plain && plain->meaning == MEANING_CBC_WITHOUT_IV;
+	if (!question_is_answered(answer) || !plain)
+		return false;
+
+	for (size_t i = 0; i < COUNT(meanings_without_iv); i++)
+		if (plain->meaning == meanings_without_iv[i])
+			return true;
+	return false;
 }
 
 bool option_is_ignored(const struct question_answer *answer, const struct question_answers *others)
@@ -151,7 +173,7 @@ bool option_is_ignored(const struct question_answer *answer, const struct questi
 		return false;
 
 	struct question question = question_from_id(answer->id);
-	if (wraps_by_cbc(question.mechanism, question.use))
+	if (option_wraps_by_cbc(question.mechanism, question.use))
 		return ignores_cbc_iv(answer, others);
 	if (answer->outcome == OUTCOME_OTHER)
 		return !has_own_format(answer->id, others);

@@ -31,7 +31,7 @@ enum parameter_option {
 	OPTION_KWP_IV = 1 << 8,
 	OPTION_KW_PAD_IV = 1 << 9,
 
-	/* AES-CBC wraps or unwraps with an IV that is not all zeros. */
+	/* CBC wraps or unwraps with an IV that is not all zeros. */
 	OPTION_CBC_IV = 1 << 10,
 };
 
@@ -40,6 +40,10 @@ unsigned option_list(const Craton__Mechanism *mechanism);
 
 /* Returns all options of a call. `use` is one CKF_ flag. */
 unsigned option_list_for_use(const Craton__Mechanism *mechanism, CK_FLAGS use);
+
+/* Returns true if such a call wraps or unwraps by AES or DES in CBC mode, with or without padding.
+ */
+bool option_wraps_by_cbc(CK_MECHANISM_TYPE mechanism, CK_FLAGS use);
 
 /* Returns true if the test call of the question `id` has an option and a correct input. */
 bool option_is_in_question(uint64_t id);

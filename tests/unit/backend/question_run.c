@@ -2,7 +2,7 @@
 #include "backend/key/held.h"
 #include "backend/key/trial.h"
 #include "backend/survey/option.h"
-#include "backend/survey/question/question_private.h"
+#include "backend/survey/question/question_fixed.h"
 #include "backend/survey/sample.h"
 #include "tests/unit/backend/house.h"
 #include <openssl/crypto.h>
@@ -402,21 +402,68 @@ static void ignored_context_is_another_result(void)
 	CHECK_EQUAL(find_answer("CKM_ML_DSA/sign/ML-DSA-44").parts, PARTS_REFUSED);
 }
 
+/* Computes the answer of a token that wraps the survey's fixed keys with an IV of zeros. */
+static void check_wrap_without_iv(uint32_t mechanism, uint8_t key_type, size_t key_size, bool pads)
+{
+	static const uint8_t zeros[16];
+	struct fixed_key key, target;
+	CU_ASSERT_FATAL(fixed_key_init(&key, key_type_find(key_type), NULL, key_size, "key", NULL));
+	CU_ASSERT_FATAL(fixed_key_init(&target, key_type_find(CKK_AES), NULL, 16, "target", NULL));
+
+	/* Triple DES with a repeated key is DES2 or single DES. */
+	uint8_t value[32], wrapped[32], digest[SHA256_SIZE];
+	for (size_t i = 0; i < sizeof value; i++)
+		value[i] = key.value.data[i % key_size];
+
+	const EVP_CIPHER *cipher = key_type == CKK_AES ? EVP_aes_256_cbc() : EVP_des_ede3_cbc();
+	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
+	int size = 0, padding = 0;
+	CU_ASSERT(EVP_EncryptInit(context, cipher, value, zeros) &&
+	          EVP_EncryptUpdate(context, wrapped, &size, target.value.data, 16) &&
+	          (!pads || EVP_EncryptFinal(context, wrapped + size, &padding)));
+	EVP_CIPHER_CTX_free(context);
+	fixed_key_finish(&key);
+	fixed_key_finish(&target);
+
+	sha256((const struct bytes[]){ { zeros, 4 }, { wrapped, (size_t)size + (size_t)padding } },
+	       2, digest);
+	struct cursor cursor = cursor_over(digest, sizeof digest);
+	struct question question = { .mechanism = mechanism,
+		                     .use = CKF_WRAP,
+		                     .key_type = key_type };
+	struct question_answer answer = { .id = question_id(&question),
+		                          .outcome = OUTCOME_OTHER,
+		                          .meaning = cursor_u32(&cursor) };
+	CU_ASSERT(option_is_ignored(&answer, &found.answers));
+
+	/* Any other result is a format of the token's own. */
+	answer.meaning++;
+	CU_ASSERT_FALSE(option_is_ignored(&answer, &found.answers));
+}
+
+static void wrap_without_its_iv_is_known_for_each_cipher(void)
+{
+	for (int pads = 0; pads <= 1; pads++) {
+		check_wrap_without_iv(pads ? CKM_AES_CBC_PAD : CKM_AES_CBC, CKK_AES, 32, pads);
+		check_wrap_without_iv(pads ? CKM_DES3_CBC_PAD : CKM_DES3_CBC, CKK_DES3, 24, pads);
+		check_wrap_without_iv(pads ? CKM_DES3_CBC_PAD : CKM_DES3_CBC, CKK_DES2, 16, pads);
+		check_wrap_without_iv(pads ? CKM_DES_CBC_PAD : CKM_DES_CBC, CKK_DES, 8, pads);
+	}
+}
+
 static void tear_down(void)
 {
 	capabilities_finish(&found);
 }
 
-TESTS_WITH("backend: question_run", NULL, tear_down, SAY(softhsm_gives_the_standards_results),
-           SAY(key_wrap_has_its_meaning_under_any_number),
-           SAY(strict_token_gives_the_same_meanings),
-           SAY(wrapping_is_offered_if_it_works_on_the_nodes_path),
-           SAY(own_iv_and_missing_parts_are_answers),
-           SAY(token_without_fixed_keys_agrees_with_itself),
-           SAY(ignored_options_are_found_with_and_without_fixed_keys),
-           SAY(truncation_at_the_wrong_end_is_another_meaning),
-           SAY(unusable_key_is_a_lasting_refusal),
-           SAY(question_that_disables_the_token_costs_no_other_answer),
-           SAY(crash_in_one_case_leaves_the_mechanism_offered),
-           SAY(each_parameter_set_has_its_answers_and_its_sample),
-           SAY(ignored_context_is_another_result))
+TESTS_WITH(
+	"backend: question_run", NULL, tear_down, SAY(softhsm_gives_the_standards_results),
+	SAY(key_wrap_has_its_meaning_under_any_number), SAY(strict_token_gives_the_same_meanings),
+	SAY(wrapping_is_offered_if_it_works_on_the_nodes_path),
+	SAY(own_iv_and_missing_parts_are_answers), SAY(token_without_fixed_keys_agrees_with_itself),
+	SAY(ignored_options_are_found_with_and_without_fixed_keys),
+	SAY(truncation_at_the_wrong_end_is_another_meaning), SAY(unusable_key_is_a_lasting_refusal),
+	SAY(question_that_disables_the_token_costs_no_other_answer),
+	SAY(crash_in_one_case_leaves_the_mechanism_offered),
+	SAY(each_parameter_set_has_its_answers_and_its_sample),
+	SAY(ignored_context_is_another_result), SAY(wrap_without_its_iv_is_known_for_each_cipher))
