@@ -2,6 +2,7 @@
 #include "backend/token/module.h"
 #include "node/agreement/agreement_private.h"
 #include "node/agreement/judge.h"
+#include "node/agreement/obedience.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -174,6 +175,16 @@ enum err agreement_route(struct agreement *agreement, const struct route_call *c
 	struct judgement *judgement = borrow_for_request(agreement, &err);
 	if (judgement)
 		*out = route_find(&judgement->rulings, judgement->view, judgement->self, call);
+	return_judgement(agreement, judgement);
+	return err;
+}
+
+enum err agreement_is_beyond_holders(struct agreement *agreement, const struct route_call *call,
+                                     bool *out)
+{
+	enum err err;
+	struct judgement *judgement = borrow_for_request(agreement, &err);
+	*out = judgement && obedience_is_beyond_holders(judgement->view, call);
 	return_judgement(agreement, judgement);
 	return err;
 }

@@ -217,7 +217,7 @@ bool obedience_judge(const struct agreement_view *view, struct ruling *ruling)
 
 	/* The slot makes nothing that it cannot open. A token may lack unwrapping altogether, and
 	 * C_Decrypt opens a key that CBC has wrapped. */
-	bool is_cbc = question_from_id(ruling->id).mechanism == CKM_AES_CBC;
+	bool is_cbc = option_wraps_by_cbc(question_from_id(ruling->id).mechanism, pair.use);
 	if (!find_servers(view, pair.back) && !is_cbc && select_members(view, pair.back, was_asked))
 		servers = 0;
 	if (ruling->id == pair.back)
@@ -229,4 +229,29 @@ bool obedience_judge(const struct agreement_view *view, struct ruling *ruling)
 	                             select_members(view, ruling->id, is_ignoring);
 	ruling->meaning_count = is_meaning_lost(view, ruling->id);
 	return true;
+}
+
+/* ---- Holders of a resident key */
+
+/* Returns the members that serve the question `id` only without its option. */
+static uint32_t find_unable(const struct agreement_view *view, uint64_t id)
+{
+	if (!option_is_in_question(id) || !select_members(view, id, is_answering))
+		return 0;
+
+	uint64_t usual = option_find_general_question(way_find_plain(id));
+	return select_members(view, usual, is_answering) & ~find_obeying(view, id);
+}
+
+bool obedience_is_beyond_holders(const struct agreement_view *view, const struct route_call *call)
+{
+	uint32_t unable = 0;
+	for (size_t i = 0; i < call->questions.count; i++)
+		unable |= find_unable(view, call->questions.ids[i]);
+
+	size_t count = 0;
+	for (size_t i = 0; i < view->count; i++)
+		if (unable & 1u << i && member_ids_have(call->holders, view->members[i].id))
+			count++;
+	return count == call->holders->count;
 }

@@ -21,3 +21,7 @@ uint32_t obedience_find_old_openers(const struct agreement_view *view, uint64_t 
 /* Fills `ruling`, of which only the id is set. Returns false, and changes nothing, if the recorded
  * meanings decide the question as usual. */
 bool obedience_judge(const struct agreement_view *view, struct ruling *ruling);
+
+/* Returns true if each of call->holders is known to refuse or ignore an option of the call. That is
+ * not known of a member whose survey does not cover the mechanism. */
+bool obedience_is_beyond_holders(const struct agreement_view *view, const struct route_call *call);

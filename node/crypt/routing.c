@@ -6,6 +6,7 @@
 #include "node/agreement/agreement.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/option_check.h"
+#include "node/crypt/public_half.h"
 #include "node/holders.h"
 
 /* Lists the holders that have the request's resident key in a surveyed token. */
@@ -127,6 +128,8 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	CK_RV rv = follow_route(context, call, mechanism, out);
 	if (rv == CKR_OK && has_option)
 		rv = option_check_public_key(context, call);
+	if (rv == CKR_OK && has_option)
+		rv = public_half_check(context, call);
 	return rv;
 }
 

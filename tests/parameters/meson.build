@@ -2,6 +2,7 @@
 foreach part, suites : {
   'softhsm': [],
   'iv': [],
+  'public_half': [],
   'iv_release': ['upgrade', 'integration'],
   'ignoring': ['integration'],
   'mixed': ['integration'],

@@ -1,0 +1,83 @@
+#include "node/crypt/public_half.h"
+#include "node/agreement/agreement.h"
+#include "node/holders.h"
+
+/* Sets *out to the id of the slot's private key with this modulus. The id is zero unless there is
+ * exactly one: a slot attaches a key only once, so a second one is sealed, and works on any member.
+ */
+static enum err find_private_half(const struct context *context, struct bytes modulus,
+                                  struct id *out)
+{
+	struct attribute_list wanted = { NULL, 0 };
+	Craton__FindReply found;
+	*out = (struct id){ 0 };
+
+	enum err err = attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PRIVATE_KEY);
+	if (err == ERR_OK)
+		err = attribute_list_set(&wanted, CKA_MODULUS, modulus.data, modulus.size);
+	if (err == ERR_OK)
+		err = directory_find(context->node->directory, context->request->slot, &wanted,
+		                     true, NULL, 2, &found);
+	attribute_list_finish(&wanted);
+	if (err != ERR_OK)
+		return err;
+
+	if (found.n_list == 1)
+		id_from_bytes(out, found.list[0]->id.data, found.list[0]->id.len);
+	directory_find_release(&found);
+	return ERR_OK;
+}
+
+/* Lists the holders of the private key with this modulus. The list is empty if one of them has the
+ * key in a second token, which no survey covers. */
+static enum err list_holders(const struct context *context, struct bytes modulus,
+                             struct member_ids *out)
+{
+	const struct holder_view *view = holders_borrow(context->node->holders);
+	struct id key;
+	enum err err = view->count ? find_private_half(context, modulus, &key) : ERR_OK;
+
+	out->count = 0;
+	for (size_t i = 0; err == ERR_OK && i < view->count; i++) {
+		const struct holder *member = &view->members[i];
+		if (!holder_has_key(member, &key))
+			continue;
+		if (member->holdings->has_second_token) {
+			out->count = 0;
+			break;
+		}
+		member_ids_add(out, member->id);
+	}
+
+	holders_return(context->node->holders, view);
+	return err;
+}
+
+CK_RV public_half_check(struct context *context, const struct key_call *call)
+{
+	struct bytes modulus = bytes_skip_zeros(attribute_list_bytes(&call->key, CKA_MODULUS));
+	if (!modulus.size || !(call->use & (CKF_ENCRYPT | CKF_WRAP)))
+		return CKR_OK;
+
+	struct member_ids holders;
+	enum err err = list_holders(context, modulus, &holders);
+	if (err != ERR_OK || !holders.count)
+		return context_fail_err(context, err, "looking for the private key");
+
+	const struct question_call opening = {
+		.row = call->row,
+		.mechanism = call->wire,
+		.use = call->use == CKF_WRAP ? CKF_UNWRAP : CKF_DECRYPT,
+		.key = &call->key,
+		.input_size = QUESTION_SIZE_UNKNOWN,
+	};
+	struct route_call classified;
+	route_classify(&opening, true, &classified);
+	classified.holders = &holders;
+
+	bool is_beyond;
+	err = agreement_is_beyond_holders(context->node->agreement, &classified, &is_beyond);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the members' answers");
+	return is_beyond ? CKR_MECHANISM_PARAM_INVALID : CKR_OK;
+}
