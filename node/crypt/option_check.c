@@ -12,6 +12,11 @@
  * high half those that the token has ignored. */
 #define IGNORED_SHIFT 16
 
+static bool refuses_parameter(CK_RV rv)
+{
+	return rv == CKR_MECHANISM_PARAM_INVALID || rv == CKR_ARGUMENTS_BAD;
+}
+
 static CK_RV run_trial(struct context *context, const struct key_call *call,
                        const struct loaded_key *resident, struct option_trial *trial)
 {
@@ -22,7 +27,7 @@ static CK_RV run_trial(struct context *context, const struct key_call *call,
 	/* The token's own log counts this use, so the audit trail does too. A trial that ends with
 	 * a refused parameter is not counted, because each such call repeats it. */
 	CK_RV rv = option_try_resident_key(trial, resident);
-	if (rv != CKR_MECHANISM_PARAM_INVALID && rv != CKR_ARGUMENTS_BAD)
+	if (!refuses_parameter(rv))
 		residents_count_proof(node->residents, resident->object->slot,
 		                      &resident->object->id, &call->key, rv);
 	return rv;
@@ -150,11 +155,15 @@ static CK_RV try_resident_options(struct context *context, const struct key_call
 	                   attribute_list_bool(&call->key, CKA_DECRYPT, false);
 	if (refuses_template && can_decrypt)
 		return try_options(context, call, CKF_DECRYPT, key, is_ignored);
-	if (!refuses_template && !(opens_with_secret_key(call) && answer_is_refusal(rv)))
+
+	bool refuses_encryption = use == CKF_ENCRYPT && call->use != use && answer_is_refusal(rv);
+	if (!refuses_template && !refuses_encryption)
 		return rv;
 
-	atomic_fetch_or(find_results(context, call, key),
-	                option_list_for_use(call->wire, call->use));
+	/* A malformed parameter must not exempt later calls from the trial. */
+	if (!refuses_parameter(rv))
+		atomic_fetch_or(find_results(context, call, key),
+		                option_list_for_use(call->wire, call->use));
 	return CKR_OK;
 }
 
