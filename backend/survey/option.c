@@ -8,7 +8,7 @@
 #define MEANING_PLAIN_ED448 0x482120e4
 
 /* The meanings of the plain CBC wraps on a token that replaces the given IV with zeros, as SoftHSM
- * 2.7 does in CKM_AES_CBC. Each pair has the wrap without and with padding. */
+ * 2.7 does in CKM_AES_CBC. Each row has CBC, and then CBC_PAD. */
 static const uint32_t meanings_without_iv[] = {
 	0xe7a1b787, 0x170cafbb, /* AES */
 	0x69e097f2, 0x9d3d430b, /* DES3 */

@@ -179,12 +179,12 @@ enum err agreement_route(struct agreement *agreement, const struct route_call *c
 	return err;
 }
 
-enum err agreement_is_beyond_holders(struct agreement *agreement, const struct route_call *call,
-                                     bool *out)
+enum err agreement_are_holders_unable(struct agreement *agreement, const struct route_call *call,
+                                      bool *out)
 {
 	enum err err;
 	struct judgement *judgement = borrow_for_request(agreement, &err);
-	*out = judgement && obedience_is_beyond_holders(judgement->view, call);
+	*out = judgement && obedience_are_holders_unable(judgement->view, call);
 	return_judgement(agreement, judgement);
 	return err;
 }

@@ -53,9 +53,9 @@ atomic_uint *agreement_get_option_results(struct agreement *agreement);
 enum err agreement_route(struct agreement *agreement, const struct route_call *call,
                          struct route *out);
 
-/* Sets *out to the result of obedience_is_beyond_holders. It fails as agreement_route does. */
-enum err agreement_is_beyond_holders(struct agreement *agreement, const struct route_call *call,
-                                     bool *out);
+/* Sets *out to the result of obedience_are_holders_unable. It fails as agreement_route does. */
+enum err agreement_are_holders_unable(struct agreement *agreement, const struct route_call *call,
+                                      bool *out);
 
 /* Returns true if some member serves this `use` (a CKF_ flag) of `mechanism` by translation, that
  * is, by giving its token another mechanism that computes the same result. */

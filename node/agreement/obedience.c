@@ -233,17 +233,17 @@ bool obedience_judge(const struct agreement_view *view, struct ruling *ruling)
 
 /* ---- Holders of a resident key */
 
-/* Returns the members that serve the question `id` only without its option. */
+/* Returns the members that answer the plain call, but refuse or ignore the option of `id`. */
 static uint32_t find_unable(const struct agreement_view *view, uint64_t id)
 {
-	if (!option_is_in_question(id) || !select_members(view, id, is_answering))
+	if (!option_is_in_question(id) || !select_members(view, find_pair(id).forth, is_answering))
 		return 0;
 
 	uint64_t usual = option_find_general_question(way_find_plain(id));
 	return select_members(view, usual, is_answering) & ~find_obeying(view, id);
 }
 
-bool obedience_is_beyond_holders(const struct agreement_view *view, const struct route_call *call)
+bool obedience_are_holders_unable(const struct agreement_view *view, const struct route_call *call)
 {
 	uint32_t unable = 0;
 	for (size_t i = 0; i < call->questions.count; i++)

@@ -24,4 +24,4 @@ bool obedience_judge(const struct agreement_view *view, struct ruling *ruling);
 
 /* Returns true if each of call->holders is known to refuse or ignore an option of the call. That is
  * not known of a member whose survey does not cover the mechanism. */
-bool obedience_is_beyond_holders(const struct agreement_view *view, const struct route_call *call);
+bool obedience_are_holders_unable(const struct agreement_view *view, const struct route_call *call);

@@ -2,9 +2,8 @@
 #include "node/agreement/agreement.h"
 #include "node/holders.h"
 
-/* Sets *out to the id of the slot's private key with this modulus. The id is zero unless there is
- * exactly one: a slot attaches a key only once, so a second one is sealed, and works on any member.
- */
+/* Sets *out to the id of the slot's private key with this modulus, or to zero unless exactly one
+ * matches. Of two such keys one is sealed, so any member can use it. */
 static enum err find_private_half(const struct context *context, struct bytes modulus,
                                   struct id *out)
 {
@@ -53,6 +52,29 @@ static enum err list_holders(const struct context *context, struct bytes modulus
 	return err;
 }
 
+/* Checks that one of `holders` may open the result of `call` by `use`. */
+static CK_RV check_opening(struct context *context, const struct key_call *call, CK_FLAGS use,
+                           const struct member_ids *holders)
+{
+	const struct question_call opening = {
+		.row = call->row,
+		.mechanism = call->wire,
+		.use = use,
+		.key = &call->key,
+		.input_size = QUESTION_SIZE_UNKNOWN,
+	};
+	struct route_call classified;
+	route_classify(&opening, true, &classified);
+	classified.holders = holders;
+
+	bool are_unable;
+	enum err err = agreement_are_holders_unable(context->node->agreement, &classified,
+	                                            &are_unable);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the members' answers");
+	return are_unable ? CKR_MECHANISM_PARAM_INVALID : CKR_OK;
+}
+
 CK_RV public_half_check(struct context *context, const struct key_call *call)
 {
 	struct bytes modulus = bytes_skip_zeros(attribute_list_bytes(&call->key, CKA_MODULUS));
@@ -64,20 +86,9 @@ CK_RV public_half_check(struct context *context, const struct key_call *call)
 	if (err != ERR_OK || !holders.count)
 		return context_fail_err(context, err, "looking for the private key");
 
-	const struct question_call opening = {
-		.row = call->row,
-		.mechanism = call->wire,
-		.use = call->use == CKF_WRAP ? CKF_UNWRAP : CKF_DECRYPT,
-		.key = &call->key,
-		.input_size = QUESTION_SIZE_UNKNOWN,
-	};
-	struct route_call classified;
-	route_classify(&opening, true, &classified);
-	classified.holders = &holders;
-
-	bool is_beyond;
-	err = agreement_is_beyond_holders(context->node->agreement, &classified, &is_beyond);
-	if (err != ERR_OK)
-		return context_fail_err(context, err, "reading the members' answers");
-	return is_beyond ? CKR_MECHANISM_PARAM_INVALID : CKR_OK;
+	/* C_UnwrapKey and C_Decrypt take the same ciphertexts of OAEP, so either will do. */
+	CK_RV rv = check_opening(context, call, CKF_UNWRAP, &holders);
+	if (rv == CKR_MECHANISM_PARAM_INVALID && call->row.type == CKM_RSA_PKCS_OAEP)
+		rv = check_opening(context, call, CKF_DECRYPT, &holders);
+	return rv;
 }

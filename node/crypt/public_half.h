@@ -7,5 +7,5 @@
 
 /* Checks a call that has an option. Returns CKR_MECHANISM_PARAM_INVALID if the slot has the
  * matching private key only as a resident key, and the survey shows that none of its holders obeys
- * the option. A holder that is down counts as well. */
+ * the option. A holder that is down is judged by its last survey. */
 CK_RV public_half_check(struct context *context, const struct key_call *call);
