@@ -58,6 +58,13 @@ static CK_MECHANISM *drop_options(CK_MECHANISM *given, struct changed_mechanism 
 	return &out->mechanism;
 }
 
+static bool refuses_iv(const CK_MECHANISM *mechanism)
+{
+	return switch_on(REFUSES_SHORT_IV) && mechanism && mechanism->mechanism == CKM_AES_GCM &&
+	       mechanism->pParameter &&
+	       ((const CK_GCM_PARAMS *)mechanism->pParameter)->ulIvLen < 12;
+}
+
 static CK_BYTE compute_mark(const CK_MECHANISM *mechanism)
 {
 	if (!switch_on(OBEYS_EDDSA) || !mechanism || mechanism->mechanism != CKM_EDDSA ||
@@ -89,6 +96,8 @@ static CK_BYTE *add_mark(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG *siz
 	                          CK_OBJECT_HANDLE key) \
 	{ \
 		struct changed_mechanism changed; \
+		if (refuses_iv(mechanism)) \
+			return CKR_MECHANISM_PARAM_INVALID; \
 		marks[session % SESSIONS_MAX] = compute_mark(mechanism); \
 		return inner.name(session, drop_options(mechanism, &changed), key); \
 	}

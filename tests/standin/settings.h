@@ -105,7 +105,8 @@ SETTING(IGNORES_OAEP_HASH, "ignores-oaep-hash")   /* its hash and mask are alway
 SETTING(IGNORES_MASK, "ignores-mask")             /* the mask of PSS with SHA-256 */
 SETTING(IGNORES_TAG_LENGTH, "ignores-tag-length") /* the tag of AES-GCM always has 128 bits */
 SETTING(UNWRAP_IGNORES_LABEL, "unwrap-ignores-label")
-SETTING(WRAP_IGNORES_IV, "wrap-ignores-iv") /* the IV of AES-CBC, as in SoftHSM 2.7 */
+SETTING(REFUSES_SHORT_IV, "refuses-short-iv") /* an IV of GCM under 12 bytes */
+SETTING(WRAP_IGNORES_IV, "wrap-ignores-iv")   /* the IV of AES-CBC, as in SoftHSM 2.7 */
 /* the context and the prehash flag change a signature, though not as RFC 8032 says */
 SETTING(OBEYS_EDDSA, "obeys-eddsa")
 
