@@ -144,7 +144,7 @@ CK_RV C_GetMechanismInfo(CK_SLOT_ID slot, CK_MECHANISM_TYPE type, CK_MECHANISM_I
 	CK_RV rv = slot_enter(slot, info, &library);
 	if (rv != CKR_OK)
 		return rv;
-	rv = offer_find(library, type, &offered);
+	rv = offer_find(library, type, 0, &offered);
 	if (rv == CKR_OK)
 		*info = offered.info;
 	return slot_leave(library, rv);

@@ -157,8 +157,8 @@ static CK_RV read_aead_parameter(struct session *session, const CK_MECHANISM *me
 	struct offered offered;
 	if (!mechanism || check_bytes(aad.data, aad.size) != CKR_OK)
 		return CKR_ARGUMENTS_BAD;
-	CK_RV rv = offer_find(session->library, mechanism->mechanism, &offered);
-	if (rv == CKR_OK && (mechanism->mechanism != CKM_AES_GCM || !(offered.info.flags & use)))
+	CK_RV rv = offer_find(session->library, mechanism->mechanism, use, &offered);
+	if (rv == CKR_OK && mechanism->mechanism != CKM_AES_GCM)
 		rv = CKR_MECHANISM_INVALID;
 	if (rv == CKR_OK)
 		rv = message_parameter_read(CKM_AES_GCM, mechanism->pParameter,

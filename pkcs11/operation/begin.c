@@ -89,7 +89,7 @@ static bool may_hash_here(struct session *session, const struct operation *opera
 	if (operation->key->hint && !is_allowed(operation->key, operation->facts->raw))
 		return false;
 
-	CK_RV rv = offer_find(session->library, operation->facts->raw, &raw);
+	CK_RV rv = offer_find(session->library, operation->facts->raw, 0, &raw);
 	return rv == CKR_OK && raw.remote & uses[operation->kind].use;
 }
 
@@ -98,11 +98,9 @@ CK_RV operation_find_key(struct session *session, Craton__CryptKind kind,
                          struct offered *offered, struct object **key)
 {
 	*key = NULL;
-	CK_RV rv = offer_find(session->library, mechanism, offered);
+	CK_RV rv = offer_find(session->library, mechanism, uses[kind].use, offered);
 	if (rv != CKR_OK)
 		return rv;
-	if (!(offered->info.flags & uses[kind].use))
-		return CKR_MECHANISM_INVALID;
 
 	*key = session_object(session, handle);
 	if (!*key)

@@ -207,7 +207,7 @@ CK_RV fitness_check(struct session *session, struct operation *operation)
 
 	if (operation->hashes_here)
 		mechanism.type = operation->facts->raw;
-	rv = offer_find(session->library, (CK_MECHANISM_TYPE)mechanism.type, &offered);
+	rv = offer_find(session->library, (CK_MECHANISM_TYPE)mechanism.type, 0, &offered);
 	if (rv != CKR_OK)
 		return CKR_OK;
 	if (!is_size_in_doubt(operation, &offered) && !is_parameter_in_doubt(&mechanism))

@@ -145,7 +145,7 @@ static CK_RV refresh_offer(struct library *library)
 	return CKR_OK;
 }
 
-static bool look_up_mechanism(struct offer *offer, CK_MECHANISM_TYPE type, struct offered *out, bool *is_fresh)
+static bool look_up_mechanism(struct offer *offer, CK_MECHANISM_TYPE type, CK_FLAGS use, struct offered *out, bool *is_fresh)
 {
 	struct offered key = { .type = type };
 	pthread_mutex_lock(&offer->lock);
@@ -154,18 +154,18 @@ static bool look_up_mechanism(struct offer *offer, CK_MECHANISM_TYPE type, struc
 	if (found)
 		*out = *found;
 	pthread_mutex_unlock(&offer->lock);
-	return found != NULL;
+	return found && (out->info.flags & use) == use;
 }
 
-CK_RV offer_find(struct library *library, CK_MECHANISM_TYPE type, struct offered *out)
+CK_RV offer_find(struct library *library, CK_MECHANISM_TYPE type, CK_FLAGS use, struct offered *out)
 {
 	bool is_fresh;
-	if (look_up_mechanism(&library->offer, type, out, &is_fresh))
+	if (look_up_mechanism(&library->offer, type, use, out, &is_fresh))
 		return CKR_OK;
 	CK_RV rv = is_fresh ? CKR_OK : refresh_offer(library);
 	if (rv != CKR_OK)
 		return rv;
-	return look_up_mechanism(&library->offer, type, out, &is_fresh) ? CKR_OK : CKR_MECHANISM_INVALID;
+	return look_up_mechanism(&library->offer, type, use, out, &is_fresh) ? CKR_OK : CKR_MECHANISM_INVALID;
 }
 
 CK_RV offer_types(struct library *library, CK_MECHANISM_TYPE **types, CK_ULONG *count)
@@ -173,7 +173,7 @@ CK_RV offer_types(struct library *library, CK_MECHANISM_TYPE **types, CK_ULONG *
 	struct offer *offer = &library->offer;
 	struct offered ignored;
 	bool is_fresh;
-	look_up_mechanism(offer, 0, &ignored, &is_fresh);
+	look_up_mechanism(offer, 0, 0, &ignored, &is_fresh);
 	CK_RV rv = is_fresh ? CKR_OK : refresh_offer(library);
 	if (rv != CKR_OK)
 		return rv;

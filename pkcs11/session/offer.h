@@ -46,13 +46,15 @@ struct offer {
 void offer_init(struct offer *offer);
 void offer_finish(struct offer *offer);
 
-/* Looks up the mechanism `type` in the slot's mechanism list, and copies its entry to `*out`. If
- * the cached list lacks the mechanism and is more than a few seconds old, the function first
- * requests a new list from a member.
+/* Looks up the mechanism `type` in the slot's mechanism list, and copies its entry to `*out`.
+ * `use` is a flag that the entry must have, such as CKF_SIGN, or 0 if any entry will do. If the
+ * cached list has no such entry and is more than a few seconds old, the function first requests a
+ * new list from a member.
  *
- * Returns CKR_MECHANISM_INVALID if the slot does not support the mechanism. The other errors are
- * those of request_send. */
-CK_RV offer_find(struct library *library, CK_MECHANISM_TYPE type, struct offered *out);
+ * Returns CKR_MECHANISM_INVALID if the slot does not support the mechanism for that use. The other
+ * errors are those of request_send. */
+CK_RV offer_find(struct library *library, CK_MECHANISM_TYPE type, CK_FLAGS use,
+                 struct offered *out);
 
 /* Returns true if `type` can be used for message-based encryption (C_EncryptMessage), which passes
  * an IV and a tag with each message. These mechanisms are AES-GCM, AES-CCM and

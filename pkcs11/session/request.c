@@ -72,11 +72,9 @@ CK_RV mechanism_argument_read(struct session *session, const CK_MECHANISM *mecha
 	if (!mechanism)
 		return CKR_ARGUMENTS_BAD;
 
-	CK_RV rv = offer_find(session->library, mechanism->mechanism, &offered);
+	CK_RV rv = offer_find(session->library, mechanism->mechanism, use, &offered);
 	if (rv != CKR_OK)
 		return rv;
-	if (!(offered.info.flags & use))
-		return CKR_MECHANISM_INVALID;
 
 	rv = mechanism_to_wire(mechanism, offered.takes_bytes, &argument->wire);
 	if (rv == CKR_OK)

@@ -434,6 +434,27 @@ static void idle_application_finds_the_mechanisms_of_upgraded_members(void)
 	module_stop();
 }
 
+/* The outdated node offers AES-GCM, but not for unwrapping. */
+static void running_application_finds_a_new_use_of_a_known_mechanism(void)
+{
+	CK_SESSION_HANDLE s = start_cluster("o");
+	CK_OBJECT_HANDLE with = make_aes(s, true, "with"), key = make_aes(s, true, "key"), back;
+	CK_BYTE iv[12] = { 7 };
+	CK_GCM_PARAMS gcm = { iv, sizeof iv, 8 * sizeof iv, data, 3, 128 };
+	CK_MECHANISM mechanism = { CKM_AES_GCM, &gcm, sizeof gcm };
+	CK_ULONG size = sizeof out;
+	EXPECT(C_WrapKey(s, &mechanism, with, key, out, &size), CKR_OK);
+
+	unsigned before = module_requests();
+	EXPECT(C_UnwrapKey(s, &mechanism, with, out, size, NULL, 0, &back), CKR_MECHANISM_INVALID);
+	CHECK_EQUAL(module_requests(), before);
+
+	restart_node(0, 'n');
+	stepped_clock_advance(10000); /* the library's mechanism list expires */
+	EXPECT(C_UnwrapKey(s, &mechanism, with, out, size, NULL, 0, &back), CKR_OK);
+	module_stop();
+}
+
 static void outdated_cluster_refuses_at_once_and_gets_no_seed(void)
 {
 	CK_SESSION_HANDLE s = start_cluster("ooo");
@@ -485,4 +506,5 @@ TESTS("pkcs11 version_3_2", SAY(list_of_3_2_is_complete_and_has_no_asynchronous_
       SAY(outdated_member_serves_reads_at_once_and_keys_after_its_upgrade),
       SAY(outdated_cluster_refuses_at_once_and_gets_no_seed),
       SAY(idle_application_finds_the_mechanisms_of_upgraded_members),
+      SAY(running_application_finds_a_new_use_of_a_known_mechanism),
       SAY(unable_member_is_tried_last_for_a_while))
