@@ -9,7 +9,7 @@ FUNCTIONS = {"Initialize": 0, "Finalize": 1, "GetSlotList": 4, "GetTokenInfo": 6
              "SignInit": 42, "Sign": 43, "SignUpdate": 44, "SignFinal": 45, "VerifyInit": 48, "Verify": 49, "VerifyUpdate": 50, "VerifyFinal": 51,
              "GenerateKeyPair": 59, "WrapKey": 60, "UnwrapKey": 61, "EncapsulateKey": 92, "DecapsulateKey": 93,
              "VerifySignatureInit": 94, "VerifySignature": 95, "VerifySignatureUpdate": 96, "VerifySignatureFinal": 97,
-             "InitToken": 9, "CloseAllSessions": 14,
+             "GetMechanismInfo": 8, "InitToken": 9, "CloseAllSessions": 14,
              "CopyObject": 21, "SetAttributeValue": 25, "EncryptUpdate": 31, "EncryptFinal": 32, "DecryptInit": 33, "Decrypt": 34, "DeriveKey": 62}
 # A template is a dictionary with these names.
 ATTRIBUTES = {"object_class": 0x0, "token": 0x1, "private": 0x2, "label": 0x3, "value": 0x11, "key_type": 0x100, "sensitive": 0x103, "encrypt": 0x104,
