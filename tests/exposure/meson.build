@@ -9,7 +9,9 @@ foreach name, about : {
   'tokens of 0.2.0 are repaired and searched': { 'run': ['repair', '0.2.0', '--all'], 'in': ['upgrade', 'integration'] },
   'tokens of 0.3.0 are repaired and searched': { 'run': ['repair', '0.3.0', '--all'], 'in': ['upgrade', 'integration'] },
   'tokens of 0.4.0 are repaired and searched': { 'run': ['repair', '0.4.0', '--all'], 'in': ['upgrade', 'integration'] },
-  'repair is killed at each change': { 'run': ['repair-kills', '0.4.0'], 'in': ['upgrade', 'integration'] },
+  'repair is killed at each change, part 1': { 'run': ['repair-kills', '0.4.0', '1', '3'], 'in': ['upgrade', 'integration'] },
+  'repair is killed at each change, part 2': { 'run': ['repair-kills', '0.4.0', '2', '3'], 'in': ['upgrade', 'integration'] },
+  'repair is killed at each change, part 3': { 'run': ['repair-kills', '0.4.0', '3', '3'], 'in': ['upgrade', 'integration'] },
   'renewal on each token without a pair': { 'run': ['two-pairs'], 'in': ['integration'] },
   'profiles of the stand-in': { 'run': ['fresh', '--profiles'], 'in': ['soak'] },
 }
