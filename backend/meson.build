@@ -50,3 +50,4 @@ backend_lib = static_library('backend',
   'survey/question/question_reference.c', 'survey/question/question_run.c', 'survey/question/question_set_keys.c',
   include_directories: top, dependencies: [backend_key_dep, backend_worker_dep])
 backend_dep = declare_dependency(link_with: backend_lib, include_directories: top, dependencies: [backend_key_dep, backend_worker_dep, backend_second_dep])
+subdir('selftest')

@@ -12,7 +12,7 @@
 # What all parts know: the node and its state, the settings of cratond.conf and the secrets they name, and the process.
 node_state_deps = [raft_dep, store_dep, backend_dep, status_dep, pki_dep, wire_dep, base_dep, systemd, threads]
 node_state_lib = static_library('node-state',
-  'access.c', 'config/config.c', 'config/config_check.c', 'client_table.c', 'holders.c', 'last_run.c', 'left_behind.c', 'local_users.c', 'message.c', 'node_secrets.c', 'node_state.c',
+  'access.c', 'config/config.c', 'config/config_check.c', 'client_table.c', 'damage.c', 'holders.c', 'last_run.c', 'left_behind.c', 'local_users.c', 'message.c', 'node_secrets.c', 'node_state.c',
   'propose.c', 'request_stats.c', 'resident/offers.c', 'restart.c', 'sightings.c', 'signals.c', 'space.c', 'trust.c', 'user_database.c', 'witness.c',
   'config/offer_uri.c', 'tls/client_chains.c', 'tls/tls_files.c', 'tls/tls_renewal.c', 'tls/tls_watch.c',
   include_directories: top, dependencies: node_state_deps)
@@ -27,6 +27,8 @@ node_health_lib = static_library('node-health',
   'proof/proof.c', 'proof/proof_record.c', 'proof/proof_samples.c', 'proof/proof_view.c',
   include_directories: top, dependencies: [node_agreement_dep, node_pin_dep])
 node_health_dep = declare_dependency(link_with: node_health_lib, include_directories: top, dependencies: [node_agreement_dep, node_pin_dep])
+# The check and the repair of the state folder.
+subdir('scrub')
 # Founding, the version gate and the members: one thread.
 subdir('reconcile')
 # The thread that writes backups.

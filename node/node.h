@@ -7,6 +7,7 @@
 #include "common/base/state/state_folder.h"
 #include "node/config/config.h"
 #include "node/counters.h"
+#include "node/damage.h"
 #include "node/local_users.h"
 #include "node/request_stats.h"
 #include "node/space.h"
@@ -42,6 +43,7 @@ struct multiparts;
 struct proofs;
 struct residents;
 struct routine;
+struct scrub;
 struct tls_watch;
 struct usage;
 
@@ -123,6 +125,9 @@ struct node {
 	/* The backups that this node writes for its clients (node/backup/backups.h). */
 	struct backups *backups;
 
+	/* The check and the repair of the state folder (node/scrub/scrub.h). */
+	struct scrub *scrub;
+
 	/* The clients that have connected to this node (node/client_table.h). */
 	struct client_table *clients;
 
@@ -133,6 +138,7 @@ struct node {
 	struct usage *usage;
 
 	struct counters counters;
+	struct damage damage;
 	struct request_stats stats;
 	struct settings settings;
 	struct space space;

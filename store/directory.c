@@ -103,6 +103,20 @@ void directory_close(struct directory *directory)
 	free(directory);
 }
 
+enum err directory_check(struct directory *directory, struct complaint *complaint)
+{
+	struct database reader = { 0 };
+	struct state_row state;
+	char wrong[160];
+	enum err err = database_open(&reader, directory->path, DATABASE_READ, complaint);
+	if (err == ERR_OK && sqlite3_exec(reader.db, "BEGIN", NULL, NULL, NULL) != SQLITE_OK)
+		err = ERR_IO;
+	if (err == ERR_OK && !check_rows(&reader, NULL, &directory->key, &state, wrong, sizeof wrong))
+		err = complain(complaint, ERR_DAMAGED, "%s %s", directory->path, wrong);
+	database_close(&reader);
+	return err;
+}
+
 void directory_set_watch(struct directory *directory, const struct directory_watch *watch)
 {
 	directory->watch = *watch;

@@ -284,6 +284,7 @@ enum err node_open(const struct node_config *config, struct node **out, struct c
 	node->config = config;
 	node->started_ms = clock_ms();
 	pthread_mutex_init(&node->state_lock, NULL);
+	damage_init(&node->damage);
 	space_init(&node->space);
 	*out = node;
 	return open_parts(node, complaint);
@@ -590,6 +591,7 @@ bool node_close(struct node *node)
 	secret_destroy(node->token_pin);
 	secret_destroy(node->cluster_secret);
 	space_finish(&node->space);
+	damage_finish(&node->damage);
 	pthread_mutex_destroy(&node->state_lock);
 	free(node);
 	return true;

@@ -1,0 +1,1 @@
+# The node's own tests of whether a token computes correctly.

@@ -1,0 +1,2 @@
+node_scrub_lib = static_library('node-scrub', 'scrub.c', include_directories: top, dependencies: node_state_dep)
+node_scrub_dep = declare_dependency(link_with: node_scrub_lib, include_directories: top, dependencies: node_state_dep)
