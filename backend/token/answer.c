@@ -137,6 +137,7 @@ static const struct code {
 	CODE(CKR_KEY_EXHAUSTED, ANSWER_CALL, "the key's usage limit is reached"),
 	CODE(CKR_PARAMETER_SET_NOT_SUPPORTED, ANSWER_CALL,
 	     "the token does not have this parameter set"),
+	CODE(CKR_WRONG_RESULT, ANSWER_TOKEN, "a result of the token failed the node's check"),
 	CODE(CKR_CRATON_NAME_TAKEN, ANSWER_CALL, "another KMIP object of the slot has this label"),
 	CODE(CKR_CRATON_ID_TAKEN, ANSWER_CALL, "another object of the slot has this identifier"),
 };

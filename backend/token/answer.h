@@ -7,7 +7,7 @@
 #include <stdbool.h>
 
 /* The backend's own code for a result that the token returned with CKR_OK, but that failed a check.
- * No application gets this code. */
+ * It counts as a transient failure. No application gets this code. */
 #define CKR_WRONG_RESULT (CKR_VENDOR_DEFINED | 0x43720201UL)
 
 /* The classes of a token's return codes, by what has failed and whether a retry may succeed. */

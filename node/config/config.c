@@ -240,6 +240,23 @@ const struct config_key node_config_keys[] = {
 	  .hint = "after how many objects SoftHSM is reinitialised to free memory, for example "
 	          "50000; 0: never" },
 	{ .section = "token",
+	  .key = "self_test",
+	  .type = CONFIG_MS,
+	  .offset = FIELD(self_test_ms),
+	  .preset = "45s",
+	  .min = 0,
+	  .max = 86400000,
+	  .low = 1000,
+	  .hint = "how often the node tests that the token computes correctly, for example 45s; 0: "
+	          "only after a wrong result" },
+	{ .section = "token",
+	  .key = "check_results",
+	  .type = CONFIG_BOOL,
+	  .offset = FIELD(checks_results),
+	  .preset = "no",
+	  .hint = "yes to check other signatures, MACs and ciphertexts besides RSA signatures, or "
+	          "no" },
+	{ .section = "token",
 	  .key = "pin_check",
 	  .type = CONFIG_MS,
 	  .offset = FIELD(pin_check_ms),

@@ -151,6 +151,12 @@ struct node_config {
 	 * module to free leaked memory. 0 means never. */
 	int64_t reclaim_after;
 
+	/* The time between two self-tests of the token. With 0, only a wrong result starts one. */
+	int64_t self_test_ms;
+
+	/* True if the node checks all signatures, MACs and ciphertexts, not only those of RSA. */
+	bool checks_results;
+
 	/* The time between two test logins, which check that the token still accepts the PIN. 0
 	 * turns the check off. */
 	int64_t pin_check_ms;

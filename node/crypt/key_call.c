@@ -254,6 +254,12 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
 
+	/* The damage may be in the token's copy of a key. */
+	if (rv == CKR_WRONG_RESULT) {
+		remove_lost_keys(context, keys);
+		return context_check_rv(context, rv);
+	}
+
 	const struct loaded_key *resident = context->resident_key;
 	if (resident && resident->is_in_second_token)
 		return resident_judge_second_token(context, call, resident, rv);

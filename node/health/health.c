@@ -71,6 +71,12 @@ void health_tell(struct health *health)
 	health_set_flag(health, &health->is_told, true);
 }
 
+void health_ask_for_self_test(struct health *health)
+{
+	if (!atomic_exchange(&health->is_self_test_wanted, true))
+		health_tell(health);
+}
+
 /* ---- the watch */
 
 static void say_hanging(struct health *health, const struct token_call *call)

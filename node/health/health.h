@@ -48,6 +48,10 @@ bool health_await(struct health *health, deadline_ms deadline);
  * does not wait for the check. */
 void health_tell(struct health *health);
 
+/* Reports a result that has failed a check, so that the token's self-test runs soon. Any thread may
+ * call this as often as it likes: the rate of the tests is bounded. */
+void health_ask_for_self_test(struct health *health);
+
 /* Returns the digest that identifies the serving token and all that decides its abilities
  * (backend/token/identity.h). The digest stays the same for the life of the process. Returns NULL
  * until the token's survey has succeeded. */

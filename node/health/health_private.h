@@ -58,6 +58,9 @@ struct health {
 	 * successful one. Only the care thread uses it. */
 	int64_t reclaim_attempts;
 
+	/* True if a result has failed a check since the last whole self-test began. */
+	_Atomic bool is_self_test_wanted;
+
 	/* The lock that guards all fields below. */
 	pthread_mutex_t lock;
 

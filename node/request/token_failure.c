@@ -1,5 +1,6 @@
 #include "node/request/token_failure.h"
 #include "backend/token/answer.h"
+#include "common/base/log/log.h"
 #include "node/health/health.h"
 #include "node/proof/proof.h"
 #include "node/request/context.h"
@@ -32,6 +33,10 @@ CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 	struct token_failure *failure = &context->failure;
 	struct node *node = context->node;
 	bool is_new = !is_reproduced(context, rv);
+	if (rv == CKR_WRONG_RESULT) {
+		failure->has_wrong_result = true;
+		health_ask_for_self_test(node->health);
+	}
 
 	if (is_new && domain_probe(node->domain) != CKR_OK) {
 		count_one(&node->counters, COUNTER_TOKEN_ERRORS);
@@ -55,6 +60,37 @@ CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 
 /* ---- running the handler again */
 
+/* Returns true if the client has chosen numbers of the request's key. It can choose them so that a
+ * sound token's results are right only some of the time. */
+static bool has_client_numbers(const struct context *context)
+{
+	const Craton__Request *request = context->request;
+	if (request->body_case == BODY(GENERATE_KEY_PAIR)) {
+		const Craton__GenerateKeyPair *pair = request->generate_key_pair;
+		struct attribute_list wanted = { pair->public_attributes,
+			                         pair->n_public_attributes };
+		return attribute_list_get(&wanted, CKA_PRIME) != NULL;
+	}
+
+	return context->failure.has_imported_key || request->body_case == BODY(CREATE_OBJECT) ||
+	       request->body_case == BODY(UNWRAP_KEY);
+}
+
+/* Counts the failure of a request that has succeeded when it was repeated. */
+static void count_passing_failure(struct context *context)
+{
+	const struct token_failure *failure = &context->failure;
+	if (failure->has_wrong_result) {
+		if (has_client_numbers(context))
+			return;
+		damage_count_wrong_result(&context->node->damage);
+		log_warn("node", "wrong token result discarded slot=%u", context->request->slot);
+	}
+
+	if (!failure->is_explained)
+		count_one(&context->node->counters, COUNTER_TOKEN_ERRORS);
+}
+
 /* The pool's other sessions may have been lost together with the one that failed. */
 static CK_RV repeat_handler(struct context *context, request_handler *handler)
 {
@@ -69,8 +105,8 @@ static CK_RV repeat_handler(struct context *context, request_handler *handler)
 	CK_RV rv = handler(context);
 	token_want_fresh_sessions(false);
 
-	if (rv == CKR_OK && !failure->is_explained)
-		count_one(&context->node->counters, COUNTER_TOKEN_ERRORS);
+	if (rv == CKR_OK)
+		count_passing_failure(context);
 	return rv;
 }
 

@@ -8,6 +8,9 @@
  * member once. Running a handler again is safe, because the library also repeats a request after
  * FAULT_NOT_SERVING.
  *
+ * CKR_WRONG_RESULT takes the same path, and also starts the token's self-test. Only that test
+ * judges the token. If every member's result is wrong, the application gets CKR_DEVICE_ERROR.
+ *
  * The libraries 0.1.0 and 0.2.0 ignore Reply.may_differ. So that they try the other members, they
  * first get FAULT_NOT_SERVING in place of CKR_DEVICE_ERROR, and in place of any refusal if the
  * members have different token models. They get the real code when they repeat the request on the
@@ -43,6 +46,12 @@ struct token_failure {
 	/* Set by a handler that has found the cause of the failure in the call itself. The failure
 	 * is then not counted as a token error. */
 	bool is_explained;
+
+	/* True if a result of the token has failed a check during this request. */
+	bool has_wrong_result;
+
+	/* Set by a handler whose wrong result may be due to an inconsistent key of the client's. */
+	bool has_imported_key;
 
 	/* Set by a handler that cannot be run again for this request. */
 	bool is_last_try;
