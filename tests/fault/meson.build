@@ -2,11 +2,13 @@
 # What goes into other people's programs, which have no sanitizer's functions to offer: made without them even where all else has them.
 fault_apart = '-fno-sanitize=all'
 # A PKCS#11 module around SoftHSM that is slow, narrow, hung or broken on command (token/module.c).
-fault_token = shared_module('fault-token', 'token/module.c', 'token/faults.c', 'token/turn.c', 'control.c', name_prefix: '',
-  include_directories: top, dependencies: [p11kit_header, inih, threads, unoptimised, cc.find_library('dl')],
+fault_token = shared_module('fault-token', 'token/module.c', 'token/faults.c', 'token/turn.c', 'token/wrong.c', 'token/other_key.c', 'control.c',
+  name_prefix: '', include_directories: top, dependencies: [p11kit_header, inih, threads, unoptimised, cc.find_library('dl')],
   c_args: ['-DSOFTHSM_MODULE="' + softhsm + '"', fault_apart], link_args: fault_apart)
 test('fault: token', executable('test-fault-token', 'token_test.c', include_directories: top,
   dependencies: [softhsm_support_dep, cunit, threads, cc.find_library('dl')]), suite: ['soak', 'fault'], depends: fault_token,
+  env: ['FAULT_TOKEN=' + fault_token.full_path()])
+test('fault: wrong results', find_program('python3'), args: files('wrong_test.py'), suite: ['soak', 'fault'], depends: fault_token,
   env: ['FAULT_TOKEN=' + fault_token.full_path()])
 # For LD_PRELOAD: a disk that is slow, full or broken on command (disk/disk.c), or that loses power (disk/power.h).
 fault_power_sources = files('disk/power_sync.c', 'disk/power_fail.c')

@@ -10,7 +10,9 @@ FUNCTIONS = {"Initialize": 0, "Finalize": 1, "GetSlotList": 4, "GetTokenInfo": 6
              "GenerateKeyPair": 59, "WrapKey": 60, "UnwrapKey": 61, "EncapsulateKey": 92, "DecapsulateKey": 93,
              "VerifySignatureInit": 94, "VerifySignature": 95, "VerifySignatureUpdate": 96, "VerifySignatureFinal": 97,
              "GetMechanismInfo": 8, "InitToken": 9, "CloseAllSessions": 14,
-             "CopyObject": 21, "SetAttributeValue": 25, "EncryptUpdate": 31, "EncryptFinal": 32, "DecryptInit": 33, "Decrypt": 34, "DeriveKey": 62}
+             "CopyObject": 21, "SetAttributeValue": 25, "EncryptUpdate": 31, "EncryptFinal": 32, "DecryptInit": 33, "Decrypt": 34, "DeriveKey": 62,
+             "DecryptUpdate": 35, "DecryptFinal": 36, "DigestInit": 37, "Digest": 38, "DigestUpdate": 39, "DigestFinal": 41, "GenerateKey": 58,
+             "GenerateRandom": 64, "SetPIN": 11}
 # A template is a dictionary with these names.
 ATTRIBUTES = {"object_class": 0x0, "token": 0x1, "private": 0x2, "label": 0x3, "value": 0x11, "key_type": 0x100, "sensitive": 0x103, "encrypt": 0x104,
               "wrap": 0x106, "unwrap": 0x107, "sign": 0x108, "verify": 0x10a, "public_key_info": 0x129, "value_len": 0x161, "extractable": 0x162,
@@ -19,7 +21,7 @@ ATTRIBUTES = {"object_class": 0x0, "token": 0x1, "private": 0x2, "label": 0x3, "
               "derive": 0x10c, "modulus": 0x120, "public_exponent": 0x122, "private_exponent": 0x123, "prime_1": 0x124, "prime_2": 0x125,
               "exponent_1": 0x126, "exponent_2": 0x127, "coefficient": 0x128, "local": 0x163, "never_extractable": 0x164, "modifiable": 0x170,
               "copyable": 0x171, "destroyable": 0x172, "ec_params": 0x180, "ec_point": 0x181, "always_authenticate": 0x202,
-              "allowed_mechanisms": 0x40000600}
+              "allowed_mechanisms": 0x40000600, "modulus_bits": 0x121}
 CKO_CERTIFICATE, CKO_PUBLIC_KEY, CKO_PRIVATE_KEY, CKO_SECRET_KEY = 1, 2, 3, 4
 CKK_RSA, CKK_EC, CKK_EC_EDWARDS = 0, 3, 0x40
 CKK_GENERIC_SECRET, CKK_AES, CKK_ML_KEM, CKK_ML_DSA = 0x10, 0x1f, 0x49, 0x4a
@@ -133,6 +135,17 @@ class Session:
 
     def create(self, template):
         return self.call_for_key("CreateObject", *encode_template(template))
+
+    def generate(self, mechanism, template):
+        return self.call_for_key("GenerateKey", make_mechanism(mechanism), *encode_template(template))
+
+    def change(self, key, template):
+        self.call("SetAttributeValue", key, *encode_template(template))
+
+    def draw_random(self, size):
+        output = create_string_buffer(size)
+        self.call("GenerateRandom", output, size)
+        return output.raw
 
     def generate_pair(self, mechanism, public_template, private_template):
         public = c_ulong()

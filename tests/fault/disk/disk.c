@@ -9,11 +9,15 @@
  *
  *	fsync_error = yes      fsync and fdatasync fail with EIO; or with the error that is named: ENOSPC, EDQUOT, EROFS
  *	write_error = ENOSPC   write, pwrite and ftruncate fail, likewise
+ *	read_error = yes       read and pread fail, likewise
+ *	read_page = N          only reads that touch this page of 4096 bytes, counted from 1
  *	fsync_us = N           fsync and fdatasync take so much longer, or until this is taken back
  *	write_us = N           write and pwrite do
  *	file = TEXT            only files with that in their name
+ *	inode = N              only the file with this inode, so not one that replaces it
  */
 #undef _FILE_OFFSET_BITS /* else pwrite would be another name of pwrite64, and both are wanted */
+#undef _FORTIFY_SOURCE   /* it defines read and pread inline */
 #include "tests/fault/control.h"
 #include "tests/fault/disk/power.h"
 #include <dlfcn.h>
@@ -27,19 +31,22 @@
 #include <unistd.h>
 
 #define LOOK_AGAIN_NS 2000000
+#define PAGE_BYTES 4096
 #define EXPORT __attribute__((visibility("default")))
 
-enum deed { SYNC, WRITE, DEEDS };
+enum deed { SYNC, WRITE, READ, DEEDS };
 struct faults {
 	int error[DEEDS];        /* an errno */
 	uint64_t time_us[DEEDS];
 	char file[NAME_MAX];
+	unsigned long inode, read_page; /* 0: any */
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static char folder[PATH_MAX], control_path[PATH_MAX], power_root[PATH_MAX];
 static struct control control;
 static struct faults current;
+static __thread bool is_reading_control;
 
 __attribute__((constructor)) static void find_folder(void)
 {
@@ -76,6 +83,12 @@ static int take(void *to, const char *section, const char *name, const char *val
 		faults->error[SYNC] = error_of(name, value);
 	else if (strcmp(name, "write_error") == 0)
 		faults->error[WRITE] = error_of(name, value);
+	else if (strcmp(name, "read_error") == 0)
+		faults->error[READ] = error_of(name, value);
+	else if (strcmp(name, "read_page") == 0)
+		faults->read_page = control_number(name, value);
+	else if (strcmp(name, "inode") == 0)
+		faults->inode = control_number(name, value);
 	else if (strcmp(name, "fsync_us") == 0)
 		faults->time_us[SYNC] = control_number(name, value);
 	else if (strcmp(name, "write_us") == 0)
@@ -111,12 +124,14 @@ static void find_control_locked(int fd)
 static struct faults faults_now(int fd)
 {
 	pthread_mutex_lock(&lock);
-	if (!control.path)
+	if (!control.path && fd >= 0)
 		find_control_locked(fd);
+	is_reading_control = true;
 	if (control_changed(&control)) {
 		current = (struct faults){ .file = "" };
 		control_read(&control, take, &current);
 	}
+	is_reading_control = false;
 	struct faults faults = current;
 	pthread_mutex_unlock(&lock);
 	return faults;
@@ -148,24 +163,53 @@ static void tell_met(void)
 	pthread_mutex_unlock(&lock);
 }
 
+static bool is_chosen_file(int fd, const struct faults *faults)
+{
+	char path[PATH_MAX];
+	struct stat status;
+	const char *below = concerned(fd, path);
+	if (!below || !strstr(below, faults->file))
+		return false;
+	return !faults->inode || (fstat(fd, &status) == 0 && status.st_ino == faults->inode);
+}
+
 /* 0, or the errno to fail with. */
 static int strike(int fd, enum deed deed)
 {
-	char path[PATH_MAX];
 	int before = errno;
 	if (!folder[0])
 		return 0;
 	struct faults faults = faults_now(fd);
-	if (faults.error[deed] || faults.time_us[deed]) {
-		const char *below = concerned(fd, path);
-		if (!below || !strstr(below, faults.file))
-			faults = (struct faults){ .file = "" };
-	}
+	if ((faults.error[deed] || faults.time_us[deed]) && !is_chosen_file(fd, &faults))
+		faults = (struct faults){ .file = "" };
 	if (faults.error[deed] || faults.time_us[deed])
 		tell_met();
 	faults = wait_out(fd, deed, faults);
 	errno = before;
 	return faults.error[deed];
+}
+
+static bool touches_page(off64_t at, size_t size, unsigned long page)
+{
+	return (uint64_t)at < page * PAGE_BYTES && (uint64_t)at + size > (page - 1) * PAGE_BYTES;
+}
+
+/* 0, or the errno for a read to fail with. A read does not choose the control file. */
+static int strike_read(int fd, off64_t at, size_t size)
+{
+	int before = errno;
+	struct stat status;
+	if (!folder[0] || is_reading_control || fstat(fd, &status) != 0 || !S_ISREG(status.st_mode))
+		return 0;
+
+	struct faults faults = faults_now(-1);
+	bool fails = faults.error[READ] && is_chosen_file(fd, &faults);
+	if (fails && faults.read_page)
+		fails = touches_page(at < 0 ? lseek64(fd, 0, SEEK_CUR) : at, size, faults.read_page);
+	if (fails)
+		tell_met();
+	errno = before;
+	return fails ? faults.error[READ] : 0;
 }
 
 static bool record_sync(int fd)
@@ -196,3 +240,23 @@ AROUND(ssize_t, pwrite, WRITE, (int fd, const void *data, size_t size, off_t at)
 AROUND(ssize_t, pwrite64, WRITE, (int fd, const void *data, size_t size, off64_t at), (fd, data, size, at))
 AROUND(int, ftruncate, WRITE, (int fd, off_t size), (fd, size))
 AROUND(int, ftruncate64, WRITE, (int fd, off64_t size), (fd, size))
+
+/* The same for a read at `position`, which is -1 for the file's own offset. */
+#define AROUND_READ(name, position, parameters, arguments)                          \
+	EXPORT ssize_t name parameters;                                             \
+	ssize_t name parameters                                                     \
+	{                                                                           \
+		static ssize_t (*next) parameters;                                  \
+		int error = strike_read(fd, position, size);                        \
+		if (!next)                                                          \
+			next = (ssize_t (*) parameters)dlsym(RTLD_NEXT, #name);     \
+		if (!error)                                                         \
+			return next arguments;                                      \
+		errno = error;                                                      \
+		return -1;                                                          \
+	}
+AROUND_READ(read, -1, (int fd, void *data, size_t size), (fd, data, size))
+AROUND_READ(pread, at, (int fd, void *data, size_t size, off_t at), (fd, data, size, at))
+AROUND_READ(pread64, at, (int fd, void *data, size_t size, off64_t at), (fd, data, size, at))
+AROUND_READ(__read_chk, -1, (int fd, void *data, size_t size, size_t capacity), (fd, data, size, capacity))
+AROUND_READ(__pread64_chk, at, (int fd, void *data, size_t size, off64_t at, size_t capacity), (fd, data, size, at, capacity))

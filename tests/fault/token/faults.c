@@ -1,5 +1,6 @@
 #include "tests/fault/token/faults.h"
 #include "tests/fault/control.h"
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,7 +18,7 @@ static const struct {
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct control control;
 static struct faults current;
-static unsigned long errors_left;
+static unsigned long errors_left, results_counted;
 
 enum kind function_kind(enum function function)
 {
@@ -55,7 +56,8 @@ static int take_narrowing(struct faults *faults, const char *name, const char *v
 	const struct {
 		const char *name;
 		struct fault *fault;
-	} all[] = { { "latency_", &faults->latency }, { "hang_", &faults->hang }, { "error_", &faults->error }, { "crash_", &faults->crash } };
+	} all[] = { { "latency_", &faults->latency }, { "hang_", &faults->hang }, { "error_", &faults->error }, { "crash_", &faults->crash },
+	            { "wrong_", &faults->wrong } };
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++) {
 		size_t size = strlen(all[i].name);
 		if (strncmp(name, all[i].name, size) != 0)
@@ -69,6 +71,29 @@ static int take_narrowing(struct faults *faults, const char *name, const char *v
 		return 1;
 	}
 	return 0;
+}
+
+static int take_wrong(struct faults *faults, const char *name, const char *value)
+{
+	if (strcmp(name, "wrong") == 0 && strcmp(value, "result") == 0)
+		faults->wrong_effect = WRONG_RESULT;
+	else if (strcmp(name, "wrong") == 0 && strcmp(value, "key") == 0)
+		faults->wrong_effect = WRONG_KEY;
+	else if (strcmp(name, "wrong") == 0 && strcmp(value, "stuck") == 0)
+		faults->wrong_effect = WRONG_STUCK;
+	else if (strcmp(name, "wrong_mechanism") == 0)
+		faults->wrong_mechanism = control_number(name, value);
+	else if (strcmp(name, "wrong_attribute") == 0)
+		faults->wrong_attribute = control_number(name, value);
+	else if (strcmp(name, "wrong_bit") == 0)
+		faults->wrong_bit = control_number(name, value);
+	else if (strcmp(name, "wrong_nth") == 0)
+		faults->wrong_nth = control_number(name, value);
+	else if (strcmp(name, "wrong_count") == 0)
+		faults->wrong_count = control_number(name, value);
+	else
+		return take_narrowing(faults, name, value);
+	return 1;
 }
 
 static int take(void *to, const char *section, const char *name, const char *value)
@@ -95,7 +120,7 @@ static int take(void *to, const char *section, const char *name, const char *val
 	else if (strcmp(name, "lose_sessions") == 0)
 		faults->lose_sessions = control_number(name, value);
 	else
-		return take_narrowing(faults, name, value);
+		return take_wrong(faults, name, value);
 	return 1;
 }
 
@@ -103,11 +128,13 @@ static void look_locked(void)
 {
 	if (!control_changed(&control))
 		return;
-	current = (struct faults){ 0 };
+	current = (struct faults){ .wrong_mechanism = WRONG_ANY, .wrong_attribute = WRONG_ANY, .wrong_bit = WRONG_ANY, .wrong_nth = 1 };
 	control_read(&control, take, &current);
 	current.error.is_on = current.error_rv != CKR_OK;
 	current.hang.is_on |= current.hang.is_narrowed;
 	errors_left = current.error_count;
+	current.wrong.is_on = current.wrong_effect != WRONG_NONE;
+	results_counted = 0;
 }
 
 void faults_init(const char *control_path)
@@ -151,4 +178,38 @@ bool faults_spend_error(void)
 		errors_left--;
 	pthread_mutex_unlock(&lock);
 	return is_spent;
+}
+
+static bool count_result_locked(struct token_result result, enum wrong_effect effect)
+{
+	if (effect != current.wrong_effect || !fault_strikes(&current.wrong, result.function, false))
+		return false;
+	if (current.wrong_mechanism != WRONG_ANY && current.wrong_mechanism != result.mechanism)
+		return false;
+
+	results_counted++;
+	if (results_counted < current.wrong_nth)
+		return false;
+	return !current.wrong_count || results_counted - current.wrong_nth < current.wrong_count;
+}
+
+bool faults_count_result(struct token_result result, enum wrong_effect effect)
+{
+	pthread_mutex_lock(&lock);
+	bool is_wrong = count_result_locked(result, effect);
+	pthread_mutex_unlock(&lock);
+	return is_wrong;
+}
+
+void faults_report_wrong(enum function function)
+{
+	char path[PATH_MAX];
+	snprintf(path, sizeof path, "%s.wrong", control.path);
+	FILE *file = fopen(path, "ae");
+	if (!file) {
+		perror(path);
+		_exit(86);
+	}
+	fprintf(file, "%s\n", functions[function].name);
+	fclose(file);
 }

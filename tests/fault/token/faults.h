@@ -8,6 +8,7 @@
  *	removed = yes        the token is not in its slot, and its sessions are gone when it is back
  *	one_process = yes    the module starts in one process at a time
  *	lose_sessions = N    as after the token's own restart: every session and session object is gone. Done once for each new N
+ *	wrong = result       calls give wrong results with CKR_OK; wrong.h has the details
  *
  * latency, hang, error and crash may be narrowed, each with:
  *
@@ -35,8 +36,13 @@ struct fault {
 	bool is_on, is_narrowed, is_after;
 	bool functions[FUNCTIONS];
 };
+enum wrong_effect { WRONG_NONE, WRONG_RESULT, WRONG_KEY, WRONG_STUCK };
+#define WRONG_ANY (~0ul)
 struct faults {
-	struct fault latency, hang, error, crash;
+	struct fault latency, hang, error, crash, wrong;
+	enum wrong_effect wrong_effect;
+	unsigned long wrong_mechanism, wrong_attribute, wrong_bit; /* WRONG_ANY unless they are given */
+	unsigned long wrong_nth, wrong_count;
 	uint64_t latency_us;
 	CK_RV error_rv;
 	unsigned long error_count; /* 0: any number */
@@ -53,3 +59,12 @@ bool fault_strikes(const struct fault *fault, enum function function, bool after
 void faults_met(void);
 /* Whether one more call is to answer the error. */
 bool faults_spend_error(void);
+
+struct token_result {
+	enum function function;
+	CK_MECHANISM_TYPE mechanism; /* WRONG_ANY for a call that has none */
+};
+/* Counts a result that could have this effect. Returns whether it is to be wrong. */
+bool faults_count_result(struct token_result result, enum wrong_effect effect);
+/* Adds a line to CONTROL.wrong. */
+void faults_report_wrong(enum function function);

@@ -7,6 +7,7 @@
  * CONTROL.hung tells how many calls hang, for tests that wait for one. */
 #include "tests/fault/token/faults.h"
 #include "tests/fault/token/turn.h"
+#include "tests/fault/token/wrong.h"
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -248,6 +249,8 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST_
 	if (!real) {
 		find_control();
 		rv = load();
+		if (rv == CKR_OK)
+			real = wrong_interpose(real);
 		list.C_GetFunctionList = C_GetFunctionList;
 		list.C_GetSlotList = list_slots;
 		list.C_Initialize = initialize;
