@@ -12,21 +12,22 @@ struct token_damage {
 	struct complaint failing;
 
 	/* The wrong results that the node has discarded since it started, and the value of
-	 * clock_ms() at the last one. A result counts only if a client's input cannot explain it. */
+	 * clock_ms() at the last one. A result counts only if a client's input cannot explain it.
+	 */
 	uint64_t wrong_results;
 	int64_t wrong_result_ms;
 };
 
 struct disk_damage {
-	/* The damage that is not repaired yet: the file, what is wrong, and what to do. Empty if the
-	 * node knows of none. */
+	/* The damage that is not repaired yet: the file, what is wrong, and what to do. Empty if
+	 * the node knows of none. */
 	struct complaint unrepaired;
 
 	/* The repairs of the last 30 days, including those before a restart. */
 	uint64_t repairs;
 
-	/* The Unix times in seconds of the last repair, and of the last check of the whole state that
-	 * found no damage. 0 if there was none. */
+	/* The Unix times in seconds of the last repair, and of the last check of the whole state
+	 * that found no damage. 0 if there was none. */
 	int64_t repaired_s, checked_s;
 };
 

@@ -4,6 +4,7 @@
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain_search.h"
 #include "backend/domain/mac_sessions.h"
+#include "backend/token/answer.h"
 #include "backend/token/token_private.h"
 #include "common/base/secret.h"
 #include <assert.h>
@@ -32,6 +33,7 @@ struct domain {
 	_Atomic bool is_known;
 	_Atomic unsigned held_allowed, held_made;
 	_Atomic uint32_t cluster_level;
+	_Atomic unsigned wrong_results;
 	/* twice the token's generation, plus 1 for true */
 	_Atomic uint64_t observations[OBSERVATION_COUNT];
 
@@ -85,6 +87,16 @@ void domain_observe(struct domain *domain, enum observation what, bool is_true)
 bool domain_has_observed(const struct domain *domain, enum observation what, bool is_true)
 {
 	return domain->observations[what] == token_generation(domain->token) * 2 + is_true;
+}
+
+void domain_note_wrong_result(struct domain *domain)
+{
+	domain->wrong_results++;
+}
+
+unsigned domain_take_wrong_results(struct domain *domain)
+{
+	return atomic_exchange(&domain->wrong_results, 0);
 }
 
 void domain_set_held(struct domain *domain, unsigned allowed, unsigned made)
@@ -165,18 +177,38 @@ static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJEC
 	return rv;
 }
 
+static CK_RV mac_twice_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                            const char *purpose, const struct bytes *part, uint8_t out[SHA256_SIZE])
+{
+	uint8_t again[SHA256_SIZE];
+	size_t count = part ? 1 : 0;
+
+	CK_RV rv = mac_with(p11, session, key, purpose, part, count, out);
+	if (rv == CKR_OK)
+		rv = mac_with(p11, session, key, purpose, part, count, again);
+	if (rv == CKR_OK && !secret_equal(out, SHA256_SIZE, again, sizeof again))
+		rv = CKR_WRONG_RESULT;
+
+	secret_wipe(again, sizeof again);
+	return rv;
+}
+
+/* The domain's id is not known yet, so no control is possible. */
 CK_RV domain_keys_mac(const struct module *module, CK_SESSION_HANDLE session,
                       const struct domain_keys *keys, const char *purpose, const struct bytes *part,
                       uint8_t out[SHA256_SIZE])
 {
-	return mac_with(module->p11, session, keys->key[DOMAIN_MAC], purpose, part, part ? 1 : 0,
-	                out);
+	CK_RV rv = mac_twice_with(module->p11, session, keys->key[DOMAIN_MAC], purpose, part, out);
+	if (rv == CKR_WRONG_RESULT)
+		rv = mac_twice_with(module->p11, session, keys->key[DOMAIN_MAC], purpose, part,
+		                    out);
+	return rv;
 }
 
 CK_RV domain_keys_id(const struct module *module, CK_SESSION_HANDLE session,
                      const struct domain_keys *keys, uint8_t out[SHA256_SIZE])
 {
-	return domain_keys_mac(module, session, keys, "domain id", NULL, out);
+	return domain_keys_mac(module, session, keys, DOMAIN_ID_PURPOSE, NULL, out);
 }
 
 static void set_handles(struct domain *domain, const struct domain_keys *keys,
@@ -309,18 +341,6 @@ CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes 
 	return rv;
 }
 
-CK_RV domain_mac_check(struct domain *domain, const char *purpose, const struct bytes *parts,
-                       size_t count, const uint8_t mac[SHA256_SIZE])
-{
-	uint8_t expected[SHA256_SIZE];
-	CK_RV rv = domain_mac(domain, purpose, parts, count, expected);
-	if (rv == CKR_OK && !secret_equal(expected, sizeof expected, mac, SHA256_SIZE))
-		rv = CKR_SIGNATURE_INVALID;
-
-	secret_wipe(expected, sizeof expected);
-	return rv;
-}
-
 bool domain_is_known(const struct domain *domain)
 {
 	return domain->is_known;
@@ -373,8 +393,8 @@ static CK_RV make_ticket_key(struct domain *domain, CK_SESSION_HANDLE session,
 	struct secret *key = secret_create(NULL, SHA256_SIZE);
 	CK_RV rv = CKR_HOST_MEMORY;
 	if (key)
-		rv = mac_with(token_module(domain->token)->p11, session, keys->key[DOMAIN_MAC],
-		              "ticket", NULL, 0, key->data);
+		rv = domain_keys_mac(token_module(domain->token), session, keys, "ticket", NULL,
+		                     key->data);
 
 	secret_destroy(domain->ticket_key); /* an earlier, failed attempt may have left one */
 	domain->ticket_key = key;
@@ -419,9 +439,16 @@ static CK_RV probe_keys(struct domain *domain, CK_SESSION_HANDLE session, struct
 	if (err != ERR_OK)
 		return err == ERR_TOKEN ? CKR_DEVICE_ERROR : CKR_TOKEN_NOT_RECOGNIZED;
 
-	CK_RV rv = domain_keys_id(module, session, keys, id);
+	CK_RV rv = mac_with(module->p11, session, keys->key[DOMAIN_MAC], DOMAIN_ID_PURPOSE, NULL, 0,
+	                    id);
+	if (rv != CKR_OK || memcmp(id, domain->id, sizeof id) == 0)
+		return rv;
+
+	rv = domain_keys_id(module, session, keys, id);
 	if (rv == CKR_OK && memcmp(id, domain->id, sizeof id) != 0)
 		return CKR_TOKEN_NOT_RECOGNIZED;
+	if (rv == CKR_OK)
+		domain_note_wrong_result(domain);
 	return rv;
 }
 

@@ -271,7 +271,16 @@ const struct secret *domain_ticket_key(const struct domain *domain);
 CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes *parts,
                  size_t count, uint8_t out[SHA256_SIZE]);
 
+/* Computes an HMAC that will be stored. The token must give it twice, and must also give a known
+ * HMAC correctly. Returns CKR_WRONG_RESULT if that fails twice in a row. */
+CK_RV domain_mac_confirmed(struct domain *domain, const char *purpose, const struct bytes *parts,
+                           size_t count, uint8_t out[SHA256_SIZE]);
+
 /* Computes the HMAC as domain_mac does, and compares it with `mac` in constant time. Returns CKR_OK
- * if they are equal, CKR_SIGNATURE_INVALID if they differ, or the token's error. */
+ * if they are equal, CKR_SIGNATURE_INVALID if domain_mac_confirmed differs too, or its error. */
 CK_RV domain_mac_check(struct domain *domain, const char *purpose, const struct bytes *parts,
                        size_t count, const uint8_t mac[SHA256_SIZE]);
+
+/* Returns the number of wrong results since the previous call that the backend has replaced by
+ * right ones, so that no caller has seen CKR_WRONG_RESULT for them. */
+unsigned domain_take_wrong_results(struct domain *domain);

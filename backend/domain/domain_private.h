@@ -7,6 +7,9 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/token/new_keys.h"
 
+/* The domain's id is the HMAC of this purpose, without parts. */
+#define DOMAIN_ID_PURPOSE "domain id"
+
 /* Returns the domain's set of newly created keys that stay in the token for their first use. */
 struct new_keys *domain_new_keys(struct domain *domain);
 
@@ -76,3 +79,12 @@ CK_RV domain_pair_handles(struct domain *domain, CK_SESSION_HANDLE session,
  * for another session. */
 CK_RV domain_mac_on(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,
                     const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE]);
+
+/* These work like domain_mac_confirmed and domain_mac_check, on the caller's `session`. */
+CK_RV domain_mac_confirmed_on(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,
+                              const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE]);
+CK_RV domain_mac_check_on(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,
+                          const struct bytes *parts, size_t count, const uint8_t mac[SHA256_SIZE]);
+
+/* Counts a wrong result for domain_take_wrong_results. */
+void domain_note_wrong_result(struct domain *domain);

@@ -92,14 +92,18 @@ static CK_RV compute_check(const struct checked_key *checked, CK_BYTE out[RESULT
 	return CKR_FUNCTION_NOT_SUPPORTED;
 }
 
-static bool is_told_by_token(const struct checked_key *checked, const Craton__Attribute *given)
+static enum key_match compare_told(const struct checked_key *checked,
+                                   const Craton__Attribute *given)
 {
 	CK_BYTE told[CHECK_VALUE_SIZE];
 	CK_ATTRIBUTE attribute = { CKA_CHECK_VALUE, told, sizeof told };
 	CK_RV rv = checked->module->p11->C_GetAttributeValue(checked->session, checked->key,
 	                                                     &attribute, 1);
-	return rv == CKR_OK && attribute.ulValueLen == sizeof told &&
-	       secret_equal(told, sizeof told, given->value.data, given->value.len);
+	if (rv != CKR_OK || attribute.ulValueLen != sizeof told)
+		return KEY_UNTESTED;
+
+	bool is_same = secret_equal(told, sizeof told, given->value.data, given->value.len);
+	return is_same ? KEY_MATCHES : KEY_DIFFERS;
 }
 
 static CK_RV set_check(const struct checked_key *checked, const CK_BYTE *check,
@@ -139,7 +143,7 @@ CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_
 		return CKR_OK;
 	if (given && given->value.len == 0)
 		return CKR_OK;
-	if (given && is_told_by_token(&checked, given))
+	if (given && compare_told(&checked, given) == KEY_MATCHES)
 		return CKR_OK;
 
 	CK_RV rv = compute_check(&checked, result);
@@ -252,4 +256,73 @@ CK_RV check_value_compute(struct domain *domain, const Craton__Object *object,
 	if (rv != CKR_OK && answer_classify(rv) == ANSWER_CALL)
 		return CKR_FUNCTION_NOT_SUPPORTED;
 	return rv;
+}
+
+/* ---- comparing */
+
+static CK_RV compare_computed(const struct checked_key *checked,
+                              const uint8_t expected[CHECK_VALUE_SIZE], enum key_match *out)
+{
+	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
+	CK_RV rv = compute_check(checked, result);
+	if (rv != CKR_OK)
+		*out = KEY_UNTESTED;
+	else if (secret_equal(result, CHECK_VALUE_SIZE, expected, CHECK_VALUE_SIZE))
+		*out = KEY_MATCHES;
+	else
+		*out = KEY_DIFFERS;
+
+	secret_wipe(result, sizeof result);
+	return answer_ignore_refusal(rv);
+}
+
+CK_RV check_value_compare(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                          const Craton__Object *object, enum key_match *out)
+{
+	const struct checked_key checked = { domain, token_module(domain_token(domain)), session,
+		                             key, object };
+	const Craton__Attribute *stored = object_get(object, CKA_CHECK_VALUE);
+	*out = KEY_UNTESTED;
+	if (!stored || stored->value.len != CHECK_VALUE_SIZE || check_value_needs_seal(object))
+		return CKR_OK;
+
+	return compare_computed(&checked, stored->value.data, out);
+}
+
+CK_RV check_value_compare_copy(struct domain *domain, CK_SESSION_HANDLE session,
+                               CK_OBJECT_HANDLE key, const Craton__Object *object)
+{
+	const struct checked_key checked = { domain, token_module(domain_token(domain)), session,
+		                             key, object };
+	uint8_t expected[CHECK_VALUE_SIZE];
+	CK_OBJECT_HANDLE copy = 0;
+	CK_RV rv = compute_from_seal(domain, session, object, &copy, expected);
+	if (copy && checked.module->p11->C_DestroyObject(session, copy) != CKR_OK)
+		return CKR_DEVICE_ERROR;
+
+	enum key_match match = KEY_UNTESTED;
+	if (rv == CKR_OK)
+		rv = compare_computed(&checked, expected, &match);
+	return match == KEY_MATCHES || answer_is_transient(rv) ? rv : CKR_WRONG_RESULT;
+}
+
+CK_RV check_value_confirm(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                          const Craton__Object *object)
+{
+	const struct checked_key checked = { domain, token_module(domain_token(domain)), session,
+		                             key, object };
+	const Craton__Attribute *stored = object_get(object, CKA_CHECK_VALUE);
+	if (!stored || stored->value.len != CHECK_VALUE_SIZE)
+		return CKR_OK;
+
+	enum key_match told = compare_told(&checked, stored);
+	if (told == KEY_MATCHES)
+		return CKR_OK;
+
+	enum key_match computed;
+	CK_RV rv = compare_computed(&checked, stored->value.data, &computed);
+	if (rv != CKR_OK || computed == KEY_MATCHES)
+		return rv;
+	return told == KEY_DIFFERS || computed == KEY_DIFFERS ? CKR_ATTRIBUTE_VALUE_INVALID
+	                                                      : CKR_OK;
 }

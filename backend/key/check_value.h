@@ -62,3 +62,20 @@ CK_RV check_value_compute(struct domain *domain, const Craton__Object *object,
 /* Computes the check value of `key`, a generic secret in the token. Returns the token's code. */
 CK_RV check_value_digest_key(const struct module *module, CK_SESSION_HANDLE session,
                              CK_OBJECT_HANDLE key, uint8_t out[CHECK_VALUE_SIZE]);
+
+/* The outcome of comparing a key in the token with the public attributes of its object. */
+enum key_match { KEY_UNTESTED, KEY_MATCHES, KEY_DIFFERS };
+
+/* Computes the check value with `key` itself, and compares it with that of `object`. The key stays
+ * untested if the object has none, or if the key or the token does not allow the computation. */
+CK_RV check_value_compare(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                          const Craton__Object *object, enum key_match *out);
+
+/* Returns CKR_WRONG_RESULT if `key` has another check value than a new copy from the seal. */
+CK_RV check_value_compare_copy(struct domain *domain, CK_SESSION_HANDLE session,
+                               CK_OBJECT_HANDLE key, const Craton__Object *object);
+
+/* Returns CKR_ATTRIBUTE_VALUE_INVALID if `object` has a check value that is neither the one that
+ * the token reports for `key`, nor the one that it computes. */
+CK_RV check_value_confirm(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                          const Craton__Object *object);

@@ -96,6 +96,11 @@ bool object_flag(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, bool othe
 	return attribute_list_bool(&list, type, otherwise);
 }
 
+bool object_is_stored(const Craton__Object *object)
+{
+	return object_flag(object, CKA_TOKEN, false);
+}
+
 const Craton__Attribute *object_get(const Craton__Object *object, CK_ATTRIBUTE_TYPE type)
 {
 	struct attribute_list list = object_list(object);

@@ -68,6 +68,9 @@ CK_KEY_TYPE object_key_type(const Craton__Object *object);
  * it. */
 bool object_flag(const Craton__Object *object, CK_ATTRIBUTE_TYPE type, bool otherwise);
 
+/* Returns true for a token object, which the cluster stores. */
+bool object_is_stored(const Craton__Object *object);
+
 /* Returns the object's attribute `type`, or NULL if the object lacks it. The attribute belongs to
  * the object. */
 const Craton__Attribute *object_get(const Craton__Object *object, CK_ATTRIBUTE_TYPE type);

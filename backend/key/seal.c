@@ -7,12 +7,15 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/trial.h"
 #include "backend/token/unwrap.h"
+#include "common/base/array.h"
 #include "common/base/id.h"
 #include "common/base/log/log.h"
 #include "common/messages/bytes.h"
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+
+#define MAC_PURPOSE "sealed"
 
 enum seal_kind seal_kind_for(const Craton__Object *object)
 {
@@ -63,67 +66,88 @@ static bool is_known(const Craton__Sealed *sealed)
 	return false;
 }
 
-/* docs/disk-format.md describes these bytes. */
-static CK_RV seal_mac(struct domain *domain, CK_SESSION_HANDLE session,
-                      const Craton__Object *object, uint8_t out[SHA256_SIZE])
-{
+/* The bytes that a seal's MAC covers, as docs/disk-format.md describes them. */
+struct mac_input {
 	struct buf who, what;
-	buf_init(&who, 64);
-	buf_init(&what, SEALED_SIZE_MAX);
+	struct bytes parts[3];
+};
 
-	buf_add_u32(&who, object->sealed->kind);
-	buf_add_u32(&who, object->slot);
-	buf_add(&who, object->id.data, object->id.len);
+/* The caller calls mac_input_finish even after a failure. */
+static CK_RV mac_input_init(struct mac_input *input, const Craton__Object *object)
+{
+	struct buf *who = &input->who, *what = &input->what;
+	buf_init(who, 64);
+	buf_init(what, SEALED_SIZE_MAX);
+
+	buf_add_u32(who, object->sealed->kind);
+	buf_add_u32(who, object->slot);
+	buf_add(who, object->id.data, object->id.len);
 	if (object->sealed->format || object->sealed->generation) {
-		buf_add_u32(&who, object->sealed->format);
-		buf_add_u32(&who, object->sealed->generation);
+		buf_add_u32(who, object->sealed->format);
+		buf_add_u32(who, object->sealed->generation);
 	}
-	write_attributes(object, &what);
+	write_attributes(object, what);
 
-	struct bytes parts[] = {
-		{ who.data, who.size },
-		{ object->sealed->wrapped.data, object->sealed->wrapped.len },
-		{ what.data, what.size },
-	};
-	CK_RV rv = CKR_HOST_MEMORY;
-	if (!who.failed && !what.failed)
-		rv = domain_mac_on(domain, session, "sealed", parts, sizeof parts / sizeof *parts,
+	input->parts[0] = bytes_of_buf(who);
+	input->parts[1] = bytes_of_field(object->sealed->wrapped);
+	input->parts[2] = bytes_of_buf(what);
+	return who->failed || what->failed ? CKR_HOST_MEMORY : CKR_OK;
+}
+
+static void mac_input_finish(struct mac_input *input)
+{
+	buf_finish(&input->who);
+	buf_finish(&input->what);
+}
+
+CK_RV seal_compute_mac(struct domain *domain, CK_SESSION_HANDLE session,
+                       const Craton__Object *object, uint8_t out[SHA256_SIZE])
+{
+	struct mac_input input;
+	CK_RV rv = mac_input_init(&input, object);
+	if (rv == CKR_OK && object_is_stored(object))
+		rv = domain_mac_confirmed_on(domain, session, MAC_PURPOSE, input.parts,
+		                             COUNT(input.parts), out);
+	else if (rv == CKR_OK)
+		rv = domain_mac_on(domain, session, MAC_PURPOSE, input.parts, COUNT(input.parts),
 		                   out);
 
-	buf_finish(&who);
-	buf_finish(&what);
+	mac_input_finish(&input);
 	return rv;
+}
+
+CK_RV seal_put_mac(const uint8_t mac[SHA256_SIZE], Craton__Object *object)
+{
+	uint8_t *before = object->sealed->mac.data;
+	if (!wire_set_bytes(&object->sealed->mac, mac, SHA256_SIZE))
+		return CKR_HOST_MEMORY;
+
+	free(before);
+	return CKR_OK;
 }
 
 CK_RV seal_set_mac(struct domain *domain, CK_SESSION_HANDLE session, Craton__Object *object)
 {
 	uint8_t mac[SHA256_SIZE];
-	CK_RV rv = seal_mac(domain, session, object, mac);
-	if (rv != CKR_OK)
-		return rv;
-
-	uint8_t *before = object->sealed->mac.data;
-	if (!wire_set_bytes(&object->sealed->mac, mac, sizeof mac))
-		return CKR_HOST_MEMORY;
-	free(before);
-	return CKR_OK;
+	CK_RV rv = seal_compute_mac(domain, session, object, mac);
+	return rv == CKR_OK ? seal_put_mac(mac, object) : rv;
 }
 
 CK_RV seal_check_on(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object)
 {
-	uint8_t mac[SHA256_SIZE];
 	if (!well_formed(object) || object->sealed->mac.len != SHA256_SIZE)
 		return CKR_ENCRYPTED_DATA_INVALID;
 	if (!is_known(object->sealed))
 		return CKR_FUNCTION_NOT_SUPPORTED;
 
-	CK_RV rv = seal_mac(domain, session, object, mac);
-	if (rv == CKR_OK &&
-	    !secret_equal(mac, sizeof mac, object->sealed->mac.data, object->sealed->mac.len))
-		rv = CKR_ENCRYPTED_DATA_INVALID;
+	struct mac_input input;
+	CK_RV rv = mac_input_init(&input, object);
+	if (rv == CKR_OK)
+		rv = domain_mac_check_on(domain, session, MAC_PURPOSE, input.parts,
+		                         COUNT(input.parts), object->sealed->mac.data);
 
-	secret_wipe(mac, sizeof mac);
-	return rv;
+	mac_input_finish(&input);
+	return rv == CKR_SIGNATURE_INVALID ? CKR_ENCRYPTED_DATA_INVALID : rv;
 }
 
 /* Whether the node itself refused the seal. The token's calls have then succeeded, and the session

@@ -69,8 +69,14 @@ CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Crat
                     Craton__Object *object);
 
 /* Computes the MAC over the wrapped key, id, slot and attributes of `object`, and stores it in
- * `object->sealed`, which must exist. */
+ * `object->sealed`, which must exist. The MAC of a stored object is confirmed
+ * (domain_mac_confirmed). */
 CK_RV seal_set_mac(struct domain *domain, CK_SESSION_HANDLE session, Craton__Object *object);
+
+/* These are the two halves of seal_set_mac. */
+CK_RV seal_compute_mac(struct domain *domain, CK_SESSION_HANDLE session,
+                       const Craton__Object *object, uint8_t out[SHA256_SIZE]);
+CK_RV seal_put_mac(const uint8_t mac[SHA256_SIZE], Craton__Object *object);
 
 /* Tests that the token can unwrap the newly sealed private key `object` again, if its curve is not
  * among the test keys of trial.h. Some tokens generate and wrap keys on curves that they cannot
@@ -148,6 +154,11 @@ CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const str
  * verified the MAC, and frees `*out` with secret_destroy. */
 CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
                   struct secret **out);
+
+/* Works like unseal_data. For a stored object, a wrong result of the token changes neither the
+ * value nor the return code, or else gives CKR_WRONG_RESULT. */
+CK_RV unseal_data_confirmed(struct domain *domain, CK_SESSION_HANDLE session,
+                            const Craton__Object *object, struct secret **out);
 
 /* ---- Wrapping (wrap.c and wrap_exact.c) and public keys (public_key.c) */
 

@@ -395,3 +395,31 @@ CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session
 		transfer_note_exposure();
 	return rv;
 }
+
+CK_RV transfer_compare_reads(CK_RV rv, struct secret **value, CK_RV again_rv, struct secret *again)
+{
+	bool is_same = rv == again_rv;
+	if (is_same && rv == CKR_OK)
+		is_same = secret_equal((*value)->data, (*value)->size, again->data, again->size);
+	secret_destroy(again);
+	if (is_same)
+		return rv;
+
+	if (rv == CKR_OK) {
+		secret_destroy(*value);
+		*value = NULL;
+	}
+	return answer_is_transient(again_rv) ? again_rv : CKR_WRONG_RESULT;
+}
+
+CK_RV transfer_read_twice(const struct module *module, CK_SESSION_HANDLE session,
+                          CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
+{
+	CK_RV rv = transfer_read_value(module, session, key, type, out);
+	if (answer_is_transient(rv))
+		return rv;
+
+	struct secret *again = NULL;
+	CK_RV again_rv = transfer_read_value(module, session, key, type, &again);
+	return transfer_compare_reads(rv, out, again_rv, again);
+}

@@ -26,6 +26,14 @@ CK_RV transfer_create_key(const struct module *module, CK_SESSION_HANDLE session
 CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session,
                           CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out);
 
+/* Works like transfer_read_value, but returns CKR_WRONG_RESULT if a second read differs. */
+CK_RV transfer_read_twice(const struct module *module, CK_SESSION_HANDLE session,
+                          CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out);
+
+/* Returns `rv` if two reads of a secret had the same code and value. Otherwise it destroys
+ * `*value`, and returns CKR_WRONG_RESULT or a transient `again_rv`. It always destroys `again`. */
+CK_RV transfer_compare_reads(CK_RV rv, struct secret **value, CK_RV again_rv, struct secret *again);
+
 /* Notes that the calling thread works with a key whose value has been in the node's memory. The
  * functions above do so themselves. */
 void transfer_note_exposure(void);

@@ -170,7 +170,7 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 		/* This node's configuration does not allow such a key in its memory. */
 		return CKR_KEY_FUNCTION_NOT_PERMITTED;
 
-	CK_RV rv = unseal_data(domain, session, object->sealed, &value);
+	CK_RV rv = unseal_data_confirmed(domain, session, object, &value);
 	if (rv == CKR_OK)
 		rv = create_from_value(domain, session, object, value, physical, out);
 	secret_destroy(value);
@@ -182,19 +182,23 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
  * domain's HMAC of a random salt. Like the open domain key, that takes a token and its user PIN,
  * and it opens no closed key. */
 
+#define KEY_PURPOSE "data key"
 #define SALT_SIZE 32
 #define ENCRYPTED_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 2 * SALT_SIZE)
 #define SURE_SIZE_MAX 56 /* bytes that every token unwraps, with the length before them */
 
 static CK_RV derive_data_key(struct domain *domain, CK_SESSION_HANDLE session, const uint8_t *salt,
-                             struct secret **out)
+                             bool must_confirm, struct secret **out)
 {
+	const struct bytes part = { salt, SALT_SIZE };
 	*out = secret_create(NULL, RFC5649_KEY_SIZE);
 	if (!*out)
 		return CKR_HOST_MEMORY;
 
-	return domain_mac_on(domain, session, "data key", &(struct bytes){ salt, SALT_SIZE }, 1,
-	                     (*out)->data);
+	if (must_confirm)
+		return domain_mac_confirmed_on(domain, session, KEY_PURPOSE, &part, 1,
+		                               (*out)->data);
+	return domain_mac_on(domain, session, KEY_PURPOSE, &part, 1, (*out)->data);
 }
 
 static CK_RV encrypt_data(struct domain *domain, CK_SESSION_HANDLE session,
@@ -208,7 +212,7 @@ static CK_RV encrypt_data(struct domain *domain, CK_SESSION_HANDLE session,
 	if (rv == CKR_OK && RAND_bytes_ex(digest_context(), salt, SALT_SIZE, 0) != 1)
 		rv = CKR_DEVICE_ERROR;
 	if (rv == CKR_OK)
-		rv = derive_data_key(domain, session, salt, &key);
+		rv = derive_data_key(domain, session, salt, false, &key);
 	if (rv == CKR_OK)
 		rv = rfc5649_wrap(key, (struct bytes){ framed->data, framed->size }, out);
 
@@ -259,19 +263,16 @@ CK_RV seal_data(struct domain *domain, CK_SESSION_HANDLE session, const struct b
 	return seal_as_secret(domain, session, value, object);
 }
 
-CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
-                  struct secret **out)
+static CK_RV decrypt_data(struct domain *domain, CK_SESSION_HANDLE session,
+                          const Craton__Sealed *sealed, bool must_confirm, struct secret **out)
 {
-	if (sealed->format != SEAL_ENCRYPTED)
-		return unseal_bare(domain, session, sealed, out);
-
 	struct cursor wrapped = cursor_over(sealed->wrapped.data, sealed->wrapped.len);
 	const uint8_t *salt = cursor_bytes(&wrapped, SALT_SIZE);
 	struct secret *key = NULL, *framed = NULL;
 
 	CK_RV rv = CKR_ENCRYPTED_DATA_INVALID;
 	if (salt)
-		rv = derive_data_key(domain, session, salt, &key);
+		rv = derive_data_key(domain, session, salt, must_confirm, &key);
 	if (rv == CKR_OK)
 		rv = rfc5649_unwrap(key, (struct bytes){ wrapped.data, wrapped.size }, &framed);
 	if (rv == CKR_OK)
@@ -280,4 +281,34 @@ CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 	secret_destroy(key);
 	secret_destroy(framed);
 	return rv;
+}
+
+CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
+                  struct secret **out)
+{
+	if (sealed->format != SEAL_ENCRYPTED)
+		return unseal_bare(domain, session, sealed, out);
+
+	CK_RV rv = decrypt_data(domain, session, sealed, false, out);
+	if (rv != CKR_ENCRYPTED_DATA_INVALID)
+		return rv;
+
+	rv = decrypt_data(domain, session, sealed, true, out);
+	if (rv == CKR_OK)
+		domain_note_wrong_result(domain);
+	return rv;
+}
+
+CK_RV unseal_data_confirmed(struct domain *domain, CK_SESSION_HANDLE session,
+                            const Craton__Object *object, struct secret **out)
+{
+	/* The node itself checks the integrity of a value that it decrypts. */
+	CK_RV rv = unseal_data(domain, session, object->sealed, out);
+	if (object->sealed->format == SEAL_ENCRYPTED || !object_is_stored(object) ||
+	    answer_is_transient(rv))
+		return rv;
+
+	struct secret *again = NULL;
+	CK_RV again_rv = unseal_data(domain, session, object->sealed, &again);
+	return transfer_compare_reads(rv, out, again_rv, again);
 }

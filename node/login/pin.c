@@ -55,7 +55,7 @@ CK_RV pin_verifier_make(struct domain *domain, const struct pin_about *about, co
 	if (rv == CKR_OK) {
 		make_salt(about, out->salt.data);
 		pin_parts(&parts, about, out->salt.data, pin, size);
-		rv = domain_mac(domain, PURPOSE, parts.list, 4, out->mac.data);
+		rv = domain_mac_confirmed(domain, PURPOSE, parts.list, 4, out->mac.data);
 	}
 	if (rv != CKR_OK)
 		pin_verifier_finish(out);

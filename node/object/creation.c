@@ -136,16 +136,10 @@ static CK_RV check_kind(struct context *context, const Craton__Object *object)
 	return creation == CREATION_GENERATE ? CKR_MECHANISM_INVALID : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-static bool is_stored(const Craton__Object *object)
-{
-	struct attribute_list view = object_list(object);
-	return attribute_list_bool(&view, CKA_TOKEN, false);
-}
-
 static bool is_stored_key(const Craton__Object *object)
 {
 	CK_OBJECT_CLASS class = object_class(object);
-	return is_stored(object) && (class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY);
+	return object_is_stored(object) && (class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY);
 }
 
 /* The directory refuses such a key too, but only when it is in the log on every disk. The node
@@ -227,7 +221,7 @@ static CK_RV seal_session_objects(struct creation *creation)
 {
 	CK_RV rv = CKR_OK;
 	for (size_t i = 0; i < creation->count && rv == CKR_OK; i++) {
-		if (is_stored(creation->objects[i]))
+		if (object_is_stored(creation->objects[i]))
 			continue;
 
 		rv = session_object_seal(creation->context->node, creation->objects[i]);
@@ -285,7 +279,7 @@ static CK_RV store(struct creation *creation, Craton__Created *created)
 	change.life = creation->life;
 
 	for (size_t i = 0; i < creation->count; i++) {
-		if (is_stored(creation->objects[i]))
+		if (object_is_stored(creation->objects[i]))
 			stored[change.n_objects++] = creation->objects[i];
 		else
 			change.carried = creation->objects[i];

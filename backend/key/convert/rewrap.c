@@ -85,12 +85,7 @@ static CK_RV build_template(const struct seal_conversion *conversion, struct dom
 		return rv;
 	}
 
-	physical_secret(out, CKK_GENERIC_SECRET, true);
-	physical_flag(out, CKA_SIGN, false);
-	physical_flag(out, CKA_VERIFY, false);
-	physical_flag(out, CKA_DERIVE, false);
-	if (get_kind(conversion) == SEAL_CLOSED && token.is_trusted)
-		physical_flag(out, CKA_WRAP_WITH_TRUSTED, true);
+	plan_opaque_key(out, &token, CKK_GENERIC_SECRET, get_kind(conversion));
 	return CKR_OK;
 }
 

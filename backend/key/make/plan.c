@@ -168,6 +168,17 @@ CK_RV plan_closed_key(struct physical *template_, const struct plan_token *token
 	return add_public_value(template_, token, object);
 }
 
+void plan_opaque_key(struct physical *template_, const struct plan_token *token, CK_KEY_TYPE type,
+                     enum seal_kind kind)
+{
+	physical_secret(template_, type, true);
+	physical_flag(template_, CKA_SIGN, false);
+	physical_flag(template_, CKA_VERIFY, false);
+	physical_flag(template_, CKA_DERIVE, false);
+	if (kind == SEAL_CLOSED && token->is_trusted)
+		physical_flag(template_, CKA_WRAP_WITH_TRUSTED, true);
+}
+
 /* ---- sealing */
 
 /* Where wrapping leaves zeros at the end, an HMAC key no longer than the shortest block is none the

@@ -73,6 +73,11 @@ CK_RV plan_opened_key(struct physical *template_, const struct plan_token *token
 CK_RV plan_closed_key(struct physical *template_, const struct plan_token *token,
                       const Craton__Object *object);
 
+/* Builds the template of a sensitive secret key of this `type` that is only wrapped and unwrapped,
+ * under the domain key for `kind`. */
+void plan_opaque_key(struct physical *template_, const struct plan_token *token, CK_KEY_TYPE type,
+                     enum seal_kind kind);
+
 /* ---- Sealing */
 
 /* Returns the format in which the value of a private data object is sealed at the cluster's

@@ -1,5 +1,6 @@
 #include "backend/key/use/key_cache.h"
 #include "backend/domain/domain_private.h"
+#include "backend/key/check/opening.h"
 #include "backend/key/resident/source_key.h"
 #include "backend/key/use/key_table.h"
 #include "backend/key/seal_private.h"
@@ -27,6 +28,8 @@ struct key_cache {
 	void *gone_context;
 	/* nothing has been removed since the last cleaning; read without the lock */
 	_Atomic bool is_clean;
+	size_t damaged_count;
+	struct damaged_key damaged[DAMAGED_KEYS_MAX];
 };
 
 struct key_cache *key_cache_create(struct domain *domain, size_t capacity)
@@ -229,11 +232,62 @@ void key_cache_return(struct key_cache *cache, struct loaded_key *key)
 	pthread_mutex_unlock(&cache->lock);
 }
 
+/* ---- damaged keys */
+
+/* Forgets the key with this `id`, the keys of this `slot`, or all keys if both are NULL. */
+static void forget_damaged_locked(struct key_cache *cache, const struct id *id,
+                                  const uint32_t *slot)
+{
+	size_t kept = 0;
+	for (size_t i = 0; i < cache->damaged_count; i++) {
+		struct damaged_key key = cache->damaged[i];
+		if ((id && !id_equal(id, &key.id)) || (slot && *slot != key.slot))
+			cache->damaged[kept++] = key;
+	}
+	cache->damaged_count = kept;
+}
+
+/* An entry that is not in the table may be that of a destroyed key. */
+static void note_loading_locked(struct key_cache *cache, const struct entry *entry)
+{
+	bool is_damaged = entry->rv == CKR_ENCRYPTED_DATA_INVALID && entry->in_table &&
+	                  entry->key.object->sealed && object_is_stored(entry->key.object);
+
+	if (is_damaged || entry->rv == CKR_OK)
+		forget_damaged_locked(cache, &entry->id, NULL);
+	if (is_damaged && cache->damaged_count < DAMAGED_KEYS_MAX)
+		cache->damaged[cache->damaged_count++] = (struct damaged_key){ entry->slot,
+			                                                       entry->id };
+}
+
+size_t key_cache_list_damaged(struct key_cache *cache, struct damaged_key *out, size_t count_max)
+{
+	pthread_mutex_lock(&cache->lock);
+	size_t count = cache->damaged_count;
+	for (size_t i = 0; i < count && i < count_max; i++)
+		out[i] = cache->damaged[i];
+	pthread_mutex_unlock(&cache->lock);
+	return count;
+}
+
 /* ---- loading */
 
 static bool is_sealed_class(CK_OBJECT_CLASS class)
 {
 	return class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY;
+}
+
+static CK_RV load_stored_key(struct domain *domain, const Craton__Object *object,
+                             struct token_key *out, bool *is_padded)
+{
+	struct sealed_key sealed = { .domain = domain, .object = object };
+	CK_RV rv = token_borrow(domain_token(domain), &sealed.session);
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = opening_load(&sealed, out, is_padded);
+	token_return(domain_token(domain), sealed.session, rv);
+	return rv;
 }
 
 /* The seal is checked on a session of the pool: the keeper's session stays open when an operation
@@ -255,6 +309,8 @@ static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *obje
 	/* A key that this node has just created may still be in the token. */
 	if (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out))
 		return CKR_OK;
+	if (is_sealed_class(class) && object_is_stored(object))
+		return load_stored_key(cache->domain, object, out, is_padded);
 
 	CK_SESSION_HANDLE keeper;
 	CK_RV rv = token_keeper_enter_any(token, &keeper);
@@ -285,6 +341,7 @@ static CK_RV load_entry(struct key_cache *cache, struct entry *entry, bool is_ch
 	entry->key.generation = key.generation;
 	entry->state = rv == CKR_OK ? ENTRY_READY : ENTRY_FAILED;
 	entry->rv = rv;
+	note_loading_locked(cache, entry);
 
 	if (rv != CKR_OK) {
 		if (entry->in_table)
@@ -497,6 +554,7 @@ void key_cache_remove(struct key_cache *cache, const struct id *id)
 {
 	pthread_mutex_lock(&cache->lock);
 	cache->epoch++;
+	forget_damaged_locked(cache, id, NULL);
 	struct entry *entry = key_table_find(&cache->table, id);
 	if (entry)
 		remove_locked(cache, entry);
@@ -526,6 +584,7 @@ static void remove_slot(struct key_cache *cache, const uint32_t *slot)
 {
 	pthread_mutex_lock(&cache->lock);
 	cache->epoch++;
+	forget_damaged_locked(cache, NULL, slot);
 	for (struct entry *entry = cache->table.oldest, *newer; entry; entry = newer) {
 		newer = entry->newer;
 		if (!slot || entry->slot == *slot)

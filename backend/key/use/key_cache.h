@@ -151,3 +151,17 @@ struct key_cache_counts {
 
 /* Returns the cache's current statistics. */
 struct key_cache_counts key_cache_counts(struct key_cache *cache);
+
+/* The maximum number of damaged keys that the cache remembers. */
+#define DAMAGED_KEYS_MAX 256
+
+/* A stored key that could not be loaded because its seal is damaged. */
+struct damaged_key {
+	uint32_t slot;
+	struct id id;
+};
+
+/* Returns the number of damaged keys, and copies up to `count_max` of them to `out`. A key is
+ * forgotten when it is loaded after all, or when a key_cache_remove function covers it. Session
+ * keys, and keys that the token does not support, never count. No token call is made. */
+size_t key_cache_list_damaged(struct key_cache *cache, struct damaged_key *out, size_t count_max);

@@ -1,0 +1,339 @@
+#include "backend/key/check/opening.h"
+#include "backend/domain/domain_private.h"
+#include "backend/key/check_value.h"
+#include "backend/key/format/rfc5649.h"
+#include "backend/key/seal_private.h"
+#include "backend/token/adapt.h"
+#include "backend/token/answer.h"
+#include "common/messages/bytes.h"
+#include <string.h>
+
+/* Sizes in bytes. */
+#define WRAP_OVERHEAD 8
+#define CONTROL_KEY_SIZE 32
+#define MODULUS_SIZE_MAX 2049
+
+static const struct module *get_module(const struct sealed_key *sealed)
+{
+	return token_module(domain_token(sealed->domain));
+}
+
+/* Returns `rv`, or else a failure to destroy the key. */
+static CK_RV destroy_after(const struct sealed_key *sealed, CK_OBJECT_HANDLE key, CK_RV rv)
+{
+	CK_RV destroyed = get_module(sealed)->p11->C_DestroyObject(sealed->session, key);
+	return rv == CKR_OK ? destroyed : rv;
+}
+
+/* Returns the part of a seal that the token's AES key wrap has made. It may be empty. */
+static struct bytes find_key_wrap(const Craton__Object *object)
+{
+	struct bytes part = bytes_of_field(object->sealed->wrapped);
+	if (object->sealed->format == SEAL_KEY_WRAP)
+		return part;
+
+	size_t size = rfc5649_pad_size(object_number(object, CKA_VALUE_LEN, 0)) + WRAP_OVERHEAD;
+	if (object->sealed->format == SEAL_KEY_WRAP_AND_OAEP && size < part.size)
+		return (struct bytes){ part.data, size };
+	return (struct bytes){ NULL, 0 };
+}
+
+static CK_RV wrap_like_seal(const struct sealed_key *sealed, CK_OBJECT_HANDLE key, struct buf *out)
+{
+	const struct seal_way way = { (enum seal_kind)sealed->object->sealed->kind, SEAL_KEY_WRAP };
+	return seal_wrap(sealed->domain, sealed->session, way, key, out);
+}
+
+/* ---- Prints */
+
+static struct key_print hash_wrapping(struct bytes wrapped)
+{
+	struct key_print print = { .is_known = wrapped.size > 0 };
+	if (print.is_known)
+		sha256(&wrapped, 1, print.hash);
+	return print;
+}
+
+bool key_prints_differ(const struct key_print *first, const struct key_print *second)
+{
+	return first->is_known && second->is_known &&
+	       memcmp(first->hash, second->hash, SHA256_SIZE) != 0;
+}
+
+struct key_print key_print_of_seal(const Craton__Object *object)
+{
+	if (object->sealed->kind == SEAL_VALUE)
+		return (struct key_print){ .is_known = false };
+	return hash_wrapping(find_key_wrap(object));
+}
+
+CK_RV key_print_compute(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
+                        struct key_print *out)
+{
+	/* The node holds such a key because tokens fail to wrap it. */
+	*out = (struct key_print){ .is_known = false };
+	if (sealed->object->sealed->kind == SEAL_VALUE &&
+	    object_class(sealed->object) == CKO_PRIVATE_KEY)
+		return CKR_OK;
+
+	struct buf wrapped;
+	buf_init(&wrapped, SEALED_SIZE_MAX);
+
+	CK_RV rv = wrap_like_seal(sealed, key, &wrapped);
+	if (rv == CKR_OK)
+		*out = hash_wrapping(bytes_of_buf(&wrapped));
+
+	buf_finish(&wrapped);
+	return answer_ignore_refusal(rv);
+}
+
+CK_RV key_print_unseal(const struct sealed_key *sealed, struct key_print *out)
+{
+	CK_OBJECT_HANDLE key = 0;
+	CK_RV rv = unseal_checked(sealed->domain, sealed->session, sealed->object, &key);
+	if (rv != CKR_OK)
+		return answer_is_refusal(rv) ? CKR_WRONG_RESULT : rv;
+
+	return destroy_after(sealed, key, key_print_compute(sealed, key, out));
+}
+
+/* ---- Seals that do not open */
+
+/* Unwraps `wrapped` as a secret without uses, which needs no support for the key's own type. */
+static CK_RV try_unwrapping(const struct sealed_key *sealed, CK_KEY_TYPE type, struct bytes wrapped)
+{
+	const Craton__Sealed part = {
+		.kind = sealed->object->sealed->kind,
+		.wrapped = { wrapped.size, (uint8_t *)(uintptr_t)wrapped.data },
+	};
+	struct plan_token token = seal_token(sealed->domain);
+	struct physical template_ = { .count = 0 };
+	plan_opaque_key(&template_, &token, type, (enum seal_kind)part.kind);
+
+	CK_OBJECT_HANDLE key = 0;
+	CK_RV rv = seal_unwrap(sealed->domain, sealed->session, &part, &template_, &key);
+	return rv == CKR_OK ? destroy_after(sealed, key, rv) : rv;
+}
+
+/* Wraps and unwraps a random AES key or generic secret of `size` bytes. */
+static CK_RV try_control_key(const struct sealed_key *sealed, CK_KEY_TYPE type, CK_ULONG size)
+{
+	CK_MECHANISM mechanism = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
+	if (type == CKK_AES)
+		mechanism.mechanism = CKM_AES_KEY_GEN;
+
+	struct plan_token token = seal_token(sealed->domain);
+	struct physical template_ = { .count = 0 };
+	plan_opaque_key(&template_, &token, type, (enum seal_kind)sealed->object->sealed->kind);
+	physical_number(&template_, CKA_VALUE_LEN, size);
+
+	CK_OBJECT_HANDLE key = 0;
+	CK_RV rv = module_generate_key(get_module(sealed), sealed->session, &mechanism,
+	                               template_.list, template_.count, &key);
+	if (rv != CKR_OK)
+		return rv;
+
+	struct buf wrapped;
+	buf_init(&wrapped, SEALED_SIZE_MAX);
+	rv = destroy_after(sealed, key, wrap_like_seal(sealed, key, &wrapped));
+	if (rv == CKR_OK)
+		rv = try_unwrapping(sealed, type, bytes_of_buf(&wrapped));
+
+	buf_finish(&wrapped);
+	return rv;
+}
+
+/* Tokens give the same codes for a damaged wrapping as for a key that they do not support. A seal
+ * is damaged if it does not even unwrap as plain bytes, although a control of its size does. */
+static CK_RV explain_refusal(const struct sealed_key *sealed, CK_RV refusal)
+{
+	if (sealed->object->sealed->format == SEAL_ENCRYPTED)
+		return refusal;
+	if (refusal == CKR_ENCRYPTED_DATA_INVALID)
+		refusal = CKR_WRAPPED_KEY_INVALID;
+
+	struct bytes wrapped = find_key_wrap(sealed->object);
+	if (wrapped.size <= WRAP_OVERHEAD)
+		return refusal;
+	if (!answer_is_refusal(try_unwrapping(sealed, CKK_GENERIC_SECRET, wrapped)))
+		return refusal;
+
+	/* A token may have a least length for secrets, which the padded control would reach. */
+	CK_ULONG size = wrapped.size - WRAP_OVERHEAD;
+	if (sealed->object->sealed->kind != SEAL_VALUE)
+		size = object_number(sealed->object, CKA_VALUE_LEN, size);
+	if (try_control_key(sealed, CKK_GENERIC_SECRET, size) == CKR_OK)
+		return CKR_ENCRYPTED_DATA_INVALID;
+
+	/* Every token of a domain seals AES keys. */
+	CK_RV rv = try_control_key(sealed, CKK_AES, CONTROL_KEY_SIZE);
+	if (rv == CKR_OK)
+		return refusal;
+	return answer_is_refusal(rv) ? CKR_WRONG_RESULT : rv;
+}
+
+/* ---- Opening */
+
+CK_RV opening_unseal(const struct sealed_key *sealed, struct token_key *out, bool *is_padded)
+{
+	struct token *token = domain_token(sealed->domain);
+	CK_SESSION_HANDLE keeper;
+	*out = (struct token_key){ .generation = token_generation(token) };
+	CK_RV rv = token_keeper_enter_any(token, &keeper);
+	if (rv != CKR_OK)
+		return rv;
+
+	CK_OBJECT_HANDLE key = 0;
+	rv = unseal_for_use(sealed->domain, keeper, sealed->object, &key, is_padded);
+	if (answer_is_refusal(rv))
+		rv = unseal_for_use(sealed->domain, keeper, sealed->object, &key, is_padded);
+	token_keeper_leave(token);
+
+	if (rv == CKR_OK)
+		out->handle = key;
+	return answer_is_refusal(rv) ? explain_refusal(sealed, rv) : rv;
+}
+
+CK_RV opening_confirm(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
+{
+	struct key_print print, expected = key_print_of_seal(sealed->object);
+	CK_RV rv = key_print_compute(sealed, key, &print);
+	bool has_both = print.is_known && expected.is_known;
+	if (rv != CKR_OK || (has_both && !key_prints_differ(&print, &expected)))
+		return rv;
+
+	enum key_match match;
+	rv = check_value_compare(sealed->domain, sealed->session, key, sealed->object, &match);
+	if (rv != CKR_OK || match == KEY_MATCHES)
+		return rv;
+
+	/* An AES key has only one encoding. */
+	if (has_both && object_key_type(sealed->object) == CKK_AES)
+		return CKR_WRONG_RESULT;
+	if (!print.is_known && match == KEY_UNTESTED)
+		return CKR_OK;
+	if (!print.is_known)
+		return check_value_compare_copy(sealed->domain, sealed->session, key,
+		                                sealed->object);
+
+	rv = key_print_unseal(sealed, &expected);
+	if (rv == CKR_OK && key_prints_differ(&print, &expected))
+		return CKR_WRONG_RESULT;
+	return rv;
+}
+
+static CK_RV load_once(const struct sealed_key *sealed, struct token_key *out, bool *is_padded)
+{
+	CK_RV rv = opening_unseal(sealed, out, is_padded);
+	if (rv == CKR_OK)
+		rv = opening_confirm(sealed, out->handle);
+
+	if (rv != CKR_OK) {
+		token_key_destroy(domain_token(sealed->domain), out);
+		out->handle = 0;
+	}
+	return rv;
+}
+
+CK_RV opening_load(const struct sealed_key *sealed, struct token_key *out, bool *is_padded)
+{
+	CK_RV rv = load_once(sealed, out, is_padded);
+	if (rv != CKR_WRONG_RESULT)
+		return rv;
+
+	rv = load_once(sealed, out, is_padded);
+	if (rv == CKR_OK)
+		domain_note_wrong_result(sealed->domain);
+	return rv;
+}
+
+/* ---- Attributes */
+
+static CK_RV compare_modulus(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
+{
+	uint8_t modulus[MODULUS_SIZE_MAX];
+	CK_ATTRIBUTE told = { CKA_MODULUS, modulus, sizeof modulus };
+	CK_RV rv = get_module(sealed)->p11->C_GetAttributeValue(sealed->session, key, &told, 1);
+	if (rv != CKR_OK || !told.ulValueLen || told.ulValueLen > sizeof modulus)
+		return answer_ignore_refusal(rv);
+
+	struct bytes stored =
+		bytes_skip_zeros(attribute_bytes(object_get(sealed->object, CKA_MODULUS)));
+	if (!bytes_equal(stored, bytes_skip_zeros((struct bytes){ modulus, told.ulValueLen })))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return CKR_OK;
+}
+
+/* Early releases stored the token's check value of a derived key, which can be wrong, and tokens
+ * disagree about those of other types than AES. */
+static CK_RV compare_attributes(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
+{
+	const Craton__Object *object = sealed->object;
+	if (object_get(object, CKA_MODULUS))
+		return compare_modulus(sealed, key);
+	if (object_key_type(object) == CKK_AES && object_flag(object, CKA_LOCAL, false))
+		return check_value_confirm(sealed->domain, sealed->session, key, object);
+	return CKR_OK;
+}
+
+CK_RV opening_compare_attributes(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
+{
+	CK_RV rv = compare_attributes(sealed, key);
+	if (rv == CKR_ATTRIBUTE_VALUE_INVALID)
+		rv = compare_attributes(sealed, key);
+	return rv == CKR_ATTRIBUTE_VALUE_INVALID ? CKR_ENCRYPTED_DATA_INVALID : rv;
+}
+
+/* ---- Verifying */
+
+static CK_RV verify_data(const struct sealed_key *sealed)
+{
+	struct secret *value = NULL;
+	CK_RV rv = unseal_data_confirmed(sealed->domain, sealed->session, sealed->object, &value);
+	secret_destroy(value);
+	return answer_is_refusal(rv) ? explain_refusal(sealed, rv) : rv;
+}
+
+static CK_RV verify_object(const struct sealed_key *sealed)
+{
+	CK_RV rv = seal_check_on(sealed->domain, sealed->session, sealed->object);
+	if (rv != CKR_OK || object_is_resident(sealed->object))
+		return rv;
+	if (object_class(sealed->object) == CKO_DATA)
+		return verify_data(sealed);
+
+	struct token_key key;
+	bool is_padded;
+	rv = opening_load(sealed, &key, &is_padded);
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = opening_compare_attributes(sealed, key.handle);
+	token_key_destroy(domain_token(sealed->domain), &key);
+	return rv;
+}
+
+enum seal_verdict opening_verify(struct domain *domain, const Craton__Object *object, CK_RV *rv)
+{
+	*rv = CKR_OK;
+	if (!object->sealed)
+		return SEAL_SOUND;
+
+	struct sealed_key sealed = { .domain = domain, .object = object };
+	*rv = token_borrow(domain_token(domain), &sealed.session);
+	if (*rv != CKR_OK)
+		return SEAL_TOKEN_FAILED;
+
+	*rv = verify_object(&sealed);
+	token_return(domain_token(domain), sealed.session, *rv);
+
+	if (*rv == CKR_OK)
+		return SEAL_SOUND;
+	if (*rv == CKR_ENCRYPTED_DATA_INVALID)
+		return SEAL_DAMAGED;
+	if (answer_is_inconclusive(*rv))
+		return SEAL_TOKEN_FAILED;
+	if (answer_classify(*rv) == ANSWER_AMBIGUOUS && domain_probe(domain) != CKR_OK)
+		return SEAL_TOKEN_FAILED;
+	return SEAL_UNSUPPORTED;
+}
