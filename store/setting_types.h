@@ -56,6 +56,10 @@
  * about that client's use of the command. */
 #define SETTING_FOLLOWERS "followers"
 
+/* The last results of `craton cluster verify`, as three u64: the era, the wall clock time of the
+ * last pass in that era, and that of a later failure. A time is 0 if there was no such run. */
+#define SETTING_VERIFIED "verified"
+
 /* The cluster's level, the version of its formats (store/level.h), in decimal. Without this setting
  * the level is LEVEL_FIRST. */
 #define SETTING_LEVEL "level"

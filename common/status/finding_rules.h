@@ -77,6 +77,30 @@ RULE(FINDING_WRITE_FAILED, "disk_write_failed", WARNING, OUT,
 	"free space on the file system of `[node] state`, or repair the disk. The node resumes by "
 	"itself")
 
+/* Findings about silent damage in a member's state folder or token. */
+RULE(FINDING_STATE_DAMAGED, "state_damaged", WARNING, OUT,
+	"has damage in its state folder$1",
+	"if this lasts, check its disk, and " SEE_LOG)
+RULE(FINDING_STATE_REPAIRED, "state_repaired", WARNING, 0,
+	"repaired damage in its state folder $1 ago",
+	"check its disk and its memory. For the file's name, " SEE_LOG)
+RULE(FINDING_DISK_UNRELIABLE, "disk_unreliable", WARNING, 0,
+	"has repaired its state folder $1 times in 30 days",
+	"replace its disk or its host; `craton member replace $N` gives its place to a new node")
+RULE(FINDING_STATE_UNCHECKED, "state_unchecked", WARNING, 0,
+	"has finished no check of its state folder for $1",
+	"run `craton cluster verify`, and " SEE_LOG)
+RULE(FINDING_COMPUTES_WRONGLY, "token_computes_wrongly", WARNING, OUT | TRAIT_CLAUSE,
+	"its token gives wrong results for $1",
+	"repair or replace the HSM, then run `craton cluster verify`. The node repeats its tests "
+	"by itself")
+RULE(FINDING_RESULTS_DISCARDED, "results_discarded", WARNING, 0,
+	"discarded a wrong result of its token $1 ago ($2 since its start)",
+	"check the HSM and its own log, and replace it if this recurs")
+RULE(FINDING_KEYS_UNOPENED, "keys_do_not_open", WARNING, 0,
+	"has failed to open $1 stored key$2",
+	"keep all backups, and run `craton cluster verify`, which names the keys and the remedy")
+
 /* Findings about a member's part in Raft: contact, voting, lag and role. */
 RULE(FINDING_NOT_A_MEMBER, "not_a_member", CRITICAL, OUT,
 	"is not a member of a cluster yet",

@@ -64,7 +64,8 @@ static void add_log(json_t *object, const Craton__Status *status)
 	json_put_unsigned(object, "committed", status->commit_index);
 	json_put_unsigned(object, "last", status->last_index);
 	json_put_unsigned(object, "snapshot", status->snapshot_index);
-	json_put_unsigned(object, "objects", status->objects);
+	if (!status->is_partial)
+		json_put_unsigned(object, "objects", status->objects);
 }
 
 static void add_resources(json_t *object, const Craton__Status *status)
@@ -107,6 +108,30 @@ static void add_audit(json_t *object, const Craton__Status *status)
 	json_put_unsigned(audit, "hold_seconds", status->audit_hold_seconds);
 }
 
+static void put_age(json_t *object, const char *name, int64_t age_s)
+{
+	json_put(object, name, age_s > 0 ? json_integer(age_s) : json_null());
+}
+
+/* Releases up to 0.5.0 notice no damage, so they get no such object. */
+static void add_damage(json_t *object, const struct view_member *member)
+{
+	const struct vitals *vitals = &member->vitals;
+	const Craton__Status *status = member->answer.status;
+	if (!member->has_vitals || vitals->numbers[VITAL_REPAIRS] < 0 ||
+	    (status && !status->vitals.len))
+		return;
+
+	json_t *damage = json_put(object, "damage", json_object());
+	json_put_text(damage, "unrepaired", vitals->texts[VITAL_STATE_DAMAGE]);
+	json_put_signed(damage, "repairs", vitals->numbers[VITAL_REPAIRS]);
+	put_age(damage, "repaired_seconds_ago", vitals->numbers[VITAL_REPAIRED_AGO_S]);
+	put_age(damage, "checked_seconds_ago", vitals->numbers[VITAL_CHECKED_AGO_S]);
+	json_put_text(damage, "failing_algorithms", vitals->texts[VITAL_FAILING_ALGORITHMS]);
+	json_put_signed(damage, "wrong_results", vitals->numbers[VITAL_WRONG_RESULTS]);
+	json_put_signed(damage, "keys_unopened", vitals->numbers[VITAL_KEYS_UNOPENED]);
+}
+
 static void add_trouble(json_t *object, const struct cluster_view *view,
                         const struct view_member *member)
 {
@@ -136,6 +161,7 @@ void status_add_member_json(json_t *object, const struct cluster_view *view,
 	add_resources(object, status);
 	json_put(object, "digest", json_from_bytes(status->digest.data, status->digest.len));
 	add_audit(object, status);
+	add_damage(object, member);
 	json_t *peers = json_put(object, "peers", json_array()),
 	       *counters = json_put(object, "counters", json_object());
 	for (size_t i = 0; i < status->n_peers; i++)
@@ -173,6 +199,7 @@ static void add_unlisted(json_t *object, const struct cluster_view *view,
 		json_put_bool(object, "witness", true);
 	json_put_text(object, "role", view_name_role(view, member));
 	json_put_text(object, "state", view_name_state(member));
+	add_damage(object, member);
 	add_trouble(object, view, member);
 }
 
@@ -303,6 +330,8 @@ static void add_facts(json_t *document, const struct cluster_view *view,
 	if (facts->level >= BACKUP_MARK_LEVEL)
 		json_put_signed(document, "backup_lag_seconds",
 		                status_measure_backup_lag_ms(facts, view->wall_ms) / 1000);
+	if (facts->verify_passed_ms)
+		json_put_signed(document, "verify_passed_ms", facts->verify_passed_ms);
 	if (facts->grace)
 		add_grace(json_put(document, "keep_destroyed", json_object()), facts->grace);
 	if (status_are_approvals_well_formed(facts->approvals))

@@ -12,6 +12,8 @@
 /* bytes, beyond twice the directory: a snapshot and a backup each copy it */
 #define DISK_FREE_MIN (UINT64_C(512) << 20)
 #define FAILED_RECENTLY_S 300
+#define REPAIRS_TOLERATED 2 /* in 30 days */
+#define UNCHECKED_S_MAX (3 * STATUS_DAY_S)
 #define CONNECTING_MS 10000 /* after its start, a node may not have all connections yet */
 
 /* The complaint of a command begins with the member's name. */
@@ -84,6 +86,12 @@ static void add_with_reason(const struct judging *judging, enum finding_id id,
 	judge_report(judging, id, member->answer.name, DETAILS(reason));
 }
 
+static bool has_damaged_state(const struct view_member *member)
+{
+	const Craton__Status *status = member->answer.status;
+	return *member->vitals.texts[VITAL_STATE_DAMAGE] || (status && status->is_partial);
+}
+
 static void judge_state(const struct judging *judging, const struct view_member *member)
 {
 	static const enum finding_id ids[] = {
@@ -96,13 +104,22 @@ static void judge_state(const struct judging *judging, const struct view_member 
 	};
 	const Craton__Status *facts = judging->view->facts;
 	int64_t state = member->vitals.numbers[VITAL_STATE];
-	if (member->has_vitals && state != NODE_SERVING)
+	const char *algorithms = member->vitals.texts[VITAL_FAILING_ALGORITHMS];
+
+	if (has_damaged_state(member))
+		add_with_reason(judging, FINDING_STATE_DAMAGED, member, VITAL_STATE_DAMAGE);
+	if (*algorithms)
+		judge_report(judging, FINDING_COMPUTES_WRONGLY, member->answer.name,
+		             DETAILS(algorithms));
+
+	bool is_explained = *algorithms && state == NODE_TOKEN_OUT;
+	if (member->has_vitals && state != NODE_SERVING && !is_explained)
 		add_with_reason(judging,
 		                member->is_witness && state == NODE_STARTING
 		                        ? FINDING_WITNESS_STARTING
 		                        : ids[state],
 		                member, VITAL_TOKEN_TROUBLE);
-	if (member->is_suspended)
+	if (member->is_suspended && !has_damaged_state(member))
 		add_with_reason(judging, FINDING_WRITE_FAILED, member, VITAL_WRITE_FAILURE);
 	if (!member->has_vitals && facts && facts->vitals.len && facts->level >= VITALS_LEVEL)
 		judge_report(judging, FINDING_SILENT, member->answer.name, NO_DETAILS);
@@ -197,7 +214,8 @@ static bool has_other_digest(const Craton__Status *a, const Craton__Status *b)
 static void judge_digest(const struct judging *judging, const struct view_member *member)
 {
 	for (const struct view_member *other = judging->view->members; other < member; other++)
-		if (view_belongs(other) &&
+		if (view_belongs(other) && !has_damaged_state(member) &&
+		    !has_damaged_state(other) &&
 		    has_other_digest(member->answer.status, other->answer.status)) {
 			judge_report(judging, FINDING_DIRECTORY_DIFFERS, member->answer.name,
 			             DETAILS(other->answer.name,
@@ -310,6 +328,56 @@ static void judge_resources(const struct judging *judging, const struct view_mem
 		             DETAILS(NUMBER(numbers[VITAL_CONNECTIONS]), NUMBER(connections_max)));
 }
 
+static bool is_within_a_day(int64_t age_s)
+{
+	return age_s > 0 && age_s < STATUS_DAY_S;
+}
+
+/* The age comes from another host, so it may be any number. */
+static struct status_words format_seconds(int64_t age_s)
+{
+	return status_format_age((age_s < INT32_MAX ? age_s : INT32_MAX) * 1000);
+}
+
+static void judge_disk_history(const struct judging *judging, const struct view_member *member)
+{
+	const int64_t *numbers = member->vitals.numbers;
+	const char *name = member->answer.name;
+	if (is_within_a_day(numbers[VITAL_REPAIRED_AGO_S]))
+		judge_report(judging, FINDING_STATE_REPAIRED, name,
+		             DETAILS(format_seconds(numbers[VITAL_REPAIRED_AGO_S]).text));
+	if (numbers[VITAL_REPAIRS] > REPAIRS_TOLERATED)
+		judge_report(judging, FINDING_DISK_UNRELIABLE, name,
+		             DETAILS(NUMBER(numbers[VITAL_REPAIRS])));
+
+	/* The time before the node's start does not count. */
+	int64_t unchecked_s = numbers[VITAL_CHECKED_AGO_S];
+	if (!unchecked_s || unchecked_s > numbers[VITAL_UPTIME_S])
+		unchecked_s = numbers[VITAL_UPTIME_S];
+	if (unchecked_s > UNCHECKED_S_MAX && !has_damaged_state(member))
+		judge_report(judging, FINDING_STATE_UNCHECKED, name,
+		             DETAILS(format_seconds(unchecked_s).text));
+}
+
+/* A token that fails its tests explains both findings, and has a finding of its own. */
+static void judge_token_history(const struct judging *judging, const struct view_member *member)
+{
+	const int64_t *numbers = member->vitals.numbers;
+	const char *name = member->answer.name;
+	if (*member->vitals.texts[VITAL_FAILING_ALGORITHMS])
+		return;
+
+	if (is_within_a_day(numbers[VITAL_WRONG_RESULT_AGO_S]))
+		judge_report(judging, FINDING_RESULTS_DISCARDED, name,
+		             DETAILS(format_seconds(numbers[VITAL_WRONG_RESULT_AGO_S]).text,
+		                     NUMBER(numbers[VITAL_WRONG_RESULTS])));
+
+	int64_t unopened = numbers[VITAL_KEYS_UNOPENED];
+	if (unopened > 0)
+		judge_report(judging, FINDING_KEYS_UNOPENED, name,
+		             DETAILS(NUMBER(unopened), unopened == 1 ? "" : "s"));
+}
+
 /* NULL if no member has seen one. */
 static const char *find_clone(const struct cluster_view *view, const char *node)
 {
@@ -372,6 +440,8 @@ static void judge_running(const struct judging *judging, const struct view_membe
 		judge_report(judging, FINDING_BEHIND, name, DETAILS(NUMBER(member->lag)));
 	judge_digest(judging, member);
 	judge_resources(judging, member);
+	judge_disk_history(judging, member);
+	judge_token_history(judging, member);
 	judge_resident_keys(judging, member);
 	if (member->is_witness)
 		judge_witness(judging, member);

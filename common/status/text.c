@@ -31,7 +31,8 @@ static void set_numbers(struct status_row *row, const Craton__Status *status)
 	set_cell(row, COLUMN_APPLIED, status_format_number(status->applied_index).text);
 	set_cell(row, COLUMN_COMMITTED, status_format_number(status->commit_index).text);
 	set_cell(row, COLUMN_LAST, status_format_number(status->last_index).text);
-	set_cell(row, COLUMN_OBJECTS, status_format_number(status->objects).text);
+	if (!status->is_partial)
+		set_cell(row, COLUMN_OBJECTS, status_format_number(status->objects).text);
 }
 
 struct status_row status_format_row(const struct cluster_view *view,

@@ -165,9 +165,12 @@ static int64_t rank_answer(const struct view_answer *answer)
 	if (answer->health)
 		return 1 + (int64_t)answer->health->voters_connected +
 		       (answer->health->in_contact ? INT64_C(1) << 32 : 0);
-	return answer->status ? 1 + 2 * (answer->status->in_contact != 0) +
-	                                (strcmp(answer->status->role, "leader") == 0)
-	                      : 0;
+	if (!answer->status)
+		return 0;
+	if (answer->status->is_partial)
+		return 1;
+	return 2 + 2 * (answer->status->in_contact != 0) +
+	       (strcmp(answer->status->role, "leader") == 0);
 }
 
 /* `count` if there is none. */
@@ -297,6 +300,9 @@ bool view_init(struct cluster_view *view, const struct view_answer *answers, siz
 		                      member->vitals.numbers[VITAL_HAS_MAJORITY] &&
 		                      !member->is_isolated;
 	}
+
+	if (view->facts && view->facts->is_partial)
+		view->facts = NULL;
 	return true;
 }
 

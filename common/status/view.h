@@ -114,8 +114,8 @@ struct cluster_view {
 	const struct view_member *informed;
 
 	/* The Status reply that supplies all facts about the whole cluster. It comes from the
-	 * member `informed`. NULL if no member replied, or if the members were asked with a
-	 * client's rights. */
+	 * member `informed`. NULL if no member replied that can read its directory, or if the
+	 * members were asked with a client's rights. */
 	const Craton__Status *facts;
 
 	/* The cluster's list of members, including invited and removed members. It has

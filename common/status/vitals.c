@@ -7,8 +7,10 @@
 
 /* bytes of label, model and serial together, if all their bytes are escaped */
 #define NAMES_SIZE_MAX 256
-_Static_assert(2 + VITAL_COUNT * 8 + VITAL_TEXT_COUNT * 4 + NAMES_SIZE_MAX +
-                               (VITAL_TEXT_COUNT - VITAL_TOKEN_TROUBLE) * VITAL_TEXT_SIZE <=
+#define ALGORITHMS_SIZE_MAX 256
+#define LONG_TEXT_COUNT (VITAL_TEXT_COUNT - VITAL_TOKEN_TROUBLE - 1)
+_Static_assert(2 + VITAL_COUNT * 8 + VITAL_TEXT_COUNT * 4 + NAMES_SIZE_MAX + ALGORITHMS_SIZE_MAX +
+                               LONG_TEXT_COUNT * VITAL_TEXT_SIZE <=
                        VITALS_SIZE_MAX,
                "vitals do not fit a report");
 
@@ -37,7 +39,9 @@ void vitals_set_text(struct vitals *vitals, enum vital_text which, const void *t
 	char raw[VITAL_TEXT_SIZE] = "";
 	if (size)
 		memcpy(raw, text, size < sizeof raw ? size : sizeof raw - 1);
-	escape_controls(vitals->texts[which], VITAL_TEXT_SIZE, raw);
+
+	size_t size_max = which == VITAL_FAILING_ALGORITHMS ? ALGORITHMS_SIZE_MAX : VITAL_TEXT_SIZE;
+	escape_controls(vitals->texts[which], size_max, raw);
 }
 
 static int64_t clamp_number(int64_t number)

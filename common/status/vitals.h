@@ -144,6 +144,25 @@ enum vital {
 	 * (common/cryptoki/disclosure.h). */
 	VITAL_DISCLOSURE,
 
+	/* The number of repairs of the node's state folder in the last 30 days. */
+	VITAL_REPAIRS,
+
+	/* The seconds since the last of those repairs. This and the next two ages are at least 1,
+	 * and 0 if there was no such event. */
+	VITAL_REPAIRED_AGO_S,
+
+	/* The seconds since the last check of the whole state folder that found no damage. */
+	VITAL_CHECKED_AGO_S,
+
+	/* The seconds since the node last discarded a wrong result of its token. */
+	VITAL_WRONG_RESULT_AGO_S,
+
+	/* The number of wrong results that the node has discarded since it started. */
+	VITAL_WRONG_RESULTS,
+
+	/* The number of stored objects whose seals the node has failed to open. */
+	VITAL_KEYS_UNOPENED,
+
 	VITAL_COUNT
 };
 
@@ -172,6 +191,13 @@ enum vital_text {
 	/* The reason why the node could not load its TLS files after they changed. Empty if there
 	 * is no such failure. */
 	VITAL_RELOAD_FAILURE,
+
+	/* The damage in the node's state folder that is not repaired, and what to do about it. */
+	VITAL_STATE_DAMAGE,
+
+	/* The algorithms for which the token fails the node's own tests. This text is cut at 256
+	 * bytes. */
+	VITAL_FAILING_ALGORITHMS,
 
 	VITAL_TEXT_COUNT
 };

@@ -230,3 +230,7 @@
 /* From this cluster level (format version) on, the members that obey an option of OAEP serve it
  * beside those that open a release's ciphertexts without it (node/agreement/obedience.h). */
 #define OLD_FORMAT_LEVEL 6
+
+/* From this cluster level (format version) on, the directory records the last result of `craton
+ * cluster verify`. A program that knows this level also checks each backup that it writes. */
+#define VERIFY_LEVEL 6

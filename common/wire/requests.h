@@ -134,6 +134,11 @@
 	X(CLUSTER_SET, answer_cluster_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_cluster_set) \
 	X(CLUSTER_UPGRADE, answer_cluster_upgrade, NEEDS_ADMIN | NEEDS_REQUEST, \
 	  audit_cluster_upgrade) \
+	X(VERIFY_STATE, answer_verify_state, NEEDS_ADMIN | SERVES_WITNESS, audit_verify_state) \
+	X(VERIFY_OBJECTS, answer_verify_objects, NEEDS_ADMIN | NEEDS_SERVING, NOT_AUDITED, \
+	  .level = PLACES_LEVEL) \
+	X(VERIFY_END, answer_verify_end, NEEDS_ADMIN | NEEDS_REQUEST | CATCHES_UP, \
+	  audit_verify_end, .level = VERIFY_LEVEL) \
 	X(ADDRESS_PROBE, answer_address_probe, NEEDS_ADMIN | SERVES_WITNESS, NOT_AUDITED) \
 	X(MEMBER_SET, answer_member_set, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_set) \
 	X(MEMBER_ADD, answer_member_add, NEEDS_ADMIN | NEEDS_REQUEST, audit_member_add) \

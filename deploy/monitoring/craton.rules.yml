@@ -103,7 +103,7 @@ groups:
           description: "`craton status` names it. Record its [raft] listen with `craton member move`, or check DNS and the firewall."
 
       - alert: CratonTokenDown
-        expr: craton_token_up == 0
+        expr: craton_token_up == 0 unless craton_token_computes_wrongly == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -167,7 +167,7 @@ groups:
           description: "It was not enrolled since the domain keys were replaced. `craton status` names it and the remedy."
 
       - alert: CratonTokenErrors
-        expr: increase(craton_token_errors_total[10m]) > 5
+        expr: increase(craton_token_errors_total[10m]) > 5 unless craton_token_computes_wrongly == 1
         labels: {severity: warning}
         annotations:
           summary: "The token of node {{ $labels.instance }} fails now and then"
@@ -316,6 +316,57 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} cannot write to its disk"
           description: "Free space on the file system of [node] state, or repair the disk. The node resumes by itself."
+
+      - alert: CratonStateDamaged
+        expr: craton_state_damaged == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} has damage that it has not repaired"
+          description: "`craton status` names the file and the remedy."
+
+      - alert: CratonStateRepaired
+        expr: max by (job) (craton_findings{code="state_repaired"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} has repaired its state folder"
+          description: "`craton status` names the node. Check its disk and its memory."
+
+      - alert: CratonDiskUnreliable
+        expr: craton_state_repairs >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} keeps finding damage in its state folder"
+          description: "Replace its disk or its host, with `craton member replace`."
+
+      - alert: CratonStateUnchecked
+        expr: max by (job) (craton_findings{code="state_unchecked"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} has finished no check of its state for three days"
+          description: "Run `craton cluster verify`, and see the log of the node that `craton status` names."
+
+      - alert: CratonTokenComputesWrongly
+        expr: craton_token_computes_wrongly == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "The token of node {{ $labels.instance }} gives wrong results"
+          description: "`craton status` names the algorithms. Repair or replace the HSM, then run `craton cluster verify`."
+
+      - alert: CratonResultsDiscarded
+        expr: max by (job) (craton_findings{code="results_discarded"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} has discarded a wrong result of its token"
+          description: "`craton status` names the node. Check the HSM, and replace it if this recurs."
+
+      - alert: CratonKeysDoNotOpen
+        expr: max by (job) (craton_findings{code="keys_do_not_open"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A node of {{ $labels.job }} has failed to open a stored key"
+          description: "Keep all backups. `craton cluster verify` names the keys and the remedy."
 
       - alert: CratonBackupOld
         expr: time() - max by (job) (craton_backup_timestamp_seconds) > 8 * 86400 and on (job) craton_objects > 0

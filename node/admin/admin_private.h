@@ -43,6 +43,9 @@ CK_RV choice_answer(struct context *context, const char *subject, const char *me
  * failure. */
 enum err spares_describe(struct node *node, Craton__Status *status);
 
+/* Sets status->verify_passed_ms and status->verify_failed_ms. Returns the directory's errors. */
+enum err verify_describe(struct node *node, Craton__Status *status);
+
 /* Fills status->audit_chains and status->audit_hold_seconds, if the cluster keeps an audit trail.
  * Returns ERR_NO_MEMORY or ERR_IO on failure. */
 enum err trail_describe(struct node *node, Craton__Status *status);

@@ -167,9 +167,7 @@ static char *describe_wait(struct node *node, const struct consensus_status *con
 	return strdup(text);
 }
 
-/* The part that the role `backup` gets, too. */
-static bool add_basics(struct node *node, const struct consensus_status *consensus,
-                       Craton__Status *body)
+static bool add_backup_mark(struct node *node, Craton__Status *body)
 {
 	struct backup_mark mark;
 	if (directory_backup_mark(node->directory, &mark) != ERR_OK)
@@ -177,11 +175,19 @@ static bool add_basics(struct node *node, const struct consensus_status *consens
 	body->change_index = mark.change_index;
 	body->backup_index = mark.backup_index;
 	body->unsaved_since_ms = mark.unsaved_ms;
+	return true;
+}
+
+/* The part that the role `backup` gets, too. */
+static bool add_basics(struct node *node, const struct consensus_status *consensus,
+                       Craton__Status *body)
+{
 	body->node = strdup(node->config->name);
 	body->state = strdup(node_state_name(node_state(node)));
 	body->leader = strdup(members_name(node, consensus, consensus->leader));
 	body->in_contact = consensus_has_majority(node->consensus);
 	body->level = directory_level(node->directory);
+	body->level_known = LEVEL_KNOWN;
 	body->era = directory_era(node->directory);
 	body->is_witness = node->config->is_witness;
 	return body->node && body->state && body->leader;
@@ -202,6 +208,7 @@ static bool add_self(struct node *node, const struct consensus_status *consensus
                      Craton__Status *body)
 {
 	body->role = strdup(role_name(consensus->role));
+	body->version = strdup(CRATON_VERSION);
 	body->waits_for = describe_wait(node, consensus);
 	body->term = consensus->term;
 	body->last_index = consensus->last_index;
@@ -216,17 +223,15 @@ static bool add_self(struct node *node, const struct consensus_status *consensus
 	body->authority_seconds = certificate_authority_seconds(node);
 	body->backup_ms = backup_last_ms(node);
 	body->follower_ms = followers_get_last_ms(node);
-	return body->role && body->waits_for && add_own_token(node, body);
+	return body->role && body->version && body->waits_for && add_own_token(node, body);
 }
 
 static bool add_level(struct node *node, Craton__Status *body)
 {
 	struct gate_view view;
-	body->version = strdup(CRATON_VERSION);
-	body->level_known = LEVEL_KNOWN;
 	body->accepts_old_tickets = directory_applied(node->directory) &&
 	                            ticket_keys_accept_old(node);
-	if (!body->version || gate_look(node, &view) != ERR_OK)
+	if (gate_look(node, &view) != ERR_OK)
 		return false;
 	struct gate_next next = gate_next(&view);
 	if (next.step == GATE_WAITS_FOR_TIME)
@@ -310,31 +315,60 @@ static bool add_domain(struct node *node, Craton__Status *body)
 	return ok;
 }
 
-static Craton__Status *build_status(struct node *node, const struct consensus_status *consensus,
-                                    bool names_keys)
+static bool add_cluster_facts(struct node *node, bool names_keys, Craton__Status *body)
+{
+	return add_digest(node, body) && add_level(node, body) && add_backup_mark(node, body) &&
+	       spares_describe(node, body) == ERR_OK && trail_describe(node, body) == ERR_OK &&
+	       add_domain(node, body) && tokens_describe(node, body) == ERR_OK &&
+	       add_space(node, body) && members_describe(node, body) && add_grace(node, body) &&
+	       add_approvals(node, body) && verify_describe(node, body) == ERR_OK &&
+	       upkeep_add_due_certificates(node, body) &&
+	       pending_pins_describe(node, names_keys, body) &&
+	       periods_describe(node, names_keys, body) &&
+	       resident_keys_describe(node, names_keys, body);
+}
+
+/* This part needs no readable directory. */
+static Craton__Status *build_own_status(struct node *node, const struct consensus_status *consensus)
 {
 	Craton__Status *body = message_create(&craton__status__descriptor);
 	if (!body)
 		return NULL;
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) &&
-	    add_peers(node, consensus, body) && add_digest(node, body) && add_level(node, body) &&
-	    add_basics(node, consensus, body) && add_settings(node, body) &&
-	    add_counters(node, consensus, body) && spares_describe(node, body) == ERR_OK &&
-	    trail_describe(node, body) == ERR_OK && add_domain(node, body) &&
-	    tokens_describe(node, body) == ERR_OK && add_space(node, body) &&
-	    members_describe(node, body) && add_grace(node, body) && add_approvals(node, body) &&
-	    upkeep_add_due_certificates(node, body) &&
-	    pending_pins_describe(node, names_keys, body) &&
-	    periods_describe(node, names_keys, body) &&
-	    resident_keys_describe(node, names_keys, body))
+	    add_peers(node, consensus, body) && add_basics(node, consensus, body) &&
+	    add_settings(node, body) && add_counters(node, consensus, body))
 		return body;
+
 	craton__status__free_unpacked(body, NULL);
 	return NULL;
+}
+
+static Craton__Status *build_status(struct node *node, const struct consensus_status *consensus,
+                                    bool names_keys)
+{
+	Craton__Status *body = build_own_status(node, consensus);
+	if (!body || add_cluster_facts(node, names_keys, body))
+		return body;
+
+	/* Half of the facts would be taken for all of them. */
+	craton__status__free_unpacked(body, NULL);
+	body = build_own_status(node, consensus);
+	if (body)
+		body->is_partial = true;
+	return body;
 }
 
 Craton__Status *node_describe(struct node *node, const struct consensus_status *consensus)
 {
 	return build_status(node, consensus, false);
+}
+
+static CK_RV fail_as_unreadable(struct context *context)
+{
+	struct complaint why = damage_get_disk(&context->node->damage).unrepaired;
+	return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
+	                    "the node cannot read its directory%s%s", *why.text ? ": " : "",
+	                    why.text);
 }
 
 static CK_RV answer_full_status(struct context *context)
@@ -348,6 +382,9 @@ static CK_RV answer_full_status(struct context *context)
 		return CKR_HOST_MEMORY;
 	context->reply->body_case = CRATON__REPLY__BODY_STATUS;
 	context->reply->status = body;
+	if (body->is_partial && !context->request->status->accepts_partial)
+		return fail_as_unreadable(context);
+
 	return !context->request->status->wants_events || diagnosis_add_events(body)
 	               ? CKR_OK
 	               : CKR_HOST_MEMORY;
@@ -365,6 +402,8 @@ static CK_RV answer_backup_status(struct context *context)
 	consensus_status(node->consensus, &consensus);
 	status->role = strdup(consensus_leads(node->consensus) ? "leader" : "follower");
 	status->applied_index = consensus_applied(node->consensus);
+	if (!add_backup_mark(node, status))
+		return fail_as_unreadable(context);
 	return status->role && add_basics(node, &consensus, status) ? CKR_OK : CKR_HOST_MEMORY;
 }
 

@@ -75,6 +75,30 @@ static void measure_resources(struct node *node, int64_t numbers[VITAL_COUNT])
 	numbers[VITAL_DISK_SIZE] = (int64_t)(disk.f_blocks * disk.f_frsize);
 }
 
+/* A time in the future, from a clock that was ahead, counts as unknown. */
+static int64_t measure_age_s(int64_t then_ms, int64_t now_ms)
+{
+	if (!then_ms || then_ms > now_ms)
+		return 0;
+	return (now_ms - then_ms) / 1000 + 1;
+}
+
+static void describe_damage(struct node *node, struct vitals *out)
+{
+	struct disk_damage disk = damage_get_disk(&node->damage);
+	vitals_set_text(out, VITAL_STATE_DAMAGE, disk.unrepaired.text,
+	                strlen(disk.unrepaired.text));
+	out->numbers[VITAL_REPAIRS] = (int64_t)disk.repairs;
+	out->numbers[VITAL_REPAIRED_AGO_S] = measure_age_s(disk.repaired_s * 1000, clock_wall_ms());
+	out->numbers[VITAL_CHECKED_AGO_S] = measure_age_s(disk.checked_s * 1000, clock_wall_ms());
+
+	struct token_damage token = damage_get_token(&node->damage);
+	vitals_set_text(out, VITAL_FAILING_ALGORITHMS, token.failing.text,
+	                strlen(token.failing.text));
+	out->numbers[VITAL_WRONG_RESULTS] = (int64_t)token.wrong_results;
+	out->numbers[VITAL_WRONG_RESULT_AGO_S] = measure_age_s(token.wrong_result_ms, clock_ms());
+}
+
 void node_measure_vitals(struct node *node, const struct consensus_status *consensus,
                          struct vitals *out)
 {
@@ -90,5 +114,6 @@ void node_measure_vitals(struct node *node, const struct consensus_status *conse
 		describe_token(node, out);
 	describe_consensus(node, consensus, out);
 	describe_credentials(node, out);
+	describe_damage(node, out);
 	measure_resources(node, out->numbers);
 }

@@ -167,6 +167,24 @@ static void write_token(struct exposition *to, struct node *node, const struct o
 	              "Uses of a key that had to be loaded first.");
 	write_counter(to, "key_cache_evictions", keys.evictions,
 	              "Keys unloaded to make room for others.");
+	write_gauge(to, "token_computes_wrongly", *vitals->texts[VITAL_FAILING_ALGORITHMS] != '\0',
+	            "1 while the token fails one of the node's own tests.");
+	write_counter(to, "token_wrong_results", (uint64_t)vitals->numbers[VITAL_WRONG_RESULTS],
+	              "Wrong results of the token that the node has discarded.");
+	write_gauge(to, "keys_unopened", vitals->numbers[VITAL_KEYS_UNOPENED],
+	            "Stored keys that the node has failed to open.");
+}
+
+static void write_state_damage(struct exposition *to, struct node *node,
+                               const struct overview *overview)
+{
+	struct disk_damage disk = damage_get_disk(&node->damage);
+	write_gauge(to, "state_damaged", *disk.unrepaired.text || overview->status->is_partial,
+	            "1 while the state folder has damage that is not repaired.");
+	write_gauge(to, "state_repairs", (int64_t)disk.repairs,
+	            "Repairs of the state folder in the last 30 days.");
+	write_gauge(to, "state_check_timestamp_seconds", disk.checked_s,
+	            "When a check of the whole state folder last found no damage; 0: never.");
 }
 
 static void write_connections(struct exposition *to, struct node *node)
@@ -295,10 +313,16 @@ static void write_resources(struct exposition *to, const struct overview *overvi
 		write_gauge(to, "disk_size_bytes", numbers[VITAL_DISK_SIZE],
 		            "Size of the file system of the state folder.");
 	}
-	write_gauge(to, "directory_size_bytes", (int64_t)overview->status->directory_file_bytes,
-	            "Size of the directory's file.");
 	write_counter(to, "log_lines_dropped", log_dropped(),
 	              "Log lines that could not be written.");
+}
+
+static void write_directory(struct exposition *to, const struct overview *overview)
+{
+	write_resident_keys(to, overview);
+	write_periods(to, overview->status->periods);
+	write_gauge(to, "directory_size_bytes", (int64_t)overview->status->directory_file_bytes,
+	            "Size of the directory's file.");
 	write_gauge(to, "objects", (int64_t)overview->status->objects, "Objects in all slots.");
 	write_gauge(to, "keep_destroyed_seconds",
 	            (int64_t)(overview->status->grace->period_ms / 1000),
@@ -358,8 +382,9 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
 	write_raft(&to, overview);
 	write_peers(&to, overview);
 	write_counts(&to, &overview->view);
-	write_resident_keys(&to, overview);
-	write_periods(&to, overview->status->periods);
+	if (!overview->status->is_partial)
+		write_directory(&to, overview);
+	write_state_damage(&to, node, overview);
 	write_resources(&to, overview);
 	write_usage(&to, node);
 	write_findings(&to, &overview->view);

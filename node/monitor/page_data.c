@@ -139,10 +139,10 @@ static bool add_slots(json_t *document, struct directory *directory)
 {
 	struct slot_record *slots;
 	size_t count;
+	json_t *array = json_put(document, "slots", json_array());
 	if (directory_slots(directory, &slots, &count) != ERR_OK)
 		return false;
 	json_put_unsigned(document, "slot_count", count);
-	json_t *array = json_put(document, "slots", json_array());
 	for (size_t i = 0; i < count && i < SLOTS_SHOWN; i++) {
 		bool is_open = is_open_to_all(directory, slots[i].slot);
 		json_t *object = json_append(array, json_object());
@@ -205,7 +205,8 @@ bool page_write_data(FILE *out, const struct sampler *sampler, const struct over
 		add_member(json_append(members, json_object()), sampler, view, &view->members[i]);
 	add_invited(json_put(document, "invited", json_array()), view);
 	add_spares(json_put(document, "spares", json_array()), overview->status);
-	bool ok = add_slots(document, sampler->node->directory) &&
+	bool has_slots = add_slots(document, sampler->node->directory);
+	bool ok = (has_slots || overview->status->is_partial) &&
 	          add_events(json_put(document, "events", json_array()));
 	return json_write(out, document, 0) && ok;
 }

@@ -410,10 +410,7 @@ static bool hello_body(struct node *node, Craton__Reply *reply)
 	body->knows_pkcs11_3_2 = true;
 	if (directory_cluster_id(node->directory, &cluster))
 		wire_set_bytes(&body->cluster, cluster.bytes, ID_SIZE);
-	if (!body->node)
-		return false;
-
-	return reply_add_revoked_keys(node, reply);
+	return body->node != NULL;
 }
 
 static void set_fault(Craton__Reply *reply, Craton__Fault fault, const char *complaint)
@@ -497,6 +494,15 @@ static enum err greet(struct connection *connection, struct client *client,
 
 	if (err == ERR_OK && !hello_body(node, reply))
 		err = ERR_NO_MEMORY;
+
+	/* Root on this host needs no list of revoked nodes, and must see the status of a damaged
+	 * node. */
+	bool is_local_admin = client->may_administer && !client->certificate;
+	if (err == ERR_OK && !reply_add_revoked_keys(node, reply) && !is_local_admin) {
+		set_fault(reply, CRATON__FAULT__FAULT_NOT_SERVING,
+		          "the revocations cannot be read");
+		err = ERR_REFUSED;
+	}
 	if (err == ERR_OK && !diagnosis_add_health(node, client, request->hello, reply->hello))
 		err = ERR_NO_MEMORY;
 

@@ -116,7 +116,7 @@ static bool check_certificate(struct context *context)
 	                                                       &client->trust);
 	const char *rejection = verdict.rejection;
 	if (rejection)
-		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", rejection);
+		context_fail(context, trust_choose_fault(verdict), "%s", rejection);
 	return !rejection;
 }
 

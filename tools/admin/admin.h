@@ -132,6 +132,10 @@ struct admin {
 	 * its token. Commands that poll must not set it. */
 	bool checks_pin;
 
+	/* If true, member_status_fetch also returns the partial status of a node that cannot read
+	 * its directory. */
+	bool accepts_partial;
+
 	/* A log index that the command knows from its own files. No majority can lower it. */
 	uint64_t index_min;
 

@@ -125,6 +125,7 @@ static bool fetch_once(struct admin *admin, struct member_status *out)
 	size_t count = admin->config.member_count;
 	body.wants_events = admin->wants_events;
 	body.checks_pin = admin->checks_pin;
+	body.accepts_partial = admin->accepts_partial;
 	admin_call_all(admin, REQUEST_FOR(status, &body), QUICK_PATIENCE_MS, false, results);
 	for (size_t i = 0; i < count; i++) {
 		const struct admin_connection *connection = &results[i].connection;

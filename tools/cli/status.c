@@ -169,6 +169,7 @@ ADMIN_COMMAND(status_run)(struct admin *admin, const struct options *options,
 {
 	struct cluster_status status;
 	admin->checks_pin = true;
+	admin->accepts_partial = true;
 	enum err err = cluster_status_fetch_all(admin, &status, complaint);
 	if (err == ERR_OK)
 		err = cluster_status_check_access(admin, &status, complaint);

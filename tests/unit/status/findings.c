@@ -88,6 +88,14 @@ static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
 		{ VITAL_MISADDRESSED, 2, "b:member_misaddressed!" },
 		{ VITAL_MISADDRESSED, 1, "a:member_misaddressed!" },
 		{ VITAL_MISADDRESSED, -1, "" },
+		{ VITAL_REPAIRED_AGO_S, 1, "c:state_repaired" },
+		{ VITAL_REPAIRED_AGO_S, STATUS_DAY_S, "" },
+		{ VITAL_REPAIRS, 2, "" },
+		{ VITAL_REPAIRS, 3, "c:disk_unreliable" },
+		{ VITAL_WRONG_RESULT_AGO_S, 1, "c:results_discarded" },
+		{ VITAL_WRONG_RESULT_AGO_S, -1, "" },
+		{ VITAL_KEYS_UNOPENED, 1, "c:keys_do_not_open" },
+		{ VITAL_KEYS_UNOPENED, -1, "" },
 	};
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		cluster_reset(3);
@@ -113,6 +121,42 @@ static void trusted_token_of_an_older_release_is_noted_as_untested(void)
 
 	token.level = TEXT("user");
 	CHECK_BOTH("");
+}
+
+static void wrong_token_has_one_finding(void)
+{
+	cluster_reset(3);
+	vitals_set_text(&c->vitals, VITAL_FAILING_ALGORITHMS, "AES", 3);
+	c->vitals.numbers[VITAL_WRONG_RESULT_AGO_S] = c->vitals.numbers[VITAL_KEYS_UNOPENED] = 1;
+	CHECK_BOTH("c:token_computes_wrongly!");
+
+	c->vitals.numbers[VITAL_STATE] = NODE_TOKEN_OUT;
+	CHECK_BOTH("c:token_computes_wrongly!");
+}
+
+static void only_long_running_node_of_this_release_counts_as_unchecked(void)
+{
+	cluster_reset(3);
+	c->vitals.numbers[VITAL_CHECKED_AGO_S] = 9 * STATUS_DAY_S;
+	CHECK_BOTH("");
+	c->vitals.numbers[VITAL_UPTIME_S] = 4 * STATUS_DAY_S;
+	CHECK_BOTH("c:state_unchecked");
+	c->vitals.numbers[VITAL_CHECKED_AGO_S] = -1;
+	CHECK_BOTH("");
+	c->vitals.numbers[VITAL_CHECKED_AGO_S] = 0;
+	CHECK_BOTH("c:state_unchecked");
+
+	vitals_set_text(&c->vitals, VITAL_STATE_DAMAGE, "log", 3);
+	CHECK_BOTH("c:state_damaged!");
+}
+
+static void partial_status_does_not_speak_for_the_cluster(void)
+{
+	cluster_reset(3);
+	a->status.is_partial = true;
+	a->status.n_spares = 0;
+	CHECK_BOTH("a:state_damaged!");
+	CU_ASSERT_PTR_EQUAL(cluster_view_listed(3)->facts, &b->status);
 }
 
 static void failed_reload_fails(void)
@@ -639,6 +683,9 @@ static void vitals_of_other_releases_are_read_and_short_ones_refused(void)
 
 TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_page),
       SAY(trusted_token_of_an_older_release_is_noted_as_untested), SAY(failed_reload_fails),
+      SAY(wrong_token_has_one_finding),
+      SAY(only_long_running_node_of_this_release_counts_as_unchecked),
+      SAY(partial_status_does_not_speak_for_the_cluster),
       SAY(certificate_has_the_finding_of_its_remaining_time),
       SAY(due_certificate_of_any_member_in_contact_is_reported),
       SAY(member_that_is_down_leaves_no_redundancy), SAY(small_healthy_cluster_does_not_fail),
