@@ -151,6 +151,11 @@ CK_RV answer_backup_read(struct context *context)
 		return context_fail(context, CRATON__FAULT__FAULT_UNKNOWN_OBJECT,
 		                    "this node has no such backup: it has expired, or the node was "
 		                    "restarted; repeat craton backup save");
+
+	/* Otherwise the client would keep returning for the rest of an unreadable file. */
+	if (err == ERR_IO && request->offset <= INT64_MAX)
+		backups_remove(context->node->backups, &id);
+
 	CK_RV rv = err == ERR_OK && !request->is_follower
 	                   ? record_download(context, &request->id)
 	                   : context_fail_err(context, err, "reading the backup");

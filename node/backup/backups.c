@@ -209,6 +209,7 @@ static enum err write_records(struct backups *backups, struct backup *backup,
 	head.version = (char *)(uintptr_t)CRATON_VERSION;
 	head.node = (char *)(uintptr_t)node->config->name;
 	head.taken_ms = taken_ms;
+	head.is_checked = true;
 	head.time_ms = backup_head_changed_ms(&head);
 	/* the cluster has no records of its members yet: a restore must know their ids and names,
 	 * too */

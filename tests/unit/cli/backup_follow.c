@@ -237,6 +237,72 @@ static void last_member_gets_time_although_it_stalls(void)
 	CHECK_EQUAL(b->noted_ms, FAKE_BACKUP_TAKEN_MS);
 }
 
+static void next_member_is_asked_after_late_damage(void)
+{
+	begin_case();
+	a->finds_damage = true;
+	a->writes_until = deadline_in(LONG_WRITE_MS);
+	runner_check("backup save saved/one -c conf", 0, "a: a row is damaged");
+	CHECK_EQUAL(b->noted_ms, FAKE_BACKUP_TAKEN_MS);
+
+	follow_cluster("a: a row is damaged");
+	check_saved(true);
+}
+
+static void unchecked_backup_is_the_last_choice_and_displaces_none(void)
+{
+	begin_case();
+	b->checks_rows = true;
+	struct path old = save_old_backup(0, "");
+	CHECK_EQUAL(a->begun, 0);
+
+	b->finds_damage = true;
+	runner_check(path_format("backup save %s --force -c conf", old.text).text, 1, "is kept");
+	runner_check("backup save --folder saved --keep 1 -c conf", 0, "none was removed");
+	runner_check(path_format("backup verify %s", old.text).text, 0, "from b");
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_printed, "domain show saved/"));
+}
+
+/* The head of the backup stays readable. */
+static void flip_late_bit(struct path path)
+{
+	FILE *file = fopen(path.text, "r+e");
+	CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+	CHECK_EQUAL(fseek(file, -1000, SEEK_END), 0);
+	int byte = fgetc(file);
+	CHECK_EQUAL(fseek(file, -1000, SEEK_END), 0);
+	fputc(byte ^ 1, file);
+	CHECK_EQUAL(fclose(file), 0);
+}
+
+static void rotted_backup_does_not_count_in_rotation(void)
+{
+	begin_case();
+	struct path oldest = save_old_backup(0, ""), sound = save_old_backup(1, "");
+	flip_late_bit(save_old_backup(2, ""));
+
+	runner_check("backup save --folder saved --keep 2 -c conf", 0, "does not count");
+	CU_ASSERT_TRUE(path_exists(sound));
+	CU_ASSERT_FALSE(path_exists(oldest));
+}
+
+static void thinning_keeps_the_only_sound_backup(void)
+{
+	const struct id cluster = { "fake" };
+	struct path files[3];
+	for (unsigned sound = 0; sound < 3; sound++) {
+		begin_case();
+		for (unsigned i = 0; i < 3; i++) {
+			files[i] = save_old_backup(i, "-follow");
+			if (i != sound)
+				flip_late_bit(files[i]);
+		}
+
+		backup_folder_thin("saved", &cluster, 1, NULL);
+		CU_ASSERT_TRUE(path_exists(files[sound]));
+	}
+}
+
 static void tear_down(void)
 {
 	fake_backups_stop();
@@ -253,5 +319,7 @@ TESTS_WITH("cli: backup follow", NULL, tear_down,
            SAY(majority_that_is_lost_during_the_backup_is_reported),
            SAY(failed_rename_leaves_no_partial_file), SAY(rotation_reports_a_failed_removal),
            SAY(thinning_reports_a_failed_removal_and_goes_on),
-           SAY(only_a_member_without_progress_is_left),
+           SAY(only_a_member_without_progress_is_left), SAY(next_member_is_asked_after_late_damage),
+           SAY(unchecked_backup_is_the_last_choice_and_displaces_none),
+           SAY(rotted_backup_does_not_count_in_rotation), SAY(thinning_keeps_the_only_sound_backup),
            SAY(last_member_gets_time_although_it_stalls))

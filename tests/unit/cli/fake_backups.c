@@ -52,6 +52,7 @@ void fake_backups_take(struct backup_node *node)
 	head.taken_ms = FAKE_BACKUP_TAKEN_MS;
 	head.objects = OBJECTS;
 	head.slots = 1;
+	head.is_checked = node->checks_rows;
 	CU_ASSERT_EQUAL_FATAL(backup_writer_begin(fd, "backup", &head, &writer, NULL), ERR_OK);
 	write_slot(writer, node->stray_slot);
 	CU_ASSERT_EQUAL_FATAL(backup_writer_close(writer, hash, NULL), ERR_OK);
@@ -80,6 +81,7 @@ static void reply_status(const struct backup_node *node, struct fake_call *call,
 	reply->status->state = (char *)fake_bytes(call, "serving", 7).data;
 	reply->status->role = reply->status->leader = (char *)fake_bytes(call, "follower", 8).data;
 	reply->status->in_contact = !node->is_cut_off;
+	reply->status->level_known = node->checks_rows ? VERIFY_LEVEL : 0;
 	if (!node->follow_until)
 		return;
 
@@ -103,6 +105,12 @@ static void begin_backup(struct backup_node *node, struct fake_call *call,
 		memcpy(node->id.bytes, id->data, ID_SIZE);
 		node->begun++;
 	}
+	if (!is_new && node->finds_damage && deadline_passed(node->writes_until)) {
+		node->id = (struct id){ { 0 } };
+		set_fault(call, reply, CRATON__FAULT__FAULT_NOT_SERVING, "a row is damaged");
+		return;
+	}
+
 	reply->body_case = CRATON__REPLY__BODY_BACKUP_STATE;
 	reply->backup_state = fake_alloc(call, sizeof *reply->backup_state);
 	craton__backup_state__init(reply->backup_state);

@@ -31,6 +31,8 @@ extern struct backup_node {
 	bool is_stalled;
 	uint64_t objects_written;
 
+	bool checks_rows;    /* Its release is later than 0.5.0. */
+	bool finds_damage;   /* It gives up each backup at the end of the writing. */
 	bool is_taken;       /* The test has prepared `data`. */
 	Craton__Fault fault; /* The reply to BackupBegin. */
 	bool is_cut_off;     /* The status shows no contact with a majority. */

@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/escape.h"
 #include "common/base/text/format.h"
+#include "common/base/text/shell_word.h"
 #include "common/cryptoki/resident_key.h"
 #include "common/wire/levels.h"
 #include "tools/cli/member/member.h"
@@ -230,12 +231,20 @@ static void print_slots(FILE *out, const struct backup_contents *contents)
 static void print_verdict(FILE *out, const char *name, const Craton__BackupHead *head)
 {
 	if (head->format > BACKUP_FORMAT_FIRST)
-		fprintf(out, "%s: complete and undamaged\n\n", name);
+		fprintf(out, "%s: complete and undamaged\n", name);
 	else
+		fprintf(out, "%s: complete, but its last %d bytes were not checked\n", name,
+		        SHA256_SIZE);
+
+	fprintf(out, "Checked: the file's checksum and structure, which show damage since it was "
+	             "written.\n");
+	if (!head->is_checked)
 		fprintf(out,
-		        "%s: complete, but its last %d bytes were not checked\nIn format 1 that "
-		        "needs a token: cratond -c FILE domain show BACKUP\n\n",
-		        name, SHA256_SIZE);
+		        "Its node ran a release that copies damaged objects without noticing.\n");
+	fprintf(out,
+	        "Not checked: that it is authentic, and that its keys open. Only a token can "
+	        "tell:\n  cratond -c FILE domain show %s\n\n",
+	        shell_word_quote(name).text);
 }
 
 void backup_contents_print(FILE *out, const char *name, const struct backup_contents *contents)
@@ -300,5 +309,7 @@ json_t *backup_contents_to_json(const char *name, const struct backup_contents *
 	add_json_members(json_put(document, "members", json_array()), head);
 	json_put_unsigned(document, "unchecked_bytes",
 	                  head->format > BACKUP_FORMAT_FIRST ? 0 : SHA256_SIZE);
+	json_put_bool(document, "checked_by_node", head->is_checked);
+	json_put_bool(document, "keys_opened", false);
 	return document;
 }

@@ -1,4 +1,5 @@
 #include "tools/cli/backup/backup_fetch.h"
+#include "common/wire/levels.h"
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -12,14 +13,30 @@
 
 /* ------------------------------------------------------------------ which members */
 
-static unsigned rank(const struct member_status *status)
+/* The members are asked in this order. Releases up to 0.5.0 copy their rows without checking them.
+ */
+enum backup_rank {
+	RANK_FOLLOWER,
+	RANK_LEADER,
+	RANK_OLDER_FOLLOWER,
+	RANK_OLDER_LEADER,
+	RANK_NOT_SERVING,
+	RANK_UNREACHABLE, /* it may be back by then */
+	RANK_COUNT
+};
+
+static enum backup_rank rank(const struct member_status *status)
 {
 	const Craton__Status *body = member_status(status);
 	if (!body)
-		return 4; /* it may be back by then */
+		return RANK_UNREACHABLE;
 	if (!member_is_serving(status))
-		return 3;
-	return strcmp(body->role, "leader") == 0 ? 2 : 1;
+		return RANK_NOT_SERVING;
+
+	bool leads = strcmp(body->role, "leader") == 0;
+	if (body->level_known < VERIFY_LEVEL)
+		return leads ? RANK_OLDER_LEADER : RANK_OLDER_FOLLOWER;
+	return leads ? RANK_LEADER : RANK_FOLLOWER;
 }
 
 /* It has no token to authenticate a backup with. */
@@ -31,11 +48,14 @@ static bool is_witness(const struct member_status *status)
 static void order(struct admin *admin, const struct member_status *statuses,
                   struct backup_members *out)
 {
-	for (unsigned wanted = 1; wanted <= 4; wanted++)
+	for (enum backup_rank wanted = 0; wanted < RANK_COUNT; wanted++) {
 		for (size_t i = 0; i < admin->config.member_count; i++)
 			if (!statuses[i].is_excluded && !is_witness(&statuses[i]) &&
 			    rank(&statuses[i]) == wanted)
 				out->list[out->count++] = &admin->config.members[i];
+		if (wanted == RANK_LEADER)
+			out->checking_count = out->count;
+	}
 }
 
 enum err backup_members_find(struct admin *admin, struct backup_members *out,
@@ -247,23 +267,34 @@ enum err backup_fetch_read(struct backup_fetch *fetch, struct backup_contents *c
 	int64_t patience_ms = fetch->admin->config.command_ms;
 	deadline_ms deadline = deadline_in(patience_ms);
 	uint64_t most = fetch->file->size;
+	size_t failed_writes = 0;
+
 	for (;; fetch->first++) { /* a backup that has to begin again does so at another member */
 		enum err err = find_member(fetch, complaint);
-		if (err == ERR_OK) {
+		bool has_member = err == ERR_OK;
+		if (has_member) {
 			err = fetch_pieces(fetch, complaint);
 			admin_disconnect(&fetch->connection);
+		}
+		if (err == ERR_OK)
+			return backup_contents_read(fetch->file->part, fetch->progress, contents,
+			                            complaint);
+
+		/* A member may find damage only at the end of a long backup. The next one still
+		 * gets its turn. */
+		if (has_member && err == ERR_BUSY && ++failed_writes < fetch->members->count) {
+			fetch->setback = *complaint;
+			deadline = deadline_in(patience_ms);
 		}
 		if (fetch->file->size > most) {
 			most = fetch->file->size;
 			deadline = deadline_in(patience_ms);
 		}
+
 		bool is_forgotten = err == ERR_NOT_FOUND; /* the node has removed it */
 		if ((!retry_is_transient(err) && !is_forgotten) || deadline_passed(deadline) ||
 		    fetch->is_follower)
-			return err == ERR_OK
-			               ? backup_contents_read(fetch->file->part, fetch->progress,
-			                                      contents, complaint)
-			               : err;
+			return err;
 		poll(NULL, 0, RETRY_PAUSE_MS);
 	}
 }

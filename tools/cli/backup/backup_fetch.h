@@ -10,12 +10,16 @@
 
 /*
  * The members to ask for a backup, in order of preference. Members that are in contact with a
- * majority come first, with the leader as the last of them.
+ * majority come first. Among them, those that check their rows precede older releases, and
+ * followers precede the leader.
  */
 struct backup_members {
 	const struct client_member *list[MEMBERS_MAX];
 
 	size_t count;
+
+	/* The number of members that were serving, and check their rows, when the list was made. */
+	size_t checking_count;
 
 	/* The id of the cluster, or zero if no member has replied. */
 	struct id cluster;
@@ -54,6 +58,9 @@ struct backup_fetch {
 
 	/* True after backup_fetch_leave_member. The next member then gets unlimited time. */
 	bool has_left_member;
+
+	/* The reason of the last member that gave up a backup which it had begun, or empty. */
+	struct complaint setback;
 
 	/* The size of the complete backup in bytes, or 0 until the member has written it. */
 	uint64_t size;

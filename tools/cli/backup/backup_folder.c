@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/text/format.h"
 #include "tools/cli/backup/backup_file.h"
+#include "tools/cli/backup/backup_contents.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -167,6 +168,38 @@ static enum err remove_entry(const char *folder, const struct backup_entry *entr
 	               : err;
 }
 
+/* Reads the whole file, at most once. */
+static enum err check_entry(const char *folder, struct backup_entry *entry,
+                            struct complaint *complaint)
+{
+	char path[PATH_MAX];
+	enum err err = join(folder, entry->name, path, complaint);
+	if (err != ERR_OK || entry->is_sound)
+		return err;
+
+	struct progress silent = { .is_terminal = false };
+	struct backup_contents contents;
+	err = backup_contents_read(path, &silent, &contents, complaint);
+	backup_contents_release(&contents);
+	entry->is_sound = err == ERR_OK;
+	return err;
+}
+
+/* Returns how many of the first entries can go, so that `wanted` sound ones are left. */
+static size_t count_surplus(const char *folder, const struct entries *entries, uint64_t wanted)
+{
+	size_t left = entries->count;
+	while (wanted && left > wanted) {
+		struct complaint why = { "" };
+		if (check_entry(folder, &entries->list[--left], &why) == ERR_OK)
+			wanted--;
+		else
+			fprintf(stderr, "craton: warning: %s; it does not count for --keep\n",
+			        why.text);
+	}
+	return wanted ? 0 : left;
+}
+
 /* Names after `soon` come from a clock that was ahead. They count as the oldest, or they would
  * displace every later backup. */
 static int compare(const void *left, const void *right, void *soon)
@@ -187,7 +220,9 @@ enum err backup_folder_rotate(const char *folder, const struct id *cluster, cons
 	backup_name(soon, cluster, clock_wall_ms() + RECENT_MS);
 	if (entries.count)
 		qsort_r(entries.list, entries.count, sizeof *entries.list, compare, soon);
-	for (size_t i = 0; err == ERR_OK && entries.count - i + 1 > keep; i++, ++*removed)
+
+	size_t surplus = count_surplus(folder, &entries, keep - 1);
+	for (size_t i = 0; err == ERR_OK && i < surplus; i++, ++*removed)
 		err = remove_entry(folder, &entries.list[i], complaint);
 	free(entries.list);
 	return err;
@@ -219,15 +254,48 @@ enum err backup_folder_name_followed(const char *folder, const struct id *cluste
 	return join(folder, name, path, complaint);
 }
 
+/* A kept backup stands for the removed ones beside it. Returns the index of the first such backup
+ * that is damaged, or `count`. */
+static size_t find_damaged_substitute(const char *folder, struct backup_entry *list, size_t count,
+                                      struct complaint *complaint)
+{
+	for (size_t i = 0; i < count; i++) {
+		bool is_beside_removal = (i > 0 && !list[i - 1].is_kept) ||
+		                         (i + 1 < count && !list[i + 1].is_kept);
+		if (list[i].is_kept && is_beside_removal &&
+		    check_entry(folder, &list[i], complaint) != ERR_OK)
+			return i;
+	}
+	return count;
+}
+
+/* Plans as if the damaged substitutes were absent, and takes them off the list. */
+static enum err plan_without_damaged(const char *folder, struct entries *entries, uint64_t days,
+                                     struct complaint *complaint)
+{
+	for (enum err err = ERR_OK;; err = ERR_DAMAGED) {
+		backup_plan_thinning(entries->list, entries->count, clock_wall_ms(), days);
+		size_t damaged = find_damaged_substitute(folder, entries->list, entries->count,
+		                                         complaint);
+		if (damaged == entries->count)
+			return err;
+
+		entries->list[damaged] = entries->list[--entries->count];
+	}
+}
+
 /* A file that cannot be removed does not keep the others. */
 enum err backup_folder_thin(const char *folder, const struct id *cluster, uint64_t days,
                             struct complaint *complaint)
 {
 	struct entries entries = { NULL, 0 };
 	enum err err = gather(folder, cluster, SUFFIX_FOLLOWED, "", &entries, complaint);
-	size_t count = err == ERR_OK ? entries.count : 0;
-	backup_plan_thinning(entries.list, count, clock_wall_ms(), days);
-	for (size_t i = 0; i < count; i++)
+	if (err == ERR_OK)
+		err = plan_without_damaged(folder, &entries, days, complaint);
+	else
+		entries.count = 0;
+
+	for (size_t i = 0; i < entries.count; i++)
 		if (!entries.list[i].is_kept &&
 		    remove_entry(folder, &entries.list[i], complaint) != ERR_OK)
 			err = ERR_IO;

@@ -23,11 +23,11 @@ enum err backup_folder_next(const char *folder, const struct id *cluster, int64_
                             char path[PATH_MAX], struct complaint *complaint);
 
 /*
- * Removes the oldest backups of `cluster` until `keep` are left, and sets `*removed` to the number
- * of files removed. Files with other names or other contents are not touched. `saved` is the path
- * of the backup that was just saved. It always stays, even if its name is not the newest, because
- * the clock may have been set back. Returns ERR_IO if the folder cannot be read or a file cannot be
- * removed.
+ * Removes the oldest backups of `cluster` until `keep` sound ones are left, and sets `*removed` to
+ * the number of files removed. Files with other names or other contents are not touched. `saved` is
+ * the path of the backup that was just saved. It always stays, even if its name is not the newest,
+ * because the clock may have been set back. Returns ERR_IO if the folder cannot be read or a file
+ * cannot be removed.
  */
 enum err backup_folder_rotate(const char *folder, const struct id *cluster, const char *saved,
                               uint64_t keep, unsigned *removed, struct complaint *complaint);
@@ -50,7 +50,8 @@ enum err backup_folder_name_followed(const char *folder, const struct id *cluste
 /*
  * Removes the backups of `cluster` that `craton backup follow` has saved and that
  * backup_plan_thinning does not keep. No other file is touched. Returns ERR_IO if the folder cannot
- * be read or a file cannot be removed.
+ * be read or a file cannot be removed. Returns ERR_DAMAGED if it has kept another backup in place
+ * of a damaged one.
  */
 enum err backup_folder_thin(const char *folder, const struct id *cluster, uint64_t days,
                             struct complaint *complaint);

@@ -92,6 +92,11 @@ static enum err attempt_backup(struct follower *follower, struct complaint *comp
 		work_ms = now_ms - begun_ms < work_max_ms ? now_ms - begun_ms : work_max_ms;
 	follower->plan = backup_plan_next(err == ERR_OK ? contents.head : NULL, work_ms, now_ms);
 	follower->first = fetch.first + (err != ERR_OK);
+
+	/* A member that does not check its rows is only a stopgap. */
+	if (err == ERR_OK && follower->members.checking_count && !contents.head->is_checked)
+		follower->first = 0;
+
 	backup_contents_release(&contents);
 	return err;
 }

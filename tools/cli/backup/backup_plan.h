@@ -31,6 +31,9 @@ struct backup_entry {
 
 	/* True if backup_plan_thinning has decided to keep the file. */
 	bool is_kept;
+
+	/* True once the whole file has been read and found undamaged. */
+	bool is_sound;
 };
 
 /* The schedule of the next backup. If all fields are zero, a backup is due at once. */
