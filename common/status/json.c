@@ -366,7 +366,7 @@ json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms)
 	return array;
 }
 
-static void add_finding(void *findings, const struct cluster_finding *finding)
+void status_add_finding_json(void *findings, const struct cluster_finding *finding)
 {
 	json_t *object = json_append(findings, json_object());
 	json_put_text(object, "code", finding->rule->code);
@@ -396,6 +396,6 @@ json_t *status_to_json(const struct cluster_view *view)
 	                      : json_from_text(""));
 	json_put(document, "spares",
 	         knows_spares ? status_spares_to_json(facts, view->wall_ms) : json_array());
-	status_judge(view, add_finding, json_put(document, "findings", json_array()));
+	status_judge(view, status_add_finding_json, json_put(document, "findings", json_array()));
 	return document;
 }

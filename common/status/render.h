@@ -80,3 +80,6 @@ json_t *status_approvals_to_json(const Craton__Approvals *approvals);
  * the cluster's shared wrapping keys for a recovery. `wall_ms` is the current time, which decides
  * whether it is time to test again that a token can open a backup. */
 json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms);
+
+/* Appends a finding to the JSON array that is its context. */
+finding_visitor status_add_finding_json;

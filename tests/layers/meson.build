@@ -40,6 +40,7 @@ foreach name, part : {
   'cli-resident': [cli_resident_lib, cli_resident_deps],
   'cli-doctor': [cli_doctor_lib, cli_doctor_deps],
   'cli-checkup': [cli_checkup_lib, cli_checkup_deps],
+  'cli-verify': [cli_verify_lib, cli_verify_deps],
   'cli-install': [cli_install_lib, cli_install_deps],
   'cli-dev': [cli_dev_lib, cli_dev_deps],
   'cli-debug': [cli_debug_lib, cli_debug_deps],

@@ -368,6 +368,11 @@ const struct option_text command_option_texts[] = {
 	    "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long " \
 	    "(s, m, h, d, w), or off (default);\n" \
 	    "                      a shorter period takes effect only after the present one") \
+	ROW(cluster_verify_run, ANY_VIEW, "cluster verify", NULL, "conf", \
+	    "check that every stored key still opens on every member", \
+	    "Each member checks its state folder, and opens each key from its seal. No key " \
+	    "signs, and applications keep running.\n" \
+	    "Exits with 1 if it finds damage, or if a member could not be checked.") \
 	ROW(cluster_purge_run, CURRENT_VIEW, "cluster purge", NULL, "conf socket yes", \
 	    "erase all destroyed keys and removed slots before their grace period ends", \
 	    "A shortened keep-destroyed takes effect at once. Only for root on a node. Asks for " \
@@ -587,7 +592,7 @@ const struct command_group command_groups[] = {
 	{ "certificate", "issue, renew and revoke certificates" },
 	{ "authority", "change to a new certificate authority" },
 	{ "approver", "manage the administrators who vote on dangerous acts" },
-	{ "cluster", "show and change the settings of the cluster" },
+	{ "cluster", "verify the cluster, and show and change its settings" },
 	{ "member", "add, change and remove nodes" },
 	{ "audit", "read, export and verify the audit trail" },
 	{ "backup", "take and check backups" },

@@ -6,6 +6,7 @@
 #	                               → audit → slot → shared
 #	        → backup → member
 #	        → checkup → slot
+#	        → verify → shared
 #	        → install → certificate, doctor
 #	        → resident → key
 #	        → debug → doctor → key → audit
@@ -20,13 +21,13 @@ cli_shared_dep = declare_dependency(link_with: cli_shared_lib, dependencies: cli
 
 foreach part : [
   'slot', 'audit', 'credentials', 'member', 'approval', 'certificate', 'backup', 'key', 'doctor',
-  'resident', 'dev', 'debug', 'checkup', 'install',
+  'resident', 'dev', 'debug', 'checkup', 'install', 'verify',
 ]
   subdir(part)
 endforeach
 
 # The program: its table of commands, its entry point, and craton cluster.
-cli_deps = [cli_backup_dep, cli_certificate_dep, cli_checkup_dep, cli_debug_dep, cli_install_dep, cli_resident_dep]
+cli_deps = [cli_backup_dep, cli_certificate_dep, cli_checkup_dep, cli_debug_dep, cli_install_dep, cli_resident_dep, cli_verify_dep]
 cli_lib = static_library('cli', 'cluster.c', 'commands.c', 'program.c',
   dependencies: cli_deps, c_args: escaped_output)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: cli_deps)

@@ -26,7 +26,8 @@ static struct checkup_facts facts;
 static void prepare_node(size_t i)
 {
 	Craton__Status *status = &cluster.nodes[i].status;
-	status->level = status->level_known = ROUTINE_RENEWAL_LEVEL;
+	status->level = status->level_known = VERIFY_LEVEL;
+	status->verify_passed_ms = NOW_MS;
 	uses[i] = (Craton__Sighting){ .identity = TEXT("client:web"),
 		                      .key = approver_key.key,
 		                      .address = TEXT("192.0.2.1"),
@@ -119,6 +120,22 @@ static void revealing_or_untested_token_only_warns(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "protection~"));
 }
 
+static void only_a_failed_verification_is_an_error(void)
+{
+	prepare_cluster(NODES);
+	leader->verify_passed_ms = NOW_MS - 36 * DAY_MS;
+	CHECK_LINES("verify~");
+	leader->verify_passed_ms = 0;
+	CHECK_LINES("verify~");
+	leader->verify_failed_ms = NOW_MS;
+	CHECK_LINES("verify! verify~");
+
+	prepare_cluster(NODES);
+	leader->level = VERIFY_LEVEL - 1;
+	cluster.nodes[1].vitals.numbers[VITAL_REPAIRED_AGO_S] = 1;
+	CU_ASSERT_PTR_NULL(strpbrk(summarise_checks(), "!?"));
+}
+
 static void missing_safeguards_are_errors(void)
 {
 	prepare_cluster(1);
@@ -197,7 +214,8 @@ static void no_check_passes_without_a_majority(void)
 	cluster_stop(1);
 	cluster_stop(2);
 	cluster_isolate(0);
-	CHECK_LINES("health! health? redundancy? backup? follower? spare? grace? authority_timer? "
+	CHECK_LINES("health! health? redundancy? backup? follower? spare? verify? grace? "
+	            "authority_timer? "
 	            "client_timers? authority_key? slots? approvers? protection? derivation?");
 }
 
@@ -220,8 +238,9 @@ static void keys_that_applications_may_read_only_warn(void)
 }
 
 TESTS("cli: checkup", SAY(optional_protections_only_warn),
-      SAY(revealing_or_untested_token_only_warns), SAY(missing_safeguards_are_errors),
-      SAY(neglected_safeguards_are_errors), SAY(remains_of_a_former_domain_are_errors),
-      SAY(timers_need_a_recent_run), SAY(authority_key_is_found_by_command_note_or_timer),
+      SAY(only_a_failed_verification_is_an_error), SAY(revealing_or_untested_token_only_warns),
+      SAY(missing_safeguards_are_errors), SAY(neglected_safeguards_are_errors),
+      SAY(remains_of_a_former_domain_are_errors), SAY(timers_need_a_recent_run),
+      SAY(authority_key_is_found_by_command_note_or_timer),
       SAY(keys_that_applications_may_read_only_warn), SAY(missing_facts_are_unknown),
       SAY(no_check_passes_without_a_majority))

@@ -8,7 +8,7 @@ unit_programs += { 'cli': { 'needs': [cli_fakes_dep, cli_dep, node_state_dep, ma
   'issue', 'key_commands', 'key_due', 'key_import', 'key_kmip', 'key_lookup', 'key_refusals', 'key_versions', 'manual', 'master_key', 'print', 'redact', 'renewal', 'resident', 'revocation', 'slots', 'times', 'user_files',
 ] } }
 unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, certificates_support_dep, stepped_clock_dep], 'files': [
-  'approve', 'backup', 'backup_plan', 'foreign_cluster', 'member', 'member_code', 'stale',
+  'approve', 'backup', 'backup_plan', 'foreign_cluster', 'member', 'member_code', 'stale', 'verify',
 ] } }
 unit_programs += { 'cli-checkup': { 'needs': [cli_checkup_dep, declare_dependency(sources: files('../status/cluster.c'))], 'files': ['checkup'] } }
 test('cli: backup_follow', executable('test-cli-backup_follow', 'backup_follow.c', include_directories: top, link_args: '-Wl,--wrap=fsync,--wrap=rename,--wrap=unlink',

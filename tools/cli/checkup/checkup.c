@@ -149,6 +149,7 @@ static const struct check_row check_rows[] = {
 	{ "backup", checkup_check_backup, BACKUP_LEVEL },
 	{ "follower", checkup_check_follower, BACKUP_MARK_LEVEL },
 	{ "spare", checkup_check_spare, SPARE_PASSED_LEVEL },
+	{ "verify", checkup_check_verify, 0 },
 	{ "grace", checkup_check_grace, DESTROYED_LEVEL },
 	{ "authority_timer", checkup_check_authority_timer, RENEWALS_LEVEL },
 	{ "client_timers", checkup_check_client_timers, RENEWALS_LEVEL },

@@ -47,7 +47,7 @@ typedef void checkup_check(struct checkup *checkup);
 /* safeguards.c */
 checkup_check checkup_check_backup, checkup_check_follower, checkup_check_spare,
 	checkup_check_slots, checkup_check_grace, checkup_check_approvers, checkup_check_protection,
-	checkup_check_redundancy;
+	checkup_check_redundancy, checkup_check_verify;
 
 /* timers.c */
 checkup_check checkup_check_authority_timer, checkup_check_client_timers;

@@ -12,12 +12,16 @@
 /* After this time, a follower counts as switched off on purpose. */
 #define FOLLOWER_RETIRED_MS (30 * DAY_MS)
 
+/* A monthly `craton cluster verify` stays below this age. */
+#define VERIFIED_MS_MAX (35 * DAY_MS)
+
 #define ADVICE_BACKUP \
 	"run `craton backup save FILE`, and set up `systemctl enable --now craton-backup.timer` " \
 	"as in \"Nightly backups\" in backups.md"
 #define ADVICE_FOLLOWER \
 	"on the host that takes the backups, run `systemctl enable --now craton-backup-follow`; " \
 	"`journalctl -u craton-backup-follow` shows its errors"
+#define ADVICE_VERIFY "run `craton cluster verify`"
 #define ADVICE_GRACE "run `craton cluster set keep-destroyed 7d`"
 #define ADVICE_APPROVER "`craton approver add NAME --certificate FILE`"
 
@@ -108,6 +112,37 @@ void checkup_check_spare(struct checkup *checkup)
 		checkup_add_line(checkup, CHECKUP_OK, "", "%s last passed its check on %s",
 		                 status->spares[i]->name,
 		                 status_format_date(status->spares[i]->passed_ms).text);
+}
+
+/* Only a failed run is an error, so that a cluster stays ready after its upgrade. */
+void checkup_check_verify(struct checkup *checkup)
+{
+	const Craton__Status *status = checkup->view->facts;
+	int64_t passed_ms = status->verify_passed_ms, wall_ms = checkup->view->wall_ms;
+	if (status->level < VERIFY_LEVEL) {
+		checkup_add_line(
+			checkup, CHECKUP_WARNING, ADVICE_UPGRADE,
+			"the cluster does not record the results of `craton cluster verify` yet");
+		return;
+	}
+
+	if (status->verify_failed_ms)
+		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_VERIFY ", and follow its advice",
+		                 "`craton cluster verify` failed on %s",
+		                 status_format_time(status->verify_failed_ms).text);
+	if (!passed_ms) {
+		checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_VERIFY,
+		                 "`craton cluster verify` has not passed %s",
+		                 status->era ? "since the last restore, recovery or new domain"
+		                             : "yet");
+		return;
+	}
+
+	bool is_current = !status->verify_failed_ms && passed_ms > wall_ms - VERIFIED_MS_MAX &&
+	                  passed_ms < wall_ms + DAY_MS;
+	checkup_add_line(
+		checkup, is_current ? CHECKUP_OK : CHECKUP_WARNING, is_current ? "" : ADVICE_VERIFY,
+		"`craton cluster verify` last passed on %s", status_format_time(passed_ms).text);
 }
 
 void checkup_check_grace(struct checkup *checkup)

@@ -50,9 +50,10 @@ static const struct {
 	                  "trailing_entries sessions keys answer_limit generate_limit "
 	                  "restart_after wrap_mechanism unix_mode connections hello frame "
 	                  "catch_up stop pin_check reclaim_after rsa_bits dsa_bits dh_bits "
-	                  "frame_memory ",
+	                  "frame_memory self_test ",
 	                  "^(-?[0-9]{1,7} ?(ms|s|m|h)?|0x[0-9a-fA-F]{1,8}|auto)$" },
-	[FORM_CHOICE] = { " mode syslog learn level parameter policy witness removable required ",
+	[FORM_CHOICE] = { " mode syslog learn level parameter policy witness removable required "
+	                  "check_results ",
 	                  "^(yes|no|true|false|auto|off|enhanced|basic|error|warn|info|debug|none|"
 	                  "bytes|own|host)$" },
 	[FORM_NAMES] = { " name label users node_generated entry_point ",

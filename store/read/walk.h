@@ -1,0 +1,27 @@
+/* Reads the objects of all slots one at a time, in the order of their places, which is the same on
+ * all nodes. No transaction stays open between two calls, so the caller may take its time. */
+#pragma once
+#include "store/directory.h"
+
+struct walked_object {
+	/* The caller frees the object. */
+	Craton__Object *object;
+
+	/* Both are Destroyed.number for a result of directory_walk_destroyed. */
+	uint64_t place, version;
+
+	/* True if the object or its slot is destroyed, and kept for the grace period. */
+	bool is_destroyed;
+};
+
+/* Reads the first object whose place is above `after`. The objects of destroyed slots are included.
+ * Returns ERR_NOT_FOUND if there is none, and ERR_BUSY if it was destroyed during the call. */
+enum err directory_walk_objects(struct directory *directory, uint64_t after,
+                                struct walked_object *out);
+
+/* Does the same for the objects that were destroyed one by one. */
+enum err directory_walk_destroyed(struct directory *directory, uint64_t after,
+                                  struct walked_object *out);
+
+/* Reads the place of the newest object, or 0 if there is none. */
+enum err directory_last_place(struct directory *directory, uint64_t *out);
