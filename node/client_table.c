@@ -1,4 +1,5 @@
 #include "node/client_table.h"
+#include "common/base/crypto/digest.h"
 #include "common/base/file.h"
 #include "common/base/log/log.h"
 #include "common/base/log/reminder.h"
@@ -235,6 +236,40 @@ bool client_table_parse(struct client_table *table, struct bytes file)
 
 /* The file */
 
+/* The file ends with the SHA-256 of its message. These bytes precede the hash, and make it the
+ * protobuf field 1000, which releases up to 0.5.0 neither write nor read. */
+static const uint8_t hash_field[] = { 0xc2, 0x3e, SHA256_SIZE };
+
+static bool has_wrong_hash(const struct buf *file)
+{
+	uint8_t hash[SHA256_SIZE];
+	if (file->size < sizeof hash_field + sizeof hash)
+		return false;
+
+	size_t size = file->size - sizeof hash_field - sizeof hash;
+	if (memcmp(file->data + size, hash_field, sizeof hash_field) != 0)
+		return false;
+
+	sha256(&(struct bytes){ file->data, size }, 1, hash);
+	return memcmp(file->data + size + sizeof hash_field, hash, sizeof hash) != 0;
+}
+
+static enum err write_with_hash(const char *path, const Craton__ClientListReply *list)
+{
+	uint8_t hash[SHA256_SIZE];
+	struct buf file;
+	buf_init(&file, FILE_SIZE_MAX);
+
+	wire_pack_into(&list->base, &file);
+	sha256(&(struct bytes){ file.data, file.size }, 1, hash);
+	buf_add(&file, hash_field, sizeof hash_field);
+	buf_add(&file, hash, sizeof hash);
+
+	enum err err = file.failed ? ERR_NO_MEMORY : file_write(path, file.data, file.size, 0600);
+	buf_finish(&file);
+	return err;
+}
+
 static void read_file(struct client_table *table)
 {
 	struct buf file;
@@ -242,6 +277,8 @@ static void read_file(struct client_table *table)
 	file_sweep(table->path);
 
 	enum err err = file_read(table->path, &file);
+	if (err == ERR_OK && has_wrong_hash(&file))
+		err = ERR_DAMAGED;
 	if (err == ERR_OK && !client_table_parse(table, (struct bytes){ file.data, file.size }))
 		err = ERR_DAMAGED;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
@@ -254,19 +291,17 @@ static void read_file(struct client_table *table)
 static enum err write_file(struct client_table *table)
 {
 	Craton__ClientListReply *list = message_create(&craton__client_list_reply__descriptor);
-	ProtobufCBinaryData packed = { 0, NULL };
 	if (!list)
 		return ERR_NO_MEMORY;
 
 	enum err err = ERR_NO_MEMORY;
 	list->upkeep = sightings_export(table->sightings);
-	if (list->upkeep && client_table_list(table, list) && wire_pack(&list->base, &packed))
-		err = file_write(table->path, packed.data, packed.len, 0600);
+	if (list->upkeep && client_table_list(table, list))
+		err = write_with_hash(table->path, list);
 	if (err != ERR_OK && reminder_is_due(&table->failure, err_name(err)))
 		log_warn("node", "client history not saved file=\"%s\" reason=\"%s\"", table->path,
 		         strerror(errno));
 
-	free(packed.data);
 	craton__client_list_reply__free_unpacked(list, NULL);
 	return err;
 }

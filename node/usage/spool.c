@@ -1,7 +1,9 @@
 #include "node/usage/spool.h"
 #include "common/base/clock.h"
+#include "common/base/crypto/digest.h"
 #include "common/base/file.h"
 #include "common/base/path.h"
+#include "common/base/text/format.h"
 #include "node/usage/batch.h"
 #include <dirent.h>
 #include <errno.h>
@@ -9,7 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#define NAME_LENGTH (16 + 1 + 16) /* order and a random number, in hexadecimal */
+#define NAME_LENGTH (16 + 1 + 16) /* order and checksum, in hexadecimal */
+
+/* A checksum begins with these digits. Releases up to 0.5.0 put a random number in its place. */
+#define CHECKSUM_MARK "c4ec5000"
+#define CHECKSUM_SIZE 4
 
 struct spool_listing {
 	size_t count;
@@ -36,14 +42,20 @@ static enum err list_files(const char *state_folder, bool sweeps, struct spool_l
 	return ERR_OK;
 }
 
+/* Each batch holds a random number, so the checksum also makes the file's name unique. */
+static struct path make_name_end(const struct buf *batch)
+{
+	uint8_t hash[SHA256_SIZE];
+	sha256(&(struct bytes){ batch->data, batch->size }, 1, hash);
+	return path_format("-" CHECKSUM_MARK "%s", hex_format(hash, CHECKSUM_SIZE).text);
+}
+
 static enum err add_file(const char *state_folder, int64_t order_us, const struct buf *batch,
                          size_t files_max)
 {
 	struct spool_listing listing;
-	uint64_t number;
-	random_bytes(&number, sizeof number);
-	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "-%016" PRIx64,
-	                               state_folder, (uint64_t)order_us, number);
+	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "%s", state_folder,
+	                               (uint64_t)order_us, make_name_end(batch).text);
 	enum err err = batch->failed ? ERR_NO_MEMORY : list_files(state_folder, false, &listing);
 	if (err == ERR_OK && listing.count >= files_max)
 		err = ERR_TOO_BIG;
@@ -93,6 +105,16 @@ enum err spool_find_first(const char *state_folder, char **path)
 	                                  path_format(SPOOL_FOLDER "/%s", listing.first).text)
 	                      : NULL;
 	return err == ERR_OK && !*path ? ERR_NO_MEMORY : err;
+}
+
+enum err spool_read(const char *path, struct buf *batch)
+{
+	const char *end = strrchr(path, '-');
+	enum err err = file_read(path, batch);
+	if (err != ERR_OK || !end || !strstr(end, "-" CHECKSUM_MARK))
+		return err;
+
+	return strcmp(end, make_name_end(batch).text) == 0 ? ERR_OK : ERR_DAMAGED;
 }
 
 void spool_sweep(const char *state_folder)

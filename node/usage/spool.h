@@ -40,6 +40,10 @@ enum err spool_add_request(const char *state_folder, const Craton__AuditRecord *
  * the spool is empty, or ERR_IO or ERR_NO_MEMORY. */
 enum err spool_find_first(const char *state_folder, char **path);
 
+/* Reads a file of the spool into the empty `batch`. Returns ERR_DAMAGED if it does not match the
+ * checksum in its name, or an error of file_read. */
+enum err spool_read(const char *path, struct buf *batch);
+
 /* Removes the temporary files that interrupted writes have left in the spool, the folder of audit
  * records that are not in the Raft log yet. */
 void spool_sweep(const char *state_folder);

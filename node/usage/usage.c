@@ -165,7 +165,7 @@ static enum err propose_first_file(struct usage *usage, deadline_ms deadline)
 	if (err != ERR_OK)
 		return err == ERR_IO ? ERR_NOT_FOUND : err;
 
-	err = file_read(usage->file, &usage->batch);
+	err = spool_read(usage->file, &usage->batch);
 	if (err == ERR_OK)
 		return finish_batch(usage, deadline);
 
