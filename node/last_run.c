@@ -107,7 +107,7 @@ static enum err load(struct last_run *last_run, struct complaint *complaint)
 	buf_init(&text, TEXT_SIZE_MAX);
 	enum err err = last_run->is_fresh ? ERR_NOT_FOUND : file_read(last_run->path.text, &text);
 	last_run->record = (struct record){ .folder = id_random(), .votes = true };
-	if (err == ERR_OK || err == ERR_TOO_BIG) {
+	if (err == ERR_OK || err == ERR_TOO_BIG || (err == ERR_IO && errno == EIO)) {
 		struct record found;
 		last_run->is_known = err == ERR_OK && parse(last_run, &text, &found);
 		if (last_run->is_known)

@@ -43,6 +43,7 @@ void restart_process(void)
 	sigaddset(&mask, SIGTERM);
 	sigaddset(&mask, SIGINT);
 	sigaddset(&mask, SIGHUP);
+	sigaddset(&mask, SIGUSR2);
 	pthread_sigmask(SIG_SETMASK, &mask, NULL);
 	run_again();
 	log_error("node", "restart failed reason=\"%s\"", strerror(errno));

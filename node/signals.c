@@ -16,10 +16,16 @@ bool signals_hold(void)
 	sigaddset(&set, SIGTERM);
 	sigaddset(&set, SIGINT);
 	sigaddset(&set, SIGHUP);
+	sigaddset(&set, SIGUSR2);
 	pthread_sigmask(SIG_BLOCK, &set, NULL);
 	signal(SIGPIPE, SIG_IGN);
 	fd = signalfd(fd, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	return fd >= 0;
+}
+
+bool signals_is_end(int which)
+{
+	return which == SIGTERM || which == SIGINT;
 }
 
 /* poll() only looks: the signal stays the kernel's until it is read. */
@@ -32,7 +38,7 @@ int signals_take_from(int64_t patience_ms, struct signal_sender *sender)
 		return 0;
 	pthread_mutex_lock(&taking);
 	int which = read(fd, &info, sizeof info) == sizeof info ? (int)info.ssi_signo : 0;
-	is_ending |= which && which != SIGHUP;
+	is_ending |= signals_is_end(which);
 	pthread_mutex_unlock(&taking);
 	if (which && info.ssi_code == SI_QUEUE)
 		*sender = (struct signal_sender){ (pid_t)info.ssi_pid, info.ssi_int };

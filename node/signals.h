@@ -20,3 +20,5 @@ int signals_take_from(int64_t patience_ms, struct signal_sender *sender);
 bool signals_end_waits(void);
 /* From any thread: no more are taken from now on, those that come wait. False, and all as before, if one that ends us was taken. */
 bool signals_leave(void);
+/* Returns true for the signals that end the process. SIGHUP and SIGUSR2 are held too, but do not end it. */
+bool signals_is_end(int which);

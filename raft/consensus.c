@@ -92,6 +92,8 @@ static enum err turn(struct consensus *c, struct event *events)
 	c->leads = driver_leads(c->driver);
 	if (c->may_defer && consensus_has_majority(c))
 		c->may_defer = false;
+	if (repair_is_due(c, NULL))
+		return suspension_begin(c);
 	return err == ERR_IO || (err == ERR_OK && c->has_write_failed) ? suspension_begin(c) : err;
 }
 
@@ -127,6 +129,17 @@ static void on_log_failed(void *context)
 	consensus_fail(context);
 }
 
+static void on_log_damaged(void *context, const char *what)
+{
+	repair_report(context, STORED_LOG, what);
+	consensus_note_failed_write(context, what);
+}
+
+static void on_log_checked(void *context, uint64_t ticket)
+{
+	consensus_tell_finished(context, ticket, ERR_OK, 0, &(struct complaint){ "" });
+}
+
 static enum err open_log(struct consensus *c, struct saved_state *saved, struct complaint *complaint)
 {
 	struct state_folder *folder = c->config.folder;
@@ -137,6 +150,8 @@ static enum err open_log(struct consensus *c, struct saved_state *saved, struct 
 		.snapshots = c->snapshots,
 		.written = consensus_written,
 		.write_failed = consensus_note_failed_write,
+		.damaged = on_log_damaged,
+		.checked = on_log_checked,
 		.fatal = on_log_failed,
 		.context = c,
 	};
@@ -238,6 +253,7 @@ static enum err start(struct consensus *c, struct complaint *complaint)
 	if (err == ERR_OK) {
 		struct peers_config config = consensus_peers_config(c);
 		config.is_patient = !is_first;
+		c->unchecked_snapshot = saved.snapshot.index;
 		suspension_remember_log(c);
 		err = peers_create(&config, &c->peers, complaint);
 	}

@@ -18,6 +18,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The parts of the state folder that consensus uses. Damage in an earlier one is graver. */
+enum stored_part { STORED_LOG, STORED_MACHINE, STORED_SNAPSHOT, STORED_PART_COUNT };
+
 struct consensus_config {
 	struct state_folder *folder; /* claimed by this node; it stays the caller's and must outlast consensus */
 	uint64_t self;           /* id */
@@ -61,7 +64,14 @@ struct consensus_config {
 	bool (*report_has_contact)(const struct peer_report *report);
 	const struct machine_ops *machine_ops;
 	void *machine;
-	/* Called once, from any thread, when consensus can't go on (damage, second leader …): the
+	/* Reports damage, from any thread. `what` names the file, or is NULL if the log has proved sound. Consensus stays suspended while the
+	 * log or the machine is damaged. This pointer may be NULL. */
+	void (*report_damage)(void *context, enum stored_part part, const char *what);
+	/* Asks for a check of all files (raft/repair.h), because a snapshot could not be taken or sent. From any thread. This pointer may be NULL. */
+	void (*suspect_damage)(void *context);
+	/* Repairs the machine if machine_ops.is_damaged says so. It runs on the raft thread while the log is closed, and again after an error. */
+	enum err (*repair_machine)(void *context, struct complaint *complaint);
+	/* Called once, from any thread, when consensus can't go on (a second leader, an entry of a newer release …): the
 	 * process must end. The complaint is already logged. */
 	void (*fatal)(void *context);
 	void *context;
@@ -77,7 +87,7 @@ enum err consensus_start(const struct consensus_config *config, struct consensus
  * log. Calls that wait end with ERR_CLOSED; none may begin any more. */
 void consensus_stop(struct consensus *consensus, deadline_ms deadline);
 
-/* After a failed write consensus is *suspended*: the node neither votes nor applies entries, and holds no lease. Calls that wait for other nodes give
+/* After a failed write, or damage in the log or the machine, consensus is *suspended*: the node neither votes nor applies entries, and holds no lease. Calls that wait for other nodes give
  * ERR_TIMEOUT at once. When the disk works again, consensus resumes from the disk by itself, as after a restart. consensus_start may succeed in this
  * state. `why` gets the write that failed; cheap if it is NULL. */
 bool consensus_is_suspended(struct consensus *consensus, struct complaint *why);

@@ -67,6 +67,8 @@ enum err consensus_propose(struct consensus *c, const struct id *request, const 
 	struct waiter waiter;
 	if (size > ENTRY_SIZE_MAX)
 		return ERR_TOO_BIG;
+	if (repair_is_due(c, NULL)) /* the entry may rest on a read that has failed */
+		return ERR_TIMEOUT;
 	struct proposal_event *proposal = proposal_event(request, data, size);
 	if (!proposal)
 		return ERR_NO_MEMORY;
@@ -125,7 +127,7 @@ uint64_t consensus_applied(struct consensus *c)
 /* ------------------------------------------------------------------ tickets */
 
 enum ask { ASK_BARRIER, ASK_READ_SETTLED, ASK_SETTLE, ASK_SETTLE_OBJECT, ASK_SPREAD, ASK_ADD, ASK_PROMOTE, ASK_REMOVE, ASK_MOVE, ASK_TRANSFER,
-           ASK_RETURN_LEASE, ASK_SNAPSHOT };
+           ASK_RETURN_LEASE, ASK_CHECK_LOG, ASK_SNAPSHOT };
 
 struct ask_event {
 	struct event event;
@@ -180,6 +182,8 @@ static void run_ask(struct consensus *c, struct driver *driver, struct moment no
 		driver_transfer(driver, now, ask->ticket, deadline, ask->id);
 	else if (ask->what == ASK_RETURN_LEASE)
 		return_lease(c, now, ask->ticket, deadline);
+	else if (ask->what == ASK_CHECK_LOG)
+		log_store_check(c->log, ask->ticket);
 	else
 		driver_snapshot(driver, now, ask->ticket, deadline);
 	free(ask);
@@ -293,4 +297,12 @@ void consensus_decline(struct consensus *c, bool declines)
 enum err consensus_snapshot(struct consensus *c, deadline_ms deadline, uint64_t *index)
 {
 	return ask(c, ASK_SNAPSHOT, 0, NULL, deadline, index, NULL);
+}
+
+enum err consensus_check_log(struct consensus *c, deadline_ms deadline, struct complaint *complaint)
+{
+	struct complaint why;
+	if (consensus_is_suspended(c, &why))
+		return complain(complaint, ERR_BUSY, "the log cannot be checked now: %s", why.text);
+	return ask(c, ASK_CHECK_LOG, 0, NULL, deadline, NULL, complaint);
 }

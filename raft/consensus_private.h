@@ -9,6 +9,7 @@
 #include "raft/driver/driver.h"
 #include "raft/log/store.h"
 #include "raft/peer/peers.h"
+#include "raft/repair.h"
 #include "raft/snapshot/file.h"
 #include <pthread.h>
 #include <stdatomic.h>
@@ -35,7 +36,7 @@ struct waiter {
 };
 
 /* For the snapshot thread. */
-enum task_kind { TASK_TAKE, TASK_WRAP, TASK_CHECK };
+enum task_kind { TASK_TAKE, TASK_WRAP, TASK_CHECK, TASK_REWRITE };
 struct task {
 	struct task *next;
 	enum task_kind kind;
@@ -69,6 +70,7 @@ struct consensus {
 	struct consensus_node founders[NODES_MAX]; /* config.founders points to this copy, because the caller's list may be gone when the driver restarts */
 	struct chain *chain;
 	struct snapshots *snapshots;
+	uint64_t unchecked_snapshot; /* the index of the snapshot that the start found, until its contents are checked (raft/repair.h) */
 	struct incarnations *incarnations;
 	struct log_store *log;
 	struct peers *peers;
@@ -82,7 +84,7 @@ struct consensus {
 	atomic_bool has_write_failed; /* and the raft thread has not suspended consensus yet */
 	atomic_bool is_suspended;     /* changed under waiter_lock */
 	struct complaint write_failure; /* under waiter_lock; empty: none */
-	atomic_bool may_defer;
+	atomic_bool may_defer, is_log_damaged;
 	pthread_mutex_t service_lock;
 	struct peer_service services[NODES_MAX];
 
@@ -131,6 +133,13 @@ enum err suspension_begin(struct consensus *consensus);
 void suspension_take_members(struct consensus *consensus, const struct configuration *members);
 int64_t suspension_timeout(const struct consensus *consensus);
 enum err suspension_tick(struct consensus *consensus); /* may resume */
+
+/* consensus_repair.c. From any thread. */
+bool repair_is_due(struct consensus *consensus, struct complaint *what); /* machine_ops.is_damaged */
+void repair_report(struct consensus *consensus, enum stored_part part, const char *what); /* consensus_config.report_damage */
+void repair_ask_for_check(struct consensus *consensus); /* consensus_config.suspect_damage */
+/* Unpacks the snapshot in `path`, which is not in place yet, and lets the machine check it. */
+enum err repair_check_new_snapshot(struct consensus *consensus, const char *path, const struct snapshot_meta *meta, struct complaint *complaint);
 
 /* consensus_defer.c. From any thread, except the last two. */
 bool deferral_owns(const struct message *message); /* the driver does not get it */

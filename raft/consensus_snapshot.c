@@ -84,6 +84,8 @@ static enum err wrap(struct consensus *c, struct log_job *job, struct complaint 
 	enum err err = path ? snapshots_wrap(c->snapshots, &job->meta, job->file, path, complaint) : ERR_NO_MEMORY;
 	file_remove(job->file);
 	job->file = path;
+	if (err == ERR_OK)
+		err = repair_check_new_snapshot(c, path, &job->meta, complaint);
 	if (err != ERR_OK)
 		log_error("raft", "snapshot not saved index=%" PRIu64 " reason=\"%s\"", job->meta.index, complaint->text);
 	return err;
@@ -99,22 +101,44 @@ static void wrap_and_write(struct consensus *c, struct log_job *job)
 	}
 	job->next = NULL;
 	log_jobs_release(job);
-	if (err == ERR_IO)
+	if (err == ERR_DAMAGED) /* the damage may have come from the machine */
+		repair_ask_for_check(c);
+	if (err == ERR_IO || err == ERR_DAMAGED)
 		consensus_note_failed_write(c, complaint.text);
 	else
 		consensus_fail(c);
+}
+
+/* Writes the file of the newest snapshot again, if the machine has not changed since. */
+static void rewrite(struct consensus *c)
+{
+	struct complaint complaint = { "no memory" };
+	struct log_job job = { .file = snapshots_scratch(c->snapshots) };
+	uint64_t index = 0;
+	snapshots_get_newest(c->snapshots, &job.meta);
+
+	enum err err = job.file ? check_space(c) : ERR_NO_MEMORY;
+	if (err == ERR_OK)
+		err = c->config.machine_ops->snapshot(c->config.machine, job.file, &index);
+	if (err == ERR_OK && index == job.meta.index && wrap(c, &job, &complaint) == ERR_OK)
+		err = snapshots_place(c->snapshots, job.file, index, job.meta.term, &complaint);
+	if (err != ERR_OK)
+		log_error("raft", "snapshot not taken err=%s", err_name(err));
+	file_remove(job.file);
 }
 
 /* ------------------------------------------------------------------ checking */
 
 static void check(struct consensus *c, struct arrival *install, char *path)
 {
-	struct complaint complaint;
+	struct complaint complaint = { "" };
 	const struct snapshot_meta *meta = install->message.install.meta;
 	install->message.install.file = path;
 	install->next = NULL;
 	enum err err = snapshots_check_received(c->snapshots, path, meta->index, meta->term, &complaint);
-	if (err == ERR_OK) {
+	if (err == ERR_OK)
+		err = repair_check_new_snapshot(c, path, meta, &complaint);
+	if (err == ERR_OK || err == ERR_REFUSED) { /* that of a newer release ends the process when it is restored, and says why */
 		log_info("raft", "snapshot received index=%" PRIu64 " from=%" PRIu64, meta->index, install->message.from);
 		consensus_arrive(c, install);
 		return;
@@ -137,6 +161,9 @@ static void run_task(struct consensus *c, struct task *task)
 		break;
 	case TASK_WRAP:
 		wrap_and_write(c, task->job);
+		break;
+	case TASK_REWRITE:
+		rewrite(c);
 		break;
 	case TASK_CHECK:
 		check(c, task->install, task->path);

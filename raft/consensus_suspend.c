@@ -1,4 +1,5 @@
-/* Suspension: the time between a failed write and a disk that works again.
+/* Suspension: the time between a failed write and a disk that works again, or between damage and
+ * its repair.
  *
  * The raft thread destroys the driver, closes the log and ends the snapshot thread, so nothing that
  * they knew about the disk survives. The connections to the peers and the machine's readers stay.
@@ -84,7 +85,7 @@ static enum err suspend_machine(struct consensus *c)
 	keep_first_reason(c,
 	                  *why.text ? why.text : "a file of the state folder could not be written");
 	c->applied = c->suspension.status.applied_index = ops->applied(c->config.machine);
-	return err == ERR_IO ? ERR_OK : err;
+	return err == ERR_IO || repair_is_due(c, NULL) ? ERR_OK : err;
 }
 
 /* Unfinished snapshots are removed as at a start. They may be what fills the disk. */
@@ -113,6 +114,9 @@ static void plan_attempt(struct suspension *suspension, int64_t least_ms)
 enum err suspension_begin(struct consensus *c)
 {
 	struct complaint why;
+	if (repair_is_due(c, &why))
+		repair_report(c, STORED_MACHINE, why.text);
+
 	c->may_defer = true;
 	c->contact_until = c->asks_until = 0;
 	/* commits that it cannot apply must not keep every node from serving: see
@@ -124,10 +128,13 @@ enum err suspension_begin(struct consensus *c)
 	if (err != ERR_OK || c->has_failed)
 		return err;
 	consensus_is_suspended(c, &why);
-	log_error("raft",
-	          "consensus suspended reason=\"%s\" do=\"free space in %s, or repair its disk: "
-	          "the node resumes by itself\"",
-	          why.text, c->config.folder->path);
+	if (c->is_log_damaged || repair_is_due(c, NULL))
+		log_error("raft", "consensus suspended reason=\"%s\"", why.text);
+	else
+		log_error("raft",
+		          "consensus suspended reason=\"%s\" do=\"free space in %s, or repair its "
+		          "disk: the node resumes by itself\"",
+		          why.text, c->config.folder->path);
 	if (clock_boot_ms() - c->suspension.resumed_ms >= STABLE_MS)
 		c->suspension.pause_ms = 0;
 	plan_attempt(&c->suspension, 0);
@@ -157,15 +164,43 @@ static bool is_log_replaced(const struct consensus *c)
 	return is_known && (before.st_dev != now.st_dev || before.st_ino != now.st_ino);
 }
 
-static enum err open_storage(struct consensus *c, struct complaint *complaint)
+/* Returns ERR_IO for as long as the machine is damaged. */
+static enum err resume_machine(struct consensus *c, struct complaint *complaint)
 {
 	const struct machine_ops *ops = c->config.machine_ops;
+	if (repair_is_due(c, complaint)) {
+		repair_report(c, STORED_MACHINE, complaint->text);
+		if (c->config.repair_machine(c->config.context, complaint) != ERR_OK)
+			return ERR_IO;
+	}
+
+	enum err err = ops->resume ? ops->resume(c->config.machine, complaint) : ERR_OK;
+	return repair_is_due(c, complaint) ? ERR_IO : err;
+}
+
+/* A node with a damaged log stays suspended, so that it can say why, and serves its keys if no
+ * other node does. */
+static enum err resume_log(struct consensus *c, struct complaint *complaint)
+{
+	enum err err = consensus_restart_driver(c, complaint);
+	if (err == ERR_OK)
+		repair_report(c, STORED_LOG, NULL);
+	if (err != ERR_DAMAGED)
+		return err;
+
+	if (!repair_is_due(c, NULL))
+		repair_report(c, STORED_LOG, complaint->text);
+	return ERR_IO;
+}
+
+static enum err open_storage(struct consensus *c, struct complaint *complaint)
+{
 	if (is_log_replaced(c))
 		return complain(complaint, ERR_CONFIG,
 		                "%s/log.db was replaced while the node ran; start the node again",
 		                c->config.folder->path);
-	enum err err = ops->resume ? ops->resume(c->config.machine, complaint) : ERR_OK;
-	return err == ERR_OK ? consensus_restart_driver(c, complaint) : err;
+	enum err err = resume_machine(c, complaint);
+	return err == ERR_OK ? resume_log(c, complaint) : err;
 }
 
 static void end_suspension(struct consensus *c)

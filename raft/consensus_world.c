@@ -208,6 +208,11 @@ static void on_snapshot_arrived(void *context, struct arrival *install, char *pa
 	consensus_task(context, TASK_CHECK, NULL, install, path);
 }
 
+static void on_snapshot_unusable(void *context)
+{
+	repair_ask_for_check(context);
+}
+
 struct connected_event {
 	struct event event;
 	uint64_t id;
@@ -325,6 +330,7 @@ struct peers_config consensus_peers_config(struct consensus *c)
 		.snapshots = c->snapshots,
 		.arrived = on_arrived,
 		.snapshot_arrived = on_snapshot_arrived,
+		.snapshot_unusable = on_snapshot_unusable,
 		.connected = on_connected,
 		.lost = on_lost,
 		.forgotten = on_forgotten,

@@ -34,7 +34,7 @@ raft_driver_lib = static_library('raft-driver',
 raft_driver_dep = declare_dependency(link_with: raft_driver_lib, include_directories: top, dependencies: raft_types_dep)
 
 raft_lib = static_library('raft',
-  'consensus.c', 'consensus_calls.c', 'consensus_defer.c', 'consensus_snapshot.c', 'consensus_status.c', 'consensus_suspend.c',
+  'consensus.c', 'consensus_calls.c', 'consensus_defer.c', 'consensus_repair.c', 'consensus_snapshot.c', 'consensus_status.c', 'consensus_suspend.c',
   'consensus_waiter.c', 'consensus_world.c', 'refounding.c',
   include_directories: top, dependencies: [raft_driver_dep, raft_peer_dep, raft_log_dep])
 raft_dep = declare_dependency(link_with: raft_lib, include_directories: top, dependencies: [raft_driver_dep, raft_peer_dep, raft_log_dep])

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define WHOLE_LOG UINT64_MAX
+
 struct refounding_files {
 	struct chain *chain;
 	struct snapshots *snapshots;
@@ -41,8 +43,15 @@ static enum err restore_snapshot(const struct refounding_files *opened,
 	enum err err = plain ? snapshots_unwrap(opened->snapshots, meta->index, meta->term, plain,
 	                                        complaint)
 	                     : ERR_NO_MEMORY;
-	if (err == ERR_OK)
+	if (err == ERR_OK) {
+		struct path path = snapshots_path(opened->snapshots, meta->index, meta->term);
 		err = ops->restore(machine, plain, meta->index);
+		if (err == ERR_DAMAGED)
+			complain_of_damage(complaint, path.text, "its contents are damaged");
+		else if (err != ERR_OK)
+			complain(complaint, err, "%s cannot be restored (%s)", path.text,
+			         err_name(err));
+	}
 	file_remove(plain);
 	return err;
 }
@@ -65,19 +74,18 @@ static enum err apply_entry(const struct machine_ops *ops, void *machine, uint64
 }
 
 static enum err apply_entries(const struct log_loaded *log, const struct machine_ops *ops,
-                              void *machine, struct consensus_past *out)
+                              void *machine, uint64_t last, struct consensus_past *out)
 {
 	const struct log_record *record = &log->record;
 	enum err err = ERR_OK;
-	for (uint64_t index = record->base_index + 1; err == ERR_OK && index <= record->last_index;
-	     index++) {
+	for (uint64_t index = record->base_index + 1; err == ERR_OK && index <= last; index++) {
 		const struct entry *entry = log->entries[index - record->base_index - 1];
 		if (entry->type == ENTRY_CONFIGURATION)
 			err = configuration_decode(entry->data, entry->size, &out->configuration);
 		else
 			err = apply_entry(ops, machine, index, entry);
 	}
-	return err == ERR_OK ? ops->flush(machine, record->last_index) : err;
+	return err == ERR_OK ? ops->flush(machine, last) : err;
 }
 
 static uint64_t find_term(const struct log_loaded *log, uint64_t index)
@@ -89,8 +97,8 @@ static uint64_t find_term(const struct log_loaded *log, uint64_t index)
 }
 
 static enum err replay(const struct refounding_files *opened, const struct log_loaded *log,
-                       const struct machine_ops *ops, void *machine, struct consensus_past *out,
-                       struct complaint *complaint)
+                       const struct machine_ops *ops, void *machine, uint64_t last,
+                       struct consensus_past *out, struct complaint *complaint)
 {
 	const struct log_record *record = &log->record;
 	uint64_t applied = ops->applied(machine);
@@ -99,6 +107,13 @@ static enum err replay(const struct refounding_files *opened, const struct log_l
 			complaint, ERR_DAMAGED,
 			"log.db ends at entry %llu, but directory.db has entries up to %llu",
 			(unsigned long long)record->last_index, (unsigned long long)applied);
+	if (last == WHOLE_LOG)
+		last = record->last_index;
+	if (last > record->last_index)
+		return complain_of_damage(
+			complaint, "log.db", "it ends at entry %llu, but entry %llu was applied",
+			(unsigned long long)record->last_index, (unsigned long long)last);
+
 	*out = (struct consensus_past){ .index = record->last_index,
 		                        .term = record->term,
 		                        .vote = record->vote,
@@ -107,8 +122,10 @@ static enum err replay(const struct refounding_files *opened, const struct log_l
 	enum err err = ERR_OK;
 	if (record->has_snapshot && applied < log->snapshot.index)
 		err = restore_snapshot(opened, &log->snapshot, ops, machine, complaint);
-	if (err == ERR_OK)
-		err = apply_entries(log, ops, machine, out);
+	if (err != ERR_OK)
+		return err;
+
+	err = apply_entries(log, ops, machine, last, out);
 	return err == ERR_OK
 	               ? err
 	               : complain(complaint, err, "the entries of log.db can't be applied (%s)",
@@ -130,7 +147,7 @@ static enum err load(const char *folder, const struct refounding_files *opened,
 	if (err == ERR_OK)
 		err = log_table_open(log_path, opened->chain, &table, complaint);
 	if (err == ERR_OK)
-		err = log_load(&table, &mark, opened->snapshots, out, complaint);
+		err = log_load(&table, &mark, out, complaint);
 	if (table.path)
 		log_table_close(&table);
 	watermark_close(watermark);
@@ -143,13 +160,21 @@ enum err consensus_replay(const char *folder, uint64_t self, const struct secret
                           const struct machine_ops *ops, void *machine, struct consensus_past *out,
                           struct complaint *complaint)
 {
+	return consensus_replay_until(folder, self, secret, ops, machine, WHOLE_LOG, out,
+	                              complaint);
+}
+
+enum err consensus_replay_until(const char *folder, uint64_t self, const struct secret *secret,
+                                const struct machine_ops *ops, void *machine, uint64_t last,
+                                struct consensus_past *out, struct complaint *complaint)
+{
 	struct refounding_files opened;
 	struct log_loaded log = { .entries = NULL };
 	enum err err = open_folder(&opened, folder, self, secret, complaint);
 	if (err == ERR_OK)
 		err = load(folder, &opened, &log, complaint);
 	if (err == ERR_OK) {
-		err = replay(&opened, &log, ops, machine, out, complaint);
+		err = replay(&opened, &log, ops, machine, last, out, complaint);
 		log_loaded_release(&log);
 	}
 	close_folder(&opened);

@@ -36,6 +36,12 @@ enum err consensus_replay(const char *folder, uint64_t self, const struct secret
                           const struct machine_ops *ops, void *machine, struct consensus_past *out,
                           struct complaint *complaint);
 
+/* Works like consensus_replay, but applies no entry after the index `last`. The node may be running
+ * if its consensus is suspended. Returns ERR_DAMAGED also if the log ends before `last`. */
+enum err consensus_replay_until(const char *folder, uint64_t self, const struct secret *secret,
+                                const struct machine_ops *ops, void *machine, uint64_t last,
+                                struct consensus_past *out, struct complaint *complaint);
+
 /* Sets *term to the term of the entry `index` in the log of a stopped node, or to 0 if the log does
  * not have that entry. The other parameters and the errors are those of consensus_replay. */
 enum err consensus_read_term(const char *folder, uint64_t self, const struct secret *secret,

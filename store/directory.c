@@ -7,12 +7,14 @@
 #include "common/base/state/state_folder.h"
 #include "store/master_keys.h"
 #include "store/parts.h"
+#include "store/repair.h"
 #include "store/sql/schema.h"
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define READERS_MAX 16 /* connections; questions are short */
 
@@ -22,10 +24,47 @@ static int committed(void *context, sqlite3 *db, const char *name, int pages)
 	(void)db;
 	(void)name;
 	struct directory *directory = context;
+	page_guard_commit(directory->guard);
 	if (size_is_wal_full(directory, pages))
 		return checkpoint_move_all(directory->checkpoint, &directory->writer) == ERR_OK ? SQLITE_OK : SQLITE_IOERR;
 	/* an error becomes the commit's, and suspends consensus */
 	return checkpoint_consider(directory->checkpoint, &directory->writer, pages) == ERR_OK ? SQLITE_OK : SQLITE_IOERR;
+}
+
+enum err directory_open_writer(struct directory *directory, struct state_row *state, struct complaint *complaint)
+{
+	directory->checkpoint = checkpoint_create(directory->path);
+	if (!directory->checkpoint)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	enum err err = database_open_guarded(&directory->writer, directory->path, DATABASE_WRITE, directory->guard, complaint);
+	if (err != ERR_OK)
+		return err == ERR_DAMAGED ? complain_of_damage(complaint, directory->path, "not a database") : err;
+	err = schema_check(&directory->writer, directory->path, &directory->key, ADVICE_DAMAGED_FOLDER, state, complaint);
+	/* Without its WAL mode a reader would see something else than the writer. */
+	if (err == ERR_OK && !database_pragma_is(&directory->writer, "PRAGMA journal_mode", "wal"))
+		err = complain_of_damage(complaint, directory->path, "not in WAL mode any more");
+	/* One bit in the file's header makes SQLite refuse all writes. */
+	if (err == ERR_OK && sqlite3_db_readonly(directory->writer.db, "main") && access(directory->path, W_OK) == 0)
+		err = complain_of_damage(complaint, directory->path, "its header was altered");
+	if (err != ERR_OK)
+		return err;
+	directory->writer.is_trusted = true;
+	page_guard_commit(directory->guard);
+	sqlite3_wal_hook(directory->writer.db, committed, directory);
+	return ERR_OK;
+}
+
+void directory_close_writer(struct directory *directory)
+{
+	if (directory->writer.db && (checkpoint_await_failure(directory->checkpoint) || directory_is_damaged(directory, NULL)))
+		directory_keep_wal(directory, true);
+	checkpoint_destroy(directory->checkpoint);
+	directory->checkpoint = NULL;
+	if (directory->in_batch)
+		database_do(&directory->writer, ROLLBACK);
+	directory->in_batch = false;
+	database_close(&directory->writer);
+	news_finish(&directory->news);
 }
 
 static enum err open_file(struct directory *directory, bool fresh, struct complaint *complaint)
@@ -41,17 +80,8 @@ static enum err open_file(struct directory *directory, bool fresh, struct compla
 		if (err != ERR_OK)
 			return err;
 	}
-	enum err err = database_open(&directory->writer, directory->path, DATABASE_WRITE, complaint);
-	if (err != ERR_OK)
-		return err == ERR_DAMAGED ? complain_of_damage(complaint, directory->path, "not a database") : err;
-	err = schema_check(&directory->writer, directory->path, &directory->key, ADVICE_DAMAGED_FOLDER, &state, complaint);
-	/* Without its WAL mode a reader would see something else than the writer. */
-	if (err == ERR_OK && !database_pragma_is(&directory->writer, "PRAGMA journal_mode", "wal"))
-		err = complain_of_damage(complaint, directory->path, "not in WAL mode any more");
-	if (err == ERR_OK)
-		err = directory_take_state(directory, &state);
-	directory->writer.is_trusted = err == ERR_OK;
-	return err;
+	enum err err = directory_open_writer(directory, &state, complaint);
+	return err == ERR_OK ? directory_take_state(directory, &state) : err;
 }
 
 enum err directory_open(const char *folder, const struct secret *key, bool fresh,
@@ -66,18 +96,16 @@ enum err directory_open(const char *folder, const struct secret *key, bool fresh
 	directory->size_limits = SIZE_LIMITS;
 	directory->path = file_path(folder, DIRECTORY_FILE);
 	directory->period_scan = period_scan_create();
-	if (directory->path && directory->period_scan) {
-		directory->readers = readers_create(directory->path, READERS_MAX);
-		directory->checkpoint = checkpoint_create(directory->path);
-	}
-	enum err err = directory->readers && directory->checkpoint ? ERR_OK : ERR_NO_MEMORY;
+	directory->guard = page_guard_create();
+	if (directory->path && directory->period_scan && directory->guard)
+		directory->readers = readers_create(directory->path, directory->guard, READERS_MAX);
+	enum err err = directory->readers ? ERR_OK : ERR_NO_MEMORY;
 	if (err == ERR_OK)
 		err = open_file(directory, fresh, complaint);
 	if (err != ERR_OK) {
 		directory_close(directory);
 		return err;
 	}
-	sqlite3_wal_hook(directory->writer.db, committed, directory);
 	atomic_store(&directory->applied, directory->state.applied);
 	directory->revoked = directory->state.applied;
 	*out = directory;
@@ -88,33 +116,14 @@ void directory_close(struct directory *directory)
 {
 	if (!directory)
 		return;
-	if (directory->writer.db && checkpoint_await_failure(directory->checkpoint))
-		directory_keep_wal(directory, true);
-	checkpoint_destroy(directory->checkpoint);
 	readers_destroy(directory->readers);
-	if (directory->in_batch)
-		database_do(&directory->writer, ROLLBACK);
-	database_close(&directory->writer);
-	news_finish(&directory->news);
+	directory_close_writer(directory);
+	page_guard_destroy(directory->guard);
 	slot_cache_finish(&directory->slot_cache);
 	period_scan_destroy(directory->period_scan);
 	row_key_finish(&directory->key);
 	free(directory->path);
 	free(directory);
-}
-
-enum err directory_check(struct directory *directory, struct complaint *complaint)
-{
-	struct database reader = { 0 };
-	struct state_row state;
-	char wrong[160];
-	enum err err = database_open(&reader, directory->path, DATABASE_READ, complaint);
-	if (err == ERR_OK && sqlite3_exec(reader.db, "BEGIN", NULL, NULL, NULL) != SQLITE_OK)
-		err = ERR_IO;
-	if (err == ERR_OK && !check_rows(&reader, NULL, &directory->key, &state, wrong, sizeof wrong))
-		err = complain(complaint, ERR_DAMAGED, "%s %s", directory->path, wrong);
-	database_close(&reader);
-	return err;
 }
 
 void directory_set_watch(struct directory *directory, const struct directory_watch *watch)
@@ -172,6 +181,16 @@ static uint64_t get_revoked(void *machine)
 	return ((struct directory *)machine)->revoked;
 }
 
+static bool is_damaged(void *machine, struct complaint *what)
+{
+	return directory_is_damaged(machine, what);
+}
+
+static enum err check_copy(void *machine, const char *path, uint64_t index, struct complaint *complaint)
+{
+	return directory_check_copy(machine, path, index, NULL, complaint);
+}
+
 const struct machine_ops directory_machine = {
 	.applied = applied,
 	.apply = directory_apply,
@@ -179,6 +198,8 @@ const struct machine_ops directory_machine = {
 	.size = size,
 	.log_size_max = get_log_size_max,
 	.snapshot = directory_snapshot,
+	.check_copy = check_copy,
+	.is_damaged = is_damaged,
 	.restore = directory_restore,
 	.suspend = directory_suspend,
 	.resume = directory_resume,

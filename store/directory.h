@@ -114,8 +114,6 @@ struct directory_watch {
 enum err directory_open(const char *folder, const struct secret *key, bool fresh,
                         struct directory **out, struct complaint *complaint);
 void directory_close(struct directory *directory);
-/* Reads the whole directory from its file, beside the writer. Returns ERR_DAMAGED if it is damaged. */
-enum err directory_check(struct directory *directory, struct complaint *complaint);
 void directory_set_watch(struct directory *directory, const struct directory_watch *watch);
 extern const struct machine_ops directory_machine; /* its `void *machine` is a struct directory */
 

@@ -27,7 +27,7 @@ store_records_lib = static_library('store-records',
   'read/brief.c', 'read/destroyed.c', 'read/find.c', 'read/find_keys.c', 'read/inventory.c',
   'read/peek.c', 'read/read.c', 'read/settings.c', 'sql/audit_block.c', 'sql/audit_rows.c', 'sql/check.c',
   'sql/checkpoint.c', 'sql/database.c', 'sql/destroyed.c', 'sql/fingerprint.c', 'sql/history.c',
-  'sql/readers.c', 'sql/requests.c', 'sql/rows.c', 'sql/schema.c', 'sql/search.c', 'sql/settings.c',
+  'sql/page_guard.c', 'sql/readers.c', 'sql/requests.c', 'sql/rows.c', 'sql/schema.c', 'sql/search.c', 'sql/settings.c',
   'sql/shelf.c', 'sql/slot_cache.c', 'sql/slot_row.c', 'sql/tables.c',
   dependencies: store_records_deps)
 store_records_dep = declare_dependency(link_with: store_records_lib,
@@ -44,7 +44,7 @@ store_approval_dep = declare_dependency(link_with: store_approval_lib,
 
 # The state machine: it applies events, and writes and reads snapshots and backups.
 store_lib = static_library('store',
-  'directory.c', 'suspend.c', 'apply/apply.c', 'apply/destroyed.c', 'apply/destroyed_prune.c',
+  'directory.c', 'repair.c', 'suspend.c', 'apply/apply.c', 'apply/destroyed.c', 'apply/destroyed_prune.c',
   'apply/holdings.c', 'apply/kmip_names.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c',
   'apply/resident.c', 'apply/settings.c',
   'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c', 'transfer/audit_heads.c',

@@ -63,6 +63,9 @@ struct directory {
 	/* The HMAC key for the hashes of the rows. It is derived from the cluster secret. */
 	struct row_key key;
 
+	/* The checksums of the file's pages, and the damage that was found. It has its own lock. */
+	struct page_guard *guard;
+
 	/* The only connection that writes the database. It belongs to the Raft thread. */
 	struct database writer;
 
@@ -172,6 +175,15 @@ enum err directory_take_state(struct directory *directory, const struct state_ro
 /* Makes the applied index that directory_take_state has loaded visible to other threads, and tells
  * the directory's watch that anything may have changed. */
 void directory_publish_state(struct directory *directory);
+
+/* ---- store/directory.c: the writer's connection */
+
+/* Opens the writer's connection, checks the whole file, and reads its state row into `state`. */
+enum err directory_open_writer(struct directory *directory, struct state_row *state,
+                               struct complaint *complaint);
+
+/* Drops the unfinished batch, and closes the writer's connection if it is open. */
+void directory_close_writer(struct directory *directory);
 
 /* ---- store/directory.c: notifications about a batch */
 

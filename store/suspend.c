@@ -1,6 +1,5 @@
-#include "common/base/terminal/advice.h"
 #include "store/parts.h"
-#include "store/sql/schema.h"
+#include "store/repair.h"
 
 /* Closing the writer copies the WAL into the file and removes it. That must not rest on a sync that
  * has failed before. */
@@ -16,6 +15,7 @@ static enum err drop_batch(struct directory *directory)
 	struct database *writer = &directory->writer;
 	for (size_t i = 0; i < STATEMENT_COUNT; i++)
 		sqlite3_reset(writer->statements[i]);
+	page_guard_roll_back(directory->guard);
 	news_finish(&directory->news);
 	directory->in_batch = false;
 	return sqlite3_get_autocommit(writer->db) ? ERR_OK : database_do(writer, ROLLBACK);
@@ -41,6 +41,9 @@ static enum err reload_state(struct directory *directory)
 enum err directory_suspend(void *machine, struct complaint *complaint)
 {
 	struct directory *directory = machine;
+	if (directory_is_damaged(directory, complaint))
+		return ERR_OK; /* directory_replace drops the batch */
+
 	enum err err = database_take_failure(&directory->writer, directory->path, complaint);
 	directory_keep_wal(directory, true);
 	return err == ERR_OK || err == ERR_IO ? reload_state(directory) : err;
@@ -50,12 +53,10 @@ enum err directory_suspend(void *machine, struct complaint *complaint)
  * start. */
 static enum err repair_files(struct directory *directory, struct complaint *complaint)
 {
-	struct state_row state;
 	if (checkpoint_rewrite(directory->checkpoint, &directory->writer) != ERR_OK)
 		return complain(complaint, ERR_IO, "%s cannot be flushed to disk", directory->path);
 	sqlite3_db_release_memory(directory->writer.db);
-	return schema_check(&directory->writer, directory->path, &directory->key,
-	                    ADVICE_DAMAGED_FOLDER, &state, complaint);
+	return directory_check(directory, NULL, complaint);
 }
 
 enum err directory_resume(void *machine, struct complaint *complaint)

@@ -212,6 +212,6 @@ uint32_t sqlite_wal_get_page_count(sqlite3 *db)
 	sqlite3_file *file = NULL;
 	bool is_ours = sqlite3_file_control(db, "main", SQLITE_FCNTL_JOURNAL_POINTER,
 	                                    (void *)&file) == SQLITE_OK &&
-	               file && file->pMethods == &wal_methods;
+	               file && file->pMethods && file->pMethods->xClose == close_wal;
 	return is_ours ? get_wal(file)->page_count : 0;
 }

@@ -11,6 +11,7 @@
 #include "node/node_secrets.h"
 #include "node/pin/pin_watch.h"
 #include "node/access.h"
+#include "node/scrub/scrub.h"
 #include "node/server/server.h"
 #include "node/signals.h"
 #include "node/tls/tls_files.h"
@@ -142,7 +143,9 @@ static int serve(struct node *node, const struct node_config *config)
 			reload_reply(&sender, tls_watch_reload(node->tls_watch));
 			users_due = 0;
 		}
-	} while (!which || which == SIGHUP);
+		if (which == SIGUSR2)
+			scrub_wake(node->scrub);
+	} while (!signals_is_end(which));
 	return which;
 }
 
@@ -271,8 +274,7 @@ static bool wait_for_condition(const char *why, int64_t pause_ms)
 	if (reminder_is_due(&reminder, why))
 		log_warn("node", "cannot start yet reason=\"%s\"", why);
 	sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%d\nSTATUS=waiting: %s", EXTENSION_US, why);
-	int which = signals_take(pause_ms);
-	return !which || which == SIGHUP;
+	return !signals_is_end(signals_take(pause_ms));
 }
 
 /* Secrets and certificates, on which all else depends. */

@@ -26,6 +26,7 @@
 #include "node/resident/residents.h"
 #include "node/tls/client_chains.h"
 #include "node/tls/tls_watch.h"
+#include "node/scrub/scrub.h"
 #include "node/signals.h"
 #include "store/level.h"
 #include "node/trust.h"
@@ -214,8 +215,10 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 	ask_for_time(config);
 	struct directory_watch watch = { object_gone, slot_reset, setting_changed, everything,
 		                         node };
-	enum err err = directory_open(config->state_folder, node->cluster_secret, is_fresh,
-	                              &node->directory, complaint);
+	node->scrub = scrub_create(node);
+	if (!node->scrub)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	enum err err = scrub_open_directory(node->scrub, is_fresh, complaint);
 	if (err == ERR_OK && is_fresh)
 		err = state_folder_claim(node->folder, complaint);
 	if (err == ERR_OK)
@@ -270,7 +273,7 @@ static enum err open_parts(struct node *node, struct complaint *complaint)
 		err = last_run_begin(node->last_run, NULL, complaint); /* unless the token is out */
 	if (err == ERR_OK)
 		err = open_directory(node, is_fresh, complaint);
-	if (err == ERR_OK && node->health)
+	if (err == ERR_OK && node->health && !scrub_is_behind(node->scrub))
 		health_go_on(node->health);
 	return err;
 }
@@ -439,6 +442,41 @@ static enum err await_recorded_cluster(struct node *node, struct complaint *comp
 	               : health_refuse_founding(node->health, complaint);
 }
 
+/* A rebuilt directory may hold keys that were destroyed, or may not name the domain yet. The node
+ * votes meanwhile, so a majority can include it. */
+static enum err await_leader_after_repair(struct node *node, struct complaint *complaint)
+{
+	uint64_t index;
+	if (!scrub_is_behind(node->scrub))
+		return ERR_OK;
+
+	log_warn("node",
+	         "rebuilt directory waits for leader applied=%llu do=\"keep a majority of the "
+	         "nodes running; if it is lost for good, see cratond recover\"",
+	         (unsigned long long)directory_applied(node->directory));
+	while (consensus_barrier(node->consensus,
+	                         deadline_in(ELECTIONS_AWAITED * node->config->election_ms),
+	                         &index) != ERR_OK) {
+		if (signals_end_waits())
+			node_set_state(node, NODE_STOPPING);
+		if (node_state(node) == NODE_STOPPING)
+			return complain(complaint, ERR_CLOSED,
+			                "stopped by a signal before it was ready");
+
+		sd_notifyf(
+			0,
+			"EXTEND_TIMEOUT_USEC=%d\nSTATUS=the rebuilt directory waits for a leader",
+			CHECK_LEAST_US);
+		if (consensus_is_suspended(node->consensus, NULL))
+			usleep(JOINING_LOOK_MS * 1000); /* the barrier has not waited */
+	}
+
+	scrub_note_caught_up(node->scrub);
+	if (node->health)
+		health_go_on(node->health);
+	return ERR_OK;
+}
+
 enum err node_start(struct node *node, struct complaint *complaint)
 {
 	const struct node_config *config = node->config;
@@ -475,6 +513,9 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.report_has_contact = monitor_report_has_contact,
 		.machine_ops = &directory_machine,
 		.machine = node->directory,
+		.report_damage = scrub_report_damage,
+		.suspect_damage = scrub_suspect_damage,
+		.repair_machine = scrub_repair_directory,
 		.fatal = consensus_failed,
 		.context = node,
 	};
@@ -482,7 +523,13 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	if (err != ERR_OK)
 		return err;
 	last_run_note_log(node->last_run);
-	if ((err = await_recorded_cluster(node, complaint)) != ERR_OK)
+	if (!scrub_start(node->scrub))
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	err = await_leader_after_repair(node, complaint);
+	if (err == ERR_OK)
+		err = await_recorded_cluster(node, complaint);
+	if (err != ERR_OK)
 		return err;
 	if (!client_table_start(node->clients) || !routine_start(node->reconciler) ||
 	    !start_role_parts(node) || !usage_start(node->usage))
@@ -507,6 +554,7 @@ void node_stop(struct node *node, deadline_ms deadline)
 	/* the watch, which uses consensus; whoever is in the token keeps nobody from leading in our
 	 * place */
 	health_stop(node->health, deadline_in(0));
+	scrub_stop(node->scrub);
 	routine_stop(node->witness);
 	backups_stop(node->backups);
 	routine_stop(node->reconciler);
@@ -572,6 +620,7 @@ bool node_close(struct node *node)
 	proofs_destroy(node->proofs);   /* the same */
 	residents_destroy(node->residents);
 	directory_close(node->directory);
+	scrub_destroy(node->scrub);
 	routine_destroy(node->reconciler);
 	routine_destroy(node->witness);
 	membership_destroy(node->membership);

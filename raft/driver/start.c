@@ -227,6 +227,9 @@ static enum err start(struct driver *d, struct saved_state *saved, struct compla
 	if (load_log(d, saved) != ERR_OK)
 		return complain(complaint, ERR_NO_MEMORY, "no memory for the log");
 	err = load_snapshot(d, saved);
+	if (err == ERR_DAMAGED)
+		return complain_of_damage(complaint, "snapshots", "the snapshot at %llu is damaged, and directory.db is older",
+		                          (unsigned long long)saved->snapshot.index);
 	if (err != ERR_OK)
 		return complain(complaint, err, "the snapshot at %llu could not be restored", (unsigned long long)saved->snapshot.index);
 	if (founds && is_empty(saved))

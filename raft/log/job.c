@@ -90,6 +90,7 @@ static enum err write_snapshot(struct log_store *store, struct log_job *job)
 
 static void note_snapshot(struct log_store *store, const struct snapshot_meta *meta)
 {
+	snapshots_set_newest(store->config.snapshots, meta);
 	pthread_mutex_lock(&store->lock);
 	store->has_snapshot = true;
 	store->snapshot_index = meta->index;

@@ -117,22 +117,7 @@ static enum err load_rows(struct log_table *table, struct log_loaded *out, struc
 	return err;
 }
 
-static enum err load_snapshot(struct log_table *table, struct snapshots *snapshots, struct log_loaded *out,
-                              struct complaint *complaint)
-{
-	enum err err = log_table_get_snapshot(table, &out->record, &out->snapshot, complaint);
-	if (err != ERR_OK)
-		return err;
-	struct path path = snapshots_path(snapshots, out->snapshot.index, out->snapshot.term);
-	struct snapshot_meta found;
-	err = snapshots_check(snapshots, path.text, &found, complaint);
-	if (err == ERR_OK && (found.index != out->snapshot.index || found.term != out->snapshot.term))
-		err = complain_of_damage(complaint, path.text, "its contents do not match its file name");
-	return err;
-}
-
-enum err log_load(struct log_table *table, const struct watermark_mark *mark, struct snapshots *snapshots,
-                  struct log_loaded *out, struct complaint *complaint)
+enum err log_load(struct log_table *table, const struct watermark_mark *mark, struct log_loaded *out, struct complaint *complaint)
 {
 	*out = (struct log_loaded){ .entries = NULL };
 	enum err err = check_structure(table, complaint);
@@ -143,7 +128,7 @@ enum err log_load(struct log_table *table, const struct watermark_mark *mark, st
 	if (err == ERR_OK)
 		err = load_rows(table, out, complaint);
 	if (err == ERR_OK && out->record.has_snapshot)
-		err = load_snapshot(table, snapshots, out, complaint);
+		err = log_table_get_snapshot(table, &out->record, &out->snapshot, complaint);
 	if (err == ERR_OK && !out->record.has_snapshot && out->record.base_index != 0)
 		err = complain_of_damage(complaint, table->path, "its beginning is cut off");
 	if (err != ERR_OK)

@@ -11,8 +11,8 @@ struct log_loaded {
 	struct entry **entries;        /* record.last_index - record.base_index of them */
 };
 
-enum err log_load(struct log_table *table, const struct watermark_mark *mark, struct snapshots *snapshots,
-                  struct log_loaded *out, struct complaint *complaint);
+/* The snapshot's file is not read, because the log is of use without it. */
+enum err log_load(struct log_table *table, const struct watermark_mark *mark, struct log_loaded *out, struct complaint *complaint);
 void log_loaded_release(struct log_loaded *loaded);
 /* What the watermark should say of this record. */
 struct watermark_mark log_mark(const struct log_record *record);

@@ -29,6 +29,7 @@ struct log_store {
 	pthread_cond_t work, voted;
 	struct log_job *first, **last;
 	struct vote vote;
+	uint64_t check_ticket;           /* of log_store_check; 0: none is due */
 	bool is_closing, has_failed;
 	bool has_snapshot;
 	uint64_t snapshot_index, snapshot_term;

@@ -74,20 +74,43 @@ static enum err commit(struct log_store *store, struct log_job *jobs, const stru
 	return ERR_OK;
 }
 
+/* Runs after a commit, which has written one slot of the watermark. The checkpoint moves all rows to the main file. Another commit
+ * writes the other slot and begins a new WAL. So all that the next start needs has just been written, or is read here. */
+static enum err check_files(struct log_store *store)
+{
+	const struct vote no_vote = { .is_pending = false };
+	struct log_loaded loaded;
+	int result = sqlite3_wal_checkpoint(store->table.db, NULL);
+	enum err err = result == SQLITE_OK ? commit(store, NULL, &no_vote) : log_store_fail(store, result);
+	if (err != ERR_OK)
+		return err;
+
+	result = log_table_drop_cache(&store->table);
+	if (result != SQLITE_OK)
+		return log_store_fail(store, result);
+	struct watermark_mark mark = log_mark(&store->record);
+	err = log_load(&store->table, &mark, &loaded, &store->failure);
+	if (err == ERR_OK)
+		log_loaded_release(&loaded);
+	return err;
+}
+
 /* ------------------------------------------------------------------ the writer */
 
 /* Takes all there is; false when there is nothing and never will be. */
-static bool take_work(struct log_store *store, struct log_job **jobs, struct vote *vote)
+static bool take_work(struct log_store *store, struct log_job **jobs, struct vote *vote, uint64_t *check_ticket)
 {
 	pthread_mutex_lock(&store->lock);
-	while (!store->first && !store->vote.is_pending && !store->is_closing)
+	while (!store->first && !store->vote.is_pending && !store->check_ticket && !store->is_closing)
 		pthread_cond_wait(&store->work, &store->lock);
 	*jobs = store->first;
 	*vote = store->vote;
+	*check_ticket = store->check_ticket;
+	store->check_ticket = 0;
 	store->first = NULL;
 	store->last = &store->first;
 	pthread_mutex_unlock(&store->lock);
-	return *jobs || vote->is_pending;
+	return *jobs || vote->is_pending || *check_ticket;
 }
 
 static void end_vote(struct log_store *store, bool failed)
@@ -104,6 +127,8 @@ static void report_failure(struct log_store *store, enum err err)
 	log_table_abandon(&store->table);
 	if (err == ERR_IO && store->config.write_failed)
 		store->config.write_failed(store->config.context, store->failure.text);
+	else if (err == ERR_DAMAGED && store->config.damaged)
+		store->config.damaged(store->config.context, store->failure.text);
 	else
 		store->config.fatal(store->config.context);
 }
@@ -114,8 +139,11 @@ static void *write_forever(void *context)
 	struct log_store *store = context;
 	struct log_job *jobs;
 	struct vote vote;
-	while (take_work(store, &jobs, &vote)) {
+	uint64_t check_ticket;
+	while (take_work(store, &jobs, &vote, &check_ticket)) {
 		enum err err = commit(store, jobs, &vote);
+		if (err == ERR_OK && check_ticket)
+			err = check_files(store);
 		if (vote.is_pending || err != ERR_OK)
 			end_vote(store, err != ERR_OK);
 		if (err != ERR_OK) {
@@ -125,6 +153,8 @@ static void *write_forever(void *context)
 		}
 		if (jobs)
 			store->config.written(store->config.context, jobs);
+		if (check_ticket)
+			store->config.checked(store->config.context, check_ticket);
 		disk_space_watch(&store->space, &store->table);
 		log_table_extend_wal(&store->table);
 	}
@@ -153,6 +183,14 @@ enum err log_store_vote(struct log_store *store, uint64_t term, uint64_t vote)
 	enum err err = store->has_failed ? ERR_IO : ERR_OK;
 	pthread_mutex_unlock(&store->lock);
 	return err;
+}
+
+void log_store_check(struct log_store *store, uint64_t ticket)
+{
+	pthread_mutex_lock(&store->lock);
+	store->check_ticket = ticket;
+	pthread_cond_signal(&store->work);
+	pthread_mutex_unlock(&store->lock);
 }
 
 uint64_t log_store_syncs(struct log_store *store)
@@ -221,7 +259,7 @@ static enum err load(struct log_store *store, struct log_loaded *loaded, struct 
 	if (err == ERR_OK)
 		err = log_table_open(log, store->config.chain, &store->table, complaint);
 	if (err == ERR_OK)
-		err = log_load(&store->table, &mark, store->config.snapshots, loaded, complaint);
+		err = log_load(&store->table, &mark, loaded, complaint);
 	free(log);
 	free(watermark);
 	return err;
@@ -269,6 +307,7 @@ enum err log_store_open(const struct log_store_config *config, struct log_store 
 	enum err err = load(store, &loaded, complaint);
 	if (err == ERR_OK) {
 		hand_out(store, &loaded, saved);
+		snapshots_set_newest(config->snapshots, &saved->snapshot);
 		snapshots_keep_only(config->snapshots, store->snapshot_index, store->snapshot_term);
 		err = start_writer(store, complaint);
 		if (err != ERR_OK)

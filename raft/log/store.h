@@ -6,7 +6,7 @@
  * transaction, and its gist goes to the watermark after each, before anybody hears of the commit. So a lost tail, a lost
  * vote, a row changed, dropped or moved, is found when the log is opened.
  *
- * Any error is the end of this store: `write_failed` or `fatal` is called once, and nothing is written any more, also not when it is closed. */
+ * Any error is the end of this store: `write_failed`, `damaged` or `fatal` is called once, and nothing is written any more, also not when it is closed. */
 #pragma once
 #include "raft/log/chain.h"
 #include "raft/snapshot/file.h"
@@ -21,6 +21,8 @@ struct log_store_config {
 	/* On the writer's thread: these are durable, in this order, linked by `next`. */
 	void (*written)(void *context, struct log_job *jobs);
 	void (*write_failed)(void *context, const char *reason); /* an error of the disk; NULL: fatal */
+	void (*damaged)(void *context, const char *what);        /* NULL: fatal */
+	void (*checked)(void *context, uint64_t ticket);
 	void (*fatal)(void *context);
 	void *context;
 };
@@ -28,7 +30,7 @@ struct log_store_config {
 /* Makes log.db and watermark, empty. For a folder that is_fresh. The log goes on after `snapshot`, which is in place; NULL: there is none.
  * ERR_IO, ERR_NO_MEMORY. */
 enum err log_store_create(const char *folder, const struct chain *chain, const struct snapshot_meta *snapshot, struct complaint *complaint);
-/* Opens the log, checks all of it against chain, watermark and snapshot, and starts the writer. What it holds goes to
+/* Opens the log, checks all of it against chain and watermark, and starts the writer. What it holds goes to
  * *saved (the entries' references and the array are the caller's). ERR_DAMAGED with the file and what to do, ERR_IO,
  * ERR_NO_MEMORY. */
 enum err log_store_open(const struct log_store_config *config, struct log_store **out,
@@ -42,6 +44,8 @@ void log_store_close(struct log_store *store);
 void log_store_write(struct log_store *store, struct log_job *job);
 /* Waits until term and vote, and all that was queued before, are durable. ERR_IO. */
 enum err log_store_vote(struct log_store *store, uint64_t term, uint64_t vote);
+/* Has the writer check the files as log_store_open does. If they are sound, it calls `checked` with `ticket`, which is not 0. */
+void log_store_check(struct log_store *store, uint64_t ticket);
 uint64_t log_store_syncs(struct log_store *store); /* commits since it was opened */
 
 /* For those that nobody will take any more: the jobs (linked by `next`) with their entries and files, a saved state's

@@ -33,6 +33,8 @@ static const char settings[] =
 enum err log_table_complain(const struct log_table *table, int result, struct complaint *complaint)
 {
 	const char *says = table->db ? sqlite3_errmsg(table->db) : sqlite3_errstr(result);
+	if (result == SQLITE_IOERR_CORRUPTFS) /* a read has failed with EIO */
+		return complain_of_damage(complaint, table->path, "it cannot be read");
 	switch (result & 0xff) {
 	case SQLITE_NOMEM:
 		return complain(complaint, ERR_NO_MEMORY, "no memory to use %s", table->path);
@@ -141,6 +143,10 @@ enum err log_table_open(const char *path, const struct chain *chain, struct log_
 	if (about.st_size == 0) /* SQLite would take it for a new one */
 		return complain_of_damage(complaint, path, "empty");
 	enum err err = open_file(path, chain, false, out, complaint);
+	if (err == ERR_OK && sqlite3_db_readonly(out->db, "main")) { /* one bit in the header makes SQLite refuse all writes */
+		log_table_close(out);
+		return complain_of_damage(complaint, path, "its header was altered");
+	}
 	return err == ERR_OK ? sync_wal(out, complaint) : err;
 }
 
@@ -166,6 +172,12 @@ static int run(sqlite3_stmt *statement)
 	int result = sqlite3_step(statement);
 	int reset = sqlite3_reset(statement);
 	return result == SQLITE_DONE || reset != SQLITE_OK ? reset : result; /* only the reset has the code of a failed checkpoint */
+}
+
+int log_table_drop_cache(struct log_table *table)
+{
+	sqlite3_db_release_memory(table->db);
+	return sqlite3_exec(table->db, "PRAGMA writable_schema = RESET", NULL, NULL, NULL);
 }
 
 int log_table_begin(struct log_table *table)

@@ -48,6 +48,7 @@ enum err log_table_complain(const struct log_table *table, int result, struct co
 void log_table_extend_wal(struct log_table *table);
 
 /* All of these return SQLite's result; SQLITE_OK is good. */
+int log_table_drop_cache(struct log_table *table);              /* so that pages and schema are read from the file again */
 int log_table_begin(struct log_table *table);
 int log_table_commit(struct log_table *table);
 int log_table_insert(struct log_table *table, const struct log_row *row);

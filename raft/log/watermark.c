@@ -79,8 +79,6 @@ static enum err read_newest(struct watermark *watermark, struct watermark_mark *
 		uint8_t slot[SLOT_SIZE];
 		struct watermark_mark seen;
 		ssize_t size = pread(watermark->fd, slot, SLOT_SIZE, (off_t)which * SLOT_DISTANCE);
-		if (size < 0)
-			return ERR_IO;
 		if (size != SLOT_SIZE || !slot_read(watermark->chain, slot, &seen))
 			continue;
 		if (found && seen.generation <= mark->generation)

@@ -64,7 +64,8 @@ static enum err load(struct incarnations *known, struct complaint *complaint)
 	else if (err == ERR_NOT_FOUND)
 		err = ERR_OK;
 	else
-		complain(complaint, err, "%s cannot be read: %s", known->path, strerror(errno));
+		complain(complaint, err, "%s cannot be read: %s%s", known->path, strerror(errno),
+		         state_folder_advise(errno));
 	buf_finish(&file);
 	return err;
 }

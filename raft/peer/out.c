@@ -150,6 +150,8 @@ static enum err send_piece(struct peer *peer, struct greeted *with, struct snaps
 {
 	struct buf piece;
 	bool is_last = true;
+	if (!peer_check_snapshot(peer, snapshot))
+		return ERR_OK;
 	buf_init(&piece, OUT_MAX);
 	if (snapshot_source_is_fresh(snapshot))
 		snapshot = peer_begin_snapshot(peer, with, snapshot);

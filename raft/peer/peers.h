@@ -75,6 +75,10 @@ struct peers_config {
 	 * ownership of `install` and of `path`, which comes from malloc. */
 	void (*snapshot_arrived)(void *context, struct arrival *install, char *path);
 
+	/* Reports that this node's snapshot was not sent, because it failed to open or to verify.
+	 */
+	void (*snapshot_unusable)(void *context);
+
 	/* Reports a change of the outgoing connection to the node `id`. If `is_connected` is true,
 	 * a new connection is open, and messages that were sent earlier may be lost. If it is
 	 * false, the connection has ended, or an attempt to connect was refused. */

@@ -454,6 +454,10 @@ struct snapshot_source *peer_begin_snapshot(struct peer *peer, struct greeted *w
  * peer restores it. Only the peer's sending thread calls this. */
 void peer_end_snapshot(struct peer *peer);
 
+/* Checks the next piece of `snapshot`, and returns true once all of it has proved sound. A snapshot
+ * that fails is closed, and is not sent. */
+bool peer_check_snapshot(struct peer *peer, struct snapshot_source *snapshot);
+
 /* Sets aside the snapshot that was being sent when the connection ended, so that its transfer can
  * resume. Only the peer's sending thread calls this. */
 void peer_break_snapshot(struct peer *peer);

@@ -19,15 +19,31 @@ void peers_send_snapshot(struct peers *peers, uint64_t to, const struct message 
 	struct peer *peer = peers_find(peers, to);
 	if (!peer)
 		return;
+	enum err err = ERR_OK;
 	peer_want(peer);
 	pthread_mutex_lock(&peer->lock);
 	if (!peer->snapshot && clock_ms() >= peer->snapshot_restored_ms) {
-		enum err err = snapshot_source_open(path, install, &peer->snapshot);
+		err = snapshot_source_open(path, install, &peer->snapshot);
 		if (err != ERR_OK)
 			log_warn("raft", "snapshot not sent file=%s err=%s", path, err_name(err));
 		peer_wake_locked(peer);
 	}
 	pthread_mutex_unlock(&peer->lock);
+
+	if (err != ERR_OK)
+		peers->config.snapshot_unusable(peers->config.context);
+}
+
+bool peer_check_snapshot(struct peer *peer, struct snapshot_source *snapshot)
+{
+	const struct peers_config *config = &peer->peers->config;
+	enum err err = snapshot_source_check(snapshot, config->snapshots);
+	if (err == ERR_OK || err == ERR_BUSY)
+		return err == ERR_OK;
+
+	peer_end_snapshot(peer);
+	config->snapshot_unusable(config->context);
+	return false;
 }
 
 /* What the last connection has left behind goes on, though there may be a newer snapshot by now. */

@@ -14,6 +14,8 @@ struct snapshot_source {
 	uint64_t leader_term;
 	struct snapshot_meta meta;
 	struct buf announcement; /* empty once it was sent */
+	struct mac_check check;
+	bool is_checked;
 };
 
 static enum err announce(struct snapshot_source *source, uint64_t leader_term)
@@ -45,6 +47,13 @@ enum err snapshot_source_open(const char *path, const struct message *install, s
 		*out = source;
 	else
 		snapshot_source_close(source);
+	return err;
+}
+
+enum err snapshot_source_check(struct snapshot_source *source, const struct snapshots *snapshots)
+{
+	enum err err = source->is_checked ? ERR_OK : mac_check_step(&source->check, snapshots, source->fd, source->size);
+	source->is_checked = err == ERR_OK;
 	return err;
 }
 
@@ -82,6 +91,8 @@ bool snapshot_source_resume(struct snapshot_source *source, const struct snapsho
 {
 	if (place->index != source->meta.index || place->term != source->meta.term || place->size != source->size || place->offset >= source->size)
 		return false;
+	if (source->check.context && !source->is_checked) /* its connection ended during the check */
+		return false;
 	if (lseek(source->fd, (off_t)place->offset, SEEK_SET) < 0 || announce(source, by->leader_term) != ERR_OK)
 		return false;
 	source->offset = place->offset;
@@ -94,6 +105,7 @@ void snapshot_source_close(struct snapshot_source *source)
 		return;
 	if (source->fd >= 0)
 		close(source->fd);
+	mac_check_finish(&source->check);
 	buf_finish(&source->announcement);
 	free(source);
 }

@@ -21,6 +21,8 @@ struct snapshot_place {
 struct snapshot_source;
 /* Opens the file, which may lose its name while it is read. ERR_NOT_FOUND, ERR_TOO_BIG, ERR_IO, ERR_NO_MEMORY. */
 enum err snapshot_source_open(const char *path, const struct message *install, struct snapshot_source **out);
+/* Checks a piece of the file, before any of it is sent. Returns ERR_BUSY until the last piece, then ERR_OK or ERR_DAMAGED. */
+enum err snapshot_source_check(struct snapshot_source *source, const struct snapshots *snapshots);
 /* The next piece's payload into `out` (reset first); *is_last with the last one. ERR_IO. */
 enum err snapshot_source_next(struct snapshot_source *source, struct buf *out, bool *is_last);
 /* Nothing was sent of it since it was opened or resumed. */

@@ -41,6 +41,7 @@ enum err snapshots_open(const char *folder, const struct secret *secret, struct 
 		return complain(complaint, err, "%s cannot be made: %s", folder, strerror(errno));
 	struct snapshots *snapshots = calloc(1, sizeof *snapshots);
 	if (snapshots) {
+		pthread_mutex_init(&snapshots->lock, NULL);
 		snapshots->folder = strdup(folder);
 		snapshots->key = secret_create(NULL, SNAPSHOT_MAC_SIZE);
 	}
@@ -58,6 +59,7 @@ void snapshots_close(struct snapshots *snapshots)
 {
 	if (!snapshots)
 		return;
+	pthread_mutex_destroy(&snapshots->lock);
 	secret_destroy(snapshots->key);
 	free(snapshots->folder);
 	free(snapshots);
@@ -78,7 +80,8 @@ struct path snapshots_path(const struct snapshots *snapshots, uint64_t index, ui
 char *snapshots_scratch(struct snapshots *snapshots)
 {
 	char name[64];
-	snprintf(name, sizeof name, "%u.tmp", atomic_fetch_add(&snapshots->scratch, 1));
+	static _Atomic unsigned next; /* a repair opens the folder a second time */
+	snprintf(name, sizeof name, "%u.tmp", atomic_fetch_add(&next, 1));
 	return file_path(snapshots->folder, name);
 }
 
@@ -129,6 +132,20 @@ enum err snapshots_try_writing(struct snapshots *snapshots, size_t bytes, struct
 void snapshots_remove_unfinished(struct snapshots *snapshots)
 {
 	remove_those(snapshots->folder, ".tmp", NULL);
+}
+
+void snapshots_set_newest(struct snapshots *snapshots, const struct snapshot_meta *meta)
+{
+	pthread_mutex_lock(&snapshots->lock);
+	snapshots->newest = *meta;
+	pthread_mutex_unlock(&snapshots->lock);
+}
+
+void snapshots_get_newest(struct snapshots *snapshots, struct snapshot_meta *meta)
+{
+	pthread_mutex_lock(&snapshots->lock);
+	*meta = snapshots->newest;
+	pthread_mutex_unlock(&snapshots->lock);
 }
 
 void snapshots_keep_only(struct snapshots *snapshots, uint64_t index, uint64_t term)

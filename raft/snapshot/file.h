@@ -48,11 +48,19 @@ enum err snapshots_check(const struct snapshots *snapshots, const char *path, st
 /* The same, and that it is of (index, term), and fsyncs it: for one that came over the network. */
 enum err snapshots_check_received(const struct snapshots *snapshots, const char *path, uint64_t index,
                                   uint64_t term, struct complaint *complaint);
+/* Checks all of the finished snapshot that `meta` describes. The errors are those of snapshots_check. */
+enum err snapshots_check_stored(const struct snapshots *snapshots, const struct snapshot_meta *meta, struct complaint *complaint);
 /* Renames a wrapped file to its final name, durably. */
 enum err snapshots_place(struct snapshots *snapshots, const char *path, uint64_t index, uint64_t term,
                          struct complaint *complaint);
 /* Checks (index, term)'s file and writes what it wraps to `plain`, a new file. */
 enum err snapshots_unwrap(const struct snapshots *snapshots, uint64_t index, uint64_t term, const char *plain,
                           struct complaint *complaint);
+/* The same for the file at `path`, which is not in place yet. */
+enum err snapshots_unwrap_file(const struct snapshots *snapshots, const char *path, uint64_t index, uint64_t term, const char *plain,
+                               struct complaint *complaint);
+/* The log names its snapshot here for other threads, before it removes the older file. The index is 0 if there is none. */
+void snapshots_set_newest(struct snapshots *snapshots, const struct snapshot_meta *meta);
+void snapshots_get_newest(struct snapshots *snapshots, struct snapshot_meta *meta);
 /* Removes every finished snapshot but (index, term)'s. One that is being read goes on being readable. */
 void snapshots_keep_only(struct snapshots *snapshots, uint64_t index, uint64_t term);

@@ -11,27 +11,55 @@
 #include <unistd.h>
 #include <zstd.h>
 
-/* The bytes of the file from the start to the trailer, through the HMAC. */
+static enum err compare_mac(struct mac_check *check, int fd)
+{
+	uint8_t expected[SNAPSHOT_MAC_SIZE], mac[SNAPSHOT_MAC_SIZE];
+	if (pread(fd, mac, sizeof mac, (off_t)check->offset) != sizeof mac)
+		return ERR_DAMAGED;
+	if (!snapshot_mac_end(check->context, expected))
+		return ERR_NO_MEMORY;
+	return secret_equal(mac, sizeof mac, expected, sizeof expected) ? ERR_OK : ERR_DAMAGED;
+}
+
+enum err mac_check_step(struct mac_check *check, const struct snapshots *snapshots, int fd, uint64_t size)
+{
+	if (size <= SNAPSHOT_MAC_SIZE)
+		return ERR_DAMAGED;
+	uint64_t left = size - SNAPSHOT_MAC_SIZE - check->offset;
+	if (!left)
+		return compare_mac(check, fd);
+
+	if (!check->context)
+		check->context = snapshot_mac_start(snapshots);
+	uint8_t *piece = check->context ? malloc(SNAPSHOT_PIECE) : NULL;
+	if (!piece)
+		return ERR_NO_MEMORY;
+
+	enum err err = ERR_BUSY;
+	ssize_t got = pread(fd, piece, left < SNAPSHOT_PIECE ? (size_t)left : SNAPSHOT_PIECE, (off_t)check->offset);
+	if (got <= 0)
+		err = ERR_DAMAGED;
+	else if (EVP_MAC_update(check->context, piece, (size_t)got) != 1)
+		err = ERR_NO_MEMORY;
+	else
+		check->offset += (uint64_t)got;
+	free(piece);
+	return err;
+}
+
+void mac_check_finish(struct mac_check *check)
+{
+	EVP_MAC_CTX_free(check->context);
+}
+
 static enum err check_mac(const struct snapshots *snapshots, int fd, uint64_t size)
 {
-	EVP_MAC_CTX *context = snapshot_mac_start(snapshots);
-	uint8_t *piece = malloc(SNAPSHOT_PIECE), expected[SNAPSHOT_MAC_SIZE], mac[SNAPSHOT_MAC_SIZE];
-	enum err err = context && piece ? ERR_OK : ERR_NO_MEMORY;
-	for (uint64_t left = size - SNAPSHOT_MAC_SIZE; left > 0 && err == ERR_OK;) {
-		size_t part = left < SNAPSHOT_PIECE ? (size_t)left : SNAPSHOT_PIECE;
-		err = read_all(fd, piece, part);
-		if (err == ERR_OK && EVP_MAC_update(context, piece, part) != 1)
-			err = ERR_NO_MEMORY;
-		left -= part;
-	}
-	if (err == ERR_OK)
-		err = read_all(fd, mac, SNAPSHOT_MAC_SIZE);
-	if (err == ERR_OK && !snapshot_mac_end(context, expected))
-		err = ERR_NO_MEMORY;
-	if (err == ERR_OK && !secret_equal(mac, SNAPSHOT_MAC_SIZE, expected, SNAPSHOT_MAC_SIZE))
-		err = ERR_DAMAGED;
-	EVP_MAC_CTX_free(context);
-	free(piece);
+	struct mac_check check = { NULL, 0 };
+	enum err err = ERR_BUSY;
+	posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* the bytes are to come from the disk */
+	while (err == ERR_BUSY)
+		err = mac_check_step(&check, snapshots, fd, size);
+	mac_check_finish(&check);
 	return err;
 }
 
@@ -74,8 +102,6 @@ static enum err check_open(const struct snapshots *snapshots, struct opened *ope
 	if (size < SNAPSHOT_MAGIC_SIZE + 4 + SNAPSHOT_MAC_SIZE)
 		return ERR_DAMAGED;
 	enum err err = check_mac(snapshots, opened->fd, size);
-	if (err == ERR_OK && lseek(opened->fd, 0, SEEK_SET) != 0)
-		err = ERR_IO;
 	return err == ERR_OK ? read_head(opened, size) : err;
 }
 
@@ -112,6 +138,16 @@ enum err snapshots_check(const struct snapshots *snapshots, const char *path, st
 	close(opened.fd);
 	*meta = opened.meta;
 	return ERR_OK;
+}
+
+enum err snapshots_check_stored(const struct snapshots *snapshots, const struct snapshot_meta *meta, struct complaint *complaint)
+{
+	struct path path = snapshots_path(snapshots, meta->index, meta->term);
+	struct snapshot_meta found;
+	enum err err = snapshots_check(snapshots, path.text, &found, complaint);
+	if (err == ERR_OK && (found.index != meta->index || found.term != meta->term))
+		err = complain_of_damage(complaint, path.text, "its contents do not match its file name");
+	return err;
 }
 
 enum err snapshots_check_received(const struct snapshots *snapshots, const char *path, uint64_t index,
@@ -193,7 +229,12 @@ static enum err unwrap(const struct snapshots *snapshots, const char *path, uint
 enum err snapshots_unwrap(const struct snapshots *snapshots, uint64_t index, uint64_t term, const char *plain,
                           struct complaint *complaint)
 {
-	struct path path = snapshots_path(snapshots, index, term);
-	enum err err = unwrap(snapshots, path.text, index, term, plain);
-	return err == ERR_OK ? err : complain_of_file(complaint, err, path.text);
+	return snapshots_unwrap_file(snapshots, snapshots_path(snapshots, index, term).text, index, term, plain, complaint);
+}
+
+enum err snapshots_unwrap_file(const struct snapshots *snapshots, const char *path, uint64_t index, uint64_t term, const char *plain,
+                               struct complaint *complaint)
+{
+	enum err err = unwrap(snapshots, path, index, term, plain);
+	return err == ERR_OK ? err : complain_of_file(complaint, err, path);
 }

@@ -29,7 +29,7 @@ struct committed {
 /* The functions that a state machine provides to consensus. They run on the raft thread, unless
  * their comment says otherwise. Applying an entry must be deterministic, and must never fail
  * because of the entry's contents. ERR_IO suspends consensus until the disk works again. Any other
- * error stops the process. */
+ * error stops the process, unless `is_damaged` explains it. */
 struct machine_ops {
 	/* Returns the highest log index whose effect would survive a crash of this process. */
 	uint64_t (*applied)(void *machine);
@@ -55,6 +55,17 @@ struct machine_ops {
 	 * to the last log index that the copy includes. It runs on the snapshot thread. Returns
 	 * ERR_TOO_BIG if the copy is larger than the nodes accept. */
 	enum err (*snapshot)(void *machine, const char *path, uint64_t *index);
+
+	/* Checks the copy in the file `path`, which should hold the state as of the log index
+	 * `index`. Returns ERR_DAMAGED if `restore` would. It runs on the snapshot thread. This
+	 * pointer may be NULL. */
+	enum err (*check_copy)(void *machine, const char *path, uint64_t index,
+	                       struct complaint *complaint);
+
+	/* Returns true if the state machine has found damage in its files, and describes it in
+	 * `what`. Consensus is then suspended until the damage is repaired. Any thread may call the
+	 * function, and it must be cheap if `what` is NULL. This pointer may be NULL. */
+	bool (*is_damaged)(void *machine, struct complaint *what);
 
 	/* Replaces the whole state with the snapshot in the file `path`, which holds the state as
 	 * of the log index `index`. */

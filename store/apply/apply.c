@@ -8,6 +8,7 @@
 #include "store/approval/approval_private.h"
 #include "store/backup_mark.h"
 #include "store/parts.h"
+#include "store/repair.h"
 #include "store/retention.h"
 #include "common/messages/unpacking.h"
 #include <limits.h>
@@ -176,6 +177,9 @@ enum err directory_apply(void *machine, const struct committed *entry)
 enum err directory_flush(void *machine, uint64_t index)
 {
 	struct directory *directory = machine;
+	if (directory_is_damaged(directory, NULL))
+		return ERR_DAMAGED;
+
 	if (index > directory->state.applied)
 		directory->state.applied = index;
 	else if (!directory->in_batch)

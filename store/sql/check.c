@@ -107,7 +107,8 @@ static bool check_setting(struct check *check, sqlite3_stmt *statement)
 {
 	struct bytes value = column_bytes(statement, 1);
 	struct hash hash;
-	setting_row_hash(&check->key, (const char *)sqlite3_column_text(statement, 0), &value, &hash);
+	const char *name = (const char *)sqlite3_column_text(statement, 0);
+	setting_row_hash(&check->key, name ? name : "", &value, &hash);
 	return hash_is(check, statement, 2, &hash) || no(check, "has a setting that was altered");
 }
 
@@ -252,7 +253,7 @@ bool check_rows(struct database *database, const char *path, const struct row_ke
 	fingerprint_draw(&salt);
 	check_begin(&objects, database, key, &salt);
 	check_begin(&rest, path ? &beside : database, key, &salt);
-	bool is_open = !path || database_open(&beside, path, DATABASE_READ, &complaint) == ERR_OK;
+	bool is_open = !path || database_open_guarded(&beside, path, DATABASE_READ, database->guard, &complaint) == ERR_OK;
 	bool is_ours = is_open && check_seal(&objects, state);
 	bool good = is_ours && run_both(&objects, &rest) && check_state(&objects, &rest, state);
 	snprintf(wrong, wrong_size, "%s", rest.good || !is_ours ? objects.wrong : rest.wrong);

@@ -150,8 +150,8 @@ static void end_round(struct checkpoint *checkpoint)
 static enum err begin_round(struct checkpoint *checkpoint, struct database *writer)
 {
 	struct database *reader = &checkpoint->reader;
-	bool is_open = reader->db ||
-	               database_open(reader, checkpoint->path, DATABASE_READ, NULL) == ERR_OK;
+	bool is_open = reader->db || database_open_guarded(reader, checkpoint->path, DATABASE_READ,
+	                                                   writer->guard, NULL) == ERR_OK;
 	if (is_open && database_exec(reader, "BEGIN; SELECT 1 FROM sqlite_master LIMIT 1") &&
 	    force(checkpoint, SQLITE_FCNTL_JOURNAL_POINTER)) {
 		checkpoint->step = STEP_WAL;

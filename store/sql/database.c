@@ -1,18 +1,44 @@
 #include "store/sql/database.h"
 #include "common/base/log/log.h"
-#include "common/base/sqlite_wal.h"
 #include "store/sql/statements.h"
 #include <assert.h>
 #include <string.h>
 
 #define WAIT_MS 10000 /* for a lock of another connection of this process; only a restore holds one so long */
 
+static _Thread_local bool has_read_damage;
+
+enum err database_note_damaged_read(void)
+{
+	has_read_damage = true;
+	return ERR_DAMAGED;
+}
+
+bool database_take_damaged_read(void)
+{
+	bool has_note = has_read_damage;
+	has_read_damage = false;
+	return has_note;
+}
+
+/* SQLITE_PROTOCOL comes from a damaged index of the write-ahead log. */
+static bool is_damage(int code)
+{
+	return code == SQLITE_CORRUPT || code == SQLITE_NOTADB || code == SQLITE_PROTOCOL;
+}
+
 enum err database_failure(struct database *database, const char *doing)
 {
 	int code = database->db ? sqlite3_errcode(database->db) & 0xff : SQLITE_NOMEM;
+	if (code == SQLITE_IOERR && sqlite3_extended_errcode(database->db) == SQLITE_IOERR_CORRUPTFS)
+		code = SQLITE_CORRUPT; /* a read has failed with EIO */
 	if (!database->failure) {
 		database->failure = code;
 		database->failure_errno = code == SQLITE_IOERR ? sqlite3_system_errno(database->db) : 0;
+	}
+	if (database->guard && is_damage(code)) {
+		page_guard_note_damage(database->guard, "is malformed or unreadable");
+		return database_note_damaged_read();
 	}
 	if (database->is_trusted)
 		log_error("store", "database failure doing=\"%s\" code=%d reason=\"%s\"", doing, code,
@@ -43,6 +69,7 @@ bool database_exec(struct database *database, const char *sql)
  * must not be lost; a directory that a power failure sets back by some commits gets them again from there. */
 static bool configure(struct database *database, enum database_mode mode)
 {
+	page_guard_attach(database->guard, database->db);
 	sqlite3_busy_timeout(database->db, WAIT_MS);
 	/* A file somebody else wrote gets no say in what runs. */
 	sqlite3_db_config(database->db, SQLITE_DBCONFIG_DEFENSIVE, 1, (int *)NULL);
@@ -61,13 +88,20 @@ static bool configure(struct database *database, enum database_mode mode)
 enum err database_open(struct database *database, const char *path, enum database_mode mode,
                        struct complaint *complaint)
 {
+	return database_open_guarded(database, path, mode, NULL, complaint);
+}
+
+enum err database_open_guarded(struct database *database, const char *path, enum database_mode mode,
+                               struct page_guard *guard, struct complaint *complaint)
+{
 	int flags = SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_PRIVATECACHE;
 	memset(database, 0, sizeof *database);
+	database->guard = guard;
 	if (mode == DATABASE_CREATE)
 		flags |= SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
 	else
 		flags |= mode == DATABASE_WRITE ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY;
-	if (sqlite3_open_v2(path, &database->db, flags, sqlite_wal_get_vfs()) != SQLITE_OK || !configure(database, mode)) {
+	if (sqlite3_open_v2(path, &database->db, flags, page_guard_get_vfs()) != SQLITE_OK || !configure(database, mode)) {
 		enum err err = database_failure(database, "open");
 		complain(complaint, err, "%s can't be opened: %s", path,
 		         database->db ? sqlite3_errmsg(database->db) : "out of memory");

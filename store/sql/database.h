@@ -2,9 +2,11 @@
  * and read columns, and a pool of read-only connections. Only one thread at a time may use a
  * connection. */
 #pragma once
+#include "common/base/clock.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/err.h"
 #include "common/base/id.h"
+#include "store/sql/page_guard.h"
 #include <protobuf-c/protobuf-c.h>
 #include <sqlite3.h>
 #include <stdbool.h>
@@ -117,6 +119,9 @@ enum statement {
 struct database {
 	sqlite3 *db;
 
+	/* The guard that checks each page that the connection reads, or NULL. */
+	struct page_guard *guard;
+
 	/* The prepared statements, indexed by enum statement. Each is NULL until its first use. */
 	sqlite3_stmt *statements[STATEMENT_COUNT];
 
@@ -152,6 +157,17 @@ enum database_mode {
  * and report a failure itself. */
 enum err database_open(struct database *database, const char *path, enum database_mode mode,
                        struct complaint *complaint);
+
+/* Works like database_open, and lets `guard` check all pages. Once a file has a guard, every
+ * connection that writes it must use that guard. */
+enum err database_open_guarded(struct database *database, const char *path, enum database_mode mode,
+                               struct page_guard *guard, struct complaint *complaint);
+
+/* Notes that a read by the calling thread has met damage, and returns ERR_DAMAGED. */
+enum err database_note_damaged_read(void);
+
+/* Returns true if the calling thread has such a note, and removes the note. */
+bool database_take_damaged_read(void);
 
 /* Finalises the prepared statements and closes the connection. It is safe to call this after
  * database_open has failed, and on a struct that is all zero. */
@@ -251,7 +267,7 @@ struct readers;
 
 /* Creates a pool for the file `path`. The string is borrowed, and must outlive the pool.
  * Connections are opened on demand, up to `count_max`. Returns NULL if memory runs out. */
-struct readers *readers_create(const char *path, size_t count_max);
+struct readers *readers_create(const char *path, struct page_guard *guard, size_t count_max);
 
 /* Closes all connections and frees the pool. No connection may still be borrowed. `readers` may be
  * NULL. */
@@ -270,6 +286,19 @@ enum err readers_begin(struct readers *readers, struct database **out);
 /* Gives a borrowed connection back to the pool. Its statements are reset, and its read transaction
  * is ended. `database` may be NULL. */
 void readers_return(struct readers *readers, struct database *database);
+
+/* Opens a read-only connection outside the pool's limit, for a long read. After ERR_OK the caller
+ * must close it with readers_close_own, which also accepts a closed `database`. */
+enum err readers_open_own(struct readers *readers, struct database *database,
+                          struct complaint *complaint);
+void readers_close_own(struct readers *readers, struct database *database);
+
+/* Makes new readers wait, and closes all connections, so that the file can be replaced. Returns
+ * false, and changes nothing, if a connection is still in use at the deadline. */
+bool readers_suspend(struct readers *readers, deadline_ms deadline);
+
+/* Lets the readers go on. Unless `is_usable` is true, they get ERR_DAMAGED from now on. */
+void readers_resume(struct readers *readers, bool is_usable);
 
 /* Runs the SQL `pragma`, and returns true if the first column of its first row is the text
  * `answer`. Returns false after an error. */

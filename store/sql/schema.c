@@ -215,6 +215,9 @@ enum err schema_check(struct database *database, const char *path, const struct 
 	const char *wrong = NULL;
 	char detail[160] = "";
 	uint32_t version = 0;
+
+	/* A second connection would not see the state of an open transaction. */
+	const char *shared = sqlite3_get_autocommit(database->db) ? path : NULL;
 	if (!database_pragma_is(database, "PRAGMA application_id", APPLICATION_ID))
 		wrong = "is not a Craton database";
 	else if (!read_version(database, &version) || !is_of_its_level(database, version))
@@ -227,9 +230,11 @@ enum err schema_check(struct database *database, const char *path, const struct 
 		                path, version, LEVEL_KNOWN);
 	else if (!tables_are_ours(database, version))
 		wrong = "has unexpected tables";
-	else if (!check_rows(database, path, key, state, detail, sizeof detail))
+	else if (!check_rows(database, shared, key, state, detail, sizeof detail))
 		wrong = detail;
 	if (!wrong)
 		return ERR_OK;
+	if (!advice)
+		return complain(complaint, ERR_DAMAGED, "%s %s", path, wrong);
 	return complain(complaint, ERR_DAMAGED, "%s %s. %s", path, wrong, advice);
 }

@@ -6,6 +6,7 @@
 #include "store/history.h"
 #include "store/members.h"
 #include "store/parts.h"
+#include "store/repair.h"
 #include "store/transfer/audit_heads.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
@@ -20,7 +21,7 @@ enum export_stage {
 };
 
 struct directory_export {
-	const char *path; /* the directory's */
+	struct directory *directory;
 	struct database reader;
 	Craton__BackupHead head;
 	struct buf cluster, domain;
@@ -38,7 +39,9 @@ struct directory_export {
 static enum err complain_of_reading(const struct directory_export *export, enum err err,
                                     struct complaint *complaint)
 {
-	return complain(complaint, err, "%s can't be read: %s", export->path,
+	if (directory_is_damaged(export->directory, complaint))
+		return ERR_DAMAGED;
+	return complain(complaint, err, "%s can't be read: %s", export->directory->path,
 	                err == ERR_NO_MEMORY ? "out of memory" : sqlite3_errmsg(export->reader.db));
 }
 
@@ -119,9 +122,9 @@ enum err directory_export_begin(struct directory *directory, struct directory_ex
 	*out = NULL;
 	if (!export)
 		return ERR_NO_MEMORY;
-	export->path = directory->path;
+	export->directory = directory;
 	craton__backup_head__init(&export->head);
-	enum err err = database_open(&export->reader, export->path, DATABASE_READ, complaint);
+	enum err err = readers_open_own(directory->readers, &export->reader, complaint);
 	if (err == ERR_OK) {
 		err = read_head(export);
 		if (err != ERR_OK)
@@ -224,6 +227,9 @@ enum err directory_export_next(struct directory_export *export, const Craton__Ba
                                struct complaint *complaint)
 {
 	*out = NULL;
+	if (directory_is_damaged(export->directory, complaint))
+		return ERR_DAMAGED;
+
 	craton__backup_record__init(&export->record);
 	while (export->stage != EXPORT_COMPLETE) {
 		sqlite3_stmt *statement = current_statement(export);
@@ -248,7 +254,7 @@ void directory_export_end(struct directory_export *export)
 {
 	if (!export)
 		return;
-	database_close(&export->reader);
+	readers_close_own(export->directory->readers, &export->reader);
 	members_finish(&export->members);
 	free(export->head.members);
 	buf_finish(&export->cluster);

@@ -3,6 +3,7 @@
 #include "common/base/log/log.h"
 #include "store/audit/audit_trail.h"
 #include "store/parts.h"
+#include "store/repair.h"
 #include "store/transfer/refounding.h"
 #include "store/sql/schema.h"
 #include <assert.h>
@@ -25,13 +26,13 @@ static enum err make_file(const char *path)
 }
 
 /* VACUUM INTO reads as of one moment, so the copy's own state row tells its index. The writer goes on meanwhile. */
-static enum err copy_out(const char *from, const char *path)
+static enum err copy_out(const char *from, struct page_guard *guard, const char *path)
 {
 	struct database reader = { 0 };
 	sqlite3_stmt *statement = NULL;
 	enum err err = make_file(path);
 	if (err == ERR_OK)
-		err = database_open(&reader, from, DATABASE_READ, NULL);
+		err = database_open_guarded(&reader, from, DATABASE_READ, guard, NULL);
 	if (err == ERR_OK) {
 		if (sqlite3_prepare_v2(reader.db, "VACUUM INTO ?1", -1, &statement, NULL) != SQLITE_OK
 		    || sqlite3_bind_text(statement, 1, path, -1, SQLITE_STATIC) != SQLITE_OK
@@ -71,9 +72,9 @@ static enum err read_index(const char *path, uint64_t *index)
 enum err directory_snapshot(void *machine, const char *path, uint64_t *index)
 {
 	struct directory *directory = machine;
-	enum err err = size_check_copy(directory);
+	enum err err = directory_is_damaged(directory, NULL) ? ERR_DAMAGED : size_check_copy(directory);
 	if (err == ERR_OK)
-		err = copy_out(directory->path, path);
+		err = copy_out(directory->path, directory->guard, path);
 	if (err == ERR_OK)
 		err = force_file(path);
 	if (err == ERR_OK)
@@ -86,7 +87,7 @@ enum err directory_copy(const char *from, const char *to, struct complaint *comp
 	struct database copy = { 0 };
 	char *from_path = file_path(from, DIRECTORY_FILE), *to_path = file_path(to, DIRECTORY_FILE);
 	bool is_missing = from_path && access(from_path, F_OK) != 0 && errno == ENOENT;
-	enum err err = is_missing ? ERR_DAMAGED : from_path && to_path ? copy_out(from_path, to_path) : ERR_NO_MEMORY;
+	enum err err = is_missing ? ERR_DAMAGED : from_path && to_path ? copy_out(from_path, NULL, to_path) : ERR_NO_MEMORY;
 	if (err == ERR_OK)
 		err = database_open(&copy, to_path, DATABASE_CREATE, NULL);
 	if (err == ERR_OK && !database_exec(&copy, "PRAGMA journal_mode = WAL"))
@@ -110,6 +111,7 @@ static enum err copy_in(struct directory *directory, struct database *from)
 	sqlite3_backup_step(backup, -1);
 	if (sqlite3_backup_finish(backup) != SQLITE_OK)
 		return database_failure(&directory->writer, "restore");
+	page_guard_commit(directory->guard);
 	return checkpoint_sync(directory->checkpoint);
 }
 
@@ -120,7 +122,10 @@ enum err directory_restore(void *machine, const char *path, uint64_t index)
 	struct database from;
 	struct complaint complaint = { "" };
 	assert(!directory->in_batch); /* the raft thread ends a batch before it does anything else */
-	enum err err = database_open(&from, path, DATABASE_FOREIGN, &complaint);
+	struct page_guard *guard = page_guard_create(); /* so that the pages that are copied are those that were checked */
+	if (!guard)
+		return ERR_NO_MEMORY;
+	enum err err = database_open_guarded(&from, path, DATABASE_FOREIGN, guard, &complaint);
 	if (err == ERR_OK)
 		err = schema_check(&from, path, &directory->key, ADVICE, &state, &complaint);
 	if (err == ERR_OK && state.applied != index)
@@ -131,6 +136,7 @@ enum err directory_restore(void *machine, const char *path, uint64_t index)
 	if (err == ERR_OK)
 		err = checkpoint_move_all(directory->checkpoint, &directory->writer); /* the WAL holds all of it */
 	database_close(&from);
+	page_guard_destroy(guard);
 	if (err != ERR_OK) {
 		log_error("store", "snapshot not restored err=%s reason=\"%s\"", err_name(err), complaint.text);
 		return err;

@@ -35,6 +35,19 @@ enum err complain_of_damage(struct complaint *complaint, const char *file, const
 	return complain(complaint, ERR_DAMAGED, "%s: %s. " ADVICE_DAMAGED_FOLDER, file, what);
 }
 
+const char *state_folder_advise(int error)
+{
+	return error == EIO ? ". Mend the disk, or " ADVICE_REPLACE_NODE : "";
+}
+
+void complaint_drop_folder_advice(struct complaint *complaint)
+{
+	/* A long complaint may end in the middle of the advice. */
+	char *advice = strstr(complaint->text, ". " ADVICE_CANNOT_START);
+	if (advice)
+		*advice = '\0';
+}
+
 /* ------------------------------------------------------------------ files */
 
 static bool has_file(const char *folder, const char *name)
@@ -78,7 +91,8 @@ static enum err read_file(const char *folder, const char *name, struct buf *out,
 	if (err == ERR_TOO_BIG)
 		err = ERR_OK;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
-		complain(complaint, err, "%s/%s: cannot read: %s", folder, name, strerror(errno));
+		complain(complaint, err, "%s/%s: cannot read: %s%s", folder, name, strerror(errno),
+		         state_folder_advise(errno));
 	return err;
 }
 
@@ -180,7 +194,9 @@ static enum err complain_of_owner(struct complaint *complaint, const char *folde
 {
 	return complain(complaint, ERR_CONFIG,
 	                "%s/%s: this is the state of another node (%.*s); name the right folder in "
-	                "[node] state, or set the id and name it was made for",
+	                "[node] state, or set the id and name it was made for. If the settings "
+	                "are unchanged, this file or the file " MEMBER_FILE
+	                " is damaged: keep the folder, and " ADVICE_REPLACE_NODE,
 	                folder, file, size, owner);
 }
 

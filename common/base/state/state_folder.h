@@ -147,3 +147,10 @@ enum err state_folder_give_id(const char *path, uint64_t id, const char *name,
  * message has the form "FILE: what is wrong. What to do", and `format` gives what is wrong. */
 enum err complain_of_damage(struct complaint *complaint, const char *file, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+
+/* Removes the advice that complain_of_damage has added, for damage that has another remedy. */
+void complaint_drop_folder_advice(struct complaint *complaint);
+
+/* Returns the end of a complaint about a file of the folder that failed with the errno `error`. It
+ * gives the remedy for a failing disk, and is empty for other errors. */
+const char *state_folder_advise(int error);

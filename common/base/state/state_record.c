@@ -52,12 +52,14 @@ enum err state_record_decode(struct buf *text, const struct secret *secret,
 		return ERR_MALFORMED;
 	out->is_complete = strcmp(phase, "making") != 0;
 	out->node = strtoull(node, NULL, 10);
-	cluster_text(secret, expected);
-	if (strcmp(cluster, expected) != 0)
-		return ERR_REFUSED;
 	if (!id_parse(&out->incarnation, incarnation))
 		return ERR_MALFORMED;
 	state_record_encode(out, secret, expected);
+
+	/* If the seal is this secret's, only the line `cluster` was altered. */
+	const char *seal = strstr(expected, "\nseal ");
+	if (!strstr(expected, cluster) && seal && !strstr((const char *)text->data, seal))
+		return ERR_REFUSED;
 	return text->size == strlen(expected) + 1 && memcmp(text->data, expected, text->size) == 0
 	               ? ERR_OK
 	               : ERR_MALFORMED;

@@ -66,11 +66,16 @@ struct advice advice_explain_unresolved(const char *host);
 	"stop the clone and empty its state folder; to use its host, add it under a name of its " \
 	"own with `craton member add`"
 
+/* A sentence that follows ADVICE_REPLACE_NODE, which needs a majority of other nodes. */
+#define ADVICE_NO_MAJORITY_LEFT "If the others are no majority, use `cratond recover`"
+
 /* The advice for a damaged state folder. It follows a sentence that names the file and the
  * damage. */
+#define ADVICE_CANNOT_START "This node can't start"
 #define ADVICE_DAMAGED_FOLDER \
-	"This node can't start with this state folder; the others keep serving while they are a " \
-	"majority. Keep the folder, and " ADVICE_REPLACE_NODE
+	ADVICE_CANNOT_START " with this state folder; the others keep serving while they are a " \
+			    "majority. Keep the folder, and " ADVICE_REPLACE_NODE \
+			    ". " ADVICE_NO_MAJORITY_LEFT
 
 /* A part of the message with which a node exits after it was removed from its cluster. */
 #define NODE_WAS_REMOVED "was removed from the cluster for good"

@@ -1,6 +1,7 @@
 #include "tests/unit/node/fake_consensus.h"
 #include "store/events.pb-c.h"
 #include "store/level.h"
+#include "raft/repair.h"
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -400,6 +401,23 @@ enum err consensus_snapshot(struct consensus *consensus, deadline_ms deadline, u
 	(void)deadline;
 	*index = atomic_load(&consensus->applied);
 	return ERR_OK;
+}
+
+enum err consensus_check_log(struct consensus *consensus, deadline_ms deadline, struct complaint *complaint)
+{
+	(void)consensus, (void)deadline, (void)complaint;
+	return ERR_OK;
+}
+
+enum err consensus_check_snapshot(struct consensus *consensus, copy_checker *check, void *context, struct complaint *complaint)
+{
+	(void)consensus, (void)check, (void)context, (void)complaint;
+	return ERR_OK;
+}
+
+void consensus_renew_snapshot(struct consensus *consensus, deadline_ms deadline)
+{
+	(void)consensus, (void)deadline;
 }
 
 void consensus_status(struct consensus *consensus, struct consensus_status *out)

@@ -1,0 +1,480 @@
+/* The guard is a VFS that replaces three methods of the files that another VFS opens. For the
+ * layout of the write-ahead log (WAL) and its locks, see https://www.sqlite.org/walformat.html. */
+#include "store/sql/page_guard.h"
+#include "common/base/sqlite_wal.h"
+#include "store/sql/database.h"
+#include <endian.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define VFS_NAME "craton-guard"
+#define WAL_HEADER_SIZE 32
+#define FRAME_HEADER_SIZE 24
+#define FRAME_SIZE (FRAME_HEADER_SIZE + DATABASE_PAGE_SIZE)
+#define WRITE_LOCK 0
+#define FIRST_READ_LOCK 3
+
+/* A directory has at most 64 GiB. A higher number comes from a damaged frame header. */
+#define PAGES_MAX (UINT64_C(1) << 25)
+
+/* In both tables, a checksum of 0 means that it is not known yet. */
+struct guarded_page {
+	/* The checksum of the page's copy in the main file. */
+	uint64_t stored;
+
+	/* The checksum of the page's newest content, which may be in the WAL, and the number of the
+	 * commit that wrote it. A damaged WAL index (the file -shm) makes SQLite read an intact but
+	 * older copy, which only this checksum shows. */
+	uint64_t newest, commit;
+};
+
+struct guarded_frame {
+	uint64_t stored;
+
+	/* The number of the page in this frame, or 0 if it is not known. */
+	uint32_t page;
+};
+
+struct page_guard {
+	_Atomic uint64_t commits;
+	_Atomic bool has_damage;
+
+	/* The lock for the fields below. */
+	pthread_mutex_t lock;
+	struct guarded_page *pages;
+	struct guarded_frame *frames;
+	size_t page_count, frame_count;
+	struct complaint damage;
+};
+
+/* The guard's part of an open file. It lies behind the part of the underlying VFS. */
+struct guarded_file {
+	sqlite3_io_methods methods;
+	const sqlite3_io_methods *real;
+
+	/* The main file of the same connection, which may be this file. Only there are the fields
+	 * below used. */
+	struct guarded_file *main;
+
+	struct page_guard *guard;
+	bool is_reading, is_writing;
+
+	/* The number of commits when the connection's transaction began. */
+	uint64_t commits_seen;
+};
+
+static sqlite3_vfs *real_vfs;
+static sqlite3_vfs guard_vfs;
+static size_t real_file_size;
+
+/* ---- checksums */
+
+/* This step is reversible in both arguments, so a change of one word always changes the result. */
+static uint64_t mix_word(uint64_t sum, uint64_t word)
+{
+	uint64_t product = (sum ^ word) * UINT64_C(0x9e3779b97f4a7c15);
+	return product ^ (product >> 29);
+}
+
+/* The processor works on the four lanes in parallel. */
+static uint64_t sum_page(const uint8_t *page)
+{
+	uint64_t lanes[4] = { 1, 2, 3, 4 };
+	uint64_t words[4];
+
+	for (size_t at = 0; at < DATABASE_PAGE_SIZE; at += sizeof words) {
+		memcpy(words, page + at, sizeof words);
+		lanes[0] = mix_word(lanes[0], words[0]);
+		lanes[1] = mix_word(lanes[1], words[1]);
+		lanes[2] = mix_word(lanes[2], words[2]);
+		lanes[3] = mix_word(lanes[3], words[3]);
+	}
+
+	uint64_t sum = 0;
+	for (size_t i = 0; i < 4; i++)
+		sum = mix_word(sum, lanes[i]);
+	return sum;
+}
+
+/* Returns false if the checksums differ. An unknown checksum is learned. */
+static bool match_sum(uint64_t *known, uint64_t sum)
+{
+	if (!*known)
+		*known = sum;
+	return *known == sum;
+}
+
+/* Returns `table` with room for the element `index`, or NULL. New elements are zero. */
+static void *grow_table(void *table, size_t *count, size_t index, size_t element_size)
+{
+	if (index < *count)
+		return table;
+
+	size_t wanted = index + (index / 4) + 64;
+	uint8_t *grown = reallocarray(table, wanted, element_size);
+	if (!grown)
+		return NULL;
+
+	memset(grown + (*count * element_size), 0, (wanted - *count) * element_size);
+	*count = wanted;
+	return grown;
+}
+
+static struct guarded_page *find_page_locked(struct page_guard *guard, size_t number)
+{
+	struct guarded_page *pages = grow_table(guard->pages, &guard->page_count, number,
+	                                        sizeof *pages);
+	if (!pages)
+		return NULL;
+
+	guard->pages = pages;
+	return &pages[number];
+}
+
+static struct guarded_frame *find_frame_locked(struct page_guard *guard, sqlite3_int64 offset)
+{
+	size_t index = (size_t)((offset - WAL_HEADER_SIZE) / FRAME_SIZE);
+	struct guarded_frame *frames = grow_table(guard->frames, &guard->frame_count, index,
+	                                          sizeof *frames);
+	if (!frames)
+		return NULL;
+
+	guard->frames = frames;
+	return &frames[index];
+}
+
+/* ---- reads and writes of one page; each function returns an SQLite result code */
+
+static int check_newest_locked(const struct guarded_file *main, size_t number, uint64_t sum)
+{
+	struct guarded_page *page = find_page_locked(main->guard, number);
+	if (!page)
+		return SQLITE_NOMEM;
+
+	/* A transaction may see an older copy if the page has changed since it began. */
+	if (!main->is_reading || page->commit > main->commits_seen)
+		return SQLITE_OK;
+	return match_sum(&page->newest, sum) ? SQLITE_OK : SQLITE_CORRUPT;
+}
+
+static int check_main_locked(const struct guarded_file *main, sqlite3_int64 offset, uint64_t sum)
+{
+	size_t number = (size_t)(offset / DATABASE_PAGE_SIZE) + 1;
+	if (number > PAGES_MAX)
+		return SQLITE_CORRUPT;
+
+	struct guarded_page *page = find_page_locked(main->guard, number);
+	if (!page)
+		return SQLITE_NOMEM;
+	if (!match_sum(&page->stored, sum))
+		return SQLITE_CORRUPT;
+
+	return check_newest_locked(main, number, sum);
+}
+
+static int check_frame_locked(const struct guarded_file *main, sqlite3_int64 offset, uint64_t sum)
+{
+	struct guarded_frame *frame = find_frame_locked(main->guard, offset);
+	if (!frame)
+		return SQLITE_NOMEM;
+
+	/* The frame was not there at the first check, and this process has not written it. */
+	bool is_foreign = !frame->page && !frame->stored && main->is_reading && main->commits_seen;
+	if (is_foreign || !match_sum(&frame->stored, sum) || frame->page > PAGES_MAX)
+		return SQLITE_CORRUPT;
+
+	return frame->page ? check_newest_locked(main, frame->page, sum) : SQLITE_OK;
+}
+
+static int record_main_locked(struct page_guard *guard, sqlite3_int64 offset, uint64_t sum)
+{
+	struct guarded_page *page = find_page_locked(guard,
+	                                             (size_t)(offset / DATABASE_PAGE_SIZE) + 1);
+	if (!page)
+		return SQLITE_NOMEM;
+
+	page->stored = sum;
+	return SQLITE_OK;
+}
+
+static int record_frame_locked(struct page_guard *guard, sqlite3_int64 offset, uint64_t sum)
+{
+	struct guarded_frame *frame = find_frame_locked(guard, offset);
+	struct guarded_page *page = frame ? find_page_locked(guard, frame->page) : NULL;
+	if (!page)
+		return SQLITE_NOMEM;
+
+	frame->stored = sum;
+	page->newest = sum;
+	page->commit = guard->commits + 1;
+	return SQLITE_OK;
+}
+
+/* A frame's header begins with the number of its page. */
+static int record_header(struct page_guard *guard, sqlite3_int64 offset, const void *header)
+{
+	uint32_t number;
+	memcpy(&number, header, sizeof number);
+
+	pthread_mutex_lock(&guard->lock);
+	struct guarded_frame *frame = find_frame_locked(guard, offset);
+	if (frame)
+		frame->page = be32toh(number);
+	pthread_mutex_unlock(&guard->lock);
+
+	return frame ? SQLITE_OK : SQLITE_NOMEM;
+}
+
+/* ---- the VFS */
+
+static struct guarded_file *get_guarded(sqlite3_file *file)
+{
+	return (void *)((uint8_t *)file + real_file_size);
+}
+
+static bool is_wal(const struct guarded_file *file)
+{
+	return file != file->main;
+}
+
+static bool is_frame_start(const struct guarded_file *file, sqlite3_int64 offset)
+{
+	return is_wal(file) && offset % FRAME_SIZE == WAL_HEADER_SIZE;
+}
+
+static bool is_page(const struct guarded_file *file, int size, sqlite3_int64 offset)
+{
+	if (size != DATABASE_PAGE_SIZE)
+		return false;
+	if (is_wal(file))
+		return is_frame_start(file, offset - FRAME_HEADER_SIZE);
+	return offset % DATABASE_PAGE_SIZE == 0;
+}
+
+static int refuse_read(const struct guarded_file *file, const char *kind, sqlite3_int64 offset)
+{
+	struct complaint what;
+	complain(&what, ERR_DAMAGED, "has %s page at byte %lld%s", kind, offset,
+	         is_wal(file) ? " of its write-ahead log" : "");
+	page_guard_note_damage(file->main->guard, what.text);
+	return SQLITE_CORRUPT;
+}
+
+static int check_page(const struct guarded_file *file, const void *data, sqlite3_int64 offset)
+{
+	struct page_guard *guard = file->main->guard;
+	uint64_t sum = sum_page(data);
+	int result;
+
+	pthread_mutex_lock(&guard->lock);
+	if (is_wal(file))
+		result = check_frame_locked(file->main, offset, sum);
+	else
+		result = check_main_locked(file->main, offset, sum);
+	pthread_mutex_unlock(&guard->lock);
+
+	if (result == SQLITE_CORRUPT)
+		return refuse_read(file, "a damaged or outdated", offset);
+	return result;
+}
+
+static int read_guarded(sqlite3_file *base, void *data, int size, sqlite3_int64 offset)
+{
+	struct guarded_file *file = get_guarded(base);
+	struct page_guard *guard = file->main->guard;
+	int result = file->real->xRead(base, data, size, offset);
+	if (!guard)
+		return result;
+
+	bool is_short = result == SQLITE_IOERR_SHORT_READ;
+	if (result == SQLITE_IOERR_READ || result == SQLITE_IOERR_CORRUPTFS)
+		return refuse_read(file, "an unreadable", offset);
+	if (is_short && is_page(file, size, offset))
+		return refuse_read(file, "a missing", offset);
+	if (result != SQLITE_OK)
+		return result;
+
+	/* SQLite reads whole frames when it finds a WAL from an earlier run. */
+	if (size == FRAME_SIZE && is_frame_start(file, offset) && !guard->commits)
+		return record_header(guard, offset, data);
+	return is_page(file, size, offset) ? check_page(file, data, offset) : SQLITE_OK;
+}
+
+static int write_guarded(sqlite3_file *base, const void *data, int size, sqlite3_int64 offset)
+{
+	struct guarded_file *file = get_guarded(base);
+	struct page_guard *guard = file->main->guard;
+	int result = file->real->xWrite(base, data, size, offset);
+
+	/* Outside a transaction, only sqlite_file_rewrite writes to the WAL, and changes nothing.
+	 */
+	if (!guard || result != SQLITE_OK || (is_wal(file) && !file->main->is_writing))
+		return result;
+	if (size == FRAME_HEADER_SIZE && is_frame_start(file, offset))
+		return record_header(guard, offset, data);
+	if (!is_page(file, size, offset))
+		return SQLITE_OK;
+
+	uint64_t sum = sum_page(data);
+	pthread_mutex_lock(&guard->lock);
+	if (is_wal(file))
+		result = record_frame_locked(guard, offset, sum);
+	else
+		result = record_main_locked(guard, offset, sum);
+	pthread_mutex_unlock(&guard->lock);
+	return result;
+}
+
+/* SQLite fixes a transaction's view after it has taken a read lock. So the view includes all
+ * commits that are counted here. */
+static int lock_guarded(sqlite3_file *base, int lock, int count, int flags)
+{
+	struct guarded_file *file = get_guarded(base);
+	int result = file->real->xShmLock(base, lock, count, flags);
+	if (!file->guard || result != SQLITE_OK)
+		return result;
+
+	if (lock == WRITE_LOCK)
+		file->is_writing = flags & SQLITE_SHM_LOCK;
+	if (lock >= FIRST_READ_LOCK && (flags & SQLITE_SHM_SHARED)) {
+		file->is_reading = flags & SQLITE_SHM_LOCK;
+		file->commits_seen = file->guard->commits;
+	}
+	return SQLITE_OK;
+}
+
+static int open_guarded(sqlite3_vfs *vfs, const char *name, sqlite3_file *base, int flags,
+                        int *flags_out)
+{
+	(void)vfs;
+	int result = real_vfs->xOpen(real_vfs, name, base, flags, flags_out);
+	if (result != SQLITE_OK || !(flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL)))
+		return result;
+
+	struct guarded_file *file = get_guarded(base);
+	*file = (struct guarded_file){ .methods = *base->pMethods,
+		                       .real = base->pMethods,
+		                       .main = file };
+	if (flags & SQLITE_OPEN_WAL)
+		file->main = get_guarded(sqlite3_database_file_object(name));
+
+	file->methods.xRead = read_guarded;
+	file->methods.xWrite = write_guarded;
+	file->methods.xShmLock = lock_guarded;
+
+	/* Version 3 would let SQLite map the file, and read it without the guard. */
+	if (file->methods.iVersion > 2)
+		file->methods.iVersion = 2;
+	base->pMethods = &file->methods;
+	return SQLITE_OK;
+}
+
+/* If this fails, no guarded connection can be opened. */
+static void register_vfs(void)
+{
+	real_vfs = sqlite3_vfs_find(sqlite_wal_get_vfs());
+	if (!real_vfs)
+		return;
+
+	real_file_size = ((size_t)real_vfs->szOsFile + 7) / 8 * 8;
+	guard_vfs = *real_vfs;
+	guard_vfs.zName = VFS_NAME;
+	guard_vfs.szOsFile = (int)(real_file_size + sizeof(struct guarded_file));
+	guard_vfs.xOpen = open_guarded;
+	sqlite3_vfs_register(&guard_vfs, 0);
+}
+
+const char *page_guard_get_vfs(void)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	pthread_once(&once, register_vfs);
+	return VFS_NAME;
+}
+
+/* ---- the guard */
+
+struct page_guard *page_guard_create(void)
+{
+	struct page_guard *guard = calloc(1, sizeof *guard);
+	if (guard)
+		pthread_mutex_init(&guard->lock, NULL);
+	return guard;
+}
+
+void page_guard_destroy(struct page_guard *guard)
+{
+	if (!guard)
+		return;
+
+	page_guard_reset(guard);
+	pthread_mutex_destroy(&guard->lock);
+	free(guard);
+}
+
+void page_guard_attach(struct page_guard *guard, sqlite3 *db)
+{
+	sqlite3_file *file = NULL;
+	sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, (void *)&file);
+	get_guarded(file)->guard = guard;
+}
+
+void page_guard_commit(struct page_guard *guard)
+{
+	if (guard)
+		guard->commits++;
+}
+
+void page_guard_roll_back(struct page_guard *guard)
+{
+	if (!guard)
+		return;
+
+	pthread_mutex_lock(&guard->lock);
+	for (size_t i = 0; i < guard->page_count; i++)
+		if (guard->pages[i].commit > guard->commits)
+			guard->pages[i].newest = 0;
+	pthread_mutex_unlock(&guard->lock);
+}
+
+void page_guard_note_damage(struct page_guard *guard, const char *what)
+{
+	if (!guard)
+		return;
+
+	pthread_mutex_lock(&guard->lock);
+	if (!guard->has_damage)
+		complain(&guard->damage, ERR_DAMAGED, "%s", what);
+	guard->has_damage = true;
+	pthread_mutex_unlock(&guard->lock);
+}
+
+bool page_guard_has_damage(struct page_guard *guard, struct complaint *what)
+{
+	if (!guard || !guard->has_damage)
+		return false;
+
+	if (what) {
+		pthread_mutex_lock(&guard->lock);
+		*what = guard->damage;
+		pthread_mutex_unlock(&guard->lock);
+	}
+	return true;
+}
+
+void page_guard_reset(struct page_guard *guard)
+{
+	if (!guard)
+		return;
+
+	pthread_mutex_lock(&guard->lock);
+	free(guard->pages);
+	free(guard->frames);
+	guard->pages = NULL;
+	guard->frames = NULL;
+	guard->page_count = guard->frame_count = 0;
+	guard->commits = 0;
+	guard->has_damage = false;
+	pthread_mutex_unlock(&guard->lock);
+}
