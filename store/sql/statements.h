@@ -56,6 +56,7 @@ static const char *const statement_text[STATEMENT_COUNT] = {
 		       "BY rowid",
 	[PLACES_OF_SLOT] =
 		"SELECT rowid FROM objects WHERE slot = ?1 AND +rowid > ?2 ORDER BY +rowid",
+	[PLACE_LAST] = "SELECT max(rowid) FROM objects",
 	[OBJECTS_REMOVE_OF_SLOT] = "DELETE FROM objects WHERE slot = ?1",
 	[OBJECT_USAGE] =
 		"SELECT count(*), sum(length(body)) FROM objects WHERE slot = ?1 AND id = ?2",
