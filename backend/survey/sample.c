@@ -155,6 +155,18 @@ struct survey_step sample_use_step(size_t kind)
 
 /* ---- making */
 
+/* Other members would take one wrong result for a key that their tokens cannot open. */
+static bool use_key_twice(const struct sample_use *use, struct buf *result)
+{
+	struct buf again;
+	buf_init(&again, RESULT_SIZE_MAX);
+	bool is_same = sample_use_key(use, result) == CKR_OK &&
+	               sample_use_key(use, &again) == CKR_OK &&
+	               bytes_equal(bytes_of_buf(result), bytes_of_buf(&again));
+	buf_finish(&again);
+	return is_same;
+}
+
 Craton__KeySample *sample_create(struct domain *domain, const struct capabilities *capabilities,
                                  CK_SESSION_HANDLE session, const Craton__Object *object,
                                  CK_OBJECT_HANDLE key)
@@ -163,8 +175,8 @@ Craton__KeySample *sample_create(struct domain *domain, const struct capabilitie
 	struct buf result;
 	buf_init(&result, RESULT_SIZE_MAX);
 	sample.object = (Craton__Object *)(uintptr_t)object; /* packing only reads it */
-	if (sample_use_key(&(struct sample_use){ domain, capabilities, session, object, key },
-	                   &result) == CKR_OK)
+	if (use_key_twice(&(struct sample_use){ domain, capabilities, session, object, key },
+	                  &result))
 		sample.result = (ProtobufCBinaryData){ result.size, result.data };
 	Craton__KeySample *copy = wire_copy(&sample.base);
 	buf_finish(&result);
@@ -198,6 +210,8 @@ CK_RV sample_restrict(struct domain *domain, Craton__KeySample *sample)
 	remove_other_uses(sample->object);
 	remove_long_public_key(sample->object);
 	rv = seal_set_mac(domain, session, sample->object);
+	if (rv == CKR_OK)
+		rv = seal_check_on(domain, session, sample->object);
 	token_return(domain_token(domain), session, rv);
 	return rv;
 }

@@ -30,6 +30,10 @@ struct survey {
 
 	/* True if the parent process has stopped listening. All further steps are then skipped. */
 	bool is_abandoned;
+
+	/* True if a serving node repeats questions (backend/selftest/self_test.h). There is no
+	 * parent process then, and the token must not be restarted. */
+	bool is_self_test;
 };
 
 /* Tells the parent process that the next part of the survey begins (survey_worker.c). `key` is the

@@ -50,6 +50,8 @@ bool survey_begin_step(struct survey *survey, const struct survey_step *step, en
 {
 	if (capabilities_exclude(survey->out, step))
 		return false;
+	if (survey->is_self_test)
+		return true;
 	survey->is_abandoned = survey->is_abandoned ||
 	                       !send_struct(work, MESSAGE_STEP, step, sizeof *step);
 	return !survey->is_abandoned;

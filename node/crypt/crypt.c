@@ -5,7 +5,9 @@
 #include "node/crypt/key_call.h"
 #include "node/crypt/multipart.h"
 #include "node/crypt/resident_use.h"
+#include "node/crypt/result.h"
 #include "node/crypt/routing.h"
+#include "node/health/health.h"
 #include "node/proof/proof.h"
 #include "node/object/object.h"
 #include "common/cryptoki/mechanism.h"
@@ -263,6 +265,24 @@ static CK_RV perform_whole(struct context *context, const struct key_call *call,
 	return operate_whole(context, call, mechanism, key, out);
 }
 
+static CK_RV check_result(struct context *context, const struct key_call *call,
+                          CK_MECHANISM *mechanism, struct loaded_key *key, const struct buf *out)
+{
+	const struct token_result result = {
+		.kind = context->request->crypt->kind,
+		.mechanism = mechanism,
+		.key = key,
+		.input = call->data,
+		.output = bytes_of_buf(out),
+	};
+
+	bool is_verified = false;
+	CK_RV rv = key->resident ? resident_check_result(context, &result, &is_verified) : CKR_OK;
+	if (rv != CKR_OK || is_verified)
+		return rv;
+	return result_admit(context, call, key, &result);
+}
+
 static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded_key *key)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
@@ -281,11 +301,14 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 		rv = routing_check(context, &call, mechanism, &route);
 	if (rv == CKR_OK) {
 		rv = perform_whole(context, &call, mechanism, key, &out);
-		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
-		rv = routing_pass_on(context, &route, rv);
+		if (rv != CKR_OK) {
+			rv = key_call_judge(context, &call,
+			                    &(struct call_keys){ &key, 1, mechanism }, rv);
+			rv = routing_pass_on(context, &route, rv);
+		}
 	}
-	if (rv == CKR_OK && key->resident)
-		rv = resident_check_result(context, &call, mechanism, key, bytes_of_buf(&out));
+	if (rv == CKR_OK && (key->resident || result_may_need_check(context, &call)))
+		rv = check_result(context, &call, mechanism, key, &out);
 	if (rv == CKR_OK)
 		rv = cipher_body(context, mechanism, &out);
 	if (rv == CKR_OK && key->resident)
@@ -449,5 +472,9 @@ CK_RV answer_random(struct context *context)
 	body->data = (ProtobufCBinaryData){ size, bytes };
 
 	count_one(&context->node->counters, COUNTER_RANDOM);
-	return context_check_rv(context, operate_random(context->node->token, bytes, size));
+	rv = repeats_draw_random(health_get_repeats(context->node->health), context->node->token,
+	                         bytes, size);
+	if (rv != CKR_OK)
+		reply_drop_body(context->reply);
+	return context_check_rv(context, rv);
 }

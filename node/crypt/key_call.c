@@ -1,6 +1,7 @@
 #include "node/crypt/key_call.h"
 #include "backend/key/use/control.h"
 #include "backend/key/use/parts.h"
+#include "backend/selftest/algorithm.h"
 #include "backend/survey/question/question_answers.h"
 #include "backend/token/answer.h"
 #include "node/crypt/resident_use.h"
@@ -33,12 +34,27 @@ static bool encrypts_without_tag(const struct key_call *call)
 	       !call->wire->gcm->tag_bits;
 }
 
+/* The padding of an RSA encryption must be unpredictable. */
+static CK_RV check_algorithm(struct context *context, const struct key_call *call)
+{
+	if (context->resident_key && context->resident_key->is_in_second_token)
+		return CKR_OK;
+
+	CK_KEY_TYPE type = attribute_list_ulong(&call->key, CKA_KEY_TYPE, KEY_TYPE_NONE);
+	uint64_t needed = ALGORITHM_BIT(algorithm_find(call->row, type, call->use));
+	if (type == CKK_RSA && call->use & (CKF_ENCRYPT | CKF_WRAP))
+		needed |= ALGORITHM_BIT(ALGORITHM_RANDOM);
+	return token_failure_check_algorithms(context, needed);
+}
+
 /* A MAC of the wrong length crashes some modules, and more data than RSA can take ends SoftHSM's
  * process and disables NSS's FIPS token. Keys with a parameter set have fixed lengths, which not
  * every token checks. */
-CK_RV key_call_admit(const struct context *context, const struct key_call *call)
+CK_RV key_call_admit(struct context *context, const struct key_call *call)
 {
 	CK_RV refusal = rights_check_call(context->client->rights, call);
+	if (refusal == CKR_OK && context->failure.fails_self_test)
+		refusal = check_algorithm(context, call);
 	if (refusal != CKR_OK)
 		return refusal;
 	if (encrypts_without_tag(call))

@@ -27,8 +27,9 @@ struct key_call key_call_make(const struct context *context, CK_FLAGS use,
 
 /* Checks a call before it goes to the token, and returns CKR_OK or the code for the application.
  * Refuses a call that exceeds the client's rights. Also refuses a wrong input if the members have
- * different token models, or if the input is of a kind that some tokens mishandle. */
-CK_RV key_call_admit(const struct context *context, const struct key_call *call);
+ * different token models, or if the input is of a kind that some tokens mishandle. Sets a fault if
+ * the token fails its self-test in the call's algorithm. */
+CK_RV key_call_admit(struct context *context, const struct key_call *call);
 
 /* Translates `rv`, the token's code for the call, into the code for the application. If the token
  * itself may have failed, it sets a fault in the reply (node/request/token_failure.h). If the token

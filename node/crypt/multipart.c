@@ -3,10 +3,12 @@
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/resident_use.h"
+#include "node/crypt/result.h"
 #include "node/crypt/routing.h"
 #include "node/object/object.h"
 #include "common/messages/bytes.h"
 #include "common/cryptoki/parameter_set.h"
+#include <openssl/evp.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,6 +37,7 @@ struct multipart {
 	bool is_done;       /* the token has given all of it */
 	struct buf result;  /* of the end, */
 	size_t given;       /* and how much of that has been answered */
+	EVP_MD_CTX *hash;   /* the digest of the input of an RSA signature, or NULL */
 	/* under the lock */
 	enum multipart_state state;
 	int64_t silent_since_ms;
@@ -185,8 +188,10 @@ static struct multipart *multipart_create(struct loaded_key *key, CK_MECHANISM *
 
 static void multipart_free(struct multipart *multipart)
 {
-	if (multipart)
-		craton__mechanism__free_unpacked(multipart->wire, NULL);
+	if (!multipart)
+		return;
+	craton__mechanism__free_unpacked(multipart->wire, NULL);
+	EVP_MD_CTX_free(multipart->hash);
 	free(multipart);
 }
 
@@ -220,6 +225,16 @@ static CK_RV refuse_as_busy(struct context *context)
 		"too many multi-part operations are open on this node; raise [token] sessions");
 }
 
+static bool begin_hash(struct multipart *multipart, Craton__CryptKind kind)
+{
+	const EVP_MD *hash = result_check_find_hash(multipart->row.type);
+	if (!hash || kind != CRATON__CRYPT_KIND__SIGN)
+		return true;
+
+	multipart->hash = EVP_MD_CTX_new();
+	return multipart->hash && EVP_DigestInit_ex(multipart->hash, hash, NULL) == 1;
+}
+
 static CK_RV open_parts(struct context *context, struct multipart *multipart)
 {
 	struct multiparts *multiparts = context->node->multiparts;
@@ -227,7 +242,7 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 	multipart->client = context->client->name;
 	multipart->row = context->mechanism;
 	multipart->wire = wire_copy(&context->request->crypt->mechanism->base);
-	if (!multipart->wire)
+	if (!multipart->wire || !begin_hash(multipart, kind))
 		return CKR_HOST_MEMORY;
 	struct key_call call = describe_call(multipart, kind);
 	CK_RV rv = routing_check(context, &call, multipart->mechanism, NULL);
@@ -364,6 +379,43 @@ static CK_RV prepare_part(struct context *context, struct multipart *multipart)
 	                                   answer_describe(rv).text);
 }
 
+/* Checks the whole output of a finished operation, which is `given_size` bytes of earlier replies,
+ * and `end`. After a failure the library begins the operation again. */
+static CK_RV check_output(struct context *context, struct multipart *multipart,
+                          const struct key_call *call, const struct buf *end, size_t given_size)
+{
+	struct parts *parts = &multipart->parts;
+	uint8_t digest[EVP_MAX_MD_SIZE];
+	unsigned digest_size = 0;
+	if (multipart->hash && EVP_DigestFinal_ex(multipart->hash, digest, &digest_size) != 1)
+		return CKR_HOST_MEMORY;
+
+	struct buf output;
+	bool is_complete = parts->has_all_input && parts->first_output.size >= given_size;
+	buf_init(&output, RESULT_SIZE_MAX);
+	if (is_complete && given_size) {
+		buf_add(&output, parts->first_output.data, given_size);
+		buf_add(&output, end->data, end->size);
+	}
+
+	const struct token_result result = {
+		.kind = parts->kind,
+		.mechanism = multipart->mechanism,
+		.key = multipart->key,
+		.input = bytes_of_buf(&parts->input),
+		.output = bytes_of_buf(output.size ? &output : end),
+		.lacks_input = !is_complete,
+		.digest = { digest, digest_size },
+	};
+	parts_release_session(parts);
+	context->failure.is_last_try = true;
+	CK_RV rv = output.failed ? CKR_HOST_MEMORY
+	                         : result_admit(context, call, multipart->key, &result);
+
+	buf_finish(&output);
+	return rv;
+}
+
 static CK_RV take_part(struct context *context, struct multipart *multipart, struct buf *out)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
@@ -377,6 +429,7 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 	/* openCryptoki refuses a C_SignFinal or C_VerifyFinal without a part */
 	if (!call.is_unfinished && !call.data.size && parameter_set_of(&call.key))
 		parts_keep_whole(&multipart->parts, false);
+	size_t given_size = multipart->parts.output_size;
 	rv = feed_token(multipart, crypt, out);
 	if (rv != CKR_OK && may_work_whole(context, multipart, &call, rv)) {
 		context->failure.is_explained = true;
@@ -389,7 +442,13 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 	}
 	multipart->input_size = call.data.size;
 	multipart->is_done = !call.is_unfinished;
-	return CKR_OK;
+
+	if (multipart->hash &&
+	    EVP_DigestUpdate(multipart->hash, crypt->data.data, crypt->data.len) != 1)
+		return CKR_HOST_MEMORY;
+	if (!multipart->is_done || !result_may_need_check(context, &call))
+		return CKR_OK;
+	return check_output(context, multipart, &call, out, given_size);
 }
 
 static CK_RV last(struct context *context, struct multipart *multipart, struct buf *out, bool *more)

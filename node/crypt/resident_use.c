@@ -2,6 +2,7 @@
 #include "backend/token/answer.h"
 #include "common/cryptoki/signature_check.h"
 #include "node/crypt/crypt.h"
+#include "node/health/health.h"
 #include "node/holders.h"
 #include "node/object/object.h"
 #include "node/resident/residents.h"
@@ -233,19 +234,28 @@ static bool ask_for_repeat(struct context *context)
 	return true;
 }
 
-CK_RV resident_check_result(struct context *context, const struct key_call *call,
-                            const CK_MECHANISM *mechanism, const struct loaded_key *key,
-                            struct bytes result)
+CK_RV resident_check_result(struct context *context, const struct token_result *result,
+                            bool *is_verified)
 {
+	const struct loaded_key *key = result->key;
+	*is_verified = false;
 	if (!is_result_checked(context->request, key))
 		return CKR_OK;
 
 	EVP_PKEY *public_key = source_key_get_public_key(key->resident);
-	enum signature_verdict verdict = signature_check(public_key, mechanism, call->data, result);
-	if (verdict == SIGNATURE_RIGHT)
-		return CKR_OK;
+	enum signature_verdict verdict = signature_check(public_key, result->mechanism,
+	                                                 result->input, result->output);
 	if (verdict == SIGNATURE_UNCHECKED)
 		return confirm_key(context, key);
+
+	*is_verified = verdict == SIGNATURE_RIGHT;
+	return *is_verified ? CKR_OK : resident_reject_result(context, key);
+}
+
+CK_RV resident_reject_result(struct context *context, const struct loaded_key *key)
+{
+	if (!key->is_in_second_token)
+		health_ask_for_self_test(context->node->health);
 
 	CK_RV rv = resident_compare(context, key);
 	if (rv == CKR_OK)
@@ -254,6 +264,7 @@ CK_RV resident_check_result(struct context *context, const struct key_call *call
 		return rv;
 
 	/* The key is the right one, so the token has miscalculated. */
+	context->failure.has_wrong_result = true;
 	if (!ask_for_repeat(context))
 		context->failure.is_refused = true;
 	return CKR_DEVICE_ERROR;

@@ -6,6 +6,7 @@
  *
  * If the node cannot serve the key, the reply names the key's holders (docs/protocol.md). */
 #pragma once
+#include "backend/selftest/result_check.h"
 #include "node/crypt/key_call.h"
 
 /* Finds the resident key `object` in the token, and borrows it as key_cache_load does. Takes
@@ -21,11 +22,13 @@ bool resident_evict_outdated(struct context *context, const struct loaded_key *k
  * and that its handle still means this key. */
 CK_RV resident_admit(struct context *context, const struct loaded_key *key);
 
-/* Checks the `result` of a single-part `call` with the resident `key`. After an error, the result
- * must not reach the client. */
-CK_RV resident_check_result(struct context *context, const struct key_call *call,
-                            const CK_MECHANISM *mechanism, const struct loaded_key *key,
-                            struct bytes result);
+/* Checks that the right resident key has made the `result` of a single-part call. Sets *is_verified
+ * if that has also shown the result to be right. After an error, it must not reach the client. */
+CK_RV resident_check_result(struct context *context, const struct token_result *result,
+                            bool *is_verified);
+
+/* Fails a call whose result is wrong, so that it is repeated here or on another holder. */
+CK_RV resident_reject_result(struct context *context, const struct loaded_key *key);
 
 /* Reads the attributes of the resident `key` again, and fails if they have changed. */
 CK_RV resident_compare(struct context *context, const struct loaded_key *key);

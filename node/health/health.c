@@ -71,12 +71,6 @@ void health_tell(struct health *health)
 	health_set_flag(health, &health->is_told, true);
 }
 
-void health_ask_for_self_test(struct health *health)
-{
-	if (!atomic_exchange(&health->is_self_test_wanted, true))
-		health_tell(health);
-}
-
 /* ---- the watch */
 
 static void say_hanging(struct health *health, const struct token_call *call)
@@ -155,7 +149,7 @@ static void look(struct health *health)
 		health_say(health, NODE_TOKEN_OUT, "the call that hung has returned; the token is being reopened");
 	enum node_state token = node_token_state(node);
 	if (node_is_up(node))
-		say_who_should_lead(health, token == NODE_SERVING || token == NODE_STARTING);
+		say_who_should_lead(health, (token == NODE_SERVING || token == NODE_STARTING) && !health->failing);
 }
 
 static int64_t time_between_looks(const struct node_config *config)

@@ -3,11 +3,13 @@
  * The watch thread detects a hang, which is a call that stays in the token for longer than the
  * settings allow. This thread never calls the token, so it cannot get stuck itself. The care thread
  * opens the token. It runs a health check periodically and after each reported token error, and
- * restarts the token until the check passes.
+ * restarts the token until the check passes. Between the checks it runs the token's self-test.
  *
  * Both threads publish their findings as the node's state (node_set_token). While the token is
  * unhealthy, no request may use it, and the node hands leadership to a node whose token works. */
 #pragma once
+#include "backend/selftest/algorithm.h"
+#include "backend/selftest/repeats.h"
 #include "node/node.h"
 
 struct health;
@@ -51,6 +53,13 @@ void health_tell(struct health *health);
 /* Reports a result that has failed a check, so that the token's self-test runs soon. Any thread may
  * call this as often as it likes: the rate of the tests is bounded. */
 void health_ask_for_self_test(struct health *health);
+
+/* Returns the set of algorithms in which the token fails its self-test. The node stays in the state
+ * NODE_SERVING for the others (node/request/token_failure.h). Accepts NULL. */
+uint64_t health_get_failing(const struct health *health);
+
+/* Returns the record of the random bytes and keys that the token has made for clients. */
+struct repeats *health_get_repeats(struct health *health);
 
 /* Returns the digest that identifies the serving token and all that decides its abilities
  * (backend/token/identity.h). The digest stays the same for the life of the process. Returns NULL

@@ -170,6 +170,7 @@ static enum err take_in(struct health *health, struct complaint *why)
 		return err;
 	health_test_disclosure(health);
 	health_write_record(health);
+	health_start_self_tests(health);
 	health_say(health, NODE_SERVING, "");
 	node_learn_domain(node); /* in case the cluster agreed on one right now */
 	return ERR_OK;
@@ -214,6 +215,7 @@ static void check(struct health *health)
 		health_write_record(health);
 		recount_domains(node);
 		token_trim_pool(node->token);
+		health_run_self_test(health);
 		health_reclaim_memory(health);
 	} else if (!token_is_shut(node->token)) {
 		health_take_out(health, NODE_TOKEN_OUT, answer_describe(rv).text);
@@ -223,7 +225,10 @@ static void check(struct health *health)
 /* Until somebody has trouble, or it is time. */
 static bool wait_for_trouble(struct health *health)
 {
-	if (!health_rest(health, NULL, BETWEEN_CHECKS_MS) || !health_rest(health, &health->is_told, CHECK_MS))
+	if (!health_rest(health, NULL, BETWEEN_CHECKS_MS))
+		return false;
+	int64_t test_in_ms = health_find_next_self_test(health) - clock_ms();
+	if (!health_rest(health, &health->is_told, test_in_ms < CHECK_MS ? test_in_ms : CHECK_MS))
 		return false;
 	pthread_mutex_lock(&health->lock);
 	health->is_told = false;
@@ -282,6 +287,8 @@ void *health_care(void *context)
 			mend(health, true);
 		care(health);
 	}
+	self_test_destroy(health->self_test);
+	health->self_test = NULL;
 	health_set_flag(health, &health->has_ended, true);
 	return NULL;
 }

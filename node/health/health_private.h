@@ -2,9 +2,11 @@
  * detects token calls that hang. The care thread (health_care.c) opens the token, checks its
  * health, and reopens it after a failure. */
 #pragma once
+#include "backend/selftest/self_test.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/terminal/progress.h"
 #include "node/health/health.h"
+#include "node/health/test_schedule.h"
 #include <pthread.h>
 
 /* The state of the two threads that look after a node's token. */
@@ -57,6 +59,17 @@ struct health {
 	/* The number of attempts to pause the token for a reinitialisation since the last
 	 * successful one. Only the care thread uses it. */
 	int64_t reclaim_attempts;
+
+	/* The self-test, or NULL before its first round; the times of its rounds; and whether one
+	 * is under way. Only the care thread uses them. */
+	struct self_test *self_test;
+	struct test_schedule schedule;
+	bool is_testing;
+
+	/* The set of algorithms in which the token fails its self-test. */
+	_Atomic uint64_t failing;
+
+	struct repeats repeats;
 
 	/* True if a result has failed a check since the last whole self-test began. */
 	_Atomic bool is_self_test_wanted;
@@ -143,6 +156,16 @@ void health_reinitialise(struct health *health);
 /* Reinitialises a module that leaks memory (SoftHSM), if that is due (health_reclaim.c). The care
  * thread calls this after a health check. It may wait for some seconds. */
 void health_reclaim_memory(struct health *health);
+
+/* Schedules the self-tests before the token first serves (health_self_test.c). If the token was
+ * failing when the node last stopped, it runs a whole round now. Later calls do nothing. */
+void health_start_self_tests(struct health *health);
+
+/* Returns the time from which health_run_self_test has work. */
+deadline_ms health_find_next_self_test(const struct health *health);
+
+/* Runs the self-test for a moment, if a round is due or under way. */
+void health_run_self_test(struct health *health);
 
 /* Sets the token's state, with `why` as the explanation for operators, and wakes the threads that
  * wait for a change of state. */

@@ -93,6 +93,9 @@ struct client {
 	 * (token_failure.h). */
 	struct deferred_request deferred;
 
+	/* The last request that was sent to other members because the token fails its self-test. */
+	struct deferred_request diverted;
+
 	/* The objects that the current operation has used, for the audit trail. */
 	struct usage_notes usage;
 

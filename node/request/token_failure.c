@@ -184,10 +184,113 @@ static CK_RV mark_refusal(struct context *context, CK_RV rv, int64_t begun_ms)
 	return rv;
 }
 
+/* ---- a token that fails its self-test */
+
+CK_RV token_failure_check_algorithms(struct context *context, uint64_t needed)
+{
+	uint64_t failing = health_get_failing(context->node->health) & needed;
+	if (!failing)
+		return CKR_OK;
+	return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
+	                    "the node's token fails its self-test in %s",
+	                    algorithm_describe(failing).text);
+}
+
+/* Returns the algorithms that a request needs besides that of its key. */
+static uint64_t list_needed_algorithms(const Craton__Request *request)
+{
+	const uint64_t random = ALGORITHM_BIT(ALGORITHM_RANDOM);
+	const uint64_t mac = ALGORITHM_BIT(ALGORITHM_DOMAIN_MAC);
+	const uint64_t seal = ALGORITHM_BIT(ALGORITHM_SEALS) | mac;
+
+	switch (request->body_case) {
+	case BODY(CRYPT):
+		return 0;
+	case BODY(RANDOM):
+		return random;
+	case BODY(GENERATE_KEY):
+		return seal | random | ALGORITHM_BIT(ALGORITHM_SECRET_GENERATION);
+	case BODY(GENERATE_KEY_PAIR):
+		return seal | random | ALGORITHM_BIT(ALGORITHM_PAIR_GENERATION);
+	case BODY(ENCAPSULATE_KEY):
+		return seal | random;
+	case BODY(CREATE_OBJECT):
+	case BODY(DECAPSULATE_KEY):
+	case BODY(DERIVE_KEY):
+	case BODY(UNWRAP_KEY):
+	case BODY(WRAP_KEY):
+		return seal;
+	default:
+		return request_type(request)->needs & NEEDS_REQUEST ? mac : 0;
+	}
+}
+
+static bool has_connected_peer(struct node *node)
+{
+	struct consensus_status status;
+	consensus_status(node->consensus, &status);
+
+	for (size_t i = 0; i < status.peer_count; i++)
+		if (status.peers[i].connected)
+			return true;
+	return false;
+}
+
+/* The library never repeats a stateful signature, whose mechanisms are not in the table. */
+static bool may_go_elsewhere(const struct context *context)
+{
+	const Craton__Request *request = context->request;
+	if (!(request_type(request)->needs & NEEDS_SLOT) || !has_connected_peer(context->node))
+		return false;
+	if (request->body_case != BODY(CRYPT))
+		return true;
+
+	const Craton__Crypt *crypt = request->crypt;
+	return crypt->stage != CRATON__CRYPT_STAGE__PART &&
+	       crypt->stage != CRATON__CRYPT_STAGE__LAST && crypt->mechanism &&
+	       mechanism_facts(crypt->mechanism->type);
+}
+
+/* Only the library knows whether another member can serve it. After this fault it returns with the
+ * same request, or within REST_MS, if none can. */
+static CK_RV prefer_other_members(struct context *context)
+{
+	struct deferred_request *last = &context->client->diverted;
+	struct deferred_request now = { .at_ms = clock_ms(), .count = 1 };
+	hash_request(context->request, now.digest);
+
+	bool is_same = last->count && memcmp(last->digest, now.digest, sizeof now.digest) == 0;
+	if (is_same || now.at_ms - last->at_ms < REST_MS) {
+		last->count = 0;
+		return CKR_OK;
+	}
+
+	*last = now;
+	return token_failure_check_algorithms(context, UINT64_MAX);
+}
+
+static CK_RV admit_to_failing_token(struct context *context)
+{
+	if (!(request_type(context->request)->needs & NEEDS_SERVING))
+		return CKR_OK;
+
+	CK_RV rv = token_failure_check_algorithms(context,
+	                                          list_needed_algorithms(context->request));
+	if (rv != CKR_OK || !may_go_elsewhere(context))
+		return rv;
+	return prefer_other_members(context);
+}
+
+/* ---- running a request */
+
 CK_RV token_failure_run(struct context *context, request_handler *handler)
 {
-	const struct token_failure *failure = &context->failure;
+	struct token_failure *failure = &context->failure;
 	int64_t begun_ms = context->deadline - context->patience_ms;
+
+	failure->fails_self_test = health_get_failing(context->node->health) != 0;
+	if (failure->fails_self_test && admit_to_failing_token(context) != CKR_OK)
+		return CKR_FUNCTION_FAILED;
 
 	CK_RV rv = handler(context);
 	while (failure->is_repeat_due && context->reply->fault == CRATON__FAULT__FAULT_NOT_SERVING)

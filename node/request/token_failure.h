@@ -11,6 +11,9 @@
  * CKR_WRONG_RESULT takes the same path, and also starts the token's self-test. Only that test
  * judges the token. If every member's result is wrong, the application gets CKR_DEVICE_ERROR.
  *
+ * While the token fails that test, requests that need a failing algorithm get FAULT_NOT_SERVING.
+ * Other requests get it once, so that the token serves them only if no other member does.
+ *
  * The libraries 0.1.0 and 0.2.0 ignore Reply.may_differ. So that they try the other members, they
  * first get FAULT_NOT_SERVING in place of CKR_DEVICE_ERROR, and in place of any refusal if the
  * members have different token models. They get the real code when they repeat the request on the
@@ -47,6 +50,9 @@ struct token_failure {
 	 * is then not counted as a token error. */
 	bool is_explained;
 
+	/* True if the token was failing its self-test when the request arrived. */
+	bool fails_self_test;
+
 	/* True if a result of the token has failed a check during this request. */
 	bool has_wrong_result;
 
@@ -66,8 +72,8 @@ struct token_failure {
 	enum { CONTROL_NOT_RUN, CONTROL_PASSED, CONTROL_FAILED } control;
 };
 
-/* The last request on a connection for which a library of release 0.1.0 or 0.2.0 got a fault
- * instead of the token's code, so that it would try other members. */
+/* The last request on a connection for which the library got a fault only so that it would try
+ * other members. */
 struct deferred_request {
 	/* The digest by which the node recognises the request when the library repeats it. */
 	uint8_t digest[SHA256_SIZE];
@@ -89,3 +95,7 @@ CK_RV token_failure_run(struct context *context, CK_RV (*handler)(struct context
  * belongs to the operation, and the function returns `rv`. A code that an application would wrongly
  * relate to its own session, login or key is returned as CKR_DEVICE_ERROR. */
 CK_RV token_failure_doubt(struct context *context, CK_RV rv);
+
+/* Sets FAULT_NOT_SERVING if the token fails its self-test in one of the `needed` algorithms
+ * (backend/selftest/algorithm.h). */
+CK_RV token_failure_check_algorithms(struct context *context, uint64_t needed);

@@ -398,6 +398,12 @@ static void return_session(struct parts *parts, CK_RV rv)
 	token_return(parts->token, session, rv);
 }
 
+void parts_release_session(struct parts *parts)
+{
+	return_session(parts, CKR_OK);
+	parts->is_kept = true;
+}
+
 void parts_mark(struct parts *parts)
 {
 	parts->marked_input_size = parts->input.size;

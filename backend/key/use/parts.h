@@ -80,6 +80,10 @@ CK_RV parts_update(struct parts *parts, const struct bytes *data, struct buf *ou
  * is used only for verification. The caller then calls parts_end. */
 CK_RV parts_final(struct parts *parts, const struct bytes *signature, struct buf *out);
 
+/* Gives the session back after parts_final has succeeded, so that the caller may borrow another.
+ * The copies of the input and the output stay until parts_end. */
+void parts_release_session(struct parts *parts);
+
 /* Records how much input and output the operation has processed so far. If a later call fails,
  * parts_rewind or parts_keep_whole can go back to this position. */
 void parts_mark(struct parts *parts);

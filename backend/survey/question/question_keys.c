@@ -102,16 +102,26 @@ CK_RV question_keys_borrow(struct question_keys *keys, const Craton__Object *obj
 	key_cache_remove(keys->cache, &id);
 	key_cache_clean(keys->cache);
 	Craton__Object *copy = object_copy(object);
-	return copy ? key_cache_load(keys->cache, key_cache_epoch(keys->cache), copy, out)
-	            : CKR_HOST_MEMORY;
+	if (!copy)
+		return CKR_HOST_MEMORY;
+
+	/* A token with wrong MACs must still be tested in its other algorithms. */
+	if (keys->survey->is_self_test)
+		return key_cache_load_checked(keys->cache, key_cache_epoch(keys->cache), copy, out);
+	return key_cache_load(keys->cache, key_cache_epoch(keys->cache), copy, out);
+}
+
+void question_keys_unload(struct key_cache *cache, const Craton__Object *object)
+{
+	struct id id;
+	if (object && id_from_bytes(&id, object->id.data, object->id.len))
+		key_cache_remove(cache, &id);
+	key_cache_clean(cache);
 }
 
 void question_keys_discard(struct question_keys *keys, Craton__Object *object)
 {
-	struct id id;
-	if (object && id_from_bytes(&id, object->id.data, object->id.len))
-		key_cache_remove(keys->cache, &id);
-	key_cache_clean(keys->cache);
+	question_keys_unload(keys->cache, object);
 	craton__object__free_unpacked(object, NULL);
 }
 
@@ -211,9 +221,13 @@ static bool begin_key_step(struct question_keys *keys, const struct question_key
 static CK_RV make_key(struct question_keys *keys, struct question_key *key)
 {
 	const struct trial_key *kind = find_kind(key->request.type, key->request.curve);
-	CK_RV rv = begin_key_step(keys, key, kind, false) ? make_fixed(keys, key, kind)
-	                                                  : CKR_FUNCTION_NOT_SUPPORTED;
-	if (rv == CKR_OK)
+
+	/* A self-test has a usable sample only if the token has refused the import in the survey.
+	 */
+	bool imports = !keys->survey->is_self_test || keys->sample->rv != CKR_OK;
+	CK_RV rv = imports && begin_key_step(keys, key, kind, false) ? make_fixed(keys, key, kind)
+	                                                             : CKR_FUNCTION_NOT_SUPPORTED;
+	if (rv == CKR_OK || rv == CKR_WRONG_RESULT)
 		return rv;
 	log_debug("backend", "fixed key not imported key=\"%s\" size=%zu reason=\"%s\"", kind->name,
 	          key->request.size, answer_describe(rv).text);
@@ -250,8 +264,8 @@ const struct question_key *question_keys_find(struct question_keys *keys,
 		key = key->next;
 	if (!key && (key = add_key(keys, request, uses)))
 		key->rv = make_key(keys, key);
-	return key && key->rv != CKR_OK && is_key_for(keys->sample, request, uses) ? keys->sample
-	                                                                           : key;
+	bool has_sample = keys->sample->rv == CKR_OK && is_key_for(keys->sample, request, uses);
+	return key && key->rv != CKR_OK && has_sample ? keys->sample : key;
 }
 
 bool question_restore_token(struct question_keys *keys, CK_RV rv)
@@ -260,7 +274,7 @@ bool question_restore_token(struct question_keys *keys, CK_RV rv)
 	struct token *token = domain_token(domain);
 	struct complaint why;
 	if (answer_classify(rv) == ANSWER_CALL || keys->restarts == RESTARTS_MAX ||
-	    seal_check(domain, keys->sample->object) == CKR_OK)
+	    keys->survey->is_self_test || seal_check(domain, keys->sample->object) == CKR_OK)
 		return false;
 	token_shut(token);
 	enum err err = token_reopen(token, true, &why);
@@ -291,7 +305,7 @@ CK_RV question_keys_init(struct question_keys *keys, struct survey *survey,
 	    (public_object && !(sample->public_object = object_copy(public_object))))
 		return CKR_HOST_MEMORY;
 	describe_own_key(sample);
-	return load_both(keys, sample);
+	return survey->is_self_test ? CKR_OK : load_both(keys, sample);
 }
 
 void question_keys_finish(struct question_keys *keys)

@@ -56,8 +56,8 @@ struct question_keys {
 };
 
 /* Initialises `keys` with copies of `object` and `public_object`, the sample key that the token has
- * generated, and unseals that key into the token. Returns the token's code, or CKR_HOST_MEMORY. The
- * caller calls question_keys_finish, also after an error. */
+ * generated, and, except in a self-test, unseals that key into the token. Returns the token's code,
+ * or CKR_HOST_MEMORY. The caller calls question_keys_finish, also after an error. */
 CK_RV question_keys_init(struct question_keys *keys, struct survey *survey,
                          const struct trial_key *kind, CK_FLAGS uses, const Craton__Object *object,
                          const Craton__Object *public_object);
@@ -75,6 +75,9 @@ const struct question_key *question_keys_find(struct question_keys *keys,
  * loaded. The caller gives it back with key_cache_return. */
 CK_RV question_keys_borrow(struct question_keys *keys, const Craton__Object *object,
                            struct loaded_key **out);
+
+/* Removes the key of `object`, which may be NULL, from `cache` and from the token. */
+void question_keys_unload(struct key_cache *cache, const Craton__Object *object);
 
 /* Removes a key that a test call has unwrapped or derived from the token, and frees `object`, which
  * may be NULL. */

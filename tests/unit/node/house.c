@@ -71,7 +71,7 @@ void house_settings(struct node_house *house, const char *more)
 	         "[raft]\nlisten = 127.0.0.1:%u\nsecret_file = secret\nelection = 200ms\nheartbeat = 20ms\n"
 	         "[founder a]\nid = 1\naddress = 127.0.0.1:%u\n"
 	         "[tls]\nauthority = %s\ncertificate = %s\nkey = %s\n"
-	         "[token]\nmodule = %s\nuri = pkcs11:token=a\npin_file = pin\nanswer_limit = 600s\ngenerate_limit = 3600s\n"
+	         "[token]\nmodule = %s\nuri = pkcs11:token=a\npin_file = pin\nanswer_limit = 600s\ngenerate_limit = 3600s\nself_test = 0\n"
 	         "[http]\nlisten = off\n%s"
 	         "[listen]\nunix = socket\n%s", house->raft_port, house->raft_port,
 	         test_authority_file(house->authority, "authority", "crt"), test_authority_file(house->authority, "a", "crt"),

@@ -1,0 +1,214 @@
+/* The tests that repeat a question of the survey. */
+#include "backend/selftest/selftest_private.h"
+#include "backend/token/answer.h"
+#include <string.h>
+
+#define FIRST_USES \
+	(CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_DERIVE | CKF_ENCAPSULATE)
+
+/* ---- Choosing */
+
+static CK_FLAGS find_back_use(CK_FLAGS use)
+{
+	switch (use) {
+	case CKF_SIGN:
+		return CKF_VERIFY;
+	case CKF_SIGN_RECOVER:
+		return CKF_VERIFY_RECOVER;
+	case CKF_ENCRYPT:
+		return CKF_DECRYPT;
+	case CKF_WRAP:
+		return CKF_UNWRAP;
+	case CKF_ENCAPSULATE:
+		return CKF_DECAPSULATE;
+	default:
+		return 0;
+	}
+}
+
+static const struct question_answer *find_answer(const struct capabilities *found,
+                                                 const struct question *question)
+{
+	return question_answers_find(&found->answers, question_id(question));
+}
+
+/* Returns true if the question differs from another one only by a hash. */
+static bool is_redundant(const struct capabilities *found, struct mechanism_row row,
+                         struct question question)
+{
+	if (row.facts->prehash || row.facts->result == RESULT_GENERAL ||
+	    (row.facts->is_split && capabilities_find(found, row.facts->raw)))
+		return true;
+
+	while (question.variant--)
+		if (question_is_answered(find_answer(found, &question)))
+			return true;
+	return false;
+}
+
+bool known_answer_choose(const struct capabilities *found, const struct question_answer *answer,
+                         size_t kind, struct token_test *out)
+{
+	size_t count;
+	const struct trial_key *key = &trial_keys(&count)[kind];
+	struct question question = question_from_id(answer->id);
+	if (question.key_type != key->key_type || !(question.use & FIRST_USES) ||
+	    question.kind != CASE_PLAIN || !question_is_answered(answer))
+		return false;
+
+	struct mechanism_row row = mechanism_find(question.mechanism);
+	const struct key_example *example = question_find_key(question.key_type, question.curve);
+	if (!row.facts || !example || example->name != key->name ||
+	    is_redundant(found, row, question))
+		return false;
+
+	*out = (struct token_test){
+		.algorithm = algorithm_find(row, question.key_type, question.use),
+		.answers[FORTH] = answer,
+		.kind = kind,
+	};
+	question.use = find_back_use(question.use);
+	const struct question_answer *back = find_answer(found, &question);
+	if (question_is_answered(back))
+		out->answers[BACK] = back;
+	return true;
+}
+
+/* ---- Judging the usual call */
+
+/* Sound tokens never differ in these, so even a fault that began before the survey shows. */
+static bool has_one_result(const struct question *question)
+{
+	switch (question->mechanism) {
+	case CKM_AES_ECB:
+	case CKM_AES_CBC:
+		return question->use == CKF_ENCRYPT;
+	case CKM_RSA_PKCS:
+	case CKM_ECDSA:
+	case CKM_SHA256_HMAC:
+		return question->use == CKF_SIGN;
+	default:
+		return false;
+	}
+}
+
+static CK_RV judge_forth(const struct token_test *test, const struct exchange *exchange)
+{
+	const struct question_answer *then = test->answers[FORTH], *now = &exchange->answers[FORTH];
+	const struct token_reply *reply = &exchange->replies[FORTH];
+	if (reply->rv != CKR_OK || reply->is_sealed || now->outcome == OUTCOME_STANDARD)
+		return reply->rv;
+
+	/* A wrong derived key that also changes with each call has OUTCOME_REFUSED. */
+	if (then->outcome == OUTCOME_STANDARD || has_one_result(&exchange->question)) {
+		bool is_wrong = now->outcome == OUTCOME_OTHER || now->outcome == OUTCOME_REFUSED;
+		return is_wrong && !exchange->has_own_iv ? CKR_WRONG_RESULT : CKR_OK;
+	}
+
+	/* Without a reference, the survey's result counts once the token has repeated it. */
+	if (!question_is_answered(now) || !question_meanings_differ(then, now))
+		return CKR_OK;
+	return test->has_passed ? CKR_WRONG_RESULT : CKR_FUNCTION_FAILED;
+}
+
+static CK_RV judge_back(const struct token_test *test, const struct exchange *exchange)
+{
+	const struct token_reply *reply = &exchange->replies[BACK];
+	bool is_standard = test->answers[FORTH]->outcome == OUTCOME_STANDARD &&
+	                   test->answers[BACK]->outcome == OUTCOME_STANDARD;
+	if (exchange->works || (is_standard && exchange->answers[BACK].outcome == OUTCOME_STANDARD))
+		return CKR_OK;
+
+	bool is_rejected = reply->rv == CKR_SIGNATURE_INVALID ||
+	                   (exchange->back_use == CKF_DECRYPT &&
+	                    reply->rv == CKR_ENCRYPTED_DATA_INVALID);
+	if (reply->rv != CKR_OK && !is_rejected)
+		return reply->rv;
+
+	bool is_wrong = !reply->is_sealed && (is_standard || test->has_passed);
+	return is_wrong ? CKR_WRONG_RESULT : CKR_FUNCTION_FAILED;
+}
+
+/* ---- Further calls */
+
+static bool accepts_forgery(struct self_test *self)
+{
+	const struct exchange *plain = &self->plain;
+	struct question question = plain->question;
+	question.use = CKF_VERIFY;
+	question.kind = CASE_WRONG_SIGNATURE;
+
+	const struct question_answer *then = find_answer(&self->found, &question);
+	if (!then || then->outcome != OUTCOME_REFUSED || then->rv != CKR_SIGNATURE_INVALID)
+		return false;
+
+	question.use = CKF_SIGN;
+	self->forged = (struct exchange){
+		.keys = plain->keys,
+		.key = plain->key,
+		.plain = plain,
+		.row = plain->row,
+		.question = question,
+		.back_use = CKF_VERIFY,
+		.is_asked[BACK] = true,
+		.signature = plain->signature ? &plain->keys->other_signature : NULL,
+	};
+	exchange_run(&self->forged);
+	return self->forged.answers[BACK].outcome == OUTCOME_OTHER;
+}
+
+/* Two signatures of different data with the same first half reveal the key. */
+static bool repeats_nonce(struct exchange *exchange)
+{
+	if (exchange->question.key_type != CKK_EC && exchange->question.key_type != CKK_DSA)
+		return false;
+
+	const struct blob *first = &exchange->replies[FORTH].output;
+	struct blob other = exchange->input.data;
+	struct token_reply second;
+	other.data[1] ^= 0x01;
+	exchange_call(exchange, CKF_SIGN, &other, &second);
+	return second.rv == CKR_OK && memcmp(first->data, second.output.data, first->size / 2) == 0;
+}
+
+/* Each part is a call to the token, so one cipher and one MAC stand for all. */
+static bool differs_in_parts(const struct token_test *test, struct exchange *exchange)
+{
+	if (exchange->row.type != CKM_AES_GCM && exchange->row.type != CKM_SHA256_HMAC)
+		return false;
+
+	for (size_t i = 0; i < DIRECTION_COUNT; i++)
+		exchange->is_asked[i] = test->answers[i] && test->answers[i]->parts == PARTS_SAME &&
+		                        test->answers[i]->outcome == OUTCOME_STANDARD;
+	exchange_run_parts(exchange);
+	return exchange->answers[FORTH].parts == PARTS_DIFFER ||
+	       exchange->answers[BACK].parts == PARTS_DIFFER;
+}
+
+CK_RV known_answer_run(struct self_test *self, const struct token_test *test)
+{
+	struct question question = question_from_id(test->answers[FORTH]->id);
+	struct exchange *exchange = &self->plain;
+	*exchange = (struct exchange){
+		.row = mechanism_find(question.mechanism),
+		.question = question,
+		.back_use = test->answers[BACK] ? find_back_use(question.use) : 0,
+	};
+
+	CK_RV rv = test_keys_provide(self, test, exchange);
+	if (rv != CKR_OK)
+		return rv;
+	if (question_has_set(exchange->row) && question.use == CKF_SIGN)
+		exchange->signature = &exchange->keys->plain_signature;
+
+	exchange_run(exchange);
+	rv = judge_forth(test, exchange);
+	if (rv == CKR_OK && test->answers[BACK])
+		rv = judge_back(test, exchange);
+	if (rv != CKR_OK)
+		return rv;
+
+	if (exchange->back_use == CKF_VERIFY && (accepts_forgery(self) || repeats_nonce(exchange)))
+		return CKR_WRONG_RESULT;
+	return differs_in_parts(test, exchange) ? CKR_WRONG_RESULT : CKR_OK;
+}

@@ -1,0 +1,128 @@
+/* The tests for which the survey has no question: random bytes, new keys, and the domain keys. */
+#include "backend/domain/domain_private.h"
+#include "backend/key/physical.h"
+#include "backend/selftest/selftest_private.h"
+#include "backend/survey/sample.h"
+#include "backend/token/answer.h"
+
+#define RANDOM_SIZE 32
+
+/* Returns the first kind of key of this `type` that the token generates, or SAMPLE_KIND_NONE. */
+static size_t find_kind(const struct capabilities *found, CK_KEY_TYPE type)
+{
+	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++) {
+		const Craton__Object *sample = test_keys_find_sample(found, kind);
+		if (sample && object_key_type(sample) == type &&
+		    sample_way(sample) == SAMPLE_CLOSED && found->shortfalls[kind].why == CKR_OK)
+			return kind;
+	}
+	return SAMPLE_KIND_NONE;
+}
+
+static CK_RV test_random(struct self_test *self)
+{
+	struct token *token = domain_token(self->survey.domain);
+	if (!(token_info(token).flags & CKF_RNG))
+		return CKR_RANDOM_NO_RNG;
+
+	uint8_t bytes[RANDOM_SIZE];
+	CK_RV rv = CKR_OK;
+	for (int i = 0; rv == CKR_OK && i < 2; i++)
+		rv = repeats_draw_random(&self->repeats, token, bytes, sizeof bytes);
+	return rv;
+}
+
+/* Sets *out to a new secret key, or to the public key of a new pair. The caller frees it, also
+ * after a failure. */
+static CK_RV generate_of_type(struct self_test *self, CK_KEY_TYPE type, Craton__Object **out)
+{
+	size_t kind = find_kind(&self->found, type);
+	Craton__Object *public_object = NULL;
+	*out = NULL;
+	if (kind == SAMPLE_KIND_NONE)
+		return CKR_MECHANISM_INVALID;
+
+	CK_RV rv = test_keys_generate(self, kind, key_type_find(type)->main_uses, out,
+	                              &public_object);
+	if (public_object) {
+		craton__object__free_unpacked(*out, NULL);
+		*out = public_object;
+	}
+	return rv;
+}
+
+static CK_RV test_generation(struct self_test *self, CK_KEY_TYPE type)
+{
+	static const CK_MECHANISM without_parameter;
+	CK_RV rv = CKR_OK;
+
+	for (int i = 0; rv == CKR_OK && i < 2; i++) {
+		Craton__Object *key;
+		rv = generate_of_type(self, type, &key);
+		if (rv == CKR_OK)
+			rv = repeats_check_key(&self->repeats, &without_parameter, key);
+		craton__object__free_unpacked(key, NULL);
+	}
+	return rv;
+}
+
+static CK_RV test_secret_generation(struct self_test *self)
+{
+	CK_RV rv = test_generation(self, CKK_GENERIC_SECRET);
+	return rv == CKR_WRONG_RESULT ? rv : test_generation(self, CKK_AES);
+}
+
+/* Tokens reject a damaged seal with all kinds of codes. So a new seal is wrong if it fails twice
+ * alike, and the survey's sample opens in between. */
+static CK_RV open_new_seal(struct self_test *self, const Craton__Object *key)
+{
+	struct domain *domain = self->survey.domain;
+	CK_RV rv = sample_unseal(domain, key);
+	if (rv == CKR_OK || answer_classify(rv) == ANSWER_MEMORY)
+		return rv;
+
+	const Craton__Object *sample = test_keys_find_sample(&self->found, sample_kind(key));
+	if (sample && sample_unseal(domain, sample) == CKR_OK && sample_unseal(domain, key) == rv)
+		return CKR_WRONG_RESULT;
+	return rv;
+}
+
+static CK_RV test_seals(struct self_test *self)
+{
+	Craton__Object *key;
+	CK_RV rv = generate_of_type(self, CKK_AES, &key);
+	if (rv == CKR_OK)
+		rv = open_new_seal(self, key);
+
+	craton__object__free_unpacked(key, NULL);
+	return rv;
+}
+
+/* One sample with a right MAC is enough, because another's may have been wrong in the survey. */
+static CK_RV test_domain_mac(struct self_test *self)
+{
+	CK_RV rv = CKR_KEY_NEEDED;
+	for (size_t i = 0; i < self->found.sample_count && i < 2; i++) {
+		rv = seal_check(self->survey.domain, self->found.samples[i]->object);
+		if (rv != CKR_ENCRYPTED_DATA_INVALID)
+			return rv;
+		rv = CKR_WRONG_RESULT;
+	}
+	return rv;
+}
+
+CK_RV own_tests_run(struct self_test *self, unsigned algorithm)
+{
+	switch (algorithm) {
+	case ALGORITHM_RANDOM:
+		return test_random(self);
+	case ALGORITHM_SECRET_GENERATION:
+		return test_secret_generation(self);
+	case ALGORITHM_PAIR_GENERATION:
+		return test_generation(self, CKK_EC);
+	case ALGORITHM_SEALS:
+		return test_seals(self);
+	default:
+		return test_domain_mac(self);
+	}
+}

@@ -1,0 +1,96 @@
+#include "backend/selftest/repeats.h"
+#include "backend/key/physical.h"
+#include "backend/key/use/operate.h"
+#include "backend/token/answer.h"
+#include "common/messages/bytes.h"
+#include <stdatomic.h>
+#include <string.h>
+
+#define FINGERPRINT_SIZE sizeof(uint64_t)
+#define SHORT_DRAW_SIZE_MAX 64
+#define SECRET_SIZE_MIN 16
+#define PUBLIC_SIZE_MIN 32
+
+static bool is_constant(const uint8_t bytes[FINGERPRINT_SIZE])
+{
+	uint64_t word;
+	memcpy(&word, bytes, sizeof word);
+	return word == bytes[0] * (UINT64_MAX / UINT8_MAX);
+}
+
+static CK_RV add_fingerprint(struct repeats *repeats, const uint8_t bytes[FINGERPRINT_SIZE])
+{
+	uint64_t fingerprint;
+	memcpy(&fingerprint, bytes, sizeof fingerprint);
+
+	_Atomic uint64_t *entry = &repeats->fingerprints[fingerprint % REPEATS_REMEMBERED];
+	return atomic_exchange(entry, fingerprint) == fingerprint ? CKR_WRONG_RESULT : CKR_OK;
+}
+
+/* The fingerprint is eight further bytes that the caller never sees. That is cheaper than a digest,
+ * and also works for a single byte. */
+static CK_RV draw_short(struct repeats *repeats, struct token *token, uint8_t *out, size_t size)
+{
+	uint8_t drawn[FINGERPRINT_SIZE + SHORT_DRAW_SIZE_MAX] = { 0 };
+	CK_RV rv = operate_random(token, drawn, FINGERPRINT_SIZE + size);
+	if (rv == CKR_OK && (is_constant(drawn) || is_constant(drawn + size)))
+		rv = CKR_WRONG_RESULT;
+	if (rv == CKR_OK)
+		rv = add_fingerprint(repeats, drawn);
+
+	memcpy(out, drawn + FINGERPRINT_SIZE, size);
+	secret_wipe(drawn, sizeof drawn);
+	return rv;
+}
+
+static CK_RV draw_long(struct repeats *repeats, struct token *token, uint8_t *out, size_t size)
+{
+	memset(out, 0, size);
+	CK_RV rv = operate_random(token, out, size);
+	if (rv != CKR_OK)
+		return rv;
+	if (is_constant(out) || is_constant(out + size - FINGERPRINT_SIZE))
+		return CKR_WRONG_RESULT;
+
+	uint8_t digest[SHA256_SIZE];
+	sha256(&(struct bytes){ out, SHORT_DRAW_SIZE_MAX }, 1, digest);
+	return add_fingerprint(repeats, digest);
+}
+
+CK_RV repeats_draw_random(struct repeats *repeats, struct token *token, uint8_t *out, size_t size)
+{
+	if (size > SHORT_DRAW_SIZE_MAX)
+		return draw_long(repeats, token, out, size);
+	return size ? draw_short(repeats, token, out, size) : CKR_OK;
+}
+
+static struct bytes find_public_value(const Craton__Object *key)
+{
+	struct attribute_list list = object_list(key);
+	if (object_get(key, CKA_EC_POINT))
+		return attribute_list_bytes(&list, CKA_EC_POINT);
+	if (object_get(key, CKA_PARAMETER_SET))
+		return attribute_list_bytes(&list, CKA_VALUE);
+	return attribute_list_bytes(&list, CKA_MODULUS);
+}
+
+/* AES key wrap gives equal seals for equal keys, and each byte of a seal depends on the whole key.
+ */
+CK_RV repeats_check_key(struct repeats *repeats, const CK_MECHANISM *mechanism,
+                        const Craton__Object *key)
+{
+	if (mechanism->ulParameterLen)
+		return CKR_OK;
+
+	if (key->sealed && key->sealed->wrapped.len >= FINGERPRINT_SIZE) {
+		if (object_number(key, CKA_VALUE_LEN, SECRET_SIZE_MIN) < SECRET_SIZE_MIN)
+			return CKR_OK;
+		return add_fingerprint(repeats, key->sealed->wrapped.data);
+	}
+
+	struct bytes value = find_public_value(key);
+	if (value.size < PUBLIC_SIZE_MIN)
+		return CKR_OK;
+	return add_fingerprint(repeats,
+	                       (const uint8_t *)value.data + value.size - FINGERPRINT_SIZE);
+}

@@ -1,0 +1,315 @@
+#include "backend/selftest/result_check.h"
+#include "backend/key/format/key_info.h"
+#include "backend/key/physical.h"
+#include "backend/key/seal_private.h"
+#include "backend/key/use/operate_private.h"
+#include "backend/selftest/rsa_result.h"
+#include "backend/token/answer.h"
+#include "backend/token/module.h"
+#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/openssl_key.h"
+#include "common/messages/bytes.h"
+#include <openssl/core_names.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+
+/* The code of a way of checking that does not apply to the result. */
+#define UNCHECKED CKR_FUNCTION_NOT_SUPPORTED
+
+/* The bytes by which a token may want its output buffer to be larger than the result. */
+#define OUTPUT_MARGIN 4096
+#define DSA_SIZE_MAX 2048
+
+static CK_RV translate_verdict(enum signature_verdict verdict)
+{
+	if (verdict == SIGNATURE_RIGHT)
+		return CKR_OK;
+
+	/* The thread's TLS connection shares OpenSSL's error queue. */
+	ERR_clear_error();
+	return verdict == SIGNATURE_WRONG ? CKR_WRONG_RESULT : UNCHECKED;
+}
+
+/* Translates the code with which the token has verified or decrypted its own result. */
+static CK_RV translate_code(CK_RV rv)
+{
+	if (rv == CKR_OK || answer_is_transient(rv))
+		return rv;
+
+	bool is_rejected = rv == CKR_SIGNATURE_INVALID || rv == CKR_SIGNATURE_LEN_RANGE ||
+	                   rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_ENCRYPTED_DATA_LEN_RANGE ||
+	                   rv == CKR_AEAD_DECRYPT_FAILED || answer_classify(rv) == ANSWER_AMBIGUOUS;
+	return is_rejected ? CKR_WRONG_RESULT : UNCHECKED;
+}
+
+/* ---- Computing again */
+
+/* The caller finishes `out`. */
+static CK_RV compute_again(struct token *token, const struct token_result *result, struct buf *out)
+{
+	buf_init(out, result->output.size + OUTPUT_MARGIN);
+	return operate(token, result->kind, result->mechanism, result->key, result->input.data,
+	               result->input.size, NULL, 0, out);
+}
+
+static CK_RV check_by_repeating(struct token *token, const struct token_result *result)
+{
+	struct buf again;
+	CK_RV rv = compute_again(token, result, &again);
+	if (rv == CKR_OK &&
+	    !secret_equal(again.data, again.size, result->output.data, result->output.size))
+		rv = CKR_WRONG_RESULT;
+
+	buf_finish(&again);
+	return rv;
+}
+
+/* A mechanism that may be randomised has failed only if two further results agree with each other,
+ * and not with the first. */
+static CK_RV check_by_majority(struct token *token, const struct token_result *result)
+{
+	struct buf again;
+	CK_RV rv = compute_again(token, result, &again);
+	if (rv == CKR_OK && !bytes_equal(bytes_of_buf(&again), result->output)) {
+		struct token_result second = *result;
+		second.output = bytes_of_buf(&again);
+
+		rv = check_by_repeating(token, &second);
+		if (rv == CKR_OK)
+			rv = CKR_WRONG_RESULT;
+		else if (rv == CKR_WRONG_RESULT)
+			rv = UNCHECKED;
+	}
+
+	buf_finish(&again);
+	return rv;
+}
+
+/* ---- Verifying in the token, with a public key that is made for the purpose */
+
+static CK_RV add_public_value(const struct attribute_list *key, Craton__Object *out)
+{
+	struct bytes info = attribute_list_bytes(key, CKA_PUBLIC_KEY_INFO);
+	const struct parameter_set *set = parameter_set_of(key);
+	uint8_t number[DSA_SIZE_MAX];
+	struct bytes value = { number, 0 };
+
+	if (set) {
+		value = key_info_find_public_value(set, info);
+	} else if (object_key_type(out) == CKK_DSA) {
+		EVP_PKEY *parsed = openssl_key_from_info(info, true);
+		if (parsed)
+			openssl_key_copy_number(parsed, OSSL_PKEY_PARAM_PUB_KEY, number,
+			                        sizeof number, &value.size);
+		EVP_PKEY_free(parsed);
+	}
+	return value.size ? object_set_value(out, CKA_VALUE, value) : UNCHECKED;
+}
+
+static CK_RV describe_public_key(const Craton__Object *private_key, Craton__Object *out)
+{
+	static const CK_ATTRIBUTE_TYPE shared[] = {
+		CKA_KEY_TYPE, CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_PRIME,
+		CKA_SUBPRIME, CKA_BASE,    CKA_PARAMETER_SET,
+	};
+	struct attribute_list key = object_list(private_key);
+
+	CK_RV rv = object_set_number(out, CKA_CLASS, CKO_PUBLIC_KEY);
+	if (rv == CKR_OK)
+		rv = object_set_flag(out, CKA_VERIFY, true);
+	for (size_t i = 0; rv == CKR_OK && i < sizeof shared / sizeof *shared; i++) {
+		struct bytes value = attribute_list_bytes(&key, shared[i]);
+		if (value.size)
+			rv = object_set_value(out, shared[i], value);
+	}
+
+	if (rv != CKR_OK || object_get(out, CKA_PUBLIC_EXPONENT))
+		return rv;
+	return add_public_value(&key, out);
+}
+
+static CK_RV verify_with(struct token *token, const Craton__Object *public_key,
+                         const struct token_result *result)
+{
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow(token, &session);
+	if (rv != CKR_OK)
+		return rv;
+
+	CK_OBJECT_HANDLE handle;
+	rv = load_public_key(token_module(token), session, public_key, &handle);
+	if (rv != CKR_OK) {
+		token_return(token, session, rv);
+		return answer_is_transient(rv) ? rv : UNCHECKED;
+	}
+
+	CK_FUNCTION_LIST *p11 = token_functions(token);
+	rv = operate_on(p11, session, CRATON__CRYPT_KIND__VERIFY, result->mechanism, handle,
+	                &result->input, &result->output, NULL);
+	CK_RV destroyed = p11->C_DestroyObject(session, handle);
+	token_return(token, session, destroyed == CKR_OK ? rv : destroyed);
+	return translate_code(rv);
+}
+
+/* A second token gets no objects, so the node's own token verifies for it. A vendor's number may
+ * mean another mechanism there. */
+static CK_RV verify_in_token(struct token *token, const struct token_result *result)
+{
+	if (result->kind != CRATON__CRYPT_KIND__SIGN ||
+	    (result->key->is_in_second_token && result->mechanism->mechanism & CKM_VENDOR_DEFINED))
+		return UNCHECKED;
+
+	Craton__Object public_key = CRATON__OBJECT__INIT;
+	CK_RV rv = describe_public_key(result->key->object, &public_key);
+	if (rv == CKR_OK)
+		rv = verify_with(token, &public_key, result);
+
+	struct attribute_list attributes = object_list(&public_key);
+	attribute_list_finish(&attributes);
+	return rv;
+}
+
+/* ---- RSA */
+
+const EVP_MD *result_check_find_hash(CK_MECHANISM_TYPE type)
+{
+	const struct mechanism_facts *facts = mechanism_facts(type);
+	if (!facts || facts->key_type != CKK_RSA || !facts->hash)
+		return NULL;
+	return digest_algorithm(hash_facts(facts->hash)->name);
+}
+
+static CK_RV check_rsa_in_software(const struct token_result *result)
+{
+	const struct mechanism_facts *facts = mechanism_facts(result->mechanism->mechanism);
+	struct attribute_list key = object_list(result->key->object);
+	struct bytes input = result->input;
+	uint8_t digest[EVP_MAX_MD_SIZE];
+
+	if (result->digest.size) {
+		input = result->digest;
+	} else if (facts && facts->hash) {
+		const EVP_MD *hash = result_check_find_hash(facts->type);
+		if (!hash || EVP_Digest(input.data, input.size, digest, NULL, hash, NULL) != 1)
+			return UNCHECKED;
+		input = (struct bytes){ digest, (size_t)EVP_MD_get_size(hash) };
+	}
+
+	return translate_verdict(rsa_result_check(&key, result->mechanism, input, result->output));
+}
+
+static CK_RV check_rsa(struct token *token, const struct token_result *result)
+{
+	CK_RV rv = check_rsa_in_software(result);
+	if (rv != UNCHECKED || result->lacks_input)
+		return rv;
+
+	rv = verify_in_token(token, result);
+	if (rv != UNCHECKED)
+		return rv;
+
+	if (rsa_result_is_repeatable(result->mechanism->mechanism))
+		return check_by_repeating(token, result);
+	return check_by_majority(token, result);
+}
+
+/* ---- Other keys */
+
+static CK_RV check_signature(struct token *token, const struct token_result *result)
+{
+	CK_KEY_TYPE type = object_key_type(result->key->object);
+	if (type != CKK_EC && type != CKK_EC_EDWARDS)
+		return verify_in_token(token, result);
+
+	struct attribute_list key = object_list(result->key->object);
+	struct bytes info = attribute_list_bytes(&key, CKA_PUBLIC_KEY_INFO);
+	EVP_PKEY *public_key = openssl_key_from_info(info, true);
+	enum signature_verdict verdict = SIGNATURE_UNCHECKED;
+	if (public_key)
+		verdict = signature_check(public_key, result->mechanism, result->input,
+		                          result->output);
+	EVP_PKEY_free(public_key);
+
+	CK_RV rv = translate_verdict(verdict);
+	if (rv == UNCHECKED && result->mechanism->mechanism == CKM_EDDSA)
+		return check_by_repeating(token, result);
+	return rv;
+}
+
+static CK_RV verify_mac(struct token *token, const struct token_result *result)
+{
+	if (!object_flag(result->key->object, CKA_VERIFY, false))
+		return UNCHECKED;
+
+	/* A MAC of the wrong length crashes some modules. */
+	const struct mechanism_facts *facts = mechanism_facts(result->mechanism->mechanism);
+	if (facts && facts->result == RESULT_FIXED && facts->result_size != result->output.size)
+		return UNCHECKED;
+
+	struct buf nothing;
+	buf_init(&nothing, OUTPUT_MARGIN);
+	CK_RV rv = operate(token, CRATON__CRYPT_KIND__VERIFY, result->mechanism, result->key,
+	                   result->input.data, result->input.size, result->output.data,
+	                   result->output.size, &nothing);
+	buf_finish(&nothing);
+	return translate_code(rv);
+}
+
+/* Some tokens cannot decrypt to an empty plaintext, and some leave padding behind it. */
+static CK_RV decrypt_ciphertext(struct token *token, const struct token_result *result)
+{
+	struct bytes input = result->input;
+	if (!input.size || !object_flag(result->key->object, CKA_DECRYPT, false))
+		return UNCHECKED;
+
+	struct buf plain;
+	buf_init(&plain, result->output.size + OUTPUT_MARGIN);
+	CK_RV rv = operate(token, CRATON__CRYPT_KIND__DECRYPT, result->mechanism, result->key,
+	                   result->output.data, result->output.size, NULL, 0, &plain);
+	if (rv == CKR_OK && (plain.size < input.size ||
+	                     !secret_equal(plain.data, input.size, input.data, input.size)))
+		rv = CKR_WRONG_RESULT;
+
+	buf_finish(&plain);
+	return translate_code(rv);
+}
+
+static CK_RV check_secret_key(struct token *token, const struct token_result *result)
+{
+	CK_RV rv;
+	if (result->kind == CRATON__CRYPT_KIND__SIGN)
+		rv = verify_mac(token, result);
+	else
+		rv = decrypt_ciphertext(token, result);
+
+	/* A further call would replace an IV that the token has chosen. */
+	struct bytes iv;
+	if (rv != UNCHECKED || mechanism_new_iv(result->mechanism, &iv) ||
+	    !mechanism_facts(result->mechanism->mechanism))
+		return rv;
+	return answer_ignore_refusal(check_by_repeating(token, result));
+}
+
+static CK_RV check_any(struct token *token, const struct token_result *result, bool checks_all)
+{
+	const Craton__Object *key = result->key->object;
+	bool signs = result->kind == CRATON__CRYPT_KIND__SIGN;
+	bool decrypts_raw = result->kind == CRATON__CRYPT_KIND__DECRYPT &&
+	                    result->mechanism->mechanism == CKM_RSA_X_509;
+	if (object_key_type(key) == CKK_RSA &&
+	    (signs || decrypts_raw || result->kind == CRATON__CRYPT_KIND__SIGN_RECOVER))
+		return check_rsa(token, result);
+
+	if (!checks_all || result->lacks_input)
+		return UNCHECKED;
+	if (object_class(key) == CKO_SECRET_KEY &&
+	    (signs || result->kind == CRATON__CRYPT_KIND__ENCRYPT))
+		return check_secret_key(token, result);
+	return signs ? check_signature(token, result) : UNCHECKED;
+}
+
+CK_RV result_check(struct token *token, const struct token_result *result, bool checks_all)
+{
+	CK_RV rv = check_any(token, result, checks_all);
+	return rv == UNCHECKED ? CKR_OK : rv;
+}

@@ -1,0 +1,168 @@
+#include "backend/selftest/selftest_private.h"
+#include "backend/token/answer.h"
+#include "common/base/log/log.h"
+#include <openssl/err.h>
+#include <stdlib.h>
+
+/* The runs of a test in one step if it has had a wrong result, and if only its algorithm has. */
+#define RUNS_IN_DOUBT 16
+#define RUNS_WHILE_FAILING 4
+
+/* Writes the known-answer tests to `out`, unless that is NULL, and returns their number. */
+static size_t list_known_answers(const struct capabilities *found, struct token_test *out)
+{
+	size_t count = 0;
+	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++) {
+		if (!test_keys_find_sample(found, kind))
+			continue;
+
+		struct token_test unused;
+		for (size_t i = 0; i < found->answers.count; i++)
+			count += known_answer_choose(found, &found->answers.list[i], kind,
+			                             out ? &out[count] : &unused);
+	}
+	return count;
+}
+
+struct self_test *self_test_create(struct domain *domain, const struct capabilities *found,
+                                   struct key_cache *cache)
+{
+	struct self_test *test = calloc(1, sizeof *test);
+	if (!test)
+		return NULL;
+
+	test->count = ALGORITHM_FIRST_WITH_KEY + list_known_answers(found, NULL);
+	test->list = calloc(test->count, sizeof *test->list);
+	if (!test->list) {
+		free(test);
+		return NULL;
+	}
+
+	test->found = *found;
+	test->survey =
+		(struct survey){ .domain = domain, .out = &test->found, .is_self_test = true };
+	test->node_cache = cache;
+	for (unsigned i = 0; i < ALGORITHM_FIRST_WITH_KEY; i++)
+		test->list[i].algorithm = i;
+	list_known_answers(found, test->list + ALGORITHM_FIRST_WITH_KEY);
+	return test;
+}
+
+void self_test_destroy(struct self_test *test)
+{
+	if (!test)
+		return;
+
+	for (size_t kind = 0; kind < TRIAL_KEYS_MAX; kind++)
+		test_keys_discard(&test->keys[kind]);
+	free(test->list);
+	free(test);
+}
+
+/* ---- One test */
+
+static CK_RV run_once(struct self_test *self, const struct token_test *test)
+{
+	if (!test->answers[FORTH])
+		return own_tests_run(self, test->algorithm);
+
+	CK_RV rv = known_answer_run(self, test);
+	ERR_clear_error();
+	if (rv != CKR_OK)
+		log_debug("backend", "self-test call failed question=%s rv=%s",
+		          question_name(test->answers[FORTH]->id).text, answer_name(rv).text);
+
+	/* One passing fault may have damaged a key, which must not spoil the later runs. */
+	if (rv == CKR_WRONG_RESULT)
+		test_keys_discard(&self->keys[test->kind]);
+	return rv;
+}
+
+static CK_RV run_with_memory(struct self_test *self, const struct token_test *test)
+{
+	CK_RV rv = run_once(self, test);
+	if (rv == CKR_DEVICE_MEMORY && key_cache_make_room_after(self->node_cache, rv))
+		rv = run_once(self, test);
+	return rv;
+}
+
+/* Returns the number of wrong results. */
+static unsigned run_test(struct self_test *self, struct token_test *test, int64_t now_ms)
+{
+	struct test_record *record = &self->records[test->algorithm];
+	unsigned runs = record->is_failing ? RUNS_WHILE_FAILING : 1;
+	unsigned right = 0, wrong = 0;
+
+	for (unsigned i = 0; i < (test->was_wrong ? RUNS_IN_DOUBT : runs); i++) {
+		CK_RV rv = run_with_memory(self, test);
+		right += rv == CKR_OK;
+		if (rv != CKR_WRONG_RESULT)
+			continue;
+
+		wrong++;
+		test->was_wrong = true;
+		test_record_add_wrong(record, now_ms);
+		if (record->is_failing)
+			break;
+	}
+
+	/* The token may be too broken to take the test's keys again. */
+	if (wrong && !right)
+		test_record_fail(record);
+
+	if (right && !wrong) {
+		test->has_passed = true;
+		test->was_wrong = false;
+		self->passed |= ALGORITHM_BIT(test->algorithm);
+	}
+	return wrong;
+}
+
+/* ---- A round */
+
+void self_test_begin(struct self_test *test, uint64_t algorithms)
+{
+	test->next = 0;
+	test->chosen = algorithms;
+	test->passed = 0;
+}
+
+static void end_round(struct self_test *self)
+{
+	for (size_t i = 0; i < self->count; i++)
+		if (self->list[i].was_wrong)
+			self->passed &= ~ALGORITHM_BIT(self->list[i].algorithm);
+
+	for (unsigned i = 0; i < ALGORITHM_COUNT; i++)
+		if (self->passed & ALGORITHM_BIT(i))
+			test_record_add_pass(&self->records[i]);
+}
+
+bool self_test_step(struct self_test *test, int64_t now_ms, unsigned *wrong_count)
+{
+	struct token_test *current = &test->list[test->next++];
+	if (test->chosen & ALGORITHM_BIT(current->algorithm)) {
+		unsigned wrong = run_test(test, current, now_ms);
+		*wrong_count += wrong;
+
+		/* The algorithm's other tests could not change the outcome of this round. */
+		if (wrong && test->records[current->algorithm].is_failing)
+			test->chosen &= ~ALGORITHM_BIT(current->algorithm);
+	}
+
+	bool is_last = test->next == test->count;
+	if (is_last || test->list[test->next].kind != current->kind)
+		test_keys_unload(&test->keys[current->kind]);
+	if (is_last)
+		end_round(test);
+	return !is_last;
+}
+
+uint64_t self_test_get_failing(const struct self_test *test)
+{
+	uint64_t failing = 0;
+	for (unsigned i = 0; i < ALGORITHM_COUNT; i++)
+		if (test->records[i].is_failing)
+			failing |= ALGORITHM_BIT(i);
+	return failing;
+}

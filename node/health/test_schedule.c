@@ -1,0 +1,30 @@
+#include "node/health/test_schedule.h"
+
+/* The pause before an extra round is this long, and this many times as long as the last round. */
+#define PAUSE_MS_MIN 5000
+#define PAUSE_FACTOR 4
+
+static int64_t choose_later(int64_t a_ms, int64_t b_ms)
+{
+	return a_ms > b_ms ? a_ms : b_ms;
+}
+
+struct planned_round test_schedule_next(const struct test_schedule *schedule, bool is_wanted,
+                                        bool is_failing)
+{
+	int64_t took_ms = schedule->ended_ms - schedule->begun_ms;
+
+	/* A token that is too slow for the interval rests for as long as it has worked. */
+	struct planned_round periodic = { DEADLINE_NEVER, true };
+	if (schedule->interval_ms)
+		periodic.at_ms = choose_later(schedule->whole_begun_ms + schedule->interval_ms,
+		                              schedule->ended_ms + took_ms);
+	if (!is_wanted && !is_failing)
+		return periodic;
+
+	struct planned_round extra = { 0, is_wanted };
+	if (schedule->ended_ms)
+		extra.at_ms = schedule->ended_ms +
+		              choose_later(PAUSE_MS_MIN, PAUSE_FACTOR * took_ms);
+	return extra.at_ms < periodic.at_ms ? extra : periodic;
+}
