@@ -1,12 +1,17 @@
 #include "backend/key/check_value.h"
 #include "backend/domain/domain_private.h"
 #include "backend/key/seal_private.h"
+#include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 #include "common/cryptoki/key_types.h"
 #include "common/cryptoki/mechanism_table.h"
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <stdio.h>
 #include <string.h>
 
 #define RESULT_SIZE_MAX 20 /* a block, or a digest by SHA-1 */
+#define CONTROL_KEY_SIZE 32
 #define DEFERRED_LENGTH_MIN 16
 #define DEFERRED_LENGTH_MAX 64
 
@@ -118,7 +123,7 @@ static CK_RV set_check(const struct checked_key *checked, const CK_BYTE *check,
 
 	CK_RV rv = object_set_value(object, CKA_CHECK_VALUE,
 	                            (struct bytes){ check, CHECK_VALUE_SIZE });
-	if (rv != CKR_OK || !object->sealed)
+	if (rv != CKR_OK || !object->sealed || !object->sealed->mac.len)
 		return rv;
 
 	return seal_set_mac(checked->domain, checked->session, object);
@@ -323,6 +328,93 @@ CK_RV check_value_confirm(struct domain *domain, CK_SESSION_HANDLE session, CK_O
 	CK_RV rv = compare_computed(&checked, stored->value.data, &computed);
 	if (rv != CKR_OK || computed == KEY_MATCHES)
 		return rv;
-	return told == KEY_DIFFERS || computed == KEY_DIFFERS ? CKR_ATTRIBUTE_VALUE_INVALID
-	                                                      : CKR_OK;
+	return told == KEY_DIFFERS || computed == KEY_DIFFERS ? CKR_WRONG_RESULT : CKR_OK;
+}
+
+bool check_value_is_reliable(struct domain *domain, CK_SESSION_HANDLE session)
+{
+	struct checked_key checked = { .module = token_module(domain_token(domain)),
+		                       .session = session };
+	struct physical template_ = { .count = 0 };
+	physical_secret(&template_, CKK_AES, true);
+	physical_flag(&template_, CKA_ENCRYPT, true);
+	physical_number(&template_, CKA_VALUE_LEN, CONTROL_KEY_SIZE);
+
+	CK_RV rv = module_generate_key(checked.module, session,
+	                               &(CK_MECHANISM){ CKM_AES_KEY_GEN, NULL, 0 }, template_.list,
+	                               template_.count, &checked.key);
+	if (rv != CKR_OK)
+		return false;
+
+	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
+	const Craton__Attribute computed = { .value = { CHECK_VALUE_SIZE, result } };
+	bool is_reliable = encrypt_zeros(&checked, checked.key, CKM_AES_ECB, result) == CKR_OK &&
+	                   compare_told(&checked, &computed) == KEY_MATCHES;
+
+	checked.module->p11->C_DestroyObject(session, checked.key);
+	return is_reliable;
+}
+
+/* ---- values that the node knows */
+
+static bool encrypt_zeros_in_node(struct bytes value, CK_BYTE out[RESULT_SIZE_MAX])
+{
+	static const uint8_t zeros[16];
+	char name[40];
+	snprintf(name, sizeof name, "AES-%zu-ECB", 8 * value.size);
+
+	int size = 0;
+	EVP_CIPHER *cipher = EVP_CIPHER_fetch(digest_context(), name, NULL);
+	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
+	bool is_done = cipher && context &&
+	               EVP_EncryptInit_ex2(context, cipher, value.data, NULL, NULL) == 1 &&
+	               EVP_EncryptUpdate(context, out, &size, zeros, sizeof zeros) == 1;
+
+	EVP_CIPHER_CTX_free(context);
+	EVP_CIPHER_free(cipher);
+	return is_done;
+}
+
+static bool compute_in_node(const Craton__Object *object, struct bytes value,
+                            uint8_t out[CHECK_VALUE_SIZE])
+{
+	CK_BYTE result[RESULT_SIZE_MAX] = { 0 };
+	bool is_done = false;
+
+	ERR_set_mark();
+	if (object_key_type(object) == CKK_AES)
+		is_done = encrypt_zeros_in_node(value, result);
+	else if (is_generic(key_type_find(object_key_type(object))))
+		is_done = EVP_Q_digest(digest_context(), "SHA1", NULL, value.data, value.size,
+		                       result, NULL) == 1;
+	ERR_pop_to_mark();
+
+	memcpy(out, result, CHECK_VALUE_SIZE);
+	secret_wipe(result, sizeof result);
+	return is_done;
+}
+
+bool check_value_fits(const Craton__Object *object, struct bytes value)
+{
+	struct bytes stored = attribute_bytes(object_get(object, CKA_CHECK_VALUE));
+	uint8_t computed[CHECK_VALUE_SIZE];
+	return stored.size && compute_in_node(object, value, computed) &&
+	       secret_equal(computed, sizeof computed, stored.data, stored.size);
+}
+
+CK_RV check_value_compare_import(struct domain *domain, CK_SESSION_HANDLE session,
+                                 CK_OBJECT_HANDLE key, const Craton__Object *object,
+                                 struct bytes value)
+{
+	const struct checked_key checked = { domain, token_module(domain_token(domain)), session,
+		                             key, object };
+	uint8_t expected[CHECK_VALUE_SIZE];
+	if (object_key_type(object) != CKK_AES || check_value_needs_seal(object))
+		return CKR_OK;
+	if (check_value_fits(object, value) || !compute_in_node(object, value, expected))
+		return CKR_OK;
+
+	enum key_match match;
+	CK_RV rv = compare_computed(&checked, expected, &match);
+	return match == KEY_DIFFERS ? CKR_WRONG_RESULT : rv;
 }

@@ -41,8 +41,8 @@ CK_RV check_value_try(struct domain *domain, CK_SESSION_HANDLE session,
 bool check_value_needs_seal(const Craton__Object *object);
 
 /* Computes the check value of the secret key `key`, and adds it to the key's `object`, unless
- * `object->defers_check_value` postpones that. If the object already holds the wrapped key, this
- * call also renews the MAC over the object. If the object has a check value from the template, a
+ * `object->defers_check_value` postpones that. If the object already has a MAC, this
+ * call renews it. If the object has a check value from the template, a
  * mismatch returns CKR_ATTRIBUTE_VALUE_INVALID, and an empty value stays empty. Returns CKR_OK if
  * the token refuses the computation. */
 CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
@@ -75,7 +75,20 @@ CK_RV check_value_compare(struct domain *domain, CK_SESSION_HANDLE session, CK_O
 CK_RV check_value_compare_copy(struct domain *domain, CK_SESSION_HANDLE session,
                                CK_OBJECT_HANDLE key, const Craton__Object *object);
 
-/* Returns CKR_ATTRIBUTE_VALUE_INVALID if `object` has a check value that is neither the one that
+/* Returns CKR_WRONG_RESULT if `object` has a check value that is neither the one that
  * the token reports for `key`, nor the one that it computes. */
 CK_RV check_value_confirm(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                           const Craton__Object *object);
+
+/* Returns true if the token reports and computes the same check value for a new AES key. */
+bool check_value_is_reliable(struct domain *domain, CK_SESSION_HANDLE session);
+
+/* Returns true if `object` is an AES key or a generic secret with the check value of `value`, as
+ * the node computes it. */
+bool check_value_fits(const Craton__Object *object, struct bytes value);
+
+/* Returns CKR_WRONG_RESULT if the token has made the AES key `key` from `value`, but encrypts with
+ * another key. A repetition would miss a token that damages every value alike. */
+CK_RV check_value_compare_import(struct domain *domain, CK_SESSION_HANDLE session,
+                                 CK_OBJECT_HANDLE key, const Craton__Object *object,
+                                 struct bytes value);

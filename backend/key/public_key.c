@@ -1,6 +1,7 @@
 #include "backend/key/make/plan.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/adapt.h"
+#include "common/base/array.h"
 #include "common/cryptoki/attribute_form.h"
 #include "common/cryptoki/curve.h"
 #include "common/cryptoki/key_types.h"
@@ -56,6 +57,21 @@ static bool set_plain_point(struct attribute_list *parts)
 	return done;
 }
 
+/* Nothing that is encrypted or wrapped under a wrong public key can be recovered. */
+static CK_RV confirm_public(const struct module *module, CK_SESSION_HANDLE session,
+                            const struct attribute_list *parts, CK_OBJECT_HANDLE key)
+{
+	static const CK_ATTRIBUTE_TYPE types[] = { CKA_MODULUS, CKA_EC_POINT, CKA_VALUE };
+	CK_RV rv = CKR_OK;
+	for (size_t i = 0; rv == CKR_OK && i < COUNT(types); i++)
+		rv = module_confirm_attribute(module, session, key, types[i],
+		                              attribute_list_bytes(parts, types[i]));
+
+	if (rv != CKR_OK)
+		module->p11->C_DestroyObject(session, key);
+	return rv;
+}
+
 CK_RV load_public_key_as(const struct module *module, CK_SESSION_HANDLE session,
                          const Craton__Object *object, const struct physical *template_,
                          CK_OBJECT_HANDLE *out)
@@ -70,6 +86,10 @@ CK_RV load_public_key_as(const struct module *module, CK_SESSION_HANDLE session,
 	                  rv == CKR_FUNCTION_FAILED;
 	if (is_refused && set_plain_point(&parts))
 		rv = create_public(module, session, object, *template_, &parts, out);
+
+	bool wraps = object_key_type(object) == CKK_RSA && object_flag(object, CKA_WRAP, false);
+	if (rv == CKR_OK && (object_is_stored(object) || wraps))
+		rv = confirm_public(module, session, &parts, *out);
 
 	attribute_list_finish(&parts);
 	return rv;

@@ -1,8 +1,61 @@
 /* The same key under other attributes. */
+#include "backend/key/check/new_seal.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include "backend/key/wrap.h"
+#include "backend/token/answer.h"
+#include "common/messages/bytes.h"
+
+static CK_RV prove_seal(struct domain *domain, CK_SESSION_HANDLE session,
+                        const Craton__Object *object, CK_OBJECT_HANDLE original)
+{
+	struct new_seal seal = { .sealed = { domain, session, object }, .original = original };
+	CK_RV rv = new_seal_prove(&seal);
+	token_key_destroy(domain_token(domain), &seal.copy);
+	return rv;
+}
+
+/* No check has seen the seal of a session object, or one of an earlier release. */
+static CK_RV prove_source(struct domain *domain, CK_SESSION_HANDLE session,
+                          const Craton__Object *before, const Craton__Object *after)
+{
+	bool is_copy = !bytes_equal(bytes_of_field(before->id), bytes_of_field(after->id));
+	if (!is_copy || !object_is_stored(after) || object_is_resident(before))
+		return CKR_OK;
+	if (object_class(before) != CKO_DATA)
+		return prove_seal(domain, session, before, 0);
+
+	struct secret *value = NULL;
+	CK_RV rv = unseal_data(domain, session, before->sealed, &value);
+	secret_destroy(value);
+	return rv;
+}
+
+/* Opens the old seal a second time, because the new seal holds whatever the first opening gave. */
+static CK_RV confirm_closed(const struct sealed_key *after, const Craton__Object *before,
+                            CK_OBJECT_HANDLE key)
+{
+	struct plan_token token = seal_token(after->domain);
+	struct physical physical = { .count = 0 };
+	CK_OBJECT_HANDLE again = 0;
+	CK_RV rv = plan_closed_key(&physical, &token, after->object);
+	if (rv == CKR_OK)
+		rv = seal_open(after->domain, after->session, before, &physical, &again);
+	if (rv != CKR_OK)
+		return rv;
+
+	struct key_print first, second;
+	rv = key_print_compute(after, key, &first);
+	if (rv == CKR_OK)
+		rv = key_print_compute(after, again, &second);
+	if (rv == CKR_OK && key_prints_differ(&first, &second))
+		rv = CKR_WRONG_RESULT;
+
+	CK_RV destroyed = token_functions(domain_token(after->domain))
+	                          ->C_DestroyObject(after->session, again);
+	return rv == CKR_OK ? destroyed : rv;
+}
 
 /* Out from under the open key and in under the closed one. */
 static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session,
@@ -13,7 +66,13 @@ static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session,
 	CK_RV rv = plan_closed_key(&physical, &token, after);
 	if (rv == CKR_OK)
 		rv = seal_open(domain, session, before, &physical, key);
-	return rv == CKR_OK ? seal_known_key(domain, session, *key, after) : rv;
+	if (rv == CKR_OK)
+		rv = seal_known_key(domain, session, *key, after);
+	if (rv != CKR_OK || !object_is_stored(after))
+		return rv;
+
+	rv = confirm_closed(&(struct sealed_key){ domain, session, after }, before, *key);
+	return rv == CKR_OK ? prove_seal(domain, session, after, *key) : rv;
 }
 
 /* A key that no token of ours wraps stays the value it is, whatever its attributes. */
@@ -35,7 +94,10 @@ CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Ob
 	rv = seal_check_on(domain, session, before);
 	if (rv == CKR_OK && before->sealed->kind == SEAL_CLOSED && kind == SEAL_OPEN)
 		rv = CKR_ATTRIBUTE_READ_ONLY; /* CKA_EXTRACTABLE and CKA_SENSITIVE go one way */
-	else if (rv == CKR_OK && kind == SEAL_CLOSED && can_be_closed(before))
+	if (rv == CKR_OK)
+		rv = prove_source(domain, session, before, after);
+
+	if (rv == CKR_OK && kind == SEAL_CLOSED && can_be_closed(before))
 		rv = close_key(domain, session, before, after, &key);
 	else if (rv == CKR_OK)
 		rv = seal_set_copy(domain, session, before->sealed, after);
@@ -54,8 +116,10 @@ static CK_RV read_value(struct domain *domain, const Craton__Object *object, str
 	if (rv != CKR_OK)
 		return rv;
 	rv = unseal_key(domain, session, object, &key);
+	if (rv == CKR_OK && object_is_stored(object))
+		rv = opening_confirm(&(struct sealed_key){ domain, session, object }, key);
 	if (rv == CKR_OK)
-		rv = transfer_read_value(token_module(token), session, key, CKA_VALUE, out);
+		rv = transfer_read_twice(token_module(token), session, key, CKA_VALUE, out);
 	seal_session_return(domain, session, rv, &key, 1);
 	return rv;
 }

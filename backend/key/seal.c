@@ -1,7 +1,6 @@
 #include "backend/key/seal.h"
 #include "backend/domain/domain_private.h"
 #include "backend/token/answer.h"
-#include "backend/key/check_value.h"
 #include "backend/key/length.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/seal_private.h"
@@ -25,6 +24,16 @@ enum seal_kind seal_kind_for(const Craton__Object *object)
 	bool open = object_flag(object, CKA_EXTRACTABLE, false) ||
 	            !object_flag(object, CKA_SENSITIVE, true);
 	return open ? SEAL_OPEN : SEAL_CLOSED;
+}
+
+bool seal_is_lasting(const Craton__Object *object)
+{
+	if (object_is_stored(object))
+		return true;
+
+	return attribute_bytes(object_get(object, CKA_ID)).size &&
+	       object_class(object) == CKO_SECRET_KEY && object_flag(object, CKA_LOCAL, false) &&
+	       object_flag(object, CKA_EXTRACTABLE, false);
 }
 
 struct plan_token seal_token(struct domain *domain)
@@ -105,7 +114,7 @@ CK_RV seal_compute_mac(struct domain *domain, CK_SESSION_HANDLE session,
 {
 	struct mac_input input;
 	CK_RV rv = mac_input_init(&input, object);
-	if (rv == CKR_OK && object_is_stored(object))
+	if (rv == CKR_OK && seal_is_lasting(object))
 		rv = domain_mac_confirmed_on(domain, session, MAC_PURPOSE, input.parts,
 		                             COUNT(input.parts), out);
 	else if (rv == CKR_OK)
@@ -226,8 +235,7 @@ static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struc
 	return rv;
 }
 
-CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *from,
-                    Craton__Object *object)
+static CK_RV put_copy(const Craton__Sealed *from, Craton__Object *object)
 {
 	assert(object->id.len == ID_SIZE);
 
@@ -246,17 +254,30 @@ CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Crat
 
 	craton__sealed__free_unpacked(object->sealed, NULL);
 	object->sealed = sealed;
-	return seal_set_mac(domain, session, object);
+	return CKR_OK;
 }
 
-CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
-                       struct bytes wrapped, Craton__Object *object)
+CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *from,
+                    Craton__Object *object)
+{
+	CK_RV rv = put_copy(from, object);
+	return rv == CKR_OK ? seal_set_mac(domain, session, object) : rv;
+}
+
+CK_RV seal_put_wrapped(struct seal_way way, struct bytes wrapped, Craton__Object *object)
 {
 	const Craton__Sealed from = { .kind = way.kind,
 		                      .format = way.format,
 		                      .wrapped = { wrapped.size,
 		                                   (uint8_t *)(uintptr_t)wrapped.data } };
-	return seal_set_copy(domain, session, &from, object);
+	return put_copy(&from, object);
+}
+
+CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
+                       struct bytes wrapped, Craton__Object *object)
+{
+	CK_RV rv = seal_put_wrapped(way, wrapped, object);
+	return rv == CKR_OK ? seal_set_mac(domain, session, object) : rv;
 }
 
 CK_RV seal_resident(struct domain *domain, const Craton__ResidentRecord *record,
@@ -302,27 +323,30 @@ CK_RV seal_as(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way 
 	return rv;
 }
 
-/* Whether the survey has sealed and unsealed a key of this curve (backend/key/trial.h). */
-static bool is_tried_curve(const Craton__Attribute *params)
+bool seal_has_untried_curve(const Craton__Object *object)
 {
+	const Craton__Attribute *params = object_get(object, CKA_EC_PARAMS);
+	if (object_class(object) == CKO_SECRET_KEY || !params)
+		return false;
+
 	size_t count;
 	const struct trial_key *keys = trial_keys(&count);
 	for (size_t i = 0; i < count; i++)
 		if (bytes_equal((struct bytes){ keys[i].curve, keys[i].curve_size },
 		                attribute_bytes(params)))
-			return true;
-	return false;
+			return false;
+	return true;
 }
 
 /* Some tokens make and wrap keys of a curve that they can't unwrap (SoftHSM: SM2). Such a key would
  * work until it leaves the token's memory, and then never again: so a key of a curve that was not
- * tried is unsealed once before its creation is answered. */
+ * tried is unsealed once before its creation is answered. A lasting seal gets a whole proof
+ * instead. */
 CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session,
                        const Craton__Object *object)
 {
-	const Craton__Attribute *params = object_get(object, CKA_EC_PARAMS);
 	CK_OBJECT_HANDLE key;
-	if (object_class(object) != CKO_PRIVATE_KEY || !params || is_tried_curve(params))
+	if (seal_is_lasting(object) || !seal_has_untried_curve(object))
 		return CKR_OK;
 
 	CK_RV rv = unseal_checked(domain, session, object, &key);
@@ -348,16 +372,6 @@ CK_RV seal_known_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT
 		return rv;
 
 	return seal_check_curve(domain, session, object);
-}
-
-CK_RV seal_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
-               Craton__Object *object)
-{
-	CK_RV rv = seal_known_key(domain, session, key, object);
-	if (rv != CKR_OK)
-		return rv;
-
-	return check_value_complete(domain, session, key, object);
 }
 
 CK_RV seal_again(struct domain *domain, const Craton__Object *before, Craton__Object *after)
@@ -570,4 +584,22 @@ CK_RV seal_open_exact(struct domain *domain, CK_SESSION_HANDLE session,
 	if (answer_is_refusal(rv) && object->sealed->format == SEAL_KEY_WRAP_AND_OAEP)
 		return open_sealed(domain, session, object, physical, false, out, is_padded);
 	return rv;
+}
+
+CK_RV seal_open_part(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object,
+                     bool is_exact, CK_OBJECT_HANDLE *out)
+{
+	struct plan_token token = seal_token(domain);
+	struct physical physical = { .count = 0 };
+	struct opening opening;
+
+	CK_RV rv = plan_opened_key(&physical, &token, object);
+	if (rv == CKR_OK)
+		rv = find_opening(domain, session, object->sealed,
+		                  object_number(object, CKA_VALUE_LEN, 0), is_exact, &opening);
+	if (rv != CKR_OK)
+		return rv;
+
+	return unwrap_key_as(token_module(domain_token(domain)), session, &opening.from,
+	                     physical.list, physical.count, out);
 }

@@ -32,11 +32,6 @@ struct seal_way {
 
 /* Open only if the virtual attributes say CKA_EXTRACTABLE true or CKA_SENSITIVE false. */
 enum seal_kind seal_kind_for(const Craton__Object *object);
-/* Wraps the key and sets object->sealed; the object's attributes are final by now, but for a missing check value. An open secret whose length
- * a token would not give back (SoftHSM 2.6.1: no multiple of 8) is sealed as a value, a closed one by OAEP; CKR_ATTRIBUTE_VALUE_INVALID for a closed one
- * that is too long for that, or where the domain has no RSA pair. CKR_CURVE_NOT_SUPPORTED if the token could not unseal the key again. */
-CK_RV seal_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
-               Craton__Object *object);
 /* Sets object->sealed of a resident key to `record` and a MAC. The object's attributes must be final. */
 CK_RV seal_resident(struct domain *domain, const Craton__ResidentRecord *record, Craton__Object *object);
 /* A new MAC after attributes have changed (checks the old object first). The kind does not change. */

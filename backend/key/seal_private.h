@@ -22,6 +22,11 @@
  * templates and wrapping formats. */
 struct plan_token seal_token(struct domain *domain);
 
+/* Returns true if the token's work on this seal must be checked. That holds for a token object, and
+ * for a generated, extractable session secret with a CKA_ID: a key for escrow begins as one, and
+ * the key that is wrapped for the recipient must be the one that is stored afterwards. */
+bool seal_is_lasting(const Craton__Object *object);
+
 /* Verifies the MAC over the wrapped key and the attributes of `object`, on the caller's `session`.
  * Returns CKR_ENCRYPTED_DATA_INVALID if the object is damaged or belongs to another domain. Returns
  * CKR_FUNCTION_NOT_SUPPORTED if a later release has written its format. */
@@ -43,8 +48,8 @@ CK_RV unseal_for_use(struct domain *domain, CK_SESSION_HANDLE session, const Cra
 CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session,
                             const Craton__Object *object, CK_OBJECT_HANDLE *out);
 
-/* Wraps `key` under a domain key and sets `object->sealed`, as seal_key does. The object's
- * attributes must be complete, because no check value is added. */
+/* Wraps `key` under a domain key in the way that plan_seal chooses, and sets `object->sealed`. The
+ * errors include those of plan_seal and seal_check_curve. No check value is added. */
 CK_RV seal_known_key(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                      Craton__Object *object);
 
@@ -63,13 +68,16 @@ CK_RV seal_wrap(struct domain *domain, CK_SESSION_HANDLE session, struct seal_wa
 CK_RV seal_set_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
                        struct bytes wrapped, Craton__Object *object);
 
+/* Works like seal_set_wrapped, but leaves the MAC empty. */
+CK_RV seal_put_wrapped(struct seal_way way, struct bytes wrapped, Craton__Object *object);
+
 /* Sets `object->sealed` to a copy of the wrapped key in `from`, and computes a new MAC. This stores
  * the same key under other attributes. */
 CK_RV seal_set_copy(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *from,
                     Craton__Object *object);
 
 /* Computes the MAC over the wrapped key, id, slot and attributes of `object`, and stores it in
- * `object->sealed`, which must exist. The MAC of a stored object is confirmed
+ * `object->sealed`, which must exist. The MAC of a lasting seal is confirmed
  * (domain_mac_confirmed). */
 CK_RV seal_set_mac(struct domain *domain, CK_SESSION_HANDLE session, Craton__Object *object);
 
@@ -78,9 +86,12 @@ CK_RV seal_compute_mac(struct domain *domain, CK_SESSION_HANDLE session,
                        const Craton__Object *object, uint8_t out[SHA256_SIZE]);
 CK_RV seal_put_mac(const uint8_t mac[SHA256_SIZE], Craton__Object *object);
 
-/* Tests that the token can unwrap the newly sealed private key `object` again, if its curve is not
- * among the test keys of trial.h. Some tokens generate and wrap keys on curves that they cannot
- * unwrap. Returns CKR_CURVE_NOT_SUPPORTED in that case. */
+/* Returns true for a key whose curve is not among the test keys of trial.h. Some tokens
+ * generate and wrap keys on curves that they cannot unwrap. */
+bool seal_has_untried_curve(const Craton__Object *object);
+
+/* Returns CKR_CURVE_NOT_SUPPORTED if the new session key `object` has an untried curve, and the
+ * token cannot unwrap it again. */
 CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session,
                        const Craton__Object *object);
 
@@ -94,6 +105,10 @@ CK_RV seal_open(struct domain *domain, CK_SESSION_HANDLE session, const Craton__
 CK_RV seal_open_exact(struct domain *domain, CK_SESSION_HANDLE session,
                       const Craton__Object *object, struct physical *physical,
                       CK_OBJECT_HANDLE *out, bool *is_padded);
+
+/* Unwraps the exact or the padded part of a seal with the format SEAL_KEY_WRAP_AND_OAEP. */
+CK_RV seal_open_part(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Object *object,
+                     bool is_exact, CK_OBJECT_HANDLE *out);
 
 /* Unwraps `sealed`, a value that seal_value has wrapped as a generic secret, into a key with the
  * template `physical`. The caller must have verified the MAC. */
@@ -115,7 +130,8 @@ void seal_session_return(struct domain *domain, CK_SESSION_HANDLE session, CK_RV
 /* ---- Sealing plain values (value.c)
  *
  * Some values pass through the node's memory, because the token cannot wrap them unchanged. These
- * are keys of the kind SEAL_VALUE, and the values of private data objects. */
+ * are keys of the kind SEAL_VALUE, and the values of private data objects. The new seal of a
+ * stored object is opened again, and CKR_WRONG_RESULT means that it has another value. */
 
 /* Seals the bytes of `value` and sets `object->sealed`, with this `kind`. The bytes and their
  * length are imported as a generic secret, which the token wraps under the domain key for

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define LENGTH_SIZE 8
+#define SURE_SIZE_MAX 56 /* bytes that every token unwraps, with the length before them */
 
 /* If the token refuses a value, mostly for its length, the request is left to other members. */
 static CK_RV decline_refused(CK_RV rv)
@@ -52,6 +53,20 @@ static CK_RV create_readable(const struct module *module, CK_SESSION_HANDLE sess
 	return rv;
 }
 
+/* Returns CKR_WRONG_RESULT if the new seal is damaged or has another value. */
+static CK_RV confirm_value(struct domain *domain, CK_SESSION_HANDLE session,
+                           const struct bytes *value, const Craton__Object *object)
+{
+	struct secret *again = NULL;
+	CK_RV rv = unseal_data(domain, session, object->sealed, &again);
+	if (rv == CKR_OK && !secret_equal(again->data, again->size, value->data, value->size))
+		rv = CKR_WRONG_RESULT;
+	secret_destroy(again);
+
+	bool must_open = rv == CKR_ENCRYPTED_DATA_INVALID || value->size <= SURE_SIZE_MAX;
+	return answer_is_refusal(rv) && must_open ? CKR_WRONG_RESULT : rv;
+}
+
 CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kind kind,
                  const struct bytes *value, Craton__Object *object)
 {
@@ -65,7 +80,11 @@ CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kin
 	rv = decline_refused(rv);
 
 	CK_RV destroyed = module->p11->C_DestroyObject(session, framed);
-	return rv == CKR_OK ? destroyed : rv;
+	if (rv == CKR_OK)
+		rv = destroyed;
+	if (rv == CKR_OK && object_is_stored(object))
+		rv = confirm_value(domain, session, value, object);
+	return rv;
 }
 
 /* The value can be read: the application asked for a key that may leave the token, and the token's
@@ -74,7 +93,7 @@ CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_
                     Craton__Object *object)
 {
 	struct secret *secret = NULL;
-	CK_RV rv = transfer_read_value(token_module(domain_token(domain)), session, key, CKA_VALUE,
+	CK_RV rv = transfer_read_twice(token_module(domain_token(domain)), session, key, CKA_VALUE,
 	                               &secret);
 	if (rv != CKR_OK)
 		return rv;
@@ -185,7 +204,6 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 #define KEY_PURPOSE "data key"
 #define SALT_SIZE 32
 #define ENCRYPTED_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 2 * SALT_SIZE)
-#define SURE_SIZE_MAX 56 /* bytes that every token unwraps, with the length before them */
 
 static CK_RV derive_data_key(struct domain *domain, CK_SESSION_HANDLE session, const uint8_t *salt,
                              bool must_confirm, struct secret **out)
@@ -237,6 +255,8 @@ CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const str
 		rv = seal_set_wrapped(domain, session,
 		                      (struct seal_way){ choose_kind(object), SEAL_ENCRYPTED },
 		                      (struct bytes){ encrypted.data, encrypted.size }, object);
+	if (rv == CKR_OK && object_is_stored(object))
+		rv = confirm_value(domain, session, value, object);
 
 	buf_finish(&encrypted);
 	return rv;
@@ -248,7 +268,7 @@ static CK_RV seal_as_secret(struct domain *domain, CK_SESSION_HANDLE session,
 {
 	struct secret *again = NULL;
 	CK_RV rv = seal_value(domain, session, choose_kind(object), value, object);
-	if (rv == CKR_OK && value->size > SURE_SIZE_MAX)
+	if (rv == CKR_OK && value->size > SURE_SIZE_MAX && !object_is_stored(object))
 		rv = unseal_bare(domain, session, object->sealed, &again);
 	secret_destroy(again);
 	return rv;

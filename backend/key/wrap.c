@@ -1,5 +1,6 @@
 #include "backend/key/wrap.h"
 #include "backend/domain/domain_private.h"
+#include "backend/key/check/repetition.h"
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/length.h"
@@ -395,8 +396,10 @@ static CK_RV make_and_learn(struct domain *domain, struct making *making, struct
 
 /* Not on the keeper's session: the input is the client's, and a call that fails half way may leave
  * an operation behind. */
-static CK_RV make_sealed(struct domain *domain, struct making *making, Craton__Object *object)
+static CK_RV make_once(struct domain *domain, const void *input, enum key_keeping keeping,
+                       Craton__Object *object)
 {
+	struct making attempt = *(const struct making *)input, *making = &attempt;
 	struct token *token = domain_token(domain);
 	struct plan_token plan = seal_token(domain);
 	struct early_twin twin = { .is_begun = false };
@@ -404,7 +407,9 @@ static CK_RV make_sealed(struct domain *domain, struct making *making, Craton__O
 	making->p11 = token_functions(token);
 	take_length(making, object);
 	making->is_readable = plan_is_made_readable(&plan, object) && !plan.traits.hides_secrets;
-	made_key_begin(&making->key, domain, object, KEEP_COPY);
+	made_key_begin(&making->key, domain, object, keeping);
+	if (making->by_unwrapping)
+		making->key.unopened_rv = CKR_WRAPPED_KEY_INVALID;
 	CK_RV rv = token_borrow_for(token,
 	                            &(struct token_need){ .generation = making->from->generation },
 	                            &making->session);
@@ -416,6 +421,19 @@ static CK_RV make_sealed(struct domain *domain, struct making *making, Craton__O
 	overlap_cancel(&twin.overlap);
 	attribute_list_finish(&making->public_key);
 	return made_key_end(&making->key, rv);
+}
+
+/* Some tokens answer a wrong PKCS #1 v1.5 padding with a random key. */
+static CK_RV make_sealed(struct domain *domain, const struct making *making, Craton__Object *object)
+{
+	CK_MECHANISM_TYPE type = making->mechanism->mechanism;
+	const struct key_recipe recipe = {
+		.make = make_once,
+		.input = making,
+		.keeping = KEEP_COPY,
+		.may_be_random = type == CKM_RSA_PKCS || !mechanism_facts(type),
+	};
+	return repetition_make_key(domain, &recipe, object);
 }
 
 CK_RV unwrap_key(struct domain *domain, CK_MECHANISM *mechanism,

@@ -1,5 +1,7 @@
 #include "backend/token/adapt.h"
+#include "backend/token/answer.h"
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define ADDED_MAX 4
@@ -178,4 +180,24 @@ CK_RV module_copy_object(const struct module *module, CK_SESSION_HANDLE session,
 	if (retry_rv == CKR_OK)
 		return CKR_OK;
 	return rv;
+}
+
+CK_RV module_confirm_attribute(const struct module *module, CK_SESSION_HANDLE session,
+                               CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type,
+                               struct bytes expected)
+{
+	if (!expected.size)
+		return CKR_OK;
+
+	CK_ATTRIBUTE told = { type, malloc(expected.size), expected.size };
+	if (!told.pValue)
+		return CKR_HOST_MEMORY;
+
+	CK_RV rv = module->p11->C_GetAttributeValue(session, object, &told, 1);
+	if (rv == CKR_OK && told.ulValueLen == expected.size &&
+	    memcmp(told.pValue, expected.data, expected.size) != 0)
+		rv = CKR_WRONG_RESULT;
+
+	free(told.pValue);
+	return answer_ignore_refusal(rv);
 }

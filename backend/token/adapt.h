@@ -8,6 +8,7 @@
  * traits.hides_private_keys. */
 #pragma once
 #include "backend/token/module.h"
+#include "common/base/crypto/digest.h"
 
 /* The maximum number of attributes in an adapted template. Adapting adds attributes, so a caller's
  * template may have at most ADAPTED_MAX - 4. */
@@ -70,3 +71,9 @@ CK_RV module_derive_key(const struct module *module, CK_SESSION_HANDLE session,
 CK_RV module_copy_object(const struct module *module, CK_SESSION_HANDLE session,
                          CK_OBJECT_CLASS class, CK_OBJECT_HANDLE object, const CK_ATTRIBUTE *list,
                          CK_ULONG count, CK_OBJECT_HANDLE *out);
+
+/* Reads an attribute of `object`, and returns CKR_WRONG_RESULT if it has the size of `expected`,
+ * but another value. A token may keep another form, or refuse to tell, which is no error. */
+CK_RV module_confirm_attribute(const struct module *module, CK_SESSION_HANDLE session,
+                               CK_OBJECT_HANDLE object, CK_ATTRIBUTE_TYPE type,
+                               struct bytes expected);

@@ -133,8 +133,11 @@ static CK_RV check(struct context *context, const struct shown_pin *shown, struc
 {
 	struct node *node = context->node;
 	struct request_record done;
-	if (directory_slot(node->directory, context->request->slot, slot) != ERR_OK)
+	enum err err = directory_slot(node->directory, context->request->slot, slot);
+	if (err == ERR_NOT_FOUND)
 		return CKR_SLOT_ID_INVALID;
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the slot");
 
 	/* If the request's change is already applied, the PIN was right and has been replaced
 	 * since. This test must come after the slot was read. */

@@ -1,6 +1,8 @@
 #include "backend/key/physical.h"
+#include "backend/token/answer.h"
 #include "node/object/object.h"
 #include "node/proof/proof.h"
+#include <string.h>
 
 bool deferred_check_is_allowed(const struct context *context, const Craton__Object *object)
 {
@@ -16,12 +18,25 @@ CK_RV deferred_check_read(struct context *context, const Craton__Object *object,
 	return value ? check_value_compute(context->node->domain, object, value) : CKR_HOST_MEMORY;
 }
 
+/* The value becomes an attribute, which may be stored. */
+static CK_RV compute_twice(struct domain *domain, const Craton__Object *object,
+                           uint8_t out[CHECK_VALUE_SIZE])
+{
+	uint8_t again[CHECK_VALUE_SIZE];
+	CK_RV rv = check_value_compute(domain, object, out);
+	if (rv == CKR_OK)
+		rv = check_value_compute(domain, object, again);
+	if (rv == CKR_OK && memcmp(out, again, sizeof again) != 0)
+		return CKR_WRONG_RESULT;
+	return rv;
+}
+
 static CK_RV copy_with_check_value(struct context *context, const Craton__Object *object,
                                    Craton__Object **out)
 {
 	uint8_t value[CHECK_VALUE_SIZE];
 	CK_RV rv = context_check_opened(context,
-	                                check_value_compute(context->node->domain, object, value));
+	                                compute_twice(context->node->domain, object, value));
 	if (rv != CKR_OK)
 		return rv;
 

@@ -1,6 +1,8 @@
 #include "node/object/secret_read.h"
+#include "backend/key/check/opening.h"
 #include "backend/key/physical.h"
 #include "backend/key/use/operate.h"
+#include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/cryptoki/der.h"
 #include "common/cryptoki/kmip_head.h"
@@ -49,6 +51,22 @@ static bool read_cached_value(struct context *context, const Craton__Object *obj
 	return is_read;
 }
 
+/* Finds out whether a stored object that could not be read is damaged, and records that. */
+static void examine_unread(struct node *node, const Craton__Object *object)
+{
+	struct damaged_key key = { .slot = object->slot };
+	uint64_t version, epoch = key_cache_epoch(node->key_cache);
+	Craton__Object *stored = NULL;
+	if (!id_from_bytes(&key.id, object->id.data, object->id.len) ||
+	    directory_object(node->directory, key.slot, &key.id, &stored, &version) != ERR_OK)
+		return;
+
+	CK_RV rv;
+	if (opening_verify(node->domain, stored, &rv) == SEAL_DAMAGED)
+		key_cache_note_opening(node->key_cache, epoch, key, true);
+	object_destroy(stored);
+}
+
 static CK_RV read_sealed_value(struct context *context, const Craton__Object *object,
                                CK_ATTRIBUTE_TYPE type, struct buf *out)
 {
@@ -58,7 +76,12 @@ static CK_RV read_sealed_value(struct context *context, const Craton__Object *ob
 
 	if (type == CKA_VALUE && read_cached_value(context, object, out))
 		return CKR_OK;
-	return unseal_value(context->node->domain, object, type, out);
+
+	CK_RV rv = unseal_value(context->node->domain, object, type, out);
+	bool is_about_attribute = rv == CKR_ATTRIBUTE_SENSITIVE || rv == CKR_ATTRIBUTE_TYPE_INVALID;
+	if (answer_is_refusal(rv) && !is_about_attribute && object_is_stored(object))
+		examine_unread(context->node, object);
+	return rv;
 }
 
 CK_RV secret_read_value(struct context *context, const Craton__Object *object,

@@ -2,6 +2,7 @@
  * values the test has chosen. So it can open each seal in software, write the seals of other
  * makers' tokens, and make the token damage a key. */
 #include "backend/domain/domain_list.h"
+#include "backend/key/check/opening.h"
 #include "backend/key/convert/seal_conversion.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/held.h"
@@ -619,7 +620,7 @@ static void proof_fails_if_rsa_oaep_gives_a_wrong_key(void)
 }
 
 /* The key that encrypts a data object is a MAC too. */
-static void data_object_keeps_its_seal_if_any_mac_is_wrong(void)
+static void data_object_stays_readable_if_any_mac_is_wrong(void)
 {
 	unsigned call = 0;
 	for (bool is_damaged = true; is_damaged;) {
@@ -632,8 +633,10 @@ static void data_object_keeps_its_seal_if_any_mac_is_wrong(void)
 		is_damaged = watch.macs_until_damage == 0;
 		watch.macs_until_damage = 0;
 
-		CHECK_EQUAL(err != ERR_OK, is_damaged);
-		CHECK_EQUAL(seal_check(domains[is_damaged ? OLD : NEW], data), CKR_OK);
+		CK_RV rv;
+		CU_ASSERT(err == ERR_OK || is_damaged);
+		CHECK_EQUAL(opening_verify(domains[err == ERR_OK ? NEW : OLD], data, &rv),
+		            SEAL_SOUND);
 		object_free(data);
 	}
 	CU_ASSERT(call > 1);
@@ -687,4 +690,4 @@ TESTS_WITH("seals/conversion", open_domains, close_domains,
            SAY(check_finds_damage_that_a_round_trip_undoes), SAY(key_is_wrapped_only_three_times),
            SAY(proof_fails_if_rsa_oaep_gives_a_wrong_key), SAY(new_domain_must_not_share_a_key),
            SAY(key_is_refused_if_another_member_would_lose_it),
-           SAY(data_object_keeps_its_seal_if_any_mac_is_wrong))
+           SAY(data_object_stays_readable_if_any_mac_is_wrong))

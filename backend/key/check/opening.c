@@ -11,7 +11,6 @@
 /* Sizes in bytes. */
 #define WRAP_OVERHEAD 8
 #define CONTROL_KEY_SIZE 32
-#define MODULUS_SIZE_MAX 2049
 
 static const struct module *get_module(const struct sealed_key *sealed)
 {
@@ -60,6 +59,19 @@ bool key_prints_differ(const struct key_print *first, const struct key_print *se
 	       memcmp(first->hash, second->hash, SHA256_SIZE) != 0;
 }
 
+/* The node holds such a key because tokens fail to wrap it. */
+static bool is_held(const Craton__Object *object)
+{
+	return object->sealed->kind == SEAL_VALUE && object_class(object) == CKO_PRIVATE_KEY;
+}
+
+bool key_print_is_possible(const Craton__Object *object)
+{
+	if (object->sealed->kind == SEAL_CLOSED)
+		return true;
+	return !is_held(object) && object_flag(object, CKA_EXTRACTABLE, false);
+}
+
 struct key_print key_print_of_seal(const Craton__Object *object)
 {
 	if (object->sealed->kind == SEAL_VALUE)
@@ -70,10 +82,8 @@ struct key_print key_print_of_seal(const Craton__Object *object)
 CK_RV key_print_compute(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
                         struct key_print *out)
 {
-	/* The node holds such a key because tokens fail to wrap it. */
 	*out = (struct key_print){ .is_known = false };
-	if (sealed->object->sealed->kind == SEAL_VALUE &&
-	    object_class(sealed->object) == CKO_PRIVATE_KEY)
+	if (is_held(sealed->object))
 		return CKR_OK;
 
 	struct buf wrapped;
@@ -196,8 +206,12 @@ CK_RV opening_unseal(const struct sealed_key *sealed, struct token_key *out, boo
 
 CK_RV opening_confirm(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
 {
-	struct key_print print, expected = key_print_of_seal(sealed->object);
-	CK_RV rv = key_print_compute(sealed, key, &print);
+	struct key_print print = { .is_known = false },
+			 expected = key_print_of_seal(sealed->object);
+	CK_RV rv = CKR_OK;
+	if (key_print_is_possible(sealed->object))
+		rv = key_print_compute(sealed, key, &print);
+
 	bool has_both = print.is_known && expected.is_known;
 	if (rv != CKR_OK || (has_both && !key_prints_differ(&print, &expected)))
 		return rv;
@@ -249,39 +263,30 @@ CK_RV opening_load(const struct sealed_key *sealed, struct token_key *out, bool 
 
 /* ---- Attributes */
 
-static CK_RV compare_modulus(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
-{
-	uint8_t modulus[MODULUS_SIZE_MAX];
-	CK_ATTRIBUTE told = { CKA_MODULUS, modulus, sizeof modulus };
-	CK_RV rv = get_module(sealed)->p11->C_GetAttributeValue(sealed->session, key, &told, 1);
-	if (rv != CKR_OK || !told.ulValueLen || told.ulValueLen > sizeof modulus)
-		return answer_ignore_refusal(rv);
-
-	struct bytes stored =
-		bytes_skip_zeros(attribute_bytes(object_get(sealed->object, CKA_MODULUS)));
-	if (!bytes_equal(stored, bytes_skip_zeros((struct bytes){ modulus, told.ulValueLen })))
-		return CKR_ATTRIBUTE_VALUE_INVALID;
-	return CKR_OK;
-}
-
 /* Early releases stored the token's check value of a derived key, which can be wrong, and tokens
  * disagree about those of other types than AES. */
 static CK_RV compare_attributes(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
 {
 	const Craton__Object *object = sealed->object;
-	if (object_get(object, CKA_MODULUS))
-		return compare_modulus(sealed, key);
-	if (object_key_type(object) == CKK_AES && object_flag(object, CKA_LOCAL, false))
-		return check_value_confirm(sealed->domain, sealed->session, key, object);
-	return CKR_OK;
+	struct bytes modulus = attribute_bytes(object_get(object, CKA_MODULUS));
+	if (modulus.size)
+		return module_confirm_attribute(get_module(sealed), sealed->session, key,
+		                                CKA_MODULUS, modulus);
+	if (object_key_type(object) != CKK_AES || !object_flag(object, CKA_LOCAL, false))
+		return CKR_OK;
+
+	CK_RV rv = check_value_confirm(sealed->domain, sealed->session, key, object);
+	if (rv == CKR_WRONG_RESULT && !check_value_is_reliable(sealed->domain, sealed->session))
+		return CKR_OK;
+	return rv;
 }
 
 CK_RV opening_compare_attributes(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
 {
 	CK_RV rv = compare_attributes(sealed, key);
-	if (rv == CKR_ATTRIBUTE_VALUE_INVALID)
+	if (rv == CKR_WRONG_RESULT)
 		rv = compare_attributes(sealed, key);
-	return rv == CKR_ATTRIBUTE_VALUE_INVALID ? CKR_ENCRYPTED_DATA_INVALID : rv;
+	return rv == CKR_WRONG_RESULT ? CKR_ENCRYPTED_DATA_INVALID : rv;
 }
 
 /* ---- Verifying */

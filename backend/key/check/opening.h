@@ -48,6 +48,9 @@ struct key_print {
 /* Returns true if both prints are known, and are not those of the same key. */
 bool key_prints_differ(const struct key_print *first, const struct key_print *second);
 
+/* Returns false if the key, as it is loaded for use, cannot be wrapped. */
+bool key_print_is_possible(const Craton__Object *object);
+
 /* Returns the print that the seal itself shows. It is unknown for RSA-OAEP and for a value. */
 struct key_print key_print_of_seal(const Craton__Object *object);
 

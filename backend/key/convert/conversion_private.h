@@ -4,7 +4,7 @@
 #include "backend/key/seal_private.h"
 
 /* The maximum number of session objects that one conversion makes. */
-#define CONVERSION_KEYS_MAX 8
+#define CONVERSION_KEYS_MAX 10
 
 struct seal_conversion {
 	struct domain *old_domain;

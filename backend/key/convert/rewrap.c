@@ -106,6 +106,15 @@ static CK_RV unwrap_part(struct seal_conversion *conversion, struct domain *doma
 	return conversion_explain(conversion, rv, REASON_UNWRAP);
 }
 
+/* Unwraps the old seal a second time, where no wrapping can show that `key` is the sealed one. */
+static CK_RV confirm_unwrapped(struct seal_conversion *conversion, struct rewrap_key key)
+{
+	struct rewrap_key again = { .form = key.form };
+	CK_RV rv = unwrap_part(conversion, conversion->old_domain, conversion->object->sealed,
+	                       &again);
+	return rv == CKR_OK ? evidence_compare_keys(conversion, key.handle, again.handle) : rv;
+}
+
 /* Appends one wrapping of `key` under `domain` to `out`, and proves that it holds that key. */
 static CK_RV add_part(struct seal_conversion *conversion, struct domain *domain,
                       enum seal_format format, struct rewrap_key key, struct buf *out)
@@ -236,7 +245,7 @@ static CK_RV read_open_secret(struct seal_conversion *conversion, struct rewrap_
 	                     &template_, &readable);
 	rv = conversion_own_key(conversion, rv, &readable);
 	if (rv == CKR_OK)
-		rv = transfer_read_value(conversion->module, conversion->session, readable,
+		rv = transfer_read_twice(conversion->module, conversion->session, readable,
 		                         CKA_VALUE, out);
 	if (rv != CKR_OK)
 		return conversion_explain(conversion, rv, REASON_LENGTH);
@@ -348,9 +357,11 @@ static CK_RV convert_key_wrap(struct seal_conversion *conversion)
 	if (rv != CKR_OK)
 		return rv;
 
-	if (!is_faithful)
-		return reseal_foreign(conversion, key);
-	return make_seal(conversion, SEAL_KEY_WRAP, key, key);
+	if (is_faithful)
+		return make_seal(conversion, SEAL_KEY_WRAP, key, key);
+
+	rv = confirm_unwrapped(conversion, key);
+	return rv == CKR_OK ? reseal_foreign(conversion, key) : rv;
 }
 
 /* Tests that a random key of the object's length passes through the old pair unchanged. */
@@ -388,6 +399,8 @@ static CK_RV convert_oaep(struct seal_conversion *conversion)
 		rv = CKR_OK;
 	if (rv == CKR_OK && !is_confirmed)
 		rv = test_old_pair(conversion);
+	if (rv == CKR_OK && !is_confirmed)
+		rv = confirm_unwrapped(conversion, key);
 	if (rv != CKR_OK)
 		return rv;
 

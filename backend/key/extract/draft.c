@@ -109,8 +109,8 @@ static CK_RV plan_required(struct object_draft *draft)
 	else if (object_class(object) == CKO_PUBLIC_KEY)
 		plan_identity(template_, &token, object);
 	else if (object_class(object) == CKO_DATA && object->sealed)
-		rv = unseal_data(placement->domain, placement->session, object->sealed,
-		                 &draft->value);
+		rv = unseal_data_confirmed(placement->domain, placement->session, object,
+		                           &draft->value);
 
 	physical_set_flag(template_, CKA_TOKEN, false);
 	add_wanted(draft, NEED_REQUIRED, template_);

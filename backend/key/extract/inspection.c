@@ -101,6 +101,15 @@ static CK_RV prove_key(const struct placement *placement, const struct found_key
 	return answer_ignore_refusal(rv);
 }
 
+static CK_RV digest_untested(const struct placement *placement, CK_OBJECT_HANDLE key,
+                             struct value_proof *out)
+{
+	CK_RV rv = check_value_digest_key(placement->module, placement->session, key, out->check);
+	if (rv != CKR_OK)
+		memset(out->check, 0, sizeof out->check);
+	return answer_ignore_refusal(rv);
+}
+
 CK_RV inspection_prove(struct placement *placement, const Craton__Object *object,
                        CK_OBJECT_HANDLE handle, struct value_proof *out)
 {
@@ -112,6 +121,9 @@ CK_RV inspection_prove(struct placement *placement, const Craton__Object *object
 		rv = prove_key(placement, &found, object, out);
 	else if (rv == CKR_OK)
 		digest_content(&found.attributes, out);
+
+	if (rv == CKR_OK && !out->is_known && object_class(object) == CKO_SECRET_KEY)
+		rv = digest_untested(placement, handle, out);
 
 	attribute_list_finish(&found.attributes);
 	return rv;

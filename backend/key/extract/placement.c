@@ -4,6 +4,7 @@
 #include "backend/token/answer.h"
 #include "common/cryptoki/reserved_labels.h"
 #include <stdlib.h>
+#include <string.h>
 
 /* Limits the search among the token's objects that have the same name and value. */
 #define COMPARISONS_MAX 8
@@ -137,6 +138,29 @@ static CK_RV prepare_draft(struct placement_job *job)
 	return examine_copy(job, job->draft.handle, true, &job->proof);
 }
 
+static bool is_same_value(const struct value_proof *first, const struct value_proof *second)
+{
+	return inspection_is_same_proof(first, second) &&
+	       memcmp(first->check, second->check, sizeof first->check) == 0;
+}
+
+/* Only a public key shows that a draft is the right key. Without one, the key is unsealed twice. */
+static CK_RV confirm_draft(struct placement_job *job)
+{
+	if (!portable_is_wrapped(&job->attributes) ||
+	    attribute_list_bytes(&job->attributes, CKA_PUBLIC_KEY_INFO).size)
+		return CKR_OK;
+
+	const struct value_proof first = job->proof;
+	draft_finish(&job->draft);
+
+	CK_RV rv = prepare_draft(job);
+	if (rv == CKR_OK && !is_same_value(&first, &job->proof))
+		return refuse_object(
+			job, "the token has unsealed it to two different keys; repeat the command");
+	return rv;
+}
+
 /* ---- Objects that the token has already */
 
 static CK_RV test_namesakes(struct placement_job *job)
@@ -260,7 +284,7 @@ static CK_RV store_and_prove(struct placement_job *job)
 		return explain_failure(job, "the token does not store it", rv);
 
 	rv = examine_copy(job, stored, false, &proof);
-	if (rv == CKR_OK && !inspection_is_same_proof(&proof, &job->proof))
+	if (rv == CKR_OK && !is_same_value(&proof, &job->proof))
 		rv = refuse_object(job, "the token has changed its value when storing it");
 	if (rv == CKR_OK)
 		return CKR_OK;
@@ -321,7 +345,8 @@ static enum err judge_failure(struct placement_job *job)
 	const struct placement *placement = job->placement;
 	uint8_t mac[SHA256_SIZE];
 
-	CK_RV rv = domain_mac_on(placement->domain, placement->session, "domain id", NULL, 0, mac);
+	CK_RV rv = domain_mac_on(placement->domain, placement->session, DOMAIN_ID_PURPOSE, NULL, 0,
+	                         mac);
 	if (rv != CKR_OK)
 		return module_complain(placement->module, job->complaint, "it has stopped working",
 		                       rv);
@@ -349,6 +374,8 @@ enum err placement_add(struct placement *placement, const Craton__Object *object
 	CK_RV rv = check_object(&job);
 	if (rv == CKR_OK)
 		rv = prepare_draft(&job);
+	if (rv == CKR_OK)
+		rv = confirm_draft(&job);
 	if (rv == CKR_OK)
 		rv = place_object(&job);
 	draft_finish(&job.draft);

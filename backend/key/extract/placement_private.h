@@ -1,5 +1,6 @@
 /* The parts of a placement (placement.h). */
 #pragma once
+#include "backend/key/check_value.h"
 #include "backend/key/extract/placement.h"
 #include "backend/key/resident/key_test.h"
 #include "backend/key/seal_private.h"
@@ -34,6 +35,10 @@ struct placement {
 struct value_proof {
 	bool is_known;
 	uint8_t digest[SHA256_SIZE];
+
+	/* A few bytes of the token's digest of a secret key that permits no test, or zeros. They
+	 * reveal a wrong copy, but are too short to identify a key. */
+	uint8_t check[CHECK_VALUE_SIZE];
 };
 
 /* Sets up `source` and `test_input`. */

@@ -1,4 +1,5 @@
 #include "backend/domain/domain_private.h"
+#include "backend/key/check/repetition.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/make/made_key.h"
 #include "backend/key/seal_private.h"
@@ -61,16 +62,17 @@ static CK_RV make_secret(const struct kem_call *call, struct made_key *made)
 	                    : run_decapsulation(module->p11_3_2, call, &template_, made);
 }
 
-static CK_RV make_sealed_secret(struct domain *domain, const struct kem_call *call,
+static CK_RV make_sealed_secret(struct domain *domain, const void *input, enum key_keeping keeping,
                                 Craton__Object *object)
 {
+	const struct kem_call *call = input;
 	struct made_key made;
 	CK_RV rv = has_fixed_length(object_key_type(object))
 	                   ? CKR_OK
 	                   : object_set_number(object, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
 	if (rv != CKR_OK)
 		return rv;
-	made_key_begin(&made, domain, object, KEEP_COPY);
+	made_key_begin(&made, domain, object, keeping);
 	rv = token_borrow_for(domain_token(domain),
 	                      &(struct token_need){ .generation = call->key->generation },
 	                      &made.session);
@@ -90,16 +92,18 @@ CK_RV encapsulate_key(struct domain *domain, CK_MECHANISM *mechanism,
 	                          &(struct kem_call){ .mechanism = mechanism,
 	                                              .key = public_key,
 	                                              .output = ciphertext },
-	                          object);
+	                          KEEP_COPY, object);
 }
 
 CK_RV decapsulate_key(struct domain *domain, CK_MECHANISM *mechanism,
                       const struct loaded_key *private_key, struct bytes ciphertext,
                       Craton__Object *object)
 {
-	return make_sealed_secret(domain,
-	                          &(struct kem_call){ .mechanism = mechanism,
-	                                              .key = private_key,
-	                                              .input = ciphertext },
-	                          object);
+	const struct kem_call call = { .mechanism = mechanism,
+		                       .key = private_key,
+		                       .input = ciphertext };
+	const struct key_recipe recipe = { .make = make_sealed_secret,
+		                           .input = &call,
+		                           .keeping = KEEP_COPY };
+	return repetition_make_key(domain, &recipe, object);
 }

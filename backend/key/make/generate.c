@@ -107,8 +107,8 @@ CK_RV generate_key(struct domain *domain, const CK_MECHANISM *mechanism, Craton_
 {
 	struct plan_token plan = seal_token(domain);
 	struct made_key key;
-	made_key_begin(&key, domain, object,
-	               plan_is_sealed_as_used(&plan, object) ? KEEP_ITSELF : KEEP_COPY);
+	bool is_kept = !seal_is_lasting(object) && plan_is_sealed_as_used(&plan, object);
+	made_key_begin(&key, domain, object, is_kept ? KEEP_ITSELF : KEEP_COPY);
 
 	if (key.keeping == KEEP_ITSELF)
 		return generate_kept(&key, mechanism);
@@ -120,6 +120,15 @@ struct made_pair {
 	Craton__Object *public_object;
 };
 
+/* The test of the pair finds a wrong point, if the private key's object gets it. */
+static bool is_point_proved(const struct made_pair *pair)
+{
+	const Craton__Object *public_object = pair->public_object;
+	return object_key_type(public_object) == CKK_EC && !seal_has_untried_curve(public_object) &&
+	       !object_get(public_object, CKA_PUBLIC_KEY_INFO) &&
+	       !object_get(pair->key.object, CKA_PUBLIC_KEY_INFO);
+}
+
 /* The public key is read first, because it usually has all the attributes that the private key's
  * object needs. */
 static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
@@ -128,10 +137,17 @@ static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	CK_FUNCTION_LIST *p11 = token_functions(domain_token(pair->key.domain));
 	*temporary = 0;
 
-	CK_RV rv = learn(p11, session, pair->key.public_handle, pair->public_object);
+	CK_RV rv;
+	if (pair->key.needs_proof && !is_point_proved(pair))
+		rv = learn_twice(p11, session, pair->key.public_handle, pair->public_object);
+	else
+		rv = learn(p11, session, pair->key.public_handle, pair->public_object);
+
 	if (rv == CKR_OK)
 		rv = learn_parts_from_public(pair->public_object, pair->key.object);
-	if (rv == CKR_OK)
+	if (rv == CKR_OK && pair->key.needs_proof && learn_calls_token(pair->key.object))
+		rv = learn_twice(p11, session, pair->key.handle, pair->key.object);
+	else if (rv == CKR_OK)
 		rv = learn(p11, session, pair->key.handle, pair->key.object);
 	if (rv == CKR_OK)
 		rv = learn_from_public(pair->public_object, pair->key.object);
@@ -182,6 +198,9 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 		hold = TOKEN_HOLD_CURVE_PAIR;
 
 	made_key_begin(&pair.key, domain, private_object, KEEP_COPY);
+	if (object_is_stored(public_object))
+		pair.key.needs_proof = true;
+
 	struct token_need need = { .work = TOKEN_WORK_LONG, .hold = hold };
 	CK_RV rv = token_borrow_for(token, &need, &pair.key.session);
 	if (rv != CKR_OK)
@@ -245,7 +264,7 @@ CK_RV generate_parameters(struct domain *domain, CK_MECHANISM *mechanism, Craton
 		                     &parameters);
 
 	if (rv == CKR_OK)
-		rv = learn(p11, session, parameters, object);
+		rv = learn_twice(p11, session, parameters, object);
 	if (rv == CKR_OK && !(has_size(object, CKA_PRIME, CKA_PRIME_BITS) &&
 	                      has_size(object, CKA_SUBPRIME, CKA_SUB_PRIME_BITS)))
 		rv = CKR_ATTRIBUTE_VALUE_INVALID;

@@ -1,5 +1,7 @@
 /* Key material that comes from outside the token, and what may be read back. */
 #include "backend/domain/domain_private.h"
+#include "backend/key/check/opening.h"
+#include "backend/key/check/repetition.h"
 #include "backend/key/format/expansion.h"
 #include "backend/key/held.h"
 #include "backend/key/format/key_info.h"
@@ -8,6 +10,7 @@
 #include "backend/key/make/post_quantum.h"
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
+#include "backend/token/answer.h"
 #include "common/cryptoki/attribute_form.h"
 
 static void import_parts(const struct plan_token *token, struct physical *physical,
@@ -71,6 +74,9 @@ static CK_RV import_key(struct domain *domain, const struct attribute_list *secr
 		rv = made_key_learn(&key);
 	if (rv == CKR_OK)
 		rv = set_point(secret, object);
+	if (rv == CKR_OK && key.needs_proof)
+		rv = check_value_compare_import(domain, key.session, key.handle, object,
+		                                attribute_list_bytes(secret, CKA_VALUE));
 	return made_key_end(&key, rv);
 }
 
@@ -111,13 +117,10 @@ static CK_RV check_post_quantum(struct domain *domain, const struct attribute_li
 	return rv;
 }
 
-CK_RV seal_import(struct domain *domain, const struct attribute_list *secret,
-                  Craton__Object *object)
+static CK_RV import_any_key(struct domain *domain, const void *input, enum key_keeping keeping,
+                            Craton__Object *object)
 {
-	if (secret->count > SECRET_PARTS_MAX)
-		return CKR_TEMPLATE_INCONSISTENT;
-	if (object_class(object) == CKO_DATA)
-		return import_data(domain, secret, object);
+	const struct attribute_list *secret = input;
 	CK_RV rv = post_quantum_is_private_key(object) ? check_post_quantum(domain, secret, object)
 	                                               : CKR_OK;
 	if (rv != CKR_OK)
@@ -126,7 +129,26 @@ CK_RV seal_import(struct domain *domain, const struct attribute_list *secret,
 		return held_import(domain, secret, object);
 	bool is_rsa = object_class(object) == CKO_PRIVATE_KEY && object_key_type(object) == CKK_RSA;
 	return is_rsa ? import_rsa(domain, secret, object)
-	              : import_key(domain, secret, KEEP_NOTHING, object);
+	              : import_key(domain, secret, keeping, object);
+}
+
+static bool has_right_check_value(const void *input, const Craton__Object *object)
+{
+	return check_value_fits(object, attribute_list_bytes(input, CKA_VALUE));
+}
+
+CK_RV seal_import(struct domain *domain, const struct attribute_list *secret,
+                  Craton__Object *object)
+{
+	if (secret->count > SECRET_PARTS_MAX)
+		return CKR_TEMPLATE_INCONSISTENT;
+	if (object_class(object) == CKO_DATA)
+		return import_data(domain, secret, object);
+
+	const struct key_recipe recipe = { .make = import_any_key,
+		                           .is_evident = has_right_check_value,
+		                           .input = secret };
+	return repetition_make_key(domain, &recipe, object);
 }
 
 CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *secret,
@@ -169,17 +191,35 @@ static CK_RV add_value(const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
 	return CKR_OK;
 }
 
+static CK_RV read_part(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
+                       CK_ATTRIBUTE_TYPE type, struct secret **out)
+{
+	const struct module *module = token_module(domain_token(sealed->domain));
+	if (post_quantum_is_private_key(sealed->object))
+		return post_quantum_read_value(module, sealed->session, key, sealed->object, type,
+		                               out);
+	return transfer_read_value(module, sealed->session, key, type, out);
+}
+
+/* The application may keep a stored key's value, or encrypt its data with it. */
 static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session,
                       const Craton__Object *object, CK_ATTRIBUTE_TYPE type, CK_OBJECT_HANDLE *key,
                       struct secret **out)
 {
-	const struct module *module = token_module(domain_token(domain));
+	const struct sealed_key sealed = { domain, session, object };
 	CK_RV rv = unseal_checked(domain, session, object, key);
+	if (rv == CKR_OK && object_is_stored(object))
+		rv = opening_confirm(&sealed, *key);
 	if (rv != CKR_OK)
 		return rv;
-	return post_quantum_is_private_key(object)
-	               ? post_quantum_read_value(module, session, *key, object, type, out)
-	               : transfer_read_value(module, session, *key, type, out);
+
+	rv = read_part(&sealed, *key, type, out);
+	if (!object_is_stored(object) || answer_is_transient(rv))
+		return rv;
+
+	struct secret *again = NULL;
+	CK_RV again_rv = read_part(&sealed, *key, type, &again);
+	return transfer_compare_reads(rv, out, again_rv, again);
 }
 
 CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
@@ -200,7 +240,7 @@ CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRI
 		return rv;
 	rv = seal_check_on(domain, session, object);
 	if (rv == CKR_OK)
-		rv = data ? unseal_data(domain, session, object->sealed, &value)
+		rv = data ? unseal_data_confirmed(domain, session, object, &value)
 		          : read_key(domain, session, object, type, &key, &value);
 	if (rv == CKR_OK)
 		rv = add_value(object, type, value, out);

@@ -1,5 +1,6 @@
 #include "backend/key/make/learn.h"
 #include "backend/key/format/key_info.h"
+#include "backend/token/answer.h"
 #include "common/cryptoki/attribute_form.h"
 #include "common/messages/bytes.h"
 #include "common/cryptoki/curve.h"
@@ -224,6 +225,37 @@ CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE k
 		rv = key_info_set_learned(&list);
 
 	object_take_list(object, &list);
+	return rv;
+}
+
+static bool has_same_attributes(const Craton__Object *first, const Craton__Object *second)
+{
+	bool is_same = first->n_attributes == second->n_attributes;
+	for (size_t i = 0; is_same && i < first->n_attributes; i++)
+		is_same = first->attributes[i]->type == second->attributes[i]->type &&
+		          bytes_equal(attribute_bytes(first->attributes[i]),
+		                      attribute_bytes(second->attributes[i]));
+	return is_same;
+}
+
+CK_RV learn_twice(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                  Craton__Object *object)
+{
+	Craton__Object *first = object_copy(object), *second = object_copy(object);
+	CK_RV rv = first && second ? learn(p11, session, key, first) : CKR_HOST_MEMORY;
+	if (rv == CKR_OK)
+		rv = learn(p11, session, key, second);
+	if (rv == CKR_OK && !has_same_attributes(first, second))
+		rv = CKR_WRONG_RESULT;
+
+	if (rv == CKR_OK) {
+		struct attribute_list before = object_list(object), after = object_list(first);
+		object_take_list(object, &after);
+		object_take_list(first, &before);
+	}
+
+	craton__object__free_unpacked(first, NULL);
+	craton__object__free_unpacked(second, NULL);
 	return rv;
 }
 

@@ -16,6 +16,11 @@
 CK_RV learn(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
             Craton__Object *object);
 
+/* Works like learn, but reads the attributes twice. Returns CKR_WRONG_RESULT if they differ, and
+ * leaves `object` unchanged after any failure. */
+CK_RV learn_twice(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
+                  Craton__Object *object);
+
 /* Returns true if learn() would have to read any attribute of `object` from the token. */
 bool learn_calls_token(const Craton__Object *object);
 

@@ -1,8 +1,10 @@
 #include "backend/key/make/made_key.h"
 #include "backend/domain/domain_private.h"
+#include "backend/key/check/new_seal.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/adapt.h"
+#include "backend/token/answer.h"
 
 void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object *object,
                     enum key_keeping keeping)
@@ -11,6 +13,8 @@ void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object 
 	*key = (struct made_key){ .domain = domain,
 		                  .object = object,
 		                  .keeping = keeping,
+		                  .needs_proof = seal_is_lasting(object),
+		                  .unopened_rv = CKR_ATTRIBUTE_VALUE_INVALID,
 		                  .check = check_value_plan(domain, object) };
 	plan_kept_copy(&key->copy_template, &token, object);
 	buf_init(&key->wrapped, SEALED_SIZE_MAX);
@@ -72,7 +76,8 @@ CK_RV made_key_wrap(struct made_key *key, struct overlap *learning)
 	CK_RV plan_rv = plan_seal(&token, key->object, &key->way);
 	key->is_wrapped = plan_rv == CKR_OK && key->way.kind != SEAL_VALUE;
 
-	begin_copying(key, &token.traits);
+	if (!key->needs_proof)
+		begin_copying(key, &token.traits);
 	overlap_begin(domain_background(key->domain), learning);
 
 	if (key->is_wrapped)
@@ -108,25 +113,68 @@ static CK_RV complete_check_value(struct made_key *key)
 	return check_value_complete(key->domain, key->session, key->handle, key->object);
 }
 
-/* The check value is set before the MAC where possible, because setting it later needs a second
- * MAC. */
+static CK_RV prove_seal(struct made_key *key)
+{
+	struct new_seal seal = {
+		.sealed = { key->domain, key->session, key->object },
+		.original = key->handle,
+		.has_new_check_value = true,
+	};
+	CK_RV rv = new_seal_prove(&seal);
+	key->kept = seal.copy;
+	if (rv == CKR_OK || answer_is_inconclusive(rv))
+		return rv;
+
+	if (seal_has_untried_curve(key->object))
+		return CKR_CURVE_NOT_SUPPORTED;
+	return answer_classify(rv) == ANSWER_CALL ? key->unopened_rv : rv;
+}
+
+struct mac_job {
+	const struct made_key *key;
+	uint8_t mac[SHA256_SIZE];
+};
+
+static CK_RV compute_mac(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
+{
+	struct mac_job *job = context;
+	*temporary = 0;
+	return seal_compute_mac(job->key->domain, session, job->key->object, job->mac);
+}
+
+static CK_RV prove_beside_mac(struct made_key *key)
+{
+	static struct job_timer timer;
+	struct mac_job job = { .key = key };
+	struct overlap computing = { .run = compute_mac, .context = &job, .timer = &timer };
+	overlap_begin(domain_background(key->domain), &computing);
+
+	CK_RV rv = prove_seal(key);
+	if (rv != CKR_OK) {
+		overlap_cancel(&computing);
+		return rv;
+	}
+
+	rv = overlap_end(&computing, key->session);
+	return rv == CKR_OK ? seal_put_mac(job.mac, key->object) : rv;
+}
+
 static CK_RV seal_wrapped(struct made_key *key)
 {
-	bool is_check_first = !check_value_needs_seal(key->object);
 	CK_RV rv = key->wrap_rv;
-	if (rv == CKR_OK && is_check_first)
-		rv = complete_check_value(key);
-
 	if (rv == CKR_OK)
-		rv = seal_set_wrapped(key->domain, key->session, key->way,
+		rv = seal_put_wrapped(key->way,
 		                      (struct bytes){ key->wrapped.data, key->wrapped.size },
 		                      key->object);
 	if (rv == CKR_OK)
-		rv = seal_check_curve(key->domain, key->session, key->object);
-
-	if (rv == CKR_OK && !is_check_first)
 		rv = complete_check_value(key);
-	return rv;
+	if (rv != CKR_OK)
+		return rv;
+	if (key->needs_proof)
+		return prove_beside_mac(key);
+
+	rv = seal_set_mac(key->domain, key->session, key->object);
+	return rv == CKR_OK ? seal_check_curve(key->domain, key->session, key->object) : rv;
 }
 
 static CK_RV seal_made(struct made_key *key)
@@ -141,12 +189,19 @@ static CK_RV seal_made(struct made_key *key)
 	                  way.format == key->way.format;
 	if (is_wrapped)
 		return seal_wrapped(key);
-	return seal_key(key->domain, key->session, key->handle, key->object);
+
+	rv = seal_known_key(key->domain, key->session, key->handle, key->object);
+	if (rv == CKR_OK)
+		rv = complete_check_value(key);
+	return rv == CKR_OK && key->needs_proof ? prove_seal(key) : rv;
 }
 
 /* Returns whether `kept` is to stay in the token. */
 static bool end_keeping(struct made_key *key, CK_RV rv)
 {
+	if (key->needs_proof)
+		return rv == CKR_OK && key->kept.handle && key->keeping != KEEP_NOTHING;
+
 	if (key->keeping == KEEP_ITSELF) {
 		key->kept = (struct token_key){ key->handle,
 			                        token_generation(domain_token(key->domain)) };

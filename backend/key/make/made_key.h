@@ -6,6 +6,9 @@
  *   3. The HMAC is computed.
  *   4. The original key is destroyed.
  *
+ * A lasting key is not copied. Its seal is proved in step 3 (backend/key/check/new_seal.h), and the
+ * copy from the seal stays for its first use.
+ *
  * On a slow token the calls of one step run in parallel, and the caller does not wait for the last
  * step (backend/token/background.h). Only backend/ includes this file. */
 #pragma once
@@ -43,6 +46,14 @@ struct made_key {
 	/* The new key and, for a pair, its public key. The caller sets both. made_key_end destroys
 	 * them, except for a key that stays with KEEP_ITSELF. */
 	CK_OBJECT_HANDLE handle, public_handle;
+
+	/* True if the seal must be proved. made_key_begin sets it for a lasting seal, and the
+	 * caller for the session half of a stored public key. */
+	bool needs_proof;
+
+	/* The code for a key that the token seals, but refuses to open. The caller may change it.
+	 */
+	CK_RV unopened_rv;
 
 	/* ---- The fields below are private to made_key.c. */
 
@@ -82,5 +93,5 @@ CK_RV made_key_learn(struct made_key *key);
 
 /* Seals the completed object if `rv`, the result so far, is CKR_OK. In any case it destroys the
  * keys that do not stay in the token, and returns the session to the pool. Returns `rv` if that is
- * a failure, and otherwise CKR_OK or an error of seal_key. */
+ * a failure, and otherwise CKR_OK, CKR_WRONG_RESULT or an error of seal_known_key. */
 CK_RV made_key_end(struct made_key *key, CK_RV rv);

@@ -463,6 +463,20 @@ CK_RV source_key_prove(struct source_key *key, const Craton__ResidentRecord *rec
 	return rv;
 }
 
+/* The identity goes into the key's record, and no holder could prove a wrong one. */
+static CK_RV identify_secret(const struct found_key *key, enum key_test *test,
+                             const uint8_t input[KEY_TEST_INPUT_SIZE],
+                             uint8_t identity[RESIDENT_IDENTITY_SIZE])
+{
+	uint8_t again[RESIDENT_IDENTITY_SIZE];
+	CK_RV rv = key_test_secret(key, test, input, identity);
+	if (rv == CKR_OK)
+		rv = key_test_secret(key, test, input, again);
+	if (rv == CKR_OK && !secret_equal(identity, sizeof again, again, sizeof again))
+		return CKR_WRONG_RESULT;
+	return rv;
+}
+
 static CK_RV identify_locked(struct source_key *key, const uint8_t input[KEY_TEST_INPUT_SIZE],
                              Craton__ResidentRecord *out)
 {
@@ -473,7 +487,7 @@ static CK_RV identify_locked(struct source_key *key, const uint8_t input[KEY_TES
 		rv = test_private_locked(key, key->has_proved ? key->proved.key : key->claimed.key,
 		                         result.identity);
 	else
-		rv = key_test_secret(&key->found, &test, input, result.identity);
+		rv = identify_secret(&key->found, &test, input, result.identity);
 	if (rv != CKR_OK)
 		return rv;
 

@@ -1,6 +1,7 @@
 #include "backend/key/use/key_cache.h"
 #include "backend/domain/domain_private.h"
 #include "backend/key/check/opening.h"
+#include "backend/key/check/pair_test.h"
 #include "backend/key/resident/source_key.h"
 #include "backend/key/use/key_table.h"
 #include "backend/key/seal_private.h"
@@ -247,17 +248,30 @@ static void forget_damaged_locked(struct key_cache *cache, const struct id *id,
 	cache->damaged_count = kept;
 }
 
+static void note_opening_locked(struct key_cache *cache, struct damaged_key key, bool is_damaged)
+{
+	forget_damaged_locked(cache, &key.id, NULL);
+	if (is_damaged && cache->damaged_count < DAMAGED_KEYS_MAX)
+		cache->damaged[cache->damaged_count++] = key;
+}
+
 /* An entry that is not in the table may be that of a destroyed key. */
 static void note_loading_locked(struct key_cache *cache, const struct entry *entry)
 {
 	bool is_damaged = entry->rv == CKR_ENCRYPTED_DATA_INVALID && entry->in_table &&
 	                  entry->key.object->sealed && object_is_stored(entry->key.object);
-
 	if (is_damaged || entry->rv == CKR_OK)
-		forget_damaged_locked(cache, &entry->id, NULL);
-	if (is_damaged && cache->damaged_count < DAMAGED_KEYS_MAX)
-		cache->damaged[cache->damaged_count++] = (struct damaged_key){ entry->slot,
-			                                                       entry->id };
+		note_opening_locked(cache, (struct damaged_key){ entry->slot, entry->id },
+		                    is_damaged);
+}
+
+void key_cache_note_opening(struct key_cache *cache, uint64_t epoch, struct damaged_key key,
+                            bool is_damaged)
+{
+	pthread_mutex_lock(&cache->lock);
+	if (!is_damaged || epoch == cache->epoch)
+		note_opening_locked(cache, key, is_damaged);
+	pthread_mutex_unlock(&cache->lock);
 }
 
 size_t key_cache_list_damaged(struct key_cache *cache, struct damaged_key *out, size_t count_max)
@@ -286,6 +300,11 @@ static CK_RV load_stored_key(struct domain *domain, const Craton__Object *object
 		return rv;
 
 	rv = opening_load(&sealed, out, is_padded);
+	if (rv == CKR_OK)
+		rv = pair_test_confirm_loaded(&sealed, out->handle);
+	if (rv != CKR_OK)
+		token_key_destroy(domain_token(domain), out);
+
 	token_return(domain_token(domain), sealed.session, rv);
 	return rv;
 }
@@ -309,7 +328,7 @@ static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *obje
 	/* A key that this node has just created may still be in the token. */
 	if (is_sealed_class(class) && new_keys_take(domain_new_keys(cache->domain), object, out))
 		return CKR_OK;
-	if (is_sealed_class(class) && object_is_stored(object))
+	if (is_sealed_class(class) && seal_is_lasting(object))
 		return load_stored_key(cache->domain, object, out, is_padded);
 
 	CK_SESSION_HANDLE keeper;

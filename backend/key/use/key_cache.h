@@ -165,3 +165,8 @@ struct damaged_key {
  * forgotten when it is loaded after all, or when a key_cache_remove function covers it. Session
  * keys, and keys that the token does not support, never count. No token call is made. */
 size_t key_cache_list_damaged(struct key_cache *cache, struct damaged_key *out, size_t count_max);
+
+/* Adds `key` to the damaged keys or forgets it, after its seal was opened outside the cache.
+ * `epoch` is from before the object was read, so that a key destroyed since is not added. */
+void key_cache_note_opening(struct key_cache *cache, uint64_t epoch, struct damaged_key key,
+                            bool is_damaged);

@@ -1,0 +1,141 @@
+#include "backend/key/check/new_seal.h"
+#include "backend/domain/domain_private.h"
+#include "backend/key/check/pair_test.h"
+#include "backend/key/seal_private.h"
+#include "backend/token/answer.h"
+
+/* The parts of an imported or unwrapped key need not fit together. */
+static bool is_testable_pair(const Craton__Object *object)
+{
+	return object_flag(object, CKA_LOCAL, false) && pair_test_applies(object);
+}
+
+/* Returns CKR_WRONG_RESULT unless the original wraps to the seal again, or like the seal's copy. */
+static CK_RV compare_original(const struct new_seal *seal)
+{
+	struct key_print print, expected = key_print_of_seal(seal->sealed.object);
+	CK_RV rv = key_print_compute(&seal->sealed, seal->original, &print);
+	if (rv == CKR_OK && !expected.is_known && seal->copy.handle)
+		rv = key_print_compute(&seal->sealed, seal->copy.handle, &expected);
+
+	if (rv == CKR_OK && key_prints_differ(&print, &expected))
+		return CKR_WRONG_RESULT;
+	return rv;
+}
+
+static CK_RV explain_unopened(const struct new_seal *seal, CK_RV refusal)
+{
+	if (!seal->original)
+		return refusal;
+
+	/* A token has the RSA pair only if it has opened a secret with it. */
+	if (refusal == CKR_ENCRYPTED_DATA_INVALID ||
+	    seal->sealed.object->sealed->format != SEAL_KEY_WRAP)
+		return CKR_WRONG_RESULT;
+
+	CK_RV rv = compare_original(seal);
+	return rv == CKR_OK ? refusal : rv;
+}
+
+/* A check value that the copy does not give may be a quirk of the token, if it reports it again. */
+static CK_RV prove_by_wrapping(const struct new_seal *seal)
+{
+	const struct sealed_key *sealed = &seal->sealed;
+	CK_RV rv = opening_confirm(sealed, seal->copy.handle);
+	if (rv != CKR_OK)
+		return rv;
+	if (!seal->original)
+		return opening_compare_attributes(sealed, seal->copy.handle);
+
+	rv = compare_original(seal);
+	if (rv == CKR_OK && seal->has_new_check_value)
+		rv = check_value_confirm(sealed->domain, sealed->session, seal->original,
+		                         sealed->object);
+	return rv;
+}
+
+static CK_RV prove_copy(const struct new_seal *seal, bool is_padded)
+{
+	const struct sealed_key *sealed = &seal->sealed;
+	const Craton__Object *object = sealed->object;
+	enum key_match match = KEY_UNTESTED;
+	CK_RV rv = CKR_OK;
+
+	if (object_class(object) == CKO_SECRET_KEY && !is_padded) {
+		rv = check_value_compare(sealed->domain, sealed->session, seal->copy.handle, object,
+		                         &match);
+	} else if (object_flag(object, CKA_SIGN, false) && is_testable_pair(object)) {
+		rv = pair_test_run(sealed, seal->copy.handle, &match);
+		if (match == KEY_DIFFERS)
+			return CKR_WRONG_RESULT;
+	}
+
+	if (rv != CKR_OK || match == KEY_MATCHES)
+		return rv;
+	return prove_by_wrapping(seal);
+}
+
+/* Opens one part of a seal that has two, and compares it with the first. Only a token that pads
+ * makes such seals, and it wraps both copies alike. */
+static CK_RV prove_part(const struct sealed_key *sealed, bool is_exact)
+{
+	struct key_print print, expected = key_print_of_seal(sealed->object);
+	CK_OBJECT_HANDLE key = 0;
+	CK_RV rv = seal_open_part(sealed->domain, sealed->session, sealed->object, is_exact, &key);
+	if (rv != CKR_OK)
+		return answer_is_refusal(rv) ? CKR_WRONG_RESULT : rv;
+
+	struct token *token = domain_token(sealed->domain);
+	rv = key_print_compute(sealed, key, &print);
+	if (rv == CKR_OK && !token_traits(token).keeps_length &&
+	    key_prints_differ(&print, &expected))
+		rv = CKR_WRONG_RESULT;
+
+	CK_RV destroyed = token_functions(token)->C_DestroyObject(sealed->session, key);
+	return rv == CKR_OK ? destroyed : rv;
+}
+
+/* Another member may have made the seal with another RSA pair. */
+static CK_RV prove_parts(const struct new_seal *seal)
+{
+	if (seal->sealed.object->sealed->format != SEAL_KEY_WRAP_AND_OAEP)
+		return CKR_OK;
+
+	CK_RV rv = prove_part(&seal->sealed, false);
+	if (rv == CKR_OK && (seal->original || domain_seals_by_pair(seal->sealed.domain)))
+		rv = prove_part(&seal->sealed, true);
+	return rv;
+}
+
+static CK_RV open_and_prove(struct new_seal *seal)
+{
+	bool is_padded = false;
+	CK_RV rv = opening_unseal(&seal->sealed, &seal->copy, &is_padded);
+	if (rv != CKR_OK)
+		return answer_is_refusal(rv) ? explain_unopened(seal, rv) : rv;
+
+	rv = prove_copy(seal, is_padded);
+	if (rv == CKR_OK)
+		rv = prove_parts(seal);
+
+	/* The key cache knows of padding only if it has loaded the key itself. */
+	if (rv != CKR_OK || is_padded) {
+		token_key_destroy(domain_token(seal->sealed.domain), &seal->copy);
+		seal->copy.handle = 0;
+	}
+	return rv;
+}
+
+CK_RV new_seal_prove(struct new_seal *seal)
+{
+	const Craton__Object *object = seal->sealed.object;
+	enum key_match match = KEY_UNTESTED;
+	CK_RV rv = CKR_OK;
+	seal->copy.handle = 0;
+
+	if (!object_flag(object, CKA_SIGN, false) && is_testable_pair(object))
+		rv = pair_test_run_on_copy(&seal->sealed, &match);
+	if (rv != CKR_OK || match == KEY_MATCHES)
+		return rv;
+	return match == KEY_DIFFERS ? CKR_WRONG_RESULT : open_and_prove(seal);
+}

@@ -1,0 +1,157 @@
+#include "backend/key/check/pair_test.h"
+#include "backend/key/format/key_info.h"
+#include "backend/key/held.h"
+#include "backend/key/seal_private.h"
+#include "backend/key/use/operate_private.h"
+#include "backend/token/answer.h"
+#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/signature_check.h"
+#include "common/messages/bytes.h"
+#include <openssl/ec.h>
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <string.h>
+
+/* Sizes in bytes. OpenSSL verifies with no longer exponent, and tokens differ in how they cut a
+ * digest that is longer than the curve's order. */
+#define EXPONENT_SIZE_MAX 8
+#define SHORT_DIGEST_SIZE 12
+
+/* Returns 0 if the test does not apply. */
+static CK_MECHANISM_TYPE choose_mechanism(const Craton__Object *object)
+{
+	struct attribute_list list = object_list(object);
+	if (object_class(object) != CKO_PRIVATE_KEY)
+		return 0;
+
+	if (object_key_type(object) == CKK_RSA &&
+	    attribute_list_bytes(&list, CKA_PUBLIC_EXPONENT).size <= EXPONENT_SIZE_MAX)
+		return CKM_RSA_PKCS;
+	if (!attribute_list_bytes(&list, CKA_PUBLIC_KEY_INFO).size)
+		return 0;
+
+	/* OpenSSL takes no ECDSA signature for a key on the curve SM2. */
+	int curve = openssl_key_find_curve(attribute_list_bytes(&list, CKA_EC_PARAMS));
+	if (object_key_type(object) == CKK_EC && curve != NID_undef && curve != NID_sm2 &&
+	    key_info_point(&list).size)
+		return CKM_ECDSA;
+	return held_kind(object) & (HELD_ED25519 | HELD_ED448) ? CKM_EDDSA : 0;
+}
+
+bool pair_test_applies(const Craton__Object *object)
+{
+	return choose_mechanism(object) != 0;
+}
+
+static bool is_off_curve(int curve, struct bytes encoded)
+{
+	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, curve);
+	EC_POINT *point = group ? EC_POINT_new(group) : NULL;
+	bool is_off = point &&
+	              EC_POINT_oct2point(group, point, encoded.data, encoded.size, NULL) != 1;
+
+	EC_POINT_free(point);
+	EC_GROUP_free(group);
+	return is_off;
+}
+
+/* Returns NULL if OpenSSL refuses the key, and sets `*match` if the key is to blame. Decoding an EC
+ * key's SubjectPublicKeyInfo would take longer than the whole test. */
+static EVP_PKEY *make_public_key(const Craton__Object *object, enum key_match *match)
+{
+	struct attribute_list list = object_list(object);
+	if (object_key_type(object) == CKK_RSA)
+		return openssl_key_from_parts(&list);
+	if (object_key_type(object) != CKK_EC)
+		return openssl_key_from_info(attribute_list_bytes(&list, CKA_PUBLIC_KEY_INFO),
+		                             true);
+
+	int curve = openssl_key_find_curve(attribute_list_bytes(&list, CKA_EC_PARAMS));
+	EVP_PKEY *key = openssl_key_from_point(curve, key_info_point(&list));
+	if (!key && is_off_curve(curve, key_info_point(&list)))
+		*match = KEY_DIFFERS;
+	return key;
+}
+
+static CK_RV sign_and_verify(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
+                             EVP_PKEY *public_key, enum key_match *out)
+{
+	CK_MECHANISM mechanism = { choose_mechanism(sealed->object), NULL, 0 };
+	const struct hash_facts *hash = hash_facts(CKM_SHA256);
+	uint8_t input[sizeof hash->info + SHA256_SIZE];
+	struct bytes data = { input, SHA256_SIZE };
+	random_bytes(input, sizeof input);
+
+	if (mechanism.mechanism == CKM_RSA_PKCS) {
+		memcpy(input, hash->info, hash->info_size);
+		data.size += hash->info_size;
+	} else if (EVP_PKEY_get_bits(public_key) < 8 * SHA256_SIZE) {
+		data.size = SHORT_DIGEST_SIZE;
+	}
+
+	struct buf signature;
+	buf_init(&signature, ATTRIBUTE_SIZE_MAX);
+	CK_RV rv = operate_on(token_functions(domain_token(sealed->domain)), sealed->session,
+	                      CRATON__CRYPT_KIND__SIGN, &mechanism, key, &data, NULL, &signature);
+
+	enum signature_verdict verdict = SIGNATURE_UNCHECKED;
+	if (rv == CKR_OK)
+		verdict = signature_check(public_key, &mechanism, data, bytes_of_buf(&signature));
+	if (verdict != SIGNATURE_UNCHECKED)
+		*out = verdict == SIGNATURE_RIGHT ? KEY_MATCHES : KEY_DIFFERS;
+
+	buf_finish(&signature);
+	return answer_ignore_refusal(rv);
+}
+
+CK_RV pair_test_run(const struct sealed_key *sealed, CK_OBJECT_HANDLE key, enum key_match *out)
+{
+	*out = KEY_UNTESTED;
+	EVP_PKEY *public_key = make_public_key(sealed->object, out);
+	CK_RV rv = public_key ? sign_and_verify(sealed, key, public_key, out) : CKR_OK;
+
+	EVP_PKEY_free(public_key);
+	ERR_clear_error();
+	return rv;
+}
+
+CK_RV pair_test_run_on_copy(const struct sealed_key *sealed, enum key_match *out)
+{
+	struct plan_token token = seal_token(sealed->domain);
+	struct physical template_ = { .count = 0 };
+	CK_OBJECT_HANDLE key = 0;
+	*out = KEY_UNTESTED;
+
+	CK_RV rv = plan_opened_key(&template_, &token, sealed->object);
+	physical_set_flag(&template_, CKA_SIGN, true);
+	if (rv == CKR_OK)
+		rv = seal_open(sealed->domain, sealed->session, sealed->object, &template_, &key);
+	if (rv != CKR_OK)
+		return answer_ignore_refusal(rv);
+
+	rv = pair_test_run(sealed, key, out);
+	CK_RV destroyed = token_functions(domain_token(sealed->domain))
+	                          ->C_DestroyObject(sealed->session, key);
+	return rv == CKR_OK ? destroyed : rv;
+}
+
+CK_RV pair_test_confirm_loaded(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
+{
+	const Craton__Object *object = sealed->object;
+	if (key_print_is_possible(object) || !object_flag(object, CKA_SIGN, false) ||
+	    !pair_test_applies(object))
+		return CKR_OK;
+
+	/* The parts of an imported RSA key need not fit together. */
+	if (object_key_type(object) == CKK_RSA && !object_flag(object, CKA_LOCAL, false))
+		return CKR_OK;
+
+	enum key_match match;
+	CK_RV rv = pair_test_run(sealed, key, &match);
+	if (match != KEY_DIFFERS)
+		return rv;
+
+	rv = pair_test_run_on_copy(sealed, &match);
+	return match == KEY_MATCHES ? CKR_WRONG_RESULT : rv;
+}
