@@ -25,6 +25,15 @@ struct domain_check {
 	struct complaint lack;    /* what the token lacks for the level; empty: nothing */
 };
 
+static struct domain_check begin_check(const struct module *module, CK_SESSION_HANDLE session,
+                                       struct domain_keys *keys)
+{
+	return (struct domain_check){ .module = module,
+		                      .session = session,
+		                      .keys = keys,
+		                      .key_wrap = { module->traits.key_wrap, NULL, 0 } };
+}
+
 /* The first counts. */
 static void note_lack(struct domain_check *check, const char *what)
 {
@@ -338,10 +347,7 @@ enum err domain_keys_judge(const struct module *module, CK_SESSION_HANDLE sessio
                            struct domain_keys *keys, bool is_new, struct complaint *lack,
                            struct complaint *complaint)
 {
-	struct domain_check check = { .module = module,
-		                      .session = session,
-		                      .keys = keys,
-		                      .key_wrap = { module->traits.key_wrap, NULL, 0 } };
+	struct domain_check check = begin_check(module, session, keys);
 	bool is_working = try_use(&check) && check_promises(&check, is_new);
 	destroy(&check, check.sample);
 	*lack = check.lack;
@@ -367,4 +373,47 @@ enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE sessio
 	                "Remove its objects labelled \"%s\", and take the keys "
 	                "again: cratond -c FILE domain enroll",
 	                level, lack.text, domain_key_labels(keys->level, keys->number).text);
+}
+
+/* ---- comparing the wrapping keys of two tokens */
+
+static const enum domain_key wrapping_keys[] = { DOMAIN_CLOSED, DOMAIN_OPEN };
+
+CK_RV domain_keys_seal_samples(const struct module *module, CK_SESSION_HANDLE session,
+                               struct domain_keys keys, struct buf *out)
+{
+	struct domain_check check = begin_check(module, session, &keys);
+	find_trust(&check);
+
+	for (size_t i = 0; check.rv == CKR_OK && i < COUNT(wrapping_keys); i++) {
+		CK_OBJECT_HANDLE sample = 0;
+		if (try_seal(&check, wrapping_keys[i], &sample))
+			buf_add_block(out, check.sealed, check.sealed_size);
+		destroy(&check, sample);
+	}
+	return out->failed ? CKR_HOST_MEMORY : check.rv;
+}
+
+CK_RV domain_keys_open_samples(const struct module *module, CK_SESSION_HANDLE session,
+                               struct domain_keys keys, struct cursor samples)
+{
+	struct domain_check check = begin_check(module, session, &keys);
+	find_trust(&check);
+
+	for (size_t i = 0; i < COUNT(wrapping_keys); i++) {
+		size_t size;
+		const uint8_t *wrapped = cursor_block(&samples, &size);
+		if (!wrapped)
+			return CKR_WRAPPED_KEY_LEN_RANGE;
+
+		CK_OBJECT_HANDLE sample;
+		bool is_sensitive = wrapping_keys[i] == DOMAIN_CLOSED ||
+		                    module->traits.hides_secrets;
+		CK_RV rv = unwrap(&check, wrapping_keys[i], &check.key_wrap, wrapped, size,
+		                  is_sensitive, &sample);
+		if (rv != CKR_OK)
+			return rv;
+		destroy(&check, sample);
+	}
+	return CKR_OK;
 }

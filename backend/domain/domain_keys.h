@@ -29,6 +29,7 @@
 #pragma once
 #include "backend/domain/domain_label.h"
 #include "backend/token/module.h"
+#include "common/base/buf.h"
 
 /* One token's handles of the domain keys: the two AES wrapping keys and the HMAC key that all
  * tokens of a cluster share. */
@@ -141,3 +142,12 @@ enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE sessio
 enum err domain_keys_judge(const struct module *module, CK_SESSION_HANDLE session,
                            struct domain_keys *keys, bool is_new, struct complaint *lack,
                            struct complaint *complaint);
+
+/* Wraps a random key under each of the two wrapping keys, and appends the results to `out` as two
+ * blocks. The user must be logged in. */
+CK_RV domain_keys_seal_samples(const struct module *module, CK_SESSION_HANDLE session,
+                               struct domain_keys keys, struct buf *out);
+
+/* Unwraps such `samples`, which succeeds only if `keys` have the values that have wrapped them. */
+CK_RV domain_keys_open_samples(const struct module *module, CK_SESSION_HANDLE session,
+                               struct domain_keys keys, struct cursor samples);

@@ -114,6 +114,11 @@ static enum err offer_transport(struct enrolment *enrolment, struct buf *der,
 	if (rv == CKR_OK) {
 		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, public_half, key,
 		                                               2);
+		/* A misread modulus may be easy to factor. */
+		for (size_t i = 0; rv == CKR_OK && i < 2; i++)
+			rv = module_confirm_attribute(
+				&ceremony->module, ceremony->session, public_half, key[i].type,
+				(struct bytes){ key[i].pValue, key[i].ulValueLen });
 		ceremony->module.p11->C_DestroyObject(ceremony->session, public_half);
 	}
 	if (rv != CKR_OK)
@@ -248,6 +253,9 @@ static enum err import_transport(struct ceremony *ceremony, const void *der, siz
 	CK_ULONG count = COUNT(template_) - (ceremony->user == CKU_SO ? 0 : 1);
 	CK_RV rv = module_create_object(&ceremony->module, ceremony->session, template_, count,
 	                                out);
+	if (rv == CKR_OK)
+		rv = module_confirm_attribute(&ceremony->module, ceremony->session, *out,
+		                              CKA_MODULUS, (struct bytes){ n, n_size });
 	return rv == CKR_OK ? ERR_OK
 	                    : module_complain_unfit(&ceremony->module, complaint,
 	                                            "it can't import the transport key", rv);
@@ -283,7 +291,8 @@ static enum err wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 }
 
 /* The pair, if there is one, follows the keys: its blocks, and their MAC under the domain key, by
- * which the new token knows that they come from the domain. */
+ * which the new token knows that they come from the domain. The last blocks are samples under the
+ * two wrapping keys, which releases up to 0.5.0 neither send nor read. */
 static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
                       CK_OBJECT_HANDLE courier, const struct domain_keys *keys, struct buf *out)
 {
@@ -296,6 +305,8 @@ static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 		return rv;
 	buf_init(&blocks, WRAPPED_SIZE_MAX);
 	rv = domain_pair_wrap(ceremony, &pair, courier, transport, &blocks);
+	if (rv == CKR_OK)
+		rv = domain_keys_seal_samples(&ceremony->module, ceremony->session, *keys, &blocks);
 	if (rv == CKR_OK)
 		rv = domain_keys_mac(&ceremony->module, ceremony->session, keys, PAIR_PURPOSE,
 		                     &(struct bytes){ blocks.data, blocks.size }, mac);
@@ -466,6 +477,9 @@ struct arrived_pair {
 	struct bytes blocks;
 	const uint8_t *mac; /* NULL: none came */
 	struct domain_pair pair;
+
+	/* The samples that follow the pair. The size is 0 if there are none. */
+	struct cursor samples;
 };
 
 static enum err unwrap_pair(struct enrolment *enrolment, struct cursor *in,
@@ -483,6 +497,8 @@ static enum err unwrap_pair(struct enrolment *enrolment, struct cursor *in,
 	struct cursor blocks = cursor_over(out->blocks.data, out->blocks.size);
 	CK_RV rv = domain_pair_unwrap(&enrolment->ceremony, enrolment->transport, &blocks,
 	                              &out->pair);
+	if (!blocks.failed)
+		out->samples = blocks;
 	if (rv != CKR_OK)
 		log_warn("backend", "domain RSA pair not imported rv=%s", answer_name(rv).text);
 	return ERR_OK;
@@ -525,16 +541,62 @@ static enum err check_id(struct ceremony *ceremony, const struct domain_keys *ke
 	                          "enrol again");
 }
 
+/* Without samples from the domain, a second, temporary copy of the keys makes them. */
+static enum err make_own_samples(struct enrolment *enrolment, struct cursor in, struct buf *out,
+                                 struct complaint *complaint)
+{
+	struct ceremony *ceremony = &enrolment->ceremony;
+	struct domain_keys copy = { .level = ceremony->level,
+		                    .number = ceremony->number,
+		                    .is_trial = true };
+
+	enum err err = unwrap_keys(enrolment, &in, &copy, complaint);
+	if (err == ERR_OK)
+		err = ceremony_be_user(ceremony, complaint);
+
+	CK_RV rv = CKR_OK;
+	if (err == ERR_OK)
+		rv = domain_keys_seal_samples(&ceremony->module, ceremony->session, copy, out);
+	domain_keys_destroy(&ceremony->module, ceremony->session, &copy);
+
+	if (rv != CKR_OK)
+		return module_complain_unfit(&ceremony->module, complaint,
+		                             "the domain keys do not wrap a test key", rv);
+	return err;
+}
+
+/* The id shows that the stored HMAC key is the domain's, and the samples show it for the others. */
+static enum err check_stored(struct enrolment *enrolment, const struct domain_keys *keys,
+                             struct cursor samples, struct complaint *complaint)
+{
+	struct ceremony *ceremony = &enrolment->ceremony;
+	CK_RV rv = domain_keys_open_samples(&ceremony->module, ceremony->session, *keys, samples);
+	if (rv != CKR_OK)
+		return complain(complaint, ERR_DAMAGED,
+		                "the token's copy of the domain keys does not open the domain's "
+		                "test keys, and was removed: %s; enrol again",
+		                answer_describe(rv).text);
+
+	return check_id(ceremony, keys, enrolment->id, complaint);
+}
+
 static enum err store_domain(struct enrolment *enrolment, struct cursor in,
                              struct complaint *complaint)
 {
 	struct ceremony *ceremony = &enrolment->ceremony;
 	struct domain_keys made = { .level = ceremony->level, .number = ceremony->number };
 	struct arrived_pair pair = { .mac = NULL };
+	const struct cursor wrapped_keys = in;
+	struct buf own_samples;
+	buf_init(&own_samples, WRAPPED_SIZE_MAX);
 
 	enum err err = unwrap_keys(enrolment, &in, &made, complaint);
 	if (err == ERR_OK)
 		err = unwrap_pair(enrolment, &in, &pair, complaint);
+	if (err == ERR_OK && !pair.samples.size) {
+		err = make_own_samples(enrolment, wrapped_keys, &own_samples, complaint);
+		pair.samples = cursor_over(own_samples.data, own_samples.size);
+	}
 	if (err == ERR_OK)
 		err = ceremony_be_user(ceremony, complaint);
 	if (err == ERR_OK)
@@ -543,6 +605,10 @@ static enum err store_domain(struct enrolment *enrolment, struct cursor in,
 		err = domain_keys_keep(&ceremony->module, ceremony->session, &made, complaint);
 	if (err == ERR_OK)
 		err = keep_pair(ceremony, &made, &pair, complaint);
+	if (err == ERR_OK)
+		err = check_stored(enrolment, &made, pair.samples, complaint);
+	buf_finish(&own_samples);
+
 	if (err == ERR_OK && enrolment->needs_pair && pair.mac && !pair.pair.private_half)
 		err = complain(
 			complaint, ERR_TOKEN,
