@@ -6,6 +6,9 @@
 
 #define SLOT_SECRET_LABEL "database-master-" /* and the key's id */
 
+/* One wrong result of a token can spoil two comparisons. */
+#define ATTEMPTS_MAX 3
+
 static CK_GCM_PARAMS describe_gcm(const uint8_t *iv, const struct wrapped_header *header)
 {
 	return (CK_GCM_PARAMS){ (uint8_t *)iv,         WRAPPED_IV_SIZE,
@@ -85,6 +88,23 @@ CK_RV master_unwrap(const struct key_slot *slot, const char *name, const struct 
 		return rv;
 	rv = key_slot_synchronize(slot, true);
 	return rv == CKR_OK ? try_keys(slot, name, file, plain, out) : rv;
+}
+
+CK_RV master_confirm(const struct key_slot *slot, const struct wrapped_file *file,
+                     const struct master_unwrapped *first, uint8_t *plain, uint8_t *scratch)
+{
+	for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+		size_t size;
+		CK_RV rv = decrypt_with(slot, first->key, file, scratch, &size);
+		if (rv != CKR_OK)
+			return rv;
+		if (size != first->size)
+			break;
+		if (master_secrets_equal(plain, scratch, size))
+			return CKR_OK;
+		memcpy(plain, scratch, size);
+	}
+	return CKR_DEVICE_ERROR;
 }
 
 /* ---- wrapping */
@@ -181,9 +201,13 @@ CK_RV master_wrap(const struct key_slot *slot, const struct key_version *key, co
 	*out = (struct wrapped_file){ .id = key->id,
 		                      .ciphertext = calloc(size + WRAPPED_TAG_SIZE, 1),
 		                      .size = size + WRAPPED_TAG_SIZE };
-	CK_RV rv = out->ciphertext ? encrypt_with(slot, key->handle, plain, size, out)
-	                           : CKR_HOST_MEMORY;
-	return rv == CKR_OK ? check_file(slot, out, plain, size, scratch) : rv;
+	CK_RV rv = out->ciphertext ? MASTER_GARBLED : CKR_HOST_MEMORY;
+	for (int attempt = 0; rv == MASTER_GARBLED && attempt < ATTEMPTS_MAX; attempt++) {
+		rv = encrypt_with(slot, key->handle, plain, size, out);
+		if (rv == CKR_OK)
+			rv = check_file(slot, out, plain, size, scratch);
+	}
+	return rv;
 }
 
 /* ---- the earlier envelope */

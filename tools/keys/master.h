@@ -74,6 +74,15 @@ struct master_unwrapped {
 CK_RV master_unwrap(const struct key_slot *slot, const char *name, const struct wrapped_file *file,
                     uint8_t *plain, struct master_unwrapped *out);
 
+/*
+ * Decrypts `file` again after master_unwrap, until two results in a row agree, and leaves that
+ * result in `plain`. The tag does not cover a bit that a token flips in its output, and a secret
+ * that is wrapped again would keep that bit. `scratch` is as large as `plain`, and the caller wipes
+ * it. Returns CKR_DEVICE_ERROR if the results keep differing.
+ */
+CK_RV master_confirm(const struct key_slot *slot, const struct wrapped_file *file,
+                     const struct master_unwrapped *first, uint8_t *plain, uint8_t *scratch);
+
 /* Says what to do with FILE.earlier when a wrapped file is rewrapped. FILE.earlier holds the same
  * secret under an older key version, which the cluster's latest backup contains. It is kept until a
  * backup contains the file's own version, so that the secret survives a restore. */

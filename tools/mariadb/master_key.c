@@ -130,6 +130,19 @@ static bool is_version_lacking(CK_RV rv)
 	return rv == MASTER_NO_KEY || rv == CKR_KEY_FUNCTION_NOT_PERMITTED;
 }
 
+/* Tables that are encrypted with a wrong key would be lost at the next start. */
+static bool confirm_clear(const struct wrapped_file *envelope, const struct master_unwrapped *first,
+                          char *clear, struct failure *failure)
+{
+	uint8_t *scratch = locked_allocate(envelope->size, failure);
+	if (!scratch)
+		return false;
+
+	CK_RV rv = master_confirm(&login.slot, envelope, first, (uint8_t *)clear, scratch);
+	locked_free(scratch);
+	return check_result("C_Decrypt", rv, failure);
+}
+
 bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t *size,
                        struct failure *failure)
 {
@@ -142,6 +155,8 @@ bool master_key_unwrap(const struct wrapped_file *envelope, char *clear, size_t 
 	if (is_version_lacking(rv) && (rv = key_slot_synchronize(&login.slot, false)) == CKR_OK)
 		rv = master_unwrap(&plain, NULL, envelope, (uint8_t *)clear, &result);
 	*size = result.size;
+	if (rv == CKR_OK)
+		return confirm_clear(envelope, &result, clear, failure);
 	if (!is_version_lacking(rv))
 		return check_result("C_Decrypt", rv, failure);
 	failure_set(failure,

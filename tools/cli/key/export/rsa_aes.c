@@ -3,6 +3,10 @@
 #include "tools/cli/key/transfer/other_token.h"
 #include <openssl/asn1.h>
 #include <openssl/evp.h>
+#include <string.h>
+
+/* Members whose tokens are of different makers may each encode a private key in their own way. */
+#define WRAPPINGS_MAX 6
 
 struct rsa_aes_wrap {
 	const struct rsa_aes_request *request;
@@ -119,17 +123,49 @@ static CK_RV remove_padding(const struct secret *aes_value, struct buf *wrapped)
 	return wrapped->size ? CKR_OK : CKR_WRAPPED_KEY_INVALID;
 }
 
+/* RFC 5649 is deterministic, so a result that comes twice is free of a passing fault. */
+static CK_RV wrap_until_repeated(struct rsa_aes_wrap *wrap, CK_MECHANISM mechanism)
+{
+	uint8_t hashes[WRAPPINGS_MAX][SHA256_SIZE];
+	struct buf *wrapped = &wrap->wrapped_key;
+
+	for (size_t i = 0; i < WRAPPINGS_MAX; i++) {
+		CK_RV rv = wrapping_wrap_key(wrap->request->session, mechanism, wrap->aes_key,
+		                             wrap->request->key, wrapped);
+		if (rv != CKR_OK)
+			return rv;
+
+		sha256(&(struct bytes){ wrapped->data, wrapped->size }, 1, hashes[i]);
+		for (size_t earlier = 0; earlier < i; earlier++)
+			if (memcmp(hashes[earlier], hashes[i], SHA256_SIZE) == 0)
+				return CKR_OK;
+	}
+	return CKR_DEVICE_ERROR;
+}
+
+/* The slot's AES key must be the one that this host has encrypted. Only a sample is opened. */
+static CK_RV check_sample(const struct secret *aes_value, const struct buf *sample)
+{
+	uint8_t value[2 * WRAPPING_KEY_SIZE];
+	size_t size = run_cipher(aes_value, false, (struct bytes){ sample->data, sample->size },
+	                         value);
+
+	secret_wipe(value, sizeof value);
+	return size ? CKR_OK : CKR_WRAPPED_KEY_INVALID;
+}
+
 static enum err wrap_under_aes(struct rsa_aes_wrap *wrap, struct complaint *complaint)
 {
 	const struct rsa_aes_request *request = wrap->request;
 	CK_MECHANISM mechanism = { 0, NULL, 0 };
 	CK_RV rv = wrapping_find_mechanism(request->session, wrap->aes_key, WRAP_RFC5649,
 	                                   &mechanism.mechanism, &wrap->wrapped_key);
+	if (rv == CKR_OK && wrap->aes_value)
+		rv = check_sample(wrap->aes_value, &wrap->wrapped_key);
 	if (rv != CKR_OK)
 		return key_explain(rv, complaint, "the slot cannot wrap by RFC 5649");
 
-	rv = wrapping_wrap_key(request->session, mechanism, wrap->aes_key, request->key,
-	                       &wrap->wrapped_key);
+	rv = wrap_until_repeated(wrap, mechanism);
 	if (rv == CKR_KEY_NOT_WRAPPABLE)
 		return complain(
 			complaint, ERR_REFUSED,

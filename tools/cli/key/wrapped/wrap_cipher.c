@@ -75,6 +75,18 @@ static enum err explain_decryption(const struct key_session *session, CK_RV rv, 
 	             : key_explain(rv, complaint, "its key cannot be looked up");
 }
 
+static CK_RV confirm_plain(const struct key_session *session, const struct wrapped_file *file,
+                           const struct master_unwrapped *first, struct secret *plain)
+{
+	struct secret *scratch = secret_create(NULL, file->size);
+	if (!scratch)
+		return CKR_HOST_MEMORY;
+
+	CK_RV rv = master_confirm(KEY_SLOT(session), file, first, plain->data, scratch->data);
+	secret_destroy(scratch);
+	return rv;
+}
+
 enum err wrap_decrypt(const struct key_session *session, const char *name,
                       const struct wrapped_file *file, struct unwrapped *out,
                       struct complaint *complaint)
@@ -89,6 +101,8 @@ enum err wrap_decrypt(const struct key_session *session, const char *name,
 		secret_destroy(plain);
 		return ERR_REFUSED;
 	}
+	if (rv == CKR_OK)
+		rv = confirm_plain(session, file, &result, plain);
 	if (rv == CKR_OK)
 		plain->size = result.size;
 	if (rv == CKR_OK && file->is_slot_secret && !strip_checksum(plain))
