@@ -26,3 +26,10 @@ endforeach
 test('seals: post-quantum tokens', find_program('../support/with-token'), args: ['opencryptoki', files('post-quantum')],
   suite: ['seals', 'post-quantum', 'integration'], timeout: 600, depends: [prime_pool, craton, cratond, craton_pkcs11],
   env: ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_TOKENS=' + meson.project_build_root() / 'tokens'])
+
+# A token that gives wrong results with CKR_OK.
+test('seals: each wrong result', executable('test-seals-wrong-results', 'wrong_results_test.c', dependencies: [backend_needs, cunit]),
+  suite: ['unit', 'backend', 'long'], env: backend_env + pooled_env + ['SOFTHSM_MODULE=' + fault_token.full_path()],
+  depends: [prime_pool, fault_token], timeout: 600)
+test('seals: wrong results on a node', find_program('wrong-results'), suite: 'seals', env: ['CRATON_BUILD=' + meson.project_build_root()],
+  depends: [prime_pool, craton, cratond, craton_pkcs11, fault_token], timeout: 600)
