@@ -4,6 +4,7 @@
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/routing.h"
+#include "node/health/health.h"
 #include "node/proof/proof.h"
 #include "node/object/creation.h"
 #include "node/request/derive_guard.h"
@@ -37,6 +38,9 @@ static CK_RV generate(struct context *context, CK_MECHANISM *mechanism, Craton__
 	}
 
 	CK_RV rv = generate_key(domain, mechanism, object);
+	if (rv == CKR_OK)
+		rv = repeats_check_key(health_get_repeats(context->node->health), mechanism,
+		                       object);
 	if (rv == CKR_OK && proofs_are_tokens_unlike(context->node))
 		rv = parity_set(domain, object);
 	return context_check_sealed(context, fold_generated(object, rv));
@@ -119,6 +123,9 @@ static CK_RV generate_halves(struct creation *creation, const CK_MECHANISM *mech
 
 	rv = generate_key_pair(context->node->domain, mechanism, creation->objects[0],
 	                       creation->objects[1]);
+	if (rv == CKR_OK)
+		rv = repeats_check_key(health_get_repeats(context->node->health), mechanism,
+		                       creation->objects[0]);
 
 	rv = check_generated(context, fold_generated(creation->objects[0], rv));
 	rv = rv_of_curve(wanted, rv);
