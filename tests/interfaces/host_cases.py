@@ -6,7 +6,6 @@ import resource
 import shutil
 import signal
 import socket
-import sqlite3
 import subprocess
 
 from cluster_cases import ADMIN, STATUS
@@ -126,11 +125,16 @@ def run_faults(w):
     node.process.terminate()
     node.record(w.release.has("0.3.0"), "a write fails")
 
-    node = start_node(w, "x")
-    with contextlib.closing(sqlite3.connect(w.folder + "/x/state/directory.db", timeout=60)) as directory:
-        directory.execute("DROP TABLE requests")
+    node = start_node(w, "x", wrapper=ignoring)
+    resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (8192, resource.RLIM_INFINITY))
     w.start("craton cluster set reads linearizable --conf x-admin.conf")
-    node.record(False, "its directory is damaged while it runs")
+    w.await_true("x ends or says why it goes on", lambda: node.process.poll() is not None or "consensus suspended" in node.read(".err"))
+    os.rename(shutil.copy(w.folder + "/x/state/log.db", w.folder + "/x/copy"), w.folder + "/x/state/log.db")
+    if node.process.poll() is None:
+        resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
+    node.record(False, "its log is replaced after a failed write")
+    with contextlib.suppress(FileNotFoundError):
+        os.remove(w.folder + "/x/state/log.db-wal")
     os.truncate(w.folder + "/x/state/log.db", 100)
     w.fail("cratond -c x.conf", "its log is damaged")
 

@@ -107,6 +107,29 @@ static void damaged_file_is_replaced_at_the_end(void)
 	unlink(path);
 }
 
+static void altered_name_is_not_read(void)
+{
+	struct client_table *table = client_table_create(folder);
+	CHECK_EQUAL(client_table_start(table), true);
+	client_table_disconnect(table, connect_client(table, "client:web", LIBRARY, "0.3.0"));
+	client_table_destroy(table);
+
+	struct buf file;
+	buf_init(&file, 1 << 20);
+	CHECK_EQUAL(file_read(path, &file), ERR_OK);
+	uint8_t *name = memmem(file.data, file.size, "web", 3);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(name);
+	*name ^= 1;
+	CHECK_EQUAL(file_write(path, file.data, file.size, 0600), ERR_OK);
+	buf_finish(&file);
+
+	table = client_table_create(folder);
+	CHECK_EQUAL(client_table_start(table), true);
+	client_table_disconnect(table, connect_client(table, "client:web", LIBRARY, "0.3.0"));
+	check_only_client(table, CRATON__LIBRARY__LIBRARY_VERSIONED, "0.3.0", 0);
+	end_table(table);
+}
+
 static void full_table_replaces_only_a_disconnected_client(void)
 {
 	struct client_table *table = client_table_create(folder);
@@ -129,5 +152,5 @@ static void full_table_replaces_only_a_disconnected_client(void)
 TESTS_WITH("node: client_table", make_folder, remove_folder,
            SAY(version_is_that_of_the_last_library),
            SAY(only_the_thread_writes_and_a_restart_reads),
-           SAY(damaged_file_is_replaced_at_the_end),
+           SAY(damaged_file_is_replaced_at_the_end), SAY(altered_name_is_not_read),
            SAY(full_table_replaces_only_a_disconnected_client))

@@ -10,6 +10,8 @@
 #include "node/usage/spool.h"
 #include "store/audit.h"
 #include "store/history.h"
+#include "common/base/file.h"
+#include "common/base/path.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
 #include "common/cryptoki/key_state.h"
@@ -379,6 +381,32 @@ static void event_under_another_request_id_is_applied_once_and_revokes_nothing(v
 	CHECK_EQUAL(directory_machine.revoked(house.node->directory), revoked);
 }
 
+static void spool_refuses_an_altered_file_and_reads_one_of_an_older_release(void)
+{
+	char folder[] = "/tmp/craton-spool-XXXXXX";
+	char *path;
+	struct buf batch;
+	CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(folder));
+	buf_init(&batch, BATCH_SIZE_MAX);
+	buf_add(&batch, "record", 6);
+	CHECK_EQUAL(spool_add(folder, 1, &batch), ERR_OK);
+	CU_ASSERT_EQUAL_FATAL(spool_find_first(folder, &path), ERR_OK);
+
+	buf_reset(&batch);
+	CHECK_EQUAL(file_write(path, "recore", 6, 0600), ERR_OK);
+	CHECK_EQUAL(spool_read(path, &batch), ERR_DAMAGED);
+
+	struct path older = path_join(folder, SPOOL_FOLDER "/0000000000000001-0123456789abcdef");
+	CHECK_EQUAL(rename(path, older.text), 0);
+	CHECK_EQUAL(spool_read(older.text, &batch), ERR_OK);
+
+	unlink(older.text);
+	rmdir(path_parent(older.text).text);
+	rmdir(folder);
+	buf_finish(&batch);
+	free(path);
+}
+
 static void changes_outside_the_log_need_no_majority_and_pass_a_damaged_file(void)
 {
 	Craton__SnapshotRequest body = CRATON__SNAPSHOT_REQUEST__INIT;
@@ -578,6 +606,7 @@ TESTS_WITH("node/usage", begin, close_house, SAY(sum_is_proposed_when_its_minute
            SAY(source_of_a_copy_cannot_be_changed_or_removed),
            SAY(sums_outlast_a_lost_majority_and_a_restart_exactly_once),
            SAY(event_under_another_request_id_is_applied_once_and_revokes_nothing),
+           SAY(spool_refuses_an_altered_file_and_reads_one_of_an_older_release),
            SAY(changes_outside_the_log_need_no_majority_and_pass_a_damaged_file),
            SAY(sums_pass_a_spool_that_cannot_be_listed), SAY(sums_wait_while_a_needed_disk_is_full),
            SAY(greedy_client_loses_its_own_detail_but_no_count_or_last_use),

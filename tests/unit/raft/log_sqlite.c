@@ -207,7 +207,7 @@ static void a_snapshot_that_was_recorded_before_the_older_one_went_counts(void)
 	finish();
 }
 
-static void a_missing_snapshot_is_refused(void)
+static void log_opens_without_its_snapshot_and_names_it(void)
 {
 	begin();
 	write_entries(1, 1, 20);
@@ -216,8 +216,11 @@ static void a_missing_snapshot_is_refused(void)
 	struct path path = snapshots_path(snapshots, 15, 1);
 	shut();
 	unlink(path.text);
-	CU_ASSERT_EQUAL(open_at(&live), ERR_DAMAGED);
-	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, ".snapshot"));
+	CU_ASSERT_EQUAL(open_at(&live), ERR_OK);
+	struct snapshot_meta newest;
+	snapshots_get_newest(snapshots, &newest);
+	CU_ASSERT_EQUAL(snapshots_check_stored(snapshots, &newest, &complaint), ERR_DAMAGED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, path.text));
 	finish();
 }
 
@@ -300,6 +303,6 @@ TESTS("log_sqlite", SAY(zeros_ahead_of_the_wal_lose_no_commit), SAY(what_was_wri
       SAY(a_missing_or_empty_file_is_refused), SAY(a_snapshot_trims_the_log_and_keeps_the_chain),
       SAY(an_installed_snapshot_empties_the_log_and_overtakes_an_older_one),
       SAY(a_snapshot_that_was_placed_and_not_recorded_is_forgotten),
-      SAY(a_snapshot_that_was_recorded_before_the_older_one_went_counts), SAY(a_missing_snapshot_is_refused),
+      SAY(a_snapshot_that_was_recorded_before_the_older_one_went_counts), SAY(log_opens_without_its_snapshot_and_names_it),
       SAY(a_disk_error_is_fatal_once_and_nothing_is_promised_after_it),
       SAY(vote_fails_if_the_watermark_cannot_be_written))

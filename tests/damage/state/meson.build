@@ -1,0 +1,13 @@
+# Damage in a node's state folder (docs/damage.md), on real clusters.
+foreach part, suites : {
+  'alone': [],
+  'rebuilt_waits': [],
+  'older_leader': [],
+  'leader_snapshot': ['integration'],
+  'without_leader': ['integration'],
+  'beyond_repair': ['integration'],
+  'older_snapshot': ['upgrade', 'integration'],
+}
+  test('state: ' + part, find_program('run'), args: part, suite: ['system', 'damage'] + suites, env: pooled_env,
+    depends: [prime_pool, craton, cratond, craton_pkcs11, fault_token], timeout: 600)
+endforeach
