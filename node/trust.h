@@ -25,15 +25,6 @@ struct trust_verdict {
 	Craton__Revocation revocation;
 };
 
-/* Returns the fault for a rejection by trust_check_revocations. If this node cannot read the
- * revocations, the client should try another member. */
-static inline Craton__Fault trust_choose_fault(struct trust_verdict verdict)
-{
-	if (verdict.revocation == CRATON__REVOCATION__NOT_REVOKED)
-		return CRATON__FAULT__FAULT_NOT_SERVING;
-	return CRATON__FAULT__FAULT_REFUSED;
-}
-
 /* Checks that a connected client's certificate is still valid and not revoked, and updates `stamp`
  * if it is. The full check runs only if the revocations have changed, the TLS files were reloaded
  * or the certificate's time is over. Otherwise the call costs two atomic loads and a look at the

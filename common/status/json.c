@@ -161,7 +161,6 @@ void status_add_member_json(json_t *object, const struct cluster_view *view,
 	add_resources(object, status);
 	json_put(object, "digest", json_from_bytes(status->digest.data, status->digest.len));
 	add_audit(object, status);
-	add_damage(object, member);
 	json_t *peers = json_put(object, "peers", json_array()),
 	       *counters = json_put(object, "counters", json_object());
 	for (size_t i = 0; i < status->n_peers; i++)
@@ -169,6 +168,7 @@ void status_add_member_json(json_t *object, const struct cluster_view *view,
 	for (size_t i = 0; i < status->n_counters; i++)
 		json_put_unsigned(counters, status->counters[i]->name, status->counters[i]->value);
 	add_trouble(object, view, member);
+	add_damage(object, member);
 }
 
 static void add_listed(json_t *object, const struct cluster_view *view,
@@ -199,8 +199,8 @@ static void add_unlisted(json_t *object, const struct cluster_view *view,
 		json_put_bool(object, "witness", true);
 	json_put_text(object, "role", view_name_role(view, member));
 	json_put_text(object, "state", view_name_state(member));
-	add_damage(object, member);
 	add_trouble(object, view, member);
+	add_damage(object, member);
 }
 
 /* ---- the cluster */

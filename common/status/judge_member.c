@@ -151,7 +151,8 @@ static void judge_contact(const struct judging *judging, const struct view_membe
 	if (!member->is_isolated)
 		return;
 	for (size_t i = 0; i < view->count; i++)
-		suspended += view->members[i].is_voter && view->members[i].is_suspended;
+		suspended += view->members[i].is_voter && view->members[i].is_suspended &&
+		             !has_damaged_state(&view->members[i]);
 	if (member->vitals.numbers[VITAL_IS_OUTSIDE] > 0 && member->has_answered)
 		judge_report(judging, FINDING_NOT_A_MEMBER, name, NO_DETAILS);
 	else if (!view->has_majority && member->has_answered && suspended)

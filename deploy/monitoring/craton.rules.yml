@@ -311,7 +311,7 @@ groups:
           description: "Free space on the file system of [node] state. A node with a full disk takes no changes."
 
       - alert: CratonDiskWriteFailed
-        expr: max_over_time(craton_raft_suspended[5m]) == 1
+        expr: max_over_time(craton_raft_suspended[5m]) == 1 unless max_over_time(craton_state_damaged[5m]) == 1
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} cannot write to its disk"

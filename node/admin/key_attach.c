@@ -232,8 +232,8 @@ static CK_RV choose_test_input(struct attaching *attaching)
 	free(keys);
 
 	if (rv == CKR_ENCRYPTED_DATA_INVALID)
-		rv = domain_mac(context->node->domain, "resident test input", NULL, 0,
-		                attaching->test_input);
+		rv = domain_mac_confirmed(context->node->domain, "resident test input", NULL, 0,
+		                          attaching->test_input);
 	return context_check_rv(context, rv);
 }
 

@@ -20,6 +20,7 @@
 #include "store/destroyed.h"
 #include "store/members.h"
 #include "store/transfer/refounding.h"
+#include "store/repair.h"
 #include "store/size.h"
 #include "store/former_domains.h"
 #include <stdio.h>
@@ -151,10 +152,13 @@ static void describe_isolation(const struct consensus_status *consensus, char *t
 static char *describe_wait(struct node *node, const struct consensus_status *consensus)
 {
 	struct complaint why;
+	struct complaint damage = damage_get_disk(&node->damage).unrepaired;
 	char text[sizeof why.text + 256] = "";
 	node_token_why(node, &why);
 	if (*why.text)
 		snprintf(text, sizeof text, "waits for its token: %s", why.text);
+	else if (*damage.text)
+		snprintf(text, sizeof text, "has damage in its state folder: %s", damage.text);
 	else if (consensus_is_suspended(node->consensus, &why))
 		snprintf(text, sizeof text,
 		         "cannot write to its disk (%s), so it takes no changes and %s; free space "
@@ -346,8 +350,11 @@ static Craton__Status *build_own_status(struct node *node, const struct consensu
 static Craton__Status *build_status(struct node *node, const struct consensus_status *consensus,
                                     bool names_keys)
 {
+	directory_take_failed_read();
 	Craton__Status *body = build_own_status(node, consensus);
-	if (!body || add_cluster_facts(node, names_keys, body))
+	if (!body)
+		return NULL;
+	if (add_cluster_facts(node, names_keys, body) && !directory_take_failed_read())
 		return body;
 
 	/* Half of the facts would be taken for all of them. */

@@ -25,6 +25,8 @@ static void describe_token(struct node *node, struct vitals *out)
 	out->numbers[VITAL_TOKEN_EXPOSES] = *exposure.by_other.text != '\0';
 	out->numbers[VITAL_PAIR_ID] = domain_pair_id(node->domain);
 	out->numbers[VITAL_DISCLOSURE] = domain_disclosure_flags(node->domain);
+	out->numbers[VITAL_KEYS_UNOPENED] = (int64_t)key_cache_list_damaged(node->key_cache, NULL,
+	                                                                    0);
 }
 
 static void describe_consensus(struct node *node, const struct consensus_status *consensus,

@@ -6,6 +6,7 @@
 #include "node/request/contact.h"
 #include "node/request/source.h"
 #include "node/scrub/scrub.h"
+#include "store/read/walk.h"
 #include "store/transfer/refounding.h"
 #include <string.h>
 
@@ -20,10 +21,18 @@ CK_RV answer_verify_state(struct context *context)
 
 	context->reply->may_be_stale = !contact_catch_up(context);
 
+	/* This comes first, because the repair after the check may hold up readers. */
+	enum err place_err = directory_walk_find_end(node->directory, &body->last_place);
+	if (place_err != ERR_OK)
+		body->last_place = INT64_MAX;
+
 	struct complaint why = { "" };
 	enum err err = scrub_check_now(node, &why);
+	if (err == ERR_OK)
+		err = place_err;
 	if (err != ERR_DAMAGED)
-		return context_fail_err(context, err, "checking the state folder");
+		return context_fail_err(context, err,
+		                        *why.text ? why.text : "checking the state folder");
 
 	body->damage = strdup(*why.text ? why.text : "the directory is damaged");
 	return body->damage ? CKR_OK : CKR_HOST_MEMORY;
@@ -32,12 +41,6 @@ CK_RV answer_verify_state(struct context *context)
 void audit_verify_state(struct audit *audit)
 {
 	log_audit(audit, "verify state");
-}
-
-CK_RV answer_verify_objects(struct context *context)
-{
-	return context_fail(context, CRATON__FAULT__FAULT_UNABLE,
-	                    "this node cannot verify objects");
 }
 
 /* ---- the record */

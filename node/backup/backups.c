@@ -228,18 +228,21 @@ static enum err authenticate(struct node *node, const uint8_t hash[SHA256_SIZE],
                              uint8_t mac[SHA256_SIZE], struct complaint *complaint)
 {
 	token_begin_use(node->token, TOKEN_USE_SHORT, 0);
-	CK_RV rv = domain_mac(node->domain, BACKUP_PURPOSE, &(struct bytes){ hash, SHA256_SIZE }, 1,
-	                      mac);
+	CK_RV rv = domain_mac_confirmed(node->domain, BACKUP_PURPOSE,
+	                                &(struct bytes){ hash, SHA256_SIZE }, 1, mac);
 	token_end_use(node->token, TOKEN_USE_SHORT);
 	if (rv == CKR_OK)
 		return ERR_OK;
+
+	if (rv == CKR_WRONG_RESULT)
+		health_ask_for_self_test(node->health);
 	health_tell(node->health);
 	return complain(complaint, ERR_NOT_YET, "its token failed to authenticate the backup: %s",
 	                answer_describe(rv).text);
 }
 
 /* ERR_BUSY: the disk is nearly full; ERR_NOT_YET: the token does not authenticate it; ERR_CLOSED:
- * it is not wanted any more; ERR_NO_MEMORY, ERR_IO. */
+ * it is not wanted any more; ERR_DAMAGED, ERR_NO_MEMORY, ERR_IO. */
 static enum err write_contents(struct backups *backups, struct backup *backup)
 {
 	Craton__MemberListReply *nodes = NULL;

@@ -11,6 +11,7 @@
 #include "node/tls/client_chains.h"
 #include "node/server/server.h"
 #include "store/members.h"
+#include "store/repair.h"
 #include "store/transfer/refounding.h"
 #include "common/messages/bytes.h"
 #include "common/messages/envelope.h"
@@ -421,6 +422,26 @@ static void set_fault(Craton__Reply *reply, Craton__Fault fault, const char *com
 		reply->complaint = copy;
 }
 
+static enum err refuse_as_damaged(Craton__Reply *reply)
+{
+	set_fault(reply, CRATON__FAULT__FAULT_NOT_SERVING, "this node's directory is damaged");
+	return ERR_DAMAGED;
+}
+
+/* After a failed read, the greeting may lack the cluster's id or the revoked nodes. Only an
+ * administrator's command gets it then, to see the node's status. */
+static enum err welcome_client(struct node *node, const struct client *client,
+                               const Craton__Hello *hello, Craton__Reply *reply)
+{
+	if (!hello_body(node, reply))
+		return ERR_NO_MEMORY;
+
+	bool has_revoked_keys = reply_add_revoked_keys(node, reply);
+	if (!directory_take_failed_read())
+		return has_revoked_keys ? ERR_OK : ERR_NO_MEMORY;
+	return client->may_administer && hello->wants_health ? ERR_OK : refuse_as_damaged(reply);
+}
+
 /* A revocation code in the reply tells the client that other members refuse it too. A node that is
  * out of contact may lack the record of a new key, so it sends the code only for a revoked key. */
 static void refuse_certificate(struct node *node, const struct client *client,
@@ -461,12 +482,15 @@ static enum err greet(struct connection *connection, struct client *client,
 	reply->index = consensus_applied(node->consensus);
 	reply->duty = (Craton__Duty)atomic_load(&node->settings.duty);
 
+	directory_take_failed_read();
 	enum err err = ERR_REFUSED;
 	struct trust_verdict verdict = trust_check_client(node, client->certificate,
 	                                                  &client->trust);
 	if (request->hello->protocol != PROTOCOL)
 		set_fault(reply, CRATON__FAULT__FAULT_MALFORMED,
 		          "unsupported protocol version: this node speaks protocol 1");
+	else if (directory_take_failed_read())
+		refuse_as_damaged(reply);
 	else if (!heed_verdict(connection, verdict))
 		refuse_certificate(node, client, verdict, reply);
 	else if (!access_allowed(node->config, &client->identity))
@@ -492,17 +516,8 @@ static enum err greet(struct connection *connection, struct client *client,
 		}
 	}
 
-	if (err == ERR_OK && !hello_body(node, reply))
-		err = ERR_NO_MEMORY;
-
-	/* Root on this host needs no list of revoked nodes, and must see the status of a damaged
-	 * node. */
-	bool is_local_admin = client->may_administer && !client->certificate;
-	if (err == ERR_OK && !reply_add_revoked_keys(node, reply) && !is_local_admin) {
-		set_fault(reply, CRATON__FAULT__FAULT_NOT_SERVING,
-		          "the revocations cannot be read");
-		err = ERR_REFUSED;
-	}
+	if (err == ERR_OK)
+		err = welcome_client(node, client, request->hello, reply);
 	if (err == ERR_OK && !diagnosis_add_health(node, client, request->hello, reply->hello))
 		err = ERR_NO_MEMORY;
 

@@ -3,6 +3,7 @@
 #include "node/request/change.h"
 #include "node/request/contact.h"
 #include "store/members.h"
+#include "store/repair.h"
 #include <stdlib.h>
 
 #define PATIENCE_MS_MAX 600000
@@ -116,7 +117,7 @@ static bool check_certificate(struct context *context)
 	                                                       &client->trust);
 	const char *rejection = verdict.rejection;
 	if (rejection)
-		context_fail(context, trust_choose_fault(verdict), "%s", rejection);
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED, "%s", rejection);
 	return !rejection;
 }
 
@@ -228,6 +229,24 @@ static void name_waiting_act(Craton__Reply *reply, uint32_t act)
 		reply->waiting_act->id = act;
 }
 
+/* A handler may have taken a failed read for an absent row, so its whole answer is dropped. Only
+ * the requests that report damage keep theirs. */
+static void withhold_reply(struct context *context)
+{
+	const Craton__Request *request = context->request;
+	Craton__Reply *reply = context->reply;
+	bool reports_damage = request->body_case == BODY(VERIFY_STATE) ||
+	                      (reply->body_case == CRATON__REPLY__BODY_STATUS &&
+	                       reply->status->is_partial);
+	if (reports_damage)
+		return;
+
+	reply_drop_body(reply);
+	reply->may_differ = false;
+	context_clear_fault(context);
+	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node's directory is damaged");
+}
+
 /* The index is read last, so every change that the reply shows was applied at or before it. */
 Craton__Reply *dispatch_request(struct node *node, struct client *client,
                                 const Craton__Request *request)
@@ -249,10 +268,13 @@ Craton__Reply *dispatch_request(struct node *node, struct client *client,
 
 	count_one(&node->counters, COUNTER_CALLS);
 	count_begin_request(client);
+	directory_take_failed_read();
 	if (request->body_case == BODY(WRAP_KEY) || request->body_case == BODY(UNWRAP_KEY))
 		run_transport_handler(&context);
 	else
 		run_handler(&context);
+	if (directory_take_failed_read())
+		withhold_reply(&context);
 	count_end_request(&context);
 
 	if (context.waiting_act && reply->fault == CRATON__FAULT__FAULT_REFUSED)

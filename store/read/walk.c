@@ -70,7 +70,7 @@ enum err directory_walk_destroyed(struct directory *directory, uint64_t after,
 	return err;
 }
 
-enum err directory_last_place(struct directory *directory, uint64_t *out)
+enum err directory_walk_find_end(struct directory *directory, uint64_t *out)
 {
 	struct database *reader = NULL;
 	enum err err = readers_borrow(directory->readers, &reader);

@@ -24,4 +24,4 @@ enum err directory_walk_destroyed(struct directory *directory, uint64_t after,
                                   struct walked_object *out);
 
 /* Reads the place of the newest object, or 0 if there is none. */
-enum err directory_last_place(struct directory *directory, uint64_t *out);
+enum err directory_walk_find_end(struct directory *directory, uint64_t *out);

@@ -205,7 +205,7 @@ static void missing_facts_are_unknown(void)
 
 	prepare_cluster(NODES);
 	leader->level = 3;
-	CHECK_LINES("follower? authority_timer? client_timers? approvers?");
+	CHECK_LINES("follower? verify~ authority_timer? client_timers? approvers?");
 }
 
 static void no_check_passes_without_a_majority(void)

@@ -124,7 +124,7 @@ static void reset_nodes(void)
 	recorded = "nothing";
 }
 
-static void check_run(const char *record, const char *text)
+static void check_verify(const char *record, const char *text)
 {
 	runner_check("cluster verify -c conf", strcmp(record, "passed") != 0, text);
 	CU_ASSERT_STRING_EQUAL(recorded, record);
@@ -134,7 +134,7 @@ static void check_run(const char *record, const char *text)
 static void pages_of_different_sizes_are_merged(void)
 {
 	b.outages = 1;
-	check_run("passed", "opened from their seals: 700\n");
+	check_verify("passed", "opened from their seals: 700\n");
 }
 
 static void verdict_depends_on_all_members(void)
@@ -154,44 +154,44 @@ static void verdict_depends_on_all_members(void)
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		a.odd_result = cases[i].on_a;
 		b.odd_result = cases[i].on_b;
-		check_run(cases[i].record, cases[i].text);
+		check_verify(cases[i].record, cases[i].text);
 	}
 }
 
 static void only_a_lasting_difference_fails(void)
 {
 	a.lacks_odd = true;
-	check_run("failed", "a: missing");
+	check_verify("failed", "a: missing");
 	b.odd_fingerprint = 1;
-	check_run("failed", "differs between the members");
+	check_verify("failed", "differs between the members");
 	a.loses_odd = b.lacks_odd = true;
-	check_run("passed", "Passed");
+	check_verify("passed", "Passed");
 }
 
 static void damaged_state_fails_although_all_keys_open(void)
 {
 	b.damage = "the snapshot is damaged";
-	check_run("failed", "b: the snapshot is damaged");
+	check_verify("failed", "b: the snapshot is damaged");
 }
 
 static void unchecked_member_keeps_the_run_from_passing(void)
 {
 	b.level = VERIFY_LEVEL - 1;
-	check_run("nothing", "cannot verify; upgrade it");
+	check_verify("nothing", "cannot verify; upgrade it");
 	b.is_stale = true;
-	check_run("nothing", "may lack keys");
+	check_verify("nothing", "may lack keys");
 
 	a.odd_result = RESULT(UNSUPPORTED);
 	b.outages = UINT32_MAX;
-	check_run("nothing", "not tried: 1");
+	check_verify("nothing", "not tried: 1");
 }
 
 static void malformed_page_ends_the_walk_of_its_member(void)
 {
 	b.repeats_page = true;
-	check_run("nothing", "does not match");
+	check_verify("nothing", "does not match");
 	b.odd_result = RESULT(NOT_HELD) + 1;
-	check_run("nothing", "does not match");
+	check_verify("nothing", "does not match");
 }
 
 static void start_nodes(void)

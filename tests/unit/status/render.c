@@ -254,7 +254,10 @@ static void member_keeps_its_released_fields_in_their_order(void)
 		"\"caf\\\\xe9\",\"token_serial\":\"\",\"certificate_seconds\":5,"
 		"\"digest\":\"\",\"peers\":[{\"name\":\"b\",\"voter\":true,\"connected\":false,"
 		"\"heard_ms_ago\":0,\"match_index\":0,\"duty\":\"active\","
-		"\"version\":\"0.3.0\"}],\"counters\":{},\"healthy\":true,\"trouble\":\"\"},"
+		"\"version\":\"0.3.0\"}],\"counters\":{},\"healthy\":true,\"trouble\":\"\","
+		"\"damage\":{\"unrepaired\":\"\",\"repairs\":0,\"repaired_seconds_ago\":null,"
+		"\"checked_seconds_ago\":null,\"failing_algorithms\":\"\",\"wrong_results\":0,"
+		"\"keys_unopened\":0}},"
 		"{\"name\":\"b\",\"address\":\"host:7400\",\"reachable\":false,\"complaint\":\"no "
 		"answer\",\"removed\":false}],\"unnamed\":[],");
 }

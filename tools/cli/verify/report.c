@@ -163,7 +163,7 @@ static struct complaint explain_gap(const struct verify_member *member)
 	struct complaint gap = { "" };
 	if (member->err != ERR_OK)
 		return member->complaint;
-	if (member->is_stale)
+	if (member->is_stale && !*member->damage.text)
 		complain(&gap, ERR_OK,
 		         "%s: it has no contact with a majority, so it may lack keys; see `craton "
 		         "status`",
