@@ -292,7 +292,7 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 	call.signature = (struct bytes){ crypt->signature.data, crypt->signature.len };
 
 	struct buf out;
-	const struct parameter_set *set = parameter_set_of(&call.key);
+	const struct parameter_set *set = key_call_find_set(&call);
 	buf_init(&out, crypt->data.len + RESULT_MARGIN + (set ? set->signature_size : 0));
 
 	struct route route;

@@ -6,7 +6,6 @@
 #include "backend/token/answer.h"
 #include "node/crypt/resident_use.h"
 #include "node/proof/proof.h"
-#include "common/cryptoki/parameter_set.h"
 
 struct key_call key_call_make(const struct context *context, CK_FLAGS use,
                               const Craton__Mechanism *wire, const struct loaded_key *key,
@@ -70,7 +69,7 @@ CK_RV key_call_admit(struct context *context, const struct key_call *call)
 	bool takes_rsa_block = (call->row.type == CKM_RSA_X_509 ||
 	                        call->row.type == CKM_RSA_PKCS) &&
 	                       (call->use & (CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT));
-	if (are_unlike || verifies_mac(call) || takes_rsa_block || parameter_set_of(&call->key))
+	if (are_unlike || verifies_mac(call) || takes_rsa_block || key_call_find_set(call))
 		return input_check(call);
 	return CKR_OK;
 }

@@ -3,6 +3,7 @@
  * token. See docs/architecture.md, "When a token fails". */
 #pragma once
 #include "backend/key/use/key_cache.h"
+#include "common/cryptoki/parameter_set.h"
 #include "node/request/context.h"
 #include "node/rules/input.h"
 
@@ -24,6 +25,15 @@ struct call_keys {
 struct key_call key_call_make(const struct context *context, CK_FLAGS use,
                               const Craton__Mechanism *wire, const struct loaded_key *key,
                               const Craton__Object *other);
+
+/* Returns the parameter set of the call's key, or NULL. Most mechanisms take no such key, which
+ * saves a search through all its attributes. */
+static inline const struct parameter_set *key_call_find_set(const struct key_call *call)
+{
+	if (call->row.facts && call->row.facts->result != RESULT_PARAMETER_SET)
+		return NULL;
+	return parameter_set_of(&call->key);
+}
 
 /* Checks a call before it goes to the token, and returns CKR_OK or the code for the application.
  * Refuses a call that exceeds the client's rights. Also refuses a wrong input if the members have
