@@ -144,7 +144,7 @@ CK_RV operate_read_value(struct token *token, const struct loaded_key *key, stru
 	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation }, &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = transfer_read_value(token_module(token), session, key->handle, CKA_VALUE, &value);
+	rv = transfer_read_twice(token_module(token), session, key->handle, CKA_VALUE, &value);
 	token_return(token, session, rv);
 	uint64_t size = attribute_list_ulong(&view, CKA_VALUE_LEN, UINT64_MAX); /* a token may have left zeros behind the key */
 	if (rv == CKR_OK)

@@ -31,13 +31,19 @@ static bool has_wrong_size(const Craton__Object *object)
 	                            attribute_list_ulong(&list, CKA_VALUE_LEN, type->sizes[0]));
 }
 
-/* A generated key on a curve is like its sample, or has been unsealed already (seal_key). */
+/* A generated key on a curve is like its sample, or has been unsealed already (seal_check_curve).
+ */
 static bool needs_trial(const Craton__Object *object, enum key_origin origin)
 {
 	struct attribute_list list = object_list(object);
 	uint64_t size = attribute_list_ulong(&list, CKA_VALUE_LEN, USUAL_SECRET_SIZE_MIN);
 
 	if (!object->sealed)
+		return false;
+
+	/* The proof of a stored key's seal has just opened it. */
+	if (object_is_stored(object) &&
+	    (origin != ORIGIN_UNWRAPPED || object_class(object) != CKO_PRIVATE_KEY))
 		return false;
 	if (object_class(object) == CKO_SECRET_KEY)
 		return size && (size < USUAL_SECRET_SIZE_MIN || size > USUAL_SECRET_SIZE_MAX);
