@@ -197,6 +197,38 @@ static void repeated_random_bytes_are_discarded(void)
 	}
 }
 
+static CK_RV generate_secret(CK_MECHANISM_TYPE type, uint64_t size)
+{
+	struct template template_ = { .count = 0 };
+	template_number(&template_, CKA_VALUE_LEN, size);
+
+	Craton__Mechanism mechanism = mechanism_of(type);
+	Craton__GenerateKey body = CRATON__GENERATE_KEY__INIT;
+	body.mechanism = &mechanism;
+	body.attributes = template_.list;
+	body.n_attributes = template_.count;
+	REQUEST(GENERATE_KEY, generate_key, body);
+	return send_request(&request);
+}
+
+static void repeated_keys_are_discarded(void)
+{
+	begin();
+	falsify("stuck", "C_GenerateKey", 0, LASTING);
+	CHECK_EQUAL(generate_secret(CKM_AES_KEY_GEN, 32), CKR_OK);
+	CHECK_EQUAL(generate_secret(CKM_AES_KEY_GEN, 32), CKR_DEVICE_ERROR);
+
+	/* A sound token may repeat a short key. */
+	for (int i = 0; i < 2; i++)
+		CHECK_EQUAL(generate_secret(CKM_GENERIC_SECRET_KEY_GEN, 8), CKR_OK);
+
+	uint64_t before = count_wrong_results();
+	falsify("stuck", "C_GenerateKeyPair", 0, 2);
+	for (int i = 0; i < 2; i++)
+		reply_free(generate_private_key(CKM_EC_KEY_PAIR_GEN, false).reply);
+	CHECK_EQUAL(count_wrong_results(), before + 1);
+}
+
 /* ---- The self-test */
 
 static struct self_test *create_self_test(void)
@@ -298,4 +330,5 @@ static void tear_down(void)
 
 TESTS_WITH("token results", NULL, tear_down, SAY(wrong_rsa_result_never_leaves_the_node),
            SAY(setting_checks_other_results), SAY(repeated_random_bytes_are_discarded),
-           SAY(self_test_names_each_lasting_fault), SAY(token_fails_only_while_its_fault_lasts))
+           SAY(repeated_keys_are_discarded), SAY(self_test_names_each_lasting_fault),
+           SAY(token_fails_only_while_its_fault_lasts))
