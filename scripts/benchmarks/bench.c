@@ -43,6 +43,7 @@ static const char help[] =
 	"destroyed),\n"
 	"      create (an EC pair), create-aes (an AES key), seal (an EC pair made, wrapped and\n"
 	"      authenticated), cbc, parts (HMAC in three parts), find (an object by its label),\n"
+	"      rsa (a signature with a persistent RSA-2048 key),\n"
 	"      ml-dsa (ML-DSA-65), ml-kem (an AES key decapsulated with ML-KEM-768 and destroyed)\n"
 	"options: --session: session keys instead of persistent ones; --size BYTES of data a call\n"
 	"CRATON_MODULE, CRATON_SLOT_LABEL and CRATON_PIN name module, token and PIN, as after `. "

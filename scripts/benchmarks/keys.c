@@ -14,7 +14,7 @@ static void name_pair(char label[32], long number)
 	snprintf(label, 32, "bench-key-%06ld", number);
 }
 
-static void make_pair(struct module *module, const char *label)
+CK_OBJECT_HANDLE keys_make_pair(struct module *module, const char *label)
 {
 	CK_BBOOL yes = CK_TRUE;
 	CK_ULONG bits = KEY_BITS;
@@ -40,6 +40,7 @@ static void make_pair(struct module *module, const char *label)
 			    sizeof public_key / sizeof *public_key, private_key,
 			    sizeof private_key / sizeof *private_key, &handles[0], &handles[1]),
 	            "C_GenerateKeyPair");
+	return handles[1];
 }
 
 void keys_make(struct module *module, long pairs)
@@ -47,7 +48,7 @@ void keys_make(struct module *module, long pairs)
 	for (long i = 0; i < pairs; i++) {
 		char label[32];
 		name_pair(label, i);
-		make_pair(module, label);
+		keys_make_pair(module, label);
 	}
 }
 

@@ -3,6 +3,9 @@
 #pragma once
 #include "scripts/benchmarks/module.h"
 
+/* Generates a persistent RSA-2048 pair, and returns its private key. */
+CK_OBJECT_HANDLE keys_make_pair(struct module *module, const char *label);
+
 /* Both end the process if a call fails. */
 void keys_make(struct module *module, long pairs);
 /* `count` of that many pairs, far from each other: each private key signs and decrypts what its

@@ -1,4 +1,5 @@
 #include "scripts/benchmarks/task.h"
+#include "scripts/benchmarks/keys.h"
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,6 +48,13 @@ static void prepare_ecdsa(struct task_context *context)
 		context->key = module_make_ec(context->module, context->session,
 		                              context->options->persistent, "bench-sign")
 		                       .private_key;
+}
+
+static void prepare_rsa(struct task_context *context)
+{
+	context->key = module_find(context->module, context->session, CKO_PRIVATE_KEY, "bench-rsa");
+	if (context->key == CK_INVALID_HANDLE)
+		context->key = keys_make_pair(context->module, "bench-rsa");
 }
 
 static void prepare_hmac(struct task_context *context)
@@ -189,6 +197,11 @@ static void run_sign(struct task_context *context, CK_MECHANISM *mechanism)
 static void run_ecdsa(struct task_context *context)
 {
 	run_sign(context, &(CK_MECHANISM){ CKM_ECDSA, NULL, 0 });
+}
+
+static void run_rsa(struct task_context *context)
+{
+	run_sign(context, &(CK_MECHANISM){ CKM_SHA256_RSA_PKCS, NULL, 0 });
 }
 
 static void run_ml_dsa(struct task_context *context)
@@ -337,6 +350,7 @@ static const struct task tasks[] = {
 	{ "random", 32, prepare_nothing, run_random },
 	{ "hmac", 64, prepare_hmac, run_hmac },
 	{ "gcm", 1024, prepare_aes, run_gcm },
+	{ "rsa", 32, prepare_rsa, run_rsa },
 	{ "ecdsa", 32, prepare_ecdsa, run_ecdsa },
 	{ "ml-dsa", 32, prepare_ml_dsa, run_ml_dsa },
 	{ "ml-kem", 0, prepare_ml_kem, run_ml_kem },
