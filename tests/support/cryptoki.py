@@ -90,9 +90,13 @@ class Module:
 
     def __enter__(self):
         self.call("Initialize", (c_ulong * 6)(0, 0, 0, 0, CKF_OS_LOCKING_OK, 0))
-        self.slot = self.find_slot(self.label.encode())
-        pin = self.pin.encode()
-        Session(self).call("Login", CKU_USER, pin, len(pin))
+        try:
+            self.slot = self.find_slot(self.label.encode())
+            pin = self.pin.encode()
+            Session(self).call("Login", CKU_USER, pin, len(pin))
+        except BaseException:
+            self.call("Finalize", None)
+            raise
         return self
 
     def __exit__(self, *_):

@@ -18,9 +18,11 @@ def read_bytes(path):
 
 
 def overwrite(path, offset, data):
-    """In place, so that a process that has the file open sees it."""
+    """In place, so that a process that has the file open sees it. Like a bad disk, it leaves the file's time as it was."""
     with open(path, "r+b") as file:
+        before = os.stat(file.fileno())
         os.pwrite(file.fileno(), data, offset)
+        os.utime(file.fileno(), ns=(before.st_atime_ns, before.st_mtime_ns))
 
 
 def flip_bit(path, offset, bit=0):
@@ -53,13 +55,17 @@ class DamageCluster(DevCluster):
             write(path, present.replace(head, f"{section}\n") if head in present else f"{present}\n{section}\n")
 
     @contextlib.contextmanager
-    def open_session(self, *names, more=""):
-        """A session of this process that has logged in, and knows only these members. One can be open at a time."""
+    def open_session_with(self, conf):
+        """A session of this process that has logged in. One can be open at a time."""
         environment = self.read_environment()
-        os.environ["CRATON_CONF"] = f"{self.folder}/session.conf"
-        self.write_application_conf(os.environ["CRATON_CONF"], names, more)
+        os.environ["CRATON_CONF"] = conf
         with Module(environment["CRATON_MODULE"], environment["CRATON_SLOT_LABEL"], environment["CRATON_PIN"]) as module:
             yield Session(module)
+
+    def open_session(self, *names, more=""):
+        """The same for an application that knows only these members."""
+        self.write_application_conf(f"{self.folder}/session.conf", names, more)
+        return self.open_session_with(f"{self.folder}/session.conf")
 
     def falsify(self, name, function, effect="result", count=1, **more):
         """Orders `count` wrong results, or lasting ones with 0. `more` has nth, mechanism, attribute or bit (tests/fault/token/wrong.h)."""

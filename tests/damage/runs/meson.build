@@ -1,0 +1,15 @@
+# Silent damage to one node of a real cluster (run). `scripts/soak damage` injects 1,000 faults.
+damage_run_depends = [fault_token, fault_disk, prime_pool, craton, cratond, craton_pkcs11]
+damage_run_env = ['CRATON_BUILD=' + meson.project_build_root()]
+damage_short_run = ['--seed', '2', '--each',
+  'wrong-result:C_WrapKey:running',
+  'flipped-bit:key:running',
+  'wrong-key:C_WrapKey:running',
+  'older-page:directory.db:stopped',
+  'read-error:snapshots/*.snapshot:stopped',
+  'zeroed-page:state:stopped',
+]
+test('damage: short run', find_program('run'), args: damage_short_run, suite: ['damage', 'fault'],
+  depends: damage_run_depends, env: damage_run_env, timeout: 900)
+test('damage: short run fails on 0.5.0', find_program('control'), args: damage_short_run, suite: ['damage', 'fault', 'integration'],
+  depends: damage_run_depends, env: damage_run_env, timeout: 900)
