@@ -53,10 +53,15 @@ static Craton__VerifyResult classify_sound(struct node *node, const Craton__Obje
 	               : CRATON__VERIFY_RESULT__VERIFY_NOT_HELD;
 }
 
-/* Among tokens of one model, a refusal is a failure, unless the members' tests have foreseen it. */
+/* A refusal is excused if the members' tests have foreseen it, or if a token of another model may
+ * have made the key. But every token supports AES-256, which the domain keys use. */
 static bool may_lack_support(const struct node *node, const Craton__Object *object)
 {
-	return proofs_are_tokens_unlike(node) || proofs_open_elsewhere(node, object);
+	struct attribute_list attributes = object_list(object);
+	bool is_aes_256 = object_key_type(object) == CKK_AES &&
+	                  attribute_list_ulong(&attributes, CKA_VALUE_LEN, 0) == 32;
+	return proofs_open_elsewhere(node, object) ||
+	       (proofs_are_tokens_unlike(node) && !is_aes_256);
 }
 
 static CK_RV judge_object(struct context *context, const Craton__Object *object,

@@ -281,6 +281,7 @@ enum verify_outcome verify_report_run(struct verify_run *run)
 
 	enum verify_outcome outcome = judge_run(run);
 	printf("\n%s\n", words[outcome].text);
+	fflush(stdout);
 	json_put_text(json_result(), "result", words[outcome].name);
 	return outcome;
 }
