@@ -1,11 +1,13 @@
 /* The tests for which the survey has no question: random bytes, new keys, and the domain keys. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/physical.h"
+#include "backend/selftest/result_check.h"
 #include "backend/selftest/selftest_private.h"
 #include "backend/survey/sample.h"
 #include "backend/token/answer.h"
 
 #define RANDOM_SIZE 32
+#define SIGNATURE_SIZE_MAX 256
 
 /* Returns the first kind of key of this `type` that the token generates, or SAMPLE_KIND_NONE. */
 static size_t find_kind(const struct capabilities *found, CK_KEY_TYPE type)
@@ -32,6 +34,46 @@ static CK_RV test_random(struct self_test *self)
 	return rv;
 }
 
+/* Checks a signature of the private EC key `object` with its CKA_PUBLIC_KEY_INFO. */
+static CK_RV sign_and_verify(struct self_test *self, const Craton__Object *object)
+{
+	static const uint8_t digest[SHA256_SIZE] = { 1 };
+	struct question_keys keys = { .survey = &self->survey, .cache = self->own_cache };
+	struct loaded_key *key;
+	CK_RV rv = question_keys_borrow(&keys, object, &key);
+	if (rv != CKR_OK)
+		return rv;
+
+	struct token *token = domain_token(self->survey.domain);
+	struct token_result result = {
+		.kind = CRATON__CRYPT_KIND__SIGN,
+		.mechanism = &(CK_MECHANISM){ CKM_ECDSA, NULL, 0 },
+		.key = key,
+		.input = { digest, sizeof digest },
+	};
+	struct buf signature;
+	buf_init(&signature, SIGNATURE_SIZE_MAX);
+	rv = operate(token, result.kind, result.mechanism, key, digest, sizeof digest, NULL, 0,
+	             &signature);
+	result.output = bytes_of_buf(&signature);
+	if (rv == CKR_OK)
+		rv = result_check(token, &result, true);
+
+	buf_finish(&signature);
+	key_cache_return(keys.cache, key);
+	question_keys_unload(keys.cache, object);
+	return rv;
+}
+
+/* If the survey's sample fails too, the fault is in signing, which has its own test. */
+static bool is_pair_mismatched(struct self_test *self, size_t kind, const Craton__Object *key)
+{
+	return capabilities_find(&self->found, CKM_ECDSA) &&
+	       sign_and_verify(self, key) == CKR_WRONG_RESULT &&
+	       sign_and_verify(self, test_keys_find_sample(&self->found, kind)) == CKR_OK &&
+	       sign_and_verify(self, key) == CKR_WRONG_RESULT;
+}
+
 /* Sets *out to a new secret key, or to the public key of a new pair. The caller frees it, also
  * after a failure. */
 static CK_RV generate_of_type(struct self_test *self, CK_KEY_TYPE type, Craton__Object **out)
@@ -44,6 +86,9 @@ static CK_RV generate_of_type(struct self_test *self, CK_KEY_TYPE type, Craton__
 
 	CK_RV rv = test_keys_generate(self, kind, key_type_find(type)->main_uses, out,
 	                              &public_object);
+	if (rv == CKR_OK && public_object && is_pair_mismatched(self, kind, *out))
+		rv = CKR_WRONG_RESULT;
+
 	if (public_object) {
 		craton__object__free_unpacked(*out, NULL);
 		*out = public_object;

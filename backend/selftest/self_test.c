@@ -33,8 +33,9 @@ struct self_test *self_test_create(struct domain *domain, const struct capabilit
 
 	test->count = ALGORITHM_FIRST_WITH_KEY + list_known_answers(found, NULL);
 	test->list = calloc(test->count, sizeof *test->list);
-	if (!test->list) {
-		free(test);
+	test->own_cache = key_cache_create(domain, 1);
+	if (!test->list || !test->own_cache) {
+		self_test_destroy(test);
 		return NULL;
 	}
 
@@ -55,6 +56,7 @@ void self_test_destroy(struct self_test *test)
 
 	for (size_t kind = 0; kind < TRIAL_KEYS_MAX; kind++)
 		test_keys_discard(&test->keys[kind]);
+	key_cache_destroy(test->own_cache);
 	free(test->list);
 	free(test);
 }

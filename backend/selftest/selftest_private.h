@@ -27,7 +27,9 @@ struct self_test {
 	struct survey survey;
 	struct capabilities found;
 
-	struct key_cache *node_cache;
+	/* The cache of the applications' keys, and one for the keys that own_tests.c generates. */
+	struct key_cache *node_cache, *own_cache;
+
 	struct repeats repeats;
 
 	/* The keys of each kind, which are made when they are first needed. */

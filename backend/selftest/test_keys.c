@@ -47,7 +47,7 @@ CK_RV test_keys_generate(struct self_test *self, size_t kind, CK_FLAGS uses,
 		rv = generate_key(self->survey.domain, &mechanism, *object);
 
 	/* A new key would wait in the token for its first use. */
-	question_keys_unload(self->node_cache, *object);
+	question_keys_unload(self->own_cache, *object);
 	return rv;
 }
 

@@ -144,7 +144,8 @@ CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECH
 	CK_RV rv = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len,
 	                      object);
 
-	for (size_t i = 1; rv != CKR_OK && i < route->mechanism_count; i++) {
+	for (size_t i = 1; rv != CKR_OK && rv != CKR_WRONG_RESULT && i < route->mechanism_count;
+	     i++) {
 		mechanism->mechanism = route->mechanisms[i];
 		CK_RV next = length ? object_set_number(object, CKA_VALUE_LEN, length) : CKR_OK;
 		if (next == CKR_OK)

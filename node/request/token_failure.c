@@ -72,8 +72,16 @@ static bool has_client_numbers(const struct context *context)
 		return attribute_list_get(&wanted, CKA_PRIME) != NULL;
 	}
 
-	return context->failure.has_imported_key || request->body_case == BODY(CREATE_OBJECT) ||
-	       request->body_case == BODY(UNWRAP_KEY);
+	struct attribute_list given;
+	if (request->body_case == BODY(CREATE_OBJECT))
+		given = (struct attribute_list){ request->create_object->attributes,
+			                         request->create_object->n_attributes };
+	else if (request->body_case == BODY(UNWRAP_KEY))
+		given = (struct attribute_list){ request->unwrap_key->attributes,
+			                         request->unwrap_key->n_attributes };
+	else
+		return context->failure.has_imported_key;
+	return attribute_list_ulong(&given, CKA_CLASS, CKO_PRIVATE_KEY) == CKO_PRIVATE_KEY;
 }
 
 /* Counts the failure of a request that has succeeded when it was repeated. */

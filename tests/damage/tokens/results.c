@@ -4,6 +4,7 @@
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/base/path.h"
+#include "node/health/health_private.h"
 #include "tests/unit/node/key_asks.h"
 #include <stdio.h>
 #include <string.h>
@@ -214,6 +215,9 @@ static CK_RV generate_secret(CK_MECHANISM_TYPE type, uint64_t size)
 static void repeated_keys_are_discarded(void)
 {
 	begin();
+	for (int i = 0; i < 3; i++)
+		CHECK_EQUAL(generate_secret(CKM_GENERIC_SECRET_KEY_GEN, 20), CKR_OK);
+
 	falsify("stuck", "C_GenerateKey", 0, LASTING);
 	CHECK_EQUAL(generate_secret(CKM_AES_KEY_GEN, 32), CKR_OK);
 	CHECK_EQUAL(generate_secret(CKM_AES_KEY_GEN, 32), CKR_DEVICE_ERROR);
@@ -265,6 +269,7 @@ static void self_test_names_each_lasting_fault(void)
 		{ "stuck", "C_GenerateRandom", 0, "random bytes" },
 		{ "stuck", "C_GenerateKey", CKM_AES_KEY_GEN, "key generation" },
 		{ "stuck", "C_GenerateKeyPair", 0, "key pair generation" },
+		{ "result", "C_GenerateKeyPair", 0, "key pair generation" },
 		{ "result", "C_WrapKey", 0, "sealing of keys" },
 		{ "key", "C_WrapKey", 0, "AES key wrapping" },
 		{ "result", "C_UnwrapKey", CKM_AES_KEY_WRAP, "AES key wrapping" },
@@ -323,6 +328,21 @@ static void token_fails_only_while_its_fault_lasts(void)
 	self_test_destroy(test);
 }
 
+static void failing_token_serves_only_its_other_algorithms(void)
+{
+	begin();
+	struct key aes = make_key(true, FLAGS({ CKA_ENCRYPT, true }, { CKA_SIGN, true }));
+
+	house.node->health->failing = find_algorithm("AES encryption") |
+	                              find_algorithm("random bytes");
+	CHECK_EQUAL(use_key(&aes, ENCRYPT, CKM_AES_ECB, false), CKR_FUNCTION_FAILED);
+	CHECK_EQUAL(generate_secret(CKM_AES_KEY_GEN, 32), CKR_FUNCTION_FAILED);
+	CHECK_EQUAL(use_key(&aes, SIGN, CKM_AES_CMAC, false), CKR_OK);
+
+	house.node->health->failing = 0;
+	reply_free(aes.reply);
+}
+
 static void tear_down(void)
 {
 	house_close(&house);
@@ -331,4 +351,5 @@ static void tear_down(void)
 TESTS_WITH("token results", NULL, tear_down, SAY(wrong_rsa_result_never_leaves_the_node),
            SAY(setting_checks_other_results), SAY(repeated_random_bytes_are_discarded),
            SAY(repeated_keys_are_discarded), SAY(self_test_names_each_lasting_fault),
-           SAY(token_fails_only_while_its_fault_lasts))
+           SAY(token_fails_only_while_its_fault_lasts),
+           SAY(failing_token_serves_only_its_other_algorithms))
