@@ -2,6 +2,7 @@
  * length, because a secret cannot be empty and not every token returns the length that it was given
  * (traits.keeps_length). */
 #include "backend/domain/domain_private.h"
+#include "backend/key/check/opening.h"
 #include "backend/key/format/expansion.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/held.h"
@@ -14,7 +15,6 @@
 #include <string.h>
 
 #define LENGTH_SIZE 8
-#define SURE_SIZE_MAX 56 /* bytes that every token unwraps, with the length before them */
 
 /* If the token refuses a value, mostly for its length, the request is left to other members. */
 static CK_RV decline_refused(CK_RV rv)
@@ -63,8 +63,9 @@ static CK_RV confirm_value(struct domain *domain, CK_SESSION_HANDLE session,
 		rv = CKR_WRONG_RESULT;
 	secret_destroy(again);
 
-	bool must_open = rv == CKR_ENCRYPTED_DATA_INVALID || value->size <= SURE_SIZE_MAX;
-	return answer_is_refusal(rv) && must_open ? CKR_WRONG_RESULT : rv;
+	if (answer_is_refusal(rv) && rv != CKR_ENCRYPTED_DATA_INVALID)
+		rv = opening_explain_refusal(&(struct sealed_key){ domain, session, object }, rv);
+	return rv == CKR_ENCRYPTED_DATA_INVALID ? CKR_WRONG_RESULT : rv;
 }
 
 CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kind kind,
@@ -204,6 +205,7 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 #define KEY_PURPOSE "data key"
 #define SALT_SIZE 32
 #define ENCRYPTED_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 2 * SALT_SIZE)
+#define SURE_SIZE_MAX 56 /* bytes that every token unwraps, with the length before them */
 
 static CK_RV derive_data_key(struct domain *domain, CK_SESSION_HANDLE session, const uint8_t *salt,
                              bool must_confirm, struct secret **out)

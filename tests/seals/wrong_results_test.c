@@ -38,7 +38,7 @@ static const struct subject secrets[] = {
 	{ AES(OPEN_KEY), .size = 16, .lacks_uses = true },
 	{ AES(CLOSED_KEY), .size = 32, .lacks_check_value = true },
 	{ AES(false, false), .size = 32 },
-	{ GENERIC(OPEN_KEY), .size = 21 },
+	{ GENERIC(OPEN_KEY), .size = 70 },
 	{ GENERIC(CLOSED_KEY), .size = 21, .lacks_uses = true },
 	{ GENERIC(CLOSED_KEY), .size = 70, .lacks_check_value = true },
 };

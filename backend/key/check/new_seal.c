@@ -10,6 +10,12 @@ static bool is_testable_pair(const Craton__Object *object)
 	return object_flag(object, CKA_LOCAL, false) && pair_test_applies(object);
 }
 
+/* An RSA key has redundant parts, and one token may sign without the part that another needs. */
+static bool is_conclusive(const Craton__Object *object, enum key_match match)
+{
+	return match == KEY_MATCHES && object_key_type(object) != CKK_RSA;
+}
+
 /* Returns CKR_WRONG_RESULT unless the original wraps to the seal again, or like the seal's copy. */
 static CK_RV compare_original(const struct new_seal *seal)
 {
@@ -70,7 +76,7 @@ static CK_RV prove_copy(const struct new_seal *seal, bool is_padded)
 			return CKR_WRONG_RESULT;
 	}
 
-	if (rv != CKR_OK || match == KEY_MATCHES)
+	if (rv != CKR_OK || is_conclusive(object, match))
 		return rv;
 	return prove_by_wrapping(seal);
 }
@@ -135,7 +141,7 @@ CK_RV new_seal_prove(struct new_seal *seal)
 
 	if (!object_flag(object, CKA_SIGN, false) && is_testable_pair(object))
 		rv = pair_test_run_on_copy(&seal->sealed, &match);
-	if (rv != CKR_OK || match == KEY_MATCHES)
+	if (rv != CKR_OK || is_conclusive(object, match))
 		return rv;
 	return match == KEY_DIFFERS ? CKR_WRONG_RESULT : open_and_prove(seal);
 }

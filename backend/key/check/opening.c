@@ -155,7 +155,7 @@ static CK_RV try_control_key(const struct sealed_key *sealed, CK_KEY_TYPE type, 
 
 /* Tokens give the same codes for a damaged wrapping as for a key that they do not support. A seal
  * is damaged if it does not even unwrap as plain bytes, although a control of its size does. */
-static CK_RV explain_refusal(const struct sealed_key *sealed, CK_RV refusal)
+CK_RV opening_explain_refusal(const struct sealed_key *sealed, CK_RV refusal)
 {
 	if (sealed->object->sealed->format == SEAL_ENCRYPTED)
 		return refusal;
@@ -201,7 +201,7 @@ CK_RV opening_unseal(const struct sealed_key *sealed, struct token_key *out, boo
 
 	if (rv == CKR_OK)
 		out->handle = key;
-	return answer_is_refusal(rv) ? explain_refusal(sealed, rv) : rv;
+	return answer_is_refusal(rv) ? opening_explain_refusal(sealed, rv) : rv;
 }
 
 CK_RV opening_confirm(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
@@ -296,7 +296,7 @@ static CK_RV verify_data(const struct sealed_key *sealed)
 	struct secret *value = NULL;
 	CK_RV rv = unseal_data_confirmed(sealed->domain, sealed->session, sealed->object, &value);
 	secret_destroy(value);
-	return answer_is_refusal(rv) ? explain_refusal(sealed, rv) : rv;
+	return answer_is_refusal(rv) ? opening_explain_refusal(sealed, rv) : rv;
 }
 
 static CK_RV verify_object(const struct sealed_key *sealed)

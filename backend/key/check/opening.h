@@ -65,6 +65,10 @@ CK_RV key_print_unseal(const struct sealed_key *sealed, struct key_print *out);
  * CKR_ENCRYPTED_DATA_INVALID only for a damaged seal. `*is_padded` is as for unseal_for_use. */
 CK_RV opening_unseal(const struct sealed_key *sealed, struct token_key *out, bool *is_padded);
 
+/* Finds out why the token has refused to open the seal. Returns CKR_ENCRYPTED_DATA_INVALID if the
+ * seal is damaged, a transient code if the token is at fault, and otherwise a refusal. */
+CK_RV opening_explain_refusal(const struct sealed_key *sealed, CK_RV refusal);
+
 /* Returns CKR_WRONG_RESULT if `key`, which the token has just unsealed, is not the sealed key. */
 CK_RV opening_confirm(const struct sealed_key *sealed, CK_OBJECT_HANDLE key);
 

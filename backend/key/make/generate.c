@@ -120,15 +120,6 @@ struct made_pair {
 	Craton__Object *public_object;
 };
 
-/* The test of the pair finds a wrong point, if the private key's object gets it. */
-static bool is_point_proved(const struct made_pair *pair)
-{
-	const Craton__Object *public_object = pair->public_object;
-	return object_key_type(public_object) == CKK_EC && !seal_has_untried_curve(public_object) &&
-	       !object_get(public_object, CKA_PUBLIC_KEY_INFO) &&
-	       !object_get(pair->key.object, CKA_PUBLIC_KEY_INFO);
-}
-
 /* The public key is read first, because it usually has all the attributes that the private key's
  * object needs. */
 static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
@@ -138,7 +129,7 @@ static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	*temporary = 0;
 
 	CK_RV rv;
-	if (pair->key.needs_proof && !is_point_proved(pair))
+	if (pair->key.needs_proof)
 		rv = learn_twice(p11, session, pair->key.public_handle, pair->public_object);
 	else
 		rv = learn(p11, session, pair->key.public_handle, pair->public_object);
