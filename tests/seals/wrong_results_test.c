@@ -3,6 +3,8 @@
 #include "backend/domain/domain_list.h"
 #include "backend/key/check/opening.h"
 #include "backend/key/check_value.h"
+#include "backend/key/convert/seal_conversion.h"
+#include "backend/key/extract/placement.h"
 #include "backend/key/held.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
@@ -455,6 +457,54 @@ static void cache_never_gets_a_wrong_key(void)
 	}
 }
 
+static CK_RV convert_source(void)
+{
+	made.private = object_copy(source);
+	return seal_convert(shop.domain, shop.domain, made.private, NULL) == ERR_OK
+	               ? CKR_OK
+	               : CKR_WRONG_RESULT;
+}
+
+static void conversion_keeps_a_key_without_check_value(void)
+{
+	subject = (struct subject){ GENERIC(CLOSED_KEY), .size = 70, .lacks_check_value = true };
+	make_source(import_pattern);
+	sweep(convert_source, check_pattern);
+}
+
+static CK_RV extract_source(void)
+{
+	struct extract_journal journal = { .fd = -1 };
+	struct placement *placement = NULL;
+	struct placement_result result = { .outcome = PLACEMENT_FAILED };
+	if (placement_begin(shop.domain, &journal, false, &placement, NULL) == ERR_OK)
+		placement_add(placement, source, &result, NULL);
+
+	placement_end(placement);
+	journal_close(&journal);
+	return result.outcome == PLACEMENT_DONE ? CKR_OK : CKR_WRONG_RESULT;
+}
+
+static void extract_places_no_wrong_key(void)
+{
+	for (size_t i = 0; i < 2; i++) {
+		subject = (struct subject){ AES(CLOSED_KEY), .size = 32 };
+		make_source(import_pattern);
+		Craton__Object *before = object_copy(source);
+		object_set_bytes(source, CKA_LABEL, "placed", 6);
+		object_set_bool(source, CKA_ENCRYPT, i == 0);
+		object_set_bool(source, CKA_DECRYPT, false);
+		object_set_bool(source, CKA_SIGN, false);
+		CU_ASSERT_EQUAL(seal_again(shop.domain, before, source), CKR_OK);
+		object_free(before);
+
+		falsify("result", "C_UnwrapKey", 1);
+		CU_ASSERT_EQUAL(extract_source(), CKR_WRONG_RESULT);
+		CU_ASSERT(end_fault());
+		CU_ASSERT_EQUAL(extract_source(), CKR_OK);
+	}
+}
+
 static void lasting_fault_stores_nothing(void)
 {
 	static const char *const functions[] = { "C_WrapKey", "C_UnwrapKey", "C_Sign",
@@ -606,6 +656,7 @@ TESTS_WITH("seals/wrong_results", open_token, close_token,
            SAY(copied_and_closed_keys_keep_their_value),
            SAY(damaged_session_key_is_not_stored_or_reported),
            SAY(data_object_keeps_its_value_in_both_formats), SAY(cache_never_gets_a_wrong_key),
+           SAY(conversion_keeps_a_key_without_check_value), SAY(extract_places_no_wrong_key),
            SAY(lasting_fault_stores_nothing), SAY(wrong_hmac_is_no_wrong_pin),
            SAY(damaged_key_is_told_from_unsupported_key),
            SAY(sound_key_is_not_blamed_for_a_wrong_token),

@@ -204,8 +204,7 @@ CK_RV master_wrap(const struct key_slot *slot, const struct key_version *key, co
 	CK_RV rv = out->ciphertext ? MASTER_GARBLED : CKR_HOST_MEMORY;
 	for (int attempt = 0; rv == MASTER_GARBLED && attempt < ATTEMPTS_MAX; attempt++) {
 		rv = encrypt_with(slot, key->handle, plain, size, out);
-		if (rv == CKR_OK)
-			rv = check_file(slot, out, plain, size, scratch);
+		rv = rv == CKR_OK ? check_file(slot, out, plain, size, scratch) : rv;
 	}
 	return rv;
 }

@@ -249,7 +249,7 @@ static void key_is_proved_once_and_again_before_its_first_use_after_reopening(vo
 	struct id id = attach_key_to(talk.slot);
 	take_turn_after(MINUTE_MS);
 	CHECK_EQUAL(use_key(&id), CKR_OK);
-	CHECK_EQUAL(token.tests, 1);
+	CHECK_EQUAL(token.tests, 2); /* The identity in the record is computed twice. */
 
 	reopen_token();
 	token.tests = 0;

@@ -78,12 +78,12 @@ static enum err explain_decryption(const struct key_session *session, CK_RV rv, 
 static CK_RV confirm_plain(const struct key_session *session, const struct wrapped_file *file,
                            const struct master_unwrapped *first, struct secret *plain)
 {
-	struct secret *scratch = secret_create(NULL, file->size);
-	if (!scratch)
+	struct secret *again = secret_create(NULL, file->size);
+	if (!again)
 		return CKR_HOST_MEMORY;
 
-	CK_RV rv = master_confirm(KEY_SLOT(session), file, first, plain->data, scratch->data);
-	secret_destroy(scratch);
+	CK_RV rv = master_confirm(KEY_SLOT(session), file, first, plain->data, again->data);
+	secret_destroy(again);
 	return rv;
 }
 
