@@ -371,6 +371,12 @@ void scrub_stop(struct scrub *scrub)
 
 	scrub->is_stopping = true;
 	routine_stop(scrub->routine);
+
+	/* The copies in memory end with the process. */
+	struct complaint why;
+	pthread_mutex_lock(&scrub->turn);
+	check_small_files(scrub, &why);
+	pthread_mutex_unlock(&scrub->turn);
 }
 
 void scrub_destroy(struct scrub *scrub)

@@ -1,6 +1,7 @@
 #include "node/tls/tls_files.h"
 #include "common/base/file.h"
 #include "common/base/state/state_folder.h"
+#include "common/base/terminal/advice.h"
 #include "common/base/text/format.h"
 #include "common/wire/transport/pem.h"
 #include <errno.h>
@@ -13,6 +14,7 @@
 #define HEAD_START "replaces "
 /* bytes, with the line end */
 #define HEAD_SIZE (sizeof HEAD_START - 1 + 2 * (size_t)SHA256_SIZE + 1)
+#define DAMAGED_DIGITS_MAX 16
 #define STORED_SIZE_MAX (1u << 20)
 
 struct path tls_files_locate(const struct node_config *config, enum tls_file file)
@@ -95,6 +97,20 @@ static enum err read_stored(const struct node_config *config, enum tls_file file
 	return *out ? ERR_OK : ERR_IO;
 }
 
+/* Returns true if the stored `text` replaces other certificates than those that give `head`. Two
+ * hashes differ in nearly all digits, so a small difference is damage, as is a missing head. Damage
+ * must not bring back an expired certificate or a withdrawn authority. */
+static bool has_other_head(const struct secret *text, const char head[HEAD_SIZE + 1])
+{
+	if (text->size <= HEAD_SIZE || memcmp(text->data, HEAD_START, strlen(HEAD_START)) != 0)
+		return false;
+
+	size_t differences = 0;
+	for (size_t i = 0; i < HEAD_SIZE; i++)
+		differences += text->data[i] != (uint8_t)head[i];
+	return differences > DAMAGED_DIGITS_MAX;
+}
+
 /* ERR_NOT_FOUND: the configured file is in force. That is also so if it is unusable, which loading
  * it reports. */
 static enum err read_in_force(const struct node_config *config, enum tls_file file,
@@ -105,7 +121,7 @@ static enum err read_in_force(const struct node_config *config, enum tls_file fi
 	if (err != ERR_OK)
 		return err;
 	err = make_head(config, file, head, complaint);
-	if (err == ERR_OK && (*out)->size > HEAD_SIZE && memcmp((*out)->data, head, HEAD_SIZE) == 0)
+	if (err == ERR_OK && !has_other_head(*out, head))
 		return ERR_OK;
 	secret_destroy(*out);
 	*out = NULL;
@@ -204,6 +220,23 @@ static enum err create_tls(const struct node_config *config, const struct tls_te
 	return err;
 }
 
+/* The node had tried a stored file before it saved it. So unless that has expired, it is damaged.
+ */
+static void advise_on_stored_file(const struct node_config *config, enum err err,
+                                  struct complaint *complaint)
+{
+	if (!complaint || !config->state_folder || err == ERR_OK || err == ERR_NOT_YET)
+		return;
+
+	struct complaint cause = *complaint;
+	if (strstr(cause.text, path_join(config->state_folder, TLS_FILES_FOLDER "/").text))
+		complain(complaint, err,
+		         "%.450s. If the file in the state folder is damaged, put the present "
+		         "authority and a valid certificate into the files of [tls], and delete "
+		         "it. Or " ADVICE_REPLACE_NODE,
+		         cause.text);
+}
+
 static enum err load_current(const struct node_config *config, struct tls **out,
                              const char **faulty_file, struct complaint *complaint)
 {
@@ -216,8 +249,10 @@ static enum err load_current(const struct node_config *config, struct tls **out,
 			"file %s: belongs to user %u; run the node as that user, not as root",
 			config->key_file, key.st_uid);
 	*faulty_file = NULL;
-	return create_tls(config, &(struct tls_texts){ .key = NULL }, NULL, out, faulty_file,
-	                  complaint);
+	enum err err = create_tls(config, &(struct tls_texts){ .key = NULL }, NULL, out,
+	                          faulty_file, complaint);
+	advise_on_stored_file(config, err, complaint);
+	return err;
 }
 
 enum err node_load_tls(const struct node_config *config, struct tls **out,
@@ -315,11 +350,11 @@ static bool is_superseded(const struct node_config *config, enum tls_file file)
 {
 	char head[HEAD_SIZE + 1];
 	struct secret *text;
-	bool has_other_head = read_stored(config, file, &text, NULL) == ERR_OK &&
-	                      make_head(config, file, head, NULL) == ERR_OK &&
-	                      text->size > HEAD_SIZE && memcmp(text->data, head, HEAD_SIZE) != 0;
+	bool is_outdated = read_stored(config, file, &text, NULL) == ERR_OK &&
+	                   make_head(config, file, head, NULL) == ERR_OK &&
+	                   has_other_head(text, head);
 	secret_destroy(text);
-	return has_other_head;
+	return is_outdated;
 }
 
 void tls_files_remove_superseded(const struct node_config *config)

@@ -128,9 +128,10 @@ static enum err take_lock(struct state_folder *folder, struct complaint *complai
 /* The writer was killed: the lock is ours now. */
 static void remove_unfinished_writes(const struct state_folder *folder)
 {
-	static const char *const names[] = { NODE_FILE,       MEMBER_FILE, STATE_FILE,
-		                             "acquaintances", "probe",     "proofs",
-		                             "last-run",      "later-era", "so-pin-refused" };
+	static const char *const names[] = { NODE_FILE,         MEMBER_FILE, STATE_FILE,
+		                             "acquaintances",   "probe",     "proofs",
+		                             "last-run",        "later-era", "so-pin-refused",
+		                             "self-test-failed" };
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
 		file_sweep(path_format("%s/%s", folder->path, names[i]).text);
 }

@@ -5,6 +5,7 @@ foreach part, suites : {
   'older_leader': [],
   'leader_snapshot': ['integration'],
   'without_leader': ['integration'],
+  'renewed_certificate': ['integration'],
   'beyond_repair': ['integration'],
   'older_snapshot': ['upgrade', 'integration'],
 }
