@@ -135,7 +135,7 @@ static bool has_setting(const Craton__Status *status, const char *name, const ch
 
 static const char *describe_minority(const Craton__Status *status)
 {
-	if (!status || status->is_witness)
+	if (!status || status->is_witness || status->is_partial)
 		return "";
 	if (has_setting(status, "minority", "refuse") ||
 	    has_setting(status, "reads", "linearizable"))

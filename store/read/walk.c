@@ -1,39 +1,36 @@
 #include "store/read/walk.h"
 #include "store/destroyed_private.h"
 
-static enum err find_next_row(struct database *reader, uint64_t after, struct object_row *row,
-                              uint64_t *place)
+/* The columns are place, id, slot, body and version. A destroyed slot's rows are on a shelf, so
+ * they have another slot than their objects. */
+static enum err unpack_row(sqlite3_stmt *statement, struct walked_object *out)
 {
-	sqlite3_stmt *statement = DATABASE_BIND(reader, INVENTORY_FROM, SQL_INT(after), SQL_INT(0));
-	enum err err = database_step(reader, statement);
-	if (err == ERR_OK && !column_id(statement, 1, &row->id))
-		err = ERR_DAMAGED;
-	if (err == ERR_OK) {
-		*place = column_u64(statement, 0);
-		row->slot = (uint32_t)column_u64(statement, 2);
-	}
+	out->object = column_unpack(statement, 3, &craton__object__descriptor);
+	if (!out->object)
+		return ERR_NO_MEMORY;
 
-	sqlite3_reset(statement);
-	return err;
+	out->place = column_u64(statement, 0);
+	out->version = column_u64(statement, 4);
+	out->is_destroyed = out->object->slot != column_u64(statement, 2);
+	return ERR_OK;
 }
 
 enum err directory_walk_objects(struct directory *directory, uint64_t after,
                                 struct walked_object *out)
 {
 	struct database *reader = NULL;
-	struct object_row row = { .slot = 0 };
 	enum err err = readers_borrow(directory->readers, &reader);
-	if (err == ERR_OK)
-		err = find_next_row(reader, after, &row, &out->place);
-	readers_return(directory->readers, reader);
 	if (err != ERR_OK)
 		return err;
 
-	/* An application finds its key in this way, through the index of ids. */
-	err = directory_object(directory, row.slot, &row.id, &out->object, &out->version);
+	sqlite3_stmt *statement = DATABASE_BIND(reader, INVENTORY_FROM, SQL_INT(after), SQL_INT(0));
+	err = database_step(reader, statement);
 	if (err == ERR_OK)
-		out->is_destroyed = out->object->slot != row.slot;
-	return err == ERR_NOT_FOUND ? ERR_BUSY : err;
+		err = unpack_row(statement, out);
+
+	sqlite3_reset(statement);
+	readers_return(directory->readers, reader);
+	return err;
 }
 
 /* The row of a destroyed slot leaves out->object NULL. */

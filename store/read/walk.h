@@ -15,7 +15,7 @@ struct walked_object {
 };
 
 /* Reads the first object whose place is above `after`. The objects of destroyed slots are included.
- * Returns ERR_NOT_FOUND if there is none, and ERR_BUSY if it was destroyed during the call. */
+ * Returns ERR_NOT_FOUND if there is none. */
 enum err directory_walk_objects(struct directory *directory, uint64_t after,
                                 struct walked_object *out);
 
