@@ -2,10 +2,10 @@
 damage_run_depends = [fault_token, fault_disk, prime_pool, craton, cratond, craton_pkcs11]
 damage_run_env = ['CRATON_BUILD=' + meson.project_build_root()]
 damage_short_run = ['--seed', '2', '--each',
-  'wrong-result:C_WrapKey:running',
+  'older-page:directory.db:stopped',
   'flipped-bit:key:running',
   'wrong-key:C_WrapKey:running',
-  'older-page:directory.db:stopped',
+  'wrong-result:C_WrapKey:running',
   'read-error:snapshots/*.snapshot:stopped',
   'zeroed-page:state:stopped',
 ]
