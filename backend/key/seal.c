@@ -326,7 +326,7 @@ CK_RV seal_as(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way 
 bool seal_has_untried_curve(const Craton__Object *object)
 {
 	const Craton__Attribute *params = object_get(object, CKA_EC_PARAMS);
-	if (object_class(object) != CKO_PRIVATE_KEY || !params)
+	if (object_class(object) == CKO_SECRET_KEY || !params)
 		return false;
 
 	size_t count;

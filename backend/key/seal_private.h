@@ -86,7 +86,7 @@ CK_RV seal_compute_mac(struct domain *domain, CK_SESSION_HANDLE session,
                        const Craton__Object *object, uint8_t out[SHA256_SIZE]);
 CK_RV seal_put_mac(const uint8_t mac[SHA256_SIZE], Craton__Object *object);
 
-/* Returns true for a private key whose curve is not among the test keys of trial.h. Some tokens
+/* Returns true for a key whose curve is not among the test keys of trial.h. Some tokens
  * generate and wrap keys on curves that they cannot unwrap. */
 bool seal_has_untried_curve(const Craton__Object *object);
 

@@ -59,7 +59,7 @@ static CK_RV confirm_value(struct domain *domain, CK_SESSION_HANDLE session,
 {
 	struct secret *again = NULL;
 	CK_RV rv = unseal_data(domain, session, object->sealed, &again);
-	if (rv == CKR_OK && !secret_equal(again->data, again->size, value->data, value->size))
+	if (again && !secret_equal(again->data, again->size, value->data, value->size))
 		rv = CKR_WRONG_RESULT;
 	secret_destroy(again);
 

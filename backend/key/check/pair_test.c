@@ -8,7 +8,6 @@
 #include "common/cryptoki/openssl_key.h"
 #include "common/cryptoki/signature_check.h"
 #include "common/messages/bytes.h"
-#include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <string.h>
@@ -44,21 +43,9 @@ bool pair_test_applies(const Craton__Object *object)
 	return choose_mechanism(object) != 0;
 }
 
-static bool is_off_curve(int curve, struct bytes encoded)
-{
-	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, curve);
-	EC_POINT *point = group ? EC_POINT_new(group) : NULL;
-	bool is_off = point &&
-	              EC_POINT_oct2point(group, point, encoded.data, encoded.size, NULL) != 1;
-
-	EC_POINT_free(point);
-	EC_GROUP_free(group);
-	return is_off;
-}
-
-/* Returns NULL if OpenSSL refuses the key, and sets `*match` if the key is to blame. Decoding an EC
- * key's SubjectPublicKeyInfo would take longer than the whole test. */
-static EVP_PKEY *make_public_key(const Craton__Object *object, enum key_match *match)
+/* Returns NULL if OpenSSL refuses the key. Decoding an EC key's SubjectPublicKeyInfo would take
+ * longer than the whole test. */
+static EVP_PKEY *make_public_key(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	if (object_key_type(object) == CKK_RSA)
@@ -68,10 +55,7 @@ static EVP_PKEY *make_public_key(const Craton__Object *object, enum key_match *m
 		                             true);
 
 	int curve = openssl_key_find_curve(attribute_list_bytes(&list, CKA_EC_PARAMS));
-	EVP_PKEY *key = openssl_key_from_point(curve, key_info_point(&list));
-	if (!key && is_off_curve(curve, key_info_point(&list)))
-		*match = KEY_DIFFERS;
-	return key;
+	return openssl_key_from_point(curve, key_info_point(&list));
 }
 
 static CK_RV sign_and_verify(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
@@ -108,7 +92,7 @@ static CK_RV sign_and_verify(const struct sealed_key *sealed, CK_OBJECT_HANDLE k
 CK_RV pair_test_run(const struct sealed_key *sealed, CK_OBJECT_HANDLE key, enum key_match *out)
 {
 	*out = KEY_UNTESTED;
-	EVP_PKEY *public_key = make_public_key(sealed->object, out);
+	EVP_PKEY *public_key = make_public_key(sealed->object);
 	CK_RV rv = public_key ? sign_and_verify(sealed, key, public_key, out) : CKR_OK;
 
 	EVP_PKEY_free(public_key);

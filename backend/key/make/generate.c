@@ -120,6 +120,25 @@ struct made_pair {
 	Craton__Object *public_object;
 };
 
+/* A misread point is not on the curve, which learn notices. */
+static bool is_point_tested(const Craton__Object *public_object)
+{
+	return object_key_type(public_object) == CKK_EC && !seal_has_untried_curve(public_object);
+}
+
+static CK_RV learn_public(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                          const struct made_pair *pair)
+{
+	if (pair->key.needs_proof && !is_point_tested(pair->public_object))
+		return learn_twice(p11, session, pair->key.public_handle, pair->public_object);
+
+	/* A failed job is repeated, and must not take a malformed point for a known one. */
+	CK_RV rv = learn(p11, session, pair->key.public_handle, pair->public_object);
+	if (rv != CKR_OK)
+		object_remove(pair->public_object, CKA_EC_POINT);
+	return rv;
+}
+
 /* The public key is read first, because it usually has all the attributes that the private key's
  * object needs. */
 static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
@@ -128,12 +147,7 @@ static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	CK_FUNCTION_LIST *p11 = token_functions(domain_token(pair->key.domain));
 	*temporary = 0;
 
-	CK_RV rv;
-	if (pair->key.needs_proof)
-		rv = learn_twice(p11, session, pair->key.public_handle, pair->public_object);
-	else
-		rv = learn(p11, session, pair->key.public_handle, pair->public_object);
-
+	CK_RV rv = learn_public(p11, session, pair);
 	if (rv == CKR_OK)
 		rv = learn_parts_from_public(pair->public_object, pair->key.object);
 	if (rv == CKR_OK && pair->key.needs_proof && learn_calls_token(pair->key.object))
