@@ -154,12 +154,13 @@ static void failed_read_does_not_refuse_a_certificate(void)
 	REQUEST(SLOT_LIST, slot_list, body);
 	begin();
 	talk.client.certificate = &certificate;
-	talk.client.trust.revocations = UINT64_MAX;
+	house.node->directory->open_revocations = 1;
 
 	set_readable(false);
 	talk_rv(&talk, &request, &fault);
 	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
 	set_readable(true);
+	house.node->directory->open_revocations = 0;
 }
 
 static void close_house(void)
