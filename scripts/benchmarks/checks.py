@@ -50,6 +50,12 @@ def compare_calls(ours: Layers, theirs: Layers, rounds: int) -> list[list[str]]:
     return rows
 
 
+def start_node(layers: Layers, name: str) -> None:
+    """The first change after a start waits for a second. A backup and a verification each record one, and must not include that wait."""
+    layers.start(name, None)
+    layers.craton("-c", layers.path(name, "admin.conf"), "cluster", "set", "reads", "session")
+
+
 def fill_with_keys(layers: Layers, name: str, objects: int) -> None:
     """Leaves a running node with that many keys, half of them private."""
     conf = layers.path(name, "a", "cratond.conf")
@@ -58,7 +64,7 @@ def fill_with_keys(layers: Layers, name: str, objects: int) -> None:
     layers.stop(name)
     run([f"{layers.build}/scripts/benchmarks/craton-objects", "--keys", conf, str(objects)])
     run([f"{layers.product}/cratond", "-c", conf, "recover", "--yes"])
-    layers.start(name, None)
+    start_node(layers, name)
     os.sync()
 
 
@@ -99,7 +105,7 @@ def read_peak_bytes(pid: int) -> int:
 def measure_verification(layers: Layers, name: str) -> tuple[float, float, float]:
     """The time, and the peak memory of the node and of the command. The rusage of a child would include this script's memory."""
     layers.stop(name)
-    layers.start(name, None)
+    start_node(layers, name)
     command, peak = [f"{layers.product}/craton", "-c", layers.path(name, "admin.conf"), "cluster", "verify"], 0
 
     start = time.monotonic()
