@@ -119,15 +119,16 @@ class Injector:
         return f"page={number}"
 
     def damage_bytes(self, fault, path, dice):
-        """Bytes that are 0 are mostly free space, so the damage goes to others."""
-        pages = [(number, page) for number, page in enumerate(split_pages(read_bytes(path))) if any(page)]
-        if not pages:
+        """Bytes that are 0 are mostly free space, so the damage goes to others if the file has any."""
+        pages = list(enumerate(split_pages(read_bytes(path))))
+        used = [(number, page) for number, page in pages if any(page)]
+        if not pages or (not used and fault.damage == "zeroed-page"):
             return None
-        number, page = dice.choice(pages)
+        number, page = dice.choice(used or pages)
         if fault.damage == "zeroed-page":
             zero_page(path, number)
             return f"page={number}"
-        offset, bit = number * PAGE_SIZE + dice.choice([at for at, byte in enumerate(page) if byte]), dice.randrange(8)
+        offset, bit = number * PAGE_SIZE + dice.choice([at for at, byte in enumerate(page) if byte or not used]), dice.randrange(8)
         flip_bit(path, offset, bit)
         return f"offset={offset} bit={bit}"
 
