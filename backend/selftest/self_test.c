@@ -8,6 +8,9 @@
 #define RUNS_IN_DOUBT 16
 #define RUNS_WHILE_FAILING 4
 
+/* A mechanism is tested in each round. Its further curves and kinds of keys take turns. */
+#define ROUNDS_PER_TURN 8
+
 /* Writes the known-answer tests to `out`, unless that is NULL, and returns their number. */
 static size_t list_known_answers(const struct capabilities *found, struct token_test *out)
 {
@@ -131,6 +134,7 @@ void self_test_begin(struct self_test *test, uint64_t algorithms)
 
 static void end_round(struct self_test *self)
 {
+	self->rounds++;
 	for (size_t i = 0; i < self->count; i++)
 		if (self->list[i].was_wrong)
 			self->passed &= ~ALGORITHM_BIT(self->list[i].algorithm);
@@ -140,10 +144,28 @@ static void end_round(struct self_test *self)
 			test_record_add_pass(&self->records[i]);
 }
 
+static bool is_due(const struct self_test *self, const struct token_test *test)
+{
+	if (!(self->chosen & ALGORITHM_BIT(test->algorithm)))
+		return false;
+	if (!test->answers[FORTH] || test->was_wrong || !self->rounds ||
+	    (self->rounds + test->kind) % ROUNDS_PER_TURN == 0)
+		return true;
+
+	struct question own = question_from_id(test->answers[FORTH]->id);
+	for (size_t i = ALGORITHM_FIRST_WITH_KEY; &self->list[i] != test; i++) {
+		const struct token_test *earlier = &self->list[i];
+		struct question other = question_from_id(earlier->answers[FORTH]->id);
+		if (other.mechanism == own.mechanism && other.use == own.use && earlier->has_passed)
+			return false;
+	}
+	return true;
+}
+
 bool self_test_step(struct self_test *test, int64_t now_ms, unsigned *wrong_count)
 {
 	struct token_test *current = &test->list[test->next++];
-	if (test->chosen & ALGORITHM_BIT(current->algorithm)) {
+	if (is_due(test, current)) {
 		unsigned wrong = run_test(test, current, now_ms);
 		*wrong_count += wrong;
 

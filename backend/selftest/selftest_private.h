@@ -41,6 +41,9 @@ struct self_test {
 
 	struct test_record records[ALGORITHM_COUNT];
 
+	/* The number of rounds that have ended. */
+	size_t rounds;
+
 	/* The round's next test, its algorithms, and those for which a test has passed in it. */
 	size_t next;
 	uint64_t chosen, passed;
