@@ -10,6 +10,7 @@
 #include "node/health/health.h"
 #include "node/proof/proof.h"
 #include "node/object/object.h"
+#include "node/request/budget.h"
 #include "common/cryptoki/mechanism.h"
 #include "common/cryptoki/parameter_set.h"
 #include <stdlib.h>
@@ -459,7 +460,7 @@ CK_RV answer_random(struct context *context)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "a request may ask for at most %u random bytes",
 		                    RANDOM_SIZE_MAX);
-	CK_RV rv = context_claim_memory(context, size);
+	CK_RV rv = size > CLAIM_FREE_SIZE ? context_claim_memory(context, size) : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
 
@@ -474,7 +475,9 @@ CK_RV answer_random(struct context *context)
 	count_one(&context->node->counters, COUNTER_RANDOM);
 	rv = repeats_draw_random(health_get_repeats(context->node->health), context->node->token,
 	                         bytes, size);
-	if (rv != CKR_OK)
-		reply_drop_body(context->reply);
+	if (rv == CKR_OK)
+		return CKR_OK;
+
+	reply_drop_body(context->reply);
 	return context_check_rv(context, rv);
 }

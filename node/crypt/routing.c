@@ -1,6 +1,7 @@
 #include "node/crypt/routing.h"
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
+#include "backend/selftest/raw_unwrap.h"
 #include "backend/survey/option.h"
 #include "backend/token/answer.h"
 #include "node/agreement/agreement.h"
@@ -119,7 +120,8 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	if (out)
 		*out = route_direct(mechanism->mechanism);
 
-	bool has_option = option_list_for_use(call->wire, call->use) != 0;
+	bool has_option = call->wire->parameter_case &&
+	                  option_list_for_use(call->wire, call->use) != 0;
 	if (!has_option && agreement_is_direct(context->node->agreement))
 		return CKR_OK;
 	if (is_beyond_survey(context, call))
@@ -139,6 +141,10 @@ CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECH
                      const struct loaded_key *key, Craton__Object *object)
 {
 	const ProtobufCBinaryData *wrapped = &context->request->unwrap_key->wrapped;
+	if (mechanism->mechanism == CKM_RSA_X_509)
+		return raw_unwrap_key(context->node->domain, context->node->key_cache, key,
+		                      bytes_of_field(*wrapped), object);
+
 	/* unwrap_key takes the stated length out of the object */
 	uint64_t length = object_number(object, CKA_VALUE_LEN, 0);
 	CK_RV rv = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len,

@@ -100,6 +100,18 @@ static enum err find_domain(struct node *node, struct complaint *why)
 	return err == ERR_NOT_YET ? ERR_OK : err;
 }
 
+/* A domain's id is an HMAC, so a token with wrong HMACs seems to have another domain's keys. */
+static enum err find_domain_of_sound_token(struct health *health, struct complaint *why)
+{
+	if (health_was_failing(health) && health_test_mac(health, why) != ERR_OK)
+		return ERR_TOKEN;
+
+	enum err err = find_domain(health->node, why);
+	if (err != ERR_OK && health->is_probed && health_test_mac(health, why) != ERR_OK)
+		return ERR_TOKEN;
+	return err;
+}
+
 static enum err choose_domain(struct health *health, struct complaint *why)
 {
 	if (domain_is_known(health->node->domain))
@@ -127,7 +139,7 @@ static enum err open_once(struct health *health, bool anew, struct complaint *wh
 	if (err == ERR_OK || token_has_refused_pin(node->token))
 		pin_watch_note_login(node->pin_watch, node->token_pin, err == ERR_OK);
 	if (err == ERR_OK)
-		err = find_domain(node, why);
+		err = find_domain_of_sound_token(health, why);
 	if (err == ERR_OK && !health->is_tried)
 		err = health_read_record(health, why);
 	if (err == ERR_OK)

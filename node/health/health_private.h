@@ -161,6 +161,12 @@ void health_reclaim_memory(struct health *health);
  * failing when the node last stopped, it runs a whole round now. Later calls do nothing. */
 void health_start_self_tests(struct health *health);
 
+/* Returns true if the token failed its last test, even if that was before a restart. */
+bool health_was_failing(const struct health *health);
+
+/* Returns ERR_TOKEN if the open, suspended token computes wrong HMACs, and tells the status. */
+enum err health_test_mac(struct health *health, struct complaint *why);
+
 /* Returns the time from which health_run_self_test has work. */
 deadline_ms health_find_next_self_test(const struct health *health);
 

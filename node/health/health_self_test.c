@@ -1,5 +1,6 @@
 /* The care thread's part in the token's self-test (backend/selftest/self_test.h): it runs the
  * rounds between its health checks, and publishes which algorithms fail. */
+#include "backend/key/use/control.h"
 #include "common/base/file.h"
 #include "common/base/log/log.h"
 #include "common/base/path.h"
@@ -53,6 +54,27 @@ static void publish_failing(struct health *health)
 	/* Without the file, a restarted node still finds the fault in its first periodic round. */
 	if (!before)
 		file_write(get_marker(health).text, "", 0, 0600);
+}
+
+bool health_was_failing(const struct health *health)
+{
+	struct token_damage damage = damage_get_token(&health->node->damage);
+	return *damage.failing.text || path_exists(get_marker(health));
+}
+
+enum err health_test_mac(struct health *health, struct complaint *why)
+{
+	bool is_wrong = control_finds_wrong_mac(health->node->token);
+	uint64_t failing = health->failing | (is_wrong ? ALGORITHM_BIT(ALGORITHM_DOMAIN_MAC) : 0);
+	damage_set_failing(&health->node->damage, algorithm_describe(failing).text);
+	if (!is_wrong)
+		return ERR_OK;
+
+	health->is_self_test_wanted = true;
+	if (!path_exists(get_marker(health)))
+		file_write(get_marker(health).text, "", 0, 0600);
+	*why = (struct complaint){ "" };
+	return complain(why, ERR_TOKEN, "the token computes wrong HMACs; repair or replace it");
 }
 
 static struct planned_round plan_round(const struct health *health)
@@ -115,7 +137,7 @@ void health_start_self_tests(struct health *health)
 
 	health->schedule.interval_ms = health->node->config->self_test_ms;
 	health->schedule.whole_begun_ms = clock_ms();
-	if (path_exists(get_marker(health))) {
+	if (health_was_failing(health)) {
 		begin_round(health, true);
 		continue_round(health, DEADLINE_NEVER);
 	}

@@ -72,6 +72,9 @@ static bool has_client_numbers(const struct context *context)
 		return attribute_list_get(&wanted, CKA_PRIME) != NULL;
 	}
 
+	if (context->mechanism.type == CKM_RSA_X_509 && request->body_case == BODY(UNWRAP_KEY))
+		return true;
+
 	struct attribute_list given;
 	if (request->body_case == BODY(CREATE_OBJECT))
 		given = (struct attribute_list){ request->create_object->attributes,

@@ -4,6 +4,7 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
+#include "backend/token/token_private.h"
 #include "backend/token/unwrap.h"
 
 #define SECRET_SIZE 32
@@ -118,4 +119,16 @@ struct control_result control_run(struct token *token, CK_FLAGS use)
 			session_rv = CKR_FUNCTION_FAILED; /* closing the session destroys the key */
 	token_return(token, control.session, session_rv);
 	return (struct control_result){ rv, control.wrong_mac_rv };
+}
+
+bool control_finds_wrong_mac(struct token *token)
+{
+	struct control control = { .module = token_module(token), .session = token_keeper(token) };
+
+	token_service_begin(token, TOKEN_WORK_SHORT);
+	CK_RV rv = run_verify(&control);
+	if (control.count)
+		control.module->p11->C_DestroyObject(control.session, control.keys[0]);
+	token_service_end(token);
+	return rv == CKR_SIGNATURE_INVALID;
 }

@@ -26,6 +26,10 @@ struct control_result {
  * returns CKR_OK without a token call. */
 struct control_result control_run(struct token *token, CK_FLAGS use);
 
+/* Returns true if the token rejects its own HMAC under a temporary key. The token must be open and
+ * suspended. This needs no domain key, so it tells a faulty token from one with other keys. */
+bool control_finds_wrong_mac(struct token *token);
+
 /* Checks an RSA signature in software, after the token has failed without saying that the signature
  * is wrong. Returns true only if the public key in `key` proves it wrong (RFC 8017, 8.2.2 and 9.2).
  * A result of false never means that the signature is valid.
@@ -34,3 +38,7 @@ struct control_result control_run(struct token *token, CK_FLAGS use);
  * C_VerifyRecover, and only the padding is checked then. */
 bool rsa_signature_is_wrong(const struct attribute_list *key, CK_MECHANISM_TYPE type,
                             const struct bytes *data, struct bytes signature);
+
+/* Applies the public RSA operation of `key` to `signature`, and writes as many bytes to `out`.
+ * Returns false if the key shows no public exponent of at most 64 bits, or memory runs out. */
+bool rsa_signature_raise(const struct attribute_list *key, struct bytes signature, uint8_t *out);

@@ -7,7 +7,7 @@
 #define EXPONENT_SIZE_MAX 8 /* bounds the time */
 #define FILLER_SIZE_MIN 8
 
-static bool raise_signature(const struct attribute_list *key, struct bytes signature, uint8_t *out)
+bool rsa_signature_raise(const struct attribute_list *key, struct bytes signature, uint8_t *out)
 {
 	const Craton__Attribute *modulus = attribute_list_get(key, CKA_MODULUS),
 				*exponent = attribute_list_get(key, CKA_PUBLIC_EXPONENT);
@@ -54,7 +54,7 @@ bool rsa_signature_is_wrong(const struct attribute_list *key, CK_MECHANISM_TYPE 
 	uint8_t block[MODULUS_SIZE_MAX];
 	size_t size = signature.size;
 	if ((type != CKM_RSA_PKCS && type != CKM_RSA_X_509) || size > sizeof block ||
-	    size != key_modulus_size(key) || !raise_signature(key, signature, block))
+	    size != key_modulus_size(key) || !rsa_signature_raise(key, signature, block))
 		return false;
 	size_t padding_size = type == CKM_RSA_PKCS ? measure_padding(block, size) : 0;
 	if (type == CKM_RSA_PKCS && !padding_size)

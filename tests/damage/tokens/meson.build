@@ -2,7 +2,8 @@
 test('damage: token checks', executable('test-token-checks', 'checks.c', include_directories: top, dependencies: [node_health_dep, cunit]),
   suite: ['unit', 'node'])
 test('damage: token results', executable('test-token-results', 'results.c', include_directories: top,
-  dependencies: [node_helpers['asks'], node_helpers['key_asks']]), suite: ['unit', 'node', 'no-tsan'], timeout: 300, depends: fault_token,
+  dependencies: [node_helpers['asks'], node_helpers['key_asks']], link_args: '-Wl,--wrap=unwrap_key'),
+  suite: ['unit', 'node', 'no-tsan'], timeout: 300, depends: fault_token,
   env: ['SOFTHSM_MODULE=' + fault_token.full_path()])
 foreach part, suites : {
   'failover': [],

@@ -1,6 +1,10 @@
 /* A node whose token gives wrong results on command (tests/fault/token/wrong.h). The tests run the
  * self-test themselves. */
+#include "backend/key/wrap.h"
+#include "backend/selftest/raw_unwrap.h"
 #include "backend/selftest/self_test.h"
+#include "backend/survey/question/question_keys.h"
+#include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/base/path.h"
@@ -155,6 +159,59 @@ static void wrong_rsa_result_never_leaves_the_node(void)
 		reply_free(key.reply);
 	}
 	CU_ASSERT_NOT_EQUAL(preinit_hits(house.node->preinit), 0);
+}
+
+/* Bit n is set if the raw unwrap with the number n is to be wrong. */
+static unsigned wrong_unwraps;
+
+__typeof__(unwrap_key) __real_unwrap_key, __wrap_unwrap_key;
+
+/* SoftHSM does not unwrap by raw RSA, so this decrypts and imports. */
+CK_RV __wrap_unwrap_key(struct domain *domain, CK_MECHANISM *mechanism,
+                        const struct loaded_key *key, const void *wrapped, size_t size,
+                        Craton__Object *object)
+{
+	if (mechanism->mechanism != CKM_RSA_X_509)
+		return __real_unwrap_key(domain, mechanism, key, wrapped, size, object);
+
+	struct buf block;
+	buf_init(&block, size);
+	CK_RV rv = operate(house.node->token, DECRYPT, mechanism, key, wrapped, size, NULL, 0,
+	                   &block);
+	CU_ASSERT_EQUAL_FATAL(rv, CKR_OK);
+	block.data[size - 1] ^= wrong_unwraps & 1;
+	wrong_unwraps >>= 1;
+
+	struct attribute_list secret = { 0 };
+	CHECK_EQUAL(attribute_list_set(&secret, CKA_VALUE, block.data + size - 16, 16), ERR_OK);
+	rv = seal_import(domain, &secret, object);
+	attribute_list_finish(&secret);
+	buf_finish(&block);
+	return rv;
+}
+
+static void wrong_raw_unwrap_is_discarded(void)
+{
+	static const uint8_t wrapped[128] = "\0a wrapped key";
+	begin();
+	struct key key = generate_private_key(CKM_RSA_PKCS_KEY_PAIR_GEN, true);
+	CHECK_EQUAL(use_key(&key, DECRYPT, CKM_RSA_X_509, false), CKR_OK);
+
+	struct id id;
+	id_from_bytes(&id, key.ref.id.data, key.ref.id.len);
+	struct loaded_key *loaded = key_cache_borrow(house.node->key_cache, &id);
+	static const unsigned faults[] = { 0, 1, 4, 7 };
+	for (size_t i = 0; i < COUNT(faults); i++) {
+		Craton__Object *object = question_create_template(CKK_AES, 16);
+		wrong_unwraps = faults[i];
+		CK_RV rv = raw_unwrap_key(house.node->domain, house.node->key_cache, loaded,
+		                          (struct bytes){ wrapped, sizeof wrapped }, object);
+		CHECK_EQUAL(rv, faults[i] ? CKR_WRONG_RESULT : CKR_OK);
+		craton__object__free_unpacked(object, NULL);
+	}
+
+	key_cache_return(house.node->key_cache, loaded);
+	reply_free(key.reply);
 }
 
 static void setting_checks_other_results(void)
@@ -349,7 +406,7 @@ static void tear_down(void)
 }
 
 TESTS_WITH("token results", NULL, tear_down, SAY(wrong_rsa_result_never_leaves_the_node),
-           SAY(setting_checks_other_results), SAY(repeated_random_bytes_are_discarded),
-           SAY(repeated_keys_are_discarded), SAY(self_test_names_each_lasting_fault),
-           SAY(token_fails_only_while_its_fault_lasts),
+           SAY(wrong_raw_unwrap_is_discarded), SAY(setting_checks_other_results),
+           SAY(repeated_random_bytes_are_discarded), SAY(repeated_keys_are_discarded),
+           SAY(self_test_names_each_lasting_fault), SAY(token_fails_only_while_its_fault_lasts),
            SAY(failing_token_serves_only_its_other_algorithms))
