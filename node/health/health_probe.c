@@ -92,6 +92,9 @@ static enum err load_or_survey(struct health *health, const struct survey_settin
 	err = run_survey(health, settings, found, why);
 	if (err != ERR_OK)
 		return err;
+
+	/* The survey of a failing token must not outlast its repair. */
+	found->is_doubtful |= health_was_failing(health);
 	survey_cache_save(cache, found);
 	if (capabilities_have_keys(found))
 		return ERR_OK;
