@@ -124,9 +124,14 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 bool node_learn_domain(struct node *node)
 {
 	struct complaint why = { "" };
-	if (!node->domain || !domain_is_known(node->domain) ||
-	    node_check_domain(node, &why) == ERR_OK)
+	if (!node->domain || !domain_is_known(node->domain))
 		return true;
+
+	/* A damaged directory says nothing about the token. Its repair repeats this check. */
+	enum err err = node_check_domain(node, &why);
+	if (err == ERR_OK || err == ERR_DAMAGED)
+		return err == ERR_OK;
+
 	node_set_token(node, NODE_NEEDS_ENROLMENT, why.text);
 	if (node->health)
 		health_tell(node->health);
