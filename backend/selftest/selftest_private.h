@@ -17,7 +17,8 @@ struct token_test {
 	/* The index of the test's key in trial_keys(). */
 	size_t kind;
 
-	/* True once the test has passed, and while its last conclusive step had a wrong result. */
+	/* `has_passed` is true once the test has passed. `was_wrong` is true from a wrong result
+	 * until the test passes again. */
 	bool has_passed, was_wrong;
 };
 

@@ -7,7 +7,8 @@ struct walked_object {
 	/* The caller frees the object. */
 	Craton__Object *object;
 
-	/* Both are Destroyed.number for a result of directory_walk_destroyed. */
+	/* The object's position in the order of creation, and its version. directory_walk_destroyed
+	 * sets both to Destroyed.number. */
 	uint64_t place, version;
 
 	/* True if the object or its slot is destroyed, and kept for the grace period. */

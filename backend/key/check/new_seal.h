@@ -2,7 +2,8 @@
  * copy, so this comes before the key is stored. Only backend/ uses this header.
  *
  * The copy from the seal must give the key's check value, or pass the test of a generated pair.
- * Where neither is possible, the original and the copy must both wrap to the seal. */
+ * For an RSA key, and where neither is possible, the original and the copy must both wrap to the
+ * seal. */
 #pragma once
 #include "backend/key/check/opening.h"
 

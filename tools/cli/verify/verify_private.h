@@ -46,7 +46,8 @@ struct verify_member {
 	uint64_t after;
 	bool has_more;
 
-	/* The answer to verify_run.doubted. */
+	/* True if the member, when asked again, still had the object verify_run.doubted unchanged.
+	 */
 	bool has_doubted;
 
 	uint64_t opened, failed, unsupported;
