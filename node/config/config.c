@@ -254,8 +254,8 @@ const struct config_key node_config_keys[] = {
 	  .type = CONFIG_BOOL,
 	  .offset = FIELD(checks_results),
 	  .preset = "no",
-	  .hint = "yes to check other signatures, MACs and ciphertexts besides RSA signatures, or "
-	          "no" },
+	  .hint = "whether to check signatures, MACs and ciphertexts besides those of RSA, for "
+	          "example yes" },
 	{ .section = "token",
 	  .key = "pin_check",
 	  .type = CONFIG_MS,
