@@ -184,14 +184,24 @@ static void a_log_whose_bytes_were_changed_is_refused(void)
 	damage("state/log.db", flip_it);
 }
 
-static void a_directory_that_is_gone_is_refused(void)
+static void check_rebuilt(void (*spoil)(const char *path))
 {
-	damage("state/directory.db", remove_it);
+	begin();
+	uint64_t repairs = damage_get_disk(&house.node->damage).repairs;
+	house_stop(&house);
+	spoil(house_file(&house, "state/directory.db"));
+	check_starts_with_its_slot();
+	CU_ASSERT_EQUAL(damage_get_disk(&house.node->damage).repairs, repairs + 1);
 }
 
-static void a_directory_whose_bytes_were_changed_is_refused(void)
+static void a_directory_that_is_gone_is_rebuilt(void)
 {
-	damage("state/directory.db", flip_it);
+	check_rebuilt(remove_it);
+}
+
+static void a_directory_whose_bytes_were_changed_is_rebuilt(void)
+{
+	check_rebuilt(flip_it);
 }
 
 static void setting_refused(const char *setting)
@@ -232,5 +242,5 @@ static void tear_down(void)
 
 TESTS_WITH("node single", set_up, tear_down, SAY(it_founds_its_cluster_once), SAY(what_it_acknowledged_is_there_after_a_restart),
       SAY(a_reply_carries_the_applied_index), SAY(a_log_that_is_gone_is_refused), SAY(a_log_that_is_shorter_is_refused),
-      SAY(a_log_whose_bytes_were_changed_is_refused), SAY(a_directory_that_is_gone_is_refused),
-      SAY(a_directory_whose_bytes_were_changed_is_refused), SAY(a_wrong_setting_is_not_taken_for_damage))
+      SAY(a_log_whose_bytes_were_changed_is_refused), SAY(a_directory_that_is_gone_is_rebuilt),
+      SAY(a_directory_whose_bytes_were_changed_is_rebuilt), SAY(a_wrong_setting_is_not_taken_for_damage))
