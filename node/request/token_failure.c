@@ -210,30 +210,24 @@ CK_RV token_failure_check_algorithms(struct context *context, uint64_t needed)
 /* Returns the algorithms that a request needs besides that of its key. */
 static uint64_t list_needed_algorithms(const Craton__Request *request)
 {
-	const uint64_t random = ALGORITHM_BIT(ALGORITHM_RANDOM);
-	const uint64_t mac = ALGORITHM_BIT(ALGORITHM_DOMAIN_MAC);
-	const uint64_t seal = ALGORITHM_BIT(ALGORITHM_SEALS) | mac;
+	const struct request_type *type = request_type(request);
+	Craton__Request__BodyCase body = request->body_case;
+	bool makes_key = type->creation != CREATION_NONE && type->creation != CREATION_COPY;
+	uint64_t needed = 0;
 
-	switch (request->body_case) {
-	case BODY(CRYPT):
-		return 0;
-	case BODY(RANDOM):
-		return random;
-	case BODY(GENERATE_KEY):
-		return seal | random | ALGORITHM_BIT(ALGORITHM_SECRET_GENERATION);
-	case BODY(GENERATE_KEY_PAIR):
-		return seal | random | ALGORITHM_BIT(ALGORITHM_PAIR_GENERATION);
-	case BODY(ENCAPSULATE_KEY):
-		return seal | random;
-	case BODY(CREATE_OBJECT):
-	case BODY(DECAPSULATE_KEY):
-	case BODY(DERIVE_KEY):
-	case BODY(UNWRAP_KEY):
-	case BODY(WRAP_KEY):
-		return seal;
-	default:
-		return request_type(request)->needs & NEEDS_REQUEST ? mac : 0;
-	}
+	if (type->needs & NEEDS_REQUEST)
+		needed |= ALGORITHM_BIT(ALGORITHM_DOMAIN_MAC);
+	if (makes_key || body == BODY(WRAP_KEY))
+		needed |= ALGORITHM_BIT(ALGORITHM_SEALS) | ALGORITHM_BIT(ALGORITHM_DOMAIN_MAC);
+	if (type->creation == CREATION_GENERATE || body == BODY(RANDOM) ||
+	    body == BODY(ENCAPSULATE_KEY))
+		needed |= ALGORITHM_BIT(ALGORITHM_RANDOM);
+
+	if (type->demand == DEMAND_BY_PAIR)
+		needed |= ALGORITHM_BIT(ALGORITHM_PAIR_GENERATION);
+	else if (type->creation == CREATION_GENERATE)
+		needed |= ALGORITHM_BIT(ALGORITHM_SECRET_GENERATION);
+	return needed;
 }
 
 static bool has_connected_peer(struct node *node)
