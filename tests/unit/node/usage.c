@@ -10,7 +10,6 @@
 #include "node/usage/spool.h"
 #include "store/audit.h"
 #include "store/history.h"
-#include "common/base/file.h"
 #include "common/base/path.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
