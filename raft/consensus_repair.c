@@ -2,7 +2,7 @@
 #include "raft/consensus_private.h"
 
 /* Free space, in copies of the state machine, below which a check does not unpack the snapshot. One
- * copy is for the check, and two are for a snapshot that is taken meanwhile. */
+ * copy is for the check, and two are for a snapshot that is taken during it. */
 #define SPARE_COPIES 3
 
 bool repair_is_due(struct consensus *c, struct complaint *what)
@@ -87,7 +87,7 @@ enum err consensus_check_snapshot(struct consensus *c, copy_checker *check, void
 
 	enum err err = check_snapshot(c, &meta, check, context, complaint);
 
-	/* A snapshot that has replaced this one meanwhile was checked before it did. */
+	/* A snapshot that has replaced this one during the check was checked when it was made. */
 	snapshots_get_newest(c->snapshots, &meta);
 	return meta.index == index ? err : ERR_OK;
 }

@@ -110,7 +110,7 @@ static void wrap_and_write(struct consensus *c, struct log_job *job)
 }
 
 /* Writes the file of the newest snapshot again, if the machine has not changed since. */
-static void rewrite(struct consensus *c)
+static void rewrite_snapshot(struct consensus *c)
 {
 	struct complaint complaint = { "no memory" };
 	struct log_job job = { .file = snapshots_scratch(c->snapshots) };
@@ -138,7 +138,7 @@ static void check(struct consensus *c, struct arrival *install, char *path)
 	enum err err = snapshots_check_received(c->snapshots, path, meta->index, meta->term, &complaint);
 	if (err == ERR_OK)
 		err = repair_check_new_snapshot(c, path, meta, &complaint);
-	if (err == ERR_OK || err == ERR_REFUSED) { /* that of a newer release ends the process when it is restored, and says why */
+	if (err == ERR_OK || err == ERR_REFUSED) { /* Restoring a snapshot of a newer release ends the process with advice. */
 		log_info("raft", "snapshot received index=%" PRIu64 " from=%" PRIu64, meta->index, install->message.from);
 		consensus_arrive(c, install);
 		return;
@@ -163,7 +163,7 @@ static void run_task(struct consensus *c, struct task *task)
 		wrap_and_write(c, task->job);
 		break;
 	case TASK_REWRITE:
-		rewrite(c);
+		rewrite_snapshot(c);
 		break;
 	case TASK_CHECK:
 		check(c, task->install, task->path);

@@ -443,7 +443,7 @@ static enum err await_recorded_cluster(struct node *node, struct complaint *comp
 }
 
 /* A rebuilt directory may hold keys that were destroyed, or may not name the domain yet. The node
- * votes meanwhile, so a majority can include it. */
+ * votes while it waits, so a majority can include it. */
 static enum err await_leader_after_repair(struct node *node, struct complaint *complaint)
 {
 	uint64_t index;

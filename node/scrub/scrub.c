@@ -43,10 +43,10 @@ struct scrub {
 	struct repairs repairs;
 	_Atomic bool is_stopping, is_wanted;
 
-	/* True from a suspicion of damage until a scrub passes. No check rests meanwhile. */
+	/* True from a suspicion of damage until a scrub passes. Checks then do not rest. */
 	_Atomic bool is_urgent;
 
-	/* The number of calls of scrub_check_now that wait or run. No check rests meanwhile. */
+	/* The number of calls of scrub_check_now that wait or run. Checks then do not rest. */
 	_Atomic unsigned callers;
 
 	/* The thread that checks or repairs holds this lock, and uses the fields below. */

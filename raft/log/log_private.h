@@ -29,7 +29,7 @@ struct log_store {
 	pthread_cond_t work, voted;
 	struct log_job *first, **last;
 	struct vote vote;
-	uint64_t check_ticket;           /* of log_store_check; 0: none is due */
+	uint64_t check_ticket;           /* The ticket of the pending log_store_check, or 0. */
 	bool is_closing, has_failed;
 	bool has_snapshot;
 	uint64_t snapshot_index, snapshot_term;
