@@ -3,7 +3,7 @@
 #pragma once
 #include "raft/consensus.h"
 
-/* Reads the whole log from the disk and checks it, as at a start. New entries wait meanwhile.
+/* Reads the whole log from the disk and checks it, as at a start. New entries wait until it ends.
  * Returns ERR_OK if it is sound. Damage is reported to consensus_config.report_damage before the
  * call fails. */
 enum err consensus_check_log(struct consensus *consensus, deadline_ms deadline,

@@ -78,6 +78,8 @@ enum err directory_check(struct directory *directory, const struct check_pace *p
 	struct database reader;
 	struct state_row state;
 	struct complaint what = { "" };
+	if (!directory_is_damaged(directory, NULL) && file_is_missing(directory->path))
+		page_guard_note_damage(directory->guard, "is missing");
 	if (directory_is_damaged(directory, complaint))
 		return ERR_DAMAGED;
 

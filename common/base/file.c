@@ -221,3 +221,8 @@ char *file_path(const char *folder, const char *name)
 	const char *between = folder[strlen(folder) - 1] == '/' ? "" : "/";
 	return asprintf(&path, "%s%s%s", folder, between, name) < 0 ? NULL : path;
 }
+
+bool file_is_missing(const char *path)
+{
+	return access(path, F_OK) != 0 && errno == ENOENT;
+}

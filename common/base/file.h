@@ -47,6 +47,10 @@ enum err file_rename(const char *from, const char *to);
  * failure. */
 enum err file_unlink(const char *path);
 
+/* Returns true only if the system says that there is no such file, and false after any other error.
+ */
+bool file_is_missing(const char *path);
+
 /* Removes the temporary files that file_write leaves beside `path` if its process is killed. The
  * caller must ensure that no process is writing `path`. Does nothing if `path` contains no
  * slash. */

@@ -79,9 +79,10 @@ CK_RV answer_verify_end(struct context *context)
 {
 	const Craton__VerifyEnd *request = context->request->verify_end;
 	if (request->era != directory_era(context->node->directory))
-		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
-		                    "the cluster was restored or recovered meanwhile; repeat "
-		                    "craton cluster verify");
+		return context_fail(
+			context, CRATON__FAULT__FAULT_REFUSED,
+			"the cluster was restored or recovered during the check; repeat "
+			"craton cluster verify");
 
 	Craton__Status last = CRATON__STATUS__INIT;
 	enum err err = verify_describe(context->node, &last);

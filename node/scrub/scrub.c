@@ -29,7 +29,7 @@
 
 /* In the background, a check works and rests in turns. */
 #define WORK_US 1000
-#define REST_US 20000
+#define REST_US 40000
 
 /* The directory's write-ahead log grows for as long as a check lasts. So a check stops resting
  * when this many entries have been applied since it began. */

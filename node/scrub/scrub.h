@@ -44,7 +44,7 @@ enum err scrub_repair_directory(void *context, struct complaint *complaint);
 void scrub_wake(struct scrub *scrub);
 
 /* Scrubs at full speed in the calling thread. This takes seconds for a large directory, and other
- * requests go on meanwhile. Returns ERR_DAMAGED if a file is damaged, and starts its repair. The
- * complaint then names the file, and says whether the node repairs it or what the owner must do.
- * Other errors mean that the scrub could not be finished. */
+ * requests go on during the check. Returns ERR_DAMAGED if a file is damaged, and starts its repair.
+ * The complaint then names the file, and says whether the node repairs it or what the owner must
+ * do. Other errors mean that the scrub could not be finished. */
 enum err scrub_check_now(struct node *node, struct complaint *complaint);

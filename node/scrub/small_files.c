@@ -1,5 +1,6 @@
 #include "node/scrub/small_files.h"
 #include "common/base/array.h"
+#include "common/base/file.h"
 #include "common/base/path.h"
 #include "common/base/secret.h"
 #include <fcntl.h>
@@ -88,12 +89,20 @@ static bool is_copy_of(const struct file_copy *copy, const char *path, bool may_
 	                          now.st_mtim.tv_nsec == copy->about.st_mtim.tv_nsec);
 }
 
+/* The node itself removes the files in tls/. A folder without its log is being cleared. */
+static bool is_lost(const struct small_files *files, size_t kind)
+{
+	return files->copies[kind].content && !kinds[kind].may_be_edited &&
+	       file_is_missing(path_join(files->folder, kinds[kind].name).text) &&
+	       !file_is_missing(path_join(files->folder, "log.db").text);
+}
+
 void small_files_learn(struct small_files *files)
 {
 	for (size_t i = 0; i < COUNT(kinds); i++) {
 		struct file_copy *copy = &files->copies[i];
 		struct path path = path_join(files->folder, kinds[i].name);
-		if (is_copy_of(copy, path.text, kinds[i].may_be_edited))
+		if (is_copy_of(copy, path.text, kinds[i].may_be_edited) || is_lost(files, i))
 			continue;
 
 		forget_copy(copy);
@@ -130,6 +139,21 @@ static bool write_back(struct file_copy *copy)
 	return is_written && compare_with_disk(copy);
 }
 
+/* Unlike a rename, this cannot replace a newer file that the node has just written. */
+static bool create_again(const struct file_copy *copy, struct path path)
+{
+	int fd = open(path.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return false;
+
+	bool is_written = file_write_all(fd, copy->content->data, copy->content->size) &&
+	                  fsync(fd) == 0;
+	close(fd);
+	if (!is_written)
+		unlink(path.text);
+	return is_written && file_sync_folder_of(path.text);
+}
+
 enum err small_files_repair(struct small_files *files, struct complaint *complaint)
 {
 	enum err err = ERR_OK;
@@ -137,12 +161,15 @@ enum err small_files_repair(struct small_files *files, struct complaint *complai
 
 	for (size_t i = 0; i < COUNT(kinds) && err != ERR_IO; i++) {
 		struct file_copy *copy = &files->copies[i];
-		if (!copy->content || compare_with_disk(copy))
-			continue;
+		struct path path = path_join(files->folder, kinds[i].name);
 
-		err = write_back(copy) ? ERR_DAMAGED : ERR_IO;
-		complain(complaint, err, "%s/%s is altered or unreadable", files->folder,
-		         kinds[i].name);
+		if (is_lost(files, i)) {
+			err = create_again(copy, path) ? ERR_DAMAGED : ERR_IO;
+			complain(complaint, err, "%s is missing", path.text);
+		} else if (copy->content && !compare_with_disk(copy)) {
+			err = write_back(copy) ? ERR_DAMAGED : ERR_IO;
+			complain(complaint, err, "%s is altered or unreadable", path.text);
+		}
 	}
 	return err;
 }

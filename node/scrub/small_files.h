@@ -1,7 +1,8 @@
 /* Keeps copies in memory of the small files that a node needs for its next start. The node changes
  * such a file only by renaming a new one over it. So a file whose bytes change while its inode
- * stays is damaged, and is restored from the copy. A file in tls/ with a new modification time
- * counts as edited, not as damaged. One thread at a time may use the copies.
+ * stays is damaged, and is restored from the copy. So is a deleted file. A file in tls/ that is
+ * deleted or has a new modification time counts as edited, not as damaged. One thread at a time may
+ * use the copies.
  */
 #pragma once
 #include "common/base/err.h"

@@ -1,8 +1,10 @@
 #include "common/base/thread_name.h"
 #include "raft/log/log_private.h"
+#include "common/base/array.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/log/log.h"
+#include "common/base/path.h"
 #include "common/base/state/state_folder.h"
 #include <errno.h>
 #include <inttypes.h>
@@ -74,6 +76,23 @@ static enum err commit(struct log_store *store, struct log_job *jobs, const stru
 	return ERR_OK;
 }
 
+/* Writes to an open file succeed even after it was deleted. The watermark is written again here, and the WAL when the log is reopened. */
+static enum err check_presence(struct log_store *store)
+{
+	static const char *const names[] = { "log.db", "watermark", "log.db-wal" };
+	for (size_t i = 0; i < COUNT(names); i++) {
+		struct path path = path_join(store->config.folder, names[i]);
+		if (!file_is_missing(path.text))
+			continue;
+
+		struct watermark_mark mark = log_mark(&store->record);
+		if (strcmp(names[i], "watermark") == 0 && watermark_create(path.text, store->config.chain, &mark, NULL) == ERR_OK)
+			file_sync_folder_of(path.text);
+		return complain_of_damage(&store->failure, path.text, "missing");
+	}
+	return ERR_OK;
+}
+
 /* Runs after a commit, which has written one slot of the watermark. The checkpoint moves all rows to the main file. Another commit
  * writes the other slot and begins a new WAL. So all that the next start needs has just been written, or is read here. */
 static enum err check_files(struct log_store *store)
@@ -81,7 +100,9 @@ static enum err check_files(struct log_store *store)
 	const struct vote no_vote = { .is_pending = false };
 	struct log_loaded loaded;
 	int result = sqlite3_wal_checkpoint(store->table.db, NULL);
-	enum err err = result == SQLITE_OK ? commit(store, NULL, &no_vote) : log_store_fail(store, result);
+	enum err err = result == SQLITE_OK ? check_presence(store) : log_store_fail(store, result);
+	if (err == ERR_OK)
+		err = commit(store, NULL, &no_vote);
 	if (err != ERR_OK)
 		return err;
 

@@ -82,6 +82,8 @@ char *snapshots_scratch(struct snapshots *snapshots)
 	char name[64];
 	static _Atomic unsigned next; /* a repair opens the folder a second time */
 	snprintf(name, sizeof name, "%u.tmp", atomic_fetch_add(&next, 1));
+	if (file_is_missing(snapshots->folder))
+		file_make_folder(snapshots->folder, 0700);
 	return file_path(snapshots->folder, name);
 }
 

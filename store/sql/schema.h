@@ -54,8 +54,8 @@ bool schema_is_intact(struct database *database);
  * Returns ERR_DAMAGED if a check fails. `complaint` then says what is wrong, and ends with
  * `advice`, unless that is NULL. Returns ERR_REFUSED if a newer program wrote the file.
  *
- * If `database` is in a transaction, the file may be written meanwhile, and `path` is only a name
- * for the complaint. */
+ * If `database` is in a transaction, the file may be written during the check, and `path` is only a
+ * name for the complaint. */
 enum err schema_check(struct database *database, const char *path, const struct row_key *key,
                       const char *advice, struct state_row *state, struct complaint *complaint);
 

@@ -4,6 +4,7 @@ import os
 import re
 import shutil
 import sqlite3
+import subprocess
 import tempfile
 
 from clusters import WITH_PRIME_POOL, DevCluster, must, read, read_json, run, until, write
@@ -66,6 +67,17 @@ class DamageCluster(DevCluster):
         """The same for an application that knows only these members."""
         self.write_application_conf(f"{self.folder}/session.conf", names, more)
         return self.open_session_with(f"{self.folder}/session.conf")
+
+    @contextlib.contextmanager
+    def run_node(self, name):
+        """Runs the node of $CRATON_BUILD without the supervisor, with an empty log."""
+        with open(f"{self.folder}/{name}/log", "w") as log:
+            node = subprocess.Popen([f"{os.environ['CRATON_BUILD']}/cratond", "-c", f"{self.folder}/{name}/cratond.conf"], stderr=log)
+        try:
+            yield node
+        finally:
+            node.terminate()
+            node.wait()
 
     def falsify(self, name, function, effect="result", count=1, **more):
         """Orders `count` wrong results, or lasting ones with 0. `more` has nth, mechanism, attribute or bit (tests/fault/token/wrong.h)."""

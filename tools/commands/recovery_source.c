@@ -12,9 +12,7 @@
 static void keep_damage(struct complaint *damage, const struct complaint *complaint)
 {
 	*damage = *complaint;
-	char *advice = strstr(damage->text, ". " ADVICE_DAMAGED_FOLDER);
-	if (advice)
-		*advice = '\0';
+	complaint_drop_folder_advice(damage);
 }
 
 /* A directory that is damaged is made again from the log's snapshot and entries. */

@@ -197,7 +197,8 @@ static enum err complain_of_owner(struct complaint *complaint, const char *folde
 	                "%s/%s: this is the state of another node (%.*s); name the right folder in "
 	                "[node] state, or set the id and name it was made for. If the settings "
 	                "are unchanged, this file or the file " MEMBER_FILE
-	                " is damaged: keep the folder, and " ADVICE_REPLACE_NODE,
+	                " is damaged: correct it as damage.md says, or keep the folder "
+	                "and " ADVICE_REPLACE_NODE,
 	                folder, file, size, owner);
 }
 

@@ -3,9 +3,11 @@ foreach part, suites : {
   'alone': [],
   'rebuilt_waits': [],
   'older_leader': [],
+  'deleted': ['integration'],
   'leader_snapshot': ['integration'],
   'without_leader': ['integration'],
   'renewed_certificate': ['integration'],
+  'rare_files': ['integration'],
   'beyond_repair': ['integration'],
   'older_snapshot': ['upgrade', 'integration'],
 }
