@@ -25,7 +25,7 @@ enum backup_rank {
 	RANK_COUNT
 };
 
-static enum backup_rank rank(const struct member_status *status)
+static enum backup_rank rank_member(const struct member_status *status)
 {
 	const Craton__Status *body = member_status(status);
 	if (!body)
@@ -51,7 +51,7 @@ static void order(struct admin *admin, const struct member_status *statuses,
 	for (enum backup_rank wanted = 0; wanted < RANK_COUNT; wanted++) {
 		for (size_t i = 0; i < admin->config.member_count; i++)
 			if (!statuses[i].is_excluded && !is_witness(&statuses[i]) &&
-			    rank(&statuses[i]) == wanted)
+			    rank_member(&statuses[i]) == wanted)
 				out->list[out->count++] = &admin->config.members[i];
 		if (wanted == RANK_LEADER)
 			out->checking_count = out->count;

@@ -85,16 +85,18 @@ static enum err attempt_backup(struct follower *follower, struct complaint *comp
 	                                             : 0);
 	if (err == ERR_OK)
 		err = backup_fetch_end(&fetch, contents.head, complaint);
-	if (backup_folder_thin(follower->folder, &follower->members.cluster, follower->days,
-	                       &why) != ERR_OK)
+
+	/* A backup from a member that does not check its rows must not displace a checked one. */
+	bool is_stopgap = err == ERR_OK && follower->members.checking_count &&
+	                  !contents.head->is_checked;
+	if (!is_stopgap && backup_folder_thin(follower->folder, &follower->members.cluster,
+	                                      follower->days, &why) != ERR_OK)
 		report_error(follower, &why);
 	int64_t now_ms = clock_ms(),
 		work_ms = now_ms - begun_ms < work_max_ms ? now_ms - begun_ms : work_max_ms;
 	follower->plan = backup_plan_next(err == ERR_OK ? contents.head : NULL, work_ms, now_ms);
 	follower->first = fetch.first + (err != ERR_OK);
-
-	/* A member that does not check its rows is only a stopgap. */
-	if (err == ERR_OK && follower->members.checking_count && !contents.head->is_checked)
+	if (is_stopgap)
 		follower->first = 0;
 
 	backup_contents_release(&contents);
