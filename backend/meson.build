@@ -8,14 +8,14 @@
 backend_token_deps = [wire_dep, craton_pb_dep, p11kit, crypto, threads]
 backend_token_lib = static_library('backend-token',
   'token/adapt.c', 'token/answer.c', 'token/background.c', 'token/identity.c', 'token/key_source.c', 'token/known_key.c', 'token/marker.c', 'token/module.c', 'token/new_keys.c', 'token/offered.c', 'token/pool_size.c', 'token/records.c', 'token/share.c', 'token/token.c', 'token/token_pool.c', 'token/token_watch.c', 'token/traits.c', 'token/unwrap.c',
-  'token/pause.c', 'token/provision.c', 'token/softhsm_files.c',
+  'token/known_mac.c', 'token/pause.c', 'token/provision.c', 'token/softhsm_files.c',
   include_directories: top, dependencies: backend_token_deps)
 backend_token_dep = declare_dependency(link_with: backend_token_lib, include_directories: top, dependencies: backend_token_deps)
 # The keys that tokens share, and how a token gets them.
 backend_domain_lib = static_library('backend-domain',
   'domain/ceremony.c', 'domain/creation.c', 'domain/domain.c', 'domain/domain_check.c', 'domain/domain_keys.c', 'domain/domain_pair.c', 'domain/enrolment.c', 'domain/mac_sessions.c',
   'domain/disclosure_test.c', 'domain/exposure.c', 'domain/key_trials.c', 'domain/domain_renew.c', 'domain/own_objects.c',
-  'domain/confirmed_mac.c', 'domain/domain_label.c', 'domain/domain_list.c', 'domain/domain_search.c', 'domain/successor.c', 'domain/successor_adopted.c',
+  'domain/domain_mac.c', 'domain/domain_label.c', 'domain/domain_list.c', 'domain/domain_search.c', 'domain/successor.c', 'domain/successor_adopted.c',
   include_directories: top, dependencies: backend_token_dep)
 backend_domain_dep = declare_dependency(link_with: backend_domain_lib, include_directories: top, dependencies: backend_token_dep)
 # The applications' keys: made, sealed, loaded and used.
@@ -24,7 +24,7 @@ backend_key_lib = static_library('backend-key',
   'key/make/generate.c', 'key/held.c', 'key/make/import.c', 'key/use/key_cache.c', 'key/format/key_info.c', 'key/use/key_table.c', 'key/make/learn.c', 'key/use/operate.c', 'key/use/parts.c',
   'key/make/peer_value.c', 'key/physical.c', 'key/make/plan.c', 'key/use/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/format/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/value.c', 'key/wrap.c',
   'key/check_value.c', 'key/make/encapsulate.c', 'key/length.c', 'key/make/made_key.c', 'key/format/pkcs8.c', 'key/make/public_point.c', 'key/format/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
-  'key/check/new_seal.c', 'key/check/opening.c', 'key/check/pair_test.c', 'key/check/repetition.c',
+  'key/check/new_seal.c', 'key/check/opening.c', 'key/check/pair_exchange.c', 'key/check/pair_test.c', 'key/check/repetition.c',
   'key/convert/evidence.c', 'key/convert/rewrap.c', 'key/convert/seal_conversion.c',
   'key/format/expansion.c', 'key/make/post_quantum.c',
   'key/extract/census.c', 'key/extract/draft.c', 'key/extract/inspection.c', 'key/extract/journal.c', 'key/extract/placement.c',

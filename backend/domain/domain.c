@@ -68,6 +68,11 @@ struct background *domain_background(struct domain *domain)
 	return domain->background;
 }
 
+struct mac_sessions *domain_mac_sessions(struct domain *domain)
+{
+	return domain->mac_sessions;
+}
+
 void domain_use_spare_sessions(struct domain *domain, size_t sessions_max)
 {
 	mac_sessions_set_limit(domain->mac_sessions, sessions_max / 4);
@@ -133,82 +138,6 @@ const uint8_t *domain_id(const struct domain *domain)
 const struct secret *domain_ticket_key(const struct domain *domain)
 {
 	return domain->is_known ? domain->ticket_key : NULL;
-}
-
-/* Hashes the purpose and each part separately, and concatenates the hashes. All hashes have the
- * same length, so different lists of parts give different results. The token's input is short
- * however long the parts are. */
-static void frame(const char *purpose, const struct bytes *parts, size_t count, struct buf *out)
-{
-	struct bytes name = { purpose, strlen(purpose) };
-	uint8_t *hash = buf_extend(out, SHA256_SIZE);
-	if (hash)
-		sha256(&name, 1, hash);
-
-	for (size_t i = 0; i < count; i++) {
-		hash = buf_extend(out, SHA256_SIZE);
-		if (hash)
-			sha256(&parts[i], 1, hash);
-	}
-}
-
-/* If `key` is 0, C_SignInit has already been done on the session. */
-static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
-                      const char *purpose, const struct bytes *parts, size_t count,
-                      uint8_t out[SHA256_SIZE])
-{
-	CK_MECHANISM mechanism = { CKM_SHA256_HMAC, NULL, 0 };
-	CK_ULONG size = SHA256_SIZE;
-	struct buf framed;
-	buf_init(&framed, (count + 1) * SHA256_SIZE);
-	frame(purpose, parts, count, &framed);
-
-	CK_RV rv = CKR_OK;
-	if (framed.failed)
-		rv = CKR_HOST_MEMORY;
-	else if (key)
-		rv = p11->C_SignInit(session, &mechanism, key);
-	if (rv == CKR_OK)
-		rv = p11->C_Sign(session, framed.data, framed.size, out, &size);
-	if (rv == CKR_OK && size != SHA256_SIZE)
-		rv = CKR_DEVICE_ERROR;
-
-	buf_finish(&framed);
-	return rv;
-}
-
-static CK_RV mac_twice_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
-                            const char *purpose, const struct bytes *part, uint8_t out[SHA256_SIZE])
-{
-	uint8_t again[SHA256_SIZE];
-	size_t count = part ? 1 : 0;
-
-	CK_RV rv = mac_with(p11, session, key, purpose, part, count, out);
-	if (rv == CKR_OK)
-		rv = mac_with(p11, session, key, purpose, part, count, again);
-	if (rv == CKR_OK && !secret_equal(out, SHA256_SIZE, again, sizeof again))
-		rv = CKR_WRONG_RESULT;
-
-	secret_wipe(again, sizeof again);
-	return rv;
-}
-
-/* The domain's id is not known yet, so no control is possible. */
-CK_RV domain_keys_mac(const struct module *module, CK_SESSION_HANDLE session,
-                      const struct domain_keys *keys, const char *purpose, const struct bytes *part,
-                      uint8_t out[SHA256_SIZE])
-{
-	CK_RV rv = mac_twice_with(module->p11, session, keys->key[DOMAIN_MAC], purpose, part, out);
-	if (rv == CKR_WRONG_RESULT)
-		rv = mac_twice_with(module->p11, session, keys->key[DOMAIN_MAC], purpose, part,
-		                    out);
-	return rv;
-}
-
-CK_RV domain_keys_id(const struct module *module, CK_SESSION_HANDLE session,
-                     const struct domain_keys *keys, uint8_t out[SHA256_SIZE])
-{
-	return domain_keys_mac(module, session, keys, DOMAIN_ID_PURPOSE, NULL, out);
 }
 
 static void set_handles(struct domain *domain, const struct domain_keys *keys,
@@ -302,45 +231,6 @@ bool domain_seals_by_pair(const struct domain *domain)
 	return domain->has_pair && !domain->is_pair_refused && !domain->is_pair_unique;
 }
 
-/* False if no session was prepared, or it has failed: the token may have ended its operation. */
-static bool mac_on_prepared(struct domain *domain, const char *purpose, const struct bytes *parts,
-                            size_t count, uint8_t out[SHA256_SIZE])
-{
-	CK_SESSION_HANDLE session;
-	if (!mac_sessions_take(domain->mac_sessions, &session))
-		return false;
-
-	CK_RV rv = mac_with(token_functions(domain->token), session, 0, purpose, parts, count, out);
-	token_return(domain->token, session, rv);
-	return rv == CKR_OK;
-}
-
-CK_RV domain_mac_on(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,
-                    const struct bytes *parts, size_t count, uint8_t out[SHA256_SIZE])
-{
-	CK_OBJECT_HANDLE key;
-	if (mac_on_prepared(domain, purpose, parts, count, out))
-		return CKR_OK;
-
-	CK_RV rv = domain_key_handle(domain, session, DOMAIN_MAC, &key);
-	if (rv != CKR_OK)
-		return rv;
-	return mac_with(token_functions(domain->token), session, key, purpose, parts, count, out);
-}
-
-CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes *parts,
-                 size_t count, uint8_t out[SHA256_SIZE])
-{
-	CK_SESSION_HANDLE session;
-	CK_RV rv = token_borrow(domain->token, &session);
-	if (rv != CKR_OK)
-		return rv;
-
-	rv = domain_mac_on(domain, session, purpose, parts, count, out);
-	token_return(domain->token, session, rv);
-	return rv;
-}
-
 bool domain_is_known(const struct domain *domain)
 {
 	return domain->is_known;
@@ -432,24 +322,13 @@ static CK_RV probe_keys(struct domain *domain, CK_SESSION_HANDLE session, struct
 {
 	const struct module *module = token_module(domain->token);
 	struct complaint why = { "" };
-	uint8_t id[DOMAIN_ID_SIZE];
 
 	enum err err = domain_keys_find_at(module, session, domain->level, domain->number, keys,
 	                                   &why);
 	if (err != ERR_OK)
 		return err == ERR_TOKEN ? CKR_DEVICE_ERROR : CKR_TOKEN_NOT_RECOGNIZED;
 
-	CK_RV rv = mac_with(module->p11, session, keys->key[DOMAIN_MAC], DOMAIN_ID_PURPOSE, NULL, 0,
-	                    id);
-	if (rv != CKR_OK || memcmp(id, domain->id, sizeof id) == 0)
-		return rv;
-
-	rv = domain_keys_id(module, session, keys, id);
-	if (rv == CKR_OK && memcmp(id, domain->id, sizeof id) != 0)
-		return CKR_TOKEN_NOT_RECOGNIZED;
-	if (rv == CKR_OK)
-		domain_note_wrong_result(domain);
-	return rv;
+	return domain_keys_confirm_id(domain, session, keys);
 }
 
 unsigned domain_number(const struct domain *domain)

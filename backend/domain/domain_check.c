@@ -2,6 +2,7 @@
 #include "backend/domain/exposure.h"
 #include "backend/domain/key_trials.h"
 #include "backend/domain/template.h"
+#include "backend/token/known_mac.h"
 #include "backend/token/unwrap.h"
 #include "common/base/secret.h"
 
@@ -347,6 +348,10 @@ enum err domain_keys_judge(const struct module *module, CK_SESSION_HANDLE sessio
                            struct domain_keys *keys, bool is_new, struct complaint *lack,
                            struct complaint *complaint)
 {
+	*lack = (struct complaint){ "" };
+	if (known_mac_fails(module, session))
+		return complain(complaint, ERR_TOKEN, KNOWN_MAC_COMPLAINT);
+
 	struct domain_check check = begin_check(module, session, keys);
 	bool is_working = try_use(&check) && check_promises(&check, is_new);
 	destroy(&check, check.sample);
@@ -360,6 +365,10 @@ enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE sessio
 {
 	struct complaint lack;
 	enum err err = domain_keys_judge(module, session, keys, is_new, &lack, complaint);
+
+	/* One wrong result must not lead to the advice to remove the keys. */
+	if (err == ERR_OK && *lack.text && !is_new && keys->level != DOMAIN_ADOPTED)
+		err = domain_keys_judge(module, session, keys, is_new, &lack, complaint);
 	if (err != ERR_OK || !*lack.text || keys->level == DOMAIN_ADOPTED)
 		return err;
 	const char *level = domain_level_name(keys->level);

@@ -151,3 +151,9 @@ CK_RV domain_keys_seal_samples(const struct module *module, CK_SESSION_HANDLE se
 /* Unwraps such `samples`, which succeeds only if `keys` have the values that have wrapped them. */
 CK_RV domain_keys_open_samples(const struct module *module, CK_SESSION_HANDLE session,
                                struct domain_keys keys, struct cursor samples);
+
+struct domain;
+
+/* Returns CKR_TOKEN_NOT_RECOGNIZED unless `keys` give the id of `domain`. */
+CK_RV domain_keys_confirm_id(struct domain *domain, CK_SESSION_HANDLE session,
+                             const struct domain_keys *keys);

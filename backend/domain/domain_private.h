@@ -88,3 +88,6 @@ CK_RV domain_mac_check_on(struct domain *domain, CK_SESSION_HANDLE session, cons
 
 /* Counts a wrong result for domain_take_wrong_results. */
 void domain_note_wrong_result(struct domain *domain);
+
+/* Returns the sessions that are prepared for the domain's HMACs (mac_sessions.h). */
+struct mac_sessions *domain_mac_sessions(struct domain *domain);

@@ -1,10 +1,14 @@
 /* The tests that repeat a question of the survey. */
 #include "backend/selftest/selftest_private.h"
 #include "backend/token/answer.h"
+#include "common/base/array.h"
 #include <string.h>
 
 #define FIRST_USES \
 	(CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_DERIVE | CKF_ENCAPSULATE)
+
+/* The last byte of the curve's object identifier. */
+#define CURVE_P256 7
 
 /* ---- Choosing */
 
@@ -74,23 +78,69 @@ bool known_answer_choose(const struct capabilities *found, const struct question
 	return true;
 }
 
-/* ---- Judging the usual call */
+/* ---- Faults that began before the survey */
 
-/* Sound tokens never differ in these, so even a fault that began before the survey shows. */
-static bool has_one_result(const struct question *question)
+/* Sound tokens never differ in these calls, so they are tested whatever the survey has found. */
+static const struct question basic_questions[] = {
+	{ .mechanism = CKM_AES_ECB, .use = CKF_ENCRYPT, .key_type = CKK_AES },
+	{ .mechanism = CKM_AES_CBC, .use = CKF_ENCRYPT, .key_type = CKK_AES },
+	{ .mechanism = CKM_RSA_PKCS, .use = CKF_SIGN, .key_type = CKK_RSA },
+	{ .mechanism = CKM_ECDSA, .use = CKF_SIGN, .key_type = CKK_EC, .curve = CURVE_P256 },
+	{ .mechanism = CKM_SHA256_HMAC, .use = CKF_SIGN, .key_type = CKK_GENERIC_SECRET },
+};
+
+static bool is_basic(const struct question *question)
 {
-	switch (question->mechanism) {
-	case CKM_AES_ECB:
-	case CKM_AES_CBC:
-		return question->use == CKF_ENCRYPT;
-	case CKM_RSA_PKCS:
-	case CKM_ECDSA:
-	case CKM_SHA256_HMAC:
-		return question->use == CKF_SIGN;
-	default:
-		return false;
-	}
+	for (size_t i = 0; i < COUNT(basic_questions); i++)
+		if (question->mechanism == basic_questions[i].mechanism &&
+		    question->use == basic_questions[i].use)
+			return true;
+	return false;
 }
+
+/* Returns true if the survey has dropped the mechanism, although the token neither refused it nor
+ * crashed in it. */
+static bool is_dropped(const struct capabilities *found, const struct question *question)
+{
+	const Craton__MechanismInfo *offered = capabilities_find(found, question->mechanism);
+	if (offered && offered->flags & question->use)
+		return false;
+
+	for (size_t i = 0; i < found->exclusion_count; i++)
+		if (found->exclusions[i].mechanism == question->mechanism)
+			return false;
+	const struct question_answer *answer = find_answer(found, question);
+	return !answer || question_is_answered(answer);
+}
+
+static enum err assume_answer(struct capabilities *found, struct question question, CK_FLAGS use)
+{
+	question.use = use;
+	const struct question_answer answer = { .id = question_id(&question),
+		                                .outcome = OUTCOME_OWN_KEY };
+	return question_answers_set(&found->answers, &answer);
+}
+
+enum err known_answer_add_basic(struct self_test *self)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < COUNT(basic_questions); i++) {
+		struct question question = basic_questions[i];
+		const struct question_answer *answer = find_answer(&self->found, &question);
+		if (answer && answer->outcome == OUTCOME_OTHER)
+			self->doubts_survey = true;
+		if (!is_dropped(&self->found, &question))
+			continue;
+
+		self->doubts_survey = true;
+		err = assume_answer(&self->found, question, question.use);
+		if (err == ERR_OK)
+			err = assume_answer(&self->found, question, find_back_use(question.use));
+	}
+	return err;
+}
+
+/* ---- Judging the usual call */
 
 static CK_RV judge_forth(const struct token_test *test, const struct exchange *exchange)
 {
@@ -100,7 +150,7 @@ static CK_RV judge_forth(const struct token_test *test, const struct exchange *e
 		return reply->rv;
 
 	/* A wrong derived key that also changes with each call has OUTCOME_REFUSED. */
-	if (then->outcome == OUTCOME_STANDARD || has_one_result(&exchange->question)) {
+	if (then->outcome == OUTCOME_STANDARD || is_basic(&exchange->question)) {
 		bool is_wrong = now->outcome == OUTCOME_OTHER || now->outcome == OUTCOME_REFUSED;
 		return is_wrong && !exchange->has_own_iv ? CKR_WRONG_RESULT : CKR_OK;
 	}
@@ -125,7 +175,8 @@ static CK_RV judge_back(const struct token_test *test, const struct exchange *ex
 	if (reply->rv != CKR_OK && !is_rejected)
 		return reply->rv;
 
-	bool is_wrong = !reply->is_sealed && (is_standard || test->has_passed);
+	bool is_wrong = !reply->is_sealed &&
+	                (is_standard || test->has_passed || is_basic(&exchange->question));
 	return is_wrong ? CKR_WRONG_RESULT : CKR_FUNCTION_FAILED;
 }
 

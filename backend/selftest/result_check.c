@@ -201,8 +201,14 @@ static CK_RV check_rsa_in_software(const struct token_result *result)
 static CK_RV check_rsa(struct token *token, const struct token_result *result)
 {
 	CK_RV rv = check_rsa_in_software(result);
-	if (rv != UNCHECKED || result->lacks_input)
+	if (rv != UNCHECKED)
 		return rv;
+
+	/* A signature that cannot be checked at all must not leave the node. */
+	if (result->lacks_input) {
+		struct attribute_list key = object_list(result->key->object);
+		return rsa_result_has_padding(&key, result->output) ? CKR_OK : CKR_DATA_LEN_RANGE;
+	}
 
 	rv = verify_in_token(token, result);
 	if (rv != UNCHECKED)

@@ -27,5 +27,6 @@ const EVP_MD *result_check_find_hash(CK_MECHANISM_TYPE type);
  * signatures, MACs, and the ciphertexts of secret keys. The caller must hold no session of `token`.
  *
  * Returns CKR_WRONG_RESULT if the check fails, and the token's code if it fails during the check.
- * The result must be discarded after either. Returns CKR_OK also if there is no way to check. */
+ * The result must be discarded after either. Returns CKR_DATA_LEN_RANGE for an RSA signature whose
+ * input was too long for any check, and CKR_OK for any other result without a way to check. */
 CK_RV result_check(struct token *token, const struct token_result *result, bool checks_all);

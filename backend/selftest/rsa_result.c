@@ -1,4 +1,5 @@
 #include "backend/selftest/rsa_result.h"
+#include "backend/key/use/control.h"
 #include "backend/survey/question/question_private.h"
 #include "common/base/array.h"
 #include "common/base/secret.h"
@@ -10,6 +11,7 @@
 /* The size in bytes of the modulus of RSA-32768. */
 #define BLOCK_SIZE_MAX 4096
 #define PSS_TRAILER 0xbc
+#define PADDING_START_SIZE 10
 
 struct rsa_check {
 	const struct mechanism_facts *facts;
@@ -230,4 +232,32 @@ enum signature_verdict rsa_result_check(const struct attribute_list *key,
 	BN_CTX_end(check.numbers);
 	BN_CTX_free(check.numbers);
 	return verdict;
+}
+
+/* ---- Signatures of unknown input */
+
+static bool begins_with_padding(const uint8_t block[PADDING_START_SIZE])
+{
+	return memcmp(block, "\x00\x01\xff\xff\xff\xff\xff\xff\xff\xff", PADDING_START_SIZE) == 0 ||
+	       memcmp(block, "\x6b\xbb\xbb\xbb\xbb\xbb\xbb\xbb\xbb\xbb", PADDING_START_SIZE) == 0;
+}
+
+bool rsa_result_has_padding(const struct attribute_list *key, struct bytes signature)
+{
+	struct bytes modulus = bytes_skip_zeros(attribute_list_bytes(key, CKA_MODULUS));
+	uint8_t block[BLOCK_SIZE_MAX] = { 0 };
+	if (signature.size != modulus.size || signature.size > sizeof block ||
+	    !rsa_signature_raise(key, signature, block))
+		return false;
+	if (begins_with_padding(block))
+		return true;
+
+	/* Half of all X9.31 signatures give the modulus minus the block. */
+	int borrow = 0;
+	for (size_t i = modulus.size; i-- > 0;) {
+		int difference = ((const uint8_t *)modulus.data)[i] - block[i] - borrow;
+		block[i] = (uint8_t)difference;
+		borrow = difference < 0;
+	}
+	return begins_with_padding(block);
 }

@@ -17,3 +17,8 @@ enum signature_verdict rsa_result_check(const struct attribute_list *key,
 /* Returns true for raw RSA and the signatures of PKCS #1 v1.5, which have one result for each
  * input. */
 bool rsa_result_is_repeatable(CK_MECHANISM_TYPE type);
+
+/* A check for a signature whose input is unknown. Returns true if the public key turns `signature`
+ * into a block with the constant padding of PKCS #1 v1.5 or X9.31. A signature that is wrong modulo
+ * a prime gives a random block. */
+bool rsa_result_has_padding(const struct attribute_list *key, struct bytes signature);

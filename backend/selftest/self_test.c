@@ -34,7 +34,14 @@ struct self_test *self_test_create(struct domain *domain, const struct capabilit
 	if (!test)
 		return NULL;
 
-	test->count = ALGORITHM_FIRST_WITH_KEY + list_known_answers(found, NULL);
+	test->found = *found;
+	if (question_answers_copy(&found->answers, &test->found.answers) != ERR_OK ||
+	    known_answer_add_basic(test) != ERR_OK) {
+		self_test_destroy(test);
+		return NULL;
+	}
+
+	test->count = ALGORITHM_FIRST_WITH_KEY + list_known_answers(&test->found, NULL);
 	test->list = calloc(test->count, sizeof *test->list);
 	test->own_cache = key_cache_create(domain, 1);
 	if (!test->list || !test->own_cache) {
@@ -42,13 +49,12 @@ struct self_test *self_test_create(struct domain *domain, const struct capabilit
 		return NULL;
 	}
 
-	test->found = *found;
 	test->survey =
 		(struct survey){ .domain = domain, .out = &test->found, .is_self_test = true };
 	test->node_cache = cache;
 	for (unsigned i = 0; i < ALGORITHM_FIRST_WITH_KEY; i++)
 		test->list[i].algorithm = i;
-	list_known_answers(found, test->list + ALGORITHM_FIRST_WITH_KEY);
+	list_known_answers(&test->found, test->list + ALGORITHM_FIRST_WITH_KEY);
 	return test;
 }
 
@@ -60,6 +66,7 @@ void self_test_destroy(struct self_test *test)
 	for (size_t kind = 0; kind < TRIAL_KEYS_MAX; kind++)
 		test_keys_discard(&test->keys[kind]);
 	key_cache_destroy(test->own_cache);
+	question_answers_finish(&test->found.answers);
 	free(test->list);
 	free(test);
 }
@@ -189,4 +196,9 @@ uint64_t self_test_get_failing(const struct self_test *test)
 		if (test->records[i].is_failing)
 			failing |= ALGORITHM_BIT(i);
 	return failing;
+}
+
+bool self_test_doubts_survey(const struct self_test *test)
+{
+	return test->doubts_survey;
 }

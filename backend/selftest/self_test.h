@@ -1,7 +1,8 @@
 /* The self-test finds out whether a token still computes correctly. It repeats the usual call of
  * each mechanism from the survey (backend/survey/question/question.h), and compares the result with
- * OpenSSL's. So it makes only calls that this token has accepted and survived, and expects only
- * results that it has once given. It also looks for repeated random bytes, keys and nonces.
+ * OpenSSL's. It makes no call that this token has refused or crashed in. Except in a few basic
+ * mechanisms, it expects only results that the token has once given. It also looks for repeated
+ * random bytes, keys and nonces.
  *
  * All its keys are session objects of its own, and none stays in the token after a round. No input
  * of a client takes part. An error code is no wrong result, unless it rejects a correct signature,
@@ -31,3 +32,7 @@ bool self_test_step(struct self_test *test, int64_t now_ms, unsigned *wrong_coun
 
 /* Returns the set of algorithms that the token fails (test_record.h). */
 uint64_t self_test_get_failing(const struct self_test *test);
+
+/* Returns true if the survey lacks a basic mechanism, or has a wrong result for one. The token may
+ * have been faulty while it ran. */
+bool self_test_doubts_survey(const struct self_test *test);

@@ -24,9 +24,12 @@ struct token_test {
 
 struct self_test {
 	/* The context of the survey's functions. They may write to `found`, which is a shallow
-	 * copy. */
+	 * copy with its own list of answers. */
 	struct survey survey;
 	struct capabilities found;
+
+	/* The result of self_test_doubts_survey. */
+	bool doubts_survey;
 
 	/* The cache of the applications' keys, and one for the keys that own_tests.c generates. */
 	struct key_cache *node_cache, *own_cache;
@@ -58,6 +61,10 @@ struct self_test {
 /* Returns true, and fills `out`, if the survey's `answer` makes a test with keys of this `kind`. */
 bool known_answer_choose(const struct capabilities *found, const struct question_answer *answer,
                          size_t kind, struct token_test *out);
+
+/* Adds answers to self->found for the basic mechanisms that the survey has dropped, so that they
+ * get a test too. */
+enum err known_answer_add_basic(struct self_test *self);
 
 CK_RV known_answer_run(struct self_test *self, const struct token_test *test);
 

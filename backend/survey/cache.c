@@ -89,6 +89,11 @@ void survey_cache_destroy(struct survey_cache *cache)
 	free(cache);
 }
 
+void survey_cache_remove(const struct survey_cache *cache)
+{
+	unlink(cache->path.text);
+}
+
 /* ---- verdicts */
 
 bool survey_cache_find_verdict(const struct survey_cache *cache, const Craton__KeySample *sample,

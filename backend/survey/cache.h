@@ -27,6 +27,9 @@ struct survey_cache *survey_cache_create(struct domain *domain, const uint8_t id
 /* Frees `cache`, without saving it. Accepts NULL. */
 void survey_cache_destroy(struct survey_cache *cache);
 
+/* Deletes the file, so that the next start repeats the survey. */
+void survey_cache_remove(const struct survey_cache *cache);
+
 /* Reads the saved results of the survey, the slow test of what the token can do, into `*out`, which
  * the caller frees with capabilities_finish even after a failure. Returns ERR_NOT_FOUND if there
  * are no complete and valid results. The caller then runs a survey, which continues from `*out`.

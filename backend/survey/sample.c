@@ -155,15 +155,22 @@ struct survey_step sample_use_step(size_t kind)
 
 /* ---- making */
 
-/* Other members would take one wrong result for a key that their tokens cannot open. */
+/* Other members would take one wrong result for a key that their tokens cannot open. So a second
+ * copy from the seal must give the same result. */
 static bool use_key_twice(const struct sample_use *use, struct buf *result)
 {
+	struct sample_use second = *use;
+	if (sample_use_key(use, result) != CKR_OK ||
+	    unseal_checked(use->domain, use->session, use->object, &second.key) != CKR_OK)
+		return false;
+
 	struct buf again;
 	buf_init(&again, RESULT_SIZE_MAX);
-	bool is_same = sample_use_key(use, result) == CKR_OK &&
-	               sample_use_key(use, &again) == CKR_OK &&
+	bool is_same = sample_use_key(&second, &again) == CKR_OK &&
 	               bytes_equal(bytes_of_buf(result), bytes_of_buf(&again));
+
 	buf_finish(&again);
+	token_functions(domain_token(use->domain))->C_DestroyObject(use->session, second.key);
 	return is_same;
 }
 
@@ -274,7 +281,7 @@ CK_RV sample_open(struct domain *domain, const struct capabilities *capabilities
 	CK_RV rv = capabilities_exclude(capabilities, &step)
 	                   ? CKR_FUNCTION_NOT_SUPPORTED
 	                   : open_once(domain, capabilities, sample);
-	if (answer_classify(rv) == ANSWER_AMBIGUOUS)
+	if (answer_classify(rv) == ANSWER_AMBIGUOUS || rv == CKR_WRAPPED_KEY_INVALID)
 		rv = open_once(domain, capabilities, sample);
 	*is_final = rv == CKR_OK || (!answer_is_inconclusive(rv) && domain_probe(domain) == CKR_OK);
 	return rv;

@@ -137,8 +137,11 @@ static CK_RV try_once(struct survey *survey, struct key_trial *trial)
 
 static CK_RV try_key(struct survey *survey, struct key_trial *trial)
 {
+	survey->doubts_pair = false;
 	CK_RV rv = try_once(survey, trial);
-	if (answer_classify(rv) == ANSWER_AMBIGUOUS || answer_is_transient(rv))
+	bool may_be_damaged = survey->doubts_pair ||
+	                      (rv != CKR_OK && trial->stage != KEY_STAGE_MAKE);
+	if (may_be_damaged || answer_classify(rv) == ANSWER_AMBIGUOUS || answer_is_transient(rv))
 		rv = try_once(survey, trial);
 	survey_note_repeated_failure(survey, rv);
 	return rv;

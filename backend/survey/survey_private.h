@@ -31,6 +31,10 @@ struct survey {
 	/* True if the parent process has stopped listening. All further steps are then skipped. */
 	bool is_abandoned;
 
+	/* True if the pair that the token has generated for the present kind of key has not undone
+	 * its own result. Its two keys may not belong together. */
+	bool doubts_pair;
+
 	/* True if a serving node repeats questions (backend/selftest/self_test.h). There is no
 	 * parent process then, and the token must not be restarted. */
 	bool is_self_test;

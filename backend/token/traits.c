@@ -12,6 +12,9 @@
 #define ROOM 128
 #define ROOM_EC 512
 
+/* Among this many runs of the experiments, two in a row agree even if one run is wrong. */
+#define RUNS_MAX 4
+
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY,
 		       public_class = CKO_PUBLIC_KEY;
@@ -545,7 +548,8 @@ static enum err complain_key_wrap(const struct trying *trying, CK_MECHANISM_TYPE
 		                      : "not as CKM_AES_KEY_WRAP_KWP or CKM_AES_KEY_WRAP_PAD");
 	return complain(complaint, module->has_worked ? ERR_TOKEN : ERR_CONFIG,
 	                "the token can't be a member: it does not wrap keys by AES key wrap with "
-	                "padding (RFC 5649)%s",
+	                "padding (RFC 5649)%s. If it has served with these settings before, it "
+	                "computes wrongly",
 	                named ? " under the number that wrap_mechanism in [token] names"
 	                      : ", or only under a number of its maker's, which `cratond -c FILE "
 	                        "domain check` finds");
@@ -573,8 +577,8 @@ static enum err find(struct trying *trying, CK_MECHANISM_TYPE named, struct comp
 	return ERR_OK;
 }
 
-enum err traits_find(const struct module *module, CK_SESSION_HANDLE session,
-                     CK_MECHANISM_TYPE named, struct traits *out, struct complaint *complaint)
+static enum err find_once(const struct module *module, CK_SESSION_HANDLE session,
+                          CK_MECHANISM_TYPE named, struct traits *out, struct complaint *complaint)
 {
 	struct trying trying = { .module = *module, .session = session };
 	trying.module.traits = (struct traits){ .unwraps_named_open = true };
@@ -583,4 +587,39 @@ enum err traits_find(const struct module *module, CK_SESSION_HANDLE session,
 	destroy(&trying, trying.sample);
 	*out = err == ERR_OK ? trying.module.traits : (struct traits){ 0 };
 	return err;
+}
+
+bool traits_are_equal(const struct traits *a, const struct traits *b)
+{
+	return a->key_wrap == b->key_wrap && a->keeps_length == b->keeps_length &&
+	       a->takes_clear_keys == b->takes_clear_keys &&
+	       a->unwraps_named_open == b->unwraps_named_open && a->copies == b->copies &&
+	       a->unwraps_sensitive == b->unwraps_sensitive &&
+	       a->shares_objects == b->shares_objects && a->wraps_by_ec == b->wraps_by_ec &&
+	       a->ec_public_value == b->ec_public_value && a->hides_secrets == b->hides_secrets &&
+	       a->hides_private_keys == b->hides_private_keys &&
+	       a->unwrap_needs_length == b->unwrap_needs_length &&
+	       a->extends_secrets == b->extends_secrets &&
+	       a->refuses_recovery == b->refuses_recovery && a->public_keys == b->public_keys;
+}
+
+/* One wrong result would give a wrong trait, which spoils every call until the token is reopened.
+ */
+enum err traits_find(const struct module *module, CK_SESSION_HANDLE session,
+                     CK_MECHANISM_TYPE named, struct traits *out, struct complaint *complaint)
+{
+	struct traits before = { 0 };
+	for (unsigned run = 0; run < RUNS_MAX; run++) {
+		struct complaint why = { "" };
+		enum err err = find_once(module, session, named, out, &why);
+		bool is_transient = err != ERR_OK && err != ERR_CONFIG;
+		if (is_transient || (run > 0 && traits_are_equal(&before, out)))
+			return err == ERR_OK ? err : complain(complaint, err, "%s", why.text);
+		before = *out;
+	}
+
+	*out = (struct traits){ 0 };
+	return complain(
+		complaint, ERR_TOKEN,
+		"the token gives different results for the same calls; repair or replace it");
 }

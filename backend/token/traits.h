@@ -17,8 +17,9 @@ struct module;
 enum public_keys { PUBLIC_KEYS_EITHER, PUBLIC_KEYS_PRIVATE, PUBLIC_KEYS_PUBLIC };
 
 /* The behaviour of one token in the points where PKCS#11 tokens differ, as found by experiment. If
- * you add a field, also add it to the token report in tools/commands/domain/domain_report.c, and
- * make the test token simulate it in tests/standin/replay_report.c. */
+ * you add a field, also add it to traits_are_equal and to the token report in
+ * tools/commands/domain/domain_report.c, and make the test token simulate it in
+ * tests/standin/replay_report.c. */
 struct traits {
 	/* The token's mechanism number for AES key wrap with padding (RFC 5649). All members wrap
 	 * stored keys with this algorithm. */
@@ -78,10 +79,13 @@ struct traits {
 	enum public_keys public_keys;
 };
 
+bool traits_are_equal(const struct traits *a, const struct traits *b);
+
 /* Finds out by experiment how the token behaves in the points where PKCS#11 tokens differ, and
- * stores the results in `out`. `session` is a read/write session in which the user is logged in.
- * The call leaves no object behind in it. `named` is the mechanism number that the operator has
- * configured for AES key wrap with padding (RFC 5649), or 0 to try the standard's numbers.
+ * stores the results in `out` once two runs in a row agree. `session` is a read/write session in
+ * which the user is logged in. The call leaves no object behind in it. `named` is the mechanism
+ * number that the operator has configured for AES key wrap with padding (RFC 5649), or 0 to try the
+ * standard's numbers.
  *
  * Returns ERR_CONFIG if the token lacks a feature that a node needs, and writes an error message
  * that names the feature to `complaint`. Returns ERR_TOKEN, a transient error, if the token fails.

@@ -103,11 +103,12 @@ static enum err find_domain(struct node *node, struct complaint *why)
 /* A domain's id is an HMAC, so a token with wrong HMACs seems to have another domain's keys. */
 static enum err find_domain_of_sound_token(struct health *health, struct complaint *why)
 {
-	if (health_was_failing(health) && health_test_mac(health, why) != ERR_OK)
+	bool needs_test = !domain_is_known(health->node->domain) || health_was_failing(health);
+	if (needs_test && health_test_mac(health, why) != ERR_OK)
 		return ERR_TOKEN;
 
 	enum err err = find_domain(health->node, why);
-	if (err != ERR_OK && health->is_probed && health_test_mac(health, why) != ERR_OK)
+	if (err != ERR_OK && !needs_test && health_test_mac(health, why) != ERR_OK)
 		return ERR_TOKEN;
 	return err;
 }

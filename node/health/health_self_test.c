@@ -1,10 +1,13 @@
 /* The care thread's part in the token's self-test (backend/selftest/self_test.h): it runs the
  * rounds between its health checks, and publishes which algorithms fail. */
 #include "backend/key/use/control.h"
+#include "backend/survey/cache.h"
+#include "backend/token/known_mac.h"
 #include "common/base/file.h"
 #include "common/base/log/log.h"
 #include "common/base/path.h"
 #include "node/health/health_private.h"
+#include "node/restart.h"
 
 /* This empty file is in the state folder while the token fails, so that a restart does not put the
  * token back into service untested. */
@@ -74,7 +77,7 @@ enum err health_test_mac(struct health *health, struct complaint *why)
 	if (!path_exists(get_marker(health)))
 		file_write(get_marker(health).text, "", 0, 0600);
 	*why = (struct complaint){ "" };
-	return complain(why, ERR_TOKEN, "the token computes wrong HMACs; repair or replace it");
+	return complain(why, ERR_TOKEN, KNOWN_MAC_COMPLAINT);
 }
 
 static struct planned_round plan_round(const struct health *health)
@@ -107,8 +110,16 @@ static void end_round(struct health *health)
 	log_debug("node", "self-test ended took_ms=%lld",
 	          (long long)(health->schedule.ended_ms - health->schedule.begun_ms));
 
-	if (!health->failing && path_exists(get_marker(health)))
-		file_unlink(get_marker(health).text);
+	if (health->failing || !path_exists(get_marker(health)))
+		return;
+
+	/* The restarted process finds no marker, so each recovery restarts it only once. */
+	if (file_unlink(get_marker(health).text) == ERR_OK &&
+	    self_test_doubts_survey(health->self_test)) {
+		log_warn("node", "restarting to repeat token probe");
+		survey_cache_remove(health->node->survey_cache);
+		restart_process();
+	}
 }
 
 static void run_step(struct health *health)
@@ -152,6 +163,7 @@ void health_run_self_test(struct health *health)
 {
 	for (unsigned n = domain_take_wrong_results(health->node->domain); n; n--) {
 		damage_count_wrong_result(&health->node->damage);
+		log_warn("node", "wrong token result discarded");
 		health->is_self_test_wanted = true;
 	}
 

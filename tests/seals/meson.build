@@ -33,3 +33,6 @@ test('seals: each wrong result', executable('test-seals-wrong-results', 'wrong_r
   depends: [prime_pool, fault_token], timeout: 600)
 test('seals: wrong results on a node', find_program('wrong-results'), suite: 'seals', env: ['CRATON_BUILD=' + meson.project_build_root()],
   depends: [prime_pool, craton, cratond, craton_pkcs11, fault_token], timeout: 600)
+test('seals: mismatched pairs', executable('test-seals-pairs', 'pairs_test.c', dependencies: [backend_needs, cunit],
+  link_args: '-Wl,--wrap=module_generate_pair'), suite: ['unit', 'backend'], depends: [prime_pool, standin_token], timeout: 600,
+  env: backend_env + pooled_env + ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=post-quantum'])

@@ -100,17 +100,27 @@ CK_RV pair_test_run(const struct sealed_key *sealed, CK_OBJECT_HANDLE key, enum 
 	return rv;
 }
 
-CK_RV pair_test_run_on_copy(const struct sealed_key *sealed, enum key_match *out)
+CK_RV pair_test_open_copy(const struct sealed_key *sealed, CK_ATTRIBUTE_TYPE use,
+                          CK_OBJECT_HANDLE *out)
 {
 	struct plan_token token = seal_token(sealed->domain);
 	struct physical template_ = { .count = 0 };
 	CK_OBJECT_HANDLE key = 0;
-	*out = KEY_UNTESTED;
 
 	CK_RV rv = plan_opened_key(&template_, &token, sealed->object);
-	physical_set_flag(&template_, CKA_SIGN, true);
+	physical_set_flag(&template_, use, true);
 	if (rv == CKR_OK)
 		rv = seal_open(sealed->domain, sealed->session, sealed->object, &template_, &key);
+
+	*out = rv == CKR_OK ? key : 0;
+	return rv;
+}
+
+CK_RV pair_test_run_on_copy(const struct sealed_key *sealed, enum key_match *out)
+{
+	CK_OBJECT_HANDLE key;
+	*out = KEY_UNTESTED;
+	CK_RV rv = pair_test_open_copy(sealed, CKA_SIGN, &key);
 	if (rv != CKR_OK)
 		return answer_ignore_refusal(rv);
 

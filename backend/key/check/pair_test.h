@@ -12,7 +12,12 @@ bool pair_test_applies(const Craton__Object *object);
  * or OpenSSL to verify. */
 CK_RV pair_test_run(const struct sealed_key *sealed, CK_OBJECT_HANDLE key, enum key_match *out);
 
-/* Tests a temporary copy from the seal, which gets CKA_SIGN even if the object forbids signing. */
+/* Unseals a copy that has the flag `use`, such as CKA_SIGN, even if the object forbids that use.
+ * The caller destroys `*out`, which is 0 after a failure. */
+CK_RV pair_test_open_copy(const struct sealed_key *sealed, CK_ATTRIBUTE_TYPE use,
+                          CK_OBJECT_HANDLE *out);
+
+/* Tests a temporary copy from the seal, even if the object forbids signing. */
 CK_RV pair_test_run_on_copy(const struct sealed_key *sealed, enum key_match *out);
 
 /* Tests a loaded signing key that the token cannot wrap, and that opening_confirm therefore cannot

@@ -202,7 +202,9 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	if (is_quickly_generated(public_object))
 		hold = TOKEN_HOLD_CURVE_PAIR;
 
+	const struct generated_pair generated = { public_object, &own, &public_half };
 	made_key_begin(&pair.key, domain, private_object, KEEP_COPY);
+	pair.key.generated_pair = &generated;
 	if (object_is_stored(public_object))
 		pair.key.needs_proof = true;
 

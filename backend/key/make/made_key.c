@@ -122,6 +122,8 @@ static CK_RV prove_seal(struct made_key *key)
 	};
 	CK_RV rv = new_seal_prove(&seal);
 	key->kept = seal.copy;
+	if (rv == CKR_OK && key->generated_pair)
+		rv = pair_exchange_run(&seal.sealed, key->generated_pair);
 	if (rv == CKR_OK || answer_is_inconclusive(rv))
 		return rv;
 

@@ -12,6 +12,7 @@
  * On a slow token the calls of one step run in parallel, and the caller does not wait for the last
  * step (backend/token/background.h). Only backend/ includes this file. */
 #pragma once
+#include "backend/key/check/pair_exchange.h"
 #include "backend/key/check_value.h"
 #include "backend/key/physical.h"
 #include "backend/token/new_keys.h"
@@ -50,6 +51,9 @@ struct made_key {
 	/* True if the seal must be proved. made_key_begin sets it for a lasting seal, and the
 	 * caller for the session half of a stored public key. */
 	bool needs_proof;
+
+	/* The caller sets this for the private key of a generated pair. */
+	const struct generated_pair *generated_pair;
 
 	/* The code for a key that the token seals, but refuses to open. The caller may change it.
 	 */

@@ -3,6 +3,7 @@
 #include "backend/key/physical.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
+#include "backend/token/known_mac.h"
 #include "backend/token/module.h"
 #include "backend/token/token_private.h"
 #include "backend/token/unwrap.h"
@@ -123,12 +124,8 @@ struct control_result control_run(struct token *token, CK_FLAGS use)
 
 bool control_finds_wrong_mac(struct token *token)
 {
-	struct control control = { .module = token_module(token), .session = token_keeper(token) };
-
 	token_service_begin(token, TOKEN_WORK_SHORT);
-	CK_RV rv = run_verify(&control);
-	if (control.count)
-		control.module->p11->C_DestroyObject(control.session, control.keys[0]);
+	bool is_wrong = known_mac_fails(token_module(token), token_keeper(token));
 	token_service_end(token);
-	return rv == CKR_SIGNATURE_INVALID;
+	return is_wrong;
 }

@@ -26,8 +26,7 @@ struct control_result {
  * returns CKR_OK without a token call. */
 struct control_result control_run(struct token *token, CK_FLAGS use);
 
-/* Returns true if the token rejects its own HMAC under a temporary key. The token must be open and
- * suspended. This needs no domain key, so it tells a faulty token from one with other keys. */
+/* Runs known_mac_fails on a token that is open and suspended. */
 bool control_finds_wrong_mac(struct token *token);
 
 /* Checks an RSA signature in software, after the token has failed without saying that the signature

@@ -200,7 +200,8 @@ static CK_RV make_fixed(struct question_keys *keys, struct question_key *key,
 		return CKR_FUNCTION_NOT_SUPPORTED;
 	CK_RV rv = import_fixed(keys, key, kind);
 	question_restore_token(keys, rv);
-	if (answer_classify(rv) != ANSWER_CALL)
+	if (answer_classify(rv) != ANSWER_CALL || rv == CKR_ENCRYPTED_DATA_INVALID ||
+	    rv == CKR_WRAPPED_KEY_INVALID)
 		rv = import_fixed(keys, key, kind);
 	question_restore_token(keys, rv);
 	key->is_fixed = rv == CKR_OK;
@@ -260,12 +261,24 @@ const struct question_key *question_keys_find(struct question_keys *keys,
                                               struct key_request request, CK_FLAGS uses)
 {
 	struct question_key *key = keys->list;
-	while (key && (key == keys->sample || !is_key_for(key, request, uses)))
+	while (key && (key == keys->sample || key->is_retired || !is_key_for(key, request, uses)))
 		key = key->next;
 	if (!key && (key = add_key(keys, request, uses)))
 		key->rv = make_key(keys, key);
 	bool has_sample = keys->sample->rv == CKR_OK && is_key_for(keys->sample, request, uses);
 	return key && key->rv != CKR_OK && has_sample ? keys->sample : key;
+}
+
+void question_keys_retire(struct question_keys *keys, const struct question_key *used)
+{
+	for (struct question_key *key = keys->list; key; key = key->next) {
+		if (key != used || !key->is_fixed)
+			continue;
+
+		key->is_retired = true;
+		question_keys_unload(keys->cache, key->object);
+		question_keys_unload(keys->cache, key->public_object);
+	}
 }
 
 bool question_restore_token(struct question_keys *keys, CK_RV rv)

@@ -23,6 +23,9 @@ struct question_key {
 	 * key agreements. */
 	bool is_fixed;
 
+	/* True after question_keys_retire. */
+	bool is_retired;
+
 	struct fixed_key fixed;
 
 	/* The objects of the secret or private key and of its public key. `public_object` is NULL
@@ -63,6 +66,10 @@ CK_RV question_keys_init(struct question_keys *keys, struct survey *survey,
                          const Craton__Object *public_object);
 
 void question_keys_finish(struct question_keys *keys);
+
+/* Makes the next question_keys_find import the fixed key `used` again. `used` stays valid. Does
+ * nothing for NULL, or for a key that the token has generated. */
+void question_keys_retire(struct question_keys *keys, const struct question_key *used);
 
 /* Returns the key for `request` and `uses`, which `keys` owns. The first request for a key imports
  * its fixed value, as a step of the survey. If the token refuses that, a key that the token

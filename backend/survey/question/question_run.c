@@ -16,6 +16,7 @@
 #define STEP_CASE_MASK 0xffu
 /* then the case is asked of no mechanism, so that one habit can't use up the survey's exclusions */
 #define CRASHES_PER_CASE_MAX 3
+#define REPETITIONS_MAX 3
 
 /* Both directions are offered or neither, because what one member signs another must verify. A
  * token may wrap without unwrapping. */
@@ -160,7 +161,7 @@ static void keep_answers(const struct topic *topic, const struct exchange *excha
 	}
 }
 
-static void ask_case(struct topic *topic, enum question_case kind, struct exchange *exchange)
+static void ask_once(struct topic *topic, enum question_case kind, struct exchange *exchange)
 {
 	*exchange = (struct exchange){
 		.keys = topic->keys,
@@ -186,6 +187,48 @@ static void ask_case(struct topic *topic, enum question_case kind, struct exchan
 			add_parts(topic, exchange);
 	}
 	ERR_clear_error();
+}
+
+/* Returns true for answers that one wrong result of a sound token could explain. */
+static bool is_surprising(const struct exchange *exchange)
+{
+	for (size_t i = 0; i < DIRECTION_COUNT; i++)
+		if (exchange->answers[i].outcome == OUTCOME_OTHER ||
+		    exchange->answers[i].parts == PARTS_DIFFER)
+			return true;
+
+	if (CASE_BIT(exchange->question.kind) & CASES_WRONG)
+		return false;
+	if (exchange->replies[FORTH].rv == CKR_OK)
+		return !exchange->works;
+
+	/* The second direction has then been tried with OpenSSL's ciphertext. */
+	CK_RV rv = exchange->answers[BACK].rv;
+	return rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_WRAPPED_KEY_INVALID;
+}
+
+static bool is_same_answer(const struct question_answer *a, const struct question_answer *b)
+{
+	return a->outcome == b->outcome && a->meaning == b->meaning && a->parts == b->parts;
+}
+
+/* The answers decide which calls this member serves. So a surprising one counts only if it comes
+ * twice in a row, with keys that are imported anew. */
+static void ask_case(struct topic *topic, enum question_case kind, struct exchange *exchange)
+{
+	ask_once(topic, kind, exchange);
+
+	for (int i = 0; i < REPETITIONS_MAX && is_surprising(exchange); i++) {
+		const struct question_answer forth = exchange->answers[FORTH];
+		const struct question_answer back = exchange->answers[BACK];
+		question_keys_retire(topic->keys, exchange->key);
+		question_keys_retire(topic->keys, exchange->target);
+
+		ask_once(topic, kind, exchange);
+		if (is_same_answer(&forth, &exchange->answers[FORTH]) &&
+		    is_same_answer(&back, &exchange->answers[BACK]))
+			return;
+	}
 }
 
 /* ---- one mechanism */
@@ -272,6 +315,8 @@ static void keep_sample_refusal(struct topic *topic)
 {
 	topic->question.variant = question_usual_variant(topic->row);
 	ask_case(topic, CASE_PLAIN, &topic->plain);
+	if (topic->keys->kind->is_pair && is_surprising(&topic->plain))
+		topic->keys->survey->doubts_pair = true;
 	if (!question_is_answered(&topic->plain.answers[FORTH]) ||
 	    !question_is_answered(&topic->plain.answers[BACK]))
 		keep_answers(topic, &topic->plain);

@@ -2,6 +2,7 @@
 import ctypes
 import hmac
 
+from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 import objects
@@ -9,6 +10,7 @@ from clusters import Trouble, must
 from cryptoki import CKR_SIGNATURE_INVALID, Refusal, make_mechanism
 from objects import TEXT
 
+CKR_ENCRYPTED_DATA_INVALID = 0x40
 OBJECTS_KEPT = 2 * len(objects.KINDS)
 LONG_TEXT = TEXT * 70_000    # the library sends this much in several requests
 
@@ -25,9 +27,15 @@ def find_handle(session, stored):
 
 
 def call_in_parts(session, operation, data):
+    """Returns None if the slot rejects the ciphertext. A wrong session key or plaintext can appear so, and counts as a wrong reply."""
     output, size = ctypes.create_string_buffer(len(data)), ctypes.c_ulong(len(data))
     session.call(f"{operation}Update", data, len(data), output, ctypes.byref(size))
-    return output.raw[:size.value] + session.call_for_bytes(f"{operation}Final")
+    try:
+        return output.raw[:size.value] + session.call_for_bytes(f"{operation}Final")
+    except Refusal as refusal:
+        if refusal.code != CKR_ENCRYPTED_DATA_INVALID:
+            raise
+        return None
 
 
 def is_accepted(session, key, data, mac):
@@ -87,12 +95,14 @@ class Application:
     def use_cipher(self, session, dice, plain):
         value, iv = dice.randbytes(32), bytes(12)
         key = session.create({**objects.AES, "value": value, "encrypt": True, "decrypt": True})
-        mechanism = make_mechanism(objects.CKM_AES_GCM, GcmParameters(iv, len(iv), 8 * len(iv), None, 0, 128))
-        encrypted = AESGCM(value).encrypt(iv, plain, None)
+        gcm = make_mechanism(objects.CKM_AES_GCM, GcmParameters(iv, len(iv), 8 * len(iv), None, 0, 128))
+        cbc = make_mechanism(objects.CKM_AES_CBC_PAD, ctypes.create_string_buffer(16))
+        padded = Cipher(algorithms.AES(value), modes.CBC(bytes(16))).encryptor().update(plain + bytes([16] * 16))
 
-        for operation, data, right in (("Encrypt", plain, encrypted), ("Decrypt", encrypted, plain)):
-            session.call(f"{operation}Init", mechanism, key)
-            self.expect(operation, call_in_parts(session, operation, data), right)
+        for mechanism, encrypted in (gcm, AESGCM(value).encrypt(iv, plain, None)), (cbc, padded):
+            for operation, data, right in (("Encrypt", plain, encrypted), ("Decrypt", encrypted, plain)):
+                session.call(f"{operation}Init", mechanism, key)
+                self.expect(operation, call_in_parts(session, operation, data), right)
 
     def use_mac(self, session, dice, data):
         value = dice.randbytes(32)

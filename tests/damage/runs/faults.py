@@ -22,8 +22,8 @@ RUNNING_FUNCTIONS = {"C_WrapKey": (10, 14), "C_UnwrapKey": (12, 30), "C_CreateOb
                      "C_EncryptUpdate": (1, 1), "C_EncryptFinal": (1, 1), "C_Decrypt": (1, 1), "C_DecryptUpdate": (1, 1), "C_DecryptFinal": (1, 1),
                      "C_Verify": (2, 2), "C_VerifyFinal": (1, 1), "C_DigestFinal": (1, 1), "C_GenerateRandom": (1, 1), "C_CopyObject": (1, 1)}
 STARTING_FUNCTIONS = {"C_GetSlotList": (1, 1), "C_GetSlotInfo": (1, 1), "C_GetTokenInfo": (2, 3), "C_GetSessionInfo": (1, 1), "C_GetMechanismList": (1, 1),
-                      "C_GetMechanismInfo": (1, 40), "C_FindObjects": (3, 8), "C_GetAttributeValue": (4, 30), "C_Sign": (2, 3), "C_CreateObject": (1, 2),
-                      "C_WrapKey": (1, 2), "C_UnwrapKey": (1, 2)}
+                      "C_GetMechanismInfo": (1, 40), "C_FindObjects": (3, 8), "C_GetAttributeValue": (4, 30), "C_Sign": (2, 3), "C_CreateObject": (1, 8),
+                      "C_WrapKey": (1, 6), "C_UnwrapKey": (1, 8)}
 TOKEN_EFFECTS = {"wrong-result": "result", "wrong-key": "key"}
 DISK_ERRORS = {"read-error": ("read_error",), "write-error": ("write_error", "fsync_error")}
 

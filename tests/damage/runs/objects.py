@@ -12,7 +12,7 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptoki import CKK_AES, CKK_EC, CKK_GENERIC_SECRET, CKO_PRIVATE_KEY, CKO_PUBLIC_KEY, CKO_SECRET_KEY, encode_template, make_mechanism
 
 CKO_DATA, CKD_NULL = 0, 1
-CKM_RSA_PKCS_KEY_PAIR_GEN, CKM_SHA256_RSA_PKCS, CKM_SHA256_HMAC = 0, 0x40, 0x251
+CKM_RSA_PKCS_KEY_PAIR_GEN, CKM_SHA256_RSA_PKCS, CKM_SHA256_HMAC, CKM_AES_CBC_PAD = 0, 0x40, 0x251, 0x1085
 CKM_EC_KEY_PAIR_GEN, CKM_ECDSA, CKM_ECDH1_DERIVE, CKM_AES_KEY_GEN, CKM_AES_GCM, CKM_AES_KEY_WRAP = 0x1040, 0x1041, 0x1050, 0x1080, 0x1087, 0x2109
 P256 = bytes.fromhex("06082a8648ce3d030107")
 TEXT = b"thirty-two bytes for every key.."

@@ -22,8 +22,9 @@ static void sign_digest(int padding, int salt_size)
 	size_t size = sizeof signature;
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key.pair, NULL);
 	CHECK_EQUAL(EVP_PKEY_sign_init(context), 1);
+	const EVP_MD *hash = padding == RSA_X931_PADDING ? EVP_sha256() : EVP_sha3_256();
+	CHECK_EQUAL(EVP_PKEY_CTX_set_signature_md(context, hash), 1);
 	CHECK_EQUAL(EVP_PKEY_CTX_set_rsa_padding(context, padding), 1);
-	CHECK_EQUAL(EVP_PKEY_CTX_set_signature_md(context, EVP_sha3_256()), 1);
 	if (padding == RSA_PKCS1_PSS_PADDING) {
 		CHECK_EQUAL(EVP_PKEY_CTX_set_rsa_mgf1_md(context, EVP_sha1()), 1);
 		CHECK_EQUAL(EVP_PKEY_CTX_set_rsa_pss_saltlen(context, salt_size), 1);
@@ -81,6 +82,19 @@ static void key_without_exponent_signs_and_reveals_no_prime(void)
 	CHECK_EQUAL(check_as(CKM_SHA3_256_RSA_PKCS), SIGNATURE_UNCHECKED);
 }
 
+static void signature_of_unknown_input_needs_its_padding(void)
+{
+	const struct bytes result = { signature, sizeof signature };
+	for (uint8_t i = 0; i < 8; i++) {
+		digest[0] = i;
+		sign_digest(i ? RSA_X931_PADDING : RSA_PKCS1_PADDING, 0);
+		CU_ASSERT(rsa_result_has_padding(&key.shared_parts, result));
+
+		signature[100] ^= 1;
+		CU_ASSERT_FALSE(rsa_result_has_padding(&key.shared_parts, result));
+	}
+}
+
 static unsigned fail_and_count_rounds(struct test_record *record, int64_t now_ms)
 {
 	for (int i = 0; i < 3; i++)
@@ -129,5 +143,6 @@ static void tear_down(void)
 
 TESTS_WITH("token checks", NULL, tear_down, SAY(flipped_bit_fails_each_rsa_padding),
            SAY(key_without_exponent_signs_and_reveals_no_prime),
+           SAY(signature_of_unknown_input_needs_its_padding),
            SAY(rare_wrong_results_fail_no_algorithm), SAY(each_relapse_delays_the_return),
            SAY(rounds_have_a_bounded_rate))
