@@ -79,21 +79,30 @@ def compare_during_check(ours: Layers, theirs: Layers) -> list[str]:
     def measure_p99(layers: Layers) -> float:
         return layers.run("many", "ecdsa", 1, SECONDS)["p99_us"]
 
+    def measure_pair() -> tuple[float, float]:
+        """Our node is frozen while theirs signs, so that the check does not slow theirs too."""
+        during = measure_p99(ours)
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            return during, measure_p99(theirs)
+        finally:
+            os.kill(pid, signal.SIGCONT)
+
     def read_new_log() -> str:
         return ours.cluster("many").log("a")[log_start:]
 
     for layers in (ours, theirs):
         measure_p99(layers)    # creates the key
     log_start = len(ours.cluster("many").log("a"))
-    os.kill(ours.pids("many")[0], signal.SIGUSR2)
+    pid = ours.pids("many")[0]
+    os.kill(pid, signal.SIGUSR2)
     until("the check starts", lambda: "state check started" in read_new_log())
 
-    during = [measure_p99(ours)]
+    pairs = [measure_pair()]
     while not re.search("state (check passed|check not finished|damaged)", read_new_log()):
-        during.append(measure_p99(ours))
+        pairs.append(measure_pair())
     must("state check passed" in read_new_log(), f"the check has not passed: {read_new_log()}")
-    during = during[:-1] or during    # the last period outlasts the check
-    without = [measure_p99(theirs) for _ in during]
+    during, without = zip(*(pairs[:-1] or pairs))    # the last period outlasts the check
     return format_row(f"p99 of ECDSA during the background check of {OBJECTS:,} objects", 1.2, [(statistics.mean(during), statistics.mean(without))])
 
 
