@@ -262,11 +262,11 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
                         struct complaint *complaint)
 {
 	if (domain->is_known && memcmp(id, domain->id, DOMAIN_ID_SIZE) != 0)
-		return complain(complaint, ERR_REFUSED,
-		                "the token is in another domain now: remove its domain keys (see "
-		                "\"Clearing a token\" in tokens.md), then "
-		                "enrol it in this cluster's "
-		                "domain with `cratond -c FILE domain enroll`");
+		return complain(
+			complaint, ERR_REFUSED,
+			"the token is in another domain now, or has computed wrongly for a while: "
+		        "restart the node. If that does not help, stop it, and enrol the token "
+		        "with `cratond -c FILE domain enroll --new-domain`");
 
 	if (!domain->is_known)
 		memcpy(domain->id, id, DOMAIN_ID_SIZE);

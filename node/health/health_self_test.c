@@ -163,7 +163,7 @@ void health_run_self_test(struct health *health)
 {
 	for (unsigned n = domain_take_wrong_results(health->node->domain); n; n--) {
 		damage_count_wrong_result(&health->node->damage);
-		log_warn("node", "wrong token result discarded");
+		log_warn("node", "wrong token result discarded slot=0");
 		health->is_self_test_wanted = true;
 	}
 

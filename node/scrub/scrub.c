@@ -350,7 +350,7 @@ struct scrub *scrub_create(struct node *node)
 	pthread_mutex_init(&scrub->turn, NULL);
 	repairs_init(&scrub->repairs, node);
 
-	scrub->small_files = small_files_create(node->config->state_folder);
+	scrub->small_files = small_files_create(node->config);
 	scrub->routine = routine_create("scrub", take_turn, scrub);
 	if (scrub->small_files && scrub->routine)
 		return scrub;

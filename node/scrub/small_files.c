@@ -3,8 +3,10 @@
 #include "common/base/file.h"
 #include "common/base/path.h"
 #include "common/base/secret.h"
+#include "node/tls/tls_files.h"
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,7 +16,7 @@ static const struct {
 	const char *name;
 
 	/* An owner may overwrite the file in place. A new modification time then tells that from
-	 * damage, and the node checks the new content when it reloads its TLS files. */
+	 * damage, if the node can use the new content. */
 	bool may_be_edited;
 } kinds[] = {
 	{ "node", false },          { "member", false },           { "state", false },
@@ -34,15 +36,16 @@ struct file_copy {
 };
 
 struct small_files {
+	const struct node_config *config;
 	const char *folder;
 	struct file_copy copies[COUNT(kinds)];
 };
 
-struct small_files *small_files_create(const char *folder)
+struct small_files *small_files_create(const struct node_config *config)
 {
 	struct small_files *files = calloc(1, sizeof *files);
 	if (files)
-		files->folder = folder;
+		*files = (struct small_files){ .config = config, .folder = config->state_folder };
 	return files;
 }
 
@@ -77,16 +80,26 @@ static struct secret *read_content(int fd, struct stat *about)
 	return NULL;
 }
 
-static bool is_copy_of(const struct file_copy *copy, const char *path, bool may_be_edited)
+static bool is_usable_for_tls(const struct small_files *files, const char *path)
 {
+	const char *setting;
+	struct complaint why = { "" };
+	return tls_files_check(files->config, &setting, &why) != ERR_CONFIG ||
+	       !strstr(why.text, path);
+}
+
+static bool is_copy_current(const struct small_files *files, size_t kind, const char *path)
+{
+	const struct file_copy *copy = &files->copies[kind];
 	struct stat now;
 	if (!copy->content || stat(path, &now) != 0)
 		return false;
 	if (now.st_dev != copy->about.st_dev || now.st_ino != copy->about.st_ino)
 		return false;
 
-	return !may_be_edited || (now.st_mtim.tv_sec == copy->about.st_mtim.tv_sec &&
-	                          now.st_mtim.tv_nsec == copy->about.st_mtim.tv_nsec);
+	bool has_same_time = now.st_mtim.tv_sec == copy->about.st_mtim.tv_sec &&
+	                     now.st_mtim.tv_nsec == copy->about.st_mtim.tv_nsec;
+	return !kinds[kind].may_be_edited || has_same_time || !is_usable_for_tls(files, path);
 }
 
 /* The node itself removes the files in tls/. A folder without its log is being cleared. */
@@ -102,7 +115,7 @@ void small_files_learn(struct small_files *files)
 	for (size_t i = 0; i < COUNT(kinds); i++) {
 		struct file_copy *copy = &files->copies[i];
 		struct path path = path_join(files->folder, kinds[i].name);
-		if (is_copy_of(copy, path.text, kinds[i].may_be_edited) || is_lost(files, i))
+		if (is_copy_current(files, i, path.text) || is_lost(files, i))
 			continue;
 
 		forget_copy(copy);

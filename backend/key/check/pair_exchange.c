@@ -141,15 +141,15 @@ static CK_RV test_encapsulation(struct pair_exchange *test)
 /* `peer` is a copy of the tested public key, and gets the value of the new one. */
 static CK_RV generate_peer(struct pair_exchange *test, Craton__Object *peer)
 {
-	const struct physical *public_half = test->pair->public_template;
 	struct plan_token token = seal_token(test->sealed->domain);
-	struct physical private_half = { .count = 0 };
+	struct physical public_half = { .count = 0 }, private_half = { .count = 0 };
+	plan_generated_public_key(&public_half, &token, peer);
 	plan_new_key(&private_half, &token, test->sealed->object);
 	physical_set_flag(&private_half, CKA_DERIVE, true);
 
 	CK_OBJECT_HANDLE public_key, private_key;
 	CK_RV rv = module_generate_pair(test->module, test->session, test->pair->mechanism,
-	                                public_half->list, public_half->count, private_half.list,
+	                                public_half.list, public_half.count, private_half.list,
 	                                private_half.count, &public_key, &private_key);
 	if (rv != CKR_OK)
 		return rv;

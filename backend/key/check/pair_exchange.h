@@ -4,16 +4,14 @@
  * header. */
 #pragma once
 #include "backend/key/check/opening.h"
-#include "backend/key/physical.h"
 
 /* A pair that the token has just generated. */
 struct generated_pair {
 	const Craton__Object *public_object;
 
-	/* The mechanism and the public key's template of the generation. A key agreement needs a
-	 * second pair of the same kind. */
+	/* The mechanism that has generated it. A key agreement needs a second pair of the same
+	 * kind. */
 	CK_MECHANISM *mechanism;
-	const struct physical *public_template;
 };
 
 /* Tests a temporary copy from the private key's seal. Returns CKR_WRONG_RESULT if it does not fit

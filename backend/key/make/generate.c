@@ -8,21 +8,6 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 
-/* Copies from the object the attributes that the token needs to generate the key's value, such as
- * its size or curve. */
-static void add_parts(struct physical *physical, const Craton__Object *object)
-{
-	static const CK_ATTRIBUTE_TYPE parts[] = {
-		CKA_VALUE_LEN, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_PRIME,
-		CKA_SUBPRIME,  CKA_BASE,
-	};
-
-	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
-		physical_from(physical, object, parts[i]);
-	plan_parameter_set(physical, object);
-	plan_public_exponent(physical, object);
-}
-
 /* An empty CKA_CHECK_VALUE saves the token from computing one (PKCS#11 3.1, 4.11). Not every token
  * takes it. */
 static CK_RV call_generate(const struct made_key *key, CK_SESSION_HANDLE session,
@@ -59,7 +44,7 @@ static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism,
 		plan_kept_key(&physical, &plan, key->object);
 	else
 		plan_new_key(&physical, &plan, key->object);
-	add_parts(&physical, key->object);
+	plan_generation(&physical, key->object);
 
 	CK_RV rv = call_generate(key, session, &own, &physical, &handle);
 	key->handle = rv == CKR_OK ? handle : 0;
@@ -191,10 +176,7 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	if (held_kind(public_object) & domain_held_made(domain))
 		return held_generate(domain, public_object, private_object);
 
-	plan_identity(&public_half, &plan, public_object);
-	physical_flag(&public_half, CKA_PRIVATE, false);
-	add_parts(&public_half, public_object);
-
+	plan_generated_public_key(&public_half, &plan, public_object);
 	plan_new_key(&private_half, &plan, private_object);
 	physical_from(&private_half, private_object, CKA_VALUE_BITS);
 
@@ -202,7 +184,7 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	if (is_quickly_generated(public_object))
 		hold = TOKEN_HOLD_CURVE_PAIR;
 
-	const struct generated_pair generated = { public_object, &own, &public_half };
+	const struct generated_pair generated = { public_object, &own };
 	made_key_begin(&pair.key, domain, private_object, KEEP_COPY);
 	pair.key.generated_pair = &generated;
 	if (object_is_stored(public_object))

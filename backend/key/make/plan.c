@@ -74,6 +74,27 @@ void plan_parameter_set(struct physical *template_, const Craton__Object *object
 		physical_from(template_, object, CKA_PARAMETER_SET);
 }
 
+void plan_generation(struct physical *template_, const Craton__Object *object)
+{
+	static const CK_ATTRIBUTE_TYPE parts[] = {
+		CKA_VALUE_LEN, CKA_MODULUS_BITS, CKA_PUBLIC_EXPONENT, CKA_EC_PARAMS, CKA_PRIME,
+		CKA_SUBPRIME,  CKA_BASE,
+	};
+
+	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+		physical_from(template_, object, parts[i]);
+	plan_parameter_set(template_, object);
+	plan_public_exponent(template_, object);
+}
+
+void plan_generated_public_key(struct physical *template_, const struct plan_token *token,
+                               const Craton__Object *object)
+{
+	plan_identity(template_, token, object);
+	physical_flag(template_, CKA_PRIVATE, false);
+	plan_generation(template_, object);
+}
+
 /* Wrapping changes the length of a secret that is no multiple of eight bytes; unknown lengths count
  * as such. */
 static bool may_change_length(const struct plan_token *token, const Craton__Object *object)

@@ -44,6 +44,14 @@ void plan_public_exponent(struct physical *template_, const Craton__Object *obje
  * names its own set, and tokens refuse the attribute in that template. */
 void plan_parameter_set(struct physical *template_, const Craton__Object *object);
 
+/* Adds the attributes that the token needs to generate the key's value, such as its size or curve.
+ */
+void plan_generation(struct physical *template_, const Craton__Object *object);
+
+/* Builds the public key's template for C_GenerateKeyPair. */
+void plan_generated_public_key(struct physical *template_, const struct plan_token *token,
+                               const Craton__Object *object);
+
 /* Builds the template of a new private or secret key that is about to be sealed. The key is
  * extractable in the token, so that a domain key can wrap it. */
 void plan_new_key(struct physical *template_, const struct plan_token *token,

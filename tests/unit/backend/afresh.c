@@ -244,13 +244,13 @@ static void token_without_copies_is_asked_for_one_only_when_it_is_opened(void)
 	CK_FUNCTION_LIST *p11 = token_functions(shelf.token), real = *p11;
 	p11->C_CopyObject = refuse_copy;
 	start_afresh(shelf.token);
-	CHECK_EQUAL(copies, 1);
+	CHECK_EQUAL(copies, 2); /* one for each run of the experiments */
 	for (int i = 0; i < 3; i++) {
 		struct pair pair;
 		CHECK_EQUAL(pair_ec(shelf.house.domains[0], curve_p256, &pair), CKR_OK);
 		pair_free(&pair);
 	}
-	CHECK_EQUAL(copies, 1);
+	CHECK_EQUAL(copies, 2);
 	p11->C_CopyObject = real.C_CopyObject;
 	shelf_close(&shelf);
 }

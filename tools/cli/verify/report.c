@@ -15,9 +15,11 @@ static const struct failure_words {
 	                           "with `cratond -c FILE domain check`, and repair or replace it. "
 	                           "Until then, keep the members that open the key." },
 	[OBJECT_FAILS_ON_ALL] = { "fails_on_all", "opens on no member that was checked",
-	                          "Restart no node, because one may still have the key loaded: "
-	                          "first move your data to a new key, or export this one. Keep all "
-	                          "backups. See \"A key does not open\" in verify.md." },
+	                          "Restart no node, because one may still have the key loaded. If "
+	                          "a reason names the token, repair the token and repeat this "
+	                          "command. If the seal is damaged, first move your data to a new "
+	                          "key, or export this one. Keep all backups. See \"A key does not "
+	                          "open\" in verify.md." },
 	[OBJECT_IS_UNSUPPORTED] = { "unsupported", "is of a type that no member's token opens",
 	                            "Add a node with the kind of token that made the key: `craton "
 	                            "member add NAME --address HOST`." },
