@@ -41,7 +41,7 @@ uint64_t directory_salvage_applied(const char *folder, const struct secret *secr
 enum err directory_move(const char *from, const char *to, struct complaint *complaint);
 
 /* Replaces the file of an open, damaged directory by the closed one in the folder `from`. Readers
- * wait until it ends. Only the raft thread may call this, while consensus is suspended. After an
- * error the directory still counts as damaged, and the repair can be repeated. */
+ * wait until the call returns. Only the raft thread may call this, while consensus is suspended.
+ * After an error the directory still counts as damaged, and the repair can be repeated. */
 enum err directory_replace(struct directory *directory, const char *from,
                            struct complaint *complaint);

@@ -264,9 +264,10 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
 	if (domain->is_known && memcmp(id, domain->id, DOMAIN_ID_SIZE) != 0)
 		return complain(
 			complaint, ERR_REFUSED,
-			"the token is in another domain now, or has computed wrongly for a while: "
-		        "restart the node. If that does not help, stop it, and enrol the token "
-		        "with `cratond -c FILE domain enroll --new-domain`");
+			"the token is in another domain now, or computed wrongly when the node "
+		        "started: "
+			"restart the node. If that does not help, stop it, and enrol the token "
+			"with `cratond -c FILE domain enroll --new-domain`");
 
 	if (!domain->is_known)
 		memcpy(domain->id, id, DOMAIN_ID_SIZE);

@@ -80,7 +80,8 @@ bool known_answer_choose(const struct capabilities *found, const struct question
 
 /* ---- Faults that began before the survey */
 
-/* Sound tokens never differ in these calls, so they are tested whatever the survey has found. */
+/* Sound tokens never differ in these calls, so they are tested even if the survey has dropped them
+ * for a wrong result. */
 static const struct question basic_questions[] = {
 	{ .mechanism = CKM_AES_ECB, .use = CKF_ENCRYPT, .key_type = CKK_AES },
 	{ .mechanism = CKM_AES_CBC, .use = CKF_ENCRYPT, .key_type = CKK_AES },

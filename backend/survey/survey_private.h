@@ -31,8 +31,8 @@ struct survey {
 	/* True if the parent process has stopped listening. All further steps are then skipped. */
 	bool is_abandoned;
 
-	/* True if the pair that the token has generated for the present kind of key has not undone
-	 * its own result. Its two keys may not belong together. */
+	/* True if the pair that the token has generated for the present kind of key has failed a
+	 * round trip, such as signing and verifying. Its two keys may not belong together. */
 	bool doubts_pair;
 
 	/* True if a serving node repeats questions (backend/selftest/self_test.h). There is no

@@ -5,6 +5,6 @@
 
 #define KNOWN_MAC_COMPLAINT "the token computes wrong HMACs; repair or replace it"
 
-/* Returns true if the token's HMAC under a temporary key is wrong twice. A token that imports no
- * key only has to verify its own HMAC. An error of the token gives false. */
+/* Returns true if the token's HMAC under a temporary key is wrong twice. If the token refuses a
+ * known key, it verifies its own HMAC under a generated one. An error of the token gives false. */
 bool known_mac_fails(const struct module *module, CK_SESSION_HANDLE session);

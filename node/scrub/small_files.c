@@ -102,7 +102,8 @@ static bool is_copy_current(const struct small_files *files, size_t kind, const 
 	return !kinds[kind].may_be_edited || has_same_time || !is_usable_for_tls(files, path);
 }
 
-/* The node itself removes the files in tls/. A folder without its log is being cleared. */
+/* A missing file is no damage in tls/, or if log.db is missing too, as when the owner empties the
+ * folder. */
 static bool is_lost(const struct small_files *files, size_t kind)
 {
 	return files->copies[kind].content && !kinds[kind].may_be_edited &&

@@ -10,7 +10,7 @@
 #include "common/cryptoki/parameter_set.h"
 #include "common/messages/bytes.h"
 
-/* Sizes in bytes. Every token takes a digest of this size for CKM_DSA. */
+/* Sizes in bytes. PKCS#11 specifies a digest of 20 bytes for CKM_DSA. */
 #define DIGEST_SIZE 20
 #define SECRET_SIZE 32
 

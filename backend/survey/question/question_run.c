@@ -212,8 +212,9 @@ static bool is_same_answer(const struct question_answer *a, const struct questio
 	return a->outcome == b->outcome && a->meaning == b->meaning && a->parts == b->parts;
 }
 
-/* The answers decide which calls this member serves. So a surprising one counts only if it comes
- * twice in a row, with keys that are imported anew. */
+/* The answers decide which calls this member serves. So after a surprising one the question is
+ * repeated with keys that are imported anew, until two answers agree or REPETITIONS_MAX is reached.
+ */
 static void ask_case(struct topic *topic, enum question_case kind, struct exchange *exchange)
 {
 	ask_once(topic, kind, exchange);

@@ -25,6 +25,10 @@ struct follower {
 	struct reminder reminder;
 	/* a log gets only the first backup after the start or an error; a terminal gets all */
 	bool is_quiet;
+
+	/* True if the last backup came from a release that does not check its rows, although a
+	 * newer member was serving. */
+	bool has_stopgap;
 };
 
 static void report_error(struct follower *follower, const struct complaint *complaint)
@@ -86,17 +90,19 @@ static enum err attempt_backup(struct follower *follower, struct complaint *comp
 	if (err == ERR_OK)
 		err = backup_fetch_end(&fetch, contents.head, complaint);
 
-	/* A backup from a member that does not check its rows must not displace a checked one. */
-	bool is_stopgap = err == ERR_OK && follower->members.checking_count &&
-	                  !contents.head->is_checked;
-	if (!is_stopgap && backup_folder_thin(follower->folder, &follower->members.cluster,
-	                                      follower->days, &why) != ERR_OK)
+	/* An unchecked backup must not displace a checked one, unless the disk is full. */
+	if (err == ERR_OK)
+		follower->has_stopgap = follower->members.checking_count &&
+		                        !contents.head->is_checked;
+	bool may_thin = !follower->has_stopgap || err == ERR_TOO_BIG;
+	if (may_thin && backup_folder_thin(follower->folder, &follower->members.cluster,
+	                                   follower->days, &why) != ERR_OK)
 		report_error(follower, &why);
 	int64_t now_ms = clock_ms(),
 		work_ms = now_ms - begun_ms < work_max_ms ? now_ms - begun_ms : work_max_ms;
 	follower->plan = backup_plan_next(err == ERR_OK ? contents.head : NULL, work_ms, now_ms);
 	follower->first = fetch.first + (err != ERR_OK);
-	if (is_stopgap)
+	if (err == ERR_OK && follower->has_stopgap)
 		follower->first = 0;
 
 	backup_contents_release(&contents);
