@@ -94,23 +94,9 @@ static void prepare_session(void *argument)
 	pthread_mutex_unlock(&sessions->lock);
 }
 
-struct refill {
-	struct mac_sessions *sessions;
-	size_t count;
-};
-
-static struct job_timer session_timer, refill_timer;
-
-static void prepare_sessions(void *argument)
-{
-	struct refill *refill = argument;
-	for (size_t i = 0; i < refill->count; i++)
-		background_run(domain_background(refill->sessions->domain), &session_timer,
-		               prepare_session, &refill->sessions, sizeof(struct mac_sessions *));
-}
-
 void mac_sessions_refill(struct mac_sessions *sessions)
 {
+	static struct job_timer timer;
 	if (!sessions->wanted)
 		return;
 
@@ -122,12 +108,7 @@ void mac_sessions_refill(struct mac_sessions *sessions)
 	sessions->preparing += count;
 	pthread_mutex_unlock(&sessions->lock);
 
-	/* On a slow token each session gets its own thread. On a fast one, only several sessions
-	 * together take long enough to be worth a thread. */
-	struct refill refill = { sessions, count };
-	if (count < 2 || job_timer_is_slow(&session_timer))
-		prepare_sessions(&refill);
-	else
-		background_run(domain_background(sessions->domain), &refill_timer, prepare_sessions,
-		               &refill, sizeof refill);
+	for (size_t i = 0; i < count; i++)
+		background_run(domain_background(sessions->domain), &timer, prepare_session,
+		               &sessions, sizeof(struct mac_sessions *));
 }

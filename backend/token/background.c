@@ -37,7 +37,7 @@ static _Thread_local struct job_thread *current;
 
 /* ---- timers */
 
-bool job_timer_is_slow(const struct job_timer *timer)
+static bool is_slow(const struct job_timer *timer)
 {
 	return atomic_load_explicit(&timer->score, memory_order_relaxed) >= SCORE_SLOW;
 }
@@ -104,8 +104,7 @@ static struct job_thread *find_thread_locked(struct background *background)
 /* A token with a single session does one thing at a time. */
 static bool may_hand_over(struct background *background, const struct job_timer *timer)
 {
-	return job_timer_is_slow(timer) && !current &&
-	       token_traits(background->token).shares_objects;
+	return is_slow(timer) && !current && token_traits(background->token).shares_objects;
 }
 
 /* NULL if no thread is free. */

@@ -92,6 +92,3 @@ CK_RV overlap_end(struct overlap *overlap, CK_SESSION_HANDLE session);
 /* Waits for `overlap->run` if a background thread has started it, and never calls `run` itself.
  * Accepts an overlap that was not begun, or that has ended already. */
 void overlap_cancel(struct overlap *overlap);
-
-/* Returns true if the timer's jobs have lately taken more than JOB_SLOW_US. */
-bool job_timer_is_slow(const struct job_timer *timer);
