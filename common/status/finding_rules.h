@@ -86,7 +86,8 @@ RULE(FINDING_STATE_REPAIRED, "state_repaired", WARNING, 0,
 	"check its disk and its memory. For the file's name, " SEE_LOG)
 RULE(FINDING_DISK_UNRELIABLE, "disk_unreliable", WARNING, 0,
 	"has repaired its state folder $1 times in 30 days",
-	"stop it and move its state folder to another disk, or give its place to a new node with `craton member replace $N`")
+	"stop it and move its state folder to another disk, or give its place to a new "
+	"node with `craton member replace $N`")
 RULE(FINDING_STATE_UNCHECKED, "state_unchecked", WARNING, 0,
 	"has finished no check of its state folder for $1",
 	"run `craton cluster verify`, and " SEE_LOG)
