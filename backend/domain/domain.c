@@ -265,7 +265,7 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
 		return complain(
 			complaint, ERR_REFUSED,
 			"the token is in another domain now, or computed wrongly when the node "
-		        "started: "
+			"started: "
 			"restart the node. If that does not help, stop it, and enrol the token "
 			"with `cratond -c FILE domain enroll --new-domain`");
 
