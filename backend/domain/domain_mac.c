@@ -9,7 +9,8 @@
 /* Hashes the purpose and each part separately, and concatenates the hashes. All hashes have the
  * same length, so different lists of parts give different results. The token's input is short
  * however long the parts are. */
-static void frame(const char *purpose, const struct bytes *parts, size_t count, struct buf *out)
+static void frame_input(const char *purpose, const struct bytes *parts, size_t count,
+                        struct buf *out)
 {
 	struct bytes name = { purpose, strlen(purpose) };
 	uint8_t *hash = buf_extend(out, SHA256_SIZE);
@@ -32,7 +33,7 @@ static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJEC
 	CK_ULONG size = SHA256_SIZE;
 	struct buf framed;
 	buf_init(&framed, (count + 1) * SHA256_SIZE);
-	frame(purpose, parts, count, &framed);
+	frame_input(purpose, parts, count, &framed);
 
 	CK_RV rv = CKR_OK;
 	if (framed.failed)

@@ -213,7 +213,8 @@ static bool is_same_answer(const struct question_answer *a, const struct questio
 }
 
 /* The answers decide which calls this member serves. So after a surprising one the question is
- * repeated with keys that are imported anew, until two answers agree or REPETITIONS_MAX is reached.
+ * repeated with keys that are imported again, until two answers agree or REPETITIONS_MAX is
+ * reached.
  */
 static void ask_case(struct topic *topic, enum question_case kind, struct exchange *exchange)
 {
