@@ -263,6 +263,28 @@ static void unchecked_backup_is_the_last_choice_and_displaces_none(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(runner_printed, "domain show saved/"));
 }
 
+/* Only b checks its rows. Returns the number of its earlier backups that the follower removes. */
+static size_t count_thinned(bool is_b_damaged)
+{
+	struct path files[8];
+	const size_t count = sizeof files / sizeof *files;
+	begin_case();
+	b->checks_rows = true;
+	for (unsigned i = 0; i < count; i++)
+		files[i] = save_old_backup(i, "-follow");
+
+	b->finds_damage = is_b_damaged;
+	follow_cluster("craton cluster upgrade");
+	CHECK_EQUAL(a->noted_ms, is_b_damaged ? FAKE_BACKUP_TAKEN_MS : 0);
+	return count - count_present(files, count);
+}
+
+static void follower_thins_only_after_a_checked_backup(void)
+{
+	CHECK_EQUAL(count_thinned(true), 0);
+	CU_ASSERT_TRUE(count_thinned(false) > 0);
+}
+
 /* The head of the backup stays readable. */
 static void flip_late_bit(struct path path)
 {
@@ -321,5 +343,6 @@ TESTS_WITH("cli: backup follow", NULL, tear_down,
            SAY(thinning_reports_a_failed_removal_and_goes_on),
            SAY(only_a_member_without_progress_is_left), SAY(next_member_is_asked_after_late_damage),
            SAY(unchecked_backup_is_the_last_choice_and_displaces_none),
+           SAY(follower_thins_only_after_a_checked_backup),
            SAY(rotted_backup_does_not_count_in_rotation), SAY(thinning_keeps_the_only_sound_backup),
            SAY(last_member_gets_time_although_it_stalls))

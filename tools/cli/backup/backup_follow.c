@@ -25,10 +25,6 @@ struct follower {
 	struct reminder reminder;
 	/* a log gets only the first backup after the start or an error; a terminal gets all */
 	bool is_quiet;
-
-	/* True if the last backup came from a release that does not check its rows, although a
-	 * newer member was serving. */
-	bool has_stopgap;
 };
 
 static void report_error(struct follower *follower, const struct complaint *complaint)
@@ -69,8 +65,7 @@ static enum err save_file(struct follower *follower, struct backup_fetch *fetch,
 	return ERR_OK;
 }
 
-/* A backup counts once the cluster has recorded it: applications may wait for that. Thinning
- * follows a failure too, because it may free space. */
+/* A backup counts once the cluster has recorded it: applications may wait for that. */
 static enum err attempt_backup(struct follower *follower, struct complaint *complaint)
 {
 	struct progress silent = { .is_terminal = false };
@@ -87,22 +82,23 @@ static enum err attempt_backup(struct follower *follower, struct complaint *comp
 	int64_t work_max_ms = OVERHEAD_MS + (fetch.begun_ms && err != ERR_TIMEOUT
 	                                             ? clock_ms() - fetch.begun_ms
 	                                             : 0);
+
+	/* A stopgap comes from a release that does not check its rows, although a newer member is
+	 * serving. It must not displace a checked backup, unless the disk is full. */
+	bool is_stopgap = err == ERR_OK && follower->members.checking_count &&
+	                  !contents.head->is_checked;
+	bool may_thin = (err == ERR_OK && !is_stopgap) || err == ERR_TOO_BIG;
 	if (err == ERR_OK)
 		err = backup_fetch_end(&fetch, contents.head, complaint);
-
-	/* An unchecked backup must not displace a checked one, unless the disk is full. */
-	if (err == ERR_OK)
-		follower->has_stopgap = follower->members.checking_count &&
-		                        !contents.head->is_checked;
-	bool may_thin = !follower->has_stopgap || err == ERR_TOO_BIG;
 	if (may_thin && backup_folder_thin(follower->folder, &follower->members.cluster,
 	                                   follower->days, &why) != ERR_OK)
 		report_error(follower, &why);
+
 	int64_t now_ms = clock_ms(),
 		work_ms = now_ms - begun_ms < work_max_ms ? now_ms - begun_ms : work_max_ms;
 	follower->plan = backup_plan_next(err == ERR_OK ? contents.head : NULL, work_ms, now_ms);
 	follower->first = fetch.first + (err != ERR_OK);
-	if (err == ERR_OK && follower->has_stopgap)
+	if (err == ERR_OK && is_stopgap)
 		follower->first = 0;
 
 	backup_contents_release(&contents);
