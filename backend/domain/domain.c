@@ -265,9 +265,8 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
 		return complain(
 			complaint, ERR_REFUSED,
 			"the token is in another domain now, or computed wrongly when the node "
-			"started: "
-			"restart the node. If that does not help, stop it, and enrol the token "
-			"with `cratond -c FILE domain enroll --new-domain`");
+			"started: restart the node. If that does not help, stop it, and enrol the "
+			"token with `cratond -c FILE domain enroll --new-domain`");
 
 	if (!domain->is_known)
 		memcpy(domain->id, id, DOMAIN_ID_SIZE);

@@ -18,7 +18,9 @@ static const struct return_code_text {
 	CK_RV rv;
 	const char *name, *text, *remedy;
 } reasons[] = {
-	REASON(CKR_DEVICE_ERROR, NO_SERVICE),
+	REASON(CKR_DEVICE_ERROR,
+	       "no member answered, or a change found no majority, or every token failed the call",
+	       "`craton status` or `craton doctor` finds the cause"),
 	REASON(CKR_DEVICE_REMOVED, NO_SERVICE),
 	REASON(CKR_TOKEN_NOT_PRESENT, NO_SERVICE),
 	REASON(CKR_CRATON_NOT_CURRENT,
