@@ -6,6 +6,7 @@ foreach part : ['real', 'imitated', 'minority', 'restarts', 'logins', 'refused_s
                 'rekey_upgrade', 'import_faults', 'import_pykmip', 'import_craton', 'pair_faults', 'trail_upgrade']
   test('kmip: ' + part, find_program('run'), args: part, suite: ['kmip', 'integration'], kwargs: kmip_test_options)
 endforeach
+test('kmip: objects on nodes', find_program('run'), args: 'objects', suite: ['kmip', 'integration'], kwargs: kmip_test_options)
 
 # The short parts. A test has another name than its part where a unit test has that name.
 foreach name, part : {
@@ -13,7 +14,6 @@ foreach name, part : {
   'groups and commands': 'groups',
   'imports': 'imports',
   'key pairs on nodes': 'pairs',
-  'objects on nodes': 'objects',
   'refusal': 'refusal',
   'trail': 'trail',
 }

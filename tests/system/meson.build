@@ -188,7 +188,7 @@ system_tests = {
   'nss-member': { 'in': ['integration'], 'waits': 20 },
   'one-answer': { 'in': ['upgrade', 'integration'], 'waits': 15 }, # upgrades from 0.2.0
   'p11-kit': { 'env': plain_env },
-  'post-quantum': { 'waits': 10 },
+  'post-quantum': { 'in': ['post-quantum', 'integration'], 'waits': 10 },
   'process': { 'env': plain_env, 'waits': 20 },
   'quota': { 'in': ['integration'] },
   'domain-findings': { 'in': ['integration'], 'waits': 5 },

@@ -12,7 +12,7 @@ foreach name, about : unit_programs
   endforeach
   program = executable('test-' + name, sources, include_directories: top, dependencies: [about['needs'], cunit])
   foreach file : about['files']
-    test(module + ': ' + file, program, args: file, suite: ['unit', module], timeout: 300, env: about.get('env', []),
-      workdir: about.get('workdir', meson.project_build_root()))
+    test(module + ': ' + file, program, args: file, suite: ['unit', module] + (file in about.get('long', []) ? ['long'] : []),
+      timeout: 300, env: about.get('env', []), workdir: about.get('workdir', meson.project_build_root()))
   endforeach
 endforeach

@@ -9,7 +9,7 @@ on_softhsm = [
   'signature_check', 'unwrap', 'wrap',
 ]
 on_standin = ['disclosure', 'exposure', 'held_set', 'level', 'question_run', 'single', 'strict', 'values']
-long_tests = ['answer', 'held', 'question_run', 'survey_worker', 'values']
+long_tests = ['answer', 'domain_list', 'held', 'question_run', 'survey_worker', 'values']
 sources = ['post_quantum.c']
 foreach name : on_softhsm + on_standin
   sources += name + '.c'
