@@ -2,8 +2,6 @@
 #include "common/base/text/format.h"
 #include <string.h>
 
-#define RAW_SIZE_MAX 4096 /* bytes, with the additions */
-
 /* ---- UTF-16 */
 
 enum byte_order { NOT_UTF16, UTF16_LITTLE, UTF16_BIG };
@@ -134,7 +132,8 @@ enum err secret_text_load(const char *file, const char *variable, const char *cr
                           struct complaint *complaint)
 {
 	struct secret *raw = NULL;
-	if (secret_load(file, variable, credential, 0, RAW_SIZE_MAX, &raw, NULL) != ERR_OK ||
+	if (secret_load(file, variable, credential, 0, SECRET_TEXT_SIZE_MAX, &raw, NULL) !=
+	            ERR_OK ||
 	    !secret_text_find_addition(raw)) {
 		secret_destroy(raw);
 		return secret_load(file, variable, credential, size_min, size_max, out, complaint);

@@ -4,6 +4,9 @@
 #pragma once
 #include "common/base/secret.h"
 
+/* The most bytes that a secret may have together with the additions. */
+#define SECRET_TEXT_SIZE_MAX 4096
+
 /* Describes what an editor has added to the secret, as a constant phrase for a message, such as
  * "a byte-order mark". Returns NULL if nothing was added, or if `raw` is not one line of text. */
 const char *secret_text_find_addition(const struct secret *raw);
