@@ -3,32 +3,23 @@
 #pragma once
 #include "common/base/err.h"
 #include "common/base/id.h"
-#include "common/cryptoki/cryptoki.h"
+#include "common/cryptoki/uri/uri.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 /* The largest label or CKA_ID that a key's name may contain, in bytes. */
-#define KEY_NAME_SIZE_MAX 1024
+#define KEY_NAME_SIZE_MAX URI_VALUE_SIZE_MAX
 
 #define KEY_FILTERS_MAX 3
-#define KEY_CLASS_ANY CK_UNAVAILABLE_INFORMATION
-
-/* One optional value in a key's name, such as the label or the CKA_ID. */
-struct name_part {
-	bool is_set;
-	size_t size;
-
-	/* The value's bytes, followed by a NUL that `size` does not count. */
-	char data[KEY_NAME_SIZE_MAX + 1];
-};
+#define KEY_CLASS_ANY URI_CLASS_ANY
 
 /* One way to search for a key. An object matches if it has all the values that are set here. */
 struct key_filter {
-	struct name_part label;
+	struct uri_value label;
 
 	/* The CKA_ID that the object must have. */
-	struct name_part id;
+	struct uri_value id;
 
 	/* Craton's id of the object, which CKA_UNIQUE_ID shows as text. Zero matches any object. */
 	struct id object;
@@ -51,23 +42,12 @@ struct key_name {
 	/* The object class from the URI's attribute `type`, or KEY_CLASS_ANY if there is none. */
 	CK_OBJECT_CLASS class;
 
-	/* The label and the serial number that the token must have, from the PKCS#11 URI's
-	 * attributes `token` and `serial`. */
-	struct name_part token, serial;
-
-	bool has_slot_id;
-	CK_SLOT_ID slot_id;
-
-	/* The path from the URI's attribute pin-source, without a "file:" prefix. */
-	struct name_part pin_file;
-
-	/* The URI's attribute module-path. It is used only for a certificate authority's key in a
-	 * token (common/pki/outside_key.h). */
-	struct name_part module;
+	/* The whole URI. It is zeroed if the name is a label or an id. */
+	struct uri uri;
 };
 
-/* Parses a label, an id in hex digits or a PKCS#11 URI into `out`. URI attributes that describe the
- * library, or the token's manufacturer and model, are ignored.
+/* Parses a label, an id in hex digits or a PKCS#11 URI into `out`. Once the caller has found the
+ * token, it must compare out->uri with it, and call uri_check_skipped.
  *
  * Returns ERR_CONFIG if the name is empty or too long, or if a URI is invalid, names no key or has
  * a pin-value. The error message never repeats a URI, which might contain a PIN. */
@@ -96,8 +76,3 @@ struct key_template {
 /* Builds the search template for name->filters[filter_index] and the name's object class. */
 void key_name_fill_template(const struct key_name *name, size_t filter_index,
                             struct key_template *out);
-
-/* Returns the PKCS#11 URI of a key in the token with the label `token`. An empty `label` or `id` is
- * left out. The caller frees the string. Returns NULL if memory runs out. */
-char *key_name_format_uri(const char *token, const void *label, size_t label_size, const void *id,
-                          size_t id_size, CK_OBJECT_CLASS class);

@@ -91,7 +91,8 @@ static enum err choose_slot(struct outside_key *key, struct complaint *complaint
 	}
 	if (rv == CKR_OK && match_count != 1)
 		return complain(complaint, ERR_CONFIG, "%s: %lu tokens of %s fit the URI; %s",
-		                key->path.text, match_count, key->name.module.data,
+		                key->path.text, match_count,
+		                key->name.uri.values[URI_MODULE_PATH].data,
 		                match_count ? "add token=LABEL or serial=NUMBER"
 		                            : "connect the token, or correct the URI");
 	return explain_result(key, rv, "the tokens cannot be listed", complaint);
@@ -320,12 +321,12 @@ static enum err load_module(struct outside_key *key, const char *uri, struct com
 		                key->path.text);
 	if (key_name_parse(uri, &key->name, &cause) != ERR_OK)
 		return complain(complaint, ERR_CONFIG, "%s: %s", key->path.text, cause.text);
-	if (*key->name.module.data != '/')
+	if (*key->name.uri.values[URI_MODULE_PATH].data != '/')
 		return complain(complaint, ERR_CONFIG,
 		                "%s: the URI needs its module's absolute path; end it with "
 		                "?module-path=/FOLDER/MODULE.so",
 		                key->path.text);
-	void *library = dlopen(key->name.module.data, RTLD_NOW | RTLD_LOCAL);
+	void *library = dlopen(key->name.uri.values[URI_MODULE_PATH].data, RTLD_NOW | RTLD_LOCAL);
 	*(void **)&get_list = library ? dlsym(library, "C_GetFunctionList") : NULL;
 	if (get_list && get_list(&key->p11) == CKR_OK)
 		return ERR_OK;
@@ -344,7 +345,7 @@ enum err outside_key_open(const char *uri, const char *path, const char *pin_fil
 	enum err err = load_module(key, uri, complaint);
 	if (err != ERR_OK)
 		return err;
-	const char *source = key->name.pin_file.data;
+	const char *source = key->name.uri.values[URI_PIN_SOURCE].data;
 	key->pin_file = *source && *source != '/'
 	                        ? path_format("%s/%s", path_parent(path).text, source)
 	                        : path_format("%s", *source || !pin_file ? source : pin_file);

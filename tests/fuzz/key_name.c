@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_same(const struct name_part *a, const struct name_part *b)
+static bool is_same(const struct uri_value *a, const struct uri_value *b)
 {
 	return a->size == b->size && memcmp(a->data, b->data, a->size) == 0;
 }
@@ -15,8 +15,8 @@ static void check_filter(const struct key_filter *filter, CK_OBJECT_CLASS class)
 	struct key_name again;
 	if (filter->label.size == 0 && filter->id.size == 0)
 		return;
-	char *uri = key_name_format_uri("a;b", filter->label.data, filter->label.size,
-	                                filter->id.data, filter->id.size, class);
+	char *uri = uri_format("a;b", filter->label.data, filter->label.size, filter->id.data,
+	                       filter->id.size, class);
 	if (uri && (key_name_parse(uri, &again, NULL) != ERR_OK ||
 	            !is_same(&filter->label, &again.filters[0].label) ||
 	            !is_same(&filter->id, &again.filters[0].id) || again.class != class ||

@@ -418,7 +418,7 @@ static void invalid_uri_is_refused_without_repeating_it(void)
 	                           &name, &complaint),
 	            ERR_OK);
 	CU_ASSERT_STRING_EQUAL(name.filters[0].label.data, "c&d");
-	CU_ASSERT_STRING_EQUAL(name.pin_file.data, "/pin");
+	CU_ASSERT_STRING_EQUAL(name.uri.values[URI_PIN_SOURCE].data, "/pin");
 	CU_ASSERT_TRUE(key_name_fits_slot(&name, 1, "a b", ""));
 	CU_ASSERT_FALSE(key_name_fits_slot(&name, 1, "a", ""));
 }

@@ -118,7 +118,7 @@ static bool is_slot_named(const struct audit_selection *selection, uint32_t slot
 	if (name && (is_number(name) ? strtoull(name, NULL, 10) != slot : strcmp(name, label) != 0))
 		return false;
 	return key_name_fits_slot(&selection->key, slot, label,
-	                          serial ? serial : selection->key.serial.data);
+	                          serial ? serial : selection->key.uri.values[URI_SERIAL].data);
 }
 
 static enum err add_slot_if_named(struct audit_selection *selection, uint32_t slot,
@@ -155,7 +155,7 @@ static enum err find_past_slots(struct audit_selection *selection, struct audit_
 {
 	const char *name = selection->options->slot && !is_number(selection->options->slot)
 	                           ? selection->options->slot
-	                           : selection->key.token.data;
+	                           : selection->key.uri.values[URI_TOKEN].data;
 	ProtobufCBinaryData label = { strlen(name), (uint8_t *)(uintptr_t)name };
 	Craton__AuditFilter filter = CRATON__AUDIT_FILTER__INIT;
 	const Craton__AuditRecord *record;
@@ -180,11 +180,12 @@ static enum err find_slots(struct audit_selection *selection, struct audit_reade
                            struct complaint *complaint)
 {
 	const char *name = selection->options->slot;
-	uint64_t id = name && is_number(name)      ? strtoull(name, NULL, 10)
-	              : selection->key.has_slot_id ? selection->key.slot_id
-	                                           : 0;
-	bool needs_label = (name && !is_number(name)) || selection->key.token.is_set;
-	enum err err = needs_label || selection->key.serial.is_set
+	uint64_t id = name && is_number(name)                         ? strtoull(name, NULL, 10)
+	              : selection->key.uri.values[URI_SLOT_ID].is_set ? selection->key.uri.slot_id
+	                                                              : 0;
+	bool needs_label = (name && !is_number(name)) ||
+	                   selection->key.uri.values[URI_TOKEN].is_set;
+	enum err err = needs_label || selection->key.uri.values[URI_SERIAL].is_set
 	                       ? find_present_slots(selection, reader->admin, complaint)
 	                       : ERR_OK;
 	if (err == ERR_OK && needs_label)

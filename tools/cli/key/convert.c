@@ -60,7 +60,7 @@ static enum err convert_step(const struct key_session *session, const char *name
 COMMAND(key_convert_run)(const struct options *options, struct complaint *complaint)
 {
 	struct key_session session;
-	struct name_part name;
+	struct uri_value name;
 	enum err err = master_name_open(options, options->operand, true, &session, &name,
 	                                complaint);
 	for (bool has_ended = false; err == ERR_OK && !has_ended;) {

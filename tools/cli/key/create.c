@@ -262,10 +262,9 @@ static enum err print_result(struct key_create_task *creation, const struct key_
 	struct escrow_file file;
 	bool has_file = creation->run.escrow == ESCROW_WANTED &&
 	                escrow_find_file(&creation->escrow, order->label, &version->id, &file);
-	char *uri = key_name_format_uri(
-		creation->session.slot_label, order->label, strlen(order->label), version->id.bytes,
-		version->type == CKK_AES ? 0 : version->id.size,
-		key_kind_is_pair(&order->kind) ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
+	char *uri = uri_format(creation->session.slot_label, order->label, strlen(order->label),
+	                       version->id.bytes, version->type == CKK_AES ? 0 : version->id.size,
+	                       key_kind_is_pair(&order->kind) ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
 	if (!uri)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	(creation->options->json ? print_json : print_text)(creation, version, uri,
@@ -527,7 +526,7 @@ COMMAND(key_create_run)(const struct options *options, struct complaint *complai
 
 enum err key_create_rotate(const struct options *options, struct complaint *complaint)
 {
-	struct name_part label;
+	struct uri_value label;
 	struct key_create_task creation = { .options = options,
 		                            .order.label = label.data,
 		                            .run.is_rotation = true };

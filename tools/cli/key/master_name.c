@@ -59,16 +59,16 @@ enum err master_name_explain_missing(const struct key_session *session, const ch
 /* ---- names */
 
 /* A name that is too long becomes empty. */
-static void set_name(struct name_part *name, const char *text)
+static void set_name(struct uri_value *name, const char *text)
 {
-	*name = (struct name_part){ .is_set = true,
+	*name = (struct uri_value){ .is_set = true,
 		                    .size = strlen(text) <= KEY_NAME_SIZE_MAX ? strlen(text) : 0 };
 	memcpy(name->data, text, name->size);
 }
 
 /* *label stays unset if nothing matches. */
 static enum err collect_label(const struct key_session *session, const struct key_name *name,
-                              size_t filter, struct name_part *label, struct complaint *complaint)
+                              size_t filter, struct uri_value *label, struct complaint *complaint)
 {
 	struct key_template template;
 	struct key_handles found;
@@ -105,12 +105,12 @@ static enum err collect_label(const struct key_session *session, const struct ke
 /* The first filter that matches decides, so a word that is a label keeps its meaning when another
  * key gets it as its id. */
 static enum err resolve_label(const struct key_session *session, const struct key_name *name,
-                              struct name_part *label, struct complaint *complaint)
+                              struct uri_value *label, struct complaint *complaint)
 {
 	const struct key_filter *first = &name->filters[0];
 	bool is_label = first->label.is_set && !first->id.is_set && id_is_zero(&first->object);
 	enum err err = ERR_OK;
-	*label = (struct name_part){ .is_set = false };
+	*label = (struct uri_value){ .is_set = false };
 	for (size_t i = 0; err == ERR_OK && !label->is_set && i < name->filter_count &&
 	                   !(is_label && name->filter_count == 1);
 	     i++)
@@ -130,7 +130,7 @@ static enum err resolve_label(const struct key_session *session, const struct ke
 }
 
 enum err master_name_open(const struct options *options, const char *text, bool needs_current,
-                          struct key_session *session, struct name_part *name,
+                          struct key_session *session, struct uri_value *name,
                           struct complaint *complaint)
 {
 	struct key_name parsed;

@@ -12,7 +12,7 @@
  * first calls key_session_require_current. The caller closes the session also after an error.
  */
 enum err master_name_open(const struct options *options, const char *text, bool needs_current,
-                          struct key_session *session, struct name_part *name,
+                          struct key_session *session, struct uri_value *name,
                           struct complaint *complaint);
 
 /*

@@ -59,8 +59,8 @@ static char *format_uri(const struct catalog *catalog, const struct key_object *
 {
 	struct bytes label = key_object_bytes(object, CKA_LABEL),
 		     id = key_object_bytes(object, CKA_ID);
-	return key_name_format_uri(catalog_get_slot_label(catalog, object->slot), label.data,
-	                           label.size, id.data, id.size, key_object_class(object));
+	return uri_format(catalog_get_slot_label(catalog, object->slot), label.data, label.size,
+	                  id.data, id.size, key_object_class(object));
 }
 
 /* Empty if the key has no such date. */

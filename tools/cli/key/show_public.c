@@ -79,7 +79,8 @@ static enum err find_half(struct catalog *catalog, const struct options *options
 	char slot[16];
 	snprintf(slot, sizeof slot, "%u", search->owner->slot);
 	in_slot.slot = slot;
-	bool has_pin = options->pin_file || name->pin_file.is_set || getenv("CRATON_PIN");
+	bool has_pin = options->pin_file || name->uri.values[URI_PIN_SOURCE].is_set ||
+	               getenv("CRATON_PIN");
 	if (catalog->is_inventory && has_pin &&
 	    catalog_open(&in_slot, CATALOG_MODULE, name, &module, &(struct complaint){ "" }) ==
 	            ERR_OK) {

@@ -21,7 +21,7 @@ struct hex_text offered_format_identity(const Craton__OfferedKey *facts)
 
 /* ---- Selecting */
 
-static bool fits_part(const struct name_part *part, ProtobufCBinaryData value)
+static bool fits_part(const struct uri_value *part, ProtobufCBinaryData value)
 {
 	return !part->is_set ||
 	       bytes_equal((struct bytes){ part->data, part->size }, bytes_of_field(value));

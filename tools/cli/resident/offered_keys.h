@@ -48,7 +48,7 @@ struct merged_keys {
 struct offer_filter {
 	uint32_t slot;
 	const struct key_name *name;
-	const struct name_part *id;
+	const struct uri_value *id;
 
 	/* The beginning of the text of offered_format_identity. */
 	const char *identity;

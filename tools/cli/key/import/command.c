@@ -193,9 +193,8 @@ static void print_json(const struct import_command *command, const char *label)
 {
 	const struct import *import = &command->import;
 	json_t *result = json_object();
-	char *uri = key_name_format_uri(command->session.slot_label, import->label.data,
-	                                import->label.size, import->id.data, import->id.size,
-	                                KEY_CLASS_ANY);
+	char *uri = uri_format(command->session.slot_label, import->label.data, import->label.size,
+	                       import->id.data, import->id.size, KEY_CLASS_ANY);
 	json_put_unsigned(result, "slot", command->session.slot);
 	json_put_text(result, "label", label);
 	json_put(result, "id", json_from_bytes(import->id.data, import->id.size));

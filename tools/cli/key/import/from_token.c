@@ -31,7 +31,7 @@ static enum move_sharing choose_sharing(const struct move_object *key, const str
 		return SHARING_AS_BEFORE;
 
 	for (size_t i = 0; i < name.filter_count; i++) {
-		const struct name_part *given = &name.filters[i].id;
+		const struct uri_value *given = &name.filters[i].id;
 		if (given->is_set && bytes_equal(id, (struct bytes){ given->data, given->size }))
 			return SHARING_LABELS;
 	}

@@ -204,10 +204,10 @@ static void add_offer(const struct move_report *report, const struct attribute_l
 	if (label.size + id.size > OFFERED_NAME_SIZE_MAX)
 		label.size = 0;
 
-	char *uri = key_name_format_uri("", label.data, label.size, id.data, id.size, class);
+	char *uri = uri_format(NULL, label.data, label.size, id.data, id.size, class);
 	if (uri)
-		import_say(report->commands, "cratond offer 'pkcs11:%s' --slot %s --serial %s",
-		           uri + strlen("pkcs11:token=;"), shell_word_quote(slot->slot_label).text,
+		import_say(report->commands, "cratond offer '%s' --slot %s --serial %s", uri,
+		           shell_word_quote(slot->slot_label).text,
 		           shell_word_quote(slot->serial).text);
 	free(uri);
 }

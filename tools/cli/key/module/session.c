@@ -86,8 +86,10 @@ static const char *name_slot(const struct options *options, const struct key_nam
 {
 	if (options->slot || !name)
 		return options->slot;
-	snprintf(text, 24, "%lu", name->slot_id);
-	return name->has_slot_id ? text : name->token.is_set ? name->token.data : NULL;
+	snprintf(text, 24, "%lu", name->uri.slot_id);
+	return name->uri.values[URI_SLOT_ID].is_set ? text
+	       : name->uri.values[URI_TOKEN].is_set ? name->uri.values[URI_TOKEN].data
+	                                            : NULL;
 }
 
 enum err key_session_open(const struct options *options, const struct key_name *name,
@@ -119,8 +121,9 @@ enum err key_session_open(const struct options *options, const struct key_name *
 		                                     options->pin->size),
 		                   complaint, "the login failed");
 	return log_in(out,
-	              !options->pin_file && name && name->pin_file.is_set ? name->pin_file.data
-	                                                                  : options->pin_file,
+	              !options->pin_file && name && name->uri.values[URI_PIN_SOURCE].is_set
+	                      ? name->uri.values[URI_PIN_SOURCE].data
+	                      : options->pin_file,
 	              other_side_read(options).module != NULL, complaint);
 }
 

@@ -507,7 +507,7 @@ static enum err rotate_due(const struct options *options, struct complaint *comp
 
 	struct due_command command = { .task = { .options = options, .run.is_rotation = true } };
 	struct key_session *session = &command.task.session;
-	struct name_part name;
+	struct uri_value name;
 	if (options->operand)
 		err = master_name_open(options, options->operand, true, session, &name, complaint);
 	else

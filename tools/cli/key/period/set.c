@@ -54,7 +54,7 @@ COMMAND(key_set_run)(const struct options *options, struct complaint *complaint)
 		return err;
 
 	struct key_session session;
-	struct name_part name;
+	struct uri_value name;
 	err = master_name_open(options, options->operand, true, &session, &name, complaint);
 	if (err == ERR_OK)
 		err = period_store(&session, name.data, period_s, complaint);

@@ -217,7 +217,7 @@ static enum err rewrap_files(const struct key_session *session, const char *name
 COMMAND(key_rewrap_run)(const struct options *options, struct complaint *complaint)
 {
 	struct key_session session;
-	struct name_part name;
+	struct uri_value name;
 	enum err err = master_name_open(options, options->operand, true, &session, &name,
 	                                complaint);
 	if (err == ERR_OK)

@@ -89,7 +89,7 @@ static enum err wrap_input(const struct options *options, const struct secret *p
                            struct complaint *complaint)
 {
 	struct key_session session;
-	struct name_part label;
+	struct uri_value label;
 	struct key_version version = { .handle = 0 };
 	char *line = NULL;
 	assert(plain);
@@ -145,7 +145,7 @@ static enum err unwrap_file(const struct options *options, const struct wrapped_
                             struct complaint *complaint)
 {
 	struct key_session session;
-	struct name_part label;
+	struct uri_value label;
 	struct unwrapped result = { .plain = NULL };
 	enum err err = options->operand ? master_name_open(options, options->operand, false,
 	                                                   &session, &label, complaint)
