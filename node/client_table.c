@@ -274,7 +274,6 @@ static void read_file(struct client_table *table)
 {
 	struct buf file;
 	buf_init(&file, FILE_SIZE_MAX);
-	file_sweep(table->path);
 
 	enum err err = file_read(table->path, &file);
 	if (err == ERR_OK && has_wrong_hash(&file))

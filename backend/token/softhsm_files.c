@@ -73,7 +73,7 @@ static enum err append_line(const char *conf, const char *line, struct complaint
 	if (err != ERR_OK)
 		return complain(complaint, ERR_IO,
 		                "%s: cannot be changed (%s); add this line to it: %s", conf,
-		                err_name(err), line);
+		                err == ERR_IO ? file_strerror(errno) : err_name(err), line);
 	return ERR_OK;
 }
 

@@ -313,7 +313,7 @@ enum err authority_create_after(const struct authority *present,
 	                     : -1;
 	if (folder < 0)
 		return complain(complaint, ERR_IO, "%s: the authority's folder cannot be made: %s",
-		                files->folder, strerror(errno));
+		                files->folder, file_strerror(errno));
 	/* two commands at once must not mix their keys; NFS refuses this lock, and goes without */
 	flock(folder, LOCK_EX);
 	enum err err = complete_folder(present, files, passphrase_file, out, complaint);

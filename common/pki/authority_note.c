@@ -1,5 +1,5 @@
 #include "common/pki/authority_note.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/pki/authority.h"
 #include <glob.h>
 #include <string.h>
@@ -53,9 +53,11 @@ void authority_note_update(const char *settings_file, const char *known)
 	struct path noted;
 	bool has_note = authority_note_read(settings_file, &noted);
 	struct path key = find_key(known, noted);
+	const struct file_options options = { FILE_ACCESS(0644, FILE_TRY_OWNER),
+		                              .refuses_link = true };
 	if (!has_note || strcmp(key.text, noted.text) != 0)
-		file_write(authority_note_locate(settings_file).text, key.text, strlen(key.text),
-		           0644);
+		file_save(authority_note_locate(settings_file).text,
+		          (struct bytes){ key.text, strlen(key.text) }, &options, NULL);
 }
 
 void authority_note_update_all(void)

@@ -1,5 +1,6 @@
 #include "common/pki/certificate.h"
 #include "common/base/text/format.h"
+#include "common/base/write/draft.h"
 #include "common/pki/pki_private.h"
 #include "common/pki/reader/key_file.h"
 #include "common/wire/transport/identity.h"
@@ -115,8 +116,8 @@ enum err pki_certificates_save(const pki_certificates *certificates, const char 
 	struct buf text;
 	buf_init(&text, PKI_CERTIFICATES_SIZE_MAX);
 	enum err err = pki_certificates_encode(certificates, &text, complaint);
-	if (err == ERR_OK)
-		err = pki_write_file(path, text.data, text.size, 0644, complaint);
+	if (err == ERR_OK && file_write(path, text.data, text.size, 0644) != ERR_OK)
+		err = file_report(path, complaint);
 	buf_finish(&text);
 	return err;
 }

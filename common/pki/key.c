@@ -1,6 +1,7 @@
 #include "common/pki/key.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/secret_text.h"
+#include "common/base/write/draft.h"
 #include "common/pki/pki_private.h"
 #include "common/pki/reader/key_file.h"
 #include "common/cryptoki/key_forms.h"
@@ -49,12 +50,19 @@ enum err pki_key_encode(const EVP_PKEY *key, struct secret **out, struct complai
 	return *out ? ERR_OK : pki_report_openssl(complaint, "encoding a key");
 }
 
+/* Another user who has taken the file's name does not get the key. */
+static enum err save_text(const char *path, struct bytes text, struct complaint *complaint)
+{
+	const struct file_options options = { .access = FILE_ACCESS(0600, FILE_SET_OWNER) };
+	return file_save(path, text, &options, complaint);
+}
+
 enum err pki_key_save(const EVP_PKEY *key, const char *path, struct complaint *complaint)
 {
 	struct secret *text = NULL;
 	enum err err = pki_key_encode(key, &text, complaint);
 	if (text)
-		err = pki_write_file(path, text->data, text->size, 0600, complaint);
+		err = save_text(path, (struct bytes){ text->data, text->size }, complaint);
 	secret_destroy(text);
 	return err;
 }
@@ -75,7 +83,7 @@ enum err pki_key_save_encrypted(const EVP_PKEY *key, const struct secret *passph
 	long size = bio && encrypted && PEM_write_bio_PKCS8(bio, encrypted)
 	                    ? BIO_get_mem_data(bio, &data)
 	                    : 0;
-	enum err err = size > 0 ? pki_write_file(path, data, (size_t)size, 0600, complaint)
+	enum err err = size > 0 ? save_text(path, (struct bytes){ data, (size_t)size }, complaint)
 	                        : pki_report_openssl(complaint, "encrypting a key");
 	BIO_free(bio);
 	X509_SIG_free(encrypted);

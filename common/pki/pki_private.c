@@ -1,6 +1,4 @@
 #include "common/pki/pki_private.h"
-#include "common/base/file.h"
-#include <errno.h>
 #include <openssl/err.h>
 #include <string.h>
 
@@ -10,15 +8,6 @@ enum err pki_report_openssl(struct complaint *complaint, const char *action)
 	complain(complaint, ERR_IO, "%s failed: %s", action, reason ? reason : "no memory");
 	ERR_clear_error();
 	return ERR_IO;
-}
-
-enum err pki_write_file(const char *path, const void *data, size_t size, unsigned mode,
-                        struct complaint *complaint)
-{
-	enum err err = file_write(path, data, size, mode);
-	return err == ERR_OK ? ERR_OK
-	                     : complain(complaint, err, "%s: cannot be written: %s", path,
-	                                strerror(errno));
 }
 
 int pki_give_passphrase(char *out, int size, int is_writing, void *passphrase)

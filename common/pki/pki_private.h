@@ -9,11 +9,6 @@
  * error queue. Always returns ERR_IO. */
 enum err pki_report_openssl(struct complaint *complaint, const char *action);
 
-/* Writes a file with file_write, and returns its result. On failure, `complaint` gets the path and
- * the system's error text. */
-enum err pki_write_file(const char *path, const void *data, size_t size, unsigned mode,
-                        struct complaint *complaint);
-
 /* Returns the hash algorithm for signatures by `key`: SHA-384 if the key has at least 192 bits of
  * security, otherwise SHA-256. Returns NULL for an EdDSA key, which needs no separate hash. */
 const EVP_MD *pki_choose_digest(const EVP_PKEY *key);

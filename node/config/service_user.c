@@ -1,6 +1,7 @@
 #include "node/config/service_user.h"
 #include "common/base/array.h"
 #include "common/base/file.h"
+#include "common/base/write/place.h"
 #include "common/base/path.h"
 #include "common/base/state/state_access.h"
 #include "node/config/config_private.h"
@@ -35,9 +36,9 @@ static enum err make_folder(const char *path, mode_t mode, const struct stat *ow
                             struct complaint *complaint)
 {
 	if (file_make_folder(path_parent(path).text, 0755) == ERR_OK && mkdir(path, mode) == 0 &&
-	    chown(path, owner->st_uid, owner->st_gid) == 0)
+	    file_chown(path, owner->st_uid, owner->st_gid) == 0)
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "%s: cannot be made: %s", path, strerror(errno));
+	return complain(complaint, ERR_IO, "%s: cannot be made: %s", path, file_strerror(errno));
 }
 
 /* A new volume is root's, unless it was given to a group. */
@@ -46,7 +47,7 @@ static enum err take_volume(const char *path, const struct stat *owner, struct c
 	struct stat st;
 	if (owner->st_uid == 0 || stat(path, &st) != 0 || st.st_uid != 0 ||
 	    state_access_is_group_volume(&st) || !state_access_is_new_volume(path) ||
-	    chown(path, owner->st_uid, owner->st_gid) == 0)
+	    file_chown(path, owner->st_uid, owner->st_gid) == 0)
 		return ERR_OK;
 	return complain(complaint, ERR_IO, "%s: cannot be given to the node's user: %s", path,
 	                strerror(errno));

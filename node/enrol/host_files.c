@@ -1,5 +1,5 @@
 #include "common/base/config/config_edit.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/base/path.h"
 #include "common/base/text/format.h"
 #include "node/config/config_private.h"
@@ -103,17 +103,20 @@ enum err host_files_try_grant(const struct node_config *config, const struct enr
 	                                config->name, why.text);
 }
 
-/* `owner` NULL: the file belongs to this process. */
+/* `owner` NULL: a new file belongs to this process. */
 static enum err store_file(const char *path, const struct bytes *data, unsigned mode,
                            const struct stat *owner, struct complaint *complaint)
 {
-	file_sweep(path);
-	if (file_write_owned(path, data->data, data->size, mode, owner ? owner->st_uid : (uid_t)-1,
-	                     owner ? owner->st_gid : (gid_t)-1) == ERR_OK)
+	struct file_options options = { .access = FILE_ACCESS(mode, FILE_TRY_OWNER) };
+	if (owner)
+		options.access = (struct file_access){ mode, owner->st_uid, owner->st_gid,
+			                               FILE_SET_OWNER };
+
+	if (file_save(path, *data, &options, NULL) == ERR_OK)
 		return ERR_OK;
 	return complain(complaint, ERR_IO,
 	                "%s: cannot be written: %s; put that right, and repeat both commands", path,
-	                strerror(errno));
+	                file_strerror(errno));
 }
 
 /* The packaged unit passes SECRET_FILE as a credential, so it stays root's. Otherwise the node

@@ -48,7 +48,6 @@ static void load_file(struct repairs *repairs)
 	struct path path = make_path(repairs);
 	struct buf file;
 	buf_init(&file, FILE_SIZE);
-	file_sweep(path.text);
 
 	enum err err = file_read(path.text, &file);
 	if (err == ERR_OK && is_intact(&file)) {

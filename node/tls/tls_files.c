@@ -1,5 +1,5 @@
 #include "node/tls/tls_files.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/base/state/state_folder.h"
 #include "common/base/terminal/advice.h"
 #include "common/base/text/format.h"
@@ -281,11 +281,10 @@ static enum err write_stored(const struct node_config *config, enum tls_file fil
                              const struct secret *text, struct complaint *complaint)
 {
 	struct path path = tls_files_locate(config, file);
-	file_sweep(path.text);
 	if (file_make_folder(path_parent(path.text).text, S_IRWXU) == ERR_OK &&
 	    file_write(path.text, text->data, text->size, S_IRUSR | S_IWUSR) == ERR_OK)
 		return ERR_OK;
-	return complain(complaint, ERR_IO, "%s: cannot be written: %s", path.text, strerror(errno));
+	return file_report(path.text, complaint);
 }
 
 static enum err save_texts(const struct node_config *config, enum tls_file file,

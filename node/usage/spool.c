@@ -22,8 +22,7 @@ struct spool_listing {
 	char first[NAME_LENGTH + 1];
 };
 
-/* A file that is being written has a suffix. */
-static enum err list_files(const char *state_folder, bool sweeps, struct spool_listing *out)
+static enum err list_files(const char *state_folder, struct spool_listing *out)
 {
 	*out = (struct spool_listing){ .count = 0 };
 	DIR *entries = opendir(path_format("%s/" SPOOL_FOLDER, state_folder).text);
@@ -33,8 +32,6 @@ static enum err list_files(const char *state_folder, bool sweeps, struct spool_l
 		const char *name = entry->d_name;
 		if (strspn(name, "0123456789abcdef-") != NAME_LENGTH)
 			continue;
-		if (name[NAME_LENGTH] && sweeps)
-			unlinkat(dirfd(entries), name, 0);
 		if (!name[NAME_LENGTH] && (out->count++ == 0 || strcmp(name, out->first) < 0))
 			memcpy(out->first, name, sizeof out->first);
 	}
@@ -56,7 +53,7 @@ static enum err add_file(const char *state_folder, int64_t order_us, const struc
 	struct spool_listing listing;
 	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "%s", state_folder,
 	                               (uint64_t)order_us, make_name_end(batch).text);
-	enum err err = batch->failed ? ERR_NO_MEMORY : list_files(state_folder, false, &listing);
+	enum err err = batch->failed ? ERR_NO_MEMORY : list_files(state_folder, &listing);
 	if (err == ERR_OK && listing.count >= files_max)
 		err = ERR_TOO_BIG;
 	if (err == ERR_OK)
@@ -98,7 +95,7 @@ enum err spool_add_request(const char *state_folder, const Craton__AuditRecord *
 enum err spool_find_first(const char *state_folder, char **path)
 {
 	struct spool_listing listing;
-	enum err err = list_files(state_folder, false, &listing);
+	enum err err = list_files(state_folder, &listing);
 	if (err == ERR_OK && !listing.count)
 		err = ERR_NOT_FOUND;
 	*path = err == ERR_OK ? file_path(state_folder,
@@ -120,5 +117,6 @@ enum err spool_read(const char *path, struct buf *batch)
 void spool_sweep(const char *state_folder)
 {
 	struct spool_listing listing;
-	list_files(state_folder, true, &listing);
+	file_sweep(path_join(state_folder, SPOOL_FOLDER).text);
+	list_files(state_folder, &listing);
 }

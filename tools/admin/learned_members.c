@@ -3,7 +3,7 @@
 #include "tools/admin/learned_members.h"
 #include "common/base/config/config_pipe.h"
 #include "common/base/crypto/digest.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/messages/bytes.h"
 #include <libgen.h>
 #include <limits.h>
@@ -162,8 +162,12 @@ static void write_saved(const struct admin *admin, const char *path,
 	buf_init(&saved, SAVED_SIZE_MAX);
 	buf_add(&saved, hash, sizeof hash);
 	buf_add(&saved, admin->saved_id.bytes, ID_SIZE);
+
+	/* A link, or another user's file, would not be trusted when it is read. */
+	const struct file_options options = { FILE_ACCESS(0644, FILE_SET_OWNER),
+		                              .refuses_link = true };
 	if (wire_pack_into(&list->base, &saved))
-		file_write(path, saved.data, saved.size, 0644);
+		file_save(path, (struct bytes){ saved.data, saved.size }, &options, NULL);
 	buf_finish(&saved);
 }
 

@@ -85,6 +85,7 @@ int command_main(int argc, char **argv)
 	struct options options = { 0 };
 	struct command_line line;
 	signal(SIGPIPE, SIG_IGN);
+	signal(SIGXFSZ, SIG_IGN); /* a limit for the size of files is reported as a full disk is */
 	if (!command_parse(&program, argc, argv, stderr, &options, &line))
 		return COMMAND_USAGE;
 	if (command_answer(&program, &line))

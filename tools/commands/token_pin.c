@@ -1,4 +1,4 @@
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/base/path.h"
 #include "tools/commands/commands_private.h"
 #include "common/base/terminal/prompt.h"
@@ -82,13 +82,8 @@ enum err token_pin_review(const struct node_config *config, struct complaint *co
 
 /* ---- pin */
 
-struct pin_files {
-	char current[PATH_MAX], staged[PATH_MAX + 8];
-	struct stat about; /* the current file's owner and mode */
-};
-
-static enum err find_files(const struct node_config *config, const struct held_secrets *held,
-                           struct pin_files *out, struct complaint *complaint)
+static enum err check_pin_file(const struct node_config *config, const struct held_secrets *held,
+                               struct complaint *complaint)
 {
 	if (held->file.kind == PIN_FILE_NONE)
 		return complain(complaint, ERR_CONFIG,
@@ -97,22 +92,23 @@ static enum err find_files(const struct node_config *config, const struct held_s
 		                "/etc/craton/NAME); change it with the token's own tool, and where "
 		                "the service gets it from",
 		                config->file);
-	snprintf(out->current, sizeof out->current, "%s", held->file.path);
-	snprintf(out->staged, sizeof out->staged, "%s.new", held->file.path);
-	if (lstat(out->current, &out->about) != 0)
+
+	const char *path = held->file.path;
+	struct stat status;
+	if (lstat(path, &status) != 0)
 		return complain(complaint, ERR_CONFIG,
-		                "%s: %s; write the token's PIN into it, with mode 0600",
-		                out->current, strerror(errno));
-	if (!S_ISREG(out->about.st_mode))
+		                "%s: %s; write the token's PIN into it, with mode 0600", path,
+		                strerror(errno));
+	if (!S_ISREG(status.st_mode))
 		return complain(complaint, ERR_CONFIG,
 		                "%s is not a regular file; change the PIN with the token's own "
 		                "tool, and in the file behind it",
-		                out->current);
-	if (!held->cluster_secret || access(out->current, R_OK) != 0)
+		                path);
+	if (!held->cluster_secret || access(path, R_OK) != 0)
 		return complain(complaint, ERR_CONFIG,
 		                "%s or the cluster secret cannot be read; run the command as root, "
 		                "or see `cratond -c %s --check`",
-		                out->current, shell_word_quote(config->file).text);
+		                path, shell_word_quote(config->file).text);
 	return ERR_OK;
 }
 
@@ -128,39 +124,39 @@ static enum err read_new_pin(const struct node_config *config, const char *file,
 }
 
 /* Written before the token changes, so that a full or read-only disk stops the command in time. */
-static enum err stage_pin(const struct pin_files *files, const struct secret *pin,
+static enum err stage_pin(const char *path, const struct secret *pin, struct file_draft *out,
                           struct complaint *complaint)
 {
-	unlink(files->staged);
-	int fd = open(files->staged, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	bool is_written = fd >= 0 && fchown(fd, files->about.st_uid, files->about.st_gid) == 0 &&
-	                  fchmod(fd, files->about.st_mode & 0640) == 0 &&
-	                  write(fd, pin->data, pin->size) == (ssize_t)pin->size &&
-	                  write(fd, "\n", 1) == 1 && fsync(fd) == 0;
-	enum err err = is_written ? ERR_OK
-	                          : complain(complaint, ERR_IO,
-	                                     "%s: cannot be written: %s; nothing was changed",
-	                                     files->staged, strerror(errno));
-	if (fd >= 0)
-		close(fd);
+	struct secret *line = secret_create(NULL, pin->size + 1);
+	if (!line)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+	memcpy(line->data, pin->data, pin->size);
+	line->data[pin->size] = '\n';
+
+	const struct file_options options = { FILE_ACCESS(0600, FILE_KEEP_OWNER),
+		                              .refuses_link = true };
+	enum err err = ERR_OK;
+	if (!file_draft_write(path, (struct bytes){ line->data, line->size }, &options, out))
+		err = complain(complaint, ERR_IO, "%s: cannot be written: %s; nothing was changed",
+		               path, file_strerror(errno));
+	secret_destroy(line);
 	return err;
 }
 
-static enum err install_pin(const struct pin_files *files, struct complaint *complaint)
+static enum err install_pin(const char *path, struct file_draft *draft, struct complaint *complaint)
 {
-	if (rename(files->staged, files->current) != 0)
+	if (file_draft_commit(draft))
+		return ERR_OK;
+
+	if (!draft->is_committed)
 		return complain(complaint, ERR_IO,
 		                "the token has the new PIN, but %s cannot be replaced: %s; write "
 		                "the new PIN into it",
-		                files->current, strerror(errno));
-
-	/* The folder may be unreadable, or on a file system that syncs no folders. */
-	if (!file_sync_folder_of(files->current) && errno != EACCES && errno != EINVAL)
-		return complain(complaint, ERR_IO,
-		                "the token has the new PIN, but the folder of %s cannot be synced: "
-		                "%s; check the disk, and repeat the command with the same PIN",
-		                files->current, strerror(errno));
-	return ERR_OK;
+		                path, file_strerror(errno));
+	return complain(complaint, ERR_IO,
+	                "the token has the new PIN, but the folder of %s cannot be synced: "
+	                "%s; check the disk, and repeat the command with the same PIN",
+	                path, strerror(errno));
 }
 
 static enum err become_service_user(const struct node_config *config, struct complaint *complaint)
@@ -211,25 +207,27 @@ static bool is_folder_locked(const char *state_folder)
 }
 
 static enum err change_pin(const struct node_config *config, const struct held_secrets *held,
-                           const struct pin_files *files, const struct secret *new_pin,
-                           struct complaint *complaint)
+                           const struct secret *new_pin, struct complaint *complaint)
 {
-	enum err err = stage_pin(files, new_pin, complaint);
+	const char *path = held->file.path;
+	struct file_draft draft = { .name = "" };
+	enum err err = stage_pin(path, new_pin, &draft, complaint);
+	struct path staged = path_join(path_parent(path).text, draft.name);
+
 	const struct pin_check check = { config,
 		                         held->cluster_secret,
 		                         held->pin,
-		                         .file_stamp = pin_file_stamp(files->staged),
+		                         .file_stamp = pin_file_stamp(staged.text),
 		                         .new_pin = new_pin,
 		                         .is_node_running = is_folder_locked(config->state_folder),
 		                         .switch_user = become_service_user };
 	if (err == ERR_OK)
-		err = change_token(&check, files->current, complaint);
+		err = change_token(&check, path, complaint);
 	if (err == ERR_OK)
-		err = install_pin(files, complaint);
+		err = install_pin(path, &draft, complaint);
 	if (err == ERR_OK)
 		print_next_step(&held->file, check.is_node_running);
-	else
-		unlink(files->staged);
+	file_draft_close(&draft);
 	return err;
 }
 
@@ -238,14 +236,13 @@ int token_pin_run(const struct options *options)
 	const struct node_config *config = options->config;
 	struct complaint complaint = { "" };
 	struct held_secrets held;
-	struct pin_files files = { .current = "" };
 	struct secret *new_pin = NULL;
 	hold_secrets(config, &held);
-	enum err err = find_files(config, &held, &files, &complaint);
+	enum err err = check_pin_file(config, &held, &complaint);
 	if (err == ERR_OK)
 		err = read_new_pin(config, options->new_pin_file, &new_pin, &complaint);
 	if (err == ERR_OK)
-		err = change_pin(config, &held, &files, new_pin, &complaint);
+		err = change_pin(config, &held, new_pin, &complaint);
 	secret_destroy(new_pin);
 	release_secrets(&held);
 	return exit_report(err, &complaint);

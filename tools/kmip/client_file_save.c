@@ -1,5 +1,5 @@
 /* Writes clients.pem. The administrator's comments stay beside the certificates they describe. */
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/base/text/format.h"
 #include "common/pki/reader/key_file.h"
 #include "common/pki/reader/pem_block.h"
@@ -162,14 +162,6 @@ bool client_file_format(const struct client_file *file, struct bytes former, str
 	return write_text(file, (struct bytes){ NULL, 0 }, out);
 }
 
-static enum err replace_content(const char *path, const struct buf *text)
-{
-	char target[PATH_MAX];
-	if (realpath(path, target))
-		return file_replace(target, text->data, text->size);
-	return file_write(path, text->data, text->size, 0644);
-}
-
 enum err client_file_save(const struct client_file *file, const char *path,
                           struct complaint *complaint)
 {
@@ -182,9 +174,8 @@ enum err client_file_save(const struct client_file *file, const char *path,
 		err = complain(complaint, ERR_TOO_BIG,
 		               "%s: would be larger than 1 MiB; remove unused certificates first",
 		               path);
-	else if (replace_content(path, &text) != ERR_OK)
-		err = complain(complaint, ERR_IO, "%s: cannot be written: %s", path,
-		               strerror(errno));
+	else if (file_replace(path, text.data, text.size) != ERR_OK)
+		err = file_report(path, complaint);
 	else
 		err = ERR_OK;
 

@@ -280,6 +280,7 @@ int main(int argc, char **argv)
 	struct options options = { .conf = NULL };
 	struct command_line line;
 	signal(SIGPIPE, SIG_IGN);
+	signal(SIGXFSZ, SIG_IGN); /* a limit for the size of files is reported as a full disk is */
 	setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 });
 	prctl(PR_SET_DUMPABLE, 0); /* a core_pattern with a pipe ignores the limit */
 	log_to_stderr(LOG_WARN_LINE);

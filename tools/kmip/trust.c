@@ -69,7 +69,8 @@ static bool set_policy(SSL_CTX *context, enum kmip_suites suites)
 	       kmip_suites_apply(context, suites) && !tls_set_algorithms(context);
 }
 
-/* A killed `craton-kmip renew` can leave the new key beside the former certificate. */
+/* A killed `craton-kmip renew` can leave the new key while the former certificate is still the
+ * first. Clients trust only that one so far. */
 static void try_former_key(const char *key_file, const pki_certificates *chain, EVP_PKEY **key)
 {
 	struct path path = path_format("%s.old", key_file);

@@ -2,16 +2,22 @@
 /* Reads and writes whole files for the MariaDB plugin, so that a crash never leaves a file half
  * written. All paths must be absolute. Each function returns 0 on success, or an errno value. */
 #pragma once
+#include <limits.h>
 #include <stddef.h>
 
 /* Reads the file at `path` into `data`, and sets *size to its length. Returns 0 or an errno value,
  * which is EFBIG if the file has `capacity` bytes or more. */
 int disk_read(const char *path, char *data, size_t capacity, size_t *size);
 
-/* Creates or replaces the file at `path` atomically, by writing PATH.new and renaming it. Syncs the
- * file and its folder. An existing file keeps its mode, and a new file gets the mode 0600. Returns
- * 0 or an errno value. */
-int disk_replace(const char *path, const char *data, size_t size);
+/* Follows the links at the end of `path`, also to a missing file. Root follows another user's link
+ * only to that user's file. Otherwise the result is EPERM, and `out` is a copy of `path`. */
+int disk_resolve(const char *path, char out[PATH_MAX]);
+
+/* Creates or replaces the file that disk_resolve finds, atomically, and syncs it and its folder. An
+ * existing file keeps its mode and access control list, and its owner and group as far as this
+ * process can set them. A new file gets the mode 0600. Only one process may write a file at a time.
+ */
+int disk_replace(const char *given, const char *data, size_t size);
 
 /* Syncs the file at `path` and its folder to disk. Returns 0 or an errno value. */
 int disk_sync_file(const char *path);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 #include "tools/mariadb/key_service.h"
+#include "tools/mariadb/disk.h"
 #include "tools/mariadb/locked.h"
 #include "tools/mariadb/receipt.h"
 #include <errno.h>
@@ -190,8 +191,9 @@ static bool set_paths(const struct key_service_settings *settings, struct failur
 	if (settings->key_file[0] != '/' || strlen(settings->key_file) >= sizeof file.path)
 		return FAIL(failure, "craton_key_file is '%s'; give an absolute path",
 		            settings->key_file);
-	if (!realpath(settings->key_file, file.path)) /* a link stays a link */
-		snprintf(file.path, sizeof file.path, "%s", settings->key_file);
+
+	/* After a failure the file can still be read, and a write reports the reason. */
+	disk_resolve(settings->key_file, file.path);
 	if (!settings->data_directory)
 		return true;
 	char folder[PATH_MAX];

@@ -1,7 +1,7 @@
 /* The node's key and certificate, and for init the cluster secret and the authority's folder.
  * Certificates come from the cluster's own authority, or from a company's PKI. Every file that
  * exists is kept. */
-#include "common/base/file.h"
+#include "common/pki/pair_files.h"
 #include "common/base/id.h"
 #include "common/base/text/format.h"
 #include "tools/setup/setup_private.h"
@@ -281,13 +281,18 @@ static enum err write_own(struct setup *setup, const struct holder *holder)
 static enum err write_holder(struct setup *setup, const struct holder *holder,
                              const struct given_certificate *given)
 {
-	file_sweep(holder->key.text);
 	if (!given->chain)
 		return path_exists(holder->certificate) ? ERR_OK : write_own(setup, holder);
-	enum err err = pki_key_save(given->key, holder->key.text, &setup->complaint);
-	if (err == ERR_OK)
-		err = pki_certificates_save(given->chain, holder->certificate.text,
-		                            &setup->complaint);
+
+	const struct pki_pair pair = {
+		.certificate_file = holder->certificate.text,
+		.key_file = holder->key.text,
+		.chain = given->chain,
+		.key = given->key,
+		.certificate_access = FILE_ACCESS(0644, FILE_TRY_OWNER),
+		.key_access = FILE_ACCESS(0600, FILE_TRY_OWNER),
+	};
+	enum err err = pki_pair_save(&pair, &setup->complaint);
 	if (err == ERR_OK)
 		unlink(holder->request.text);
 	return err;
@@ -330,7 +335,7 @@ static enum err create_authority(struct setup *setup)
 		return setup->authority.key ? ERR_OK : create_own_authority(setup);
 	if (file_make_folder(files->folder, 0700) != ERR_OK)
 		return complain(&setup->complaint, ERR_IO, "%s: cannot be created: %s",
-		                files->folder, strerror(errno));
+		                files->folder, file_strerror(errno));
 	return path_exists(path_format("%s", files->certificates))
 	               ? ERR_OK
 	               : pki_certificates_save(setup->company, files->certificates,
@@ -428,10 +433,10 @@ enum err setup_write_certificates(struct setup *setup)
 		                            &setup->complaint);
 	if (err == ERR_OK)
 		err = write_holder(setup, &node, &setup->given_node);
-	if (err == ERR_OK && chown(node.key.text, setup->uid, setup->gid) != 0)
+	if (err == ERR_OK && file_chown(node.key.text, setup->uid, setup->gid) != 0)
 		err = complain(&setup->complaint, ERR_IO,
 		               "%s: cannot be given to the node's user: %s", node.key.text,
-		               strerror(errno));
+		               file_strerror(errno));
 	if (err == ERR_OK && setup->is_init)
 		err = write_cluster_secret(setup);
 	if (err == ERR_OK && setup->is_init)

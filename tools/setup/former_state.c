@@ -92,7 +92,7 @@ static enum err rename_state(const struct node_config *config, const struct path
                              struct complaint *complaint)
 {
 	struct path state = path_absolute(config->state_folder);
-	if (rename(state.text, aside->text) != 0 || !file_sync_folder_of(aside->text))
+	if (file_rename(state.text, aside->text) != ERR_OK)
 		return refuse_rename(config, complaint);
 
 	fprintf(stderr,
@@ -206,11 +206,11 @@ enum err former_state_copy_tls(const struct node_config *config, struct complain
 			continue;
 
 		if (file_make_folder(path_parent(to.text).text, 0700) != ERR_OK ||
-		    link(from.text, to.text) != 0 || !file_sync_folder_of(to.text))
+		    file_link(from.text, to.text) != ERR_OK || !file_sync_folder_of(to.text))
 			return complain(complaint, ERR_IO,
 			                "%s cannot be linked: %s. Copy it to %s, and run this "
 			                "command again",
-			                from.text, strerror(errno), to.text);
+			                from.text, file_strerror(errno), to.text);
 	}
 	return ERR_OK;
 }

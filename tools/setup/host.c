@@ -1,6 +1,6 @@
 /* The node's name, its user, and its folders and files on this host. */
 #include "common/base/config/config.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/base/terminal/prompt.h"
 #include "tools/setup/setup_private.h"
 #include <ctype.h>
@@ -27,14 +27,11 @@ struct path setup_file(const struct setup *setup, const char *name)
 enum err setup_write(struct setup *setup, struct path path, const void *data, size_t size,
                      unsigned mode, bool is_nodes)
 {
-	/* gets its owner before it gets its name */
-	struct path next = path_format("%s.new", path.text);
-	file_sweep(next.text);
-	if (file_write(next.text, data, size, mode) != ERR_OK ||
-	    (is_nodes && chown(next.text, setup->uid, setup->gid) != 0))
-		return complain(&setup->complaint, ERR_IO, "%s: cannot be written: %s", path.text,
-		                strerror(errno));
-	return setup_rename(setup, next, path);
+	struct file_options options = { .access = FILE_ACCESS(mode, FILE_TRY_OWNER) };
+	if (is_nodes)
+		options.access = (struct file_access){ mode, setup->uid, setup->gid,
+			                               FILE_SET_OWNER };
+	return file_save(path.text, (struct bytes){ data, size }, &options, &setup->complaint);
 }
 
 enum err setup_rename(struct setup *setup, struct path from, struct path to)
@@ -225,7 +222,7 @@ enum err setup_begin(struct setup *setup)
 	if (file_make_folder(setup->folder.text, setup->is_system ? 0755 : 0700) != ERR_OK ||
 	    (setup->is_system && chmod(setup->folder.text, 0755) != 0))
 		return complain(&setup->complaint, ERR_IO, "%s: cannot be created: %s",
-		                setup->folder.text, strerror(errno));
+		                setup->folder.text, file_strerror(errno));
 	setup->lock = open(marker.text, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (setup->lock < 0 || !file_sync_folder_of(marker.text))
 		return complain(&setup->complaint, ERR_IO, "%s: cannot be written: %s", marker.text,

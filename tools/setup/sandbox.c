@@ -193,7 +193,7 @@ enum err setup_open_sandbox(struct setup *setup)
 	if ((err != ERR_OK && err != ERR_NOT_FOUND) || text.failed ||
 	    (text.size != size && file_make_folder(folder.text, 0755) != ERR_OK))
 		err = complain(&setup->complaint, ERR_IO, "%s: cannot be written: %s", file.text,
-		               strerror(errno));
+		               file_strerror(errno));
 	else
 		err = text.size == size
 		              ? ERR_OK

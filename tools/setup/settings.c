@@ -1,6 +1,6 @@
 /* The node's cratond.conf. Once it exists it decides, so that an operator may edit it between two
  * runs. */
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "node/config/offer_uri.h"
 #include "node/daemon/node_id.h"
 #include "tools/setup/setup_private.h"
@@ -269,7 +269,7 @@ enum err setup_write_settings(struct setup *setup)
 	struct buf text;
 	enum err err = format_settings(setup, &text);
 	if (err == ERR_OK)
-		err = setup_rename(setup, setup->file, setup_file(setup, "cratond.conf.old"));
+		err = file_keep_old(setup->file.text, &setup->complaint);
 	if (err == ERR_OK)
 		err = setup_write(setup, setup->file, text.data, text.size, 0644, false);
 	buf_finish(&text);

@@ -508,7 +508,8 @@ static enum err make_token_folder(struct token_job *job)
 	if (file_make_folder(folder, 0700) == ERR_OK)
 		return ERR_OK;
 	return complain(&job->result.complaint, ERR_IO,
-	                "%s: cannot be created by the node's user: %s", folder, strerror(errno));
+	                "%s: cannot be created by the node's user: %s", folder,
+	                file_strerror(errno));
 }
 
 enum err setup_make_token_folder(struct setup *setup)
@@ -521,7 +522,7 @@ static enum err clear_token_folder(struct token_job *job)
 {
 	const char *folder = job->setup->softhsm_tokens.text;
 	struct path aside = path_format("%s.old-%lld", folder, (long long)clock_wall_ms());
-	if (rmdir(folder) != 0 && rename(folder, aside.text) == 0)
+	if (rmdir(folder) != 0 && file_rename(folder, aside.text) == ERR_OK)
 		fprintf(stderr, "%s held no usable token, and was moved to %s.\n", folder,
 		        aside.text);
 	return make_token_folder(job);

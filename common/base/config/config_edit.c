@@ -2,6 +2,7 @@
 #include "common/base/config/config_pipe.h"
 #include "common/base/config/config_inside.h"
 #include "common/base/file.h"
+#include "common/base/write/place.h"
 #include "common/base/text/format.h"
 #include <ctype.h>
 #include <errno.h>
@@ -96,7 +97,7 @@ static enum err rewrite_file(const char *path, const char *text, size_t size,
 
 static enum err edit_file(const char *path, const struct edit *edit, struct complaint *complaint)
 {
-	char target[PATH_MAX];
+	struct path target = file_resolve(path);
 	struct buf before;
 
 	buf_init(&before, FILE_SIZE_MAX);
@@ -104,20 +105,20 @@ static enum err edit_file(const char *path, const struct edit *edit, struct comp
 	enum err err = ERR_IO;
 	if (config_is_pipe(path))
 		errno = ESPIPE;
-	else if (realpath(path, target))
-		err = file_read(target, &before);
+	else if (path_exists(target))
+		err = file_read(target.text, &before);
 
 	buf_add_u8(&before, 0);
 	if (err == ERR_OK && before.failed)
 		err = ERR_NO_MEMORY;
 	if (err == ERR_OK)
-		err = rewrite_file(target, (const char *)before.data, before.size - 1, edit);
+		err = rewrite_file(target.text, (const char *)before.data, before.size - 1, edit);
 
 	if (err == ERR_CONFIG)
 		complain(complaint, err, "%s: cannot be changed; save it as UTF-8 first", path);
 	else if (err != ERR_OK)
 		complain(complaint, err, "%s: cannot be changed: %s", path,
-		         err == ERR_IO ? strerror(errno) : err_name(err));
+		         err == ERR_IO ? file_strerror(errno) : err_name(err));
 	buf_finish(&before);
 	return err;
 }

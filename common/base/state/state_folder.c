@@ -79,7 +79,8 @@ static enum err write_file(const char *folder, const char *name, const char *tex
 	enum err err = file_write(path_format("%s/%s", folder, name).text, text, strlen(text),
 	                          0600);
 	if (err != ERR_OK)
-		complain(complaint, err, "%s/%s: cannot write: %s", folder, name, strerror(errno));
+		complain(complaint, err, "%s/%s: cannot write: %s", folder, name,
+		         file_strerror(errno));
 	return err;
 }
 
@@ -125,17 +126,6 @@ static enum err take_lock(struct state_folder *folder, struct complaint *complai
 	return ERR_OK;
 }
 
-/* The writer was killed: the lock is ours now. */
-static void remove_unfinished_writes(const struct state_folder *folder)
-{
-	static const char *const names[] = { NODE_FILE,         MEMBER_FILE, STATE_FILE,
-		                             "acquaintances",   "probe",     "proofs",
-		                             "last-run",        "later-era", "so-pin-refused",
-		                             "self-test-failed" };
-	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-		file_sweep(path_format("%s/%s", folder->path, names[i]).text);
-}
-
 enum err state_folder_lock(const char *path, struct state_folder **out, struct complaint *complaint)
 {
 	struct state_folder *folder = calloc(1, sizeof *folder);
@@ -148,7 +138,7 @@ enum err state_folder_lock(const char *path, struct state_folder **out, struct c
 	enum err err = file_make_folder(path, 0700);
 	if (err != ERR_OK)
 		complain(complaint, err, "%s: cannot make the state folder: %s", path,
-		         strerror(errno));
+		         file_strerror(errno));
 	if (err == ERR_OK)
 		err = state_access_check(path, true, complaint);
 	if (err == ERR_OK)
@@ -159,7 +149,7 @@ enum err state_folder_lock(const char *path, struct state_folder **out, struct c
 		state_folder_unlock(folder);
 		return err;
 	}
-	remove_unfinished_writes(folder);
+	file_sweep(path);
 	*out = folder;
 	return ERR_OK;
 }

@@ -5,6 +5,7 @@
 #include "common/pki/authority_change.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
+#include <fcntl.h>
 #include <unistd.h>
 
 /* ---- the folder */
@@ -13,14 +14,19 @@
  * --wrap. */
 static int renames_left = -1;
 
-int __real_rename(const char *from, const char *to);
-int __wrap_rename(const char *from, const char *to);
-int __wrap_rename(const char *from, const char *to)
+typeof(renameat) __real_renameat, __wrap_renameat;
+int __wrap_renameat(int from_fd, const char *from, int to_fd, const char *to)
 {
 	if (renames_left == 0)
 		return -1;
 	renames_left -= renames_left > 0;
-	return __real_rename(from, to);
+	return __real_renameat(from_fd, from, to_fd, to);
+}
+
+typeof(rename) __wrap_rename;
+int __wrap_rename(const char *from, const char *to)
+{
+	return __wrap_renameat(AT_FDCWD, from, AT_FDCWD, to);
 }
 
 static enum err run_add(const struct authority_files *files)

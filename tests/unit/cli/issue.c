@@ -102,11 +102,18 @@ static void file_is_replaced_only_with_force(void)
 
 static void key_is_written_through_no_planted_link(void)
 {
+	if (geteuid() != 0)
+		CHECK_SKIP("only root can give a link away");
+
 	begin_case();
 	runner_write("victim", "victim");
 	CU_ASSERT_TRUE(mkdir("web", 0755) == 0 &&
 	               symlink("../victim", "web/.client-web.1.new") == 0 &&
 	               symlink("../victim", "web/client-web.key") == 0);
+	CHECK_EQUAL(lchown("web/client-web.key", 1234, 1234), 0);
+	runner_check(ISSUE "--output web --force", 1, "chown -h root");
+
+	CHECK_EQUAL(unlink("web/client-web.key"), 0);
 	runner_check(ISSUE "--output web --force", 0, "");
 	CU_ASSERT_STRING_EQUAL(runner_read("victim"), "victim");
 }
@@ -126,7 +133,7 @@ static void failed_write_changes_no_file_and_leaves_no_key_behind(void)
 	setrlimit(RLIMIT_FSIZE, &usual);
 	CHECK_EQUAL(status, 1);
 	CU_ASSERT_STRING_EQUAL(runner_read("web/client-web.pem"), before);
-	CU_ASSERT_STRING_EQUAL(runner_list("web/.*.new"), "");
+	CU_ASSERT_STRING_EQUAL(runner_list("web/.[!.]*"), "");
 }
 
 /* ---- certificates */

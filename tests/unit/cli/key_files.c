@@ -132,10 +132,6 @@ static void rewrap_leaves_the_file_after_a_failed_step(void)
 	check_failed_rewrap("fchown", "its owner and group cannot be kept");
 	check_failed_rewrap("renameat", "the new file cannot be written");
 
-	CHECK_EQUAL(mkdir(".craton-rewrap", 0700), 0);
-	check_failed_rewrap("", "no file can be created in its folder");
-	CHECK_EQUAL(rmdir(".craton-rewrap"), 0);
-
 	fake_slot->hides_backup_state = true;
 	check_failed_rewrap("", "the state of the backups cannot be read");
 	fake_slot->hides_backup_state = false;

@@ -159,18 +159,15 @@ enum err head_save(const char *path, const struct audit_head *head, struct compl
 {
 	char *text = NULL;
 	size_t size = 0;
-	struct stat old;
 	FILE *memory = open_memstream(&text, &size);
 	bool is_formatted = memory && json_write(memory, head_to_json(head), 0);
 	if (memory && fclose(memory) != 0)
 		is_formatted = false;
-	enum err err = is_formatted ? file_write(path, text, size,
-	                                         stat(path, &old) == 0 ? old.st_mode & ACCESSPERMS
-	                                                               : HEAD_MODE)
-	                            : ERR_NO_MEMORY;
+
+	enum err err = is_formatted ? file_write(path, text, size, HEAD_MODE) : ERR_NO_MEMORY;
 	if (err != ERR_OK)
 		err = complain(complaint, ERR_CONFIG, "%s: the head cannot be saved: %s", path,
-		               strerror(err == ERR_IO ? errno : ENOMEM));
+		               file_strerror(err == ERR_IO ? errno : ENOMEM));
 	free(text);
 	return err;
 }

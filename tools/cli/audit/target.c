@@ -1,6 +1,7 @@
 #include "tools/cli/audit/target.h"
 #include "common/base/array.h"
 #include "common/base/file.h"
+#include "common/base/write/place.h"
 #include "common/base/terminal/output.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +21,7 @@
 
 static enum err complain_of_file(const char *path, struct complaint *complaint)
 {
-	return complain(complaint, ERR_CONFIG, "%s: %s", path, strerror(errno));
+	return complain(complaint, ERR_CONFIG, "%s: %s", path, file_strerror(errno));
 }
 
 /* ---- opening */
@@ -37,10 +38,10 @@ static enum err lock_head(struct export_target *target, struct complaint *compla
 			target->head_path);
 	if (snprintf(path, sizeof path, "%s.lock", target->head_path) >= PATH_MAX)
 		return complain(complaint, ERR_CONFIG, "--head: the path is too long");
-	target->lock_fd = open(path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, OUTPUT_MODE);
+	target->lock_fd = file_open(path, O_RDONLY | O_CREAT | O_NOFOLLOW, OUTPUT_MODE);
 	if (target->lock_fd < 0 || access(dirname(path), W_OK) != 0)
 		return complain(complaint, ERR_CONFIG, "%s: the head cannot be saved there: %s",
-		                target->head_path, strerror(errno));
+		                target->head_path, file_strerror(errno));
 	if (flock(target->lock_fd, LOCK_EX | LOCK_NB) != 0)
 		return complain(complaint, ERR_CONFIG, "%s: %s", target->head_path,
 		                errno == EWOULDBLOCK ? "another export is using this head"
@@ -229,9 +230,8 @@ static enum err commit_batch(struct export_target *target, struct complaint *com
 {
 	struct stat before, head;
 	if (target->fd < 0)
-		target->fd = open(target->path,
-		                  O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY,
-		                  OUTPUT_MODE);
+		target->fd = file_open(target->path, O_WRONLY | O_APPEND | O_CREAT | O_NOCTTY,
+		                       OUTPUT_MODE);
 	if (target->fd < 0 || fstat(target->fd, &before) != 0)
 		return complain_of_file(target->path ? target->path : "stdout", complaint);
 	if (target->head_path && stat(target->head_path, &head) == 0 &&

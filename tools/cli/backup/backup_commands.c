@@ -216,7 +216,6 @@ static const char *choose_settings(const struct options *options)
 COMMAND(backup_save_run)(const struct options *options, struct complaint *complaint)
 {
 	struct save save = { .options = options };
-	signal(SIGXFSZ, SIG_IGN); /* a limit for the size of files is reported as a full disk is */
 	if (check_options(&save, complaint) != ERR_OK)
 		return ERR_USAGE;
 	if (options->folder && backup_sandbox_check(options->folder, complaint) != ERR_OK)
@@ -236,7 +235,6 @@ COMMAND(backup_save_run)(const struct options *options, struct complaint *compla
 COMMAND(backup_follow_run)(const struct options *options, struct complaint *complaint)
 {
 	uint64_t days = 0;
-	signal(SIGXFSZ, SIG_IGN);
 	if (options->keep && parse_keep(options->keep, &days, complaint) != ERR_OK)
 		return ERR_USAGE;
 	if (backup_sandbox_check(options->operand, complaint) != ERR_OK)

@@ -1,5 +1,5 @@
 #include "tools/cli/backup/backup_file.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/base/text/format.h"
 #include <dirent.h>
 #include <errno.h>
@@ -18,7 +18,7 @@ static enum err fail(const struct backup_file *file, const char *doing, struct c
 {
 	bool is_full = errno == ENOSPC || errno == EDQUOT || errno == EFBIG;
 	return complain(complaint, is_full ? ERR_TOO_BIG : ERR_CONFIG, "%s: cannot %s: %s",
-	                file->path, doing, strerror(errno));
+	                file->path, doing, file_strerror(errno));
 }
 
 bool backup_file_parse(const char *name, size_t *size, struct id *id)
@@ -35,7 +35,7 @@ static enum err name_part(struct backup_file *file, const struct id *id,
                           struct complaint *complaint)
 {
 	file->id = *id;
-	if (snprintf(file->part, sizeof file->part, "%s.%s" SUFFIX, file->path,
+	if (snprintf(file->part, sizeof file->part, "%s.%s" SUFFIX, file->target.text,
 	             hex_format(id->bytes, ID_SIZE).text) >= (int)sizeof file->part)
 		return complain(complaint, ERR_CONFIG, "%.200s…: the path is too long", file->path);
 	return ERR_OK;
@@ -43,12 +43,10 @@ static enum err name_part(struct backup_file *file, const struct id *id,
 
 static bool find_unfinished(const struct backup_file *file, struct id *id)
 {
-	char folder_name[PATH_MAX];
-	const char *slash = strrchr(file->path, '/'), *name = slash ? slash + 1 : file->path;
-	snprintf(folder_name, sizeof folder_name, "%.*s.", (int)(name - file->path), file->path);
+	const char *name = basename(file->target.text);
 	size_t size, expected = strlen(name);
 	bool found = false;
-	DIR *folder = opendir(folder_name);
+	DIR *folder = opendir(path_parent(file->target.text).text);
 	for (struct dirent *entry; folder && !found && (entry = readdir(folder));)
 		found = strncmp(entry->d_name, name, expected) == 0 &&
 		        backup_file_parse(entry->d_name, &size, id) && size == expected;
@@ -77,7 +75,7 @@ static enum err check_target(const struct backup_file *file, struct complaint *c
 static enum err take(struct backup_file *file, struct complaint *complaint)
 {
 	struct stat about;
-	file->fd = open(file->part, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	file->fd = file_open(file->part, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
 	if (file->fd < 0)
 		return fail(file, "create it", complaint);
 	if (flock(file->fd, LOCK_EX | LOCK_NB) != 0)
@@ -101,6 +99,13 @@ enum err backup_file_open(const char *path, bool may_replace, struct backup_file
 	enum err err = check_target(out, complaint);
 	if (err != ERR_OK)
 		return err;
+
+	struct file_place place;
+	if (!file_place_open(path, &place))
+		return fail(out, "create it", complaint);
+	out->target = place.is_behind_link ? place.path : path_format("%s", path);
+	file_place_close(&place);
+
 	out->is_begun = find_unfinished(out, &id);
 	if (!out->is_begun)
 		id = id_random();
@@ -130,7 +135,9 @@ enum err backup_file_restart(struct backup_file *file, const struct id *id,
 	file->size = 0;
 
 	enum err err = name_part(file, id, complaint);
-	if (err == ERR_OK && rename(before, file->part) != 0)
+
+	/* The new name need not survive a power failure, so a failed sync is no error. */
+	if (err == ERR_OK && file_rename(before, file->part) != ERR_OK && access(before, F_OK) == 0)
 		err = fail(file, "rename the partial backup", complaint);
 
 	/* The next attempt and backup_file_discard need the name that the file still has. */
@@ -165,23 +172,11 @@ enum err backup_file_add(struct backup_file *file, const void *data, size_t size
 	return ERR_OK;
 }
 
-/* Without --force a file that was created since the command began stays, too. */
-static bool give_name(const struct backup_file *file)
-{
-	if (file->may_replace)
-		return rename(file->part, file->path) == 0;
-	if (renameat2(AT_FDCWD, file->part, AT_FDCWD, file->path, RENAME_NOREPLACE) == 0)
-		return true;
-	/* the file system can't do it in one step */
-	return errno == EINVAL && access(file->path, F_OK) != 0 &&
-	       rename(file->part, file->path) == 0;
-}
-
 enum err backup_file_complete(struct backup_file *file, struct complaint *complaint)
 {
-	/* some network file systems sync no folder */
-	if (fsync(file->fd) != 0 || !give_name(file) ||
-	    (!file_sync_folder_of(file->path) && errno != EINVAL))
+	const struct file_options options = { FILE_ACCESS(0600, FILE_TRY_OWNER),
+		                              .must_be_new = !file->may_replace };
+	if (!file_commit_own(file->fd, basename(file->part), file->target.text, &options))
 		return fail(file, "complete it", complaint);
 	backup_file_close(file);
 	return ERR_OK;

@@ -6,7 +6,7 @@
 #pragma once
 #include "common/base/err.h"
 #include "common/base/id.h"
-#include <limits.h>
+#include "common/base/path.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -14,6 +14,9 @@
 struct backup_file {
 	/* The final path of the backup (FILE), and the path of the partial file (FILE.ID.part). */
 	char path[PATH_MAX], part[PATH_MAX];
+
+	/* FILE, or its target if it is a link. The partial file is beside it, on the same disk. */
+	struct path target;
 
 	struct id id;
 

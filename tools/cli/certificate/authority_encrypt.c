@@ -4,6 +4,7 @@
 #include "common/base/path.h"
 #include "common/base/secret_text.h"
 #include "common/base/terminal/prompt.h"
+#include "common/base/write/place.h"
 #include "tools/cli/certificate/changeover.h"
 #include "tools/cli/command.h"
 #include <stdlib.h>
@@ -14,7 +15,7 @@
 #define KEYS_MAX 3
 
 struct authority_encryption {
-	/* The key files. Links are resolved, so that no unencrypted file stays behind one. */
+	/* The key files, with links resolved. */
 	struct path paths[KEYS_MAX];
 	struct authority keys[KEYS_MAX];
 	size_t count;
@@ -26,20 +27,18 @@ static enum err add_key_file(struct authority_encryption *job, const char *path,
                              struct complaint *complaint)
 {
 	char uri[AUTHORITY_URI_SIZE];
-	char *real = job->paths[job->count].text;
 	struct stat file;
 	if (path_is_absent(path) || authority_read_uri(path, uri))
 		return ERR_OK;
 
-	if (!realpath(path, real) || stat(real, &file) != 0 || !S_ISREG(file.st_mode) ||
-	    file.st_uid != geteuid())
+	if (stat(path, &file) != 0 || !S_ISREG(file.st_mode) || file.st_uid != geteuid())
 		return complain(complaint, ERR_CONFIG,
 		                "%s: is not a regular file of this user; run the command as the "
 		                "key's owner",
 		                path);
 
-	job->count++;
-	return ERR_OK;
+	job->paths[job->count++] = file_resolve(path);
+	return file_check_links(path, complaint);
 }
 
 static enum err find_key_files(struct authority_encryption *job, const struct options *options,

@@ -25,9 +25,9 @@ static enum err renew_config(struct admin *admin, const struct options *options,
 		return complain(complaint, ERR_NOT_FOUND,
 		                "%s has no [tls] section, so there is no certificate to renew",
 		                config->file);
-	struct holder_files files = { renew_resolve_path(config->authority_file),
-		                      renew_resolve_path(config->certificate_file),
-		                      renew_resolve_path(config->key_file) };
+	struct holder_files files = { file_resolve(config->authority_file),
+		                      file_resolve(config->certificate_file),
+		                      file_resolve(config->key_file) };
 	int lock;
 	enum err err = renew_lock_file(files.key.text, &lock, complaint);
 	if (err == ERR_OK)

@@ -1,6 +1,6 @@
 #include "tools/cli/certificate/issue.h"
 #include "common/base/terminal/advice.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/base/text/shell_word.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/quantity.h"
@@ -71,7 +71,6 @@ enum err issue_begin(struct issuance *issuance, const struct options *options,
 	buf_init(&issuance->trusted_text, PKI_CERTIFICATES_SIZE_MAX);
 	buf_init(&issuance->chain_text, PKI_CERTIFICATES_SIZE_MAX);
 	buf_init(&issuance->settings_text, SETTINGS_SIZE_MAX);
-	buf_init(&issuance->previous_text, SETTINGS_SIZE_MAX);
 	if (options->csr && options->key)
 		return complain(
 			complaint, ERR_CONFIG,
@@ -191,10 +190,8 @@ static enum err write_request(struct issuance *issuance, const char *key_path,
 		               issuance->options->key ? "leave out --key" : "delete the file");
 	if (err == ERR_OK)
 		err = pki_csr_create(issuance->key, &issuance->identity, &request, complaint);
-	if (err == ERR_OK &&
-	    (err = file_write(request_path, request.data, request.size, 0644)) != ERR_OK)
-		complain(complaint, err, "%s: cannot be written: %s", request_path,
-		         strerror(errno));
+	if (err == ERR_OK && file_write(request_path, request.data, request.size, 0644) != ERR_OK)
+		err = file_report(request_path, complaint);
 	buf_finish(&request);
 	return err;
 }
@@ -209,8 +206,7 @@ static enum err copy_request(struct issuance *issuance, const char *text, const 
 
 	enum err err = output_make_folder(&issuance->output, complaint);
 	if (err == ERR_OK && file_write(path, text, strlen(text), 0644) != ERR_OK)
-		return complain(complaint, ERR_IO, "%s: cannot be written: %s", path,
-		                strerror(errno));
+		return file_report(path, complaint);
 
 	if (err == ERR_OK && !pki_csr_is_for(text, strlen(text), &issuance->identity))
 		fprintf(stderr,
@@ -355,7 +351,7 @@ static enum err compose_files(struct issuance *issuance, const Craton__SlotInfo 
 	if (err == ERR_OK)
 		err = pki_certificates_encode(issuance->trusted, &issuance->trusted_text,
 		                              complaint);
-	output_add(output, "authority", ".pem", OUTPUT_ROLE_OTHER,
+	output_add(output, "authority", ".pem", OUTPUT_ROLE_AUTHORITY,
 	           bytes_of_buf(&issuance->trusted_text));
 	return err == ERR_OK ? issue_add_settings(issuance, slot, complaint) : err;
 }
@@ -388,7 +384,7 @@ enum err issue_record(struct issuance *issuance, struct complaint *complaint)
 
 enum err issue_write(struct issuance *issuance, struct complaint *complaint)
 {
-	enum err err = output_write(&issuance->output, complaint);
+	enum err err = output_write(&issuance->output, issuance->chain, issuance->key, complaint);
 	if (err == ERR_OK)
 		unlink(locate_waiting_key(issuance).text);
 	return err;
@@ -425,7 +421,6 @@ void issue_finish(struct issuance *issuance)
 	buf_finish(&issuance->trusted_text);
 	buf_finish(&issuance->chain_text);
 	buf_finish(&issuance->settings_text);
-	buf_finish(&issuance->previous_text);
 }
 
 /* craton certificate issue */

@@ -65,7 +65,7 @@ struct issuance {
 	 * The contents of the output files: the authorities, the certificate chain, the new
 	 * settings, and a copy of the settings that they replace.
 	 */
-	struct buf trusted_text, chain_text, settings_text, previous_text;
+	struct buf trusted_text, chain_text, settings_text;
 
 	struct secret *key_text;
 };

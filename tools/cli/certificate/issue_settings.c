@@ -108,19 +108,6 @@ static bool is_previous_right(const struct client_config *previous,
 	                                      : previous->slot == slot->slot);
 }
 
-/* The file may have settings of the user's own. */
-static void save_replaced(struct issuance *issuance, const char *name)
-{
-	struct buf *text = &issuance->previous_text;
-	struct path path = output_locate(&issuance->output, name, "");
-	if (issuance->output.form == OUTPUT_FOLDER && issuance->output.may_replace &&
-	    file_read(path.text, text) == ERR_OK && text->size)
-		output_add(&issuance->output, name, ".old", OUTPUT_ROLE_OTHER,
-		           (struct bytes){ text->data, text->size });
-	else
-		buf_reset(text);
-}
-
 /* The new file */
 
 /* The slot goes by its id: a label can change, and need not be unique. */
@@ -158,8 +145,7 @@ enum err issue_add_settings(struct issuance *issuance, const Craton__SlotInfo *s
 		                "no member has an address for clients; set [listen] tls and "
 		                "advertise in each cratond.conf, and restart the nodes");
 	compose_settings(text, issuance->output.stem, &members, slot);
-	save_replaced(issuance, name);
-	output_add(&issuance->output, name, "", OUTPUT_ROLE_OTHER,
+	output_add(&issuance->output, name, "", OUTPUT_ROLE_SETTINGS,
 	           (struct bytes){ text->data, text->size });
 	return text->failed ? complain(complaint, ERR_NO_MEMORY, "out of memory") : ERR_OK;
 }

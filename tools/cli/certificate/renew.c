@@ -34,7 +34,7 @@ enum err renew_save_request(const struct renew_job *job, const struct identity *
 	    file_write(path.text, request.data, request.size,
 	               S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH) != ERR_OK)
 		return complain(complaint, ERR_IO, "%s: cannot be written: %s", path.text,
-		                strerror(errno));
+		                file_strerror(errno));
 	printf("%s\n", path.text);
 	json_append(json_result_list("requests"), json_from_text(path.text));
 	return ERR_OK;

@@ -102,9 +102,8 @@ static enum err install_chain(struct admin_job *task, struct complaint *complain
 	if (err == ERR_OK && task->key && task->standing.is_approver)
 		err = approver_hand_over(task->job->view.admin, task->chain, complaint);
 	if (err == ERR_OK)
-		err = renew_replace_files(task->config->certificate_file, task->config->key_file,
-		                          task->job->view.own.chain, task->chain, task->key,
-		                          complaint);
+		err = renew_replace_files(task->config->certificate_file, task->chain,
+		                          task->config->key_file, task->key, complaint);
 	if (err == ERR_OK && task->key)
 		unlink(task->next_file);
 	if (err == ERR_OK)

@@ -121,11 +121,11 @@ static enum err install_answer(struct holder_renewal *holder, const Craton__Rene
 	if (err == ERR_OK)
 		err = try_files(holder);
 	if (err == ERR_OK && holder->announced)
-		err = renew_replace_file(files->authority.text, NULL, holder->announced,
-		                         holder->complaint);
+		err = renew_replace_files(files->authority.text, holder->announced, NULL, NULL,
+		                          holder->complaint);
 	if (err == ERR_OK)
-		err = renew_replace_files(files->certificate.text, files->key.text,
-		                          holder->own.chain, holder->chain, key, holder->complaint);
+		err = renew_replace_files(files->certificate.text, holder->chain, files->key.text,
+		                          key, holder->complaint);
 	if (err != ERR_OK)
 		return err;
 	unlink(holder->next_file.text);
@@ -210,9 +210,13 @@ static void remove_other_next_keys(const struct holder_renewal *holder)
 	glob_t found = { .gl_pathc = 0 };
 	glob(path_format("%s.next-????????????????", holder->files->key.text).text, GLOB_NOESCAPE,
 	     NULL, &found);
-	for (size_t i = 0; i < found.gl_pathc; i++)
-		if (strcmp(found.gl_pathv[i], holder->next_file.text) != 0)
-			unlink(found.gl_pathv[i]);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		const char *path = found.gl_pathv[i];
+		const char *hash = path + strlen(path) - 16;
+		if (strspn(hash, "0123456789abcdef") == 16 &&
+		    strcmp(path, holder->next_file.text) != 0)
+			unlink(path);
+	}
 	globfree(&found);
 }
 

@@ -1,6 +1,7 @@
 /* Finds out whether a timer's command could renew, long before a certificate is due. The checks
  * ask no question, sign nothing and replace no file. */
 #include "common/base/text/shell_word.h"
+#include "common/base/write/access.h"
 #include "common/wire/transport/tls_trust.h"
 #include "tools/cli/certificate/renew_private.h"
 #include <errno.h>
@@ -46,23 +47,18 @@ static enum err check_folder_of(const char *path, struct complaint *complaint)
 	                folder.text, strerror(errno));
 }
 
-/* file_replace keeps the owner and the group of a file if read access depends on them. */
 static bool can_keep_readers(const struct statx *file)
 {
-	bool is_public = file->stx_mode & S_IROTH;
-	bool is_for_group = file->stx_mode & S_IRGRP;
-	if (geteuid() == 0)
-		return true;
-	if (!is_public && file->stx_uid != geteuid())
-		return false;
-
-	return is_public == is_for_group || file->stx_gid == getegid() ||
-	       group_member(file->stx_gid);
+	bool keeps_group = file->stx_gid == getegid() || group_member(file->stx_gid);
+	return geteuid() == 0 ||
+	       file_access_keeps_readers(file->stx_mode, file->stx_uid == geteuid(), keeps_group);
 }
 
 static enum err check_replaceable(const char *path, struct complaint *complaint)
 {
 	struct statx file;
+	if (file_check_links(path, complaint) != ERR_OK)
+		return ERR_IO;
 	if (statx(AT_FDCWD, path, 0, STATX_BASIC_STATS, &file) != 0)
 		return complain(complaint, ERR_IO, "%s: %s", path, strerror(errno));
 
@@ -82,7 +78,7 @@ static enum err check_replaceable(const char *path, struct complaint *complaint)
 			"group; run the command as root",
 			path);
 
-	return check_folder_of(path, complaint);
+	return check_folder_of(file_resolve(path).text, complaint);
 }
 
 static bool check_own_files(const char *certificate_file, const char *key_file)

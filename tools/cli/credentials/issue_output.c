@@ -1,6 +1,6 @@
 #include "tools/cli/credentials/issue_output.h"
 #include "common/base/array.h"
-#include "common/base/file.h"
+#include "common/pki/pair_files.h"
 #include "common/base/secret.h"
 #include "tools/cli/tar.h"
 #include "common/wire/transport/identity.h"
@@ -19,15 +19,6 @@
 #define ARCHIVE_SIZE_MAX (4 << 20)
 #define PATH_SIZE_MAX (PATH_MAX - OUTPUT_NAME_SIZE - 16) /* leaves space for a file's name */
 #define SERVICE_USER "craton"
-
-/* A file on the disk. It is written to `staged`, then renamed. */
-struct target {
-	struct path path, staged;
-	struct bytes content;
-	mode_t mode;
-	uid_t uid; /* -1: the writer's; the same for gid */
-	gid_t gid;
-};
 
 /* Options */
 
@@ -144,9 +135,16 @@ struct path output_locate(const struct issue_output *output, const char *name, c
 	return path_format("%s/%s%s", output->folder, name, suffix);
 }
 
-static struct path locate_staged(const struct issue_output *output, size_t index)
+/* A mark exists while the files of a folder are being replaced. This release makes only mark 1.
+ * Up to release 0.5.0, the drafts had these names, from 0 on. */
+static struct path locate_mark(const struct issue_output *output, size_t index)
 {
 	return path_format("%s/.%s.%zu.new", output->folder, output->stem, index);
+}
+
+static bool is_in_pair(const struct output_file *file)
+{
+	return file->role == OUTPUT_ROLE_KEY || file->role == OUTPUT_ROLE_CERTIFICATE;
 }
 
 /* Checking */
@@ -165,7 +163,7 @@ static bool has_content(const char *path, struct bytes content)
 static bool was_interrupted(const struct issue_output *output)
 {
 	for (size_t i = 1; i < OUTPUT_FILES_MAX; i++)
-		if (path_exists(locate_staged(output, i)))
+		if (path_exists(locate_mark(output, i)))
 			return true;
 	return false;
 }
@@ -174,6 +172,8 @@ static enum err check_free(const struct issue_output *output, const char *path,
                            struct complaint *complaint)
 {
 	struct stat status;
+	if (file_check_links(path, complaint) != ERR_OK)
+		return ERR_CONFIG;
 	if (lstat(path, &status) != 0)
 		return ERR_OK;
 	if (S_ISDIR(status.st_mode))
@@ -209,8 +209,7 @@ enum err output_check(const struct issue_output *output, struct complaint *compl
 	for (size_t i = 0; err == ERR_OK && i < output->count; i++) {
 		const struct output_file *file = &output->files[i];
 		struct path path = output_locate(output, file->name, "");
-		if (!(is_resumed && file->role != OUTPUT_ROLE_OTHER) &&
-		    !has_content(path.text, file->content))
+		if (!(is_resumed && is_in_pair(file)) && !has_content(path.text, file->content))
 			err = check_free(output, path.text, complaint);
 	}
 	return err;
@@ -225,47 +224,7 @@ enum err output_make_folder(const struct issue_output *output, struct complaint 
 	umask(mask);
 	return err == ERR_OK ? ERR_OK
 	                     : complain(complaint, err, "%s: the folder cannot be made: %s",
-	                                output->folder, strerror(errno));
-}
-
-static bool stage_target(const struct target *target)
-{
-	unlink(target->staged.text);
-	int fd = open(target->staged.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return false;
-	bool is_written = file_fill(fd, target->content.data, target->content.size, target->mode,
-	                            target->uid, target->gid);
-	int saved = errno;
-	close(fd);
-	errno = saved;
-	return is_written;
-}
-
-static enum err write_targets(const struct issue_output *output, const struct target *targets,
-                              size_t count, struct complaint *complaint)
-{
-	const struct target *failed = NULL;
-	for (size_t i = 0; !failed && i < count; i++)
-		failed = stage_target(&targets[i]) ? NULL : &targets[i];
-	for (size_t i = 0; !failed && i < count; i++)
-		failed = rename(targets[i].staged.text, targets[i].path.text) == 0 ? NULL
-		                                                                   : &targets[i];
-	enum err err = failed ? complain(complaint, ERR_IO,
-	                                 "%s: cannot be written: %s; repeat the command afterwards",
-	                                 failed->path.text, strerror(errno))
-	                      : ERR_OK;
-	struct path path;
-	for (size_t i = 0; i < OUTPUT_FILES_MAX; i++) {
-		path = locate_staged(output, i);
-		unlink(path.text);
-	}
-	/* some folders cannot be read or synced */
-	if (!file_sync_folder_of(path.text) && errno != EACCES && errno != EINVAL && err == ERR_OK)
-		err = complain(complaint, ERR_IO,
-		               "%s: cannot be synced: %s; repeat the command with --force",
-		               output->folder, strerror(errno));
-	return err;
+	                                output->folder, file_strerror(errno));
 }
 
 static bool is_below_system_folder(const char *folder)
@@ -276,69 +235,106 @@ static bool is_below_system_folder(const char *folder)
 	       (!real[size] || real[size] == '/');
 }
 
-/* A key that is replaced has one of the forms that secret_load accepts: a user's, or root's for a
- * group. */
-static bool inherit_owner(struct target *key)
+/* Returns the user to whom the key must be given, or -1. A key that root replaces stays with the
+ * user or the group that reads it, unless --user names another. */
+static uid_t choose_key_owner(const struct issue_output *output, const char *path)
 {
-	struct stat before;
-	if (lstat(key->path.text, &before) != 0 || !S_ISREG(before.st_mode) ||
-	    (before.st_uid == 0 && !(before.st_mode & S_IRGRP)))
-		return false;
-	key->uid = before.st_uid;
-	key->gid = before.st_gid;
-	key->mode |= before.st_uid == 0 ? S_IRGRP : 0;
-	return true;
-}
+	struct stat old;
+	bool exists = stat(path, &old) == 0;
+	bool has_reader = exists && (old.st_uid != 0 || (old.st_mode & S_IRGRP));
 
-static void choose_key_owner(const struct issue_output *output, struct target *key)
-{
 	const char *user = output->user;
-	uid_t uid;
-	key->mode = 0600;
-	if (!user && geteuid() == 0 && !inherit_owner(key) &&
-	    is_below_system_folder(output->folder))
+	if (!user && geteuid() == 0 && !has_reader && is_below_system_folder(output->folder))
 		user = output->service_user;
-	if (user && output_find_user(user, &uid))
-		key->uid = uid;
+
+	uid_t uid;
+	if (!user || !output_find_user(user, &uid) || (exists && old.st_uid == uid))
+		return (uid_t)-1;
+	return uid;
 }
 
-static bool is_in_place(const struct target *target)
+/* Writes the draft of the authorities or of the settings, unless the file needs no change. */
+static enum err draft_beside_pair(const struct issue_output *output, const struct output_file *file,
+                                  struct file_access access, struct file_draft *out,
+                                  struct complaint *complaint)
 {
-	struct stat status;
-	return stat(target->path.text, &status) == 0 && (status.st_mode & S_IROTH) &&
-	       has_content(target->path.text, target->content);
+	struct path path = output_locate(output, file->name, "");
+	struct stat old;
+	bool exists = stat(path.text, &old) == 0;
+	bool is_same = exists && has_content(path.text, file->content);
+	if (is_same && (access.rule != FILE_RESET_ACCESS || (old.st_mode & S_IROTH)))
+		return ERR_OK;
+
+	if (!file_draft_write(path.text, file->content, &(struct file_options){ .access = access },
+	                      out))
+		return file_report(path.text, complaint);
+
+	/* The file may have settings of the user's own. */
+	if (file->role == OUTPUT_ROLE_SETTINGS && exists && !is_same && old.st_size)
+		return file_keep_old(path.text, complaint);
+	return ERR_OK;
 }
 
-static enum err write_folder(const struct issue_output *output, struct complaint *complaint)
+static enum err replace_files(const struct issue_output *output, const struct pki_pair *pair,
+                              struct file_draft *drafts, struct complaint *complaint)
 {
-	struct target targets[OUTPUT_FILES_MAX];
-	size_t count = 0;
+	int mark = file_open(locate_mark(output, 1).text, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW,
+	                     0600);
+	if (mark >= 0)
+		close(mark);
+
+	enum err err = pki_pair_save(pair, complaint);
+	for (size_t i = 0; err == ERR_OK && i < output->count; i++)
+		if (!file_draft_commit(&drafts[i]))
+			err = file_report(drafts[i].place.path.text, complaint);
+
+	for (size_t i = 0; i < OUTPUT_FILES_MAX; i++)
+		unlink(locate_mark(output, i).text);
+	if (err == ERR_OK && !file_sync_folder_of(locate_mark(output, 1).text) && errno != EACCES &&
+	    errno != EINVAL)
+		err = file_report(output->folder, complaint);
+	return err;
+}
+
+static enum err write_folder(const struct issue_output *output, const pki_certificates *chain,
+                             const EVP_PKEY *key, struct complaint *complaint)
+{
 	enum err err = output_make_folder(output, complaint);
-	for (size_t i = 0; err == ERR_OK && i < output->count; i++) {
-		const struct output_file *file = &output->files[i];
-		struct target *target = &targets[count];
-		*target = (struct target){
-			.content = file->content, .mode = 0644, .uid = (uid_t)-1, .gid = (gid_t)-1
-		};
-		target->path = output_locate(output, file->name, "");
-		target->staged = locate_staged(output, count);
-		if (file->role == OUTPUT_ROLE_KEY)
-			choose_key_owner(output, target);
-		count += file->role == OUTPUT_ROLE_KEY || !is_in_place(target);
-	}
-	return err == ERR_OK ? write_targets(output, targets, count, complaint) : err;
+	struct path certificate_file = output_locate(output, output->stem, ".pem");
+	struct path key_file = output_locate(output, output->stem, ".key");
+
+	/* A new owner of the key must be able to read the other files too. */
+	uid_t owner = choose_key_owner(output, key_file.text);
+	enum file_owner_rule rule = owner == (uid_t)-1 ? FILE_TRY_OWNER : FILE_RESET_ACCESS;
+	const struct pki_pair pair = {
+		.certificate_file = certificate_file.text,
+		.key_file = key_file.text,
+		.chain = chain,
+		.key = key,
+		.certificate_access = FILE_ACCESS(0644, rule),
+		.key_access = { 0600, owner, (gid_t)-1, rule },
+	};
+
+	struct file_draft drafts[OUTPUT_FILES_MAX] = { 0 };
+	for (size_t i = 0; err == ERR_OK && i < output->count; i++)
+		if (!is_in_pair(&output->files[i]))
+			err = draft_beside_pair(output, &output->files[i], pair.certificate_access,
+			                        &drafts[i], complaint);
+	if (err == ERR_OK)
+		err = replace_files(output, &pair, drafts, complaint);
+
+	for (size_t i = 0; i < output->count; i++)
+		file_draft_close(&drafts[i]);
+	return err;
 }
 
 static enum err write_single(const struct issue_output *output, struct bytes content, mode_t mode,
                              struct complaint *complaint)
 {
-	struct target target = { path_format("%s", output->path),
-		                 locate_staged(output, 0),
-		                 content,
-		                 mode,
-		                 .uid = (uid_t)-1,
-		                 .gid = (gid_t)-1 };
-	return write_targets(output, &target, 1, complaint);
+	unlink(locate_mark(output, 0).text);
+	if (file_write(output->path, content.data, content.size, mode) != ERR_OK)
+		return file_report(output->path, complaint);
+	return ERR_OK;
 }
 
 static struct tar_file describe_for_archive(const struct issue_output *output,
@@ -378,22 +374,26 @@ static enum err write_archive(const struct issue_output *output, struct complain
 	return err;
 }
 
-static enum err write_form(const struct issue_output *output, struct complaint *complaint)
+static enum err write_form(const struct issue_output *output, const pki_certificates *chain,
+                           const EVP_PKEY *key, struct complaint *complaint)
 {
 	if (output->form == OUTPUT_FOLDER)
-		return write_folder(output, complaint);
+		return write_folder(output, chain, key, complaint);
 	if (output->form == OUTPUT_ARCHIVE)
 		return write_archive(output, complaint);
 	return write_single(output, output->files[0].content, 0644, complaint);
 }
 
-enum err output_write(const struct issue_output *output, struct complaint *complaint)
+enum err output_write(const struct issue_output *output, const pki_certificates *chain,
+                      const EVP_PKEY *key, struct complaint *complaint)
 {
 	sigset_t all, before;
-	signal(SIGXFSZ, SIG_IGN); /* a limit for the size of files is reported as a full disk is */
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, &before);
-	enum err err = write_form(output, complaint);
+	enum err err = write_form(output, chain, key, complaint);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
+
+	if (err == ERR_IO)
+		complain(complaint, err, "%s; repeat the command afterwards", complaint->text);
 	return err;
 }

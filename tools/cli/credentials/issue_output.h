@@ -5,6 +5,7 @@
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/base/path.h"
+#include "common/pki/certificate.h"
 #include "common/wire/transport/tls.h"
 #include <sys/types.h>
 
@@ -22,7 +23,12 @@ enum output_form {
 	OUTPUT_CERTIFICATE,
 };
 
-enum output_role { OUTPUT_ROLE_KEY, OUTPUT_ROLE_CERTIFICATE, OUTPUT_ROLE_OTHER };
+enum output_role {
+	OUTPUT_ROLE_KEY,
+	OUTPUT_ROLE_CERTIFICATE,
+	OUTPUT_ROLE_AUTHORITY,
+	OUTPUT_ROLE_SETTINGS
+};
 
 struct output_file {
 	char name[OUTPUT_NAME_SIZE];
@@ -90,8 +96,10 @@ enum err output_make_folder(const struct issue_output *output, struct complaint 
 enum err output_check(const struct issue_output *output, struct complaint *complaint);
 
 /*
- * Writes all files under temporary names and then renames them, so a failed write replaces no file.
- * Signals are blocked until it is done. A key file gets mode 0600, and other files 0644. If root
- * replaces a key file and output->user is NULL, the file keeps its owner, group and mode.
+ * Writes the files. `chain` and `key` are those that were added as text; `key` may be NULL. A full
+ * disk replaces no file, and signals are blocked until the end. A new key file gets mode 0600, and
+ * other new files 0644. Replaced files keep their access, unless the key goes to another user.
+ * Replaced settings are kept as FILE.old.
  */
-enum err output_write(const struct issue_output *output, struct complaint *complaint);
+enum err output_write(const struct issue_output *output, const pki_certificates *chain,
+                      const EVP_PKEY *key, struct complaint *complaint);

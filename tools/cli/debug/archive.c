@@ -93,7 +93,7 @@ enum err archive_write(const struct debug_archive *archive, const char *path,
 		err = complain(complaint, ERR_NO_MEMORY, "%s: not written: out of memory", path);
 	else if (file_write(path, tar.data, tar.size, 0600) != ERR_OK)
 		err = complain(complaint, ERR_IO, "%s: cannot be written: %s", path,
-		               strerror(errno));
+		               file_strerror(errno));
 	buf_finish(&tar);
 	return err;
 }

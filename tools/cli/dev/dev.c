@@ -149,7 +149,8 @@ static enum err make_new(const struct options *options, const char *dir, struct 
 		                "there is no cluster in %s yet; `craton dev start` makes one", dir);
 	err = dev_plan(options, dir, &held->dev, complaint);
 	if (err == ERR_OK && file_make_folder(dir, 0700) != ERR_OK)
-		err = complain(complaint, ERR_IO, "%s cannot be made: %s", dir, strerror(errno));
+		err = complain(complaint, ERR_IO, "%s cannot be made: %s", dir,
+		               file_strerror(errno));
 	if (err == ERR_OK)
 		err = held_lock(dir, held, complaint);
 	if (err != ERR_OK)

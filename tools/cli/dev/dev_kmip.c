@@ -27,7 +27,7 @@ static enum err make_server(struct dev *dev, const struct dev_programs *programs
 	if (file_make_folder(dev_path(dev, NULL, "kmip"), 0700) != ERR_OK ||
 	    (symlink("../slot.pin", dev_path(dev, &dev->kmip, "pin")) != 0 && errno != EEXIST))
 		return complain(complaint, ERR_IO, "%s/kmip cannot be made: %s", dev->dir,
-		                strerror(errno));
+		                file_strerror(errno));
 	enum err err = spawn_run(&spawn, "the KMIP server cannot be set up", complaint);
 	if (err == ERR_OK)
 		err = dev_write_environment(dev, programs, complaint);

@@ -174,5 +174,5 @@ enum err dev_save_text(struct buf *text, const char *path, unsigned mode, struct
 {
 	enum err err = text->failed ? ERR_NO_MEMORY : file_write(path, text->data, text->size, mode);
 	buf_finish(text);
-	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s cannot be written: %s", path, strerror(errno));
+	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s cannot be written: %s", path, file_strerror(errno));
 }

@@ -159,7 +159,7 @@ static bool is_new_slot_usable(const struct client_install *job, const struct do
 		return doctor->is_usable;
 
 	for (size_t i = 0; i < doctor->further_count; i++) {
-		struct path file = renew_resolve_path(doctor->config.clients[i].file);
+		struct path file = file_resolve(doctor->config.clients[i].file);
 		if (strcmp(file.text, job->file.text) == 0)
 			return doctor->further[i]->is_usable;
 	}
@@ -244,7 +244,6 @@ COMMAND(client_install_run)(const struct options *options, struct complaint *com
 	unsetenv("CRATON_CONF");
 	unsetenv("XDG_CONFIG_HOME");
 	unsetenv("HOME");
-	signal(SIGXFSZ, SIG_IGN);
 	mode_t mask = umask(022);
 
 	struct client_install job = {

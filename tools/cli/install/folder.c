@@ -1,6 +1,6 @@
 /* Chooses the folder of a client, and creates it. */
 #include "common/base/config/config_edit.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/wire/client_config_search.h"
 #include "tools/cli/certificate/renew_files.h"
 #include "tools/cli/install/install_private.h"
@@ -13,17 +13,18 @@
 
 /* ---- choosing */
 
-/* Resolves the part of the path that exists. */
+/* Resolves the part of the path that exists. A link that root may not follow stays in it. */
 static struct path resolve_folder(const char *folder)
 {
-	struct path whole = path_absolute(folder), existing = whole, real;
-	while (!realpath(existing.text, real.text)) {
+	struct path whole = path_absolute(folder), existing = whole;
+	while (!path_exists(existing)) {
 		char *slash = strrchr(existing.text, '/');
 		if (!slash)
 			return whole;
 		*slash = '\0';
 	}
-	return path_format("%s%s", real.text, whole.text + strlen(existing.text));
+	return path_format("%s%s", file_resolve(existing.text).text,
+	                   whole.text + strlen(existing.text));
 }
 
 struct path install_locate_system(void)
@@ -156,7 +157,7 @@ enum err install_choose_folder(struct client_install *job)
 			"only root can write to %s; use sudo, or --folder ~/.config/craton for "
 			"your own programs",
 			system.text);
-	return ERR_OK;
+	return file_check_links(job->folder.text, job->complaint);
 }
 
 static bool is_empty_folder(const char *path)
@@ -199,7 +200,7 @@ static enum err report_unwritten(const struct client_install *job)
 {
 	return complain(job->complaint, ERR_IO,
 	                "%s cannot be created: %s; correct that, or choose another --folder",
-	                job->folder.text, strerror(errno));
+	                job->folder.text, file_strerror(errno));
 }
 
 enum err install_write_wait(const struct client_install *job, const char *file)
@@ -220,7 +221,9 @@ static enum err write_key(const struct client_install *job, const char *draft)
 
 	struct path path = path_join(draft, job->archive.config.key_file);
 	unsigned mode = job->group == (gid_t)-1 ? 0600 : 0640;
-	err = file_write_owned(path.text, text->data, text->size, mode, job->user, job->group);
+	const struct file_options options = { .access = { mode, job->user, job->group,
+		                                          FILE_SET_OWNER } };
+	err = file_save(path.text, (struct bytes){ text->data, text->size }, &options, NULL);
 	if (err != ERR_OK)
 		report_unwritten(job);
 	secret_destroy(text);
@@ -293,7 +296,7 @@ static enum err create_folder_locked(const struct client_install *job, const cha
 
 		/* If the rename succeeded but its sync failed, undo the rename. */
 		if (!path_exists(draft))
-			rename(job->folder.text, draft.text);
+			file_rename(job->folder.text, draft.text);
 	}
 	remove_draft(draft.text);
 	return err;

@@ -23,7 +23,7 @@ struct path install_find_settings(void)
 	/* A file with a mistake counts as found, because the search stops there. */
 	enum err err = client_config_read(NULL, &config, &warnings, &ignored);
 	if (config.file && (err != ERR_OK || config_is_accessible(&config)))
-		file = renew_resolve_path(config.file);
+		file = file_resolve(config.file);
 	client_config_release(&config);
 	return file;
 }
@@ -47,8 +47,7 @@ enum err install_keep_default(struct client_install *job)
 	struct complaint ignored = { "" };
 	enum err choice = config_find_installed(job->user, NULL, own.text, &ignored);
 	job->is_default = choice == ERR_NOT_FOUND && !*job->earlier_file.text;
-	if (choice != ERR_OK ||
-	    strcmp(renew_resolve_path(own.text).text, job->earlier_file.text) != 0)
+	if (choice != ERR_OK || strcmp(file_resolve(own.text).text, job->earlier_file.text) != 0)
 		return ERR_OK;
 
 	/* The user's only client may lack the mark, for example if it was unpacked by hand. */
@@ -67,7 +66,7 @@ enum err install_keep_default(struct client_install *job)
 	return complain(job->complaint, ERR_IO,
 	                "%s cannot be written: %s; without it the user's programs would no longer "
 	                "find that client",
-	                mark.text, strerror(errno));
+	                mark.text, file_strerror(errno));
 }
 
 /* ---- a further slot */
@@ -79,7 +78,7 @@ static struct path locate_listing_file(const char *client)
 		path = path_join(install_locate_system().text, client);
 
 	struct path inside = path_join(path.text, "craton.conf");
-	return renew_resolve_path(path_exists(inside) ? inside.text : path.text);
+	return file_resolve(path_exists(inside) ? inside.text : path.text);
 }
 
 static bool is_section_name(const char *name)
@@ -101,7 +100,7 @@ static enum err compose_section(struct client_install *job, const struct client_
 
 	for (size_t i = 0; i < config->client_count; i++) {
 		const struct further_client *client = &config->clients[i];
-		if (strcmp(renew_resolve_path(client->file).text, job->file.text) == 0)
+		if (strcmp(file_resolve(client->file).text, job->file.text) == 0)
 			return ERR_OK;
 		if (strcmp(client->name, name) == 0)
 			return complain(

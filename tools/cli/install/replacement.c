@@ -40,9 +40,9 @@ static enum err read_settings(struct client_install *job, struct present_client 
 	    install_check_replaceable(config->key_file, job->complaint) != ERR_OK)
 		return ERR_REFUSED;
 
-	present->authority_file = renew_resolve_path(present->config.authority_file);
-	present->certificate_file = renew_resolve_path(present->config.certificate_file);
-	present->key_file = renew_resolve_path(present->config.key_file);
+	present->authority_file = file_resolve(present->config.authority_file);
+	present->certificate_file = file_resolve(present->config.certificate_file);
+	present->key_file = file_resolve(present->config.key_file);
 	return ERR_OK;
 }
 
@@ -104,14 +104,13 @@ static enum err write_files(const struct client_install *job, const struct prese
 
 	enum err err = ERR_OK;
 	if (!authority_list_has_all(present->authorities, both))
-		err = renew_replace_file(authority_file, NULL, both, job->complaint);
+		err = renew_replace_files(authority_file, both, NULL, NULL, job->complaint);
 	if (err == ERR_OK)
-		err = renew_replace_files(present->certificate_file.text, present->key_file.text,
-		                          present->chain, archive->chain, archive->key,
-		                          job->complaint);
+		err = renew_replace_files(present->certificate_file.text, archive->chain,
+		                          present->key_file.text, archive->key, job->complaint);
 	if (err == ERR_OK && !authority_list_has_all(archive->authorities, both))
-		err = renew_replace_file(authority_file, NULL, archive->authorities,
-		                         job->complaint);
+		err = renew_replace_files(authority_file, archive->authorities, NULL, NULL,
+		                          job->complaint);
 	pki_certificates_free(both);
 	return err;
 }

@@ -29,7 +29,7 @@ enum err escrow_open(const char *recipient_file, const char *folder, struct escr
 		return complain(complaint, ERR_CONFIG,
 		                "the escrow file cannot be written into %s: %s; choose a folder "
 		                "with --folder",
-		                folder ? folder : "the current folder", strerror(errno));
+		                folder ? folder : "the current folder", file_strerror(errno));
 	return ERR_OK;
 }
 
@@ -118,6 +118,6 @@ enum err escrow_write_file(const struct escrow *escrow, const struct key_session
 		return complain(complaint, ERR_IO,
 		                "no key was made, because %s cannot be written: %s; choose another "
 		                "folder with --folder",
-		                file.path, strerror(errno));
+		                file.path, file_strerror(errno));
 	return ERR_OK;
 }

@@ -4,6 +4,7 @@
 #include "common/base/crypto/fingerprint.h"
 #include "common/base/path.h"
 #include "common/base/terminal/prompt.h"
+#include "common/base/file.h"
 #include "tools/cli/member/member.h"
 #include "common/messages/bytes.h"
 #include <stdio.h>
@@ -39,7 +40,7 @@ static void retire_stored_pin(struct admin *admin, const char *node)
 		return;
 	unlink(locate_serial(admin, node).text);
 	struct path aside = path_format("%s.old-%lld", path.text, (long long)clock_wall_ms());
-	if (rename(path.text, aside.text) == 0)
+	if (file_rename(path.text, aside.text) == ERR_OK)
 		fprintf(stderr,
 		        "The SO PIN in %s is not that of the present token of %s; the file is now "
 		        "%s.\n",

@@ -5,6 +5,7 @@
 #include "common/base/array.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/format.h"
+#include "common/base/write/draft.h"
 #include "store/read/peek.h"
 #include "store/setting_types.h"
 #include "tools/commands/backup_check.h"
@@ -14,6 +15,7 @@
 #include "node/config/service_user.h"
 #include "node/node_secrets.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
@@ -216,6 +218,18 @@ static void mention_extraction(const struct node_config *config)
 		        config->name, record.text);
 }
 
+/* The report is a stream and has no draft: it may be a pipe, and by the time that it is complete,
+ * the command has given up the right to rename in its folder. */
+static enum err open_report(struct domain_invocation *task, const char *path)
+{
+	int fd = file_open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOCTTY, DEFFILEMODE);
+	task->report = fd < 0 ? NULL : fdopen(fd, "w");
+	if (task->report)
+		return ERR_OK;
+	return complain(&task->complaint, ERR_IO, "the report %s can't be written: %s", path,
+	                file_strerror(errno));
+}
+
 int domain_command(struct node_config *config, const char *verb,
                    const struct domain_options *options)
 {
@@ -239,11 +253,8 @@ int domain_command(struct node_config *config, const char *verb,
 		                       ? backup_open(options->backup, &task.backup, &task.complaint)
 		                       : ERR_OK;
 		/* as the caller, before the command becomes the service's user */
-		if (err == ERR_OK && options->report &&
-		    !(task.report = fopen(options->report, "we")))
-			err = complain(&task.complaint, ERR_IO,
-			               "the report %s can't be written: %s", options->report,
-			               strerror(errno));
+		if (err == ERR_OK && options->report)
+			err = open_report(&task, options->report);
 		if (err == ERR_OK)
 			err = take_place(config, options, &task.complaint);
 		if (err == ERR_OK)

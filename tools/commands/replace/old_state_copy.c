@@ -65,7 +65,8 @@ static bool copy_snapshots(const char *folder, const char *kept)
  * outdated copy (node/last_run.h). */
 static bool keep_log(const char *folder, const char *kept)
 {
-	return link(path_join(folder, "log.db").text, path_join(kept, "log.db").text) == 0 ||
+	return file_link(path_join(folder, "log.db").text, path_join(kept, "log.db").text) ==
+	               ERR_OK ||
 	       copy_file(folder, kept, "log.db");
 }
 
@@ -101,7 +102,7 @@ enum err old_states_retire(const char *folder, uint64_t era, struct complaint *c
 	if (path_is_absent(kept.text))
 		return ERR_OK;
 
-	if (rename(kept.text, retired.text) != 0 || !file_sync_folder_of(retired.text))
+	if (file_rename(kept.text, retired.text) != ERR_OK)
 		return complain(complaint, ERR_IO, "%s cannot be renamed to %s: %s", kept.text,
 		                retired.text, strerror(errno));
 	return ERR_OK;

@@ -75,11 +75,10 @@ static enum err write_note(struct replace_task *task)
 	struct path path = locate_note(task);
 	struct path line = path_format("%u\n", task->number);
 
-	file_sweep(path.text);
 	enum err err = file_write(path.text, line.text, strlen(line.text), 0600);
 	if (err != ERR_OK)
 		return complain(task->complaint, err, "%s cannot be written: %s", path.text,
-		                strerror(errno));
+		                file_strerror(errno));
 	return ERR_OK;
 }
 

@@ -200,13 +200,14 @@ static const struct client_entry *find_generated(const struct kmip_setup *setup)
 }
 
 /* Gives the key to --user, and writes it with its certificate into one file, for MongoDB. */
-static enum err write_combined_file(const struct kmip_setup *setup, const pki_certificates *chain)
+static enum err write_combined_file(const struct kmip_setup *setup, const pki_certificates *chain,
+                                    bool is_new_client)
 {
 	const char *key = setup->key.text;
 	struct stat status;
-	if (lchown(key, setup->client_access.user, (gid_t)-1) != 0 || stat(key, &status) != 0)
+	if (file_chown(key, setup->client_access.user, (gid_t)-1) != 0 || stat(key, &status) != 0)
 		return complain(setup->complaint, ERR_IO, "%s: its owner cannot be set: %s", key,
-		                strerror(errno));
+		                file_strerror(errno));
 
 	struct buf text = { .size_max = PKI_CERTIFICATES_SIZE_MAX };
 	enum err err = file_read(key, &text);
@@ -216,10 +217,15 @@ static enum err write_combined_file(const struct kmip_setup *setup, const pki_ce
 	if (err == ERR_OK)
 		err = pki_certificates_encode(chain, &text, setup->complaint);
 
-	struct file_access access = { status.st_mode & ACCESSPERMS, status.st_uid, status.st_gid };
+	/* The file gets the key's access if the file, its client or its owner is new. */
+	struct stat present;
+	bool has_own_access = !is_new_client && stat(setup->combined.text, &present) == 0 &&
+	                      (present.st_uid == status.st_uid || !setup->options->user);
+	const struct file_options options = { FILE_ACCESS(0400, FILE_KEEP_READERS),
+		                              .model = has_own_access ? NULL : key };
 	if (err == ERR_OK)
-		err = kmip_setup_save_file(setup, setup->combined.text,
-		                           (struct bytes){ text.data, text.size }, access);
+		err = file_save(setup->combined.text, (struct bytes){ text.data, text.size },
+		                &options, setup->complaint);
 	buf_finish(&text);
 	return err;
 }
@@ -231,12 +237,12 @@ static enum err generate_files(struct kmip_setup *setup, const char *listed_name
 	setup->certificate = name_client_file(setup, "pem");
 	setup->combined = name_client_file(setup, "combined.pem");
 	struct path folder = path_parent(setup->key.text);
-	if (kmip_setup_check_links(setup, folder.text) != ERR_OK)
+	if (file_check_links(setup->combined.text, setup->complaint) != ERR_OK)
 		return ERR_REFUSED;
 	if (file_make_folder(folder.text, 0755) != ERR_OK || access(folder.text, W_OK) != 0)
 		return complain(setup->complaint, ERR_IO,
 		                "%s: cannot be written: %s; run this as its owner", folder.text,
-		                strerror(errno));
+		                file_strerror(errno));
 
 	struct kmip_tls_pair pair = {
 		.key_file = setup->key.text,
@@ -252,7 +258,7 @@ static enum err generate_files(struct kmip_setup *setup, const char *listed_name
 	if (err == ERR_OK && replaces)
 		err = kmip_tls_pair_install(setup, &pair, setup->options->renew);
 	if (err == ERR_OK)
-		err = write_combined_file(setup, pair.chain);
+		err = write_combined_file(setup, pair.chain, replaces && !setup->options->renew);
 
 	kmip_tls_pair_finish(&pair);
 	return err;

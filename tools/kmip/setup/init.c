@@ -53,8 +53,9 @@ static enum err write_new_settings(const struct kmip_setup *setup)
 	                               path_exists(beside) ? "craton.conf"
 	                                                   : path_absolute(config.file).text);
 	client_config_release(&config);
-	return kmip_setup_save_file(setup, setup->file.text,
-	                            (struct bytes){ text.text, strlen(text.text) }, PUBLIC_ACCESS);
+	if (file_write(setup->file.text, text.text, strlen(text.text), 0644) != ERR_OK)
+		return file_report(setup->file.text, setup->complaint);
+	return ERR_OK;
 }
 
 static enum err write_settings(struct kmip_setup *setup)
@@ -62,8 +63,6 @@ static enum err write_settings(struct kmip_setup *setup)
 	const struct options *options = setup->options;
 	const char *file = setup->file.text;
 	enum err err = path_is_absent(file) ? write_new_settings(setup) : ERR_OK;
-	if (err == ERR_OK && (options->listen || options->cipher_suites || options->keys))
-		err = kmip_setup_check_links(setup, file);
 	if (err == ERR_OK && options->listen)
 		err = config_set(file, "server", "listen", options->listen, "certificate",
 		                 setup->complaint);

@@ -6,8 +6,6 @@
 #include "tools/kmip/setup/advice.h"
 #include "tools/kmip/setup/setup_private.h"
 #include <arpa/inet.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <openssl/x509v3.h>
 #include <unistd.h>
 
@@ -163,27 +161,6 @@ enum err kmip_setup_make_server_files(struct kmip_setup *setup)
 
 /* ---- craton-kmip renew */
 
-static bool has_matching_files(const struct kmip_tls_pair *pair)
-{
-	struct kmip_tls_pair present = { .key = NULL };
-	struct complaint ignored;
-	bool is_matching = pki_key_load(pair->key_file, NULL, &present.key, &ignored) == ERR_OK &&
-	                   pki_certificates_read(pair->certificate_file, &present.chain,
-	                                         &ignored) == ERR_OK &&
-	                   pki_chain_has_key(present.chain, present.key);
-	kmip_tls_pair_finish(&present);
-	return is_matching;
-}
-
-static enum err keep_old_file(const char *path, struct complaint *complaint)
-{
-	struct path old = path_format("%s.old", path);
-	if (file_unlink(old.text) != ERR_OK || linkat(AT_FDCWD, path, AT_FDCWD, old.text, 0) != 0)
-		return complain(complaint, ERR_IO, "%s: cannot be written: %s", old.text,
-		                strerror(errno));
-	return ERR_OK;
-}
-
 static enum err replace_pair(const struct kmip_setup *setup, struct kmip_tls_pair *pair)
 {
 	if (strcmp(pair->key_file, pair->certificate_file) == 0)
@@ -193,12 +170,12 @@ static enum err replace_pair(const struct kmip_setup *setup, struct kmip_tls_pai
 			setup->file.text);
 
 	/* After a killed run, the files do not match, and the copies of that run must stay. */
-	bool keeps_old = has_matching_files(pair);
+	bool keeps_old = kmip_tls_files_match(pair->key_file, pair->certificate_file);
 	enum err err = kmip_tls_pair_prepare(setup, pair);
 	if (err == ERR_OK && keeps_old)
-		err = keep_old_file(pair->key_file, setup->complaint);
+		err = file_keep_old(pair->key_file, setup->complaint);
 	if (err == ERR_OK && keeps_old)
-		err = keep_old_file(pair->certificate_file, setup->complaint);
+		err = file_keep_old(pair->certificate_file, setup->complaint);
 	if (err == ERR_OK)
 		err = kmip_tls_pair_install(setup, pair, true);
 	if (err != ERR_OK)

@@ -95,19 +95,19 @@ static bool is_same_folder(const char *first, const char *second)
 static void choose_server_access(struct kmip_setup *setup)
 {
 	const struct passwd *user = getpwnam(SERVICE_USER);
-	setup->server_access = (struct file_access){ 0600, (uid_t)-1, (gid_t)-1 };
+	setup->server_access = FILE_ACCESS(0600, FILE_TRY_OWNER);
 	if (!user || geteuid() != 0 || !is_same_folder(setup->folder.text, KMIP_FOLDER))
 		return;
 
 	setup->service_uid = user->pw_uid;
-	setup->server_access = (struct file_access){ 0640, 0, user->pw_gid };
+	setup->server_access = (struct file_access){ 0640, 0, user->pw_gid, FILE_SET_OWNER };
 }
 
 /* Barbican demands mode 0400 of its key. */
 static enum err choose_client_access(struct kmip_setup *setup)
 {
 	const char *name = setup->options->user;
-	setup->client_access = (struct file_access){ 0400, (uid_t)-1, (gid_t)-1 };
+	setup->client_access = FILE_ACCESS(0400, FILE_TRY_OWNER);
 	if (!name)
 		return ERR_OK;
 
@@ -121,50 +121,13 @@ static enum err choose_client_access(struct kmip_setup *setup)
 		                "--user %s: only root can give a file to another user", name);
 
 	setup->client_access.user = user->pw_uid;
-	return ERR_OK;
-}
-
-enum err kmip_setup_save_file(const struct kmip_setup *setup, const char *path,
-                              struct bytes content, struct file_access access)
-{
-	enum err err = file_write_owned(path, content.data, content.size, access.mode, access.user,
-	                                access.group);
-	if (err != ERR_OK)
-		complain(setup->complaint, err, "%s: cannot be written: %s", path, strerror(errno));
-	return err;
-}
-
-static bool is_foreign_link(const char *path)
-{
-	struct stat link, target;
-	return lstat(path, &link) == 0 && link.st_uid != 0 && stat(path, &target) == 0 &&
-	       target.st_uid != link.st_uid;
-}
-
-enum err kmip_setup_check_links(const struct kmip_setup *setup, const char *path)
-{
-	if (geteuid() != 0)
-		return ERR_OK;
-
-	struct path at = path_absolute(path);
-	while (strlen(at.text) > strlen("//") && strcmp(at.text, setup->folder.text) != 0) {
-		if (is_foreign_link(at.text))
-			return complain(setup->complaint, ERR_REFUSED,
-			                "%s: this link is not root's, and its target has another "
-			                "owner; if the target is right, run `chown -h root %s`",
-			                at.text, shell_word_quote(at.text).text);
-		at = path_parent(at.text);
-	}
+	setup->client_access.rule = FILE_SET_OWNER;
 	return ERR_OK;
 }
 
 enum err kmip_setup_save_clients(const struct kmip_setup *setup)
 {
-	const char *path = setup->settings->clients_file;
-	enum err err = kmip_setup_check_links(setup, path);
-	if (err != ERR_OK)
-		return err;
-	return client_file_save(&setup->clients, path, setup->complaint);
+	return client_file_save(&setup->clients, setup->settings->clients_file, setup->complaint);
 }
 
 /* ---- locks */
@@ -178,7 +141,7 @@ static enum err lock_folder(const char *folder, int *out, struct complaint *comp
 		return complain(
 			complaint, ERR_IO,
 			"%s: cannot be written: %s; run this as root, or name another file with -c",
-			folder, strerror(errno));
+			folder, file_strerror(errno));
 
 	/* Some network file systems cannot lock a folder. The commands work there too. */
 	flock(*out, LOCK_EX);
@@ -194,8 +157,7 @@ enum err kmip_setup_lock_folder(struct kmip_setup *setup)
 enum err kmip_setup_open_clients(struct kmip_setup *setup)
 {
 	const char *file = setup->settings->clients_file;
-	struct path target;
-	struct path folder = path_parent(realpath(file, target.text) ? target.text : file);
+	struct path folder = path_parent(file_resolve(file).text);
 	enum err err = ERR_OK;
 	if (!is_same_folder(folder.text, setup->folder.text))
 		err = lock_folder(folder.text, &setup->clients_lock, setup->complaint);

@@ -1,20 +1,12 @@
 /* Declarations that the files in tools/kmip/setup share. */
 #pragma once
 #include "common/base/path.h"
+#include "common/base/write/draft.h"
 #include "common/pki/authority.h"
 #include "tools/kmip/setup/setup.h"
 
 #define SERVICE_USER "craton-kmip"
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
-
-/* A file's mode and owner, as in file_write_owned. */
-struct file_access {
-	unsigned mode;
-	uid_t user;
-	gid_t group;
-};
-
-#define PUBLIC_ACCESS ((struct file_access){ 0644, (uid_t) - 1, (gid_t) - 1 })
 
 /* The state of one command. */
 struct kmip_setup {
@@ -64,13 +56,6 @@ enum err kmip_setup_open_clients(struct kmip_setup *setup);
 
 enum err kmip_setup_save_clients(const struct kmip_setup *setup);
 
-/* Returns ERR_REFUSED if this process is root, and another user's symbolic link leads `path` to
- * a file or folder that is not that user's. The way to the settings' folder is not checked. */
-enum err kmip_setup_check_links(const struct kmip_setup *setup, const char *path);
-
-enum err kmip_setup_save_file(const struct kmip_setup *setup, const char *path,
-                              struct bytes content, struct file_access access);
-
 bool kmip_is_ip_address(const char *name);
 
 /* Returns true if a client with this name can have generated files. */
@@ -104,6 +89,9 @@ enum err kmip_tls_pair_prepare(const struct kmip_setup *setup, struct kmip_tls_p
  * are kept. */
 enum err kmip_tls_pair_install(const struct kmip_setup *setup, const struct kmip_tls_pair *pair,
                                bool keeps_access);
+
+/* Returns true if the first certificate in `certificate_file` is for the key in `key_file`. */
+bool kmip_tls_files_match(const char *key_file, const char *certificate_file);
 
 void kmip_tls_pair_finish(struct kmip_tls_pair *pair);
 

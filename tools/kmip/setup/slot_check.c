@@ -155,8 +155,9 @@ enum err kmip_setup_check_slot(struct kmip_setup *setup)
 	if (err == ERR_OK)
 		err = setup->service_uid ? try_login_as_service(setup, pin) : try_login(setup, pin);
 	if (err == ERR_OK && is_new)
-		err = kmip_setup_save_file(setup, file, (struct bytes){ pin->data, pin->size },
-		                           setup->server_access);
+		err = file_save(file, (struct bytes){ pin->data, pin->size },
+		                &(struct file_options){ .access = setup->server_access },
+		                setup->complaint);
 	secret_destroy(pin);
 	return err;
 }

@@ -1,7 +1,8 @@
-#include "common/base/file.h"
+#include "common/pki/pair_files.h"
 #include "tools/kmip/cipher_suites.h"
 #include "tools/kmip/setup/setup_private.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,20 +24,13 @@ static enum err generate_key(const struct kmip_setup *setup, EVP_PKEY **out)
 	return ERR_OK;
 }
 
-static enum err save_key(const struct kmip_setup *setup, const struct kmip_tls_pair *pair,
-                         bool keeps_access)
+static enum err save_key(const struct kmip_setup *setup, const struct kmip_tls_pair *pair)
 {
 	struct secret *text = NULL;
 	enum err err = pki_key_encode(pair->key, &text, setup->complaint);
-	if (err != ERR_OK)
-		return err;
-
-	if (!keeps_access || path_is_absent(pair->key_file))
-		err = kmip_setup_save_file(setup, pair->key_file,
-		                           (struct bytes){ text->data, text->size }, pair->access);
-	else if (file_replace(pair->key_file, text->data, text->size) != ERR_OK)
-		err = complain(setup->complaint, ERR_IO, "%s: cannot be replaced: %s",
-		               pair->key_file, strerror(errno));
+	if (err == ERR_OK)
+		err = file_save(pair->key_file, (struct bytes){ text->data, text->size },
+		                &(struct file_options){ .access = pair->access }, setup->complaint);
 	secret_destroy(text);
 	return err;
 }
@@ -48,18 +42,21 @@ static enum err provide_key(const struct kmip_setup *setup, struct kmip_tls_pair
 		return pki_key_load(pair->key_file, NULL, &pair->key, setup->complaint);
 
 	enum err err = generate_key(setup, &pair->key);
-	return err == ERR_OK ? save_key(setup, pair, false) : err;
+	return err == ERR_OK ? save_key(setup, pair) : err;
 }
 
 /* The administrator may have supplied the key, with another owner. */
 static enum err certify_key(const struct kmip_setup *setup, const struct kmip_tls_pair *pair)
 {
-	if (kmip_setup_check_links(setup, pair->key_file) != ERR_OK)
-		return ERR_REFUSED;
-	if (chown(pair->key_file, pair->access.user, pair->access.group) != 0 ||
-	    chmod(pair->key_file, pair->access.mode) != 0)
+	int fd = file_open(pair->key_file, O_RDONLY | O_NONBLOCK, 0);
+	bool is_set = fd >= 0 && fchown(fd, pair->access.user, pair->access.group) == 0 &&
+	              fchmod(fd, pair->access.mode) == 0;
+	if (fd >= 0)
+		close(fd);
+	if (!is_set)
 		return complain(setup->complaint, ERR_IO, "%s: its owner cannot be set: %s",
-		                pair->key_file, strerror(errno));
+		                pair->key_file, file_strerror(errno));
+
 	return pki_save_self_signed(pair->key, &pair->wanted, pair->certificate_file,
 	                            setup->complaint);
 }
@@ -102,7 +99,9 @@ static enum err generate_next_key(const struct kmip_setup *setup, struct kmip_tl
 
 enum err kmip_tls_pair_prepare(const struct kmip_setup *setup, struct kmip_tls_pair *pair)
 {
-	enum err err = kmip_setup_check_links(setup, pair->key_file);
+	enum err err = file_check_links(pair->key_file, setup->complaint);
+	if (err == ERR_OK)
+		err = file_check_links(pair->certificate_file, setup->complaint);
 	if (err == ERR_OK)
 		err = generate_next_key(setup, pair);
 	if (err != ERR_OK)
@@ -110,20 +109,43 @@ enum err kmip_tls_pair_prepare(const struct kmip_setup *setup, struct kmip_tls_p
 	return pki_make_self_signed(pair->key, &pair->wanted, &pair->chain, setup->complaint);
 }
 
-/* Both are written before either replaces its file, so a full disk leaves the present pair. */
+bool kmip_tls_files_match(const char *key_file, const char *certificate_file)
+{
+	struct kmip_tls_pair present = { .key = NULL };
+	struct complaint ignored;
+	bool is_matching = pki_key_load(key_file, NULL, &present.key, &ignored) == ERR_OK &&
+	                   pki_certificates_read(certificate_file, &present.chain, &ignored) ==
+	                           ERR_OK &&
+	                   pki_chain_has_key(present.chain, present.key);
+	kmip_tls_pair_finish(&present);
+	return is_matching;
+}
+
+/* A killed renewal of release 0.5.0 can leave the new key in place, and its certificate in
+ * FILE.next. Any other file of that name may be the operator's. */
+static void remove_former_draft(const struct kmip_tls_pair *pair)
+{
+	struct path next = path_format("%s.next", pair->certificate_file);
+	if (kmip_tls_files_match(pair->key_file, next.text) &&
+	    !kmip_tls_files_match(pair->key_file, pair->certificate_file))
+		unlink(next.text);
+}
+
 enum err kmip_tls_pair_install(const struct kmip_setup *setup, const struct kmip_tls_pair *pair,
                                bool keeps_access)
 {
-	struct path next = path_format("%s.next", pair->certificate_file);
-	enum err err = pki_certificates_save(pair->chain, next.text, setup->complaint);
-	if (err == ERR_OK)
-		err = save_key(setup, pair, keeps_access);
-	if (err == ERR_OK && file_rename(next.text, pair->certificate_file) != ERR_OK)
-		err = complain(setup->complaint, ERR_IO, "%s: cannot be replaced: %s",
-		               pair->certificate_file, strerror(errno));
+	struct pki_pair files = {
+		.certificate_file = pair->certificate_file,
+		.key_file = pair->key_file,
+		.chain = pair->chain,
+		.key = pair->key,
+		.certificate_access = FILE_ACCESS(0644, FILE_TRY_OWNER),
+		.key_access = pair->access,
+	};
+	files.key_access.rule = keeps_access ? FILE_KEEP_READERS : FILE_RESET_ACCESS;
 
-	unlink(next.text);
-	return err;
+	remove_former_draft(pair);
+	return pki_pair_save(&files, setup->complaint);
 }
 
 void kmip_tls_pair_finish(struct kmip_tls_pair *pair)

@@ -1,12 +1,11 @@
 /* `craton key export --for` writes the wrapped key to a file, to stdout, or into the JSON. */
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/base/path.h"
 #include "common/base/terminal/output.h"
 #include "common/base/text/json_result.h"
 #include "tools/cli/key/export/export.h"
 #include "tools/cli/key/export/rsa_aes.h"
 #include <errno.h>
-#include <fcntl.h>
 #include <libgen.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
@@ -42,7 +41,7 @@ static enum err report_file_error(const char *path, int number, struct complaint
 		                "%s exists; choose another --output, or replace it with --force",
 		                path);
 	return complain(complaint, ERR_IO, "%s cannot be written: %s; choose another --output",
-	                path, strerror(number));
+	                path, file_strerror(number));
 }
 
 static enum err check_file(const char *path, bool may_replace, struct complaint *complaint)
@@ -60,7 +59,7 @@ static enum err check_file(const char *path, bool may_replace, struct complaint 
 	struct path folder = path_format("%s", path);
 	if (access(dirname(folder.text), W_OK | X_OK) != 0)
 		return report_file_error(path, errno, complaint);
-	return ERR_OK;
+	return file_check_links(path, complaint);
 }
 
 enum err export_check_file_options(const struct options *options, struct complaint *complaint)
@@ -81,31 +80,15 @@ enum err export_check_file_options(const struct options *options, struct complai
 
 /* ---- Writing */
 
-/* The file may have appeared since check_file. NFS lacks RENAME_NOREPLACE, so it needs link. */
-static bool give_name(const char *part, const char *path, bool may_replace)
-{
-	if (renameat2(AT_FDCWD, part, AT_FDCWD, path, may_replace ? 0 : RENAME_NOREPLACE) == 0)
-		return true;
-	return errno == EINVAL && link(part, path) == 0 && unlink(part) == 0;
-}
-
 static enum err write_file(const char *path, bool may_replace, const struct buf *content,
                            struct complaint *complaint)
 {
-	struct path part = path_format("%s.XXXXXX", path);
-	int fd = mkostemp(part.text, O_CLOEXEC);
-	if (fd < 0)
+	const struct file_options options = { FILE_ACCESS(0600, FILE_TRY_OWNER),
+		                              .refuses_link = true, .must_be_new = !may_replace };
+	if (file_save(path, (struct bytes){ content->data, content->size }, &options, NULL) !=
+	    ERR_OK)
 		return report_file_error(path, errno, complaint);
-
-	bool is_written = file_fill(fd, content->data, content->size, 0600, (uid_t)-1, (gid_t)-1) &&
-	                  give_name(part.text, path, may_replace) && output_sync(fd, path);
-	int number = errno;
-	close(fd);
-	if (is_written)
-		return ERR_OK;
-
-	unlink(part.text);
-	return report_file_error(path, number, complaint);
+	return ERR_OK;
 }
 
 static enum err put_base64(const struct buf *content, struct complaint *complaint)

@@ -1,5 +1,5 @@
 #include "tools/cli/key/wrapped/locked_file.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "tools/keys/wrapped_file.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -7,12 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
-/* the lock makes one name enough, and the next run removes what a killed one has left */
-#define DRAFT_NAME ".craton-rewrap"
-#define ACL_ATTRIBUTE "system.posix_acl_access"
+/* A killed command of release 0.5.0 or earlier has left its draft under this name. */
+#define FORMER_DRAFT_NAME ".craton-rewrap"
 #define READ_FLAGS (O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | O_NOFOLLOW)
 
 /* ---- the old file */
@@ -30,14 +28,18 @@ static bool lock_folder(const struct locked_file *file)
 
 enum err locked_file_open(const char *path, struct locked_file *file, struct complaint *complaint)
 {
+	struct file_place place;
 	*file = (struct locked_file){ .folder = -1, .fd = -1 };
-	if (!realpath(path, file->folder_path))
-		return complain(complaint, ERR_IO, "%s", strerror(errno));
+	if (!file_place_open(path, &place))
+		return complain(complaint, ERR_IO, "%s", file_strerror(errno));
+
+	file_place_close(&place);
+	snprintf(file->folder_path, sizeof file->folder_path, "%s", place.path.text);
 	char *slash = strrchr(file->folder_path, '/');
 	*slash = '\0';
 	file->name = slash + 1;
-	file->folder = open(*file->folder_path ? file->folder_path : "/",
-	                    O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	file->folder = file_open(*file->folder_path ? file->folder_path : "/",
+	                         O_RDONLY | O_DIRECTORY, 0);
 	if (file->folder < 0 || !lock_folder(file))
 		return complain(complaint, ERR_IO, "its folder cannot be locked: %s",
 		                strerror(errno));
@@ -76,53 +78,40 @@ enum err locked_file_read(const struct locked_file *file, const char *name, stru
 
 /* ---- the new file */
 
-/* An access control list must be copied: without it the same mode would grant other rights. Other
- * attributes, such as a label of SELinux, are copied where this user may. */
-static bool copy_extended_attributes(int from, int to)
+static enum err report_unsynced(struct complaint *complaint)
 {
-	static char names[XATTR_LIST_MAX], value[XATTR_SIZE_MAX];
-	ssize_t names_size = flistxattr(from, names, sizeof names);
-	fremovexattr(to, ACL_ATTRIBUTE); /* the folder's default */
-	for (const char *name = names; names_size > 0 && name < names + names_size;
-	     name += strlen(name) + 1) {
-		ssize_t size = fgetxattr(from, name, value, sizeof value);
-		if ((size < 0 || fsetxattr(to, name, value, (size_t)size, 0) != 0) &&
-		    strcmp(name, ACL_ATTRIBUTE) == 0)
-			return false;
-	}
-	return true;
+	return complain(complaint, ERR_IO,
+	                "its folder cannot be synced: %s; keep the earlier version of the key, and "
+	                "repeat the command",
+	                strerror(errno));
 }
 
-static enum err fill_draft(const struct locked_file *file, int draft, const char *name,
-                           struct bytes text, struct complaint *complaint)
+enum err locked_file_sync(const struct locked_file *file, struct complaint *complaint)
 {
-	if (fchown(draft, file->status.st_uid, file->status.st_gid) != 0)
-		return complain(
-			complaint, ERR_IO,
-			"its owner and group cannot be kept: %s; run this as its owner or as root",
-			strerror(errno));
-	if (!copy_extended_attributes(file->fd, draft) ||
-	    !file_fill(draft, text.data, text.size, file->status.st_mode & ALLPERMS, (uid_t)-1,
-	               (gid_t)-1) ||
-	    renameat(file->folder, DRAFT_NAME, file->folder, name) != 0)
-		return complain(complaint, ERR_IO,
-		                "it is unchanged, because the new file cannot be written: %s",
-		                strerror(errno));
-	return ERR_OK;
+	return fsync(file->folder) == 0 ? ERR_OK : report_unsynced(complaint);
 }
 
 enum err locked_file_write(const struct locked_file *file, const char *name, struct bytes text,
                            struct complaint *complaint)
 {
-	unlinkat(file->folder, DRAFT_NAME, 0);
-	int draft = openat(file->folder, DRAFT_NAME, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	if (draft < 0)
-		return complain(complaint, ERR_IO,
-		                "it is unchanged, because no file can be created in its folder: %s",
-		                strerror(errno));
-	enum err err = fill_draft(file, draft, name, text, complaint);
-	close(draft);
-	if (err != ERR_OK)
-		unlinkat(file->folder, DRAFT_NAME, 0);
-	return err;
+	/* The secret in the file is encrypted, so a file that all may read stays so. */
+	struct path model = path_format("%s/%s", file->folder_path, file->name);
+	const struct file_options options = { FILE_ACCESS(file->status.st_mode & ACCESSPERMS,
+		                                          FILE_KEEP_OWNER),
+		                              .model = model.text, .refuses_link = true };
+	unlinkat(file->folder, FORMER_DRAFT_NAME, 0);
+
+	struct file_draft draft;
+	struct path path = path_format("%s/%s", file->folder_path, name);
+	bool is_written = file_draft_write(path.text, text, &options, &draft) &&
+	                  file_draft_commit(&draft);
+	file_draft_close(&draft);
+	if (is_written)
+		return ERR_OK;
+
+	if (draft.is_committed)
+		return report_unsynced(complaint);
+	return complain(complaint, ERR_IO,
+	                "it is unchanged, because the new file cannot be written: %s",
+	                file_strerror(errno));
 }

@@ -39,7 +39,10 @@ enum err locked_file_read(const struct locked_file *file, const char *name, stru
 
 /*
  * Atomically replaces the file `name` in the locked folder with `text`. The new file gets the owner
- * and the permissions of `file`. The caller must sync the folder afterwards.
+ * and the permissions of `file`.
  */
 enum err locked_file_write(const struct locked_file *file, const char *name, struct bytes text,
                            struct complaint *complaint);
+
+/* Syncs the locked folder. */
+enum err locked_file_sync(const struct locked_file *file, struct complaint *complaint);

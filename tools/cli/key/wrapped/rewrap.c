@@ -82,16 +82,6 @@ static enum err gather_facts(struct rewrapping *job, struct complaint *complaint
 
 /* ---- writing */
 
-static enum err sync_folder(const struct rewrapping *job, struct complaint *complaint)
-{
-	if (fsync(job->file.folder) == 0)
-		return ERR_OK;
-	return complain(complaint, ERR_IO,
-	                "its folder cannot be synced: %s; keep the earlier version of the key, and "
-	                "repeat the command",
-	                strerror(errno));
-}
-
 static enum err save_earlier(struct rewrapping *job, struct complaint *complaint)
 {
 	if (job->is_earlier_foreign)
@@ -106,20 +96,18 @@ static enum err save_earlier(struct rewrapping *job, struct complaint *complaint
 	return err;
 }
 
-/* The folder is also synced where nothing was written: an earlier run may have been killed just
- * after it had renamed a file. */
+/* The folder is synced first: an earlier run may have been killed just after it had renamed a file.
+ */
 static enum err write_files(struct rewrapping *job, struct complaint *complaint)
 {
 	enum earlier_action action = master_plan_earlier(&job->facts);
-	enum err err = action == EARLIER_SAVE ? save_earlier(job, complaint) : ERR_OK;
-	if (err == ERR_OK && job->new_text && job->facts.exists)
-		err = sync_folder(job, complaint);
+	enum err err = locked_file_sync(&job->file, complaint);
+	if (err == ERR_OK && action == EARLIER_SAVE)
+		err = save_earlier(job, complaint);
 	if (err == ERR_OK && job->new_text)
 		err = locked_file_write(&job->file, job->file.name,
 		                        (struct bytes){ job->new_text, strlen(job->new_text) },
 		                        complaint);
-	if (err == ERR_OK)
-		err = sync_folder(job, complaint);
 	if (err != ERR_OK || action != EARLIER_REMOVE)
 		return err;
 	if (job->is_earlier_different)

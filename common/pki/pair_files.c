@@ -1,0 +1,84 @@
+#include "common/pki/pair_files.h"
+#include "common/pki/authority_change.h"
+#include <string.h>
+
+/* The drafts, in the order in which they replace their files. */
+enum pair_step { STEP_BOTH_CERTIFICATES, STEP_KEY, STEP_CERTIFICATE, STEP_COUNT };
+
+/* Either `certificates` or `key` may be NULL. */
+static enum err write_draft(const struct pki_pair *pair, const pki_certificates *certificates,
+                            const EVP_PKEY *key, struct file_draft *out,
+                            struct complaint *complaint)
+{
+	struct buf text = { .size_max = PKI_CERTIFICATES_SIZE_MAX };
+	struct secret *key_text = NULL;
+	enum err err = pki_certificates_encode(certificates, &text, complaint);
+	if (err == ERR_OK && key)
+		err = pki_key_encode(key, &key_text, complaint);
+	if (key_text)
+		buf_add(&text, key_text->data, key_text->size);
+	if (text.failed)
+		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	const char *path = key ? pair->key_file : pair->certificate_file;
+	struct file_options options = { .access = key ? pair->key_access
+		                                      : pair->certificate_access };
+	struct bytes content = { text.data, text.size };
+	if (err == ERR_OK && !file_draft_write(path, content, &options, out))
+		err = file_report(path, complaint);
+
+	secret_destroy(key_text);
+	buf_finish(&text);
+	return err;
+}
+
+/* If the certificate's file is missing or damaged, there is no working pair to preserve. */
+static enum err draft_both_certificates(const struct pki_pair *pair, struct file_draft *out,
+                                        struct complaint *complaint)
+{
+	struct complaint ignored;
+	pki_certificates *present = NULL;
+	if (pki_certificates_read(pair->certificate_file, &present, &ignored) != ERR_OK)
+		return ERR_OK;
+
+	pki_certificates *both = authority_list_combine(present, pair->chain, NULL);
+	enum err err = both ? write_draft(pair, both, NULL, out, complaint)
+	                    : complain(complaint, ERR_NO_MEMORY, "out of memory");
+	pki_certificates_free(both);
+	pki_certificates_free(present);
+	return err;
+}
+
+static bool is_one_file(const struct pki_pair *pair)
+{
+	struct path certificate = file_resolve(pair->certificate_file);
+	return strcmp(certificate.text, file_resolve(pair->key_file).text) == 0;
+}
+
+static enum err write_drafts(const struct pki_pair *pair, struct file_draft drafts[STEP_COUNT],
+                             struct complaint *complaint)
+{
+	if (!pair->key || is_one_file(pair))
+		return write_draft(pair, pair->chain, pair->key, &drafts[STEP_CERTIFICATE],
+		                   complaint);
+
+	enum err err = write_draft(pair, pair->chain, NULL, &drafts[STEP_CERTIFICATE], complaint);
+	if (err == ERR_OK)
+		err = draft_both_certificates(pair, &drafts[STEP_BOTH_CERTIFICATES], complaint);
+	if (err == ERR_OK)
+		err = write_draft(pair, NULL, pair->key, &drafts[STEP_KEY], complaint);
+	return err;
+}
+
+enum err pki_pair_save(const struct pki_pair *pair, struct complaint *complaint)
+{
+	struct file_draft drafts[STEP_COUNT] = { 0 };
+	enum err err = write_drafts(pair, drafts, complaint);
+
+	for (size_t step = 0; step < STEP_COUNT; step++) {
+		if (err == ERR_OK && !file_draft_commit(&drafts[step]))
+			err = file_report(drafts[step].place.path.text, complaint);
+		file_draft_close(&drafts[step]);
+	}
+	return err;
+}
