@@ -119,6 +119,9 @@ enum err target_open(struct export_target *target, const char *path, const char 
 		                          .fd = path ? -1 : STDOUT_FILENO,
 		                          .lock_fd = -1 };
 	head_init(&target->head);
+	if (path && file_check_links(path, complaint) != ERR_OK)
+		return ERR_CONFIG;
+
 	enum err err = head_path ? lock_head(target, complaint) : ERR_OK;
 	if (err == ERR_OK && head_path && has_content(head_path))
 		err = head_load(head_path, &target->head, complaint);
