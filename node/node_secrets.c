@@ -1,5 +1,6 @@
 /* A node's secrets: the cluster's secret and the token's PIN. */
 #include "node/node_secrets.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/secret_text.h"
 #include "common/base/text/format.h"
 #include <fnmatch.h>
@@ -65,9 +66,14 @@ enum err node_load_cluster_secret(const struct node_config *config, struct secre
 
 enum err node_read_token_pin(const char *file, struct secret **out, struct complaint *complaint)
 {
-	return secret_load(file, "CRATON_TOKEN_PIN", "token-pin", 1, 256, out, complaint) == ERR_OK
-	               ? ERR_OK
-	               : judge_file(ERR_CONFIG, file);
+	const struct pin_input input = {
+		.file = file,
+		.variable = "CRATON_TOKEN_PIN",
+		.credential = "token-pin",
+		.form = PIN_FORM_EXACT,
+	};
+	return pin_input_read(&input, out, complaint) == ERR_OK ? ERR_OK
+	                                                        : judge_file(ERR_CONFIG, file);
 }
 
 enum err node_load_token_pin(const struct node_config *config, struct secret **out,

@@ -1,13 +1,8 @@
 #include "backend/second/login_record.h"
-#include "common/base/file.h"
+#include "common/base/pin/pin_record.h"
 #include <endian.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
-#include <limits.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -27,32 +22,6 @@ struct pin_version pin_version_take(const char *pin_file)
 		                     (seconds * 1000000000) + (uint64_t)facts.st_mtim.tv_nsec };
 }
 
-/* The node must be able to use a file that a command of root has created. */
-static bool give_to_folder_owner(int fd, const char *path)
-{
-	char copy[PATH_MAX];
-	struct stat folder;
-	if (geteuid() != 0)
-		return true;
-
-	snprintf(copy, sizeof copy, "%s", path);
-	if (stat(dirname(copy), &folder) != 0)
-		return false;
-	return folder.st_uid == 0 || fchown(fd, folder.st_uid, folder.st_gid) == 0;
-}
-
-static bool open_record(struct login_record *record)
-{
-	const int flags = O_RDWR | O_CLOEXEC | O_NOFOLLOW;
-	record->fd = open(record->path, flags | O_CREAT | O_EXCL, 0600);
-	if (record->fd >= 0 && !give_to_folder_owner(record->fd, record->path))
-		return false;
-	if (record->fd < 0 && errno == EEXIST)
-		record->fd = open(record->path, flags);
-
-	return record->fd >= 0 && flock(record->fd, LOCK_EX) == 0;
-}
-
 static void close_record(struct login_record *record)
 {
 	if (record->fd >= 0)
@@ -60,13 +29,14 @@ static void close_record(struct login_record *record)
 	record->fd = -1;
 }
 
-static bool read_state(struct login_record *record)
+static bool open_record(struct login_record *record)
 {
 	struct stored_login stored;
-	ssize_t size = pread(record->fd, &stored, sizeof stored, 0);
+	size_t size = sizeof stored;
+	record->fd = pin_record_open(record->path, &stored, &size);
 	record->state = LOGIN_STATE_UNPROVEN;
-	if (size <= 0)
-		return size == 0;
+	if (record->fd < 0 || size == 0)
+		return record->fd >= 0;
 
 	if (size != sizeof stored || be64toh(stored.state) > LOGIN_STATE_REFUSED) {
 		errno = EBADMSG;
@@ -79,16 +49,19 @@ static bool read_state(struct login_record *record)
 	return true;
 }
 
-/* The write is in place, so after the first one it also works on a full disk. */
-static bool write_state(const struct login_record *record, enum login_state state)
+static struct stored_login encode_state(const struct login_record *record, enum login_state state)
 {
-	const struct stored_login stored = {
+	return (struct stored_login){
 		.inode = htobe64(record->version.inode),
 		.modified_ns = htobe64(record->version.modified_ns),
 		.state = htobe64(state),
 	};
-	return pwrite(record->fd, &stored, sizeof stored, 0) == sizeof stored &&
-	       fdatasync(record->fd) == 0;
+}
+
+static bool write_state(const struct login_record *record, enum login_state state)
+{
+	const struct stored_login stored = encode_state(record, state);
+	return pin_record_write(record->fd, &stored, sizeof stored);
 }
 
 static enum err complain_of_file(const struct login_record *record, struct complaint *complaint)
@@ -128,7 +101,7 @@ static enum err consult_record(struct login_record *record, struct complaint *co
 	if (!record->path)
 		return ERR_OK;
 
-	if (!open_record(record) || !read_state(record))
+	if (!open_record(record))
 		return complain_of_file(record, complaint);
 	if (record->state == LOGIN_STATE_UNANSWERED || record->state == LOGIN_STATE_REFUSED)
 		return complain_of_pin(record, complaint);
@@ -142,13 +115,14 @@ enum err login_record_check(struct login_record *record, struct complaint *compl
 	return err;
 }
 
-static bool write_beginning(const struct login_record *record)
+static bool write_beginning(struct login_record *record)
 {
 	if (record->state == LOGIN_STATE_ACCEPTED)
 		return write_state(record, LOGIN_STATE_UNPROVEN);
 
-	/* The file may be new. */
-	return file_sync_folder_of(record->path) && write_state(record, LOGIN_STATE_UNANSWERED);
+	const struct stored_login stored = encode_state(record, LOGIN_STATE_UNANSWERED);
+	record->fd = pin_record_reserve(record->fd, record->path, &stored, sizeof stored);
+	return record->fd >= 0;
 }
 
 enum err login_record_begin(struct login_record *record, struct complaint *complaint)

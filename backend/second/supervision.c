@@ -2,14 +2,13 @@
 #include "backend/second/channel.h"
 #include "backend/second/login_record.h"
 #include "backend/second/second_private.h"
+#include "common/base/pin/pin_input.h"
 #include "common/messages/bytes.h"
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-#define SECOND_PIN_SIZE_MAX 256
 
 /* A step of opening makes many calls, so it has this multiple of the limit for one call. */
 #define STEP_LIMIT_FACTOR 6
@@ -55,8 +54,8 @@ static enum err load_pin(struct supervision *run)
 		return ERR_OK;
 
 	struct complaint why = { "" };
-	enum err err = secret_load(config->pin_file, NULL, NULL, 1, SECOND_PIN_SIZE_MAX, &run->pin,
-	                           &why);
+	const struct pin_input input = { .file = config->pin_file, .form = PIN_FORM_EXACT };
+	enum err err = pin_input_read(&input, &run->pin, &why);
 	if (err != ERR_OK)
 		return complain(run->complaint, err, "pin_file in [resident]: %s", why.text);
 

@@ -1,37 +1,17 @@
 #include "node/config/so_pin.h"
 #include "common/base/path.h"
-#include "common/base/terminal/prompt.h"
-#include <errno.h>
+#include "common/base/pin/pin_input.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
-
-#define SIZE_MAX_PIN 256
-
-enum err pin_read(int fd, struct secret **out, struct complaint *complaint)
-{
-	uint8_t pin[SIZE_MAX_PIN];
-	size_t size = 0;
-	ssize_t got = 1;
-	while (size < sizeof pin && (got = read(fd, pin + size, sizeof pin - size)) != 0 &&
-	       (got > 0 || errno == EINTR))
-		size += got > 0 ? (size_t)got : 0;
-	bool is_read = got == 0 && size > 0;
-	*out = is_read ? secret_create(pin, size) : NULL;
-	secret_wipe(pin, sizeof pin);
-	if (!is_read)
-		return complain(complaint, ERR_CONFIG,
-		                "descriptor %d: no PIN of at most %d bytes can be read there", fd,
-		                SIZE_MAX_PIN - 1);
-	return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
-}
 
 static bool is_same_pin(const char *pin, const char *file, const char *variable)
 {
 	struct secret *other = NULL;
-	bool is_same = secret_load(file, variable, NULL, 1, SIZE_MAX_PIN, &other,
-	                           &(struct complaint){ "" }) == ERR_OK &&
+	const struct pin_input input = { .file = file,
+		                         .variable = variable,
+		                         .form = PIN_FORM_EXACT };
+	bool is_same = pin_input_read(&input, &other, NULL) == ERR_OK &&
 	               secret_equal(other->data, other->size, pin, strlen(pin));
 	secret_destroy(other);
 	return is_same;
@@ -56,27 +36,35 @@ static const char *choose_variable(void)
 	                                                                   : SO_PIN_VARIABLE;
 }
 
+static enum err read_stored_pin(const char *file, struct secret **out, struct complaint *complaint)
+{
+	const struct pin_input input = {
+		.file = file,
+		.variable = choose_variable(),
+		.credential = "so-pin",
+		.form = PIN_FORM_EXACT,
+	};
+	return pin_input_read(&input, out, complaint);
+}
+
 void so_pin_hold(struct so_pin_source *source)
 {
-	struct complaint unasked;
 	if (source->fd < 0 && !source->held)
-		secret_load(source->file, choose_variable(), "so-pin", 1, SIZE_MAX_PIN,
-		            &source->held, &unasked);
+		read_stored_pin(source->file, &source->held, NULL);
 }
 
 enum err so_pin_load(const struct node_config *config, const struct so_pin_source *source,
                      struct secret **out, struct complaint *complaint)
 {
-	struct complaint why = { "" }, unasked;
+	struct complaint why = { "" };
 	char question[256];
 	if (source->fd >= 0)
-		return pin_read(source->fd, out, complaint);
+		return pin_input_receive(source->fd, out, complaint);
 	if (source->held)
 		return (*out = secret_copy(source->held))
 		               ? ERR_OK
 		               : complain(complaint, ERR_NO_MEMORY, "out of memory");
-	enum err err = secret_load(source->file, choose_variable(), "so-pin", 1, SIZE_MAX_PIN, out,
-	                           &why);
+	enum err err = read_stored_pin(source->file, out, &why);
 	if (config->is_spare)
 		snprintf(question, sizeof question, "SO PIN of token %s (%.180s)", config->name,
 		         config->uri);
@@ -84,7 +72,7 @@ enum err so_pin_load(const struct node_config *config, const struct so_pin_sourc
 		snprintf(question, sizeof question, "SO PIN of this node's token (%.200s)",
 		         config->uri);
 	if (err == ERR_NOT_FOUND &&
-	    prompt_secret(question, 1, SIZE_MAX_PIN, out, &unasked) == ERR_OK)
+	    pin_input_read(&(struct pin_input){ .question = question }, out, NULL) == ERR_OK)
 		return ERR_OK;
 	if (err == ERR_OK)
 		return ERR_OK;

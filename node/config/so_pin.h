@@ -20,11 +20,6 @@ struct so_pin_source {
 	struct secret *held;
 };
 
-/* Reads a PIN from `fd` up to the end of the file, so the writing process must close its end. The
- * caller destroys *out. Returns ERR_CONFIG if the PIN is empty, unreadable or longer than 255
- * bytes, or ERR_NO_MEMORY. */
-enum err pin_read(int fd, struct secret **out, struct complaint *complaint);
-
 /* Reads the SO PIN into source->held, if it is in a file, the environment or a credential. Call
  * this before the process gives up the rights that it needs to read the PIN. Never prompts, and
  * ignores failures. */

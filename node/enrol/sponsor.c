@@ -2,6 +2,7 @@
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain_list.h"
 #include "backend/worker/worker.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/log/log.h"
 #include "node/config/so_pin_guard.h"
@@ -14,7 +15,6 @@
 #include <sysexits.h>
 
 #define WORKER_VERB "wrap-domain-keys" /* the worker's only argument */
-#define PIN_SIZE_MAX 255
 
 enum err sponsor_confirm_level(const struct enrol_request *request, enum domain_level own,
                                const char *accepted, struct complaint *complaint)

@@ -2,10 +2,8 @@
  * the domain; the slot's serial and the role are in it, so that one slot's verifier is no use in another. */
 #pragma once
 #include "backend/domain/domain.h"
+#include "common/base/pin/pin_input.h"
 #include "store/directory.h"
-
-#define PIN_SIZE_MIN 4   /* bytes */
-#define PIN_SIZE_MAX 255
 
 struct pin_about {
 	const char *serial;      /* of the slot */

@@ -1,6 +1,7 @@
 #include "node/pin/pin_check.h"
 #include "backend/token/provision.h"
 #include "backend/worker/worker.h"
+#include "common/base/pin/pin_record.h"
 #include "common/base/secret_text.h"
 #include "node/node_secrets.h"
 #include <errno.h>
@@ -167,7 +168,7 @@ static void run_trial(struct pin_trial *trial)
 		trial->history.file_verdict = (uint8_t)result.verdict;
 	}
 	if (fd >= 0)
-		pin_history_write(fd, &trial->history);
+		pin_record_write(fd, &trial->history, sizeof trial->history);
 	send_result(&result);
 	module_close(&trial->module);
 	if (fd >= 0)

@@ -44,17 +44,9 @@ void pin_history_note_login(struct pin_history *history, const struct id *digest
 /* Clears the list of refused PINs and history->is_count_low. Changes only the copy in memory. */
 void pin_history_forget_refusals(struct pin_history *history);
 
-/* Opens or creates the file in `state_folder` that records the PINs which the token has refused,
- * waits for its lock and reads it into `out`. Also writes it once, to be sure that a refusal can be
- * recorded later. Returns the descriptor, which the caller closes to release the lock. Returns -1
- * with errno set on failure. */
+/* Opens, reads and reserves the file in `state_folder` (common/base/pin/pin_record.h). Returns the
+ * descriptor, which the caller closes to release the lock, or -1 with errno set. */
 int pin_history_open(const char *state_folder, struct pin_history *out);
 
-/* Opens and locks the file in `state_folder` that records the PINs which the token has refused, and
- * reads it into `out`. Returns the descriptor, which the caller closes to release the lock. Returns
- * -1 with errno set on failure, also if the file does not exist or is locked already. */
+/* Only opens and reads the file. Also fails if it does not exist, or is locked already. */
 int pin_history_open_existing(const char *state_folder, struct pin_history *out);
-
-/* Writes `history` to the open file and syncs it. The write is in place, so it also works on a full
- * disk. Returns false on failure. */
-bool pin_history_write(int fd, const struct pin_history *history);

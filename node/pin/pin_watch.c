@@ -1,5 +1,6 @@
 #include "node/pin/pin_watch.h"
 #include "common/base/log/log.h"
+#include "common/base/pin/pin_record.h"
 #include "common/base/routine.h"
 #include "common/base/wait.h"
 #include "node/node_secrets.h"
@@ -320,7 +321,7 @@ static void record_login(const struct node *node, const struct secret *pin)
 	struct id digest = pin_history_digest(node->cluster_secret, pin);
 	if (history.is_count_low || pin_history_has_refusal(&history, &digest)) {
 		pin_history_note_login(&history, &digest);
-		pin_history_write(fd, &history);
+		pin_record_write(fd, &history, sizeof history);
 	}
 	close(fd);
 }

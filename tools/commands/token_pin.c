@@ -1,8 +1,7 @@
 #include "common/base/write/draft.h"
 #include "common/base/path.h"
+#include "common/base/pin/pin_input.h"
 #include "tools/commands/commands_private.h"
-#include "common/base/terminal/prompt.h"
-#include "common/base/secret_text.h"
 #include "common/base/text/shell_word.h"
 #include "common/base/state/state_folder.h"
 #include "node/config/service_user.h"
@@ -16,8 +15,6 @@
 #include <sys/file.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
-
-#define TOKEN_PIN_SIZE_MAX 255
 
 /* The secrets as the service would get them, read while the process may still be root. */
 struct held_secrets {
@@ -116,11 +113,10 @@ static enum err read_new_pin(const struct node_config *config, const char *file,
                              struct secret **out, struct complaint *complaint)
 {
 	char question[128];
-	if (file)
-		return secret_text_load(file, NULL, NULL, 1, TOKEN_PIN_SIZE_MAX, out, complaint);
 	snprintf(question, sizeof question, "New user PIN of the token of node %.64s",
 	         config->name);
-	return prompt_new_secret(question, 1, TOKEN_PIN_SIZE_MAX, out, complaint);
+	const struct pin_input input = { .file = file, .question = question, .form = PIN_FORM_NEW };
+	return pin_input_read(&input, out, complaint);
 }
 
 /* Written before the token changes, so that a full or read-only disk stops the command in time. */

@@ -3,6 +3,7 @@
  * exists is kept. */
 #include "common/pki/pair_files.h"
 #include "common/base/id.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/text/format.h"
 #include "tools/setup/setup_private.h"
 #include "common/base/text/shell_word.h"
@@ -372,8 +373,9 @@ static enum err copy_so_pin(struct setup *setup)
 	struct path text = path_format(
 		"[token]\nserial = %.*s\n",
 		(int)token_text_size(serial, sizeof setup->report.token.serialNumber), serial);
-	enum err err = secret_load(file.text, NULL, NULL, 1, SETUP_PIN_SIZE_MAX, &pin,
-	                           &setup->complaint);
+	enum err err =
+		pin_input_read(&(struct pin_input){ .file = file.text, .form = PIN_FORM_EXACT },
+	                       &pin, &setup->complaint);
 	if (err == ERR_OK)
 		err = setup_write(setup,
 		                  path_format("%s/token-%s.so-pin", setup->authority_files.folder,

@@ -3,8 +3,7 @@
 #include "backend/token/softhsm_files.h"
 #include "common/base/file.h"
 #include "common/base/id.h"
-#include "common/base/secret_text.h"
-#include "common/base/terminal/prompt.h"
+#include "common/base/pin/pin_input.h"
 #include "common/cryptoki/disclosure.h"
 #include "tools/setup/setup_private.h"
 #include <dirent.h>
@@ -14,8 +13,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define PIN_SIZE_MIN 4 /* SoftHSM's limits */
-#define PIN_SIZE_MAX 255
 #define TOKEN_FILE_SIZE_MAX 65536
 
 /* ---- --softhsm */
@@ -62,15 +59,19 @@ static enum err choose_pin(struct setup *setup, const char *file, const char *va
                            struct path stored, struct secret **out, bool *is_given)
 {
 	char text[ID_TEXT_SIZE];
-	enum err err = secret_text_load(file, variable, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, out,
-	                                &setup->complaint);
+	const struct pin_input given = {
+		.file = file, .variable = variable, .form = PIN_FORM_NEW, .size_min = PIN_SIZE_MIN
+	};
+	const struct pin_input earlier = { .file = stored.text,
+		                           .form = PIN_FORM_EXACT,
+		                           .size_min = PIN_SIZE_MIN };
+	enum err err = pin_input_read(&given, out, &setup->complaint);
 	if (is_given)
 		*is_given = err == ERR_OK;
 	if (err != ERR_NOT_FOUND)
 		return err;
 	if (path_exists(stored))
-		return secret_load(stored.text, NULL, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, out,
-		                   &setup->complaint);
+		return pin_input_read(&earlier, out, &setup->complaint);
 	struct id random = id_random();
 	id_text(&random, text);
 	*out = secret_create(text, strlen(text));
@@ -112,16 +113,20 @@ static enum err create_token(struct setup *setup, const char *label)
 static enum err ask_spare_pin(struct setup *setup, const char *file, const char *title,
                               const char *label, struct secret **out)
 {
-	if (file)
-		return secret_text_load(file, NULL, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, out,
-		                        &setup->complaint);
-	if (!setup_has_terminal())
+	if (!file && !setup_has_terminal())
 		return complain(
 			&setup->complaint, ERR_CONFIG,
 			"the new token %s needs PINs; give --pin-file FILE and --so-pin-file FILE",
 			label);
-	return prompt_new_secret(path_format("Choose the %s of token %s", title, label).text,
-	                         PIN_SIZE_MIN, PIN_SIZE_MAX, out, &setup->complaint);
+
+	struct path question = path_format("Choose the %s of token %s", title, label);
+	const struct pin_input input = {
+		.file = file,
+		.question = question.text,
+		.form = PIN_FORM_NEW,
+		.size_min = PIN_SIZE_MIN,
+	};
+	return pin_input_read(&input, out, &setup->complaint);
 }
 
 /* Its folder may lie beside the backups, so the operator chooses and keeps the PINs. */

@@ -1,7 +1,9 @@
 #include "common/base/pin/pin_input.h"
 #include "common/base/secret_text.h"
 #include "common/base/terminal/prompt.h"
+#include <ctype.h>
 #include <errno.h>
+#include <string.h>
 #include <unistd.h>
 
 #define PRESENT_SIZE_MAX (PIN_SIZE_MAX + 1)
@@ -66,6 +68,15 @@ enum err pin_input_receive(int fd, struct secret **out, struct complaint *compla
 	pin->size = size;
 	*out = pin;
 	return ERR_OK;
+}
+
+const char *pin_input_find_white_space(const struct secret *pin)
+{
+	if (memchr(pin->data, '\r', pin->size) || memchr(pin->data, '\n', pin->size))
+		return "has several lines, and all are part of the PIN";
+	if (isblank(pin->data[0]) || isblank(pin->data[pin->size - 1]))
+		return "begins or ends with a blank, which is part of the PIN";
+	return NULL;
 }
 
 void pin_input_try_forms(const struct secret *exact, pin_sender *send, void *context)

@@ -52,6 +52,10 @@ enum err pin_input_read(const struct pin_input *input, struct secret **out,
  * ERR_CONFIG if they cannot be read, or their size is wrong. */
 enum err pin_input_receive(int fd, struct secret **out, struct complaint *complaint);
 
+/* Returns the end of a warning if a new PIN has white space that may not be meant, else NULL. The
+ * name of its source goes before it. */
+const char *pin_input_find_white_space(const struct secret *pin);
+
 /* Sends one form of a PIN, which is valid only during the call. Returns true if it was wrong. */
 typedef bool pin_sender(void *context, const struct secret *pin);
 

@@ -1,4 +1,4 @@
-# The commands of the renewal timers.
+# The commands of the packaged timers.
 foreach name, about : {
   'contested renewal': ['contest', [], []],
   'contested renewal beside 0.4.0': ['contest', ['0.4.0'], ['integration']],

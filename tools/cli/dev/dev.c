@@ -2,6 +2,7 @@
 #include "tools/cli/dev/dev.h"
 #include "common/base/file.h"
 #include "common/base/path.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/text/shell_word.h"
 #include "common/wire/levels.h"
 #include "tools/cli/dev/dev_resident.h"
@@ -18,7 +19,6 @@
 #include <unistd.h>
 
 #define LOOK_EVERY_MS 20
-#define PIN_SIZE_MAX 255
 
 /* A cluster that is there, and a command's hold on it: two must not make, start, stop or
  * destroy it at once. */
@@ -89,11 +89,11 @@ static enum err make_slot(const struct dev *dev, struct complaint *complaint)
 	                               complaint);
 	if (err != ERR_OK)
 		return err;
-	err = secret_load(dev_path(dev, NULL, "slot.so-pin"), NULL, NULL, 1, PIN_SIZE_MAX, &so_pin,
-	                  complaint);
+	err = pin_input_read(&(struct pin_input){ .file = dev_path(dev, NULL, "slot.so-pin") },
+	                     &so_pin, complaint);
 	if (err == ERR_OK)
-		err = secret_load(dev_path(dev, NULL, "slot.pin"), NULL, NULL, 1, PIN_SIZE_MAX,
-		                  &pin, complaint);
+		err = pin_input_read(&(struct pin_input){ .file = dev_path(dev, NULL, "slot.pin") },
+		                     &pin, complaint);
 	if (err == ERR_OK && dev->resident != DEV_RESIDENT_NONE)
 		err = await_gate(dev, &admin, complaint);
 	if (err == ERR_OK)

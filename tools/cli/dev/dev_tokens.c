@@ -1,19 +1,19 @@
 /* The nodes' tokens, made through the PKCS#11 module itself with pkcs11-tool, so that any
  * module will do; NSS's with certutil. PINs travel in the environment, never on a command line. */
 #include "tools/cli/dev/dev_tokens.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/secret.h"
 #include "tools/cli/dev/spawn.h"
 #include <assert.h>
 #include <string.h>
 #include <unistd.h>
 
-#define PIN_SIZE_MAX 255
-
 static enum err load_pin(const char *path, const char *name, char *pair, size_t size,
                          struct complaint *complaint)
 {
 	struct secret *secret = NULL;
-	enum err err = secret_load(path, NULL, NULL, 1, PIN_SIZE_MAX, &secret, complaint);
+	enum err err = pin_input_read(&(struct pin_input){ .file = path, .form = PIN_FORM_EXACT },
+	                              &secret, complaint);
 	if (err == ERR_OK)
 		snprintf(pair, size, "%s=%.*s", name, (int)secret->size,
 		         (const char *)secret->data);

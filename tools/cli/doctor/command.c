@@ -1,12 +1,10 @@
 /* craton doctor: the command and its output. */
 #include "common/base/escape.h"
-#include "common/base/terminal/prompt.h"
+#include "common/base/pin/pin_input.h"
 #include "tools/cli/doctor/doctor.h"
 #include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-#define PIN_SIZE_MAX 255
 
 static const char *describe_outcome(const struct doctor *doctor, size_t errors)
 {
@@ -110,10 +108,13 @@ json_t *doctor_to_json(const struct doctor *doctor)
 static enum err load_pin(const struct options *options, struct secret **pin,
                          struct complaint *complaint)
 {
-	if (options->pin_file || getenv("CRATON_PIN"))
-		return secret_load(options->pin_file, "CRATON_PIN", NULL, 1, PIN_SIZE_MAX, pin,
-		                   complaint);
-	return prompt_secret("User PIN of the slot", 1, PIN_SIZE_MAX, pin, complaint);
+	const struct pin_input input = {
+		.file = options->pin_file,
+		.variable = "CRATON_PIN",
+		.question = "User PIN of the slot",
+		.form = PIN_FORM_EXACT,
+	};
+	return pin_input_read(&input, pin, complaint);
 }
 
 COMMAND(doctor_run)(const struct options *options, struct complaint *complaint)

@@ -3,6 +3,7 @@
  * and neither is shown here. */
 #include "common/base/crypto/fingerprint.h"
 #include "common/base/path.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/file.h"
 #include "tools/cli/member/member.h"
@@ -14,8 +15,6 @@
 
 /* CRATON_SO_PIN is a virtual slot's, and a token may lock itself for good after a few wrong ones */
 #define SO_PIN_VARIABLE "CRATON_TOKEN_SO_PIN"
-#define PIN_SIZE_MIN 1
-#define PIN_SIZE_MAX 255
 
 /* ---- the sponsor's PIN */
 
@@ -101,7 +100,8 @@ static enum err ask_pin(const struct sponsor_token *token, struct secret **pin,
 		        "If --softhsm has chosen this PIN, it is in %s/token.%s on the host of "
 		        "%s.\n",
 		        folder.text, kind, token->node);
-	enum err err = prompt_secret(question.text, PIN_SIZE_MIN, PIN_SIZE_MAX, pin, complaint);
+	enum err err = pin_input_read(&(struct pin_input){ .question = question.text }, pin,
+	                              complaint);
 	return err == ERR_OK
 	               ? ERR_OK
 	               : complain(complaint, err, "%s. Repeat the command with --%s-file FILE",
@@ -128,14 +128,18 @@ enum err sponsor_token_prepare(struct admin *admin, const struct options *option
 		        "recording. ML-KEM needs OpenSSL 3.5 and a release after 0.2.0 at both "
 		        "ends\n",
 		        token->node, token->classical_peer);
+
+	struct pin_input input = { .file = file,
+		                   .variable = SO_PIN_VARIABLE,
+		                   .form = PIN_FORM_EXACT };
 	if (file || getenv(SO_PIN_VARIABLE))
-		return secret_load(file, SO_PIN_VARIABLE, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX, pin,
-		                   complaint);
+		return pin_input_read(&input, pin, complaint);
+
 	token->is_pin_stored = needs_so_pin(token) &&
 	                       find_stored_pin(admin, token->node, &stored) &&
 	                       !is_of_other_token(admin, &stored, token);
-	return token->is_pin_stored ? secret_load(stored.text, NULL, NULL, PIN_SIZE_MIN,
-	                                          PIN_SIZE_MAX, pin, complaint)
+	input.file = stored.text;
+	return token->is_pin_stored ? pin_input_read(&input, pin, complaint)
 	                            : ask_pin(token, pin, complaint);
 }
 

@@ -287,19 +287,17 @@ static enum err create_or_find(struct admin *admin, struct new_slot *slot, bool 
 static enum err read_pins_and_create(struct admin *admin, const struct options *options,
                                      struct new_slot *slot, struct complaint *complaint)
 {
-	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN",
-		                       "PIN of the security officer" };
-	const struct pin_origin user = { options->pin_file, "CRATON_PIN", "PIN of the user" };
 	struct secret *so_pin = NULL, *pin = NULL;
-	enum err err = slot_pin_read_new(&so, &so_pin, complaint);
+	enum err err = slot_pin_read_new(options->so_pin_file, "CRATON_SO_PIN",
+	                                 "PIN of the security officer", &so_pin, complaint);
 	if (err == ERR_OK)
-		err = slot_pin_read_new(&user, &pin, complaint);
+		err = slot_pin_read_new(options->pin_file, "CRATON_PIN", "PIN of the user", &pin,
+		                        complaint);
 	slot->so_pin = so_pin;
 	slot->pin = pin;
 	if (err == ERR_OK)
 		err = create_or_find(admin, slot,
-		                     slot_pin_is_typed(&so) || slot_pin_is_typed(&user) ||
-		                             isatty(STDOUT_FILENO),
+		                     !so_pin->origin || !pin->origin || isatty(STDOUT_FILENO),
 		                     complaint);
 	secret_destroy(pin);
 	secret_destroy(so_pin);

@@ -1,18 +1,12 @@
 /* craton slot pin, and craton slot reset-so-pin. */
-#include "common/base/terminal/prompt.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/secret_text.h"
 #include "common/wire/levels.h"
 #include "tools/cli/slot/slots.h"
 #include "common/cryptoki/cryptoki.h"
-#include <ctype.h>
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#define PIN_SIZE_MIN 4
-#define PIN_SIZE_MAX 255
-#define RAW_SIZE_MAX 4096 /* bytes of a file, with an editor's additions */
 #define USER CRATON__ROLE__ROLE_USER
 #define SO CRATON__ROLE__ROLE_SO
 
@@ -23,64 +17,83 @@ static const char *name_role(Craton__Role role)
 
 /* ---- reading */
 
-bool slot_pin_is_typed(const struct pin_origin *origin)
+static const char *find_addition(struct pin_input input)
 {
-	return !origin->file && !getenv(origin->variable);
+	struct secret *exact = NULL;
+	input.form = PIN_FORM_EXACT;
+	if (pin_input_read(&input, &exact, NULL) != ERR_OK)
+		return NULL;
+
+	const char *addition = secret_text_find_addition(exact);
+	secret_destroy(exact);
+	return addition;
 }
 
-static void report_addition(const struct pin_origin *origin)
+enum err slot_pin_read_new(const char *file, const char *variable, const char *question,
+                           struct secret **out, struct complaint *complaint)
 {
-	struct secret *raw = NULL;
-	const char *addition = secret_load(origin->file, origin->variable, NULL, 1, RAW_SIZE_MAX,
-	                                   &raw, NULL) == ERR_OK
-	                               ? secret_text_find_addition(raw)
-	                               : NULL;
-	if (addition)
-		fprintf(stderr, "craton: note: %s has %s; the PIN is the text alone\n",
-		        origin->file ? origin->file : origin->variable, addition);
-	secret_destroy(raw);
-}
-
-enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out,
-                           struct complaint *complaint)
-{
-	if (slot_pin_is_typed(origin))
-		return prompt_new_secret(origin->question, PIN_SIZE_MIN, PIN_SIZE_MAX, out,
-		                         complaint);
-	enum err err = secret_text_load(origin->file, origin->variable, NULL, PIN_SIZE_MIN,
-	                                PIN_SIZE_MAX, out, complaint);
-	if (err != ERR_OK)
+	const struct pin_input input = {
+		.file = file,
+		.variable = variable,
+		.question = question,
+		.form = PIN_FORM_NEW,
+		.size_min = PIN_SIZE_MIN,
+	};
+	enum err err = pin_input_read(&input, out, complaint);
+	if (err != ERR_OK || !(*out)->origin)
 		return err;
-	report_addition(origin);
-	const char *source = origin->file ? origin->file : origin->variable;
-	if (memchr((*out)->data, '\r', (*out)->size) || memchr((*out)->data, '\n', (*out)->size))
-		fprintf(stderr,
-		        "craton: warning: %s has several lines, and all are part of the PIN\n",
-		        source);
-	else if (isblank((*out)->data[0]) || isblank((*out)->data[(*out)->size - 1]))
-		fprintf(stderr,
-		        "craton: warning: %s begins or ends with a blank, which is part of the "
-		        "PIN\n",
-		        source);
+
+	const char *source = file ? file : variable;
+	const char *addition = find_addition(input), *warning = pin_input_find_white_space(*out);
+	if (addition)
+		fprintf(stderr, "craton: note: %s has %s; the PIN is the text alone\n", source,
+		        addition);
+	if (warning)
+		fprintf(stderr, "craton: warning: %s %s\n", source, warning);
 	return ERR_OK;
 }
 
 enum err slot_pin_read(const struct pin_origin *origin, struct secret **out,
                        struct complaint *complaint)
 {
-	if (slot_pin_is_typed(origin))
-		return prompt_secret(origin->question, PIN_SIZE_MIN, PIN_SIZE_MAX, out, complaint);
-	return secret_load(origin->file, origin->variable, NULL, PIN_SIZE_MIN, RAW_SIZE_MAX, out,
-	                   complaint);
+	const struct pin_input input = {
+		.file = origin->file,
+		.variable = origin->variable,
+		.question = origin->question,
+		.form = PIN_FORM_EXACT,
+		.size_min = PIN_SIZE_MIN,
+	};
+	return pin_input_read(&input, out, complaint);
+}
+
+static enum err read_current_pin(const struct options *options, Craton__Role role,
+                                 struct secret **out, struct complaint *complaint)
+{
+	struct pin_input input = {
+		.file = options->pin_file,
+		.variable = "CRATON_PIN",
+		.question = "Current PIN of the user",
+		.form = PIN_FORM_EXACT,
+		.size_min = PIN_SIZE_MIN,
+	};
+	if (role == SO) {
+		input.file = options->so_pin_file;
+		input.variable = "CRATON_SO_PIN";
+		input.question = "Current PIN of the security officer";
+	}
+	return pin_input_read(&input, out, complaint);
 }
 
 /* ---- the request */
 
 struct pin_change {
+	struct admin *admin;
+	struct complaint *complaint;
 	const Craton__SlotInfo *slot;
 	Craton__Role role, shown_role;
 	const struct secret *pin, *new_pin; /* new_pin NULL: nothing is changed */
 	uint64_t rv;                        /* the reply's return value */
+	enum err err;
 	bool has_ended_logins;
 };
 
@@ -129,51 +142,43 @@ static enum err explain_refusal(const struct pin_change *change, struct complain
 	return ERR_REFUSED;
 }
 
-static enum err send_change(struct admin *admin, struct pin_change *change,
-                            struct complaint *complaint)
+/* A pin_sender for a struct pin_change. */
+static bool send_change(void *context, const struct secret *pin)
 {
+	struct pin_change *change = context;
 	Craton__SlotPin body = CRATON__SLOT_PIN__INIT;
 	Craton__Request *request = REQUEST_FOR(slot_pin, &body);
 	Craton__Reply *reply = NULL;
 	body.role = change->role;
 	body.shown_role = change->shown_role;
-	body.pin = (ProtobufCBinaryData){ change->pin->size, change->pin->data };
+	body.pin = (ProtobufCBinaryData){ pin->size, pin->data };
 	if (change->new_pin)
 		body.new_pin = (ProtobufCBinaryData){ change->new_pin->size,
 			                              change->new_pin->data };
 	request->slot = change->slot->slot;
-	enum err err = admin_mutate_retrying(admin, request, &reply, complaint);
-	change->rv = admin->codes.rv;
-	change->has_ended_logins = err == ERR_OK && reply->slot_pin->has_ended_logins;
-	reply_free(reply);
-	return err == ERR_REFUSED ? explain_refusal(change, complaint) : err;
-}
 
-/* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's bytes come
- * first. */
-static enum err send_both_forms(struct admin *admin, struct pin_change *change,
-                                struct complaint *complaint)
-{
-	const struct secret *raw = change->pin;
-	enum err err = send_change(admin, change, complaint);
-	if (change->rv != CKR_PIN_INCORRECT || !secret_text_find_addition(raw))
-		return err;
-	struct secret *trimmed = secret_text_trim(raw);
-	change->pin = trimmed;
-	if (trimmed)
-		err = send_change(admin, change, complaint);
-	change->pin = raw;
-	secret_destroy(trimmed);
-	return err;
+	change->err = admin_mutate_retrying(change->admin, request, &reply, change->complaint);
+	change->rv = change->admin->codes.rv;
+	change->has_ended_logins = change->err == ERR_OK && reply->slot_pin->has_ended_logins;
+	reply_free(reply);
+	if (change->err == ERR_REFUSED)
+		explain_refusal(change, change->complaint);
+	return change->rv == CKR_PIN_INCORRECT;
 }
 
 enum err slot_pin_verify(struct admin *admin, const Craton__SlotInfo *slot, Craton__Role role,
                          const struct secret *pin, struct complaint *complaint)
 {
-	return send_change(
-		admin,
-		&(struct pin_change){ .slot = slot, .role = role, .shown_role = role, .pin = pin },
-		complaint);
+	struct pin_change change = {
+		.admin = admin,
+		.complaint = complaint,
+		.slot = slot,
+		.role = role,
+		.shown_role = role,
+		.pin = pin,
+	};
+	send_change(&change, pin);
+	return change.err;
 }
 
 /* ---- slot pin */
@@ -209,14 +214,11 @@ static void warn_if_logins_end(struct admin *admin, const struct options *option
 static enum err change_pin(struct admin *admin, const struct options *options,
                            const Craton__SlotInfo *slot, struct complaint *complaint)
 {
-	const struct pin_origin user = { options->pin_file, "CRATON_PIN",
-		                         "Current PIN of the user" };
-	const struct pin_origin so = { options->so_pin_file, "CRATON_SO_PIN",
-		                       "Current PIN of the security officer" };
-	const struct pin_origin next = { options->new_pin_file, "CRATON_NEW_PIN",
-		                         options->so ? "New PIN of the security officer"
-		                                     : "New PIN of the user" };
-	struct pin_change change = { .slot = slot,
+	const char *question = options->so ? "New PIN of the security officer"
+	                                   : "New PIN of the user";
+	struct pin_change change = { .admin = admin,
+		                     .complaint = complaint,
+		                     .slot = slot,
 		                     .role = options->so ? SO : USER,
 		                     .shown_role = options->so || options->reset ? SO : USER };
 	struct secret *pin = NULL, *new_pin = NULL;
@@ -224,13 +226,16 @@ static enum err change_pin(struct admin *admin, const struct options *options,
 		return explain_pending_so_pin(slot->slot, complaint);
 	warn_if_logins_end(admin, options, slot);
 
-	enum err err = slot_pin_read(change.shown_role == SO ? &so : &user, &pin, complaint);
+	enum err err = read_current_pin(options, change.shown_role, &pin, complaint);
 	if (err == ERR_OK)
-		err = slot_pin_read_new(&next, &new_pin, complaint);
+		err = slot_pin_read_new(options->new_pin_file, "CRATON_NEW_PIN", question, &new_pin,
+		                        complaint);
 	change.pin = pin;
 	change.new_pin = new_pin;
-	if (err == ERR_OK)
-		err = send_both_forms(admin, &change, complaint);
+	if (err == ERR_OK) {
+		pin_input_try_forms(pin, send_change, &change);
+		err = change.err;
+	}
 	if (err == ERR_OK)
 		print_result(&change);
 	secret_destroy(new_pin);
@@ -267,13 +272,12 @@ ADMIN_COMMAND(slot_pin_run)(struct admin *admin, const struct options *options,
 static enum err reset_so_pin(struct admin *admin, const struct options *options,
                              const Craton__SlotInfo *slot, struct complaint *complaint)
 {
-	const struct pin_origin origin = { options->new_pin_file, "CRATON_NEW_PIN",
-		                           "New PIN of the security officer" };
 	struct secret *pin = NULL;
 	enum err err = slots_require_level(admin, SO_PIN_RESET_LEVEL, "resets of SO PINs",
 	                                   complaint);
 	if (err == ERR_OK)
-		err = slot_pin_read_new(&origin, &pin, complaint);
+		err = slot_pin_read_new(options->new_pin_file, "CRATON_NEW_PIN",
+		                        "New PIN of the security officer", &pin, complaint);
 	if (err != ERR_OK)
 		return err;
 

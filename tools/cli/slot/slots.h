@@ -202,9 +202,6 @@ struct pin_origin {
 	const char *question;
 };
 
-/* Returns true if the PIN has to be typed, because there is no file and the variable is not set. */
-bool slot_pin_is_typed(const struct pin_origin *origin);
-
 /*
  * Reads an existing PIN of a slot. Bytes that an editor may have added, such as a byte order mark,
  * are kept, because they may be part of the PIN. The caller destroys `*out`. Returns ERR_CONFIG if
@@ -213,13 +210,10 @@ bool slot_pin_is_typed(const struct pin_origin *origin);
 enum err slot_pin_read(const struct pin_origin *origin, struct secret **out,
                        struct complaint *complaint);
 
-/*
- * Reads a new PIN for a slot. On the terminal it must be typed twice. From a file or a variable it
- * is read without the bytes that an editor may have added (common/base/secret_text.h). The caller
- * destroys `*out`. The errors are ERR_CONFIG and ERR_REFUSED.
- */
-enum err slot_pin_read_new(const struct pin_origin *origin, struct secret **out,
-                           struct complaint *complaint);
+/* Reads a new PIN for a slot with pin_input_read, and tells the administrator about bytes in the
+ * file or variable that may not be meant. */
+enum err slot_pin_read_new(const char *file, const char *variable, const char *question,
+                           struct secret **out, struct complaint *complaint);
 
 /*
  * Asks the cluster whether `pin` is the slot's PIN for `role`. Returns ERR_REFUSED if the PIN is

@@ -3,7 +3,7 @@
 #include "backend/survey/pair_trial.h"
 #include "backend/token/softhsm_files.h"
 #include "common/base/array.h"
-#include "common/base/terminal/prompt.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/text/format.h"
 #include "common/base/write/draft.h"
 #include "store/read/peek.h"
@@ -25,16 +25,16 @@
 enum err domain_load_pin(const struct node_config *config, const struct domain_options *options,
                          struct secret **out, struct complaint *complaint)
 {
-	struct complaint why, unheeded;
+	struct complaint why;
 	char question[256];
 	if (options->pin_fd >= 0)
-		return pin_read(options->pin_fd, out, complaint);
+		return pin_input_receive(options->pin_fd, out, complaint);
 	if (options->pin_file)
 		return node_read_token_pin(options->pin_file, out, complaint);
 	enum err err = node_load_token_pin(config, out, &why);
 	snprintf(question, sizeof question, "PIN of token %s (%.180s)", config->name, config->uri);
 	if (err != ERR_OK && config->is_spare && !config->pin_file &&
-	    prompt_secret(question, 1, 256, out, &unheeded) == ERR_OK)
+	    pin_input_read(&(struct pin_input){ .question = question }, out, NULL) == ERR_OK)
 		return ERR_OK;
 	if (err != ERR_OK)
 		*complaint = why;

@@ -4,7 +4,7 @@
 #include "common/base/config/config_pipe.h"
 #include "common/base/config/config_value.h"
 #include "common/base/file.h"
-#include "common/base/secret_text.h"
+#include "common/base/pin/pin_input.h"
 #include "node/login/pin.h"
 #include <errno.h>
 #include <libgen.h>
@@ -13,7 +13,6 @@
 #include <string.h>
 
 #define FILE_SIZE_MAX (1U << 20)
-#define RAW_PIN_SIZE_MAX 4096 /* bytes, with an editor's additions */
 
 static const struct pins_key {
 	const char *name;
@@ -161,30 +160,24 @@ enum err pins_file_parse(struct pins_file *file, const char *text, size_t size,
 
 /* ---- reading */
 
-static void warn_of_white_space(const struct secret *pin, const char *path)
-{
-	bool has_lines = memchr(pin->data, '\n', pin->size) || memchr(pin->data, '\r', pin->size);
-	if (has_lines || config_is_blank((char)pin->data[0]) ||
-	    config_is_blank((char)pin->data[pin->size - 1]))
-		fprintf(stderr,
-		        "cratond: warning: %s has several lines, or begins or ends with a blank; "
-		        "all of that is part of the PIN\n",
-		        path);
-}
-
 static enum err load_entry(struct pins_entry *entry, struct complaint *complaint)
 {
 	if (!entry->path)
 		return ERR_OK;
-	if (!entry->is_new)
-		return secret_load(entry->path, NULL, NULL, PIN_SIZE_MIN, RAW_PIN_SIZE_MAX,
-		                   &entry->pin, complaint);
 
-	enum err err = secret_text_load(entry->path, NULL, NULL, PIN_SIZE_MIN, PIN_SIZE_MAX,
-	                                &entry->pin, complaint);
-	if (err == ERR_OK)
-		warn_of_white_space(entry->pin, entry->path);
-	return err;
+	const struct pin_input input = {
+		.file = entry->path,
+		.form = entry->is_new ? PIN_FORM_NEW : PIN_FORM_EXACT,
+		.size_min = PIN_SIZE_MIN,
+	};
+	enum err err = pin_input_read(&input, &entry->pin, complaint);
+	if (err != ERR_OK || !entry->is_new)
+		return err;
+
+	const char *warning = pin_input_find_white_space(entry->pin);
+	if (warning)
+		fprintf(stderr, "cratond: warning: %s %s\n", entry->path, warning);
+	return ERR_OK;
 }
 
 static enum err read_pins_text(const char *path, struct buf *text, struct complaint *complaint)

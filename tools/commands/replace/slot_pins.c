@@ -1,7 +1,7 @@
+#include "common/base/pin/pin_input.h"
 #include "tools/commands/replace/slot_pins_plan.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
-#include "common/base/secret_text.h"
 #include "common/base/text/json_result.h"
 #include "node/login/pin.h"
 #include "store/pending_pin.h"
@@ -215,19 +215,27 @@ enum err slot_pins_list(struct slot_pins *pins, struct directory *directory,
 
 /* ---- collecting */
 
+struct pin_comparison {
+	struct planned_pin *pin;
+	struct domain *old;
+	struct complaint *complaint;
+	enum err err;
+};
+
+static bool compare_form(void *context, const struct secret *form)
+{
+	struct pin_comparison *task = context;
+	task->err = planned_pin_try(task->pin, task->old, form, task->complaint);
+	return task->err == ERR_OK && task->pin->fate != PIN_FATE_KEPT;
+}
+
 static enum err keep_from_file(struct planned_pin *pin, struct domain *old,
                                const struct pins_entry *entry, struct complaint *complaint)
 {
-	struct secret *trimmed = secret_text_trim(entry->pin);
-	if (!trimmed)
-		return complain(complaint, ERR_NO_MEMORY, "out of memory");
-
-	enum err err = planned_pin_try(pin, old, trimmed, complaint);
-	secret_destroy(trimmed);
-	if (err == ERR_OK && pin->fate != PIN_FATE_KEPT)
-		err = planned_pin_try(pin, old, entry->pin, complaint);
-	if (err != ERR_OK || pin->fate == PIN_FATE_KEPT)
-		return err;
+	struct pin_comparison task = { pin, old, complaint, ERR_OK };
+	pin_input_try_forms(entry->pin, compare_form, &task);
+	if (task.err != ERR_OK || pin->fate == PIN_FATE_KEPT)
+		return task.err;
 
 	return complain(complaint, ERR_REFUSED,
 	                "%s does not hold the %s; correct it, write new_ before the key to make it "

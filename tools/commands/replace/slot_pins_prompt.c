@@ -1,5 +1,6 @@
 /* The dialogue in which the operator types the slots' PINs. One hidden prompt takes either a PIN or
  * a choice, so a PIN is never echoed by mistake. A choice is shorter than any PIN. */
+#include "common/base/pin/pin_input.h"
 #include "tools/commands/replace/slot_pins_plan.h"
 #include "common/base/terminal/prompt.h"
 #include "node/login/pin.h"
@@ -36,7 +37,10 @@ static void prompt_for_new_pin(struct planned_pin *pin)
 	char question[sizeof(struct pin_name) + sizeof "New "];
 	snprintf(question, sizeof question, "New %s", planned_pin_name(pin).text);
 
-	enum err err = prompt_new_secret(question, PIN_SIZE_MIN, PIN_SIZE_MAX, &pin->value, NULL);
+	const struct pin_input input = { .question = question,
+		                         .form = PIN_FORM_NEW,
+		                         .size_min = PIN_SIZE_MIN };
+	enum err err = pin_input_read(&input, &pin->value, NULL);
 	if (err == ERR_OK)
 		pin->fate = PIN_FATE_REPLACED;
 	else if (err == ERR_REFUSED)
