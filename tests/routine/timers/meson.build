@@ -2,6 +2,7 @@
 foreach name, about : {
   'contested renewal': ['contest', [], []],
   'contested renewal beside 0.4.0': ['contest', ['0.4.0'], ['integration']],
+  'rotation with a stale PIN': ['stale-pin', [], []],
   'first run of a timer': ['first-run', [], ['integration']],
   'requests for a company PKI': ['requests', [], ['integration']],
 }
