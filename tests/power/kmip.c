@@ -145,6 +145,32 @@ static void removed_client_stays_removed(void)
 	run_everywhere(remove_client, check_removal);
 }
 
+/* ---- after an upgrade */
+
+/* Release 0.5.0 was killed after it had replaced the key. */
+static void prepare_half_swap(void)
+{
+	prepare_server();
+	REQUIRE(rename("server.key", "server.key.old") == 0);
+	pki_certificates_free(
+		write_pair("server.key", "server.pem.next",
+	                   (struct self_signed){ "next", "serverAuth", "DNS:localhost" }));
+}
+
+static void check_completed_swap(unsigned acknowledged)
+{
+	check_server(acknowledged);
+	CU_ASSERT_FALSE(acknowledged && access("server.pem.next", F_OK) == 0);
+}
+
+static void renewal_completes_the_half_swap_of_release_0_5_0(void)
+{
+	scenario_cut_everywhere(&(struct scenario){ .prepare = prepare_half_swap,
+	                                            .work = renew_server,
+	                                            .check = check_completed_swap });
+}
+
 TESTS_WITH("power: kmip", scenario_set_up, scenario_tear_down,
            SAY(server_starts_after_any_part_of_a_renewal),
-           SAY(certificate_of_a_renewed_client_is_always_listed), SAY(removed_client_stays_removed))
+           SAY(certificate_of_a_renewed_client_is_always_listed), SAY(removed_client_stays_removed),
+           SAY(renewal_completes_the_half_swap_of_release_0_5_0))

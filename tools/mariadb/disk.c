@@ -151,9 +151,7 @@ int disk_replace(const char *given, const char *data, size_t size)
 	if (error)
 		return error;
 
-	const char *name = strrchr(path, '/') + 1;
-	if (snprintf(draft, sizeof draft, "%.*s.%.200s.craton-draft-0", (int)(name - path), path,
-	             name) >= PATH_MAX)
+	if (snprintf(draft, sizeof draft, "%s.craton-draft", path) >= PATH_MAX)
 		return ENAMETOOLONG;
 
 	error = write_draft(draft, path, data, size);

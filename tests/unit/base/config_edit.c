@@ -21,6 +21,7 @@ static void remove_file(void)
 static void write_text(const char *text)
 {
 	CHECK_EQUAL(file_write(path, text, strlen(text), 0640), ERR_OK);
+	CHECK_EQUAL(chmod(path, 0640), 0);
 }
 
 static void check_text(const char *expected)

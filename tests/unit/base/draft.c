@@ -320,6 +320,14 @@ static void file_with_the_longest_name_can_be_written(void)
 	CU_ASSERT_STRING_EQUAL(read_text(name), "new");
 }
 
+static void link_with_the_drafts_name_is_left_alone(void)
+{
+	begin_case(0600);
+	make_link("victim", DRAFT, geteuid());
+	CHECK_EQUAL(write_secret("file"), ERR_OK);
+	CU_ASSERT_STRING_EQUAL(read_text("victim"), "(missing)");
+}
+
 TESTS_WITH("base: draft", set_up, tear_down, SAY(replaced_file_keeps_owner_group_and_mode),
            SAY(replaced_file_keeps_its_acl_and_gets_none_from_its_folder),
            SAY(secret_inherits_no_access_for_all),
@@ -331,4 +339,5 @@ TESTS_WITH("base: draft", set_up, tear_down, SAY(replaced_file_keeps_owner_group
            SAY(only_a_regular_file_is_replaced), SAY(stream_opens_through_a_descriptors_path),
            SAY(old_copy_of_a_link_has_the_old_content), SAY(only_abandoned_drafts_are_removed),
            SAY(draft_of_a_living_writer_stays), SAY(failed_write_leaves_the_old_file_and_no_draft),
-           SAY(file_with_the_longest_name_can_be_written))
+           SAY(file_with_the_longest_name_can_be_written),
+           SAY(link_with_the_drafts_name_is_left_alone))

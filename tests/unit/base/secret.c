@@ -18,6 +18,7 @@ static const char *in_folder(const char *name)
 
 static void put(const char *name, const char *text, unsigned mode)
 {
+	unlink(in_folder(name));
 	CU_ASSERT_EQUAL_FATAL(file_write(in_folder(name), text, strlen(text), mode), ERR_OK);
 }
 

@@ -163,10 +163,10 @@ static void interrupted_writes_are_removed(void)
 {
 	begin();
 	state_folder_unlock(lock());
-	put("probe.Ab12z7");
+	put(".probe.craton-draft-0");
 	put("probe");
 	state_folder_unlock(lock());
-	CU_ASSERT_FALSE(has("probe.Ab12z7"));
+	CU_ASSERT_FALSE(has(".probe.craton-draft-0"));
 	CU_ASSERT_TRUE(has("probe"));
 	end();
 }

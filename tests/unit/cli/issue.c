@@ -281,6 +281,20 @@ static void root_does_not_encrypt_the_key_of_another_user(void)
 	CU_ASSERT_PTR_NULL(strstr(runner_read("ca/authority.key"), "ENCRYPTED"));
 }
 
+/* That release was killed after it had renamed the certificate. */
+static void half_swap_of_release_0_5_0_is_completed_without_force(void)
+{
+	begin_case();
+	runner_check(ISSUE "--output web", 0, "");
+	CHECK_EQUAL(rename("web/client-web.key", "web/.client-web.1.new"), 0);
+	CHECK_EQUAL(rename("web/authority.pem", "web/.client-web.2.new"), 0);
+
+	runner_check(ISSUE "--output web", 0, "");
+	CU_ASSERT_STRING_EQUAL(runner_list("web/*"), FILES);
+	CU_ASSERT_STRING_EQUAL(runner_list("web/.[!.]*"), "");
+	runner_check(ISSUE "--output web", 1, "exists; add --force");
+}
+
 TESTS_WITH("cli: issue", NULL, runner_leave_folder,
            SAY(only_the_owner_can_read_a_key_or_change_a_file),
            SAY(replaced_key_keeps_its_owner_and_gets_no_wider_mode),
@@ -293,4 +307,5 @@ TESTS_WITH("cli: issue", NULL, runner_leave_folder,
            SAY(failed_rename_is_reported_and_leaves_no_settings), SAY(wrong_options_issue_nothing),
            SAY(sign_command_needs_valid_syntax_and_a_program),
            SAY(encryption_fails_without_a_key_file),
-           SAY(root_does_not_encrypt_the_key_of_another_user))
+           SAY(root_does_not_encrypt_the_key_of_another_user),
+           SAY(half_swap_of_release_0_5_0_is_completed_without_force))

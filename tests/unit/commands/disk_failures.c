@@ -119,7 +119,7 @@ static void token_keeps_its_pin_unless_the_new_file_is_synced(void)
 	scratch_check_complaint("nothing was changed");
 	CU_ASSERT_FALSE(has_token_new_pin);
 	CU_ASSERT_STRING_EQUAL(scratch_read("token.pin").text, "old\n");
-	CU_ASSERT_TRUE(path_is_absent("token.pin.new"));
+	CU_ASSERT_TRUE(path_is_absent(".token.pin.craton-draft-0"));
 
 	CHECK_EQUAL(token_pin_run(&options), EX_OK);
 	CU_ASSERT_TRUE(has_token_new_pin);
