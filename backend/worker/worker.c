@@ -1,9 +1,9 @@
 #include "backend/worker/worker.h"
 #include "common/base/array.h"
+#include "common/base/child.h"
 #include "common/base/crypto/digest.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/close_range.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -11,7 +11,6 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -131,38 +130,19 @@ void worker_outlive_supervisor(void)
 	prctl(PR_SET_PDEATHSIG, SIGUSR1);
 }
 
-__attribute__((noreturn)) static void run_function(const struct worker_job *job, int link)
+struct forked_worker {
+	const struct worker_job *job;
+	const int *ends; /* of the link: the supervisor's, and the worker's */
+};
+
+static int run_function(void *context)
 {
-	become_worker(link);
+	const struct forked_worker *worker = context;
+	close(worker->ends[0]);
+	become_worker(worker->ends[1]);
 	worker_outlive_supervisor();
-	if (dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
-		_exit(EX_OSERR);
-	job->run(job->context);
-	_exit(EX_OK);
-}
-
-/* Between fork and exec in a process that had threads: system calls only. The descriptors are first
- * moved above those that they are to become. */
-__attribute__((noreturn)) static void run_program(const struct worker_job *job, int link,
-                                                  pid_t supervisor)
-{
-	int fds[WORKER_FIRST_FD + WORKER_FDS_MAX] = { STDIN_FILENO, STDERR_FILENO, STDERR_FILENO,
-		                                      link };
-	int count = WORKER_FIRST_FD + job->fd_count;
-	for (int i = 0; i < job->fd_count; i++)
-		fds[WORKER_FIRST_FD + i] = job->fds[i];
-
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	for (int i = 0; i < count; i++)
-		fds[i] = fcntl(fds[i], F_DUPFD_CLOEXEC, count);
-	for (int i = 0; i < count; i++)
-		dup2(fds[i], i);
-	close_range((unsigned)count, ~0u, CLOSE_RANGE_CLOEXEC);
-
-	if (getppid() == supervisor)
-		execve("/proc/self/exe", job->arguments,
-		       job->environment ? job->environment : environ);
-	_exit(EX_OSERR);
+	worker->job->run(worker->job->context);
+	return EX_OK;
 }
 
 /* ---- in the supervisor */
@@ -183,18 +163,26 @@ static void start_step(struct worker *worker, enum token_work work)
 /* -1 with errno. */
 static pid_t spawn_worker(const struct worker_job *job, const int ends[2])
 {
-	sigset_t none;
 	if (job->run)
-		fflush(stdout);
-	pid_t supervisor = getpid(), pid = fork();
-	if (pid != 0)
-		return pid;
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
-	close(ends[0]);
-	if (job->run)
-		run_function(job, ends[1]);
-	run_program(job, ends[1], supervisor);
+		return child_start(&(struct child){
+			.run = run_function,
+			.context = &(struct forked_worker){ job, ends },
+			CHILD_FDS(-1, STDERR_FILENO),
+		});
+
+	_Static_assert(WORKER_FIRST_FD + WORKER_FDS_MAX <= CHILD_FDS_MAX, "too many descriptors");
+	int fds[CHILD_FDS_MAX] = { -1, STDERR_FILENO, -1, [LINK_FD] = ends[1] };
+	for (int i = 0; i < job->fd_count; i++)
+		fds[WORKER_FIRST_FD + i] = job->fds[i];
+
+	return child_start(&(struct child){
+		.program = "/proc/self/exe",
+		.argv = (const char *const *)job->arguments,
+		.environment = job->environment,
+		.fds = fds,
+		.fd_count = WORKER_FIRST_FD + job->fd_count,
+		.orphan_signal = SIGKILL,
+	});
 }
 
 /* The packet waits in the socket until the worker reads it. */
@@ -247,22 +235,15 @@ static enum err receive_step(struct worker *worker)
 	return err;
 }
 
-/* The link does not show it while a process that the module has forked lives on. */
-static bool has_exited(const struct worker *worker)
-{
-	siginfo_t info = { .si_pid = 0 };
-	return waitid(P_PID, (id_t)worker->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
-	       info.si_pid != 0;
-}
-
-/* WORKER_DONE: it has ended by itself, in whatever way. */
+/* WORKER_DONE: it has ended by itself, in whatever way. The link does not show that while a
+ * process that the module has forked lives on. */
 static enum worker_outcome follow_worker(struct worker *worker)
 {
 	const struct worker_job *job = worker->job;
 	while (!job->is_wanted || job->is_wanted(job->context)) {
 		struct pollfd link = { .fd = worker->link, .events = POLLIN };
 		int left_ms = deadline_left(worker->deadline);
-		bool had_exited = has_exited(worker);
+		bool had_exited = child_has_ended(worker->pid, NULL);
 		int ready = poll(&link, 1, left_ms >= 0 && left_ms < LOOK_MS ? left_ms : LOOK_MS);
 		enum err err = ready > 0 ? receive_step(worker) : ERR_OK;
 		if (err != ERR_OK)
@@ -282,31 +263,31 @@ static void cancel_worker(const struct worker *worker)
 	poll(&closed, 1, CANCEL_MS);
 }
 
-static enum worker_outcome classify_exit(int status)
+/* A module in this process may take the status with a handler for SIGCHLD. The worker's messages
+ * then show how far it came. */
+static enum worker_outcome classify_exit(const struct child_end *ended)
 {
 	static const int crashes[] = { SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGTRAP, SIGSYS };
-	if (WIFEXITED(status))
-		return WEXITSTATUS(status) == EX_OK ? WORKER_DONE : WORKER_FAILED;
+	if (!ended->signal)
+		return ended->status > 0 ? WORKER_FAILED : WORKER_DONE;
 	for (size_t i = 0; i < COUNT(crashes); i++)
-		if (WTERMSIG(status) == crashes[i])
+		if (ended->signal == crashes[i])
 			return WORKER_FAILED;
 	return WORKER_KILLED;
 }
 
 static struct worker_end end_worker(const struct worker *worker, enum worker_outcome outcome)
 {
-	int status = 0;
 	if (outcome == WORKER_CANCELLED)
 		cancel_worker(worker);
 	if (outcome != WORKER_DONE)
 		kill(worker->pid, SIGKILL);
-	while (waitpid(worker->pid, &status, 0) < 0 && errno == EINTR)
-		;
+	struct child_end ended = child_wait(worker->pid);
 	close(worker->link);
 	struct worker_end end = {
-		.outcome = outcome == WORKER_DONE ? classify_exit(status) : outcome,
-		.signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0,
-		.status = WIFEXITED(status) ? WEXITSTATUS(status) : 0,
+		.outcome = outcome == WORKER_DONE ? classify_exit(&ended) : outcome,
+		.signal = ended.signal,
+		.status = ended.status > 0 ? ended.status : 0,
 	};
 	snprintf(end.text, sizeof end.text, "%s %d", end.signal ? "signal" : "status",
 	         end.signal ? end.signal : end.status);

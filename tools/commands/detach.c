@@ -1,4 +1,5 @@
 #include "tools/commands/detach.h"
+#include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/secret.h"
 #include <errno.h>
@@ -7,9 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <sysexits.h>
 #include <termios.h>
 #include <unistd.h>
@@ -25,7 +24,8 @@ struct call_result {
 };
 
 struct detach_link {
-	int socket;
+	const struct detach_job *job;
+	int socket, parent_socket;
 	pid_t parent;
 };
 
@@ -65,18 +65,25 @@ enum err detach_call(struct detach_link *link, const struct bytes *request,
 
 void detach_tie(struct detach_link *link)
 {
-	prctl(PR_SET_PDEATHSIG, SIGTERM);
-	if (getppid() != link->parent)
+	if (!child_tie(link->parent, SIGTERM))
 		_exit(EX_TEMPFAIL);
 }
 
 void detach_complete(struct detach_link *link)
 {
-	prctl(PR_SET_PDEATHSIG, 0);
+	child_tie(link->parent, 0);
 	setsid();
 	send_packet(link, PACKET_DETACH, NULL, 0);
 	close(link->socket);
 	link->socket = -1;
+}
+
+/* The child outlives the command, so it ends as a program does, with the handlers of atexit(3). */
+static int run_job(void *context)
+{
+	struct detach_link *link = context;
+	close(link->parent_socket);
+	exit(link->job->run(link->job->context, link));
 }
 
 /* ---- the parent */
@@ -137,11 +144,10 @@ static bool follow_child(const struct detach_job *job, int socket, struct secret
 /* Never 0, because the child ended before it had succeeded. */
 static int await_exit_status(pid_t pid)
 {
-	int status = 0;
-	TEMP_FAILURE_RETRY(waitpid(pid, &status, 0));
-	if (WIFSIGNALED(status))
-		return 128 + WTERMSIG(status);
-	return WEXITSTATUS(status) ? WEXITSTATUS(status) : EX_TEMPFAIL;
+	struct child_end end = child_wait(pid);
+	if (end.signal)
+		return 128 + end.signal;
+	return end.status > 0 ? end.status : EX_TEMPFAIL;
 }
 
 /* The terminal sends SIGINT to both processes, and the child may end while a PIN is typed unseen.
@@ -165,21 +171,18 @@ static int supervise_child(const struct detach_job *job, pid_t pid, int socket,
 int detach_run(const struct detach_job *job)
 {
 	int ends[2];
-	struct detach_link link = { .parent = getpid() };
 	struct termios terminal;
 	bool has_terminal = tcgetattr(STDIN_FILENO, &terminal) == 0;
-	fflush(NULL);
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
 		perror("cratond: socketpair");
 		return EX_OSERR;
 	}
-	pid_t pid = fork();
-	if (pid == 0) {
-		close(ends[0]);
-		link.socket = ends[1];
-		detach_tie(&link);
-		exit(job->run(job->context, &link));
-	}
+
+	struct detach_link link = {
+		.job = job, .socket = ends[1], .parent_socket = ends[0], .parent = getpid()
+	};
+	pid_t pid = child_start(
+		&(struct child){ .run = run_job, .context = &link, .orphan_signal = SIGTERM });
 	if (pid < 0)
 		perror("cratond: fork");
 	close(ends[1]);

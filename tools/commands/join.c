@@ -2,6 +2,7 @@
  * the node. The parent stores the files that the host gets for a join code, because their folder
  * may be root's. */
 #include "tools/commands/commands_private.h"
+#include "common/base/child.h"
 #include "common/base/crypto/join_code.h"
 #include "common/base/log/log.h"
 #include "common/base/text/format.h"
@@ -18,7 +19,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 struct join {
@@ -282,6 +282,16 @@ static int run_child(void *context, struct detach_link *link)
 
 /* ---- the command */
 
+static int compare_former_state(void *config)
+{
+	struct so_pin_source no_pin = { .fd = -1 };
+	struct complaint why = { "" };
+	enum err err = service_user_become(config, &no_pin, &why);
+	if (err == ERR_OK)
+		old_states_warn(config);
+	return exit_report(err, &why);
+}
+
 /* The comparison writes files as the node's user. It runs in a child, because this process still
  * needs its own rights. */
 static void warn_of_former_state(struct node_config *config)
@@ -289,21 +299,7 @@ static void warn_of_former_state(struct node_config *config)
 	if (!*former_state_find(config).text)
 		return;
 
-	fflush(NULL);
-	pid_t pid = fork();
-	if (pid == 0) {
-		struct so_pin_source no_pin = { .fd = -1 };
-		struct complaint why = { "" };
-		enum err err = service_user_become(config, &no_pin, &why);
-		if (err == ERR_OK)
-			old_states_warn(config);
-		_exit(exit_report(err, &why));
-	}
-
-	int status = -1;
-	if (pid > 0)
-		TEMP_FAILURE_RETRY(waitpid(pid, &status, 0));
-	if (status != 0)
+	if (child_run(&(struct child){ .run = compare_former_state, .context = config }) != 0)
 		fprintf(stderr,
 		        "cratond: warning: %s was not checked for changes that the cluster lacks\n",
 		        former_state_find(config).text);

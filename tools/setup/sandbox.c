@@ -1,6 +1,7 @@
 /* The unit cratond@.service hides devices and home folders, and lets the node write only to its own
  * folders. A drop-in opens what the token's module needs. */
 #include "common/base/array.h"
+#include "common/base/child.h"
 #include "common/base/file.h"
 #include "tools/setup/setup_private.h"
 #include <errno.h>
@@ -9,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define DROP_IN_SIZE_MAX (1 << 20)
 #define NSHIELD_MODULE "libcknfast.so"
@@ -104,7 +106,8 @@ void setup_join_module_group(const struct setup *setup)
 		return;
 	fprintf(stderr, "Adding the user craton to the group %s, which this module needs.\n",
 	        group);
-	if (!setup_run_program((const char *[]){ "usermod", "-aG", group, "craton", NULL }))
+	const char *argv[] = { "usermod", "-aG", group, "craton", NULL };
+	if (child_run(&(struct child){ .argv = argv, CHILD_FDS(-1, STDERR_FILENO) }) != 0)
 		fprintf(stderr, "cratond: warning: `usermod -aG %s craton` failed\n", group);
 }
 

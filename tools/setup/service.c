@@ -1,4 +1,5 @@
 /* Starts the node, as a service of systemd or else in the background, and waits until it serves. */
+#include "common/base/child.h"
 #include "common/base/file.h"
 #include "common/base/terminal/progress.h"
 #include "node/config/service_user.h"
@@ -10,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -20,31 +20,6 @@
 
 /* ---- systemd */
 
-/* -1 if there is no process. */
-static pid_t start_program(const char *const *arguments)
-{
-	fflush(NULL);
-	pid_t pid = fork();
-	if (pid != 0)
-		return pid;
-	dup2(STDERR_FILENO, STDOUT_FILENO);
-	execvp(arguments[0], (char *const *)(uintptr_t)arguments);
-	_exit(EX_OSERR);
-}
-
-static bool await_success(pid_t pid)
-{
-	int status = 1;
-	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	return status == 0;
-}
-
-bool setup_run_program(const char *const *arguments)
-{
-	return await_success(start_program(arguments));
-}
-
 static struct path name_unit(const struct setup *setup)
 {
 	return path_format("cratond@%s.service", setup->name);
@@ -53,14 +28,14 @@ static struct path name_unit(const struct setup *setup)
 static pid_t start_systemctl(const struct setup *setup, const char *verb)
 {
 	struct path unit = name_unit(setup);
-	return start_program(
-		(const char *[]){ "systemctl", "--quiet", "--no-ask-password", verb,
-	                          strcmp(verb, "daemon-reload") == 0 ? NULL : unit.text, NULL });
+	const char *operand = strcmp(verb, "daemon-reload") == 0 ? NULL : unit.text;
+	const char *argv[] = { "systemctl", "--quiet", "--no-ask-password", verb, operand, NULL };
+	return child_start(&(struct child){ .argv = argv, CHILD_FDS(-1, STDERR_FILENO) });
 }
 
 static bool run_systemctl(const struct setup *setup, const char *verb)
 {
-	return await_success(start_systemctl(setup, verb));
+	return child_wait(start_systemctl(setup, verb)).status == 0;
 }
 
 /* ---- the background */
@@ -70,33 +45,35 @@ static struct path locate_log(const struct setup *setup)
 	return path_format("%s/" BACKGROUND_LOG_FILE, setup->config.state_folder);
 }
 
-__attribute__((noreturn)) static void become_node(struct setup *setup)
+static int become_node(void *context)
 {
+	struct setup *setup = context;
 	struct complaint why = { "" };
 	struct so_pin_source no_pin = { .fd = -1 };
 	char program[PATH_MAX];
-	unsetenv(SO_PIN_VARIABLE);
-	unsetenv("CRATON_SO_PIN");
-	setsid();
+	const struct child node = {
+		.program = realpath("/proc/self/exe", program) ? program : "/proc/self/exe",
+		.argv = (const char *[]){ "cratond", "-c", setup->file.text, "--background", NULL },
+	};
+
 	if (service_user_become(&setup->config, &no_pin, &why) == ERR_OK && chdir("/") == 0 &&
 	    file_make_folder(setup->config.state_folder, 0700) == ERR_OK &&
-	    takeover_redirect_output(&setup->config)) {
-		close_range(STDERR_FILENO + 1, ~0u, 0);
-		execv(realpath("/proc/self/exe", program) ? program : "/proc/self/exe",
-		      (char *[]){ "cratond", "-c", setup->file.text, "--background", NULL });
-	}
+	    takeover_redirect_output(&setup->config))
+		child_exec(&node);
+
 	fprintf(stderr, "cratond: %s: the node cannot be started: %s\n", setup->config.state_folder,
 	        *why.text ? why.text : strerror(errno));
-	_exit(EX_OSERR);
+	return EX_OSERR;
 }
 
 static pid_t start_in_background(struct setup *setup)
 {
-	fflush(NULL);
-	pid_t pid = fork();
-	if (pid == 0)
-		become_node(setup);
-	return pid;
+	return child_start(&(struct child){
+		.run = become_node,
+		.context = setup,
+		.variables = (const char *[]){ SO_PIN_VARIABLE, "CRATON_SO_PIN", NULL },
+		.is_session = true,
+	});
 }
 
 static void print_log_tail(const struct setup *setup)
@@ -148,8 +125,9 @@ static enum err report_failure(struct setup *setup)
 		                setup->name, locate_log(setup).text);
 	}
 	run_systemctl(setup, "stop");
-	setup_run_program((const char *[]){ "journalctl", "--quiet", "--no-pager", "--output=cat",
-	                                    "--lines=8", "--unit", unit.text, NULL });
+	const char *argv[] = { "journalctl", "--quiet", "--no-pager", "--output=cat",
+		               "--lines=8",  "--unit",  unit.text,    NULL };
+	child_run(&(struct child){ .argv = argv, CHILD_FDS(-1, STDERR_FILENO) });
 	return complain(&setup->complaint, ERR_CONFIG,
 	                "%s did not start; correct the cause, and run this command again. The "
 	                "service sees no devices and "
@@ -166,12 +144,11 @@ struct start {
 
 static bool has_failed(const struct setup *setup, struct start *start, enum node_progress progress)
 {
-	int status = 0;
 	if (!start->child)
 		return progress == NODE_IS_SILENT && !setup_is_running(setup);
-	if (start->child > 0 && waitpid(start->child, &status, WNOHANG) == 0)
+	if (!child_has_ended(start->child, NULL))
 		return false;
-	bool is_started = start->child > 0 && setup->has_systemd && status == 0;
+	bool is_started = child_wait(start->child).status == 0 && setup->has_systemd;
 	start->child = 0;
 	return !is_started;
 }

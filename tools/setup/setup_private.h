@@ -693,10 +693,6 @@ enum err setup_set_cluster(struct setup *setup, const char *name, const char *va
 
 /* ---- service.c: starting and stopping the node */
 
-/* Runs a program from $PATH, and waits for it to end. `arguments` is its NULL-terminated argv. Its
- * standard output goes to stderr. Returns true if it exits with status 0. */
-bool setup_run_program(const char *const *arguments);
-
 /* Returns true if the node answers on its socket, runs in the background, or is an active systemd
  * service. */
 bool setup_is_running(const struct setup *setup);

@@ -1,14 +1,13 @@
 /* Decides which certificates are due, and has their successors signed: with the authority's key, or
  * by the operator's command. */
 #include "tools/cli/certificate/renew_private.h"
+#include "common/base/child.h"
 #include "common/pki/renewal_request.h"
 #include "common/status/render.h"
 #include "common/wire/transport/identity.h"
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 enum err renew_check_due(const struct renew_job *job, pki_certificates *chain,
@@ -50,18 +49,12 @@ enum err renew_open_key(struct renew_job *job, bool is_previous, struct complain
 /* The shell's exit status, or -1. */
 static int run_shell(const char *command, int in, int out)
 {
-	int status = -1;
-	fflush(NULL);
-	pid_t child = fork();
-	if (child == 0) {
-		signal(SIGPIPE, SIG_DFL);
-		if (dup2(in, STDIN_FILENO) >= 0 && dup2(out, STDOUT_FILENO) >= 0)
-			execl("/bin/sh", "sh", "-c", command, (char *)NULL);
-		_exit(127);
-	}
-	return child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status)
-	               ? WEXITSTATUS(status)
-	               : -1;
+	return child_run(&(struct child){
+		.program = "/bin/sh",
+		.argv = (const char *[]){ "sh", "-c", command, NULL },
+		CHILD_FDS(in, out),
+		.inherits_fds = true,
+	});
 }
 
 static bool has_shell_syntax(const char *command)
@@ -109,7 +102,7 @@ static enum err run_signer(const struct renew_job *job, const struct renew_order
 	identity_text(order->identity, name);
 	snprintf(lifetime, sizeof lifetime, "%lld",
 	         (long long)(lifetime_s ? lifetime_s : AUTHORITY_ISSUE_DAYS * INT64_C(86400)));
-	if (setenv("CRATON_IDENTITY", name, true) == 0 &&
+	if (out >= 0 && setenv("CRATON_IDENTITY", name, true) == 0 &&
 	    setenv("CRATON_LIFETIME", lifetime, true) == 0 &&
 	    pwrite(in, order->request.data, order->request.size, 0) == (ssize_t)order->request.size)
 		status = run_shell(job->options->sign_command, in, out);

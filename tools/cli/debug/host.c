@@ -1,10 +1,10 @@
 /* The part of `craton debug` that needs no running node. */
 #include "common/base/array.h"
+#include "common/base/child.h"
 #include "common/base/file.h"
 #include "common/base/path.h"
 #include "common/wire/client_config_search.h"
 #include "tools/cli/debug/debug_private.h"
-#include "tools/cli/dev/spawn.h"
 #include "tools/cli/doctor/doctor.h"
 #include <dirent.h>
 #include <errno.h>
@@ -16,7 +16,6 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/utsname.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define NODES_FOLDER "/etc/craton"
@@ -213,12 +212,11 @@ static void add_journal(struct debug_collection *collection, const char *filter,
 		                     "--lines=2000", filter,  NULL };
 	int ends[2], status = -1;
 	if (pipe2(ends, O_CLOEXEC) == 0) {
-		pid_t pid = spawn_start(&(struct spawn){
-			.argv = argv, .in = -1, .out = ends[1], .log = "/dev/null" });
+		pid_t pid = child_start(&(struct child){
+			.argv = argv, CHILD_FDS(-1, ends[1]), .log = "/dev/null" });
 		close(ends[1]);
 		add_log(collection, ends[0], "journal", name);
-		if (pid > 0)
-			waitpid(pid, &status, 0);
+		status = child_wait(pid).status;
 	}
 	if (status != 0)
 		fprintf(collection->missing,

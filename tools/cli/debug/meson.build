@@ -1,5 +1,5 @@
 # craton debug.
-cli_debug_deps = [cli_dev_dep, cli_doctor_dep, cli_member_dep]
+cli_debug_deps = [cli_doctor_dep, cli_member_dep]
 cli_debug_lib = static_library('cli-debug',
   'archive.c', 'cluster.c', 'command.c', 'host.c', 'redact.c',
   dependencies: cli_debug_deps, c_args: escaped_output)

@@ -6,7 +6,7 @@
 #include "tools/cli/dev/control.h"
 #include "tools/cli/dev/dev_resident.h"
 #include "tools/cli/dev/dev_run.h"
-#include "tools/cli/dev/spawn.h"
+#include "tools/cli/dev/dev_tool.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define LOOK_EVERY_MS 50
@@ -55,14 +54,10 @@ static enum err find_running(const struct dev *dev, const struct dev_node **out,
 	return ERR_BUSY;
 }
 
-/* Leaves it to be waited for. */
-static bool has_ended(pid_t pid, bool *has_failed)
+static bool has_failed(pid_t pid)
 {
-	siginfo_t ended = { 0 };
-	bool is_over = waitid(P_PID, (id_t)pid, &ended, WEXITED | WNOHANG | WNOWAIT) != 0 ||
-	               ended.si_pid == pid;
-	*has_failed = is_over && (ended.si_code != CLD_EXITED || ended.si_status != 0);
-	return is_over;
+	struct child_end end;
+	return child_has_ended(pid, &end) && end.status != 0;
 }
 
 /* Runs `craton member add` with the code from `code_fd`. It would wait for ever for a `cratond
@@ -74,7 +69,6 @@ static enum err add_member(const struct dev *dev, const struct dev_programs *pro
 	char address[32], conf[DEV_PATH_MAX + 64], pin[DEV_PATH_MAX + 64],
 		so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64];
 	const struct dev_node *running;
-	bool has_failed = false;
 	enum err err = find_running(dev, &running, complaint);
 	if (err != ERR_OK)
 		return err;
@@ -89,16 +83,16 @@ static enum err add_member(const struct dev *dev, const struct dev_programs *pro
 		"--so-pin-file",  so_pin,        "--through", running->name, "--accept-level",
 		"user",           "--code-file", "-",         NULL
 	};
-	struct spawn spawn = {
-		.argv = argv, .in = code_fd, .out = -1, .log = log, .dies_with_us = true
+	struct child child = {
+		.argv = argv, CHILD_FDS(code_fd), .log = log, .orphan_signal = SIGTERM
 	};
-	pid_t pid = spawn_start(&spawn);
+	pid_t pid = child_start(&child);
 	if (pid < 0)
 		return complain(complaint, ERR_IO, "node %s: %s", node->name, strerror(errno));
-	while (!has_ended(pid, &has_failed) && !(has_ended(joiner, &has_failed) && has_failed))
+	while (!child_has_ended(pid, NULL) && !has_failed(joiner))
 		poll(NULL, 0, LOOK_EVERY_MS);
 	kill(pid, SIGTERM);
-	return spawn_wait(&spawn, pid, "adding the node to the cluster", complaint);
+	return dev_tool_wait(&child, pid, "adding the node to the cluster", complaint);
 }
 
 static enum err join(const struct dev *dev, const struct dev_programs *programs,
@@ -106,7 +100,6 @@ static enum err join(const struct dev *dev, const struct dev_programs *programs,
 {
 	char conf[DEV_PATH_MAX + 64], so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64];
 	int code[2];
-	bool has_failed = false;
 	snprintf(conf, sizeof conf, "%s", dev_path(dev, node, "cratond.conf"));
 	snprintf(so_pin, sizeof so_pin, "%s", dev_path(dev, node, "token.so-pin"));
 	snprintf(log, sizeof log, "%s", dev_path(dev, node, "join.log"));
@@ -121,11 +114,11 @@ static enum err join(const struct dev *dev, const struct dev_programs *programs,
 		               dev_has_nss(node) ? "--level" : NULL,
 		               "user",
 		               NULL };
-	struct spawn spawn = {
-		.argv = argv, .in = -1, .out = code[1], .log = log, .dies_with_us = true
+	struct child child = {
+		.argv = argv, CHILD_FDS(-1, code[1]), .log = log, .orphan_signal = SIGTERM
 	};
 	unlink(log);
-	pid_t pid = spawn_start(&spawn);
+	pid_t pid = child_start(&child);
 	enum err err = pid < 0 ? complain(complaint, ERR_IO, "node %s: %s", node->name,
 	                                  strerror(errno))
 	                       : add_member(dev, programs, node, code[0], pid, complaint);
@@ -133,10 +126,11 @@ static enum err join(const struct dev *dev, const struct dev_programs *programs,
 	close(code[1]);
 	if (pid < 0)
 		return err;
-	if (!has_ended(pid, &has_failed) && err != ERR_OK)
+	bool is_cause = has_failed(pid);
+	if (err != ERR_OK)
 		kill(pid, SIGTERM);
-	enum err joined = spawn_wait(&spawn, pid, "joining the cluster",
-	                             err == ERR_OK || has_failed ? complaint : NULL);
+	enum err joined = dev_tool_wait(&child, pid, "joining the cluster",
+	                                err == ERR_OK || is_cause ? complaint : NULL);
 	return err == ERR_OK ? joined : err;
 }
 

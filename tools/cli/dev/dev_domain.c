@@ -2,7 +2,7 @@
  * enrols makes its transport key at the same time as the others; they are admitted one by one. */
 #include "common/base/path.h"
 #include "tools/cli/dev/dev.h"
-#include "tools/cli/dev/spawn.h"
+#include "tools/cli/dev/dev_tool.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -14,7 +14,8 @@ struct domain_task {
 	const struct dev_node *node;
 	char config[DEV_PATH_MAX + 64], so_pin[DEV_PATH_MAX + 64], log[DEV_PATH_MAX + 64];
 	const char *argv[10];
-	struct spawn spawn;
+	struct child child;
+	int streams[2];            /* its stdin and stdout */
 	pid_t pid;
 	int request[2], answer[2]; /* pipes: from the node that enrols, and to it */
 };
@@ -23,13 +24,13 @@ struct domain_task {
 static void task_init(struct domain_task *task, const struct dev *dev, const struct dev_programs *programs,
                       const struct dev_node *node, const char *deed, const char *level_option)
 {
-	*task = (struct domain_task){ .node = node, .pid = -1, .request = { -1, -1 }, .answer = { -1, -1 } };
+	*task = (struct domain_task){ .node = node, .pid = -1, .streams = { -1, -1 }, .request = { -1, -1 }, .answer = { -1, -1 } };
 	snprintf(task->config, sizeof task->config, "%s", dev_path(dev, node, "cratond.conf"));
 	snprintf(task->so_pin, sizeof task->so_pin, "%s", dev_path(dev, node, "token.so-pin"));
 	snprintf(task->log, sizeof task->log, "%s", dev_path(dev, node, "domain.log"));
 	memcpy(task->argv, (const char *[10]){ programs->cratond, "-c", task->config, "domain", deed, "--so-pin-file",
 	                                       task->so_pin, level_option, "user", NULL }, sizeof task->argv);
-	task->spawn = (struct spawn){ .argv = task->argv, .in = -1, .out = -1, .log = task->log };
+	task->child = (struct child){ .argv = task->argv, .fds = task->streams, .fd_count = 2, .log = task->log };
 }
 
 static void close_one(int *fd)
@@ -51,9 +52,9 @@ static enum err enrol_begin(struct domain_task *task, struct complaint *complain
 {
 	if (pipe2(task->request, O_CLOEXEC) != 0 || pipe2(task->answer, O_CLOEXEC) != 0)
 		return complain(complaint, ERR_IO, "a pipe: %s", strerror(errno));
-	task->spawn.in = task->answer[END_READ];
-	task->spawn.out = task->request[END_WRITE];
-	task->pid = spawn_start(&task->spawn);
+	task->streams[STDIN_FILENO] = task->answer[END_READ];
+	task->streams[STDOUT_FILENO] = task->request[END_WRITE];
+	task->pid = child_start(&task->child);
 	if (task->pid < 0)
 		return complain(complaint, ERR_IO, "node %s: %s", task->node->name, strerror(errno));
 	close_one(&task->answer[END_READ]);
@@ -68,9 +69,9 @@ static enum err admit(struct domain_task *task, const struct dev *dev, const str
 	struct domain_task host;
 	struct path what = path_format("admitting node %s to the domain", task->node->name);
 	task_init(&host, dev, programs, &dev->nodes[0], "admit", dev_has_nss(task->node) ? "--accept-level" : NULL);
-	host.spawn.in = task->request[END_READ];
-	host.spawn.out = task->answer[END_WRITE];
-	return spawn_run(&host.spawn, what.text, complaint);
+	host.streams[STDIN_FILENO] = task->request[END_READ];
+	host.streams[STDOUT_FILENO] = task->answer[END_WRITE];
+	return dev_tool_wait(&host.child, child_start(&host.child), what.text, complaint);
 }
 
 /* Also when something failed: nothing that was started is left alone. */
@@ -80,7 +81,7 @@ static enum err enrol_end(struct domain_task *task, enum err err, struct complai
 	task_close(task);
 	if (task->pid < 0)
 		return err;
-	enum err waited = spawn_wait(&task->spawn, task->pid, what.text, err == ERR_OK ? complaint : NULL);
+	enum err waited = dev_tool_wait(&task->child, task->pid, what.text, err == ERR_OK ? complaint : NULL);
 	return err == ERR_OK ? waited : err;
 }
 
@@ -104,6 +105,6 @@ enum err dev_make_domain(const struct dev *dev, const struct dev_programs *progr
 {
 	struct domain_task task;
 	task_init(&task, dev, programs, &dev->nodes[0], "create", dev_has_nss(&dev->nodes[0]) ? "--level" : NULL);
-	enum err err = spawn_run(&task.spawn, "making the domain", complaint);
+	enum err err = dev_tool_wait(&task.child, child_start(&task.child), "making the domain", complaint);
 	return err == ERR_OK ? enrol_all(dev, programs, complaint) : err;
 }

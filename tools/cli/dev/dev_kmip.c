@@ -2,7 +2,7 @@
 #include "common/base/file.h"
 #include "common/base/path.h"
 #include "tools/cli/dev/dev_run.h"
-#include "tools/cli/dev/spawn.h"
+#include "tools/cli/dev/dev_tool.h"
 #include "common/wire/transport/channel.h"
 #include <errno.h>
 #include <poll.h>
@@ -22,13 +22,15 @@ static enum err make_server(struct dev *dev, const struct dev_programs *programs
 		programs->kmip, "init",      "-c", dev_path(dev, &dev->kmip, "kmip.conf"),
 		"--listen",     listen.text, NULL
 	};
-	struct spawn spawn = { argv, (const char *[]){ conf.text, NULL }, .in = -1, .out = -1,
+	struct child child = { .argv = argv,
+		               .variables = (const char *[]){ conf.text, NULL },
 		               .log = dev_path(dev, &dev->kmip, "init.log") };
 	if (file_make_folder(dev_path(dev, NULL, "kmip"), 0700) != ERR_OK ||
 	    (symlink("../slot.pin", dev_path(dev, &dev->kmip, "pin")) != 0 && errno != EEXIST))
 		return complain(complaint, ERR_IO, "%s/kmip cannot be made: %s", dev->dir,
 		                file_strerror(errno));
-	enum err err = spawn_run(&spawn, "the KMIP server cannot be set up", complaint);
+	enum err err = dev_tool_wait(&child, child_start(&child),
+	                             "the KMIP server cannot be set up", complaint);
 	if (err == ERR_OK)
 		err = dev_write_environment(dev, programs, complaint);
 	return err == ERR_OK ? dev_save(dev, complaint) : err;
@@ -45,13 +47,13 @@ bool dev_kmip_is_serving(const struct dev *dev)
 enum err dev_kmip_start(struct dev *dev, const struct dev_programs *programs,
                         struct complaint *complaint)
 {
-	char line[SPAWN_LAST_LINE_SIZE];
+	char line[DEV_TOOL_LINE_SIZE];
 	deadline_ms deadline = deadline_in(dev_patience_ms(dev));
 	enum err err = dev->kmip.client_port ? ERR_OK : make_server(dev, programs, complaint);
 	if (err != ERR_OK || (err = control_ask(dev, "start", &dev->kmip, complaint)) != ERR_OK)
 		return err;
 	while (!dev_kmip_is_serving(dev)) {
-		spawn_last_line(dev_path(dev, &dev->kmip, "log"), line);
+		dev_tool_read_reason(dev_path(dev, &dev->kmip, "log"), line);
 		if (deadline_passed(deadline) ||
 		    control_ask(dev, "check", &dev->kmip, NULL) != ERR_OK)
 			return complain(complaint, ERR_IO,

@@ -4,7 +4,7 @@
 #include "common/pki/key.h"
 #include "tools/cli/dev/dev_run.h"
 #include "tools/cli/dev/dev_tpm.h"
-#include "tools/cli/dev/spawn.h"
+#include "tools/cli/dev/dev_tool.h"
 #include <openssl/pem.h>
 #include <poll.h>
 #include <string.h>
@@ -220,13 +220,11 @@ static enum err await_search(const struct dev *dev, const struct dev_node *node,
 static enum err run_command(const struct dev *dev, const struct dev_node *node,
                             const char *const *argv, const char *what, struct complaint *complaint)
 {
-	struct spawn spawn = {
+	struct child child = {
 		.argv = argv,
-		.in = -1,
-		.out = -1,
 		.log = dev_path(dev, node, "resident/token.log"),
 	};
-	return spawn_run(&spawn, what, complaint);
+	return dev_tool_wait(&child, child_start(&child), what, complaint);
 }
 
 enum err dev_resident_offer(const struct dev *dev, const struct dev_node *node,

@@ -4,7 +4,7 @@
 #include "common/base/text/shell_word.h"
 #include "common/base/state/state_folder.h"
 #include "tools/cli/dev/dev_resident.h"
-#include "tools/cli/dev/spawn.h"
+#include "tools/cli/dev/dev_tool.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -23,15 +23,18 @@ enum err dev_launch(const struct dev *dev, const struct dev_programs *programs,
                     struct complaint *complaint)
 {
 	const char *argv[] = { programs->craton, "dev", "supervise", "--dir", dev->dir, NULL };
-	struct spawn spawn = { .argv = argv,
-		               .out = -1,
-		               .log = dev_path(dev, NULL, "supervisor.log"),
-		               .is_session = true };
-	enum err err = control_listen(dev, &spawn.in, complaint);
+	int control;
+	enum err err = control_listen(dev, &control, complaint);
 	if (err != ERR_OK)
 		return err;
-	pid_t pid = spawn_start(&spawn);
-	close(spawn.in);
+
+	pid_t pid = child_start(&(struct child){
+		.argv = argv,
+		CHILD_FDS(control),
+		.log = dev_path(dev, NULL, "supervisor.log"),
+		.is_session = true,
+	});
+	close(control);
 	if (pid < 0)
 		return complain(complaint, ERR_IO, "the supervisor cannot be started: %s",
 		                strerror(errno));
@@ -59,10 +62,10 @@ enum err dev_start_nodes(const struct dev *dev, const struct dev_node *only,
 static enum err judge_process(const struct dev *dev, const struct dev_node *node,
                               const struct process_status *process, struct complaint *complaint)
 {
-	char line[SPAWN_LAST_LINE_SIZE];
+	char line[DEV_TOOL_LINE_SIZE];
 	if (process->state != PROCESS_STOPPED && process->failures < FAILURES_MAX)
 		return ERR_OK;
-	spawn_last_line(dev_path(dev, node, "log"), line);
+	dev_tool_read_reason(dev_path(dev, node, "log"), line);
 	return complain(complaint, ERR_IO, "node %s %s: %s (log: %s)", node->name, process->ending,
 	                line, dev_path(dev, node, "log"));
 }

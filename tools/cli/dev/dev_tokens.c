@@ -3,7 +3,7 @@
 #include "tools/cli/dev/dev_tokens.h"
 #include "common/base/pin/pin_input.h"
 #include "common/base/secret.h"
-#include "tools/cli/dev/spawn.h"
+#include "tools/cli/dev/dev_tool.h"
 #include <assert.h>
 #include <string.h>
 #include <unistd.h>
@@ -27,7 +27,7 @@ void dev_token_add_variable(struct dev_token_access *token, const char *name, co
 	token->variables[token->variable_count++] = path_format("%s=%s", name, value);
 }
 
-/* `out` is as in struct spawn. */
+/* `out` becomes the tool's stdout. With -1, that goes to the log. */
 static enum err run_tool(const struct dev_token_access *token, const char *const *argv, int out,
                          struct complaint *complaint)
 {
@@ -39,10 +39,9 @@ static enum err run_tool(const struct dev_token_access *token, const char *const
 	/* Only pkcs11-tool takes PINs from the environment. */
 	bool takes_pins = strcmp(argv[0], "pkcs11-tool") == 0;
 	struct path log = path_format("%s.log", token->stem.text);
-	struct spawn spawn = { .argv = argv,
-		               .environment = takes_pins ? pairs : pairs + 2,
-		               .in = -1,
-		               .out = out,
+	struct child child = { .argv = argv,
+		               .variables = takes_pins ? pairs : pairs + 2,
+		               CHILD_FDS(-1, out),
 		               .log = log.text };
 
 	enum err err = load_pin(path_format("%s.so-pin", token->stem.text).text,
@@ -51,8 +50,9 @@ static enum err run_tool(const struct dev_token_access *token, const char *const
 		err = load_pin(path_format("%s.pin", token->stem.text).text, "CRATON_TOKEN_PIN",
 		               pin, sizeof pin, complaint);
 	if (err == ERR_OK)
-		err = spawn_run(&spawn, path_format("the token of node %s", token->node->name).text,
-		                complaint);
+		err = dev_tool_wait(&child, child_start(&child),
+		                    path_format("the token of node %s", token->node->name).text,
+		                    complaint);
 
 	secret_wipe(so_pin, sizeof so_pin);
 	secret_wipe(pin, sizeof pin);

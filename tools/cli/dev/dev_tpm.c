@@ -1,10 +1,11 @@
 #include "tools/cli/dev/dev_tpm.h"
+#include "common/base/child.h"
 #include "common/base/clock.h"
 #include "tools/cli/dev/dev_resident.h"
 #include "tools/cli/dev/dev_run.h"
-#include "tools/cli/dev/spawn.h"
 #include <ctype.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -171,15 +172,13 @@ pid_t dev_tpm_spawn(const struct dev *dev, const struct dev_node *node, enum dev
 	};
 	/* clang-format on */
 
-	struct spawn spawn = {
+	struct child child = {
 		.argv = commands[part],
-		.environment = (const char *[]){ variable.text, NULL },
-		.in = -1,
-		.out = -1,
+		.variables = (const char *[]){ variable.text, NULL },
 		.log = dev_path(dev, node, "resident/log"),
-		.dies_with_us = true,
+		.orphan_signal = SIGTERM,
 	};
-	return spawn_start(&spawn);
+	return child_start(&child);
 }
 
 enum err dev_tpm_control(const struct dev *dev, const char *verb, const struct dev_node *node,

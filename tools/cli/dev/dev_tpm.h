@@ -35,7 +35,7 @@ void dev_tpm_add_variables(const struct dev *dev, struct dev_token_access *token
 /* Returns true once the other two parts listen. A resource manager that starts earlier may hang. */
 bool dev_tpm_may_start_manager(const struct dev *dev, const struct dev_node *node);
 
-/* Starts one process of the node's TPM for the supervisor. The result is as for spawn_start. */
+/* Starts one process of the node's TPM for the supervisor. The result is as for child_start. */
 pid_t dev_tpm_spawn(const struct dev *dev, const struct dev_node *node, enum dev_tpm_part part);
 
 /* Works like control_ask, for the node's TPM. */

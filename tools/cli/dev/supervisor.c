@@ -1,12 +1,12 @@
 /* craton dev supervise: the process that keeps a dev cluster's nodes running. It has one thread,
  * and everything it does begins with a signal or a line on its control socket, which it was
  * given as its standard input. */
+#include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/log/log.h"
 #include "tools/cli/dev/control.h"
 #include "tools/cli/dev/dev.h"
 #include "tools/cli/dev/dev_tpm.h"
-#include "tools/cli/dev/spawn.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -15,7 +15,6 @@
 #include <sys/file.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -62,11 +61,11 @@ static pid_t spawn_process(const struct supervisor *supervisor, const struct pro
 	bool is_kmip = place == KMIP_PLACE;
 	const char *argv[] = { is_kmip ? supervisor->programs.kmip : supervisor->programs.cratond, "-c",
 	                       dev_path(dev, process->node, is_kmip ? "kmip.conf" : "cratond.conf"), NULL };
-	struct spawn spawn = { .argv = argv, .in = -1, .out = -1, .log = dev_path(dev, process->node, "log"),
-	                       .dies_with_us = true };
+	struct child child = { .argv = argv, .log = dev_path(dev, process->node, "log"),
+	                       .orphan_signal = SIGTERM };
 	if (!process->started_ms)
 		dev_reserve_ports(process->node);
-	return spawn_start(&spawn);
+	return child_start(&child);
 }
 
 static void process_start(struct supervisor *supervisor, struct process *process)
@@ -86,14 +85,15 @@ static void process_start(struct supervisor *supervisor, struct process *process
 	log_error("dev", "dev node not started name=%s reason=\"%s\"", process->name, strerror(errno));
 }
 
-static void process_ended(struct process *process, int wait_status)
+static void process_ended(struct process *process)
 {
+	struct child_end end = child_wait(process->pid);
 	int64_t now = clock_ms();
 	bool was_steady = now - process->started_ms >= STEADY_MS;
-	spawn_ending(wait_status, process->ending, sizeof process->ending);
+	snprintf(process->ending, sizeof process->ending, "%s", end.text);
 	log_info("dev", "dev node ended name=%s pid=%d how=\"%s\"", process->name, (int)process->pid, process->ending);
 	process->pid = 0;
-	process->is_wanted &= !(WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == EX_CONFIG); /* its operator has to do something first */
+	process->is_wanted &= end.status != EX_CONFIG; /* its operator has to do something first */
 	process->restart_at_ms = was_steady ? now : now + process->delay_ms;
 	process->failures += !was_steady;
 	process->delay_ms = was_steady ? RESTART_FIRST_MS : process->delay_ms * 2;
@@ -105,9 +105,8 @@ static void reap(struct supervisor *supervisor)
 {
 	for (size_t i = 0; i < PLACES; i++) {
 		struct process *process = &supervisor->processes[i];
-		int status;
-		if (process->pid && waitpid(process->pid, &status, WNOHANG) == process->pid)
-			process_ended(process, status);
+		if (process->pid && child_has_ended(process->pid, NULL))
+			process_ended(process);
 	}
 }
 

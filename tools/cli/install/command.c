@@ -1,4 +1,5 @@
 /* craton client install: the order of its steps, the timer, and the report. */
+#include "common/base/child.h"
 #include "common/base/file.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/certificate/renew_files.h"
@@ -9,11 +10,9 @@
 #include <fcntl.h>
 #include <pwd.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define RENEWAL_TIMER "craton-client-renew.timer"
@@ -108,18 +107,6 @@ static void report_files(const struct client_install *job)
 
 /* ---- the timer */
 
-static bool run_systemctl(void)
-{
-	static char words[][32] = { "systemctl", "enable", "--now", "--quiet", RENEWAL_TIMER };
-	char *const argv[] = { words[0], words[1], words[2], words[3], words[4], NULL };
-	pid_t child;
-	int status;
-
-	fflush(stdout);
-	return posix_spawnp(&child, argv[0], NULL, NULL, argv, environ) == 0 &&
-	       waitpid(child, &status, 0) == child && status == 0;
-}
-
 /* Returns the reason why the timer does not renew this client, or NULL. */
 static const char *enable_timer(const struct client_install *job)
 {
@@ -127,7 +114,9 @@ static const char *enable_timer(const struct client_install *job)
 		return "The renewal timer covers only root's folders in " SYSTEM_FOLDER;
 	if (path_is_absent("/run/systemd/system"))
 		return "This host does not run systemd, so there is no renewal timer";
-	if (!run_systemctl())
+
+	const char *argv[] = { "systemctl", "enable", "--now", "--quiet", RENEWAL_TIMER, NULL };
+	if (child_run(&(struct child){ .argv = argv, CHILD_FDS(-1, STDERR_FILENO) }) != 0)
 		return "`systemctl enable --now " RENEWAL_TIMER "` has failed";
 	return NULL;
 }

@@ -1,5 +1,6 @@
 /* craton spare create. This program loads no token's module, so it checks the cluster and then
  * becomes `cratond create-spare`. */
+#include "common/base/child.h"
 #include "common/base/path.h"
 #include "common/base/text/format.h"
 #include "tools/loader/installation.h"
@@ -9,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 struct argument_list {
 	const char *words[4 * OPTION_LIST_MAX + 40];
@@ -70,7 +70,8 @@ static enum err become_cratond(const struct options *options, const char *conf, 
 		               .text,
 		       1);
 	if (installation_find_cratond(program, sizeof program))
-		execv(program, (char *const *)list.words);
+		child_exec(&(struct child){
+			.program = program, .argv = list.words, .inherits_fds = true });
 	return complain(complaint, ERR_CONFIG,
 	                "%s cannot be started: %s; this command needs the package cratond", program,
 	                strerror(errno));

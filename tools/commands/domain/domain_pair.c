@@ -2,6 +2,7 @@
  * environments and the users of services differ, so each side is a process: `domain enroll` on FILE
  * and, with a socket in between, `domain admit` on OTHER, or `craton spare admit` if OTHER names
  * the nodes of a cluster. */
+#include "common/base/child.h"
 #include "common/base/path.h"
 #include "tools/commands/domain/domain_private.h"
 #include "node/enrol/message.h"
@@ -10,62 +11,60 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
 
 /* A wrong PIN may lock a token, so each variable reaches one side. They name the PINs of the first
  * token, except that `craton spare admit` has always read SO_PIN_VARIABLE. */
-static void forget_pins(const struct domain_options *options, bool is_other)
+static const char *const *list_hidden_pins(const struct domain_options *options, bool is_other)
 {
+	static const char *const from_first[] = { SO_PIN_VARIABLE, NULL };
+	static const char *const from_other[] = { SO_PIN_VARIABLE, "CRATON_SO_PIN",
+		                                  "CRATON_TOKEN_PIN", "CREDENTIALS_DIRECTORY",
+		                                  NULL };
+	const char *const *names = is_other ? from_other : from_first;
+
 	bool is_for_craton = !options->from_so_pin_file &&
 	                     !config_find(options->from, "token", "module", NULL, 0);
-	if (is_other != is_for_craton)
-		unsetenv(SO_PIN_VARIABLE);
-	if (!is_other)
-		return;
-	unsetenv("CRATON_SO_PIN");
-	unsetenv("CRATON_TOKEN_PIN");
-	unsetenv("CREDENTIALS_DIRECTORY");
+	bool gets_so_pin = is_other == is_for_craton;
+	return gets_so_pin ? names + 1 : names;
 }
 
-/* argv[0] is cratond, this program, or craton, which is installed beside it or in $PATH. */
-__attribute__((noreturn)) static void become_program(const char *const arguments[])
+/* craton is installed beside this program, or in $PATH. */
+static struct path locate_craton(void)
 {
-	char *const *argv = (char *const *)(uintptr_t)arguments; /* execv changes nothing in them */
 	char self[PATH_MAX] = "";
-	if (strcmp(argv[0], "cratond") == 0)
-		execv("/proc/self/exe", argv);
-	prctl(PR_SET_PDEATHSIG, SIGTERM); /* craton might wait for approvals for ever */
-	bool is_found = readlink("/proc/self/exe", self, sizeof self - 1) > 0;
-	execv(is_found ? path_format("%s/%s", path_parent(self).text, argv[0]).text : argv[0],
-	      argv);
-	execvp(argv[0], argv);
-	fprintf(stderr, "cratond: %s can't be started: %s\n", argv[0], strerror(errno));
-	_exit(EX_OSERR);
+	if (readlink("/proc/self/exe", self, sizeof self - 1) > 0) {
+		struct path beside = path_join(path_parent(self).text, "craton");
+		if (access(beside.text, X_OK) == 0)
+			return beside;
+	}
+	return path_format("craton");
 }
 
-/* As fork. */
-static pid_t start_side(const struct domain_options *options, int socket, bool is_other)
+/* argv[0] is cratond or craton. `socket` becomes its stdin and stdout, unless that is -1. craton
+ * ends with this process, because it might wait for approvals for ever. */
+static pid_t start_program(const char *const *argv, const char *const *hidden_pins, int socket)
 {
-	pid_t pid = fork();
-	if (pid != 0)
-		return pid;
-	json_result_drop();
-	forget_pins(options, is_other);
-	if (dup2(socket, STDIN_FILENO) < 0 || dup2(socket, STDOUT_FILENO) < 0)
-		_exit(EX_OSERR);
-	return 0;
+	bool is_craton = strcmp(argv[0], "craton") == 0;
+	struct path craton = locate_craton();
+	return child_start(&(struct child){
+		.program = is_craton ? craton.text : "/proc/self/exe",
+		.argv = argv,
+		.variables = hidden_pins,
+		CHILD_FDS(socket, socket),
+		.inherits_fds = true,
+		.orphan_signal = is_craton ? SIGTERM : 0,
+	});
 }
 
-static int await_end(pid_t pid)
+static int await_exit_status(pid_t pid)
 {
-	int status = 0;
-	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	return WIFEXITED(status) ? WEXITSTATUS(status) : EX_SOFTWARE;
+	int status = child_wait(pid).status;
+	if (status == CHILD_NOT_STARTED)
+		return EX_OSERR;
+	return status < 0 ? EX_SOFTWARE : status;
 }
 
 /* The fingerprint of the transport key in the request, which stays in the socket for the other
@@ -111,14 +110,11 @@ static int run_other(const struct domain_options *options, int socket)
 			arguments[count++] = forwarded[i][0];
 			arguments[count++] = forwarded[i][1];
 		}
-	pid_t pid = start_side(options, socket, true);
-	if (pid == 0)
-		become_program(arguments);
-	return pid < 0 ? EX_OSERR : await_end(pid);
+	return await_exit_status(start_program(arguments, list_hidden_pins(options, true), socket));
 }
 
-__attribute__((noreturn)) static void become_enroll(const struct node_config *config,
-                                                    const struct domain_options *options)
+static pid_t start_enroll(const struct node_config *config, const struct domain_options *options,
+                          int socket)
 {
 	const char *arguments[12] = {
 		"cratond", "-c", config->file, "domain", "enroll", "--paired"
@@ -135,37 +131,57 @@ __attribute__((noreturn)) static void become_enroll(const struct node_config *co
 		arguments[count++] = "--so-pin-file";
 		arguments[count] = options->so_pin->file;
 	}
-	become_program(arguments);
+	return start_program(arguments, list_hidden_pins(options, false), socket);
 }
 
-/* PINs that this process holds reach the child in its memory. */
-__attribute__((noreturn)) static void run_first(struct node_config *config,
-                                                const struct domain_options *options)
+struct first_side {
+	struct node_config *config;
+	const struct domain_options *options;
+	int other_socket;
+};
+
+static int run_first(void *context)
+{
+	const struct first_side *side = context;
+	const struct domain_options *options = side->options;
+	if (side->other_socket > STDOUT_FILENO)
+		close(side->other_socket);
+	json_result_drop();
+	return domain_command(side->config, "enroll",
+	                      &(struct domain_options){ .so_pin = options->so_pin,
+	                                                .pin_fd = -1,
+	                                                .level = options->level,
+	                                                .has_level = options->has_level,
+	                                                .is_new_domain = options->is_new_domain,
+	                                                .is_paired = true });
+}
+
+/* PINs that this process holds reach the child in its memory. That child ends with this process,
+ * or a repeated command could enrol the token beside it. */
+static pid_t start_first(struct node_config *config, const struct domain_options *options,
+                         const int ends[2])
 {
 	if (!config->token_pin)
-		become_enroll(config, options);
+		return start_enroll(config, options, ends[0]);
 
-	/* or a repeated command could enrol the token beside it */
-	prctl(PR_SET_PDEATHSIG, SIGTERM);
-	_exit(domain_command(config, "enroll",
-	                     &(struct domain_options){ .so_pin = options->so_pin,
-	                                               .pin_fd = -1,
-	                                               .level = options->level,
-	                                               .has_level = options->has_level,
-	                                               .is_new_domain = options->is_new_domain,
-	                                               .is_paired = true }));
+	return child_start(&(struct child){
+		.run = run_first,
+		.context = &(struct first_side){ config, options, ends[1] },
+		.variables = list_hidden_pins(options, false),
+		CHILD_FDS(ends[0], ends[0]),
+		.orphan_signal = SIGTERM,
+	});
 }
 
 int domain_pair_register(const char *name, const CK_TOKEN_INFO *token,
                          const struct domain_options *options)
 {
-	pid_t pid = fork();
-	if (pid == 0)
-		become_program((const char *[]){ "craton", "-c", options->from, "spare", "add",
-		                                 name, "--label", TOKEN_TEXT(token->label),
-		                                 "--serial", TOKEN_TEXT(token->serialNumber),
-		                                 NULL });
-	return pid < 0 ? EX_OSERR : await_end(pid);
+	pid_t pid = start_program((const char *[]){ "craton", "-c", options->from, "spare", "add",
+	                                            name, "--label", TOKEN_TEXT(token->label),
+	                                            "--serial", TOKEN_TEXT(token->serialNumber),
+	                                            NULL },
+	                          NULL, -1);
+	return await_exit_status(pid);
 }
 
 int domain_pair_run(struct node_config *config, const struct domain_options *options)
@@ -174,14 +190,10 @@ int domain_pair_run(struct node_config *config, const struct domain_options *opt
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
 		return fprintf(stderr, "cratond: no socket can be made: %s\n", strerror(errno)),
 		       EX_OSERR;
-	pid_t pid = start_side(options, ends[0], false);
-	if (pid == 0) {
-		close(ends[1]);
-		run_first(config, options);
-	}
+	pid_t pid = start_first(config, options, ends);
 	close(ends[0]);
 	int other = pid < 0 ? EX_OSERR : run_other(options, ends[1]);
 	close(ends[1]);
-	int status = pid < 0 ? EX_OSERR : await_end(pid);
+	int status = await_exit_status(pid);
 	return other != EX_OK ? other : status;
 }
