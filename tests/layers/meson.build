@@ -49,3 +49,6 @@ foreach name, part : {
   executable('part-' + name, link_whole: [part_main, part[0]], dependencies: [part[1], quick_link],
     link_args: '-Wl,--strip-debug', build_by_default: get_option('b_sanitize') == 'none')
 endforeach
+
+# Every part can link libc, so the sources are searched for the calls that only common/ may make.
+test('layers: calls', find_program('calls'), suite: ['layers', 'quick'])
