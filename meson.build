@@ -48,7 +48,7 @@ softhsm = run_command('sh', '-c',
 # Each module is a static library that names the modules it may call, so that a call upward does not
 # link. A module comes after all that it calls. docs/architecture.md has the picture.
 foreach module : [
-  'common/base', 'common/messages', 'common/cryptoki', 'common/wire',
+  'common/base', 'common/messages', 'common/cryptoki', 'common/token', 'common/wire',
   'common/audit', 'common/pki', 'common/status', 'common/backup', 'common/naming',
   'raft', 'store', 'backend', 'node',
   'ha', 'pkcs11',

@@ -5,7 +5,7 @@
 #	second → key, worker
 
 # A vendor's module, one token of it, and sessions on that.
-backend_token_deps = [wire_dep, craton_pb_dep, p11kit, crypto, threads]
+backend_token_deps = [token_access_dep, wire_dep, craton_pb_dep, p11kit, crypto, threads]
 backend_token_lib = static_library('backend-token',
   'token/adapt.c', 'token/answer.c', 'token/background.c', 'token/identity.c', 'token/key_source.c', 'token/known_key.c', 'token/marker.c', 'token/module.c', 'token/new_keys.c', 'token/offered.c', 'token/pool_size.c', 'token/records.c', 'token/share.c', 'token/token.c', 'token/token_pool.c', 'token/token_watch.c', 'token/traits.c', 'token/unwrap.c',
   'token/known_mac.c', 'token/pause.c', 'token/provision.c', 'token/softhsm_files.c',

@@ -2,22 +2,25 @@
 #include "backend/token/answer.h"
 #include "backend/token/identity.h"
 #include "common/base/id.h"
+#include "common/base/log/log.h"
 #include "common/base/secret_text.h"
+#include "common/token/choice.h"
+#include "common/token/library.h"
+#include "common/token/login.h"
 #include <assert.h>
 #include <dlfcn.h>
 #include <p11-kit/p11-kit.h>
-#include <p11-kit/uri.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define NAMES_SIZE 320
+#define SYMBOL_SIZE 320
 #define GET_LIST "GetFunctionList"
 
 /* Token fields are padded with blanks and not terminated. */
 static int width(const unsigned char *text, size_t size_max)
 {
-	return (int)p11_kit_space_strlen(text, size_max);
+	return (int)token_text_size(text, size_max);
 }
 
 /* Returns the section of the settings that describes the module. */
@@ -49,19 +52,6 @@ static void identify_files(struct module *module, const uint8_t before[SHA256_SI
 	free(path);
 }
 
-/* A function of the loaded module or of a library that it links; NULL if there is none. */
-static void *find_symbol(const struct module *module, const char *name)
-{
-	char *path = p11_kit_module_get_filename(module->standard ? module->standard : module->p11);
-	void *file = dlopen(path ? path : module->path, RTLD_NOW | RTLD_NOLOAD);
-	void *symbol = file ? dlsym(file, name) : NULL;
-
-	free(path);
-	if (file)
-		dlclose(file);
-	return symbol;
-}
-
 static bool are_in_one_file(const void *symbol, const void *other)
 {
 	Dl_info first, second;
@@ -75,30 +65,30 @@ static bool are_in_one_file(const void *symbol, const void *other)
 
 /* The C_GetInterface that belongs to the module's function list: FC_GetInterface for
  * FC_GetFunctionList. A module that wraps another may link one, which would bypass the wrapper. */
-static CK_C_GetInterface find_get_interface(const struct module *module)
+static CK_C_GetInterface find_get_interface(const struct module *module, void *file)
 {
 	const char *entry_point = "C_" GET_LIST;
 	if (module->standard && module->entry_point)
 		entry_point = module->entry_point;
 
 	const char *ending = strstr(entry_point, GET_LIST);
-	char name[NAMES_SIZE];
+	char name[SYMBOL_SIZE];
 	CK_C_GetInterface get_interface = NULL;
 	if (!ending)
 		return NULL;
 
 	snprintf(name, sizeof name, "%.*sGetInterface%s", (int)(ending - entry_point), entry_point,
 	         ending + strlen(GET_LIST));
-	void *symbol = find_symbol(module, name);
-	if (are_in_one_file(symbol, find_symbol(module, entry_point)))
+	void *symbol = dlsym(file, name);
+	if (are_in_one_file(symbol, dlsym(file, entry_point)))
 		memcpy((void *)&get_interface, (const void *)&symbol, sizeof get_interface);
 	return get_interface;
 }
 
 /* Some modules ignore the version that is asked for. */
-static const CK_FUNCTION_LIST_3_2 *find_3_2_functions(const struct module *module)
+static const CK_FUNCTION_LIST_3_2 *find_3_2_functions(const struct module *module, void *file)
 {
-	CK_C_GetInterface get_interface = find_get_interface(module);
+	CK_C_GetInterface get_interface = find_get_interface(module, file);
 	CK_UTF8CHAR name[] = "PKCS 11";
 	CK_VERSION version = { 3, 2 };
 	CK_INTERFACE *found = NULL;
@@ -121,25 +111,30 @@ static const CK_FUNCTION_LIST_3_2 *find_3_2_functions(const struct module *modul
 
 /* p11-kit knows only C_GetFunctionList. It does not manage another function list of the same file,
  * so a process can have such a list initialised only once at a time. */
-static enum err use_entry_point(struct module *module, struct complaint *complaint)
+static enum err find_functions(struct module *module, struct complaint *complaint)
 {
-	CK_FUNCTION_LIST *list = NULL;
-	CK_C_GetFunctionList get_list = NULL;
-	void *symbol = find_symbol(module, module->entry_point);
-	memcpy((void *)&get_list, (const void *)&symbol, sizeof get_list);
-
-	if (get_list && get_list(&list) == CKR_OK && list) {
-		module->standard = module->p11;
-		module->p11 = list;
-		return ERR_OK;
+	struct token_library library;
+	struct complaint why;
+	char *path = p11_kit_module_get_filename(module->p11);
+	enum err err = token_library_load(path ? path : module->path, module->entry_point, &library,
+	                                  &why);
+	free(path);
+	if (err != ERR_OK) {
+		module_close(module);
+		complain(complaint, err, "%s; check entry_point in %s", why.text,
+		         name_section(module));
+		return err;
 	}
 
-	module_close(module);
-	complain(complaint, ERR_CONFIG,
-	         "the PKCS#11 module %s has no function %s that gives a function list; check "
-	         "entry_point in %s",
-	         module->path, module->entry_point, name_section(module));
-	return ERR_CONFIG;
+	if (module->entry_point && *module->entry_point) {
+		module->standard = module->p11;
+		module->p11 = library.p11;
+	}
+	module->p11_3_2 = find_3_2_functions(module, library.file);
+
+	/* p11-kit keeps the file loaded. */
+	token_library_unload(&library);
+	return ERR_OK;
 }
 
 enum err module_load_file(struct module *module, struct complaint *complaint)
@@ -164,12 +159,7 @@ enum err module_load_file(struct module *module, struct complaint *complaint)
 	}
 
 	identify_files(module, before);
-	enum err err = ERR_OK;
-	if (module->entry_point && *module->entry_point)
-		err = use_entry_point(module, complaint);
-	if (err == ERR_OK)
-		module->p11_3_2 = find_3_2_functions(module);
-	return err;
+	return find_functions(module, complaint);
 }
 
 /* A module may report in C_Initialize that its device is unavailable. Any other failure of a module
@@ -177,28 +167,6 @@ enum err module_load_file(struct module *module, struct complaint *complaint)
 static bool is_device(CK_RV rv)
 {
 	return rv == CKR_DEVICE_ERROR || rv == CKR_DEVICE_REMOVED || rv == CKR_TOKEN_NOT_PRESENT;
-}
-
-/* The standard's arguments, with a text in pReserved. This convention comes from NSS's softokn,
- * whose structure has one more field. That field is NULL. */
-struct init_arguments {
-	CK_C_INITIALIZE_ARGS standard;
-	void *reserved;
-};
-
-/* Without a text p11-kit gives its own arguments. It hands ours on as they are, and still calls the
- * module once per process. */
-static CK_RV initialize(const struct module *module, CK_FLAGS flags)
-{
-	const char *text = module->init_arguments;
-	struct init_arguments arguments = { .standard = { .flags = flags,
-		                                          .pReserved = (void *)(uintptr_t)text } };
-	if (text && !*text)
-		arguments.standard.pReserved = NULL;
-
-	if (arguments.standard.pReserved || module->standard || !flags)
-		return module->p11->C_Initialize(&arguments);
-	return p11_kit_module_initialize(module->p11);
 }
 
 /* A proxy may give each function list a state of its own. Sessions of the started list mean nothing
@@ -209,42 +177,27 @@ static bool has_separate_3_2_state(const struct module *module)
 	return module->p11_3_2 && module->p11_3_2->C_GetInfo(&info) == CKR_CRYPTOKI_NOT_INITIALIZED;
 }
 
-static enum err parse_uri(const struct module *module, P11KitUri **out, struct complaint *complaint)
+static const char *get_uri_text(const struct module *module)
 {
-	const char *text = module->uri && *module->uri ? module->uri : "pkcs11:";
-	P11KitUri *uri = p11_kit_uri_new();
-	if (!uri)
-		return ERR_NO_MEMORY;
+	return module->uri && *module->uri ? module->uri : "pkcs11:";
+}
 
-	int result = p11_kit_uri_parse(text, P11_KIT_URI_FOR_ANY, uri);
-	const char *wrong = NULL;
-	if (result != P11_KIT_URI_OK)
-		wrong = p11_kit_uri_message(result);
-	else if (p11_kit_uri_any_unrecognized(uri))
-		wrong = "it has an unknown attribute";
-	else if (p11_kit_uri_get_pin_value(uri))
-		wrong = "it must not contain a PIN, use pin_file";
-	if (!wrong) {
-		*out = uri;
+static enum err parse_uri(const struct module *module, struct uri *out, struct complaint *complaint)
+{
+	struct complaint why;
+	if (uri_parse(get_uri_text(module), URI_SYNTAX_SETTING, out, &why) == ERR_OK)
 		return ERR_OK;
-	}
-
-	p11_kit_uri_free(uri);
-	/* The URI itself is not repeated: it may hold a PIN. */
 	return complain(complaint, ERR_CONFIG,
 	                "uri in %s is not a valid PKCS#11 URI: %s; write for example uri = "
 	                "pkcs11:token=NAME",
-	                name_section(module), wrong);
+	                name_section(module), why.text);
 }
 
 enum err token_check_uri(const char *text, struct complaint *complaint)
 {
 	struct module module = { .uri = text };
-	P11KitUri *uri = NULL;
-	enum err err = parse_uri(&module, &uri, complaint);
-	if (err == ERR_OK)
-		p11_kit_uri_free(uri);
-	return err;
+	struct uri uri;
+	return parse_uri(&module, &uri, complaint);
 }
 
 enum err token_check_module(const struct token_config *config, struct complaint *complaint)
@@ -255,115 +208,49 @@ enum err token_check_module(const struct token_config *config, struct complaint 
 	return err;
 }
 
-static CK_RV list_slots(const struct module *module, CK_SLOT_ID **slots, CK_ULONG *count)
+static enum err adopt_token(struct module *module, const struct token_choice *choice,
+                            struct complaint *complaint)
 {
-	CK_RV rv;
-	*slots = NULL;
+	CK_SLOT_INFO slot;
+	CK_RV rv = module->p11->C_GetSlotInfo(choice->token.slot, &slot);
+	if (rv != CKR_OK)
+		return module_complain(module, complaint, "its slot does not answer", rv);
 
-	do { /* a token may be plugged in between the two calls */
-		rv = module->p11->C_GetSlotList(CK_TRUE, NULL, count);
-		if (rv != CKR_OK)
-			break;
+	struct complaint why;
+	if (!module->is_known &&
+	    uri_check_skipped(choice->uri, choice->mismatched, URI_UNCOMPARED, &why) != ERR_OK)
+		log_warn("token", "token URI partly ignored section=%s reason=\"%s\"",
+		         name_section(module), why.text);
 
-		free(*slots);
-		*slots = calloc(*count + 1, sizeof **slots);
-		if (*slots)
-			rv = module->p11->C_GetSlotList(CK_TRUE, *slots, count);
-		else
-			rv = CKR_HOST_MEMORY;
-	} while (rv == CKR_BUFFER_TOO_SMALL);
-
-	if (rv != CKR_OK) {
-		free(*slots);
-		*slots = NULL;
-	}
-	return rv;
-}
-
-static bool slot_matches(const struct module *module, P11KitUri *uri, CK_SLOT_ID slot,
-                         CK_TOKEN_INFO *info, CK_SLOT_INFO *slot_info)
-{
-	CK_SLOT_ID wanted = p11_kit_uri_get_slot_id(uri);
-	if (module->p11->C_GetSlotInfo(slot, slot_info) != CKR_OK)
-		return false;
-	if (wanted != (CK_SLOT_ID)-1 && wanted != slot)
-		return false;
-
-	return p11_kit_uri_match_slot_info(uri, slot_info) == 1 &&
-	       p11_kit_uri_match_token_info(uri, info) == 1;
-}
-
-/* Appends the token's label and serial number to a list for an error text. */
-static void name_token(char names[NAMES_SIZE], const CK_TOKEN_INFO *info)
-{
-	size_t used = strlen(names);
-	snprintf(names + used, NAMES_SIZE - used, "%s\"%.*s\" (serial %.*s)", used ? ", " : "",
-	         width(info->label, sizeof info->label), (const char *)info->label,
-	         width(info->serialNumber, sizeof info->serialNumber),
-	         (const char *)info->serialNumber);
+	module->slot = choice->token.slot;
+	module->info = choice->token.info;
+	module->is_hardware = slot.flags & CKF_HW_SLOT;
+	module->is_known = true;
+	return ERR_OK;
 }
 
 enum err module_choose(struct module *module, struct complaint *complaint)
 {
-	char present[NAMES_SIZE] = "", matching[NAMES_SIZE] = "";
-	size_t found = 0;
-	bool is_silent = false;
-	CK_SLOT_ID *slots = NULL;
-	CK_ULONG count = 0;
-	P11KitUri *uri = NULL;
-
+	struct uri uri;
 	enum err err = parse_uri(module, &uri, complaint);
 	if (err != ERR_OK)
 		return err;
 
-	const char *text = module->uri && *module->uri ? module->uri : "pkcs11:";
-	CK_RV rv = list_slots(module, &slots, &count);
-	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++) {
-		CK_TOKEN_INFO info;
-		CK_SLOT_INFO slot_info;
-		bool answers = module->p11->C_GetTokenInfo(slots[i], &info) == CKR_OK;
-		is_silent = is_silent || !answers;
-		if (!answers || !(info.flags & CKF_TOKEN_INITIALIZED))
-			continue;
-
-		name_token(present, &info);
-		if (!slot_matches(module, uri, slots[i], &info, &slot_info))
-			continue;
-
-		name_token(matching, &info);
-		module->slot = slots[i];
-		module->info = info;
-		module->is_hardware = slot_info.flags & CKF_HW_SLOT;
-		found++;
-	}
-
-	free(slots);
-	p11_kit_uri_free(uri);
-	if (rv != CKR_OK)
-		return module_complain(module, complaint, "its slots can't be listed", rv);
-
-	module->is_known = module->is_known || found == 1;
-	if (found == 1)
-		return ERR_OK;
-	if (found > 1)
-		return complain(
-			complaint, ERR_CONFIG,
-			"more than one token of %s matches %s: %s; make uri in %s say which, "
-			"for example with ;serial=",
-			module->path, text, matching, name_section(module));
-
-	/* A token that does not answer may be the configured one. */
-	err = count && !is_silent ? ERR_NOT_FOUND : ERR_CLOSED;
-	if (module->is_second)
-		return complain(complaint, err,
-		                "no token of %s matches %s; check the device, the module's own "
-		                "configuration and uri in [resident]; there is %s",
-		                module->path, text, *present ? present : "no token");
-	return complain(complaint, err, "no token of %s matches %s; %s%s", module->path, text,
-	                *present ? "set uri in [token]; there is "
-	                         : "it has no initialised token: check the device and the "
-	                           "module's own configuration",
-	                present);
+	struct path name = uri_redact(get_uri_text(module));
+	struct token_choice choice = {
+		.p11 = module->p11,
+		.module_path = module->path,
+		.uri = &uri,
+		.selectors = URI_TOKEN_SELECTORS,
+		.name = name.text,
+		.setting = module->is_second ? "uri in [resident]" : "uri in [token]",
+	};
+	err = token_choose(&choice, complaint);
+	if (err == ERR_TOKEN)
+		return module_complain(module, complaint, "its slots can't be listed", choice.rv);
+	if (err != ERR_OK)
+		return err;
+	return adopt_token(module, &choice, complaint);
 }
 
 CK_RV module_recognize(const struct module *module, CK_TOKEN_INFO *now)
@@ -400,20 +287,21 @@ void module_stop(struct module *module)
 	if (!module->is_started)
 		return;
 
-	if (module->standard)
-		module->p11->C_Finalize(NULL);
-	else
-		p11_kit_module_finalize(module->p11);
+	module->p11->C_Finalize(NULL);
 	module->is_started = false;
 }
 
 enum err module_restart(struct module *module, struct complaint *complaint)
 {
 	module_stop(module);
-	CK_RV rv = initialize(module, CKF_OS_LOCKING_OK);
+
+	/* In place of NULL, p11-kit gives its own arguments, which allow threads. */
+	enum token_locking locking = module->standard ? TOKEN_LOCKING_THREADS
+	                                              : TOKEN_LOCKING_DEFAULT;
+	CK_RV rv = token_library_start(module->p11, module->init_arguments, locking);
 	module->lacks_locking = rv == CKR_CANT_LOCK && module->is_second;
 	if (module->lacks_locking)
-		rv = initialize(module, 0);
+		rv = token_library_start(module->p11, module->init_arguments, TOKEN_LOCKING_NONE);
 
 	module->is_started = rv == CKR_OK;
 	if (module->is_started && has_separate_3_2_state(module))
@@ -489,9 +377,8 @@ enum err module_complain_unfit(const struct module *module, struct complaint *co
 enum err module_session(const struct module *module, CK_SESSION_HANDLE *out,
                         struct complaint *complaint)
 {
-	CK_FLAGS access = module->is_second ? 0 : CKF_RW_SESSION;
-	CK_RV rv = module->p11->C_OpenSession(module->slot, CKF_SERIAL_SESSION | access, NULL, NULL,
-	                                      out);
+	enum token_access access = module->is_second ? TOKEN_READ_ONLY : TOKEN_READ_WRITE;
+	CK_RV rv = token_open_session(module->p11, module->slot, access, out);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "no session can be opened", rv);
 	return ERR_OK;
@@ -523,11 +410,6 @@ const char *module_find_pin_obstacle(const CK_TOKEN_INFO *info, CK_USER_TYPE use
 		return "one more wrong user PIN would lock it: log in once with its own tool, then "
 		       "try again";
 	return NULL;
-}
-
-static bool is_wrong_pin(CK_RV rv)
-{
-	return rv == CKR_PIN_INCORRECT || rv == CKR_PIN_INVALID || rv == CKR_PIN_LEN_RANGE;
 }
 
 /* The PIN is tried as it was given: a token's PIN may really have such bytes. */
@@ -590,18 +472,24 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 	}
 }
 
-/* *answer is that of C_Login; CKR_PIN_LOCKED if the token's flags forbid the call. */
-static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user,
-                       const struct secret *pin, CK_RV *answer, struct complaint *complaint)
+/* The caller fills in the session, the user and the PIN. login->rv is the answer of C_Login, or
+ * CKR_PIN_LOCKED if the token's flags forbid the call. */
+static enum err log_in(const struct module *module, struct token_login *login,
+                       struct complaint *complaint)
 {
+	const struct secret *pin = login->pin;
+	CK_USER_TYPE user = login->user;
+	login->p11 = module->p11;
+	login->slot = module->slot;
+
 	CK_TOKEN_INFO info;
 	CK_RV rv = module->p11->C_GetTokenInfo(module->slot, &info);
-	*answer = rv;
+	login->rv = rv;
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "it does not answer", rv);
 
 	const char *why = module_find_pin_obstacle(&info, user);
-	*answer = why ? CKR_PIN_LOCKED : CKR_ARGUMENTS_BAD;
+	login->rv = why ? CKR_PIN_LOCKED : CKR_ARGUMENTS_BAD;
 	bool is_blank = user == CKU_USER && !(info.flags & CKF_USER_PIN_INITIALIZED);
 	if (!why && !pin && !(info.flags & CKF_PROTECTED_AUTHENTICATION_PATH))
 		why = user == CKU_SO ? "its SO PIN is needed"
@@ -611,12 +499,15 @@ static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, C
 		                "token \"%.*s\": %s", width(info.label, sizeof info.label),
 		                (const char *)info.label, why);
 
-	rv = module->p11->C_Login(session, user, pin ? pin->data : NULL, pin ? pin->size : 0);
-	*answer = rv;
+	token_log_in(login, NULL);
+	if (login->rv == CKR_OK && login->outcome == PIN_OUTCOME_UNJUDGED)
+		login->rv = CKR_USER_ALREADY_LOGGED_IN;
+
+	rv = login->rv;
 	if (rv == CKR_OK || (rv == CKR_USER_ALREADY_LOGGED_IN && user == CKU_USER))
 		return ERR_OK;
 
-	if (pin && is_wrong_pin(rv) && secret_text_find_addition(pin))
+	if (pin && token_is_wrong_pin(rv) && secret_text_find_addition(pin))
 		return complain_of_addition(module, user, rv, pin, complaint);
 	return login_failed(module, user, rv, pin, complaint);
 }
@@ -624,19 +515,8 @@ static enum err log_in(const struct module *module, CK_SESSION_HANDLE session, C
 enum err module_login(const struct module *module, CK_SESSION_HANDLE session, CK_USER_TYPE user,
                       const struct secret *pin, struct complaint *complaint)
 {
-	CK_RV answer;
-	return log_in(module, session, user, pin, &answer, complaint);
-}
-
-/* A token may refuse a PIN with a code of its own, and count it. */
-static bool has_counted_wrong_pin(const struct module *module)
-{
-	CK_TOKEN_INFO now;
-	if (module_recognize(module, &now) != CKR_OK)
-		return false;
-
-	CK_FLAGS new_flags = now.flags & ~module->info.flags;
-	return new_flags & (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY);
+	struct token_login login = { .session = session, .user = user, .pin = pin };
+	return log_in(module, &login, complaint);
 }
 
 enum pin_verdict module_verify_pin(const struct module *module, CK_SESSION_HANDLE session,
@@ -650,8 +530,16 @@ enum pin_verdict module_try_pin(const struct module *module, CK_SESSION_HANDLE s
                                 const struct secret *pin, CK_RV *answer,
                                 struct complaint *complaint)
 {
-	log_in(module, session, CKU_USER, pin, answer, complaint);
-	CK_RV rv = *answer;
+	struct token_login login = {
+		.session = session,
+		.user = CKU_USER,
+		.pin = pin,
+		.refusal_flags = (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY) &
+		                 ~module->info.flags,
+	};
+	log_in(module, &login, complaint);
+
+	CK_RV rv = *answer = login.rv;
 	if (rv == CKR_OK)
 		return PIN_ACCEPTED;
 	if (rv == CKR_PIN_LOCKED || rv == CKR_PIN_EXPIRED)
@@ -660,7 +548,7 @@ enum pin_verdict module_try_pin(const struct module *module, CK_SESSION_HANDLE s
 	if (rv == CKR_USER_ALREADY_LOGGED_IN)
 		module_complain(module, complaint,
 		                "it shares the login of another process; stop the node first", rv);
-	if (is_wrong_pin(rv) || has_counted_wrong_pin(module))
+	if (login.outcome == PIN_OUTCOME_REFUSED)
 		return PIN_REFUSED;
 	return PIN_UNCHECKED;
 }

@@ -1,6 +1,7 @@
 /* A vendor's PKCS#11 module, and the one slot in it that the configured PKCS#11 URI selects. These
- * functions load and initialise the module, find the token and log in. They keep no sessions and no
- * login. Two users build on them: token.c, which serves requests from a pool of sessions, and
+ * functions open the token with common/token, and add a node's needs: restarts, care for the last
+ * try of a PIN, and p11-kit's count of the module's users in a process. They keep no sessions and
+ * no login. Two users build on them: token.c, which serves requests from a pool of sessions, and
  * backend/domain/ceremony.h, which sets up a token in a single session.
  *
  * A function that takes a `complaint` writes an error message for the operator there when it

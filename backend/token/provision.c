@@ -1,29 +1,23 @@
 #include "backend/token/provision.h"
-#include <stdio.h>
+#include "common/token/login.h"
+#include <stdlib.h>
 #include <string.h>
 
-static void copy_field(char *out, const CK_UTF8CHAR *field, size_t size)
-{
-	snprintf(out, size + 1, "%.*s", (int)token_text_size(field, size), (const char *)field);
-}
-
-/* Starts the module without choosing a token. `slots` has room for PROVISION_TOKENS_MAX. */
+/* Starts the module without choosing a token. The caller frees *slots. */
 static enum err list_slots(const struct token_config *config, struct module *module,
-                           CK_SLOT_ID *slots, CK_ULONG *count, struct complaint *complaint)
+                           CK_SLOT_ID **slots, CK_ULONG *count, struct complaint *complaint)
 {
 	enum err err = module_load(config, module, complaint);
 	if (err == ERR_OK)
 		err = module_restart(module, complaint);
 	if (err != ERR_OK)
 		return err;
-	CK_RV rv = module->p11->C_GetSlotList(CK_TRUE, NULL, count);
+	CK_RV rv = token_list_slots(module->p11, slots, count);
 	if (rv == CKR_OK && *count > PROVISION_TOKENS_MAX)
 		return complain(
 			complaint, ERR_TOO_BIG,
 			"%s has more than %d tokens; name one with --token pkcs11:token=LABEL",
 			module->path, PROVISION_TOKENS_MAX);
-	if (rv == CKR_OK)
-		rv = module->p11->C_GetSlotList(CK_TRUE, slots, count);
 	return rv == CKR_OK ? ERR_OK
 	                    : module_complain(module, complaint, "its slots cannot be listed", rv);
 }
@@ -32,20 +26,16 @@ enum err provision_list_tokens(const struct token_config *config, struct token_l
                                struct complaint *complaint)
 {
 	struct module module;
-	CK_SLOT_ID slots[PROVISION_TOKENS_MAX] = { 0 };
+	CK_SLOT_ID *slots = NULL;
 	CK_ULONG count = 0;
-	enum err err = list_slots(config, &module, slots, &count, complaint);
+	enum err err = list_slots(config, &module, &slots, &count, complaint);
 	for (CK_ULONG i = 0; err == ERR_OK && i < count; i++) {
-		CK_TOKEN_INFO info;
-		if (module.p11->C_GetTokenInfo(slots[i], &info) != CKR_OK ||
-		    !(info.flags & CKF_TOKEN_INITIALIZED))
-			continue;
-		struct token_entry *entry = &list->entries[list->count++];
-		copy_field(entry->label, info.label, sizeof info.label);
-		copy_field(entry->serial, info.serialNumber, sizeof info.serialNumber);
-		copy_field(entry->model, info.model, sizeof info.model);
-		entry->has_pin = info.flags & CKF_USER_PIN_INITIALIZED;
+		struct token_entry token;
+		if (token_read_entry(module.p11, slots[i], &token) == CKR_OK &&
+		    (token.info.flags & CKF_TOKEN_INITIALIZED))
+			list->entries[list->count++] = token;
 	}
+	free(slots);
 	module_close(&module);
 	return err;
 }
@@ -53,14 +43,19 @@ enum err provision_list_tokens(const struct token_config *config, struct token_l
 static CK_RV initialise_token(const struct module *module, CK_SLOT_ID slot, CK_UTF8CHAR *label,
                               const struct secret *so_pin, const struct secret *pin)
 {
-	CK_SESSION_HANDLE session = 0;
+	struct token_login login = {
+		.p11 = module->p11, .slot = slot, .user = CKU_SO, .pin = so_pin
+	};
 	CK_RV rv = module->p11->C_InitToken(slot, so_pin->data, so_pin->size, label);
 	if (rv == CKR_OK)
-		rv = module->p11->C_OpenSession(slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL,
-		                                NULL, &session);
-	if (rv == CKR_OK)
-		rv = module->p11->C_Login(session, CKU_SO, so_pin->data, so_pin->size);
-	return rv == CKR_OK ? module->p11->C_InitPIN(session, pin->data, pin->size) : rv;
+		rv = token_open_session(module->p11, slot, TOKEN_READ_WRITE, &login.session);
+	if (rv != CKR_OK)
+		return rv;
+
+	token_log_in(&login, NULL);
+	if (login.rv != CKR_OK)
+		return login.rv;
+	return module->p11->C_InitPIN(login.session, pin->data, pin->size);
 }
 
 /* SoftHSM lists its free slot last. */
@@ -68,14 +63,14 @@ enum err provision_create_token(const struct token_config *config, const char *n
                                 const struct secret *so_pin, struct complaint *complaint)
 {
 	struct module module;
-	CK_SLOT_ID slots[PROVISION_TOKENS_MAX] = { 0 };
+	CK_SLOT_ID *slots = NULL;
 	CK_ULONG count = 0;
 	CK_TOKEN_INFO *info = &module.info;
 	CK_UTF8CHAR label[sizeof info->label];
 	CK_RV rv = CKR_TOKEN_NOT_PRESENT;
 	memset(label, ' ', sizeof label);
 	memcpy(label, name, strnlen(name, sizeof label));
-	enum err err = list_slots(config, &module, slots, &count, complaint);
+	enum err err = list_slots(config, &module, &slots, &count, complaint);
 	for (CK_ULONG i = 0; err == ERR_OK && rv == CKR_TOKEN_NOT_PRESENT && i < count; i++)
 		if (module.p11->C_GetTokenInfo(slots[i], info) == CKR_OK &&
 		    (!(info->flags & CKF_TOKEN_INITIALIZED) ||
@@ -85,6 +80,7 @@ enum err provision_create_token(const struct token_config *config, const char *n
 	memcpy(info->label, label, sizeof label);
 	if (err == ERR_OK && rv != CKR_OK)
 		err = module_complain(&module, complaint, "it cannot be initialised", rv);
+	free(slots);
 	module_close(&module);
 	return err;
 }

@@ -3,18 +3,10 @@
  * the vendor's module does not end the command. */
 #pragma once
 #include "backend/token/module.h"
+#include "common/token/choice.h"
 
 /* The maximum number of tokens in a module that these functions can handle. */
 #define PROVISION_TOKENS_MAX 256
-
-/* The description of one initialised token. */
-struct token_entry {
-	/* The token's label, serial number and model, as C strings without trailing blanks. */
-	char label[33], serial[17], model[17];
-
-	/* True if the token's user PIN has been initialised. */
-	bool has_pin;
-};
 
 /* The initialised tokens of one module. */
 struct token_list {

@@ -2,7 +2,6 @@
 #include "common/base/log/log.h"
 #include "common/base/wait.h"
 #include <assert.h>
-#include <p11-kit/p11-kit.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,11 +37,6 @@ bool token_is_hardware(struct token *token)
 	bool is_hardware = token->module.is_hardware;
 	pthread_mutex_unlock(&token->lock);
 	return is_hardware;
-}
-
-size_t token_text_size(const CK_UTF8CHAR *text, size_t size)
-{
-	return p11_kit_space_strlen(text, size);
 }
 
 CK_SLOT_ID token_slot(const struct token *token)

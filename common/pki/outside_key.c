@@ -1,35 +1,29 @@
 #include "common/pki/outside_key.h"
 #include "common/base/array.h"
 #include "common/base/path.h"
-#include "common/base/secret_text.h"
-#include "common/base/terminal/prompt.h"
+#include "common/base/pin/pin_input.h"
+#include "common/base/terminal/output.h"
 #include "common/cryptoki/reserved_labels.h"
 #include "common/pki/key_name.h"
-#include "common/pki/refused_pin.h"
 #include "common/cryptoki/mechanism_table.h"
-#include <dlfcn.h>
+#include "common/token/choice.h"
+#include "common/token/library.h"
+#include "common/token/login.h"
 #include <errno.h>
-#include <fcntl.h>
 #include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <string.h>
-#include <sys/file.h>
-#include <unistd.h>
 
-#define TOKENS_MAX 1024
-#define PIN_SIZE_MAX 255
 #define SIGNATURE_SIZE_MAX 2048 /* bytes: RSA with 16384 bits */
 #define LOGIN_FAILURE "the token refuses the login"
 #define SIGN_FAILURE "the token does not sign; the key must be EC, RSA or EdDSA, with CKA_SIGN"
-#define WRONG_PIN_FLAGS (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_LOCKED)
 
 struct outside_key {
 	struct key_name name;
 	struct path path, pin_file; /* an empty pin_file: the terminal */
 	bool is_unattended;         /* No person can enter a PIN. */
 	CK_FUNCTION_LIST *p11;
-	CK_SLOT_ID slot;
-	CK_TOKEN_INFO info;
+	struct token_entry token;
 	struct secret *pin;
 	CK_SESSION_HANDLE session;
 };
@@ -37,7 +31,7 @@ struct outside_key {
 static enum err explain_result(const struct outside_key *key, CK_RV rv, const char *what,
                                struct complaint *complaint)
 {
-	if (rv == CKR_PIN_INCORRECT || rv == CKR_PIN_LEN_RANGE || rv == CKR_PIN_LOCKED)
+	if (token_is_wrong_pin(rv) || rv == CKR_PIN_LOCKED)
 		return complain(complaint, ERR_CONFIG, "%s: the token's user PIN is %s%s",
 		                key->path.text, rv == CKR_PIN_LOCKED ? "locked" : "wrong",
 		                secret_name_origin(key->pin).text);
@@ -59,66 +53,56 @@ static enum err refuse_token(const struct outside_key *key, const char *what,
 
 /* ---- the session */
 
-static struct path unpad_text(const unsigned char *text, size_t size)
+static enum err choose_token(struct outside_key *key, struct complaint *complaint)
 {
-	while (size && text[size - 1] == ' ')
-		size--;
-	return path_format("%.*s", (int)size, (const char *)text);
-}
+	struct complaint why;
+	struct token_choice choice = {
+		.p11 = key->p11,
+		.module_path = key->name.uri.values[URI_MODULE_PATH].data,
+		.uri = &key->name.uri,
+		.selectors = URI_KEY_SELECTORS,
+		.name = "its URI",
+		.setting = "the URI",
+	};
+	if (token_choose(&choice, &why) != ERR_OK)
+		return complain(complaint, ERR_CONFIG, "%s: %s", key->path.text, why.text);
 
-/* A PIN goes only to a token that is named unmistakably, since each wrong one counts towards its
- * lock. */
-static enum err choose_slot(struct outside_key *key, struct complaint *complaint)
-{
-	CK_SLOT_ID slots[TOKENS_MAX];
-	CK_ULONG count = TOKENS_MAX, match_count = 0;
-	CK_TOKEN_INFO found;
 	CK_SLOT_INFO maker;
-	CK_RV rv = key->p11->C_GetSlotList(CK_TRUE, slots, &count);
-	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++) {
-		if (key->p11->C_GetTokenInfo(slots[i], &found) != CKR_OK ||
-		    !(found.flags & CKF_TOKEN_INITIALIZED) ||
-		    !key_name_fits_slot(
-			    &key->name, slots[i], unpad_text(found.label, sizeof found.label).text,
-			    unpad_text(found.serialNumber, sizeof found.serialNumber).text))
-			continue;
-		if (key->p11->C_GetSlotInfo(slots[i], &maker) == CKR_OK &&
-		    memcmp(maker.manufacturerID, "Craton ", strlen("Craton ")) == 0)
-			return refuse_token(key, "a slot of Craton", complaint);
-		key->slot = slots[i];
-		key->info = found;
-		match_count++;
-	}
-	if (rv == CKR_OK && match_count != 1)
-		return complain(complaint, ERR_CONFIG, "%s: %lu tokens of %s fit the URI; %s",
-		                key->path.text, match_count,
-		                key->name.uri.values[URI_MODULE_PATH].data,
-		                match_count ? "add token=LABEL or serial=NUMBER"
-		                            : "connect the token, or correct the URI");
-	return explain_result(key, rv, "the tokens cannot be listed", complaint);
+	if (key->p11->C_GetSlotInfo(choice.token.slot, &maker) == CKR_OK &&
+	    memcmp(maker.manufacturerID, "Craton ", strlen("Craton ")) == 0)
+		return refuse_token(key, "a slot of Craton", complaint);
+
+	bool is_first_use = !key->token.info.flags;
+	if (is_first_use && uri_check_skipped(choice.uri, choice.mismatched, 0, &why) != ERR_OK)
+		output_printf(stderr, "%s: warning: %s: %s\n", program_invocation_short_name,
+		              key->path.text, why.text);
+
+	key->token = choice.token;
+	return ERR_OK;
 }
 
 static enum err obtain_pin(struct outside_key *key, struct complaint *complaint)
 {
-	const CK_TOKEN_INFO *info = &key->info;
-	if (!key->pin && *key->pin_file.text)
-		return secret_text_load(key->pin_file.text, NULL, NULL, 1, PIN_SIZE_MAX, &key->pin,
-		                        complaint) == ERR_OK
-		               ? ERR_OK
-		               : ERR_CONFIG;
-	if (key->is_unattended && (info->flags & CKF_LOGIN_REQUIRED) &&
-	    !(info->flags & CKF_PROTECTED_AUTHENTICATION_PATH))
+	if (key->pin)
+		return ERR_OK;
+	if (*key->pin_file.text) {
+		struct pin_input stored = { .file = key->pin_file.text };
+		return pin_input_read(&stored, &key->pin, complaint) == ERR_OK ? ERR_OK
+		                                                               : ERR_CONFIG;
+	}
+
+	if (!token_needs_pin(key->token.info.flags))
+		return ERR_OK;
+	if (key->is_unattended)
 		return complain(complaint, ERR_CONFIG,
 		                "%s: its token needs the user PIN, which a timer cannot type; give "
 		                "--passphrase-file FILE",
 		                key->path.text);
 
-	struct path question = path_format("User PIN of token %s, for %s",
-	                                   unpad_text(info->label, sizeof info->label).text,
+	struct path question = path_format("User PIN of token %s, for %s", key->token.label,
 	                                   key->path.text);
-	bool is_typed = !key->pin && (info->flags & CKF_LOGIN_REQUIRED) &&
-	                !(info->flags & CKF_PROTECTED_AUTHENTICATION_PATH);
-	if (is_typed && prompt_secret(question.text, 1, PIN_SIZE_MAX, &key->pin, NULL) != ERR_OK)
+	struct pin_input typed = { .question = question.text };
+	if (pin_input_read(&typed, &key->pin, NULL) != ERR_OK)
 		return complain(complaint, ERR_CONFIG,
 		                "%s: its token needs the user PIN; type it on a terminal, or give "
 		                "--passphrase-file FILE",
@@ -126,94 +110,43 @@ static enum err obtain_pin(struct outside_key *key, struct complaint *complaint)
 	return ERR_OK;
 }
 
-static CK_RV send_pin(const struct outside_key *key, CK_USER_TYPE user)
-{
-	CK_RV rv = key->p11->C_Login(key->session, user, key->pin ? key->pin->data : NULL,
-	                             key->pin ? key->pin->size : 0);
-	return rv == CKR_USER_ALREADY_LOGGED_IN ? CKR_OK : rv;
-}
-
-/* Some tokens answer a wrong PIN with a vague code, and show it only in their flags. */
-static bool is_refusal(const struct outside_key *key, CK_RV rv)
-{
-	CK_TOKEN_INFO info;
-	if (rv == CKR_PIN_INCORRECT || rv == CKR_PIN_INVALID || rv == CKR_PIN_LEN_RANGE ||
-	    rv == CKR_PIN_LOCKED)
-		return true;
-
-	return rv != CKR_OK && key->p11->C_GetTokenInfo(key->slot, &info) == CKR_OK &&
-	       (info.flags & WRONG_PIN_FLAGS);
-}
-
-/* The record is named after the token, because a change of authority renames the key's file. A key
- * may have a PIN of its own for the context-specific login. */
-static struct path locate_refusal(const struct outside_key *key, CK_USER_TYPE user)
-{
-	const struct bytes token[] = {
-		{ key->info.label, sizeof key->info.label },
-		{ key->info.serialNumber, sizeof key->info.serialNumber },
-		{ &user, sizeof user },
-	};
-	return refused_pin_locate(path_parent(key->path.text).text, token, COUNT(token), key->pin);
-}
-
-/* In a folder that can have no record, only the token's flags tell of an earlier refusal. */
-static enum err check_stored_pin(const struct outside_key *key, const struct path *record,
-                                 struct complaint *complaint)
-{
-	struct complaint cause;
-	struct path folder = path_parent(record->text);
-	if (key->info.flags & CKF_USER_PIN_LOCKED)
-		return explain_result(key, CKR_PIN_LOCKED, LOGIN_FAILURE, complaint);
-	if (refused_pin_check(record, key->pin, &cause) != ERR_OK)
-		return complain(complaint, ERR_CONFIG, "%s: %s", key->path.text, cause.text);
-
-	if ((key->info.flags & WRONG_PIN_FLAGS) && access(folder.text, W_OK) != 0)
-		return complain(complaint, ERR_CONFIG,
-		                "%s: the token has refused a PIN, which may be this one, and %s "
-		                "cannot be written to record that; correct the PIN, then log in "
-		                "once with the token's own tool",
-		                key->path.text, folder.text);
-	return ERR_OK;
-}
-
-/* A PIN from a file is not sent again after a refusal. A typed PIN is always sent. */
-static enum err log_in_locked(const struct outside_key *key, CK_USER_TYPE user,
-                              struct complaint *complaint)
-{
-	struct path record = locate_refusal(key, user);
-	bool is_stored = *key->pin_file.text;
-	if (is_stored && check_stored_pin(key, &record, complaint) != ERR_OK)
-		return ERR_CONFIG;
-
-	CK_RV rv = send_pin(key, user);
-	if (rv == CKR_OK && !is_stored)
-		unlink(record.text);
-
-	if (is_stored && is_refusal(key, rv) && !refused_pin_save(&record))
-		return complain(complaint, ERR_CONFIG,
-		                "%s: the token's user PIN is wrong%s, and that cannot be recorded: "
-		                "%s; correct the PIN before the command runs again",
-		                key->path.text, secret_name_origin(key->pin).text, strerror(errno));
-	return explain_result(key, rv, LOGIN_FAILURE, complaint);
-}
-
-/* Two commands at once must not both send a wrong PIN. NFS refuses this lock, and goes without. */
+/* A refusal is recorded under the token's name, because a change of authority renames the key's
+ * file. A key may have a PIN of its own for the context-specific login. */
 static enum err log_in(const struct outside_key *key, CK_USER_TYPE user,
                        struct complaint *complaint)
 {
-	if (!key->pin)
-		return explain_result(key, send_pin(key, user), LOGIN_FAILURE, complaint);
+	const CK_TOKEN_INFO *info = &key->token.info;
+	if (*key->pin_file.text && (info->flags & CKF_USER_PIN_LOCKED))
+		return explain_result(key, CKR_PIN_LOCKED, LOGIN_FAILURE, complaint);
 
-	int lock = open(key->path.text, O_RDONLY | O_CLOEXEC);
-	if (lock < 0)
-		return log_in_locked(key, user, complaint);
+	struct path folder = path_parent(key->path.text);
+	const struct bytes token[] = {
+		{ info->label, sizeof info->label },
+		{ info->serialNumber, sizeof info->serialNumber },
+		{ &user, sizeof user },
+	};
+	struct pin_guard guard = {
+		.folder = folder.text,
+		.token = token,
+		.token_count = COUNT(token),
+		.lock_path = key->path.text,
+	};
+	if (info->flags & TOKEN_WRONG_PIN_FLAGS)
+		guard.wrong_pin_advice = "log in once with the token's own tool";
 
-	flock(lock, LOCK_EX);
-	enum err err = log_in_locked(key, user, complaint);
-	flock(lock, LOCK_UN); /* The module may have forked a process that keeps the descriptor. */
-	close(lock);
-	return err;
+	struct complaint why;
+	struct token_login login = {
+		.p11 = key->p11,
+		.slot = key->token.slot,
+		.session = key->session,
+		.user = user,
+		.pin = key->pin,
+		.refusal_flags = TOKEN_WRONG_PIN_FLAGS,
+		.guard = &guard,
+	};
+	if (token_log_in(&login, &why) != ERR_OK)
+		return complain(complaint, ERR_CONFIG, "%s: %s", key->path.text, why.text);
+	return explain_result(key, login.rv, LOGIN_FAILURE, complaint);
 }
 
 /* `count` is 0, 1, or 2 for several. */
@@ -286,25 +219,31 @@ static enum err find_object(struct outside_key *key, CK_OBJECT_HANDLE *out,
 static enum err begin_session(struct outside_key *key, CK_OBJECT_HANDLE *object,
                               struct complaint *complaint)
 {
-	enum err err = explain_result(key, key->p11->C_Initialize(NULL),
-	                              "the module does not start for this user and environment",
-	                              complaint);
+	const char *arguments = key->name.uri.values[URI_INIT_ARGUMENTS].data;
+	CK_RV rv = token_library_start(key->p11, arguments, TOKEN_LOCKING_DEFAULT);
+	if (rv == CKR_ARGUMENTS_BAD)
+		return explain_result(
+			key, rv, "the module does not start; check x-init-arguments in the URI",
+			complaint);
+
+	enum err err = explain_result(
+		key, rv, "the module does not start for this user and environment", complaint);
 	if (err == ERR_OK)
-		err = choose_slot(key, complaint);
-	if (err == ERR_OK)
-		err = explain_result(key,
-		                     key->p11->C_OpenSession(key->slot, CKF_SERIAL_SESSION, NULL,
-		                                             NULL, &key->session),
-		                     "the token opens no session", complaint);
+		err = choose_token(key, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	rv = token_open_session(key->p11, key->token.slot, TOKEN_PREFER_READ_ONLY, &key->session);
+	err = explain_result(key, rv, "the token opens no session", complaint);
 	if (err == ERR_OK)
 		err = obtain_pin(key, complaint);
 
 	/* A login on a PIN pad would wait for a person. */
 	if (key->is_unattended && !key->pin &&
-	    (key->info.flags & CKF_PROTECTED_AUTHENTICATION_PATH))
+	    (key->token.info.flags & CKF_PROTECTED_AUTHENTICATION_PATH))
 		return err;
 
-	if (err == ERR_OK && (key->pin || (key->info.flags & CKF_LOGIN_REQUIRED)))
+	if (err == ERR_OK && (key->pin || (key->token.info.flags & CKF_LOGIN_REQUIRED)))
 		err = log_in(key, CKU_USER, complaint);
 	return err == ERR_OK ? find_object(key, object, complaint) : err;
 }
@@ -314,7 +253,6 @@ static enum err begin_session(struct outside_key *key, CK_OBJECT_HANDLE *object,
 static enum err load_module(struct outside_key *key, const char *uri, struct complaint *complaint)
 {
 	struct complaint cause;
-	CK_C_GetFunctionList get_list = NULL;
 	if (strcasestr(uri, "pin-value="))
 		return complain(complaint, ERR_CONFIG,
 		                "%s: the URI has a pin-value; leave it out, or use pin-source=FILE",
@@ -326,13 +264,17 @@ static enum err load_module(struct outside_key *key, const char *uri, struct com
 		                "%s: the URI needs its module's absolute path; end it with "
 		                "?module-path=/FOLDER/MODULE.so",
 		                key->path.text);
-	void *library = dlopen(key->name.uri.values[URI_MODULE_PATH].data, RTLD_NOW | RTLD_LOCAL);
-	*(void **)&get_list = library ? dlsym(library, "C_GetFunctionList") : NULL;
-	if (get_list && get_list(&key->p11) == CKR_OK)
-		return ERR_OK;
-	return complain(complaint, ERR_CONFIG,
-	                "%s: the module cannot be loaded: %s; correct module-path", key->path.text,
-	                library ? "it is not for PKCS#11" : dlerror());
+
+	const struct uri_value *values = key->name.uri.values;
+	struct token_library library;
+	if (token_library_load(values[URI_MODULE_PATH].data, values[URI_ENTRY_POINT].data, &library,
+	                       &cause) != ERR_OK)
+		return complain(complaint, ERR_CONFIG,
+		                "%s: the module cannot be loaded: %s; correct the URI",
+		                key->path.text, cause.text);
+
+	key->p11 = library.p11;
+	return ERR_OK;
 }
 
 enum err outside_key_open(const char *uri, const char *path, const char *pin_file,
@@ -377,7 +319,7 @@ enum err outside_key_check_unattended(const char *uri, const char *path, const c
 
 const CK_TOKEN_INFO *outside_key_get_info(const struct outside_key *key)
 {
-	return &key->info;
+	return &key->token.info;
 }
 
 /* ---- signing */

@@ -34,7 +34,7 @@ void outside_key_destroy(struct outside_key *key);
  *
  * The first call obtains the PIN, and later calls reuse it. The PIN comes from the URI's
  * pin-source, else from the `pin_file` of outside_key_open, else from the terminal. A PIN from a
- * file is not sent if the token has refused it before (common/pki/refused_pin.h). */
+ * file is not sent if the token has refused it before (common/base/pin/pin_guard.h). */
 enum err outside_key_sign(struct outside_key *key, const char **digest, struct bytes data,
                           struct buf *out, struct complaint *complaint);
 

@@ -5,6 +5,7 @@ part_main = static_library('part-main', 'part.c')
 foreach name, part : {
   'messages': [messages_lib, messages_deps],
   'cryptoki': [cryptoki_lib, cryptoki_deps],
+  'token-access': [token_access_lib, token_access_deps],
   'backend-second': [backend_second_lib, backend_second_deps],
   'backend-selftest': [backend_selftest_lib, backend_dep],
   'store-records': [store_records_lib, store_records_deps],

@@ -222,6 +222,7 @@ const struct option_text command_option_texts[] = {
 	    "later run removes it.") \
 	ROW(key_import_run, PLAIN, "key import", "[FILE]", \
 	    KEY_OPTIONS " all certificate dry-run extractable force format from-config " \
+	                "from-init-arguments " \
 	                "from-module from-pin-file from-token id label mechanisms " \
 	                "not-extractable passphrase-file type", \
 	    "import a key with its certificates, or move keys from another token", \
@@ -233,7 +234,7 @@ const struct option_text command_option_texts[] = {
 	    "If the command is interrupted, run it again.") \
 	ROW(key_export_run, PLAIN, "key export", "KEY", \
 	    KEY_OPTIONS " for force oaep-hash oaep-on-host output to-config to-module " \
-	                "to-pin-file to-token version", \
+	                "to-init-arguments to-pin-file to-token version", \
 	    "encrypt an extractable key for an RSA key, or copy it into another token", \
 	    KEY_NAMES " The key stays in the slot.\nWith --for, the result has the form of " \
 	              "CKM_RSA_AES_KEY_WRAP, which cloud key services import.") \

@@ -75,6 +75,8 @@
 	      "JSON lines or CSV; default: csv for --output FILE.csv, else json") \
 	VALUE(from_config, "from-config", "FILE", \
 	      "the craton.conf of the other slot's client, if the module is Craton's") \
+	VALUE(from_init_arguments, "from-init-arguments", "TEXT", \
+	      "the text that the other token's module needs to start, as NSS does") \
 	VALUE(from_module, "from-module", "FILE", \
 	      "move a key from a token of this PKCS#11 module; the operand is then the key's " \
 	      "label, id or URI") \
@@ -84,7 +86,7 @@
 	      "read the SO PIN of the node's token from this file; default: " \
 	      "$CRATON_TOKEN_SO_PIN, then ask") \
 	VALUE(from_token, "from-token", "LABEL", \
-	      "the token that has the key; default: the module's only one") \
+	      "the label or URI of the token that has the key; default: the module's only one") \
 	VALUE(head, "head", "FILE", \
 	      "the head that was kept, from `craton audit head` or `craton audit export --head`") \
 	FLAG(help, "help", "show the help for this command") \
@@ -192,11 +194,13 @@
 	      "the node whose token hands over the domain keys; default: the first that answers") \
 	VALUE(to_config, "to-config", "FILE", \
 	      "the craton.conf of the other slot's client, if the module is Craton's") \
+	VALUE(to_init_arguments, "to-init-arguments", "TEXT", \
+	      "the text that the other token's module needs to start, as NSS does") \
 	VALUE(to_module, "to-module", "FILE", "copy the key into a token of this PKCS#11 module") \
 	VALUE(to_pin_file, "to-pin-file", "FILE", \
 	      "read that token's user PIN from this file; mode 0600, default: ask") \
 	VALUE(to_token, "to-token", "LABEL", \
-	      "the token that gets the key; default: the module's only one") \
+	      "the label or URI of the token that gets the key; default: the module's only one") \
 	VALUE(token, "token", "NAME[,NAME...]", \
 	      "the nodes' token, or one for each node; softhsm (default), nss or nss-fips") \
 	VALUE(transport, "transport", "unix|tls", \

@@ -1,4 +1,5 @@
 #include "common/base/log/log.h"
+#include "common/token/library.h"
 #include "common/wire/further_clients.h"
 #include "common/wire/host_names.h"
 #include "common/base/path.h"
@@ -117,17 +118,21 @@ enum err kmip_settings_open_library(const struct kmip_settings *settings,
 		err = diagnosis_attach(out, complaint);
 	if (err != ERR_OK)
 		return err;
-	if (key_module_open(path, &out->p11, &out->craton, complaint) != ERR_OK)
+
+	struct token_library library;
+	if (token_library_load(path, NULL, &library, complaint) != ERR_OK)
 		return complain(complaint, ERR_CONFIG,
 		                "%s; install " LIBRARY_NAME ", or name it with [slot] module",
 		                complaint->text);
+
+	out->p11 = library.p11;
+	out->craton = key_slot_find_interface(library.file);
 	if (!out->craton)
 		return complain(
 			complaint, ERR_CONFIG,
 			"%s lacks the vendor interface; [slot] module must name " LIBRARY_NAME
 			" of this release or a later one",
 			path);
-	return key_explain(
-		out->p11->C_Initialize(&(CK_C_INITIALIZE_ARGS){ .flags = CKF_OS_LOCKING_OK }),
-		complaint, "the library cannot start");
+	return key_explain(token_library_start(out->p11, NULL, TOKEN_LOCKING_THREADS), complaint,
+	                   "the library cannot start");
 }

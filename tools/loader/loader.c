@@ -1,6 +1,5 @@
 #include "tools/loader/loader.h"
 #include "tools/loader/installation.h"
-#include <dlfcn.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -118,7 +117,7 @@ enum err key_explain(CK_RV rv, struct complaint *complaint, const char *format, 
 	                rv);
 }
 
-/* ---- loading */
+/* ---- finding the library */
 
 const char *key_module_find(const char *given, char path[PATH_MAX])
 {
@@ -127,19 +126,4 @@ const char *key_module_find(const char *given, char path[PATH_MAX])
 		return given ? given : variable;
 	/* the package's */
 	return installation_find_library(path, PATH_MAX) ? path : "/usr/lib/craton/" LIBRARY_NAME;
-}
-
-enum err key_module_open(const char *path, CK_FUNCTION_LIST **out,
-                         const struct craton_functions **craton, struct complaint *complaint)
-{
-	CK_C_GetFunctionList get_list = NULL;
-	void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
-	if (!library)
-		return complain(complaint, ERR_CONFIG, "%s", dlerror());
-	*(void **)&get_list = dlsym(library, "C_GetFunctionList");
-	if (!get_list || get_list(out) != CKR_OK)
-		return complain(complaint, ERR_CONFIG, "%s is not a PKCS#11 module", path);
-	if (craton)
-		*craton = key_slot_find_interface(library);
-	return ERR_OK;
 }

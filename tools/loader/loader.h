@@ -1,4 +1,4 @@
-/* Helpers for programs that use Craton through PKCS#11, like any application. They find and load
+/* Helpers for programs that use Craton through PKCS#11, like any application. They find
  * the library, and turn its return codes into error messages. */
 #pragma once
 #include "common/base/err.h"
@@ -12,12 +12,6 @@
  * $CRATON_MODULE, else the library that belongs to this program (tools/loader/installation.h), else
  * the library in /usr/lib/craton. The result may point into the buffer `path`. */
 const char *key_module_find(const char *given, char path[PATH_MAX]);
-
-/* Loads any PKCS#11 module and gets its function list, without calling C_Initialize. If `craton` is
- * not NULL, it receives Craton's vendor interface, or NULL if the module lacks it. Returns
- * ERR_CONFIG if the file cannot be loaded or is not a PKCS#11 module. */
-enum err key_module_open(const char *path, CK_FUNCTION_LIST **out,
-                         const struct craton_functions **craton, struct complaint *complaint);
 
 /* Turns a PKCS#11 return code into an error and a message of the form
  * "WHAT: reason (CKR_…); remedy". `format` gives WHAT, such as "the key cannot be created".

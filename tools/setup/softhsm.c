@@ -195,8 +195,9 @@ enum err setup_create_softhsm(struct setup *setup)
 		return err;
 	for (size_t i = 0; i < list.count; i++) {
 		char uri[SETUP_URI_SIZE];
-		has_usable |= list.entries[i].has_pin;
-		if (!list.entries[i].has_pin || !setup_format_uri(list.entries[i].label, uri) ||
+		bool has_pin = list.entries[i].info.flags & CKF_USER_PIN_INITIALIZED;
+		has_usable |= has_pin;
+		if (!has_pin || !setup_format_uri(list.entries[i].label, uri) ||
 		    strcmp(uri, setup->uri) != 0)
 			continue;
 		if (!setup->is_spare && !path_exists(setup_file(setup, "token.pin")))

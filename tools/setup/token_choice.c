@@ -1,7 +1,7 @@
 /* The choice of the node's module and token, and the token's PINs. */
 #include "common/base/array.h"
 #include "common/base/text/format.h"
-#include "common/base/terminal/prompt.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/secret_text.h"
 #include "tools/setup/setup_private.h"
 #include <ctype.h>
@@ -22,15 +22,10 @@ static void append_attribute(char uri[SETUP_URI_SIZE], const char *name, const c
 		                                           : sprintf(end, "%%%02X", *at);
 }
 
-static bool is_uri(const char *token)
-{
-	return strncmp(token, "pkcs11:", 7) == 0;
-}
-
 bool setup_format_uri(const char *token, char uri[SETUP_URI_SIZE])
 {
 	*uri = '\0';
-	if (is_uri(token))
+	if (uri_has_scheme(token))
 		return snprintf(uri, SETUP_URI_SIZE, "%s", token) < SETUP_URI_SIZE;
 	if (strlen(token) > LABEL_SIZE_MAX)
 		return false;
@@ -250,7 +245,7 @@ static enum err complain_of_label(struct setup *setup, const struct token_list *
 static enum err choose_from_list(struct setup *setup, const char *token)
 {
 	struct token_list list;
-	const char *label = token && is_uri(token) ? NULL : token;
+	const char *label = token && uri_has_scheme(token) ? NULL : token;
 	enum err err = setup_list_tokens(setup, &list);
 	if (token && !label && (err == ERR_TOO_BIG || (err == ERR_OK && list.count)))
 		return token_check_uri(token, &setup->complaint);
@@ -311,8 +306,10 @@ static enum err load_pin(struct setup *setup, const struct pin_source *source, s
 {
 	const char *file = source->file || !*source->stored.text ? source->file
 	                                                         : source->stored.text;
-	return secret_text_load(file, source->variable, source->credential, 1, SETUP_PIN_SIZE_MAX,
-	                        out, &setup->complaint);
+	struct pin_input input = { .file = file,
+		                   .variable = source->variable,
+		                   .credential = source->credential };
+	return pin_input_read(&input, out, &setup->complaint);
 }
 
 struct path setup_describe_token(const struct setup *setup)
@@ -328,8 +325,8 @@ static enum err ask_pin(struct setup *setup, const struct pin_source *source, co
 	struct path question = path_format("%s of token %s%s",
 	                                   source->user == CKU_SO ? "SO PIN" : "User PIN", token,
 	                                   source->is_optional ? " (Enter if it has none)" : "");
-	enum err err = prompt_secret(question.text, source->is_optional ? 0 : 1, SETUP_PIN_SIZE_MAX,
-	                             pin, &setup->complaint);
+	struct pin_input input = { .question = question.text, .is_optional = source->is_optional };
+	enum err err = pin_input_read(&input, pin, &setup->complaint);
 	if (err != ERR_OK || (*pin)->size)
 		return err;
 	secret_destroy(*pin);

@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "common/cryptoki/key_state.h"
 #include "common/cryptoki/key_types.h"
+#include "common/token/library.h"
 #include "tests/check.h"
 #include "tests/support/softhsm.h"
 #include "tools/cli/key/transfer/key_proof.h"
@@ -36,8 +37,11 @@ static void log_in(struct key_session *session, const char *label)
 	CK_SLOT_ID slots[8];
 	CK_ULONG count = COUNT(slots);
 	CHECK_EQUAL(session->p11->C_GetSlotList(CK_TRUE, slots, &count), CKR_OK);
-	for (size_t i = 0; i < count && strcmp(session->slot_label, label) != 0; i++)
-		key_session_read_token(session, slots[i], &(CK_FLAGS){ 0 });
+	for (size_t i = 0; i < count && strcmp(session->slot_label, label) != 0; i++) {
+		struct token_entry token;
+		token_read_entry(session->p11, slots[i], &token);
+		key_session_set_token(session, &token);
+	}
 
 	session->pin = softhsm.pin;
 	CHECK_EQUAL(session->p11->C_OpenSession(session->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
@@ -50,14 +54,14 @@ static void log_in(struct key_session *session, const char *label)
 
 static void open_tokens(const char *habits)
 {
-	CK_FUNCTION_LIST *functions = NULL;
+	struct token_library library;
 	softhsm_start(&softhsm, (const char *[]){ "a", "b" }, 2);
 	setenv("CRATON_STANDIN", habits, 1);
-	if (key_module_open(getenv("STANDIN_TOKEN"), &functions, NULL, NULL) != ERR_OK)
+	if (token_library_load(getenv("STANDIN_TOKEN"), NULL, &library, NULL) != ERR_OK)
 		abort();
-	CHECK_EQUAL(functions->C_Initialize(NULL), CKR_OK);
+	CHECK_EQUAL(library.p11->C_Initialize(NULL), CKR_OK);
 
-	source = target = (struct key_session){ .p11 = functions, .is_other = true };
+	source = target = (struct key_session){ .p11 = library.p11, .is_other = true };
 	log_in(&source, "a");
 	log_in(&target, "b");
 }

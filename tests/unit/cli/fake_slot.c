@@ -420,8 +420,8 @@ static CK_RV get_slot_info(CK_SLOT_ID slot, CK_SLOT_INFO *info)
 static CK_RV list_slots(CK_BBOOL has_token, CK_SLOT_ID *slots, CK_ULONG *count)
 {
 	(void)has_token;
-	*count = *count > 1 && fake_slot->has_two_sources ? 2 : 1;
-	for (CK_ULONG i = 0; i < *count; i++)
+	*count = fake_slot->has_two_sources ? 2 : 1;
+	for (CK_ULONG i = 0; slots && i < *count; i++)
 		slots[i] = i + 1;
 	return CKR_OK;
 }

@@ -105,7 +105,7 @@ static void pin_of_the_source_goes_only_to_a_token_that_is_named(void)
 	begin_case();
 	fake_slot->has_two_sources = true;
 	runner_check(compose_move(""), 1, "must name exactly one token");
-	runner_check(compose_move(" --from-token 3"), 1, "must name exactly one token");
+	runner_check(compose_move(" --from-token 3"), 1, "correct --from-token");
 	CHECK_EQUAL(fake_slot->logins[FAKE_SOURCE], 0);
 }
 

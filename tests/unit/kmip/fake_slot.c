@@ -29,7 +29,9 @@ static void run_once(void (**hook)(void))
 static CK_RV get_slot_list(CK_BBOOL is_present, CK_SLOT_ID *slots, CK_ULONG *count)
 {
 	(void)is_present;
-	*slots = *count = 1;
+	*count = 1;
+	if (slots)
+		*slots = 1;
 	return CKR_OK;
 }
 

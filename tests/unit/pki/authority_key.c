@@ -158,8 +158,8 @@ static void each_mistake_in_a_uri_has_its_own_message(void)
 	static const struct {
 		const char *name, *query, *message;
 	} cases[] = {
-		{ "pkcs11:token=gone;object=root", "", "0 tokens of" },
-		{ "pkcs11:object=root", "", "2 tokens of" },
+		{ "pkcs11:token=gone;object=root", "", "no token of" },
+		{ "pkcs11:object=root", "", "more than one token of" },
 		{ "pkcs11:token=ca;object=gone", "", "no private keys" },
 		{ "pkcs11:token=ca;id=%01", "", "several private keys" },
 		{ "pkcs11:token=ca;object=other", "", "belongs to no certificate" },

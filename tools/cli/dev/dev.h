@@ -126,12 +126,6 @@ enum err dev_find_programs(struct dev_programs *programs, struct complaint *comp
 bool dev_has_program(const char *program);
 
 /*
- * Returns the path at which the dynamic linker finds the library `name`, or NULL. The path may be a
- * symbolic link. The caller frees it.
- */
-char *dev_find_library(const char *name);
-
-/*
  * Writes the absolute path of the cluster's folder to `dir`. The folder is that of --dir, or else
  * craton-dev in $XDG_DATA_HOME or ~/.local/share.
  */

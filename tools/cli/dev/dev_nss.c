@@ -1,5 +1,6 @@
 /* NSS's softokn as the token of a dev cluster's node, in normal or in FIPS mode. */
 #include "tools/cli/dev/dev.h"
+#include "common/token/library.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 /* The dynamic linker knows where the distribution keeps it. NULL if it is missing. */
 static char *find_module(void)
 {
-	char *found = dev_find_library(MODULE_NAME);
+	char *found = token_library_locate(MODULE_NAME);
 	char *path = found ? realpath(found, NULL) : NULL;
 
 	free(found);

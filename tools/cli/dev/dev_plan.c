@@ -5,10 +5,8 @@
 #include "tools/cli/dev/dev_tpm.h"
 #include "tools/loader/installation.h"
 #include <arpa/inet.h>
-#include <dlfcn.h>
 #include <errno.h>
 #include <limits.h>
-#include <link.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,21 +53,6 @@ bool dev_has_program(const char *program)
 		folder += size;
 	}
 	return false;
-}
-
-char *dev_find_library(const char *name)
-{
-	void *library = dlopen(name, RTLD_LAZY | RTLD_LOCAL);
-	if (!library)
-		return NULL;
-
-	struct link_map *map = NULL;
-	char *path = NULL;
-	if (dlinfo(library, RTLD_DI_LINKMAP, (void *)&map) == 0)
-		path = strdup(map->l_name);
-
-	dlclose(library);
-	return path;
 }
 
 /* Below the ports that the kernel gives to outgoing connections: one of those could take a

@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "tools/cli/dev/dev_resident.h"
 #include "tools/cli/dev/dev_run.h"
+#include "common/token/library.h"
 #include <ctype.h>
 #include <poll.h>
 #include <signal.h>
@@ -34,7 +35,7 @@ static const char *locate_manager(void)
 
 static bool has_library(const char *name)
 {
-	char *path = dev_find_library(name);
+	char *path = token_library_locate(name);
 	bool is_found = path != NULL;
 
 	free(path);
@@ -84,7 +85,7 @@ enum err dev_tpm_plan(struct dev *dev, struct complaint *complaint)
 			"%s is too long a path for the TPM's sockets; choose a shorter --dir",
 			dev->dir);
 
-	dev->resident_module = dev_find_library(MODULE_NAME);
+	dev->resident_module = token_library_locate(MODULE_NAME);
 	return check_software(complaint);
 }
 

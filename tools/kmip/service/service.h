@@ -60,7 +60,7 @@ struct service_settings {
 	const char *pin_file;
 
 	/* The folder in which a refused PIN is recorded for the next process
-	 * (common/pki/refused_pin.h), or NULL. */
+	 * (common/base/pin/pin_guard.h), or NULL. */
 	const char *refusals_folder;
 
 	/* True for the setting `keys = closed`. The service then creates only keys that are

@@ -9,6 +9,7 @@
  * exist. */
 #pragma once
 #include "common/base/log/reminder.h"
+#include "common/base/pin/pin_guard.h"
 #include "common/cryptoki/kmip_head.h"
 #include "tools/keys/slot.h"
 #include "tools/kmip/service/attribute.h"
@@ -42,17 +43,13 @@ struct service {
 	 * that the login was interrupted. */
 	atomic_uint login_count;
 
-	/* True while a thread logs in. Only the thread that has set it may use `wrong_pin`,
-	 * `pin_generation` and `next_login_ms`. */
+	/* True while a thread logs in. Only the thread that has set it may use `wrong_pin`
+	 * and `next_login_ms`. */
 	atomic_bool is_logging_in;
 
-	/* The last PIN that the slot rejected, or NULL. It is not tried again until the slot's PINs
+	/* The last PIN that the slot rejected. It is not tried again until the slot's PINs
 	 * have changed, because further tries would only lock the PIN. */
-	struct secret *wrong_pin;
-
-	/* The slot's PIN generation when `wrong_pin` was rejected. That number changes when the
-	 * slot's PINs change. */
-	CK_ULONG pin_generation;
+	struct pin_memory wrong_pin;
 
 	/* The earliest time for the next login after the slot has reported a locked PIN, on the
 	 * clock of clock_ms. */

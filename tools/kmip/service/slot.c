@@ -1,16 +1,14 @@
 /* The service's login, its view of the cluster, and the meaning of the library's return codes. */
 #include "common/base/clock.h"
-#include "common/wire/client_config.h"
 #include "common/base/log/log.h"
-#include "common/base/secret_text.h"
-#include "common/pki/refused_pin.h"
+#include "common/base/pin/pin_input.h"
+#include "common/token/choice.h"
+#include "common/token/login.h"
 #include "tools/kmip/service/memory.h"
 #include "tools/loader/loader.h"
 #include "common/cryptoki/cryptoki3.h"
 #include <stdlib.h>
-#include <unistd.h>
 
-#define PIN_SIZE_MAX 4096   /* bytes */
 #define LOGIN_PAUSE_MS 5000 /* while the PIN is locked; each try leaves an audit record */
 
 static struct complaint explain_code(CK_RV rv)
@@ -25,14 +23,13 @@ static struct complaint explain_code(CK_RV rv)
 static CK_RV open_keeper(struct service *service)
 {
 	CK_FUNCTION_LIST *p11 = service->settings->p11;
-	CK_SLOT_ID slots[CLIENT_SLOTS_MAX] = { 0 };
-	CK_SESSION_HANDLE keeper = CK_INVALID_HANDLE;
-	CK_ULONG count = CLIENT_SLOTS_MAX, none = CK_INVALID_HANDLE;
-	CK_RV rv = p11->C_GetSlotList(CK_FALSE, slots, &count);
-	CK_SLOT_ID slot_id = slots[0]; /* the slot of craton.conf itself */
+	CK_SESSION_HANDLE keeper = CK_INVALID_HANDLE, none = CK_INVALID_HANDLE;
+	CK_SLOT_ID slot_id = 0;
+	CK_RV rv = token_find_slot_at(p11, 0, &slot_id);
+	if (rv == CKR_SLOT_ID_INVALID)
+		return CKR_TOKEN_NOT_PRESENT;
 	if (rv == CKR_OK)
-		rv = count ? p11->C_OpenSession(slot_id, CKF_SERIAL_SESSION, NULL, NULL, &keeper)
-		           : CKR_TOKEN_NOT_PRESENT;
+		rv = token_open_session(p11, slot_id, TOKEN_READ_ONLY, &keeper);
 	if (rv != CKR_OK)
 		return rv;
 	atomic_store(&service->slot_id, slot_id);
@@ -63,9 +60,8 @@ static CK_RV open_session(struct service_session *session)
 	                                                              : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
-	return session->slot.p11->C_OpenSession(atomic_load(&service->slot_id),
-	                                        CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL,
-	                                        &session->slot.session);
+	return token_open_session(session->slot.p11, atomic_load(&service->slot_id),
+	                          TOKEN_READ_WRITE, &session->slot.session);
 }
 
 static bool is_logged_in(const struct key_slot *slot)
@@ -76,53 +72,38 @@ static bool is_logged_in(const struct key_slot *slot)
 	       info.state == CKS_RW_USER_FUNCTIONS;
 }
 
-/* Returns an empty path if refusals are not recorded. */
-static struct path locate_refusal(struct service *service, CK_ULONG generation,
-                                  const struct secret *pin)
-{
-	const char *folder = service->settings->refusals_folder;
-	CK_ULONG slot[] = { atomic_load(&service->slot_id), generation };
-	if (!folder)
-		return (struct path){ "" };
-	return refused_pin_locate(folder, &(struct bytes){ slot, sizeof slot }, 1, pin);
-}
-
 /* A PIN that the slot has refused is tried again only after the slot's PINs have changed. `refusal`
- * is filled if the PIN was refused to an earlier process. */
+ * is filled if the PIN is held back, or its refusal cannot be recorded. */
 static CK_RV send_pin(struct service *service, const struct key_slot *slot,
                       const struct secret *pin, struct complaint *refusal)
 {
-	const struct secret *wrong = service->wrong_pin;
 	CK_ULONG generation = 0;
 	CK_RV rv = slot->craton->get_pin_generation(slot->session, &generation);
 	if (rv != CKR_OK)
 		return rv;
-	if (wrong && generation == service->pin_generation &&
-	    secret_equal(wrong->data, wrong->size, pin->data, pin->size))
-		return CKR_PIN_INCORRECT;
-
-	struct path record = locate_refusal(service, generation, pin);
-	if (!atomic_load(&service->login_count) &&
-	    refused_pin_check(&record, pin, refusal) != ERR_OK)
-		return CKR_PIN_INCORRECT;
-
 	if (!deadline_passed(service->next_login_ms))
 		return CKR_PIN_LOCKED;
-	atomic_fetch_add(&service->login_count, 1);
-	rv = slot->p11->C_Login(slot->session, CKU_USER, pin->data, pin->size);
-	if (rv == CKR_OK && *record.text)
-		unlink(record.text); /* It may be that of a wrong PIN with the same byte. */
-	if (rv == CKR_PIN_LOCKED)
-		service->next_login_ms = deadline_in(LOGIN_PAUSE_MS);
-	if (rv != CKR_PIN_INCORRECT && rv != CKR_PIN_LEN_RANGE)
-		return rv == CKR_USER_ALREADY_LOGGED_IN ? CKR_OK : rv;
 
-	if (*record.text)
-		refused_pin_save(&record);
-	secret_destroy(service->wrong_pin);
-	service->wrong_pin = secret_copy(pin);
-	service->pin_generation = generation;
-	return CKR_PIN_INCORRECT;
+	const CK_ULONG token[] = { atomic_load(&service->slot_id), generation };
+	struct pin_guard guard = {
+		.folder = service->settings->refusals_folder,
+		.token = &(struct bytes){ token, sizeof token },
+		.token_count = 1,
+		.memory = &service->wrong_pin,
+	};
+	struct token_login login = {
+		.p11 = slot->p11,
+		.session = slot->session,
+		.user = CKU_USER,
+		.pin = pin,
+		.guard = &guard,
+	};
+	atomic_fetch_add(&service->login_count, 1);
+	token_log_in(&login, refusal);
+
+	if (login.rv == CKR_PIN_LOCKED)
+		service->next_login_ms = deadline_in(LOGIN_PAUSE_MS);
+	return login.rv;
 }
 
 /* Returns ERR_NOT_FOUND if the PIN is missing, ERR_CONFIG if it is wrong, ERR_BUSY if it is locked,
@@ -130,8 +111,10 @@ static CK_RV send_pin(struct service *service, const struct key_slot *slot,
 static enum err log_in(struct service_session *session, struct complaint *complaint)
 {
 	struct secret *pin = NULL;
-	if (secret_text_load(session->service->settings->pin_file, "CRATON_PIN", "pin", 1,
-	                     PIN_SIZE_MAX, &pin, complaint) != ERR_OK)
+	struct pin_input input = { .file = session->service->settings->pin_file,
+		                   .variable = "CRATON_PIN",
+		                   .credential = "pin" };
+	if (pin_input_read(&input, &pin, complaint) != ERR_OK)
 		return ERR_NOT_FOUND;
 
 	struct complaint refusal = { "" };
@@ -142,7 +125,7 @@ static enum err log_in(struct service_session *session, struct complaint *compla
 	enum err err = ERR_OK;
 	if (*refusal.text)
 		err = complain(complaint, ERR_CONFIG, "%s", refusal.text);
-	else if (rv == CKR_PIN_INCORRECT)
+	else if (token_is_wrong_pin(rv))
 		err = complain(complaint, ERR_CONFIG,
 		               "the PIN is wrong%s; give the slot's user PIN",
 		               secret_name_origin(pin).text);
@@ -305,7 +288,7 @@ void service_destroy(struct service *service)
 	watchdog_stop(service);
 	if (atomic_load(&service->keeper) != CK_INVALID_HANDLE)
 		service->settings->p11->C_CloseSession(atomic_load(&service->keeper));
-	secret_destroy(service->wrong_pin);
+	secret_destroy(service->wrong_pin.pin);
 	free(service);
 }
 

@@ -1,6 +1,7 @@
 /* The checks of `init` that need the cluster: the slot's PIN, and its other clients. */
-#include "common/base/secret_text.h"
-#include "common/base/terminal/prompt.h"
+#include "common/base/pin/pin_input.h"
+#include "common/token/choice.h"
+#include "common/token/login.h"
 #include "common/wire/client_config.h"
 #include "common/wire/transport/call.h"
 #include "tools/kmip/setup/setup_private.h"
@@ -8,8 +9,6 @@
 #include <errno.h>
 #include <grp.h>
 #include <unistd.h>
-
-#define PIN_SIZE_MAX 255
 
 /* ---- the slot's other clients */
 
@@ -100,17 +99,18 @@ static void warn_of_other_clients(const struct kmip_settings *settings)
 static enum err try_login(const struct kmip_setup *setup, const struct secret *pin)
 {
 	struct service_settings library;
-	CK_SLOT_ID slots[CLIENT_SLOTS_MAX] = { 0 };
-	CK_SESSION_HANDLE session = CK_INVALID_HANDLE;
 	enum err err = kmip_settings_open_library(setup->settings, &library, setup->complaint);
 	if (err != ERR_OK)
 		return err;
 
-	CK_RV rv = library.p11->C_GetSlotList(CK_FALSE, slots, &(CK_ULONG){ CLIENT_SLOTS_MAX });
+	struct token_login login = { .p11 = library.p11, .user = CKU_USER, .pin = pin };
+	CK_RV rv = token_find_slot_at(library.p11, 0, &login.slot);
 	if (rv == CKR_OK)
-		rv = library.p11->C_OpenSession(slots[0], CKF_SERIAL_SESSION, NULL, NULL, &session);
-	if (rv == CKR_OK)
-		rv = library.p11->C_Login(session, CKU_USER, pin->data, pin->size);
+		rv = token_open_session(library.p11, login.slot, TOKEN_READ_ONLY, &login.session);
+	if (rv == CKR_OK) {
+		token_log_in(&login, NULL);
+		rv = login.rv;
+	}
 	library.p11->C_Finalize(NULL);
 
 	if (rv == CKR_OK)
@@ -145,12 +145,18 @@ enum err kmip_setup_check_slot(struct kmip_setup *setup)
 	const char *file = setup->settings->pin_file;
 	bool is_new = file && path_is_absent(file);
 	struct secret *pin = NULL;
-	enum err err = secret_text_load(is_new ? NULL : file, "CRATON_PIN", "pin", 1, PIN_SIZE_MAX,
-	                                &pin, setup->complaint);
-	if (err == ERR_NOT_FOUND && (err = prompt_secret("User PIN of the slot", 1, PIN_SIZE_MAX,
-	                                                 &pin, setup->complaint)) != ERR_OK)
-		complain(setup->complaint, err,
-		         "the slot's PIN is needed; type it on a terminal, or set CRATON_PIN");
+	struct pin_input input = { .file = is_new ? NULL : file,
+		                   .variable = "CRATON_PIN",
+		                   .credential = "pin" };
+	enum err err = pin_input_read(&input, &pin, setup->complaint);
+	if (err == ERR_NOT_FOUND) {
+		input.question = "User PIN of the slot";
+		err = pin_input_read(&input, &pin, NULL);
+		if (err != ERR_OK)
+			return complain(setup->complaint, err,
+			                "the slot's PIN is needed; type it on a terminal, or set "
+			                "CRATON_PIN");
+	}
 
 	if (err == ERR_OK)
 		err = setup->service_uid ? try_login_as_service(setup, pin) : try_login(setup, pin);

@@ -136,9 +136,11 @@ COMMAND(key_export_run)(const struct options *options, struct complaint *complai
 	if (!options->recipient == !options->to_module)
 		return complain(complaint, ERR_USAGE,
 		                "give either --for CERTIFICATE or --to-module FILE");
-	if (options->recipient && (options->to_token || options->to_pin_file || options->to_config))
+	if (options->recipient && (options->to_token || options->to_pin_file ||
+	                           options->to_config || options->to_init_arguments))
 		return complain(complaint, ERR_USAGE,
-		                "--to-token, --to-pin-file and --to-config need --to-module");
+		                "--to-init-arguments, --to-token, --to-pin-file and --to-config "
+		                "need --to-module");
 	if (options->to_module && (options->output || options->oaep_hash || options->oaep_on_host))
 		return complain(complaint, ERR_USAGE,
 		                "--output, --oaep-hash and --oaep-on-host need --for");

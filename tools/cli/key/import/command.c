@@ -338,7 +338,7 @@ static enum err run_import(struct import_command *command, struct complaint *com
 static const char *find_misuse(const struct options *options)
 {
 	bool needs_module = options->from_token || options->from_pin_file || options->from_config ||
-	                    options->all || options->dry_run;
+	                    options->from_init_arguments || options->all || options->dry_run;
 
 	if (!options->operand && !options->all)
 		return "key import: missing argument: FILE; with --from-module, name a key or give "
@@ -348,7 +348,8 @@ static const char *find_misuse(const struct options *options)
 		return "the file of an AES or HMAC key, and no other source, takes --type, "
 		       "and with it --format and --mechanisms";
 	if (needs_module && !options->from_module)
-		return "--all, --dry-run, --from-config, --from-token and --from-pin-file need "
+		return "--all, --dry-run, --from-config, --from-init-arguments, --from-token and "
+		       "--from-pin-file need "
 		       "--from-module FILE, the other token's PKCS#11 module";
 	if (options->all &&
 	    (options->operand || options->label || options->id || options->certificate))

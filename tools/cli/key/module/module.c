@@ -1,4 +1,5 @@
 #include "tools/cli/key/module/module.h"
+#include "common/token/library.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -6,13 +7,13 @@ static enum err initialise_library(CK_FUNCTION_LIST *functions,
                                    const struct module_settings *settings,
                                    struct complaint *complaint)
 {
-	CK_C_INITIALIZE_ARGS arguments = { .flags = CKF_OS_LOCKING_OK };
 	const char *variable = getenv("CRATON_CONF");
 	char *before = variable ? strdup(variable) : NULL;
 	enum err err = module_settings_export(settings, complaint);
 	if (err == ERR_OK)
-		err = key_explain(functions->C_Initialize(&arguments), complaint,
-		                  "the library cannot start with %s", settings->client.config.file);
+		err = key_explain(token_library_start(functions, NULL, TOKEN_LOCKING_THREADS),
+		                  complaint, "the library cannot start with %s",
+		                  settings->client.config.file);
 	if (before)
 		setenv("CRATON_CONF", before, 1);
 	else
@@ -35,13 +36,15 @@ enum err key_module_load(const char *given, const struct module_settings *settin
 {
 	char beside[PATH_MAX];
 	const char *path = key_module_find(given, beside);
-	CK_FUNCTION_LIST *functions = NULL;
-	enum err err = key_module_open(path, &functions, craton, complaint);
-	if (err != ERR_OK || !functions)
+	struct token_library library;
+	if (token_library_load(path, NULL, &library, complaint) != ERR_OK)
 		return complain(complaint, ERR_CONFIG,
 		                "%s; install " LIBRARY_NAME ", or name it with --module",
 		                complaint->text);
-	err = initialise_library(functions, settings, complaint);
+
+	CK_FUNCTION_LIST *functions = library.p11;
+	*craton = key_slot_find_interface(library.file);
+	enum err err = initialise_library(functions, settings, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (!is_our_library(functions)) {

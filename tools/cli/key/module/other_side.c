@@ -1,4 +1,5 @@
 #include "tools/cli/key/module/other_side.h"
+#include "common/token/library.h"
 #include "tools/cli/key/module/slot_search.h"
 #include "tools/loader/loader.h"
 #include <stdlib.h>
@@ -14,6 +15,7 @@ struct other_side other_side_read(const struct options *options)
 			.token = options->to_token,
 			.config = options->to_config,
 			.pin_file = options->to_pin_file,
+			.init_arguments = options->to_init_arguments,
 		};
 
 	return (struct other_side){
@@ -22,7 +24,36 @@ struct other_side other_side_read(const struct options *options)
 		.token = options->from_token,
 		.config = options->from_config,
 		.pin_file = options->from_pin_file,
+		.init_arguments = options->from_init_arguments,
 	};
+}
+
+enum err other_side_parse_token(const struct other_side *side, struct uri *out,
+                                struct complaint *complaint)
+{
+	*out = (struct uri){ .present = 0 };
+	if (!side->token)
+		return ERR_OK;
+	if (!uri_has_scheme(side->token)) {
+		struct uri_value *label = &out->values[URI_TOKEN];
+		label->is_set = true;
+		label->size = strnlen(side->token, URI_VALUE_SIZE_MAX);
+		memcpy(label->data, side->token, label->size);
+		out->present = URI_BIT(URI_TOKEN);
+		return ERR_OK;
+	}
+
+	unsigned unused = URI_OF_OBJECT;
+	if (side->pin_file)
+		unused |= URI_BIT(URI_PIN_SOURCE);
+	if (side->init_arguments)
+		unused |= URI_BIT(URI_INIT_ARGUMENTS);
+
+	struct complaint why;
+	if (uri_parse(side->token, URI_SYNTAX_KEY, out, &why) != ERR_OK ||
+	    uri_check_skipped(out, 0, unused, &why) != ERR_OK)
+		return complain(complaint, ERR_CONFIG, "%s-token: %s", side->prefix, why.text);
+	return ERR_OK;
 }
 
 enum err other_side_refuse_same(const struct other_side *side, struct complaint *complaint)
@@ -64,7 +95,7 @@ static enum err judge_search(const struct other_side *side, const struct slot_se
 
 	return complain(complaint, ERR_CONFIG,
 	                "%s-token must name exactly one other slot, and the settings see: %s; give "
-	                "its label, or its client's craton.conf with %s-config",
+	                "its label or URI, or its client's craton.conf with %s-config",
 	                side->prefix, *search->labels ? search->labels : "none", side->prefix);
 }
 
@@ -102,19 +133,19 @@ static enum err add_settings(const struct other_side *side, const char *file, co
 static bool is_own_library(const struct options *options, const CK_FUNCTION_LIST *functions)
 {
 	char path[PATH_MAX];
-	CK_FUNCTION_LIST *own = NULL;
-	return key_module_open(key_module_find(options->module, path), &own, NULL, NULL) ==
-	               ERR_OK &&
-	       own == functions;
+	struct token_library own;
+	enum err err = token_library_load(key_module_find(options->module, path), NULL, &own, NULL);
+	return err == ERR_OK && own.p11 == functions;
 }
 
 /* A second file of the library can also start by itself, with the application's settings. It does
  * so if the search has no clear result. */
-static enum err add_searched_slot(const struct options *options, bool is_second_file,
-                                  struct module_settings *settings, struct complaint *complaint)
+static enum err add_searched_slot(const struct options *options, const struct uri *uri,
+                                  bool is_second_file, struct module_settings *settings,
+                                  struct complaint *complaint)
 {
 	struct other_side side = other_side_read(options);
-	struct slot_search search = { .label = side.token, .excluded_serial = settings->serial };
+	struct slot_search search = { .uri = uri, .excluded_serial = settings->serial };
 
 	enum err err = search_own_settings(options, settings, &search, complaint);
 	if (err == ERR_OK && is_second_file)
@@ -127,6 +158,21 @@ static enum err add_searched_slot(const struct options *options, bool is_second_
 	return add_settings(&side, search.file, search.id, settings, complaint);
 }
 
+static enum err add_configured_slot(const struct other_side *side, const struct uri *uri,
+                                    struct module_settings *settings, struct complaint *complaint)
+{
+	if (!side->token || !uri_has_scheme(side->token))
+		return add_settings(side, side->config, side->token, settings, complaint);
+
+	struct slot_search search = { .uri = uri };
+	enum err err = slot_search_add_file(&search, side->config, complaint);
+	if (err == ERR_OK)
+		err = judge_search(side, &search, complaint);
+	if (err != ERR_OK)
+		return err;
+	return add_settings(side, side->config, search.id, settings, complaint);
+}
+
 enum err other_side_add_slot(const struct options *options, struct module_settings *settings,
                              struct complaint *complaint)
 {
@@ -134,14 +180,22 @@ enum err other_side_add_slot(const struct options *options, struct module_settin
 	if (!side.module)
 		return ERR_OK;
 
-	CK_FUNCTION_LIST *functions = NULL;
-	const struct craton_functions *craton = NULL;
-	enum err err = key_module_open(side.module, &functions, &craton, complaint);
+	struct uri uri;
+	struct token_library library;
+	enum err err = other_side_parse_token(&side, &uri, complaint);
+	if (err == ERR_OK)
+		err = token_library_load(side.module, uri.values[URI_ENTRY_POINT].data, &library,
+		                         complaint);
 	if (err != ERR_OK)
 		return err;
 
 	/* The library has had a vendor interface since release 0.4.0. */
-	bool is_craton = craton || strstr(side.module, LIBRARY_NAME);
+	bool is_craton = key_slot_find_interface(library.file) || strstr(side.module, LIBRARY_NAME);
+	if (is_craton && (side.init_arguments || (uri.present & URI_OF_LOADING)))
+		return complain(complaint, ERR_CONFIG,
+		                LIBRARY_NAME " takes no init arguments and no entry point; name "
+		                             "its settings with %s-config",
+		                side.prefix);
 	if (side.config && !is_craton)
 		return complain(complaint, ERR_CONFIG,
 		                "%s-config names a craton.conf, but %s is not " LIBRARY_NAME
@@ -149,9 +203,9 @@ enum err other_side_add_slot(const struct options *options, struct module_settin
 		                "application does",
 		                side.prefix, side.module);
 	if (side.config)
-		return add_settings(&side, side.config, side.token, settings, complaint);
+		return add_configured_slot(&side, &uri, settings, complaint);
 	if (is_craton)
-		return add_searched_slot(options, !is_own_library(options, functions), settings,
-		                         complaint);
+		return add_searched_slot(options, &uri, !is_own_library(options, library.p11),
+		                         settings, complaint);
 	return ERR_OK;
 }

@@ -1,5 +1,6 @@
 /* The options that name the other token of `craton key import` or `craton key export`. */
 #pragma once
+#include "common/cryptoki/uri/uri.h"
 #include "tools/cli/key/module/module_settings.h"
 
 struct other_side {
@@ -9,10 +10,17 @@ struct other_side {
 	bool is_target;
 
 	/* The options' values, or NULL. A command without `module` has no other token. */
-	const char *module, *token, *config, *pin_file;
+	const char *module, *token, *config, *pin_file, *init_arguments;
 };
 
 struct other_side other_side_read(const struct options *options);
+
+/*
+ * Turns the side's token, a label or a URI, into `out`. Without one, `out` matches every token.
+ * Returns ERR_CONFIG if the URI is invalid, or has an attribute that would have no effect.
+ */
+enum err other_side_parse_token(const struct other_side *side, struct uri *out,
+                                struct complaint *complaint);
 
 /*
  * Sets settings->other if the other token is a slot of Craton. A module is initialised once in a

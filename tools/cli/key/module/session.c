@@ -1,7 +1,9 @@
 #include "tools/cli/key/module/session.h"
+#include "common/base/array.h"
 #include "common/base/path.h"
-#include "common/base/secret_text.h"
+#include "common/base/pin/pin_input.h"
 #include "common/cryptoki/resident_key.h"
+#include "common/token/login.h"
 #include "common/wire/host_names.h"
 #include "tools/cli/key/module/wait_notice.h"
 #include "tools/cli/slot/slots.h"
@@ -10,40 +12,24 @@
 
 /* ---- opening */
 
-static void copy_unpadded(char *out, const unsigned char *padded, size_t size)
+void key_session_set_token(struct key_session *session, const struct token_entry *token)
 {
-	while (size && padded[size - 1] == ' ')
-		size--;
-	memcpy(out, padded, size);
-	out[size] = '\0';
-}
-
-CK_RV key_session_read_token(struct key_session *session, CK_SLOT_ID slot, CK_FLAGS *flags)
-{
-	CK_TOKEN_INFO info;
-	CK_RV rv = session->p11->C_GetTokenInfo(slot, &info);
-	if (rv != CKR_OK)
-		return rv;
-
-	session->slot = slot;
-	copy_unpadded(session->slot_label, info.label, sizeof info.label);
-	copy_unpadded(session->serial, info.serialNumber, sizeof info.serialNumber);
-	*flags = info.flags;
-	return CKR_OK;
+	session->slot = token->slot;
+	memcpy(session->slot_label, token->label, sizeof session->slot_label);
+	memcpy(session->serial, token->serial, sizeof session->serial);
 }
 
 static enum err open_slot(struct key_session *session, struct complaint *complaint)
 {
-	CK_SLOT_ID slots[CLIENT_SLOTS_MAX];
-	CK_ULONG count = CLIENT_SLOTS_MAX;
-	CK_RV rv = session->p11->C_GetSlotList(CK_TRUE, slots, &count);
-	if (rv == CKR_OK && !count)
-		rv = CKR_SLOT_ID_INVALID;
+	struct token_entry token;
+	CK_RV rv = token_find_slot_at(session->p11, 0, &session->slot);
 	if (rv == CKR_OK)
-		rv = key_session_read_token(session, slots[0], &(CK_FLAGS){ 0 });
-	if (rv == CKR_OK)
-		rv = session->p11->C_OpenSession(session->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
-		                                 NULL, NULL, &session->handle);
+		rv = token_read_entry(session->p11, session->slot, &token);
+	if (rv == CKR_OK) {
+		key_session_set_token(session, &token);
+		rv = token_open_session(session->p11, session->slot, TOKEN_READ_WRITE,
+		                        &session->handle);
+	}
 
 	const struct client_config *config = &session->settings.client.config;
 	struct complaint why;
@@ -54,28 +40,86 @@ static enum err open_slot(struct key_session *session, struct complaint *complai
 	return err;
 }
 
-/* Releases up to 0.2.0 made an editor's additions part of a new PIN, so the file's own bytes are
- * the second attempt. */
-static enum err log_in(struct key_session *session, const char *file, bool keeps_pin,
-                       struct complaint *complaint)
+/* A timer shares its client, and so its count of wrong PINs, with the application. */
+static enum err log_in_guarded(const struct key_session *session, struct token_login *login,
+                               struct complaint *complaint)
 {
-	struct secret *raw = NULL;
+	/* A member that is out of date may refuse the right PIN. */
+	key_slot_synchronize(KEY_SLOT(session), false);
+
+	CK_TOKEN_INFO info;
+	CK_ULONG generation = 0;
+	login->rv = session->p11->C_GetTokenInfo(session->slot, &info);
+	if (login->rv == CKR_OK && session->craton)
+		login->rv = session->craton->get_pin_generation(session->handle, &generation);
+	if (login->rv != CKR_OK)
+		return ERR_OK;
+
+	struct path folder = pin_guard_choose_folder(session->settings.client.config.file);
+	const struct bytes token[] = {
+		{ info.serialNumber, sizeof info.serialNumber },
+		{ &generation, sizeof generation },
+	};
+	struct pin_guard guard = {
+		.folder = folder.text,
+		.token = token,
+		.token_count = COUNT(token),
+		.lock_path = folder.text,
+	};
+	if (info.flags & TOKEN_WRONG_PIN_FLAGS)
+		guard.wrong_pin_advice = "log in once with `craton key list`, or set "
+					 "STATE_DIRECTORY to a writable folder";
+
+	/* A slot answers the wrong PIN that begins a lockout with CKR_PIN_LOCKED. */
+	login->refusal_flags = CKF_USER_PIN_LOCKED & ~info.flags;
+	login->guard = &guard;
+	enum err err = token_log_in(login, complaint);
+	login->guard = NULL;
+	return err;
+}
+
+static enum err log_in(struct key_session *session, const struct secret *pin,
+                       const struct options *options, struct complaint *complaint)
+{
+	struct token_login login = {
+		.p11 = session->p11,
+		.slot = session->slot,
+		.session = session->handle,
+		.user = CKU_USER,
+		.pin = pin,
+		.tries_both_forms = true,
+	};
+	if (other_side_read(options).module)
+		login.accepted_pin = &session->pin;
+
+	if (!options->due)
+		token_log_in(&login, NULL);
+	else if (log_in_guarded(session, &login, complaint) != ERR_OK)
+		return ERR_REFUSED;
+
+	return key_explain(login.rv, complaint, "the login to slot %lu \"%s\" failed%s",
+	                   session->slot, session->slot_label, secret_name_origin(pin).text);
+}
+
+static enum err read_pin_and_log_in(struct key_session *session, const struct options *options,
+                                    const struct key_name *name, struct complaint *complaint)
+{
 	struct path question = path_format("User PIN of slot %lu", session->slot);
-	enum err err = slot_pin_read(&(struct pin_origin){ file, "CRATON_PIN", question.text },
-	                             &raw, complaint);
-	if (err != ERR_OK)
-		return err;
-	struct secret *pin = secret_text_trim(raw);
-	CK_RV rv = pin ? session->p11->C_Login(session->handle, CKU_USER, pin->data, pin->size)
-	               : CKR_HOST_MEMORY;
-	if (rv == CKR_OK && keeps_pin)
-		session->pin = secret_copy(pin);
-	if (rv == CKR_PIN_INCORRECT && secret_text_find_addition(raw))
-		rv = session->p11->C_Login(session->handle, CKU_USER, raw->data, raw->size);
-	err = key_explain(rv, complaint, "the login to slot %lu \"%s\" failed%s", session->slot,
-	                  session->slot_label, secret_name_origin(raw).text);
+	struct pin_input input = {
+		.file = options->pin_file,
+		.variable = "CRATON_PIN",
+		.question = question.text,
+		.form = PIN_FORM_EXACT,
+		.size_min = PIN_SIZE_MIN,
+	};
+	if (!input.file && name && name->uri.values[URI_PIN_SOURCE].is_set)
+		input.file = name->uri.values[URI_PIN_SOURCE].data;
+
+	struct secret *pin = NULL;
+	enum err err = pin_input_read(&input, &pin, complaint);
+	if (err == ERR_OK)
+		err = log_in(session, pin, options, complaint);
 	secret_destroy(pin);
-	secret_destroy(raw);
 	return err;
 }
 
@@ -117,14 +161,8 @@ enum err key_session_open(const struct options *options, const struct key_name *
 		                "it, or choose its slot with --slot",
 		                out->slot, out->slot_label, out->serial);
 	if (options->pin)
-		return key_explain(out->p11->C_Login(out->handle, CKU_USER, options->pin->data,
-		                                     options->pin->size),
-		                   complaint, "the login failed");
-	return log_in(out,
-	              !options->pin_file && name && name->uri.values[URI_PIN_SOURCE].is_set
-	                      ? name->uri.values[URI_PIN_SOURCE].data
-	                      : options->pin_file,
-	              other_side_read(options).module != NULL, complaint);
+		return log_in(out, options->pin, options, complaint);
+	return read_pin_and_log_in(out, options, name, complaint);
 }
 
 void key_session_close(struct key_session *session)
@@ -201,7 +239,7 @@ enum err key_label_check(const char *label, struct complaint *complaint)
 			return complain(complaint, ERR_CONFIG,
 			                "the label \"%s\" has a control character; remove it",
 			                label);
-	if (strncasecmp(label, "pkcs11:", strlen("pkcs11:")) == 0)
+	if (uri_has_scheme(label))
 		return complain(complaint, ERR_CONFIG,
 		                "the label is a URI; give the new key a plain label, and choose "
 		                "the slot with --slot");

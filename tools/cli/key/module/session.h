@@ -7,6 +7,7 @@
 #include "tools/cli/key/module/module.h"
 #include "tools/cli/key/module/other_side.h"
 #include "common/pki/key_name.h"
+#include "common/token/choice.h"
 #include "tools/keys/slot.h"
 #include "common/cryptoki/attributes.h"
 
@@ -49,7 +50,7 @@ struct key_session {
  *
  * `name` is the key's name, or NULL. The slot comes from --slot, a URI in `name`, or the settings.
  * Returns ERR_CONFIG if the URI names another slot. The PIN comes from options->pin, --pin-file,
- * the URI's pin-source, $CRATON_PIN or the terminal.
+ * the URI's pin-source, $CRATON_PIN or the terminal. With --due, a refused PIN is not sent again.
  */
 enum err key_session_open(const struct options *options, const struct key_name *name,
                           struct key_session *out, struct complaint *complaint);
@@ -59,8 +60,8 @@ void key_session_close(struct key_session *session);
 /* Returns true for a slot of Craton, and false for another maker's token. */
 bool key_session_is_slot(const struct key_session *session);
 
-/* Sets the session's slot, label and serial to those of `slot`, and reads its token's flags. */
-CK_RV key_session_read_token(struct key_session *session, CK_SLOT_ID slot, CK_FLAGS *flags);
+/* Sets the session's slot, label and serial to those of `token`. */
+void key_session_set_token(struct key_session *session, const struct token_entry *token);
 
 /*
  * Waits for a majority of the cluster, after which the session sees all earlier changes. A command

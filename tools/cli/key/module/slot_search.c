@@ -3,18 +3,29 @@
 #include <inttypes.h>
 #include <string.h>
 
+static bool matches_slot(const struct slot_search *search, const Craton__SlotInfo *slot)
+{
+	const struct uri *uri = search->uri;
+	if (!uri)
+		return !search->label || strcmp(search->label, slot->label) == 0;
+	if (uri->values[URI_SLOT_ID].is_set && uri->slot_id != slot->slot)
+		return false;
+	return uri_matches_text(uri, URI_TOKEN, slot->label) &&
+	       uri_matches_text(uri, URI_SERIAL, slot->serial);
+}
+
 static void add_slot(struct slot_search *search, const char *file, const Craton__SlotInfo *slot)
 {
-	bool has_label = !search->label || strcmp(search->label, slot->label) == 0;
+	bool is_wanted = matches_slot(search, slot);
 	if (search->excluded_serial && strcmp(search->excluded_serial, slot->serial) == 0) {
-		search->has_met_excluded |= has_label;
+		search->has_met_excluded |= is_wanted;
 		return;
 	}
 
 	size_t size = strlen(search->labels);
 	snprintf(search->labels + size, sizeof search->labels - size, "%s\"%s\"", size ? ", " : "",
 	         slot->label);
-	if (!has_label)
+	if (!is_wanted)
 		return;
 
 	/* Two clients may see the same slot. */

@@ -1,11 +1,15 @@
-/* Finds a slot by its label among several clients, which may belong to several clusters. */
+/* Finds a slot by its label or URI among several clients, which may belong to several clusters. */
 #pragma once
+#include "common/cryptoki/uri/uri.h"
 #include "tools/cli/command.h"
 
-/* The caller sets the first two fields, and zeros in the others. */
+/* The caller sets the first three fields, and zeros in the others. */
 struct slot_search {
 	/* The label to find, or NULL for any. */
 	const char *label;
+
+	/* A URI whose token, serial and slot-id must match, or NULL. */
+	const struct uri *uri;
 
 	/* The serial of a slot that does not count, or NULL. */
 	const char *excluded_serial;

@@ -1,11 +1,9 @@
 #include "tools/cli/key/transfer/other_token.h"
 #include "common/base/path.h"
-#include "common/base/secret_text.h"
-#include "common/base/terminal/prompt.h"
+#include "common/base/pin/pin_input.h"
+#include "common/token/library.h"
+#include "common/token/login.h"
 #include <string.h>
-
-#define TOKENS_MAX 256
-#define PIN_SIZE_MAX 255
 
 /* ---- Return codes */
 
@@ -13,7 +11,7 @@ enum err other_token_explain(CK_RV rv, const char *what, struct complaint *compl
 {
 	if (rv == CKR_OK)
 		return ERR_OK;
-	if (rv == CKR_PIN_INCORRECT || rv == CKR_PIN_LEN_RANGE)
+	if (token_is_wrong_pin(rv))
 		return complain(complaint, ERR_REFUSED,
 		                "the other token %s: the PIN is wrong; give that token's user PIN, "
 		                "not the slot's",
@@ -45,88 +43,92 @@ bool other_token_is_failure(CK_RV rv)
 
 /* ---- Opening */
 
-static bool read_token(struct key_session *token, CK_SLOT_ID slot, CK_FLAGS *flags)
-{
-	return key_session_read_token(token, slot, flags) == CKR_OK &&
-	       (*flags & CKF_TOKEN_INITIALIZED);
-}
-
-/* A PIN goes only to a token that is named unmistakably, since each wrong one counts towards its
- * lock. */
 static enum err choose_token(struct key_session *token, const struct other_side *side,
-                             CK_FLAGS *flags, struct complaint *complaint)
+                             const struct uri *uri, CK_FLAGS *flags, struct complaint *complaint)
 {
-	CK_SLOT_ID slots[TOKENS_MAX], chosen = 0;
-	CK_ULONG count = TOKENS_MAX, match_count = 0;
-	char labels[384] = "";
-	CK_RV rv = token->p11->C_GetSlotList(CK_TRUE, slots, &count);
-	if (rv != CKR_OK)
-		return other_token_explain(rv, "cannot be found", complaint);
+	struct path setting = path_format("%s-token", side->prefix);
+	struct path name = uri_redact(side->token ? side->token : "the options");
+	struct token_choice choice = {
+		.p11 = token->p11,
+		.module_path = side->module,
+		.uri = uri,
+		.selectors = uri->present,
+		.name = name.text,
+		.setting = setting.text,
+	};
+	if (token_choose(&choice, complaint) != ERR_OK)
+		return ERR_CONFIG;
 
-	for (CK_ULONG i = 0; i < count; i++) {
-		if (!read_token(token, slots[i], flags))
-			continue;
-
-		snprintf(labels + strlen(labels), sizeof labels - strlen(labels), "%s\"%s\"",
-		         *labels ? ", " : "", token->slot_label);
-		if (!side->token || strcmp(side->token, token->slot_label) == 0) {
-			chosen = slots[i];
-			match_count++;
-		}
-	}
-
-	if (!*labels)
-		return complain(complaint, ERR_NOT_FOUND,
-		                "%s shows no token; run the command with the user and settings of "
-		                "its application",
-		                side->module);
-	if (match_count != 1 || !read_token(token, chosen, flags))
-		return complain(complaint, ERR_CONFIG,
-		                "%s-token must name exactly one token of %s, which has: %s",
-		                side->prefix, side->module, labels);
+	key_session_set_token(token, &choice.token);
+	*flags = choice.token.info.flags;
 	return ERR_OK;
 }
 
 static enum err start_module(struct key_session *token, const struct other_side *side,
-                             struct complaint *complaint)
+                             const struct uri *uri, struct complaint *complaint)
 {
-	CK_FUNCTION_LIST *functions = NULL;
-	enum err err = key_module_open(side->module, &functions, &token->craton, complaint);
+	struct token_library library;
+	enum err err = token_library_load(side->module, uri->values[URI_ENTRY_POINT].data, &library,
+	                                  complaint);
 	if (err != ERR_OK)
 		return err;
+	token->craton = key_slot_find_interface(library.file);
 
-	CK_RV rv = functions->C_Initialize(NULL);
+	const char *arguments = side->init_arguments;
+	if (!arguments)
+		arguments = uri->values[URI_INIT_ARGUMENTS].data;
+
+	CK_RV rv = token_library_start(library.p11, arguments, TOKEN_LOCKING_DEFAULT);
 	if (rv == CKR_CRYPTOKI_ALREADY_INITIALIZED)
 		return other_side_refuse_same(side, complaint);
 	if (rv == CKR_OK)
-		token->p11 = functions;
-	return other_token_explain(
-		rv, "has a module that does not start for this user and environment", complaint);
+		token->p11 = library.p11;
+
+	struct path what = path_format("has a module that does not start with this user, "
+	                               "environment and %s-init-arguments",
+	                               side->prefix);
+	return other_token_explain(rv, what.text, complaint);
+}
+
+/* The slot-id has selected the slot in its cluster. The library numbers its second slot anew. */
+static enum err check_second_slot(const struct key_session *token, const struct other_side *side,
+                                  const struct uri *uri, struct complaint *complaint)
+{
+	struct complaint why;
+	unsigned mismatched = uri_compare_slot(uri, token->p11, side->module, token->slot);
+	if (uri_check_skipped(uri, mismatched & ~URI_BIT(URI_SLOT_ID), 0, &why) == ERR_OK)
+		return ERR_OK;
+
+	if (uri_has_scheme(side->token))
+		return complain(complaint, ERR_CONFIG, "%s-token: %s", side->prefix, why.text);
+	return complain(complaint, ERR_CONFIG,
+	                "%s-token takes a slot's label, and that of slot %s is \"%s\"",
+	                side->prefix, side->token, token->slot_label);
 }
 
 /* key_session_open has started the library with this slot as its second. */
 static enum err take_second_slot(struct key_session *token, const struct key_session *slot,
-                                 const struct other_side *side, CK_FLAGS *flags,
-                                 struct complaint *complaint)
+                                 const struct other_side *side, const struct uri *uri,
+                                 CK_FLAGS *flags, struct complaint *complaint)
 {
 	const struct module_settings *settings = slot->settings.other;
 	token->p11 = slot->p11;
 	token->craton = slot->craton;
 	token->shares_module = true;
 
-	CK_SLOT_ID slots[2];
-	CK_ULONG count = 2;
-	if (token->p11->C_GetSlotList(CK_FALSE, slots, &count) != CKR_OK || count != 2)
+	if (token_find_slot_at(token->p11, 1, &token->slot) != CKR_OK)
 		return complain(complaint, ERR_CONFIG,
 		                "the library has only one slot; upgrade " LIBRARY_NAME);
 
-	CK_RV rv = key_session_read_token(token, slots[1], flags);
+	struct token_entry found;
+	CK_RV rv = token_read_entry(token->p11, token->slot, &found);
 	if (rv != CKR_OK)
 		return other_token_explain_side(token, rv, "cannot be opened", complaint);
-	if (side->token && strcmp(side->token, token->slot_label) != 0)
-		return complain(complaint, ERR_CONFIG,
-		                "%s-token takes a slot's label, and that of slot %s is \"%s\"",
-		                side->prefix, side->token, token->slot_label);
+
+	key_session_set_token(token, &found);
+	*flags = found.info.flags;
+	if (check_second_slot(token, side, uri, complaint) != ERR_OK)
+		return ERR_CONFIG;
 
 	/* With limited rights all keys look unextractable, so the report would mislead. */
 	enum rights rights = module_settings_fetch_rights(settings, settings->slot);
@@ -140,15 +142,15 @@ static enum err take_second_slot(struct key_session *token, const struct key_ses
 }
 
 static enum err find_token(struct key_session *token, const struct key_session *slot,
-                           const struct other_side *side, CK_FLAGS *flags,
+                           const struct other_side *side, const struct uri *uri, CK_FLAGS *flags,
                            struct complaint *complaint)
 {
 	if (slot->settings.other)
-		return take_second_slot(token, slot, side, flags, complaint);
+		return take_second_slot(token, slot, side, uri, flags, complaint);
 
-	enum err err = start_module(token, side, complaint);
+	enum err err = start_module(token, side, uri, complaint);
 	if (err == ERR_OK)
-		err = choose_token(token, side, flags, complaint);
+		err = choose_token(token, side, uri, flags, complaint);
 	if (err != ERR_OK)
 		return err;
 
@@ -159,39 +161,36 @@ static enum err find_token(struct key_session *token, const struct key_session *
 	return ERR_OK;
 }
 
-/* CloudHSM has no read-only sessions. */
-static CK_RV open_session(struct key_session *token, bool is_target)
-{
-	CK_C_OpenSession open = token->p11->C_OpenSession;
-	if (!is_target &&
-	    open(token->slot, CKF_SERIAL_SESSION, NULL, NULL, &token->handle) == CKR_OK)
-		return CKR_OK;
-	return open(token->slot, CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL, NULL, &token->handle);
-}
-
-static enum err log_in(struct key_session *token, const struct other_side *side, CK_FLAGS flags,
-                       struct complaint *complaint)
+static enum err log_in(struct key_session *token, const struct other_side *side,
+                       const struct uri *uri, CK_FLAGS flags, struct complaint *complaint)
 {
 	struct path question = path_format("User PIN of the other token, %s", token->slot_label);
-	if (side->pin_file) {
-		if (secret_text_load(side->pin_file, NULL, NULL, 1, PIN_SIZE_MAX, &token->pin,
-		                     complaint) != ERR_OK)
+	struct pin_input input = { .file = side->pin_file, .question = question.text };
+	if (uri->values[URI_PIN_SOURCE].is_set)
+		input.file = uri->values[URI_PIN_SOURCE].data;
+
+	if (input.file) {
+		if (pin_input_read(&input, &token->pin, complaint) != ERR_OK)
 			return ERR_CONFIG;
 	} else if (!(flags & CKF_LOGIN_REQUIRED)) {
 		return ERR_OK;
-	} else if (!(flags & CKF_PROTECTED_AUTHENTICATION_PATH) &&
-	           prompt_secret(question.text, 1, PIN_SIZE_MAX, &token->pin, NULL) != ERR_OK) {
+	} else if (token_needs_pin(flags) && pin_input_read(&input, &token->pin, NULL) != ERR_OK) {
 		return complain(complaint, ERR_CONFIG,
 		                "the token \"%s\" needs its user PIN; type it on a terminal, or "
 		                "give %s-pin-file FILE",
 		                token->slot_label, side->prefix);
 	}
 
-	const struct secret *pin = token->pin;
-	CK_RV rv = token->p11->C_Login(token->handle, CKU_USER, pin ? pin->data : NULL,
-	                               pin ? pin->size : 0);
-	struct path what = path_format("refuses the login%s", secret_name_origin(pin).text);
-	return other_token_explain_side(token, rv, what.text, complaint);
+	struct token_login login = {
+		.p11 = token->p11,
+		.session = token->handle,
+		.user = CKU_USER,
+		.pin = token->pin,
+	};
+	token_log_in(&login, NULL);
+
+	struct path what = path_format("refuses the login%s", secret_name_origin(token->pin).text);
+	return other_token_explain_side(token, login.rv, what.text, complaint);
 }
 
 enum err other_token_open(const struct options *options, const struct key_session *slot,
@@ -201,12 +200,18 @@ enum err other_token_open(const struct options *options, const struct key_sessio
 	CK_FLAGS flags = 0;
 	*out = (struct key_session){ .is_other = true };
 
-	enum err err = find_token(out, slot, &side, &flags, complaint);
+	struct uri uri;
+	enum err err = other_side_parse_token(&side, &uri, complaint);
 	if (err == ERR_OK)
-		err = other_token_explain_side(out, open_session(out, side.is_target),
-		                               "opens no session", complaint);
+		err = find_token(out, slot, &side, &uri, &flags, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	enum token_access access = side.is_target ? TOKEN_READ_WRITE : TOKEN_PREFER_READ_ONLY;
+	CK_RV rv = token_open_session(out->p11, out->slot, access, &out->handle);
+	err = other_token_explain_side(out, rv, "opens no session", complaint);
 	if (err == ERR_OK)
-		err = log_in(out, &side, flags, complaint);
+		err = log_in(out, &side, &uri, flags, complaint);
 	if (err == ERR_OK)
 		err = other_token_explain_side(out, key_slot_synchronize(KEY_SLOT(out), true),
 		                               "cannot show its present keys", complaint);
