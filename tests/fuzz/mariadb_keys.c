@@ -2,7 +2,9 @@
 #include "tools/mariadb/locked.h"
 #include "tools/mariadb/receipt.h"
 #include "tests/fuzz/fuzz.h"
+#include "tools/mariadb/pin_text.h"
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 void server_hash(const void *data, size_t size, uint8_t hash[SERVER_HASH_SIZE])
@@ -39,8 +41,19 @@ static void try_receipt(const char *text, size_t size)
 	locked_free(keys);
 }
 
+static void find_pin(const uint8_t *data, size_t size)
+{
+	struct scan pin;
+	char *buffer = malloc(PIN_TEXT_CAPACITY(size));
+	if (buffer && size && pin_text_find(memcpy(buffer, data, size), size, &pin))
+		assert(pin.next >= buffer && pin.end <= buffer + PIN_TEXT_CAPACITY(size));
+	free(buffer);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	find_pin(data, size);
+
 	try_keys((const char *)data, size);
 	try_receipt((const char *)data, size);
 	return 0;

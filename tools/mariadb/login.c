@@ -2,7 +2,7 @@
 #include "tools/mariadb/login.h"
 #include "tools/mariadb/disk.h"
 #include "tools/mariadb/locked.h"
-#include "tools/keys/scan.h"
+#include "tools/mariadb/pin_text.h"
 #include "tools/keys/slot.h"
 #include <dlfcn.h>
 #include <errno.h>
@@ -104,15 +104,15 @@ static bool check_label_is_unique(const struct slot_login *login, const CK_SLOT_
                                   CK_ULONG count, struct failure *failure)
 {
 	const char *label = login->settings.slot;
-	for (CK_ULONG i = 0; login->slot.craton && i < count; i++) {
+	for (CK_ULONG i = 0; i < count; i++) {
 		CK_TOKEN_INFO token;
 		CK_RV rv = login->slot.p11->C_GetTokenInfo(others[i], &token);
 		if (rv == CKR_OK && has_label(&token, label))
-			return FAIL(
-				failure,
-				"several slots are labelled '%s'; remove craton_slot to use the "
-				"slot of craton.conf, or remove a [client] section there",
-				label);
+			return FAIL(failure,
+			            "several slots are labelled '%s'; give one another label. With "
+			            "Craton's module, you can also remove craton_slot to use the "
+			            "slot of craton.conf, or remove a [client] section there",
+			            label);
 	}
 	return true;
 }
@@ -166,12 +166,9 @@ static bool read_pin(const char *path, char *buffer, struct scan *pin, struct st
 		            "cannot read the PIN file %s: %s; the server's user must be able to "
 		            "read it",
 		            path, strerror(error));
-	*pin = (struct scan){ buffer, buffer + size };
-	scan_trim(pin);
-	size = (size_t)(pin->end - pin->next);
-	if (size == 0 || memchr(pin->next, '\n', size) || memchr(pin->next, '\0', size))
+	if (!pin_text_find(buffer, size, pin))
 		return FAIL(failure,
-		            "%s is not one line of UTF-8; write the slot's user PIN into it", path);
+		            "%s is not one line of text; write the slot's user PIN into it", path);
 	return true;
 }
 
@@ -242,7 +239,7 @@ static bool try_pin_file(struct slot_login *login, struct failure *failure)
 {
 	struct scan pin;
 	struct stat file;
-	char *buffer = locked_allocate(PIN_FILE_SIZE_MAX, failure);
+	char *buffer = locked_allocate(PIN_TEXT_CAPACITY(PIN_FILE_SIZE_MAX), failure);
 	bool fits = buffer && read_pin(login->settings.pin_file, buffer, &pin, &file, failure) &&
 	            try_pin(login, &pin, &file, failure);
 	locked_free(buffer);

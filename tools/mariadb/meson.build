@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # A program of its own, under the licence of MariaDB's headers: of Craton HA it links only tools/keys/ and common/naming/, and no OpenSSL.
 # Only plugin.c needs these headers, so the tests of the other files run everywhere.
-mariadb_keys_lib = static_library('mariadb-keys', 'data_keys.c', 'disk.c', 'failure.c', 'key_file.c', 'locked.c', 'login.c', 'prepare.c', 'receipt.c',
+mariadb_keys_lib = static_library('mariadb-keys', 'data_keys.c', 'disk.c', 'failure.c', 'key_file.c', 'locked.c', 'login.c', 'pin_text.c', 'prepare.c', 'receipt.c',
   dependencies: keys_dep)
 mariadb_keys_dep = declare_dependency(link_with: mariadb_keys_lib, dependencies: keys_dep)
 

@@ -1,6 +1,7 @@
 /* The MariaDB plugin's check of its next start, with a fake module that counts wrong PINs as a slot
  * does. */
 #include "tools/mariadb/login.h"
+#include "tools/mariadb/pin_text.h"
 #include "tests/check.h"
 #include <fcntl.h>
 #include <unistd.h>
@@ -233,6 +234,18 @@ static void second_slot_never_replaces_the_first(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(failure.text, "several slots are labelled 'a'"));
 }
 
+static void pin_beyond_ascii_is_read_from_utf16(void)
+{
+	static const char file[] = "\xff\xfe \0\xfc\0\xac\x20\x3d\xd8\x11\xdd\r\0\n\0";
+	char buffer[PIN_TEXT_CAPACITY(sizeof file - 1)], text[sizeof buffer] = "";
+	struct scan pin;
+	memcpy(buffer, file, sizeof file);
+	CU_ASSERT_FATAL(pin_text_find(buffer, sizeof file - 1, &pin));
+
+	memcpy(text, pin.next, (size_t)(pin.end - pin.next));
+	CU_ASSERT_STRING_EQUAL(text, " \u00fc\u20ac\U0001f511");
+}
+
 static void make_file(void)
 {
 	snprintf(pin_file, sizeof pin_file, "/tmp/craton-test-XXXXXX");
@@ -244,7 +257,7 @@ static void remove_file(void)
 	unlink(pin_file);
 }
 
-TESTS_WITH("mariadb login", make_file, remove_file,
+TESTS_WITH("mariadb login", make_file, remove_file, SAY(pin_beyond_ascii_is_read_from_utf16),
            SAY(unchanged_pin_is_sent_again_only_on_request),
            SAY(changed_pin_is_reported_and_tried_once),
            SAY(report_clears_when_the_slot_gets_the_pin_of_the_file), SAY(last_try_is_never_used),
