@@ -1,5 +1,6 @@
 #include "common/base/child.h"
 #include "common/base/array.h"
+#include "common/base/write/place.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/close_range.h>
@@ -16,7 +17,7 @@
 #define STREAM_COUNT 3
 
 /* ---- in the child
- * Another thread of the parent may have held a lock. So only putenv and the child's function may
+ * Another thread of the parent may have held a lock. So only `variables`, `log` and `run` may
  * allocate memory or use stdio. */
 
 bool child_tie(pid_t parent, int orphan_signal)
@@ -32,7 +33,9 @@ static bool is_given(const struct child *child, int fd)
 
 static bool move_fd(int from, int to)
 {
-	return from == to || (from >= 0 && dup2(from, to) == to && close(from) == 0);
+	if (from == to)
+		return fcntl(to, F_SETFD, 0) == 0;
+	return from >= 0 && dup2(from, to) == to && close(from) == 0;
 }
 
 /* All are first copied out of the way, because one may have the number that another is to get. Our
@@ -60,7 +63,7 @@ static bool open_log(const struct child *child)
 
 	for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
 		if (!is_given(child, fd) &&
-		    !move_fd(open(child->log, O_WRONLY | O_CREAT | O_APPEND, 0600), fd))
+		    !move_fd(file_open(child->log, O_WRONLY | O_CREAT | O_APPEND, 0600), fd))
 			return false;
 	return true;
 }

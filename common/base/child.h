@@ -1,4 +1,4 @@
-/* Runs a program or a function in a child process. No other code forks.
+/* Runs a program or a function in a child process. No other code of the product forks.
  *
  *   - Text that the parent has printed appears once, and before the child's.
  *   - No signal is blocked in the child. A program gets the default actions of SIGPIPE and SIGXFSZ,
@@ -8,7 +8,7 @@
  *     started with SIGCHLD ignored.
  *   - A child that cannot be started says why on its stderr, and exits with CHILD_NOT_STARTED.
  *
- * A process with threads may start only programs, and without `variables`. */
+ * A process with threads may start only programs, and without `variables` or `log`. */
 #pragma once
 #include <stdbool.h>
 #include <sys/types.h>
