@@ -21,7 +21,7 @@ class Row:
 KMIP = "-c d/kmip.conf"
 NODE = "-c d/cratond.conf"
 HOME = "-c d/admin.conf"
-UPDATE = r"update \[member b\] there"
+MEMBERS = {"warning": r"update \[member b\] there", "owns": ("admin.conf.members",)}
 MARKER = ("*.unfinished",)  # an empty file, by which the repeated command continues
 INSTALL = "$WORK/web.tar --no-server --user root"
 
@@ -79,10 +79,10 @@ SLOW = [
     Row("craton certificate renew", HOME, "changing_authority", "admin-root.key", REFUSES, warning="admin:root not renewed"),
     Row("craton authority add", HOME, "changing_authority", "authority.pem", FOLLOWS),
     Row("craton authority remove", f"{HOME} --force", "two_authorities", "authority.pem", FOLLOWS),
-    Row("craton member add", f"b --address 127.0.0.1:7411 --learner {HOME}", "unlisted_member", "admin.conf", FOLLOWS, warning=UPDATE),
-    Row("craton member move", f"b --address 127.0.0.2:7411 --force {HOME}", "lost_member", "admin.conf", FOLLOWS, warning=UPDATE),
-    Row("craton member remove", f"b --yes {HOME}", "lost_member", "admin.conf", FOLLOWS, warning=UPDATE),
-    Row("craton member replace", "", "lost_member", "admin.conf", FOLLOWS, warning=UPDATE, line=f"join_node b $SCRATCH 2 replace {HOME} --yes"),
+    Row("craton member add", f"b --address 127.0.0.1:7411 --learner {HOME}", "unlisted_member", "admin.conf", FOLLOWS, **MEMBERS),
+    Row("craton member move", f"b --address 127.0.0.2:7411 --force {HOME}", "lost_member", "admin.conf", FOLLOWS, **MEMBERS),
+    Row("craton member remove", f"b --yes {HOME}", "lost_member", "admin.conf", FOLLOWS, **MEMBERS),
+    Row("craton member replace", "", "lost_member", "admin.conf", FOLLOWS, **MEMBERS, line=f"join_node b $SCRATCH 2 replace {HOME} --yes"),
     Row("craton spare create", "d --dir . $SPARE", "changing_cluster", "cratond.conf", FOLLOWS, is_public=True, owns=MARKER),
     Row("craton dev start", "--kmip --dir d", "dev_cluster", "env", FOLLOWS),
     Row("craton dev add", "--dir d", "running_dev_cluster", "craton.conf", FOLLOWS),
