@@ -22,9 +22,6 @@
 /* The size of the buffer for a token's PKCS#11 URI, in bytes. */
 #define SETUP_URI_SIZE 1024
 
-/* The length of the longest PIN that the set-up accepts, in bytes. */
-#define SETUP_PIN_SIZE_MAX 256
-
 /* The number of times that the operator may answer one question before the set-up gives up. */
 #define SETUP_TRIES 3
 

@@ -53,19 +53,6 @@ enum err slot_pin_read_new(const char *file, const char *variable, const char *q
 	return ERR_OK;
 }
 
-enum err slot_pin_read(const struct pin_origin *origin, struct secret **out,
-                       struct complaint *complaint)
-{
-	const struct pin_input input = {
-		.file = origin->file,
-		.variable = origin->variable,
-		.question = origin->question,
-		.form = PIN_FORM_EXACT,
-		.size_min = PIN_SIZE_MIN,
-	};
-	return pin_input_read(&input, out, complaint);
-}
-
 static enum err read_current_pin(const struct options *options, Craton__Role role,
                                  struct secret **out, struct complaint *complaint)
 {

@@ -190,26 +190,6 @@ json_t *removed_slots_to_json(const struct removed_slots *slots);
 
 /* slot_pin.c reads a slot's PINs from the administrator. */
 
-/* The sources of a PIN. They are tried in the order of the fields. */
-struct pin_origin {
-	/* The path of a file with the PIN, or NULL if none was given. */
-	const char *file;
-
-	/* The name of the environment variable that may hold the PIN. */
-	const char *variable;
-
-	/* The prompt with which the PIN is requested on the terminal. */
-	const char *question;
-};
-
-/*
- * Reads an existing PIN of a slot. Bytes that an editor may have added, such as a byte order mark,
- * are kept, because they may be part of the PIN. The caller destroys `*out`. Returns ERR_CONFIG if
- * the PIN cannot be read.
- */
-enum err slot_pin_read(const struct pin_origin *origin, struct secret **out,
-                       struct complaint *complaint);
-
 /* Reads a new PIN for a slot with pin_input_read, and tells the administrator about bytes in the
  * file or variable that may not be meant. */
 enum err slot_pin_read_new(const char *file, const char *variable, const char *question,

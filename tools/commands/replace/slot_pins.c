@@ -1,7 +1,7 @@
-#include "common/base/pin/pin_input.h"
 #include "tools/commands/replace/slot_pins_plan.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/text/json_result.h"
 #include "node/login/pin.h"
 #include "store/pending_pin.h"

@@ -1,7 +1,7 @@
 /* The dialogue in which the operator types the slots' PINs. One hidden prompt takes either a PIN or
  * a choice, so a PIN is never echoed by mistake. A choice is shorter than any PIN. */
-#include "common/base/pin/pin_input.h"
 #include "tools/commands/replace/slot_pins_plan.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/terminal/prompt.h"
 #include "node/login/pin.h"
 #include "store/pending_pin.h"
