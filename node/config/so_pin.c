@@ -1,6 +1,7 @@
 #include "node/config/so_pin.h"
 #include "common/base/path.h"
 #include "common/base/pin/pin_input.h"
+#include "common/cryptoki/uri/uri.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,10 +68,10 @@ enum err so_pin_load(const struct node_config *config, const struct so_pin_sourc
 	enum err err = read_stored_pin(source->file, out, &why);
 	if (config->is_spare)
 		snprintf(question, sizeof question, "SO PIN of token %s (%.180s)", config->name,
-		         config->uri);
+		         uri_redact(config->uri).text);
 	else
 		snprintf(question, sizeof question, "SO PIN of this node's token (%.200s)",
-		         config->uri);
+		         uri_redact(config->uri).text);
 	if (err == ERR_NOT_FOUND &&
 	    pin_input_read(&(struct pin_input){ .question = question }, out, NULL) == ERR_OK)
 		return ERR_OK;

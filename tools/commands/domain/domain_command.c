@@ -6,6 +6,7 @@
 #include "common/base/pin/pin_input.h"
 #include "common/base/text/format.h"
 #include "common/base/write/draft.h"
+#include "common/cryptoki/uri/uri.h"
 #include "store/read/peek.h"
 #include "store/setting_types.h"
 #include "tools/commands/backup_check.h"
@@ -32,7 +33,8 @@ enum err domain_load_pin(const struct node_config *config, const struct domain_o
 	if (options->pin_file)
 		return node_read_token_pin(options->pin_file, out, complaint);
 	enum err err = node_load_token_pin(config, out, &why);
-	snprintf(question, sizeof question, "PIN of token %s (%.180s)", config->name, config->uri);
+	snprintf(question, sizeof question, "PIN of token %s (%.180s)", config->name,
+	         uri_redact(config->uri).text);
 	if (err != ERR_OK && config->is_spare && !config->pin_file &&
 	    pin_input_read(&(struct pin_input){ .question = question }, out, NULL) == ERR_OK)
 		return ERR_OK;
