@@ -14,6 +14,7 @@ add_project_arguments(cc.get_supported_arguments(
   '-fvisibility=hidden', '-D_GNU_SOURCE', '-D_FORTIFY_SOURCE=2', '-fstack-protector-strong'),
   language: 'c')
 add_project_arguments('-DCRATON_VERSION="@0@"'.format(meson.project_version()), language: 'c')
+version_numbers = ['-DCRATON_MAJOR=' + meson.project_version().split('.')[0], '-DCRATON_MINOR=' + meson.project_version().split('.')[1]]
 
 if get_option('b_sanitize') != 'none'
   add_project_arguments('-DPATIENCE_FACTOR=4', language: 'c') # tests/support/await.h

@@ -1,6 +1,7 @@
 /* General-purpose functions (PKCS#11 2.40, 5.4; 3.0, 5.4), function lists and interfaces. The lists of all versions point to
  * the same functions. */
 #include "pkcs11/operation/operations.h"
+#include "common/wire/product.h"
 #include "common/base/array.h"
 #include "pkcs11/c_vendor.h"
 #include "pkcs11/session/gate.h"
@@ -50,8 +51,8 @@ static CK_RV get_info(CK_INFO *info, CK_VERSION version)
 	if (!info)
 		return CKR_ARGUMENTS_BAD;
 	*info = (CK_INFO){ .cryptokiVersion = version, .libraryVersion = { CRATON_MAJOR, CRATON_MINOR } };
-	PAD(info->manufacturerID, "Craton");
-	PAD(info->libraryDescription, "Craton HA");
+	PAD(info->manufacturerID, PRODUCT_MANUFACTURER);
+	PAD(info->libraryDescription, PRODUCT_NAME);
 	return CKR_OK;
 }
 

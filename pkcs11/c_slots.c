@@ -1,5 +1,6 @@
 /* Slot and token management (PKCS#11 2.40, 5.5), except C_InitToken and PINs (c_login.c). */
 #include "pkcs11/session/gate.h"
+#include "common/wire/product.h"
 #include "pkcs11/session/presence.h"
 #include "pkcs11/session/text.h"
 #include "pkcs11/session/request.h"
@@ -49,15 +50,15 @@ CK_RV C_GetSlotInfo(CK_SLOT_ID slot, CK_SLOT_INFO_PTR info)
 	if (rv != CKR_OK)
 		return rv;
 
-	char description[128] = "Craton HA virtual slot";
+	char description[128] = PRODUCT_SLOT;
 	if (library->client_name)
-		snprintf(description, sizeof description, "Craton HA client %s",
+		snprintf(description, sizeof description, PRODUCT_CLIENT_SLOT "%s",
 		         library->client_name);
 
 	*info = (CK_SLOT_INFO){ .flags = presence_describe_slot(library),
 		                .firmwareVersion = { 0, 1 } };
 	PAD(info->slotDescription, description);
-	PAD(info->manufacturerID, "Craton");
+	PAD(info->manufacturerID, PRODUCT_MANUFACTURER);
 	return slot_leave(library, CKR_OK);
 }
 
@@ -102,8 +103,8 @@ static void fill_token_info(struct library *library, const Craton__SlotInfo *slo
 	};
 	fill_quota(slot, info);
 	PAD(info->label, slot->label);
-	PAD(info->manufacturerID, *slot->manufacturer ? slot->manufacturer : "Craton");
-	PAD(info->model, *slot->model ? slot->model : "Craton HA");
+	PAD(info->manufacturerID, *slot->manufacturer ? slot->manufacturer : PRODUCT_MANUFACTURER);
+	PAD(info->model, *slot->model ? slot->model : PRODUCT_NAME);
 	PAD(info->serialNumber, slot->serial);
 	memset(info->utcTime, ' ', sizeof info->utcTime);
 }

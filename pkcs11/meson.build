@@ -15,6 +15,6 @@ pkcs11_lib = static_library('pkcs11',
   'allocator.c', 'c_digest.c', 'c_dual.c', 'c_encryption.c', 'c_general.c', 'c_keys.c', 'c_login.c', 'c_message_encryption.c', 'c_message_signing.c', 'c_objects.c',
   'c_random.c', 'c_sessions.c', 'c_sign.c', 'c_slots.c', 'c_vendor.c', 'c_wrap.c',
   include_directories: top, pic: true, dependencies: [pkcs11_operation_dep, p11kit_header],
-  c_args: ['-fvisibility=default', '-DCRATON_MAJOR=' + meson.project_version().split('.')[0], '-DCRATON_MINOR=' + meson.project_version().split('.')[1]])
+  c_args: ['-fvisibility=default', version_numbers])
 pkcs11_dep = declare_dependency(link_with: pkcs11_lib, include_directories: top, dependencies: [pkcs11_operation_dep])
 pkcs11_map = files('craton-pkcs11.map')

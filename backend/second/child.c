@@ -140,6 +140,7 @@ static enum err describe_token(struct child_process *child, struct complaint *co
 
 	child->description.info = module->info;
 	child->description.is_hardware = module->is_hardware;
+	slot_describe_place(module->p11, module->slot, &child->description.place);
 	CK_RV rv = slot_list_mechanisms(module->p11, module->slot, &child->description);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its mechanisms can't be listed", rv);

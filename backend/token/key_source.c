@@ -241,3 +241,12 @@ CK_RV slot_list_mechanisms(CK_FUNCTION_LIST *p11, CK_SLOT_ID slot, struct source
 	qsort(out->mechanisms, out->mechanism_count, sizeof *out->mechanisms, compare_mechanisms);
 	return CKR_OK;
 }
+
+void slot_describe_place(CK_FUNCTION_LIST *p11, CK_SLOT_ID slot, struct source_place *out)
+{
+	out->slot_id = slot;
+	if (p11->C_GetInfo(&out->library) != CKR_OK)
+		out->library = (CK_INFO){ .flags = 0 };
+	if (p11->C_GetSlotInfo(slot, &out->slot) != CKR_OK)
+		out->slot = (CK_SLOT_INFO){ .flags = 0 };
+}

@@ -46,9 +46,17 @@ struct source_operation {
 	struct bytes data, signature;
 };
 
+/* The module and the slot of a token. */
+struct source_place {
+	CK_INFO library;
+	CK_SLOT_ID slot_id;
+	CK_SLOT_INFO slot;
+};
+
 /* The facts that a token states about itself. */
 struct source_description {
 	CK_TOKEN_INFO info;
+	struct source_place place;
 
 	/* True if its slot has the flag CKF_HW_SLOT. */
 	bool is_hardware;
@@ -104,3 +112,6 @@ CK_RV session_read_attributes(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 
 /* Fills in the mechanisms of `out`. A mechanism that the token cannot describe is left out. */
 CK_RV slot_list_mechanisms(CK_FUNCTION_LIST *p11, CK_SLOT_ID slot, struct source_description *out);
+
+/* Fills in `out`. A part that the module does not report is zeroed. */
+void slot_describe_place(CK_FUNCTION_LIST *p11, CK_SLOT_ID slot, struct source_place *out);

@@ -1,6 +1,7 @@
 /* The authority's key: a key file with or without a passphrase, or a file with the URI of a key in
  * a token. */
 #include "common/base/id.h"
+#include "common/cryptoki/uri/uri.h"
 #include "common/base/secret_text.h"
 #include "common/pki/authority.h"
 #include "common/pki/pki_private.h"
@@ -29,7 +30,7 @@ bool authority_read_uri(const char *path, char uri[AUTHORITY_URI_SIZE])
 		start++;
 	while (start < end && strchr(AROUND_URI, end[-1]))
 		end--;
-	bool is_uri = end - start >= 7 && strncasecmp(start, "pkcs11:", 7) == 0;
+	bool is_uri = (size_t)(end - start) >= strlen(URI_SCHEME) && uri_has_scheme(start);
 	snprintf(uri, URI_SIZE_MAX + 1, "%.*s", is_uri ? (int)(end - start) : 0, start);
 	secret_destroy(text);
 	return is_uri;

@@ -42,7 +42,8 @@ CK_RV answer_offer_list(struct context *context)
 		                         context_deadline_in(context, context->patience_ms / 2));
 
 	Craton__OfferList *list = REPLY_BODY(context->reply, OFFER_LIST, offer_list);
-	if (!list || !residents_list(node->residents, list))
+	if (!list ||
+	    !residents_list(node->residents, context->request->offer_list->planned_uri, list))
 		return CKR_HOST_MEMORY;
 
 	if (!is_finished && !list->trouble[0]) {

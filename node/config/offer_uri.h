@@ -9,6 +9,6 @@
  * passed offer_uri_check needs no quotes. */
 #define OFFER_SECTION_FORMAT "\n[offer %s]\nuri = %s\nslot = %s\n"
 
-/* Returns ERR_CONFIG if `text` is malformed, has a PIN, cannot match a key, or has a part that a
- * search would ignore. The complaint never repeats the text, which may contain a PIN. */
+/* Returns ERR_CONFIG if `text` is malformed, has a PIN, cannot match a key, or has a query
+ * or a repeated attribute. The complaint never repeats the text, which may contain a PIN. */
 enum err offer_uri_check(const char *text, struct complaint *complaint);

@@ -1,5 +1,6 @@
 /* Virtual slots: what they look like, and who sees them. */
 #include "node/access.h"
+#include "common/wire/product.h"
 #include "node/health/health.h"
 #include "node/login/guess.h"
 #include "node/request/contact.h"
@@ -10,8 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MANUFACTURER "Craton"
-#define MODEL "Craton HA"
 #define DESTROYED_PAGE_MAX 1000 /* slots in one reply */
 
 struct pin_flags {
@@ -87,8 +86,8 @@ static bool describe_slot(Craton__SlotInfo *info, const struct slot_record *slot
 	info->slot = slot->slot;
 	info->label = strdup(slot->label);
 	info->serial = strdup(slot->serial);
-	info->manufacturer = strdup(MANUFACTURER);
-	info->model = strdup(MODEL);
+	info->manufacturer = strdup(PRODUCT_MANUFACTURER);
+	info->model = strdup(PRODUCT_NAME);
 	info->token_flags = flags;
 	info->pin_generation = slot->generation + 1;
 	info->pin_size_min = PIN_SIZE_MIN;

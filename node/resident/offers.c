@@ -2,23 +2,24 @@
 #include "common/base/array.h"
 #include "common/cryptoki/reserved_labels.h"
 #include "common/messages/bytes.h"
-#include <p11-kit/uri.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* The URI was checked when the settings were read, so only a lack of memory can fail here. */
 static bool parse_offer(const struct node_offer *section, struct key_offer *out)
 {
-	*out = (struct key_offer){ .section = section, .uri = p11_kit_uri_new() };
-	if (!out->uri)
-		return false;
+	const struct uri *uri = &out->uri;
+	const struct uri_value *label = &uri->values[URI_OBJECT], *id = &uri->values[URI_ID];
+	out->section = section;
 
-	if (p11_kit_uri_parse(section->uri, P11_KIT_URI_FOR_ANY, out->uri) != P11_KIT_URI_OK)
-		return false;
-
-	CK_ULONG count = 0;
-	const CK_ATTRIBUTE *attributes = p11_kit_uri_get_attributes(out->uri, &count);
-	return attributes_from_template(attributes, count, &out->match) == CKR_OK;
+	enum err err = uri_parse(section->uri, URI_SYNTAX_SETTING, &out->uri, NULL);
+	if (err == ERR_OK && uri->class != URI_CLASS_ANY)
+		err = attribute_list_set_ulong(&out->match, CKA_CLASS, uri->class);
+	if (err == ERR_OK && label->is_set)
+		err = attribute_list_set(&out->match, CKA_LABEL, label->data, label->size);
+	if (err == ERR_OK && id->is_set)
+		err = attribute_list_set(&out->match, CKA_ID, id->data, id->size);
+	return err == ERR_OK;
 }
 
 static bool parse_offers(struct key_offers *offers)
@@ -57,10 +58,8 @@ enum err offers_read(const char *path, struct key_offers *out, struct complaint 
 
 void offers_finish(struct key_offers *offers)
 {
-	for (size_t i = 0; i < offers->count; i++) {
-		p11_kit_uri_free(offers->list[i].uri);
+	for (size_t i = 0; i < offers->count; i++)
 		attribute_list_finish(&offers->list[i].match);
-	}
 	free(offers->list);
 
 	if (offers->settings)
@@ -86,8 +85,6 @@ static bool is_owners_key(const struct attribute_list *attributes)
 bool offer_covers(const struct key_offer *offer, const CK_TOKEN_INFO *token,
                   const struct attribute_list *attributes)
 {
-	CK_TOKEN_INFO info = *token;
-
 	for (size_t i = 0; i < offer->match.count; i++) {
 		const Craton__Attribute *wanted = offer->match.items[i];
 		struct bytes found = attribute_list_bytes(attributes, wanted->type);
@@ -95,7 +92,19 @@ bool offer_covers(const struct key_offer *offer, const CK_TOKEN_INFO *token,
 			return false;
 	}
 
-	return p11_kit_uri_match_token_info(offer->uri, &info) && is_owners_key(attributes);
+	return !uri_compare(&offer->uri, &(struct uri_target){ .token = token }) &&
+	       is_owners_key(attributes);
+}
+
+enum err offer_check_skipped(const struct uri *uri, const struct source_description *token,
+                             struct complaint *complaint)
+{
+	const struct source_place *place = &token->place;
+	const struct uri_target target = { .library = &place->library,
+		                           .slot_id = &place->slot_id,
+		                           .slot = &place->slot };
+	return uri_check_skipped(uri, uri_compare(uri, &target), URI_OF_MODULE | URI_OF_LOADING,
+	                         complaint);
 }
 
 bool offers_exist(const struct node *node)

@@ -3,13 +3,14 @@
  * changes. No request can add or alter an offer. */
 #pragma once
 #include "backend/token/key_source.h"
+#include "common/cryptoki/uri/uri.h"
 #include "node/node.h"
 
 struct key_offer {
 	/* The section's name, its PKCS#11 URI, and the serial number of its slot. */
 	const struct node_offer *section;
 
-	struct p11_kit_uri *uri;
+	struct uri uri;
 
 	/* The class, label and id that the URI names. */
 	struct attribute_list match;
@@ -35,6 +36,11 @@ void offers_finish(struct key_offers *offers);
  * itself, such as a domain key. */
 bool offer_covers(const struct key_offer *offer, const CK_TOKEN_INFO *token,
                   const struct attribute_list *attributes);
+
+/* Returns ERR_CONFIG if an offer with `uri` would ignore an attribute that does not match `token`.
+ * Only the attributes of the token and of the object select keys. */
+enum err offer_check_skipped(const struct uri *uri, const struct source_description *token,
+                             struct complaint *complaint);
 
 /* Returns true if the node's settings file has an offer now, or had one when the node started. Also
  * returns true if the file exists but cannot be read. Any thread may call this. */

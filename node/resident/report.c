@@ -194,6 +194,28 @@ static bool add_keys_locked(const struct key_catalog *catalog, Craton__OfferList
 	return true;
 }
 
+static bool set_skipped(const struct key_catalog *catalog, const struct uri *uri,
+                        Craton__OfferState *state)
+{
+	struct complaint why;
+	if (!catalog->generation || offer_check_skipped(uri, &catalog->token, &why) == ERR_OK)
+		return true;
+	return set_text(&state->skipped, why.text);
+}
+
+static bool add_planned(const struct key_catalog *catalog, const char *text, Craton__OfferList *out)
+{
+	struct uri uri;
+	if (!catalog->generation || uri_parse(text, URI_SYNTAX_SETTING, &uri, NULL) != ERR_OK)
+		return true;
+
+	out->planned = malloc(sizeof *out->planned);
+	if (!out->planned)
+		return false;
+	craton__offer_state__init(out->planned);
+	return set_skipped(catalog, &uri, out->planned);
+}
+
 static bool add_offer(const struct key_catalog *catalog, const struct key_offer *offer,
                       Craton__OfferList *out)
 {
@@ -207,7 +229,8 @@ static bool add_offer(const struct key_catalog *catalog, const struct key_offer 
 
 	return set_text(&state->name, offer->section->name) &&
 	       set_text(&state->uri, offer->section->uri) &&
-	       set_text(&state->slot_serial, offer->section->slot);
+	       set_text(&state->slot_serial, offer->section->slot) &&
+	       set_skipped(catalog, &offer->uri, state);
 }
 
 static struct complaint explain_trouble_locked(const struct residents *residents)
@@ -243,10 +266,11 @@ static bool list_locked(const struct residents *residents, Craton__OfferList *ou
 	return set_text(&out->token_label, label) && add_keys_locked(catalog, out);
 }
 
-bool residents_list(struct residents *residents, Craton__OfferList *out)
+bool residents_list(struct residents *residents, const char *planned_uri, Craton__OfferList *out)
 {
 	pthread_mutex_lock(&residents->lock);
-	bool is_complete = list_locked(residents, out);
+	bool is_complete = list_locked(residents, out) &&
+	                   add_planned(residents->catalog, planned_uri, out);
 	pthread_mutex_unlock(&residents->lock);
 	return is_complete;
 }

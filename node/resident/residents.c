@@ -64,6 +64,7 @@ static void follow_offers(struct residents *residents, bool is_fresh)
 	pthread_mutex_unlock(&residents->lock);
 
 	residents->has_offers = offers.count > 0;
+	residents->are_offers_compared &= !has_changed;
 	residents->is_search_due = residents->is_binding_due = true;
 }
 
@@ -74,12 +75,25 @@ static uint64_t get_generation(const struct residents *residents)
 	return residents->source->ops->get_generation(residents->source);
 }
 
+static void warn_of_offers(const struct key_offers *offers, const struct key_catalog *catalog)
+{
+	struct complaint why;
+	for (size_t i = 0; i < offers->count; i++)
+		if (offer_check_skipped(&offers->list[i].uri, &catalog->token, &why) != ERR_OK)
+			log_warn("resident", "offer ignores attributes offer=%s reason=\"%s\"",
+			         offers->list[i].section->name, why.text);
+}
+
 static void replace_catalog(struct residents *residents, struct key_catalog *catalog)
 {
 	struct key_catalog *previous = residents->catalog;
 	pthread_mutex_lock(&residents->lock);
 	residents->catalog = catalog;
 	pthread_mutex_unlock(&residents->lock);
+
+	if (!residents->are_offers_compared)
+		warn_of_offers(&residents->offers, catalog);
+	residents->are_offers_compared = true;
 
 	if (catalog->is_cut && !previous->is_cut)
 		log_warn("resident", "too many keys offered limit=%d", RESIDENT_KEYS_MAX);

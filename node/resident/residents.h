@@ -43,7 +43,7 @@ struct catalog_binding residents_get_binding(struct residents *residents,
 
 /* Fills the empty message `out` with the offers and their keys. Returns false if memory runs
  * out. */
-bool residents_list(struct residents *residents, Craton__OfferList *out);
+bool residents_list(struct residents *residents, const char *planned_uri, Craton__OfferList *out);
 
 /* Whether this node has the key of a record in the directory. */
 enum key_presence {

@@ -41,6 +41,9 @@ struct residents {
 	/* ---- Only a turn uses the remaining fields. */
 
 	struct file_stamp settings_stamp;
+
+	/* True once the URIs of these settings have been compared with the token. */
+	bool are_offers_compared;
 	deadline_ms search_at;
 
 	/* The time since which searches have failed, or 0. */

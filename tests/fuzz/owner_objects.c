@@ -5,7 +5,6 @@
 #include "node/resident/attachment.h"
 #include "store/resident.h"
 #include <assert.h>
-#include <p11-kit/uri.h>
 #include <stdlib.h>
 
 static struct cursor input;
@@ -88,7 +87,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		                                   read_attributes, use_key };
 	struct key_source source = { &ops };
 	struct node_offer section = { .slot = "0123456789abcdef" };
-	struct key_offer offer = { .section = &section, .uri = p11_kit_uri_new() };
+	struct key_offer offer = { .section = &section };
 	const struct catalog_search search = {
 		.source = &source,
 		.generation = 1,
@@ -103,6 +102,5 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			attach_key(catalog->entries[i].key);
 
 	key_catalog_release(catalog);
-	p11_kit_uri_free(offer.uri);
 	return 0;
 }

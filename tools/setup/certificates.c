@@ -2,6 +2,8 @@
  * Certificates come from the cluster's own authority, or from a company's PKI. Every file that
  * exists is kept. */
 #include "common/pki/pair_files.h"
+#include "common/base/file.h"
+#include "common/cryptoki/uri/uri.h"
 #include "common/base/id.h"
 #include "common/base/pin/pin_input.h"
 #include "common/base/text/format.h"
@@ -12,7 +14,6 @@
 #include "common/pki/outside_key.h"
 #include <errno.h>
 #include <glob.h>
-#include <p11-kit/uri.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -238,12 +239,13 @@ enum err setup_check_certificates(struct setup *setup)
 /* The authority refuses a token with domain keys, but the node's token has none yet. */
 enum err setup_check_authority_token(struct setup *setup)
 {
-	P11KitUri *uri = setup->authority.token ? p11_kit_uri_new() : NULL;
-	bool is_same = uri &&
-	               p11_kit_uri_parse(setup->uri, P11_KIT_URI_FOR_ANY, uri) == P11_KIT_URI_OK &&
-	               p11_kit_uri_match_token_info(
-			       uri, outside_key_get_info(setup->authority.token)) == 1;
-	p11_kit_uri_free(uri);
+	if (!setup->authority.token)
+		return ERR_OK;
+
+	const struct uri_target target = { .token = outside_key_get_info(setup->authority.token) };
+	struct uri uri;
+	bool is_same = uri_parse(setup->uri, URI_SYNTAX_SETTING, &uri, NULL) == ERR_OK &&
+	               !uri_compare(&uri, &target);
 	return is_same ? complain(&setup->complaint, ERR_CONFIG,
 	                          "%s fits the token that has the authority's key, which no node "
 	                          "may use; name another with %stoken",

@@ -1,6 +1,7 @@
 /* SoftHSM: the token that --softhsm creates, and tokens that an operator has made with
  * softhsm2-util. */
 #include "backend/token/softhsm_files.h"
+#include "common/cryptoki/uri/uri.h"
 #include "common/base/file.h"
 #include "common/base/id.h"
 #include "common/base/pin/pin_input.h"
@@ -36,8 +37,7 @@ enum err setup_choose_softhsm(struct setup *setup)
 		                "--softhsm needs libsofthsm2.so; install the package softhsm2 (on "
 		                "RHEL: softhsm), or name that "
 		                "file with --module");
-	if (strncmp(label.text, "pkcs11:", 7) == 0 ||
-	    setup_find_variable(setup, SOFTHSM_CONF_VARIABLE))
+	if (uri_has_scheme(label.text) || setup_find_variable(setup, SOFTHSM_CONF_VARIABLE))
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "--softhsm creates its own token, and takes neither a URI "
 		                "nor " SOFTHSM_CONF_VARIABLE "; for an existing token "

@@ -1,10 +1,10 @@
 /* The token's side of `craton spare create`: a folder with the settings of a spare token, made as a
  * node's is. No PIN is stored in it. */
 #include "backend/token/softhsm_files.h"
+#include "common/cryptoki/uri/uri.h"
 #include "common/base/text/json_result.h"
 #include "node/daemon/daemon.h"
 #include "tools/setup/setup_private.h"
-#include <p11-kit/uri.h>
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
@@ -54,12 +54,10 @@ static enum err check_authority_token(struct setup *setup)
 {
 	char text[AUTHORITY_URI_SIZE];
 	struct path file = path_format("%s/authority.key", setup->options->authority);
-	P11KitUri *uri = !setup->is_softhsm && authority_read_uri(file.text, text)
-	                         ? p11_kit_uri_new()
-	                         : NULL;
-	bool is_same = uri && p11_kit_uri_parse(text, P11_KIT_URI_FOR_ANY, uri) == P11_KIT_URI_OK &&
-	               p11_kit_uri_match_token_info(uri, &setup->report.token) == 1;
-	p11_kit_uri_free(uri);
+	struct uri uri;
+	bool is_same = !setup->is_softhsm && authority_read_uri(file.text, text) &&
+	               uri_parse(text, URI_SYNTAX_KEY, &uri, NULL) == ERR_OK &&
+	               !uri_compare(&uri, &(struct uri_target){ .token = &setup->report.token });
 	return is_same ? complain(&setup->complaint, ERR_CONFIG,
 	                          "token %s fits the URI in %s, and the authority's token may not "
 	                          "hold domain keys; name another "

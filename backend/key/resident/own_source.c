@@ -26,6 +26,7 @@ static CK_RV describe_token(struct key_source *source, uint64_t generation,
 
 	out->info = token_info(token);
 	out->is_hardware = token_is_hardware(token);
+	slot_describe_place(token_functions(token), token_slot(token), &out->place);
 	rv = slot_list_mechanisms(token_functions(token), token_slot(token), out);
 	token_return(token, session, CKR_OK);
 	return rv;

@@ -27,6 +27,12 @@ static unsigned compare_field(const struct uri *uri, enum uri_attribute attribut
 	return URI_BIT(attribute);
 }
 
+bool uri_value_matches(const struct uri_value *value, const void *data, size_t size)
+{
+	return !value->is_set ||
+	       (value->size == size && (!size || memcmp(value->data, data, size) == 0));
+}
+
 bool uri_matches_text(const struct uri *uri, enum uri_attribute attribute, const char *text)
 {
 	return !compare_field(uri, attribute, text, strlen(text));

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SCHEME "pkcs11:"
 #define PIN_VALUE "pin-value"
+#define URI_NAME_SIZE 32
 #define DIGITS "0123456789"
 
 #define OF_QUERY URI_RANGE(URI_MODULE_NAME, URI_PIN_SOURCE)
@@ -193,6 +193,8 @@ static enum err set_attribute(const struct uri_parser *parser, enum uri_attribut
 	const char *name = attributes[attribute].name;
 	bool is_strict = !parser->is_setting && (URI_BIT(attribute) & STRICT_IN_KEY);
 
+	if (kept->is_set)
+		uri->repeated |= URI_BIT(attribute);
 	if (kept->is_set && is_strict)
 		return complain(parser->complaint, ERR_CONFIG, "the URI has the attribute %s twice",
 		                name);
@@ -203,8 +205,7 @@ static enum err set_attribute(const struct uri_parser *parser, enum uri_attribut
 	if (mistake)
 		return drop_attribute(uri, name, "malformed");
 
-	if (kept->is_set &&
-	    (kept->size != value.size || memcmp(kept->data, value.data, value.size) != 0))
+	if (!uri_value_matches(kept, value.data, value.size))
 		drop_attribute(uri, name, "repeated");
 	*kept = value;
 
@@ -223,7 +224,9 @@ static enum err parse_attribute(const struct uri_parser *parser, char *text)
 		return complain(parser->complaint, ERR_CONFIG,
 		                "the URI has a part that is not NAME=VALUE: in a value, write ; as "
 		                "%%3B and ? as %%3F");
-	if (strcasestr(name, PIN_VALUE) == name)
+
+	parser->uri->has_pin_value = strcasestr(name, PIN_VALUE) == name;
+	if (parser->uri->has_pin_value)
 		return complain(parser->complaint, ERR_CONFIG,
 		                "the URI has a pin-value, which other users can read%s",
 		                parser->is_setting ? ": it must not contain a PIN, use pin_file"
@@ -270,7 +273,7 @@ static enum err parse_attributes(struct uri_parser *parser, char *text)
 
 bool uri_has_scheme(const char *text)
 {
-	return strncasecmp(text, SCHEME, strlen(SCHEME)) == 0;
+	return strncasecmp(text, URI_SCHEME, strlen(URI_SCHEME)) == 0;
 }
 
 enum err uri_parse(const char *text, enum uri_syntax syntax, struct uri *out,
@@ -289,9 +292,10 @@ enum err uri_parse(const char *text, enum uri_syntax syntax, struct uri *out,
 
 	enum err err;
 	if (uri_has_scheme(copy))
-		err = parse_attributes(&parser, copy + strlen(SCHEME));
+		err = parse_attributes(&parser, copy + strlen(URI_SCHEME));
 	else
-		err = complain(complaint, ERR_CONFIG, "the URI lacks the scheme \"" SCHEME "\"");
+		err = complain(complaint, ERR_CONFIG,
+		               "the URI lacks the scheme \"" URI_SCHEME "\"");
 	explicit_bzero(copy, size);
 	free(copy);
 
@@ -332,7 +336,7 @@ struct path uri_redact(const char *text)
 static void write_attribute(FILE *out, enum uri_attribute attribute, const void *value, size_t size)
 {
 	const uint8_t *bytes = value;
-	bool is_first = ftell(out) == (long)strlen(SCHEME);
+	bool is_first = ftell(out) == (long)strlen(URI_SCHEME);
 
 	fprintf(out, "%s%s=", is_first ? "" : ";", attributes[attribute].name);
 	for (size_t i = 0; i < size; i++) {
@@ -351,7 +355,7 @@ char *uri_format(const char *token, const void *label, size_t label_size, const 
 	if (!out)
 		return NULL;
 
-	fputs(SCHEME, out);
+	fputs(URI_SCHEME, out);
 	if (token)
 		write_attribute(out, URI_TOKEN, token, strlen(token));
 	if (label_size)

@@ -14,7 +14,7 @@
 /* The maximum size in bytes of a decoded value. */
 #define URI_VALUE_SIZE_MAX 1024
 
-#define URI_NAME_SIZE 32
+#define URI_SCHEME "pkcs11:"
 #define URI_CLASS_ANY CK_UNAVAILABLE_INFORMATION
 
 enum uri_attribute {
@@ -45,6 +45,7 @@ enum uri_attribute {
 #define URI_OF_TOKEN URI_RANGE(URI_TOKEN, URI_MODEL)
 #define URI_OF_SLOT URI_RANGE(URI_SLOT_ID, URI_SLOT_MANUFACTURER)
 #define URI_OF_LIBRARY URI_RANGE(URI_LIBRARY_DESCRIPTION, URI_LIBRARY_VERSION)
+#define URI_OF_MODULE URI_RANGE(URI_MODULE_NAME, URI_MODULE_PATH)
 #define URI_OF_OBJECT URI_RANGE(URI_OBJECT, URI_TYPE)
 
 /* Craton's own attributes, x-init-arguments and x-entry-point, say how to load a module. */
@@ -82,8 +83,11 @@ struct uri {
 	/* With URI_SYNTAX_KEY, the value of pin-source is a path, without "file:". */
 	struct uri_value values[URI_ATTRIBUTE_COUNT];
 
-	/* The set of the attributes that have a value. */
-	unsigned present;
+	/* The sets of the attributes that have a value, and that were given more than once. */
+	unsigned present, repeated;
+
+	/* True if uri_parse has failed because of a pin-value. */
+	bool has_pin_value;
 
 	CK_SLOT_ID slot_id;
 	CK_VERSION library_version;
@@ -128,6 +132,9 @@ unsigned uri_compare(const struct uri *uri, const struct uri_target *target);
  * that the URI mentions. An attribute whose information cannot be read does not match. */
 unsigned uri_compare_slot(const struct uri *uri, const CK_FUNCTION_LIST *p11,
                           const char *module_path, CK_SLOT_ID slot_id);
+
+/* Returns true if `value` is not set, or has exactly these bytes. */
+bool uri_value_matches(const struct uri_value *value, const void *data, size_t size);
 
 /* Returns true if the URI lacks `attribute`, or has it with the value `text`. */
 bool uri_matches_text(const struct uri *uri, enum uri_attribute attribute, const char *text);

@@ -1,4 +1,5 @@
 #include "tools/cli/audit/selection.h"
+#include "tools/cli/slot/slot_uri.h"
 #include "common/audit/claim.h"
 #include "tools/cli/audit/times.h"
 #include "tools/cli/slot/slots.h"
@@ -56,6 +57,10 @@ static enum err parse_key(struct audit_selection *selection, const char *text,
                           struct complaint *complaint)
 {
 	enum err err = key_name_parse(text, &selection->key, complaint);
+	if (err == ERR_OK)
+		err = slot_uri_check(&selection->key.uri, selection->options, URI_KEEPS_KEY,
+		                     URI_BIT(URI_PIN_SOURCE), complaint);
+
 	selection->filter.objects = selection->objects;
 	selection->filter.labels = &selection->label;
 	selection->filter.key_ids = &selection->key_id;
@@ -188,6 +193,7 @@ static enum err find_slots(struct audit_selection *selection, struct audit_reade
 	enum err err = needs_label || selection->key.uri.values[URI_SERIAL].is_set
 	                       ? find_present_slots(selection, reader->admin, complaint)
 	                       : ERR_OK;
+	size_t present_count = selection->slot_count;
 	if (err == ERR_OK && needs_label)
 		err = find_past_slots(selection, reader, complaint);
 	else if (err == ERR_OK && id <= UINT32_MAX)
@@ -196,6 +202,10 @@ static enum err find_slots(struct audit_selection *selection, struct audit_reade
 		return complain(complaint, ERR_NOT_FOUND,
 		                "neither the cluster nor its audit trail has the slot %.80s",
 		                name ? name : "of this URI");
+	if (selection->slot_count > present_count && selection->key.uri.values[URI_SERIAL].is_set)
+		fprintf(stderr, "craton: warning: the audit trail has no serial numbers, so the "
+		                "URI's serial is ignored\n");
+
 	selection->filter.slot = selection->slot_count == 1 ? selection->slots[0] : 0;
 	return err;
 }

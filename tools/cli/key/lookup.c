@@ -517,7 +517,7 @@ enum err key_lookup(struct catalog *catalog, const struct key_search *search,
 }
 
 enum err key_lookup_run(const struct options *options, enum catalog_source source,
-                        key_command *command, struct complaint *complaint)
+                        enum uri_effect effect, key_command *command, struct complaint *complaint)
 {
 	struct key_name name;
 	struct catalog catalog;
@@ -525,6 +525,11 @@ enum err key_lookup_run(const struct options *options, enum catalog_source sourc
 	struct found_keys keys = { .count = 0 };
 	if (key_name_parse(options->operand, &name, complaint) != ERR_OK)
 		return ERR_CONFIG;
+
+	unsigned unused = source == CATALOG_CURRENT_INVENTORY ? URI_BIT(URI_PIN_SOURCE) : 0;
+	if (slot_uri_check(&name.uri, options, effect, unused, complaint) != ERR_OK)
+		return ERR_CONFIG;
+
 	enum err err = catalog_open(options, source, &name, &catalog, complaint);
 	if (err == ERR_OK)
 		err = catalog_choose_slot(&catalog, options, &name, &search.slot, complaint);

@@ -13,6 +13,7 @@
  */
 #pragma once
 #include "tools/cli/key/catalog.h"
+#include "tools/cli/slot/slot_uri.h"
 #include "tools/keys/version_store.h"
 
 /* The most objects that a struct found_key holds for one key. */
@@ -117,11 +118,11 @@ typedef enum err key_command(const struct options *options, struct catalog *cata
                              struct complaint *complaint);
 
 /*
- * Runs a command whose operand names a key. It parses the name, opens a catalog on `source`,
- * chooses the slot, calls `command`, and cleans up.
+ * Runs a command whose operand names a key. It parses and checks the name, opens a catalog on
+ * `source`, chooses the slot, calls `command`, and cleans up.
  */
 enum err key_lookup_run(const struct options *options, enum catalog_source source,
-                        key_command *command, struct complaint *complaint);
+                        enum uri_effect effect, key_command *command, struct complaint *complaint);
 
 /*
  * A cache in which key_lookup_state keeps the facts about the master key that it has examined last.

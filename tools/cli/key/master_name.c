@@ -1,4 +1,5 @@
 #include "tools/cli/key/master_name.h"
+#include "tools/cli/slot/slot_uri.h"
 #include "common/base/text/shell_word.h"
 #include <stdlib.h>
 #include <string.h>
@@ -129,6 +130,12 @@ static enum err resolve_label(const struct key_session *session, const struct ke
 	return err;
 }
 
+/* A label alone is not searched, so it names the master key whatever the type. */
+static unsigned find_unused(const struct key_name *name)
+{
+	return name->class == CKO_SECRET_KEY || name->filters[0].id.is_set ? 0 : URI_BIT(URI_TYPE);
+}
+
 enum err master_name_open(const struct options *options, const char *text, bool needs_current,
                           struct key_session *session, struct uri_value *name,
                           struct complaint *complaint)
@@ -136,6 +143,9 @@ enum err master_name_open(const struct options *options, const char *text, bool 
 	struct key_name parsed;
 	*session = (struct key_session){ .p11 = NULL };
 	enum err err = key_name_parse(text, &parsed, complaint);
+	if (err == ERR_OK)
+		err = slot_uri_check(&parsed.uri, options, URI_KEEPS_KEY, find_unused(&parsed),
+		                     complaint);
 	if (err == ERR_OK)
 		err = key_session_open(options, &parsed, session, complaint);
 	if (err == ERR_OK && needs_current)

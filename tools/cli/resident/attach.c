@@ -1,5 +1,6 @@
 /* craton key attach: the command line, and the choice among the offered keys. */
 #include "tools/cli/resident/attach.h"
+#include "tools/cli/slot/slot_uri.h"
 #include "common/messages/bytes.h"
 #include "common/wire/levels.h"
 #include "tools/cli/slot/slots.h"
@@ -28,6 +29,8 @@ static enum err parse_id(const char *text, struct attach_choice *choice,
 	if (!choice->filter.id)
 		return complain(complaint, ERR_USAGE,
 		                "key attach: --id takes pairs of hex digits, such as 0a1b");
+
+	slot_uri_warn(&choice->id.uri, 0, ~URI_BIT(URI_ID));
 	return ERR_OK;
 }
 
@@ -54,6 +57,9 @@ static enum err parse_choice(const struct options *options, struct attach_choice
 		err = key_name_parse(options->operand, &out->name, complaint);
 		out->filter.name = &out->name;
 	}
+	if (err == ERR_OK)
+		err = slot_uri_check(&out->name.uri, options, URI_KEEPS_KEY,
+		                     URI_BIT(URI_PIN_SOURCE), complaint);
 	if (err == ERR_OK && options->id)
 		err = parse_id(options->id, out, complaint);
 	return err;

@@ -142,8 +142,8 @@ static enum err detach_all_keys(const struct options *options, struct complaint 
 COMMAND(key_detach_run)(const struct options *options, struct complaint *complaint)
 {
 	if (options->operand && !options->all)
-		return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, detach_named_key,
-		                      complaint);
+		return key_lookup_run(options, CATALOG_CURRENT_INVENTORY, URI_ENDS_KEY,
+		                      detach_named_key, complaint);
 	if (!options->operand && options->all && options->slot)
 		return detach_all_keys(options, complaint);
 

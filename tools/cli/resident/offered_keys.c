@@ -21,12 +21,6 @@ struct hex_text offered_format_identity(const Craton__OfferedKey *facts)
 
 /* ---- Selecting */
 
-static bool fits_part(const struct uri_value *part, ProtobufCBinaryData value)
-{
-	return !part->is_set ||
-	       bytes_equal((struct bytes){ part->data, part->size }, bytes_of_field(value));
-}
-
 static bool fits_name(const struct key_name *name, const Craton__OfferedKey *facts)
 {
 	if (name->class != KEY_CLASS_ANY && name->class != facts->object_class)
@@ -34,8 +28,9 @@ static bool fits_name(const struct key_name *name, const Craton__OfferedKey *fac
 
 	for (size_t i = 0; i < name->filter_count; i++) {
 		const struct key_filter *filter = &name->filters[i];
-		if (id_is_zero(&filter->object) && fits_part(&filter->label, facts->label) &&
-		    fits_part(&filter->id, facts->key_id))
+		if (id_is_zero(&filter->object) &&
+		    uri_value_matches(&filter->label, facts->label.data, facts->label.len) &&
+		    uri_value_matches(&filter->id, facts->key_id.data, facts->key_id.len))
 			return true;
 	}
 	return false;
@@ -51,7 +46,7 @@ static bool passes_filter(const struct offer_filter *filter, const struct key_in
 		return false;
 	if (filter->name && !fits_name(filter->name, facts))
 		return false;
-	if (filter->id && !fits_part(filter->id, facts->key_id))
+	if (filter->id && !uri_value_matches(filter->id, facts->key_id.data, facts->key_id.len))
 		return false;
 	if (!filter->identity)
 		return true;

@@ -1,4 +1,5 @@
 #include "tools/commands/domain/domain_report.h"
+#include "common/cryptoki/uri/uri.h"
 #include "common/base/escape.h"
 #include "tools/commands/domain/domain_private.h"
 #include <errno.h>
@@ -82,10 +83,10 @@ static void write_traits(FILE *out, const struct traits *traits)
  * only the token's code is kept. */
 static const char *strip_names(const char *text)
 {
-	if (!strpbrk(text, "\"/") && !strstr(text, "pkcs11:"))
+	if (!strpbrk(text, "\"/") && !strcasestr(text, URI_SCHEME))
 		return text;
 	const char *code = strstr(text, "CKR_");
-	return code && !strpbrk(code, "\"/") && !strstr(code, "pkcs11:") ? code : "";
+	return code && !strpbrk(code, "\"/") && !strcasestr(code, URI_SCHEME) ? code : "";
 }
 
 static void write_requirements(FILE *out, const struct requirements_report *report)

@@ -2,10 +2,10 @@
  * The other checks cover a node that has not started with its token yet, and a node's second token,
  * which gets no records. */
 #include "backend/token/module.h"
+#include "common/cryptoki/uri/uri.h"
 #include "backend/token/records.h"
 #include "tools/commands/extract/extract_private.h"
 #include <glob.h>
-#include <p11-kit/uri.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -38,15 +38,10 @@ static bool selects_token(const struct extraction *task, const struct token_sele
 			return false;
 
 	CK_TOKEN_INFO info = token_info(task->token);
-	P11KitUri *uri = p11_kit_uri_new();
-	bool is_parsed = uri &&
-	                 p11_kit_uri_parse(node->uri, P11_KIT_URI_FOR_ANY, uri) == P11_KIT_URI_OK;
-	bool is_named = is_parsed && p11_kit_uri_match_token_info(uri, &info) == 1;
-
-	if (is_named && p11_kit_uri_get_slot_id(uri) != (CK_SLOT_ID)-1)
-		is_named = p11_kit_uri_get_slot_id(uri) == token_slot(task->token);
-	p11_kit_uri_free(uri);
-	return is_named;
+	CK_SLOT_ID slot = token_slot(task->token);
+	struct uri uri;
+	return node->uri && uri_parse(node->uri, URI_SYNTAX_SETTING, &uri, NULL) == ERR_OK &&
+	       !uri_compare(&uri, &(struct uri_target){ .slot_id = &slot, .token = &info });
 }
 
 static bool names_token(const struct extraction *task, const struct node_config *node)

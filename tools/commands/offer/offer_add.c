@@ -4,6 +4,7 @@
  * an offer names its slot by the serial, and the command does not follow a label to a new serial
  * unless root names that serial. */
 #include "common/base/config/config_edit.h"
+#include "common/cryptoki/uri/uri.h"
 #include "common/base/path.h"
 #include "common/base/terminal/prompt.h"
 #include "node/config/offer_uri.h"
@@ -154,6 +155,41 @@ static enum err check_slot(struct offer_command *command, const Craton__SlotInfo
 
 /* ---- The command */
 
+static enum err refuse_uri(struct offer_command *command, const char *reason)
+{
+	return complain(&command->complaint, ERR_CONFIG,
+	                "%s. It would offer keys that it does not name, so nothing was offered; "
+	                "correct or remove these attributes",
+	                reason);
+}
+
+/* Only the node knows the slot and the library of its token. */
+static enum err check_skipped(struct offer_command *command, const char *text)
+{
+	struct uri uri;
+	struct complaint why;
+	enum err err = uri_parse(text, URI_SYNTAX_SETTING, &uri, &command->complaint);
+	if (err != ERR_OK)
+		return err;
+	if (uri_check_skipped(&uri, 0, URI_OF_MODULE | URI_OF_LOADING, &why) != ERR_OK)
+		return refuse_uri(command, why.text);
+	if (!(uri.present & (URI_OF_SLOT | URI_OF_LIBRARY)))
+		return ERR_OK;
+
+	command->is_planning = true;
+	err = offer_fetch_keys(command, true);
+	if (err != ERR_OK)
+		return err;
+
+	const Craton__OfferState *planned = command->offers->offer_list->planned;
+	if (!planned)
+		fprintf(stderr, "cratond: warning: the node cannot compare the URI's attributes of "
+		                "the slot and the library now; they are ignored\n");
+	else if (*planned->skipped)
+		return refuse_uri(command, planned->skipped);
+	return ERR_OK;
+}
+
 static enum err write_offer(struct offer_command *command, const struct node_offer *offer)
 {
 	if (command->config.offer_count == OFFERS_MAX)
@@ -202,6 +238,8 @@ static enum err offer_to_slot(struct offer_command *command, const Craton__SlotI
 	const struct node_offer offer = { .name = name, .uri = uri.text, .slot = slot->serial };
 
 	enum err err = offer_uri_check(offer.uri, &command->complaint);
+	if (err == ERR_OK)
+		err = check_skipped(command, offer.uri);
 	if (err == ERR_OK)
 		err = check_slot(command, slot, offer.uri);
 	if (err == ERR_OK)

@@ -1,9 +1,9 @@
 /* The settings and the running node, as the commands for offers see them. */
 #include "common/base/path.h"
+#include "common/cryptoki/uri/uri.h"
 #include "tools/commands/offer/offer_private.h"
 #include <ctype.h>
 #include <fcntl.h>
-#include <p11-kit/uri.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
@@ -114,6 +114,8 @@ enum err offer_fetch_keys(struct offer_command *command, bool is_fresh)
 {
 	Craton__OfferListRequest body = CRATON__OFFER_LIST_REQUEST__INIT;
 	body.is_fresh = is_fresh;
+	if (command->is_planning)
+		body.planned_uri = command->operand.text;
 	return call_node(command, REQUEST_FOR(offer_list, &body), &command->offers);
 }
 
@@ -139,21 +141,11 @@ const Craton__OfferState *offer_find_state(const struct offer_command *command,
 	return NULL;
 }
 
-static bool matches_attribute(P11KitUri *uri, CK_ATTRIBUTE_TYPE type, const void *value,
-                              size_t size)
+static bool matches_key(const struct uri *uri, const Craton__OfferedKey *key)
 {
-	const CK_ATTRIBUTE *wanted = p11_kit_uri_get_attribute(uri, type);
-	if (!wanted)
-		return true;
-	return wanted->ulValueLen == size && (!size || memcmp(wanted->pValue, value, size) == 0);
-}
-
-static bool matches_key(P11KitUri *uri, const Craton__OfferedKey *key)
-{
-	CK_OBJECT_CLASS class = key->object_class;
-	return matches_attribute(uri, CKA_CLASS, &class, sizeof class) &&
-	       matches_attribute(uri, CKA_LABEL, key->label.data, key->label.len) &&
-	       matches_attribute(uri, CKA_ID, key->key_id.data, key->key_id.len);
+	return (uri->class == URI_CLASS_ANY || uri->class == key->object_class) &&
+	       uri_value_matches(&uri->values[URI_OBJECT], key->label.data, key->label.len) &&
+	       uri_value_matches(&uri->values[URI_ID], key->key_id.data, key->key_id.len);
 }
 
 enum err offer_mark_keys(const struct offer_command *command, const struct node_offer *offer,
@@ -164,18 +156,15 @@ enum err offer_mark_keys(const struct offer_command *command, const struct node_
 	if (!state || !state->keys)
 		return ERR_OK;
 
-	P11KitUri *uri = p11_kit_uri_new();
-	if (!uri || p11_kit_uri_parse(offer->uri, P11_KIT_URI_FOR_ANY, uri) != P11_KIT_URI_OK) {
-		p11_kit_uri_free(uri);
+	struct uri uri;
+	if (uri_parse(offer->uri, URI_SYNTAX_SETTING, &uri, NULL) != ERR_OK)
 		return ERR_NO_MEMORY;
-	}
 
 	const Craton__OfferList *list = command->offers->offer_list;
 	for (size_t i = 0; i < list->n_keys; i++)
 		if (strcmp(list->keys[i]->slot_serial, offer->slot) == 0 &&
-		    matches_key(uri, list->keys[i]))
+		    matches_key(&uri, list->keys[i]))
 			marks[i] = true;
 
-	p11_kit_uri_free(uri);
 	return ERR_OK;
 }

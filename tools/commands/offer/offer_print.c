@@ -97,6 +97,9 @@ enum err offer_print(const struct offer_command *command, const struct node_offe
 
 	if (!state)
 		return ERR_OK;
+	if (*state->skipped)
+		fprintf(stderr, "cratond: warning: offer %s: %s; they are ignored\n", offer->name,
+		        state->skipped);
 
 	const Craton__OfferList *list = command->offers->offer_list;
 	if (!state->keys && !*list->trouble)

@@ -12,6 +12,9 @@ struct offer_command {
 	/* The URI or the name from the command line, in the form that the settings have. */
 	struct path operand;
 
+	/* True if offer_fetch_keys has the node compare the operand with its token. */
+	bool is_planning;
+
 	/* The settings, as they were read under the lock. */
 	struct node_config config;
 

@@ -1,4 +1,5 @@
 #include "tools/cli/key/import/from_token.h"
+#include "tools/cli/slot/slot_uri.h"
 #include "common/messages/bytes.h"
 #include "tools/cli/key/transfer/other_token.h"
 #include <openssl/x509.h>
@@ -84,6 +85,15 @@ static enum err prepare_object(struct token_import *token, struct move_object *o
 	return key_file_add_certificate(&token->certificates, certificate, complaint);
 }
 
+/* The options choose the token and its PIN, whatever the key's URI says. */
+static void warn_of_uri(const struct key_session *source, const char *module, const char *text)
+{
+	struct uri uri;
+	if (uri_parse(text, URI_SYNTAX_KEY, &uri, NULL) == ERR_OK)
+		slot_uri_warn(&uri, uri_compare_slot(&uri, source->p11, module, source->slot),
+		              URI_UNCOMPARED & ~URI_OF_OBJECT);
+}
+
 enum err token_import_select(struct token_import *token, const struct options *options,
                              const struct key_session *slot, struct import *import,
                              struct complaint *complaint)
@@ -95,8 +105,11 @@ enum err token_import_select(struct token_import *token, const struct options *o
 	token->certificates.path = options->from_module;
 
 	enum err err = other_token_open(options, slot, &token->source, complaint);
-	if (err == ERR_OK)
-		err = move_select_key(move, import->source, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	warn_of_uri(&token->source, options->from_module, import->source);
+	err = move_select_key(move, import->source, complaint);
 	if (err != ERR_OK)
 		return err;
 
