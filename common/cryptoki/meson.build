@@ -5,6 +5,7 @@ cryptoki_lib = static_library('cryptoki',
   'der.c', 'key_forms.c', 'key_period.c', 'key_state.c', 'key_types.c', 'kmip_head.c', 'mechanism.c',
   'mechanism_field.c', 'mechanism_form.c', 'mechanism_kdf.c', 'mechanism_layout.c',
   'mechanism_table.c', 'openssl_key.c', 'parameter_set.c', 'portable.c', 'portable_read.c',
+  'proof/methods.c', 'proof/prepare.c', 'proof/run.c',
   'reserved_labels.c', 'signature_check.c', 'uri/match.c', 'uri/text.c',
   dependencies: cryptoki_deps, pic: true)
 cryptoki_dep = declare_dependency(link_with: cryptoki_lib, dependencies: cryptoki_deps)

@@ -19,7 +19,7 @@ struct attaching {
 	/* The input for the tests of secret keys. It comes from a domain's HMAC key, so no client
 	 * chooses it, and a key gets the same identity in the act that approvers read and in its
 	 * repetition. */
-	uint8_t test_input[KEY_TEST_INPUT_SIZE];
+	uint8_t test_input[PROOF_SEED_SIZE];
 
 	/* The event's contents, with the keys that are proved and not yet in the slot. */
 	Craton__KeysAttached *change;
@@ -205,8 +205,8 @@ static CK_RV read_test_input(struct attaching *attaching, const struct resident_
 		return rv;
 
 	Craton__ResidentRecord *record = resident_record_unpack(object);
-	if (record && record->test_input.len == KEY_TEST_INPUT_SIZE) {
-		memcpy(attaching->test_input, record->test_input.data, KEY_TEST_INPUT_SIZE);
+	if (record && record->test_input.len == PROOF_SEED_SIZE) {
+		memcpy(attaching->test_input, record->test_input.data, PROOF_SEED_SIZE);
 		rv = seal_check(node->domain, object);
 	}
 

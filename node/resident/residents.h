@@ -41,8 +41,8 @@ struct key_catalog *residents_borrow_catalog(struct residents *residents);
 struct catalog_binding residents_get_binding(struct residents *residents,
                                              const struct catalog_entry *entry);
 
-/* Fills the empty message `out` with the offers and their keys. Returns false if memory runs
- * out. */
+/* Fills the empty message `out` with the offers and their keys, and compares `planned_uri`, which
+ * may be empty, with the token. Returns false if memory runs out. */
 bool residents_list(struct residents *residents, const char *planned_uri, Craton__OfferList *out);
 
 /* Whether this node has the key of a record in the directory. */

@@ -44,6 +44,7 @@ struct residents {
 
 	/* True once the URIs of these settings have been compared with the token. */
 	bool are_offers_compared;
+
 	deadline_ms search_at;
 
 	/* The time since which searches have failed, or 0. */

@@ -1,5 +1,5 @@
 /* A key's name from a command line. The label and id of an accepted name must survive formatting as
- * a URI and parsing again. */
+ * a URI and parsing again. The text is also read as a setting's URI. */
 #include "common/pki/key_name.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
@@ -33,6 +33,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (text && key_name_parse(text, &name, &complaint) == ERR_OK)
 		for (size_t i = 0; i < name.filter_count; i++)
 			check_filter(&name.filters[i], name.class);
+
+	const struct uri_target target = { .library = &(CK_INFO){ .flags = 0 },
+		                           .slot = &(CK_SLOT_INFO){ .flags = 0 },
+		                           .token = &(CK_TOKEN_INFO){ .flags = 0 } };
+	if (text && uri_parse(text, URI_SYNTAX_SETTING, &name.uri, &complaint) == ERR_OK)
+		uri_check_skipped(&name.uri, uri_compare(&name.uri, &target), ~0u, &complaint);
 	free(text);
 	return 0;
 }

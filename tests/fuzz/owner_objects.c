@@ -66,7 +66,7 @@ static CK_RV use_key(struct key_source *source, struct source_object key,
 
 static void attach_key(struct source_key *key)
 {
-	static const uint8_t test_input[KEY_TEST_INPUT_SIZE];
+	static const uint8_t test_input[PROOF_SEED_SIZE];
 	static const struct slot_record slot = { .slot = 1, .serial = "0123456789abcdef" };
 	Craton__ResidentRecord *record = message_create(&craton__resident_record__descriptor);
 	Craton__AttachedKey *attached = message_create(&craton__attached_key__descriptor);

@@ -8,10 +8,10 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 #include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/proof/proof_call.h"
 #include "common/messages/bytes.h"
 
-/* Sizes in bytes. PKCS#11 specifies a digest of 20 bytes for CKM_DSA. */
-#define DIGEST_SIZE 20
+/* The size in bytes of a shared secret. */
 #define SECRET_SIZE 32
 
 enum test_object {
@@ -63,20 +63,23 @@ static CK_RV test_signature(struct pair_exchange *test, CK_MECHANISM_TYPE type)
 	if (rv != CKR_OK)
 		return rv;
 
-	CK_MECHANISM mechanism = { type, NULL, 0 };
-	uint8_t digest[DIGEST_SIZE];
-	const struct bytes data = { digest, sizeof digest };
-	random_bytes(digest, sizeof digest);
+	/* PKCS#11 specifies a digest of 20 bytes for CKM_DSA. */
+	const struct proof_method method = { type, CKA_SIGN, KEY_TEST_ANY, CKM_SHA_1 };
+	struct attribute_list list = object_list(test->sealed->object);
+	struct proof_call call;
+	if (!proof_call_prepare(&method, &list, NULL, NULL, &call))
+		return CKR_GENERAL_ERROR;
 
+	const struct bytes data = { call.input, call.input_size };
 	struct buf signature;
 	buf_init(&signature, (size_t)2 * PARAMETER_SET_SIGNATURE_SIZE_MAX);
-	rv = operate_on(test->module->p11, test->session, CRATON__CRYPT_KIND__SIGN, &mechanism,
+	rv = operate_on(test->module->p11, test->session, CRATON__CRYPT_KIND__SIGN, &call.mechanism,
 	                test->objects[OWN_PRIVATE], &data, NULL, &signature);
 
 	const struct bytes result = bytes_of_buf(&signature);
 	if (rv == CKR_OK)
 		rv = operate_on(test->module->p11, test->session, CRATON__CRYPT_KIND__VERIFY,
-		                &mechanism, test->objects[OWN_PUBLIC], &data, &result, NULL);
+		                &call.mechanism, test->objects[OWN_PUBLIC], &data, &result, NULL);
 
 	buf_finish(&signature);
 	return rv == CKR_SIGNATURE_INVALID ? CKR_WRONG_RESULT : rv;

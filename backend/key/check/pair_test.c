@@ -4,13 +4,11 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/use/operate_private.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/mechanism_table.h"
 #include "common/cryptoki/openssl_key.h"
-#include "common/cryptoki/signature_check.h"
+#include "common/cryptoki/proof/proof_call.h"
 #include "common/messages/bytes.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>
-#include <string.h>
 
 /* Sizes in bytes. OpenSSL verifies with no longer exponent, and tokens differ in how they cut a
  * digest that is longer than the curve's order. */
@@ -61,27 +59,26 @@ static EVP_PKEY *make_public_key(const Craton__Object *object)
 static CK_RV sign_and_verify(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
                              EVP_PKEY *public_key, enum key_match *out)
 {
-	CK_MECHANISM mechanism = { choose_mechanism(sealed->object), NULL, 0 };
-	const struct hash_facts *hash = hash_facts(CKM_SHA256);
-	uint8_t input[sizeof hash->info + SHA256_SIZE];
-	struct bytes data = { input, SHA256_SIZE };
-	random_bytes(input, sizeof input);
+	const struct proof_method method = { .mechanism = choose_mechanism(sealed->object),
+		                             .use = CKA_SIGN };
+	struct attribute_list list = object_list(sealed->object);
+	struct proof_call call;
+	if (!proof_call_prepare(&method, &list, public_key, NULL, &call))
+		return CKR_GENERAL_ERROR;
+	if (method.mechanism == CKM_ECDSA && EVP_PKEY_get_bits(public_key) < 8 * SHA256_SIZE)
+		call.input_size = SHORT_DIGEST_SIZE;
 
-	if (mechanism.mechanism == CKM_RSA_PKCS) {
-		memcpy(input, hash->info, hash->info_size);
-		data.size += hash->info_size;
-	} else if (EVP_PKEY_get_bits(public_key) < 8 * SHA256_SIZE) {
-		data.size = SHORT_DIGEST_SIZE;
-	}
-
+	/* Each new pair pays for this test, so a refusal is followed by no other method. */
+	const struct bytes data = { call.input, call.input_size };
 	struct buf signature;
 	buf_init(&signature, ATTRIBUTE_SIZE_MAX);
 	CK_RV rv = operate_on(token_functions(domain_token(sealed->domain)), sealed->session,
-	                      CRATON__CRYPT_KIND__SIGN, &mechanism, key, &data, NULL, &signature);
+	                      CRATON__CRYPT_KIND__SIGN, &call.mechanism, key, &data, NULL,
+	                      &signature);
 
 	enum signature_verdict verdict = SIGNATURE_UNCHECKED;
 	if (rv == CKR_OK)
-		verdict = signature_check(public_key, &mechanism, data, bytes_of_buf(&signature));
+		verdict = proof_call_check(&call, public_key, bytes_of_buf(&signature));
 	if (verdict != SIGNATURE_UNCHECKED)
 		*out = verdict == SIGNATURE_RIGHT ? KEY_MATCHES : KEY_DIFFERS;
 

@@ -1,4 +1,4 @@
-/* The pairwise consistency test: a private key signs a random digest, and the node verifies the
+/* The pairwise consistency test: a private key signs a test value, and the node verifies the
  * signature in software with the public key in the key's object. It covers RSA, ECDSA and EdDSA.
  * Only backend/ uses this header. */
 #pragma once

@@ -3,7 +3,6 @@
 #include "backend/key/check_value.h"
 #include "backend/key/convert/conversion_private.h"
 #include "backend/key/resident/key_test.h"
-#include "backend/key/use/operate_private.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 #include "common/cryptoki/key_state.h"
@@ -132,20 +131,6 @@ CK_RV evidence_test_check_value(struct seal_conversion *conversion, CK_OBJECT_HA
 	                                     "with another check value");
 }
 
-/* The conversion's session as the source of a key that key_test.h can test. */
-struct conversion_source {
-	struct key_source source;
-	const struct seal_conversion *conversion;
-};
-
-static CK_RV sign_in_session(struct key_source *source, struct source_object key,
-                             const struct source_operation *operation, struct buf *out)
-{
-	const struct seal_conversion *conversion = ((struct conversion_source *)source)->conversion;
-	return operate_on(conversion->module->p11, conversion->session, CRATON__CRYPT_KIND__SIGN,
-	                  operation->mechanism, key.handle, &operation->data, NULL, out);
-}
-
 /* Returns a copy of `object` that can only sign, with any mechanism, or NULL without memory. */
 static Craton__Object *copy_for_signing(const Craton__Object *object)
 {
@@ -167,9 +152,9 @@ static Craton__Object *copy_for_signing(const Craton__Object *object)
 static CK_RV test_signature(struct seal_conversion *conversion, const Craton__Object *signer,
                             EVP_PKEY *expected)
 {
-	static const struct key_source_ops ops = { .operate = sign_in_session };
-	struct conversion_source source = { { .ops = &ops }, conversion };
-	struct found_key found = { .source = &source.source, .attributes = object_list(signer) };
+	struct found_key found = { .p11 = conversion->module->p11,
+		                   .session = conversion->session,
+		                   .attributes = object_list(signer) };
 
 	CK_OBJECT_HANDLE key = 0;
 	CK_RV rv = unseal_checked(conversion->old_domain, conversion->session, signer, &key);

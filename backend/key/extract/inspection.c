@@ -1,5 +1,4 @@
 #include "backend/key/extract/placement_private.h"
-#include "backend/key/use/operate_private.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/cryptoki/attribute_match.h"
@@ -20,23 +19,6 @@ static CK_RV read_object(const struct placement *placement, CK_OBJECT_HANDLE han
 }
 
 /* ---- Proofs */
-
-static CK_RV operate_in_session(struct key_source *source, struct source_object key,
-                                const struct source_operation *operation, struct buf *out)
-{
-	const struct placement *placement = (struct placement *)source;
-	return operate_on(placement->module->p11, placement->session, operation->kind,
-	                  operation->mechanism, key.handle, &operation->data, &operation->signature,
-	                  out);
-}
-
-void inspection_prepare(struct placement *placement)
-{
-	static const struct key_source_ops ops = { .operate = operate_in_session };
-
-	placement->source.ops = &ops;
-	random_bytes(placement->test_input, sizeof placement->test_input);
-}
 
 static void digest_content(const struct attribute_list *object, struct value_proof *out)
 {
@@ -90,13 +72,15 @@ static CK_RV prove_private(const struct found_key *key, const Craton__Object *ob
 static CK_RV prove_key(const struct placement *placement, const struct found_key *key,
                        const Craton__Object *object, struct value_proof *out)
 {
-	if (key_test_explain_refusal(&key->attributes))
+	if (attribute_list_bool(&key->attributes, CKA_ALWAYS_AUTHENTICATE, false))
 		return CKR_OK;
-	if (object_class(object) == CKO_PRIVATE_KEY)
+	if (object_class(object) == CKO_PRIVATE_KEY && object_key_type(object) != CKK_DH)
 		return prove_private(key, object, out);
 
 	enum key_test test = KEY_TEST_ANY;
 	CK_RV rv = key_test_secret(key, &test, placement->test_input, out->digest);
+	if (answer_is_refusal(rv))
+		rv = key_test_further(key, placement->test_input, out->digest);
 	out->is_known = rv == CKR_OK;
 	return answer_ignore_refusal(rv);
 }
@@ -113,7 +97,9 @@ static CK_RV digest_untested(const struct placement *placement, CK_OBJECT_HANDLE
 CK_RV inspection_prove(struct placement *placement, const Craton__Object *object,
                        CK_OBJECT_HANDLE handle, struct value_proof *out)
 {
-	struct found_key found = { .source = &placement->source, .object.handle = handle };
+	struct found_key found = { .p11 = placement->module->p11,
+		                   .session = placement->session,
+		                   .object.handle = handle };
 	*out = (struct value_proof){ .is_known = false };
 
 	CK_RV rv = read_object(placement, handle, &found.attributes);

@@ -397,7 +397,7 @@ enum err placement_begin(struct domain *domain, struct extract_journal *journal,
 	placement->module = token_module(domain_token(domain));
 	placement->journal = journal;
 	placement->is_dry = is_dry;
-	inspection_prepare(placement);
+	random_bytes(placement->test_input, sizeof placement->test_input);
 
 	CK_RV rv = token_borrow(domain_token(domain), &placement->session);
 	if (rv != CKR_OK)

@@ -7,9 +7,6 @@
 #include "common/cryptoki/portable.h"
 
 struct placement {
-	/* The session as a source for key_test.h. It must be the first field. */
-	struct key_source source;
-
 	struct domain *domain;
 	const struct module *module;
 	CK_SESSION_HANDLE session;
@@ -17,7 +14,7 @@ struct placement {
 	bool is_dry;
 
 	/* The random input on which this run tests secret keys. */
-	uint8_t test_input[KEY_TEST_INPUT_SIZE];
+	uint8_t test_input[PROOF_SEED_SIZE];
 
 	/* The token's objects, as a tree of struct namesakes for tsearch(3). */
 	void *census;
@@ -40,9 +37,6 @@ struct value_proof {
 	 * reveal a wrong copy, but are too short to identify a key. */
 	uint8_t check[CHECK_VALUE_SIZE];
 };
-
-/* Sets up `source` and `test_input`. */
-void inspection_prepare(struct placement *placement);
 
 /* Computes the proof of `handle`, which is expected to be `object`. Returns CKR_SIGNATURE_INVALID
  * if a private key does not fit the object's public key. A key that the token refuses to test has

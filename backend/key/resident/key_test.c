@@ -1,64 +1,13 @@
 #include "backend/key/resident/key_test.h"
 #include "backend/key/make/learn.h"
+#include "backend/key/use/operate_private.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
-#include "common/base/id.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/mechanism_table.h"
-#include "common/cryptoki/signature_check.h"
 #include "common/messages/bytes.h"
-#include <openssl/err.h>
 #include <openssl/evp.h>
-#include <openssl/rsa.h>
 #include <string.h>
 
-#define TEST_PREFIX "craton resident key test "
-#define BLOCK_SIZE 16
-#define GCM_IV_SIZE 12
-
-/* The size in bytes of the longest result of a test, which is that of RSA-16384. */
-#define RESULT_SIZE_MAX 2048
-
-/* One call with which a key can be tested. Calls with the same `test` give the same output, so
- * tokens that allow different cipher modes still agree on a key's identity. */
-static const struct test_call {
-	CK_MECHANISM_TYPE mechanism;
-
-	/* The attribute that permits the call: CKA_SIGN, CKA_ENCRYPT or CKA_DECRYPT. */
-	CK_ATTRIBUTE_TYPE use;
-
-	enum key_test test;
-
-	/* The hash in the parameter of RSA-OAEP. */
-	CK_MECHANISM_TYPE hash;
-} test_calls[] = {
-	{ CKM_RSA_PKCS, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_RSA_PKCS_PSS, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_SHA256_RSA_PKCS, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_SHA384_RSA_PKCS, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_SHA512_RSA_PKCS, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_SHA256_RSA_PKCS_PSS, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_RSA_PKCS_OAEP, CKA_DECRYPT, KEY_TEST_ANY, CKM_SHA256 },
-	{ CKM_RSA_PKCS_OAEP, CKA_DECRYPT, KEY_TEST_ANY, CKM_SHA_1 },
-	{ CKM_RSA_PKCS, CKA_DECRYPT, KEY_TEST_ANY, 0 },
-	{ CKM_ECDSA, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_ECDSA_SHA256, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_ECDSA_SHA384, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_ECDSA_SHA512, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_EDDSA, CKA_SIGN, KEY_TEST_ANY, 0 },
-	{ CKM_AES_ECB, CKA_ENCRYPT, KEY_TEST_AES_ENCRYPT, 0 },
-	{ CKM_AES_CBC, CKA_ENCRYPT, KEY_TEST_AES_ENCRYPT, 0 },
-	{ CKM_AES_CBC_PAD, CKA_ENCRYPT, KEY_TEST_AES_ENCRYPT, 0 },
-	{ CKM_AES_ECB, CKA_DECRYPT, KEY_TEST_AES_DECRYPT, 0 },
-	{ CKM_AES_CBC, CKA_DECRYPT, KEY_TEST_AES_DECRYPT, 0 },
-	{ CKM_AES_CMAC, CKA_SIGN, KEY_TEST_AES_CMAC, 0 },
-	{ CKM_AES_GCM, CKA_ENCRYPT, KEY_TEST_AES_GCM, 0 },
-	{ CKM_SHA256_HMAC, CKA_SIGN, KEY_TEST_HMAC_SHA256, 0 },
-	{ CKM_SHA384_HMAC, CKA_SIGN, KEY_TEST_HMAC_SHA384, 0 },
-	{ CKM_SHA512_HMAC, CKA_SIGN, KEY_TEST_HMAC_SHA512, 0 },
-	{ CKM_SHA224_HMAC, CKA_SIGN, KEY_TEST_HMAC_SHA224, 0 },
-	{ CKM_SHA_1_HMAC, CKA_SIGN, KEY_TEST_HMAC_SHA1, 0 },
-};
+#define IDENTITY_PREFIX "craton resident key test "
 
 CK_RV found_key_operate(const struct found_key *key, Craton__CryptKind kind,
                         CK_MECHANISM *mechanism, struct bytes data, struct bytes signature,
@@ -82,62 +31,68 @@ CK_RV found_key_operate(const struct found_key *key, Craton__CryptKind kind,
 	return rv;
 }
 
-static CK_RV run_call(const struct found_key *key, CK_ATTRIBUTE_TYPE use, CK_MECHANISM *mechanism,
-                      struct bytes data, struct buf *out)
+static CK_RV operate_key(const void *context, struct proof_call *call, struct buf *out)
 {
+	const struct found_key *key = context;
+	const struct bytes data = { call->input, call->input_size }, none = { NULL, 0 };
+
 	Craton__CryptKind kind = CRATON__CRYPT_KIND__SIGN;
-	if (use == CKA_ENCRYPT)
+	if (call->use == CKA_ENCRYPT)
 		kind = CRATON__CRYPT_KIND__ENCRYPT;
-	else if (use == CKA_DECRYPT)
+	else if (call->use == CKA_DECRYPT)
 		kind = CRATON__CRYPT_KIND__DECRYPT;
 
-	buf_reset(out);
-	return found_key_operate(key, kind, mechanism, data, (struct bytes){ NULL, 0 }, out);
+	if (key->source)
+		return found_key_operate(key, kind, &call->mechanism, data, none, out);
+	return operate_on(key->p11, key->session, kind, &call->mechanism, key->object.handle, &data,
+	                  &none, out);
 }
 
-/* ---- The calls that a key's attributes permit */
-
-static bool fits_type(const struct test_call *call, const struct attribute_list *key)
+static CK_RV run_method(const struct found_key *key, const struct proof_method *method,
+                        EVP_PKEY *public_key, const uint8_t *seed, struct proof_call *call,
+                        struct buf *out)
 {
-	bool is_secret = attribute_list_ulong(key, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY;
-	CK_KEY_TYPE type = attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE);
-	return is_secret == (call->test != KEY_TEST_ANY) &&
-	       mechanism_takes_key_type(call->mechanism, type);
+	const struct proof_key tested = {
+		.p11 = key->p11,
+		.session = key->session,
+		.handle = key->object.handle,
+		.operate = operate_key,
+		.context = key,
+	};
+	if (!proof_call_prepare(method, &key->attributes, public_key, seed, call))
+		return CKR_MECHANISM_INVALID;
+	return proof_call_run(call, &tested, out);
 }
 
-static bool fits_use(const struct test_call *call, const struct attribute_list *key)
+/* Every member must reach a resident key's identity, without creating an object. */
+static bool suits_resident(const struct proof_method *method)
 {
-	return fits_type(call, key) && attribute_list_bool(key, call->use, false);
-}
-
-static bool is_permitted(const struct test_call *call, const struct attribute_list *key)
-{
-	return fits_use(call, key) && key_allows_mechanism(key, call->mechanism);
-}
-
-static bool has_call(bool (*fits)(const struct test_call *, const struct attribute_list *),
-                     const struct attribute_list *key)
-{
-	for (size_t i = 0; i < COUNT(test_calls); i++)
-		if (fits(&test_calls[i], key))
-			return true;
-	return false;
+	return method->test != KEY_TEST_ANY ||
+	       (proof_method_is_checkable(method) && method->use != CKA_DERIVE);
 }
 
 const char *key_test_explain_refusal(const struct attribute_list *attributes)
 {
 	if (attribute_list_bool(attributes, CKA_ALWAYS_AUTHENTICATE, false))
 		return "the key wants the token's PIN for each use (CKA_ALWAYS_AUTHENTICATE)";
-	if (!has_call(fits_type, attributes))
+
+	bool fits_type = false, fits_use = false;
+	for (struct proof_walk walk = { .next = 0 }; proof_walk_next(&walk, attributes);) {
+		if (!suits_resident(&walk.method))
+			continue;
+		if (proof_method_is_permitted(&walk.method, attributes))
+			return NULL;
+		fits_type = true;
+		fits_use |= attribute_list_bool(attributes, walk.method.use, false);
+	}
+
+	if (!fits_type)
 		return "the key cannot be proved: it is no RSA, EC, Edwards, AES or HMAC key";
-	if (!has_call(fits_use, attributes))
+	if (!fits_use)
 		return "the key cannot be proved: its token lets it neither sign, encrypt nor "
 		       "decrypt a test value";
-	if (!has_call(is_permitted, attributes))
-		return "the key cannot be proved: its CKA_ALLOWED_MECHANISMS has no basic "
-		       "mechanism, "
-		       "such as CKM_RSA_PKCS, CKM_ECDSA or CKM_AES_CBC";
-	return NULL;
+	return "the key cannot be proved: its CKA_ALLOWED_MECHANISMS has no basic mechanism, "
+	       "such as CKM_RSA_PKCS, CKM_ECDSA or CKM_AES_CBC";
 }
 
 /* Returns true if the token has clearly refused a call, so that the next call should be tried.
@@ -150,57 +105,29 @@ static bool is_clear_refusal(CK_RV rv)
 
 /* ---- Private keys */
 
-/* A fresh test value, in the form that one mechanism takes. */
-struct test_value {
-	uint8_t data[sizeof TEST_PREFIX + SHA256_SIZE];
-	size_t size;
-};
-
-static struct test_value make_test_text(void)
+/* Returns the public key that fits `output`: `likely`, or for a signature that of a companion. */
+static EVP_PKEY *find_public_key(const struct found_key *key, EVP_PKEY *likely,
+                                 const struct proof_call *call, struct bytes output)
 {
-	struct test_value text = { TEST_PREFIX, sizeof text.data };
-	random_bytes(text.data + sizeof TEST_PREFIX, SHA256_SIZE);
-	return text;
-}
-
-static struct test_value make_signing_input(CK_MECHANISM_TYPE mechanism)
-{
-	struct test_value text = make_test_text();
-	if (mechanism == CKM_EDDSA || mechanism_facts(mechanism)->hash)
-		return text;
-
-	const struct hash_facts *hash = hash_facts(CKM_SHA256);
-	size_t info_size = mechanism == CKM_RSA_PKCS ? hash->info_size : 0;
-	struct test_value input = { .size = info_size + SHA256_SIZE };
-	memcpy(input.data, hash->info, info_size);
-	sha256(&(struct bytes){ text.data, text.size }, 1, input.data + info_size);
-	return input;
-}
-
-/* Returns the public key that has made `signature`: `likely`, or that of a companion. */
-static EVP_PKEY *find_signer(const struct found_key *key, EVP_PKEY *likely,
-                             const CK_MECHANISM *mechanism, struct bytes data,
-                             struct bytes signature)
-{
-	if (likely && signature_check(likely, mechanism, data, signature) == SIGNATURE_RIGHT)
+	if (proof_call_check(call, likely, output) == SIGNATURE_RIGHT)
 		return EVP_PKEY_up_ref(likely) == 1 ? likely : NULL;
 
-	for (size_t i = 0; i < key->companions.named_count; i++) {
+	for (size_t i = 0; call->use == CKA_SIGN && i < key->companions.named_count; i++) {
 		EVP_PKEY *other = owner_object_make_public_key(&key->companions.list[i]);
-		if (other && signature_check(other, mechanism, data, signature) == SIGNATURE_RIGHT)
+		if (proof_call_check(call, other, output) == SIGNATURE_RIGHT)
 			return other;
 		EVP_PKEY_free(other);
 	}
 	return NULL;
 }
 
-static bool keep_signature(const struct test_value *digest, const struct buf *signature,
+static bool keep_signature(const struct proof_call *call, const struct buf *signature,
                            struct point_signature *out)
 {
 	if (!signature->size || signature->size > sizeof out->numbers)
 		return false;
 
-	memcpy(out->digest, digest->data, sizeof out->digest);
+	memcpy(out->digest, call->input, sizeof out->digest);
 	memcpy(out->numbers, signature->data, signature->size);
 	out->size = signature->size;
 	return true;
@@ -208,16 +135,15 @@ static bool keep_signature(const struct test_value *digest, const struct buf *si
 
 /* An EC private key has no attribute with its public point, but two signatures reveal it. `result`
  * holds the signature of `first`. */
-static CK_RV recover_signer(const struct found_key *key, const struct test_value *first,
-                            struct buf *result, EVP_PKEY **out)
+static CK_RV recover_signer(const struct found_key *key, const struct proof_method *method,
+                            const struct proof_call *first, struct buf *result, EVP_PKEY **out)
 {
 	struct point_signature signatures[POINT_SIGNATURE_COUNT];
 	if (!keep_signature(first, result, &signatures[0]))
 		return CKR_OK;
 
-	struct test_value second = make_signing_input(CKM_ECDSA);
-	CK_RV rv = run_call(key, CKA_SIGN, &(CK_MECHANISM){ CKM_ECDSA, NULL, 0 },
-	                    (struct bytes){ second.data, second.size }, result);
+	struct proof_call second;
+	CK_RV rv = run_method(key, method, NULL, NULL, &second, result);
 	if (rv != CKR_OK || !keep_signature(&second, result, &signatures[1]))
 		return rv;
 
@@ -231,97 +157,47 @@ static CK_RV recover_signer(const struct found_key *key, const struct test_value
 	return rv;
 }
 
-static CK_RV test_by_signing(const struct found_key *key, const struct test_call *call,
+static CK_RV test_private_by(const struct found_key *key, const struct proof_method *method,
                              EVP_PKEY *likely, struct buf *result, EVP_PKEY **out)
 {
-	CK_RSA_PKCS_PSS_PARAMS pss = { CKM_SHA256, CKG_MGF1_SHA256, SHA256_SIZE };
-	CK_MECHANISM mechanism = { call->mechanism, NULL, 0 };
-	if (call->mechanism == CKM_RSA_PKCS_PSS || call->mechanism == CKM_SHA256_RSA_PKCS_PSS)
-		mechanism = (CK_MECHANISM){ call->mechanism, &pss, sizeof pss };
-
-	struct test_value input = make_signing_input(call->mechanism);
-	struct bytes data = { input.data, input.size };
-	CK_RV rv = run_call(key, CKA_SIGN, &mechanism, data, result);
-
-	/* The standard demands a parameter for Ed448, and some tokens insist on it. */
-	CK_EDDSA_PARAMS pure = { .phFlag = CK_FALSE };
-	if (call->mechanism == CKM_EDDSA && rv == CKR_MECHANISM_PARAM_INVALID) {
-		mechanism = (CK_MECHANISM){ call->mechanism, &pure, sizeof pure };
-		rv = run_call(key, CKA_SIGN, &mechanism, data, result);
-	}
-	if (rv != CKR_OK)
-		return rv;
-
-	*out = find_signer(key, likely, &mechanism, data, bytes_of_buf(result));
-	if (!*out && call->mechanism == CKM_ECDSA)
-		return recover_signer(key, &input, result, out);
-	return CKR_OK;
-}
-
-/* Returns the size of the ciphertext, or 0 if OpenSSL refuses. */
-static size_t encrypt_text(EVP_PKEY *key, const struct test_call *call,
-                           const struct test_value *text, uint8_t out[RESULT_SIZE_MAX])
-{
-	size_t size = RESULT_SIZE_MAX;
-	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key, NULL);
-	bool is_ready = context && EVP_PKEY_get_size(key) <= RESULT_SIZE_MAX &&
-	                EVP_PKEY_encrypt_init(context) == 1;
-
-	if (is_ready && call->hash) {
-		const char *hash = hash_facts(call->hash)->name;
-		is_ready = EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) == 1 &&
-		           EVP_PKEY_CTX_set_rsa_oaep_md_name(context, hash, NULL) == 1;
-	}
-	if (!is_ready || EVP_PKEY_encrypt(context, out, &size, text->data, text->size) != 1)
-		size = 0;
-
-	EVP_PKEY_CTX_free(context);
-	ERR_clear_error();
-	return size;
-}
-
-static CK_RV test_by_decrypting(const struct found_key *key, const struct test_call *call,
-                                EVP_PKEY *likely, struct buf *result, EVP_PKEY **out)
-{
-	CK_ULONG mgf = call->hash == CKM_SHA_1 ? CKG_MGF1_SHA1 : CKG_MGF1_SHA256;
-	CK_RSA_PKCS_OAEP_PARAMS oaep = { call->hash, mgf, CKZ_DATA_SPECIFIED, NULL, 0 };
-	CK_MECHANISM mechanism = { call->mechanism, NULL, 0 };
-	if (call->hash)
-		mechanism = (CK_MECHANISM){ call->mechanism, &oaep, sizeof oaep };
-	if (!likely)
+	if (!likely && method->use != CKA_SIGN)
 		return CKR_OK;
 
-	uint8_t encrypted[RESULT_SIZE_MAX];
-	struct test_value text = make_test_text();
-	size_t size = encrypt_text(likely, call, &text, encrypted);
-	if (!size)
+	struct proof_call call;
+	CK_RV rv = run_method(key, method, likely, NULL, &call, result);
+	if (rv != CKR_OK)
+		return rv;
+	if (method->use == CKA_DERIVE && (!call.expected_size || !result->size))
 		return CKR_MECHANISM_INVALID;
 
-	CK_RV rv = run_call(key, CKA_DECRYPT, &mechanism, (struct bytes){ encrypted, size },
-	                    result);
-	bool is_right = bytes_equal(bytes_of_buf(result), (struct bytes){ text.data, text.size });
-	if (rv == CKR_OK && is_right && EVP_PKEY_up_ref(likely) == 1)
-		*out = likely;
-	return rv;
+	*out = find_public_key(key, likely, &call, bytes_of_buf(result));
+	if (!*out && method->mechanism == CKM_ECDSA)
+		return recover_signer(key, method, &call, result, out);
+	return CKR_OK;
 }
 
 CK_RV key_test_private(const struct found_key *key, EVP_PKEY *likely, EVP_PKEY **out)
 {
-	struct buf result;
-	buf_init(&result, RESULT_SIZE_MAX);
+	struct proof_walk walk = { .next = 0 };
+	struct buf result = { .size = 0 };
 	*out = NULL;
 
 	CK_RV rv = CKR_KEY_FUNCTION_NOT_PERMITTED;
-	for (size_t i = 0; answer_is_refusal(rv) && i < COUNT(test_calls); i++) {
-		const struct test_call *call = &test_calls[i];
-		if (!is_permitted(call, &key->attributes))
+	while (answer_is_refusal(rv) && proof_walk_next(&walk, &key->attributes)) {
+		const struct proof_method *method = &walk.method;
+		bool is_suited = key->source ? suits_resident(method)
+		                             : proof_method_is_checkable(method);
+		if (!is_suited || !proof_method_is_permitted(method, &key->attributes))
 			continue;
 
-		CK_RV call_rv;
-		if (call->use == CKA_SIGN)
-			call_rv = test_by_signing(key, call, likely, &result, out);
-		else
-			call_rv = test_by_decrypting(key, call, likely, &result, out);
+		/* A failing token is spared the many rare methods. */
+		if (!walk.is_common && !is_clear_refusal(rv))
+			break;
+
+		/* The refusal of a rare method must not hide the reason for a common one. */
+		CK_RV call_rv = test_private_by(key, method, likely, &result, out);
+		if (!walk.is_common && answer_is_refusal(call_rv))
+			continue;
 
 		/* A later refusal must not make a transient failure look final. */
 		if (is_clear_refusal(rv) || !is_clear_refusal(call_rv))
@@ -334,59 +210,69 @@ CK_RV key_test_private(const struct found_key *key, EVP_PKEY *likely, EVP_PKEY *
 
 /* ---- Secret keys */
 
-/* The data is the first half of `input`, and the IV of GCM comes from its second half. With an IV
- * of zeros, the first block of CBC is that of ECB. */
-static CK_RV run_secret_call(const struct found_key *key, const struct test_call *call,
-                             const uint8_t input[KEY_TEST_INPUT_SIZE], struct buf *result)
+static CK_RV hash_output(const struct found_key *key, const struct proof_method *method,
+                         const uint8_t input[PROOF_SEED_SIZE], uint8_t out[SHA256_SIZE])
 {
-	uint8_t zeros[BLOCK_SIZE] = { 0 }, iv[GCM_IV_SIZE];
-	memcpy(iv, input + BLOCK_SIZE, sizeof iv);
-	CK_GCM_PARAMS gcm = { iv, sizeof iv, 8 * sizeof iv, NULL, 0, 8UL * BLOCK_SIZE };
+	struct proof_call call;
+	struct buf result = { .size = 0 };
+	CK_RV rv = run_method(key, method, NULL, input, &call, &result);
 
-	CK_MECHANISM mechanism = { call->mechanism, NULL, 0 };
-	if (call->mechanism == CKM_AES_CBC || call->mechanism == CKM_AES_CBC_PAD)
-		mechanism = (CK_MECHANISM){ call->mechanism, zeros, sizeof zeros };
-	else if (call->mechanism == CKM_AES_GCM)
-		mechanism = (CK_MECHANISM){ call->mechanism, &gcm, sizeof gcm };
+	size_t size = method->test == KEY_TEST_ANY ? result.size : PROOF_BLOCK_SIZE;
+	if (rv == CKR_OK && size < PROOF_OUTPUT_SIZE_MIN)
+		rv = CKR_MECHANISM_INVALID;
+	if (rv == CKR_OK && result.size < size)
+		rv = CKR_DEVICE_ERROR;
 
-	CK_RV rv = run_call(key, call->use, &mechanism, (struct bytes){ input, BLOCK_SIZE },
-	                    result);
-	if (rv != CKR_OK)
-		return rv;
-
-	/* A token that chooses the IV itself gives another output each time. */
-	if (memcmp(iv, input + BLOCK_SIZE, sizeof iv) != 0)
-		return CKR_MECHANISM_PARAM_INVALID;
-	return result->size < BLOCK_SIZE ? CKR_DEVICE_ERROR : CKR_OK;
+	const struct bytes parts[] = {
+		{ IDENTITY_PREFIX, strlen(IDENTITY_PREFIX) },
+		{ result.data, size },
+	};
+	if (rv == CKR_OK)
+		sha256(parts, COUNT(parts), out);
+	buf_finish(&result);
+	return rv;
 }
 
 CK_RV key_test_secret(const struct found_key *key, enum key_test *test,
-                      const uint8_t input[KEY_TEST_INPUT_SIZE],
+                      const uint8_t input[PROOF_SEED_SIZE],
                       uint8_t identity[RESIDENT_IDENTITY_SIZE])
 {
-	struct buf result;
-	buf_init(&result, RESULT_SIZE_MAX);
+	struct proof_walk walk = { .next = 0 };
+	const struct proof_method *method = &walk.method;
 
 	CK_RV rv = CKR_KEY_FUNCTION_NOT_PERMITTED;
-	for (size_t i = 0; is_clear_refusal(rv) && i < COUNT(test_calls); i++) {
-		const struct test_call *call = &test_calls[i];
-		bool is_wanted = *test == KEY_TEST_ANY || *test == call->test;
-		if (!is_wanted || !is_permitted(call, &key->attributes))
+	while (is_clear_refusal(rv) && proof_walk_next(&walk, &key->attributes)) {
+		bool is_wanted = *test == KEY_TEST_ANY || *test == method->test;
+		if (method->test != KEY_TEST_ANY && is_wanted &&
+		    proof_method_is_permitted(method, &key->attributes))
+			rv = hash_output(key, method, input, identity);
+	}
+
+	if (rv == CKR_OK)
+		*test = method->test;
+	return rv;
+}
+
+/* A method counts only if its output repeats, because a token may add randomness of its own. */
+CK_RV key_test_further(const struct found_key *key, const uint8_t input[PROOF_SEED_SIZE],
+                       uint8_t digest[SHA256_SIZE])
+{
+	struct proof_walk walk = { .next = 0 };
+	uint8_t first[SHA256_SIZE], again[SHA256_SIZE];
+
+	CK_RV rv = CKR_KEY_FUNCTION_NOT_PERMITTED;
+	while (is_clear_refusal(rv) && proof_walk_next(&walk, &key->attributes)) {
+		if (walk.is_common || !proof_method_is_permitted(&walk.method, &key->attributes))
 			continue;
 
-		rv = run_secret_call(key, call, input, &result);
+		rv = hash_output(key, &walk.method, input, first);
 		if (rv == CKR_OK)
-			*test = call->test;
+			rv = hash_output(key, &walk.method, input, again);
+		if (rv == CKR_OK && memcmp(first, again, sizeof first) != 0)
+			rv = CKR_MECHANISM_INVALID;
 	}
 
-	if (rv == CKR_OK) {
-		const struct bytes parts[] = {
-			{ TEST_PREFIX, strlen(TEST_PREFIX) },
-			{ result.data, BLOCK_SIZE },
-		};
-		sha256(parts, COUNT(parts), identity);
-	}
-
-	buf_finish(&result);
+	if (rv == CKR_OK)
+		memcpy(digest, first, sizeof first);
 	return rv;
 }

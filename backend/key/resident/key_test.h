@@ -1,31 +1,10 @@
-/* Finds out which key an object of a token is, by having the token use it on a test value.
+/* Finds the identity of a key in a token, with the calls of common/cryptoki/proof/proof_call.h.
  *
- * A private key signs or decrypts a fresh value, and the result is checked in software. The value
- * has a fixed prefix, so that its signature means nothing elsewhere. The key's identity is the
- * SHA-256 of its SubjectPublicKeyInfo.
- *
- * A secret key encrypts, decrypts or authenticates a given input. Its identity is a hash of the
- * output. The output itself is wiped. */
+ * A private key's identity is the SHA-256 of its SubjectPublicKeyInfo. A secret key's is a hash of
+ * its output for a given input. The output itself is wiped. */
 #pragma once
 #include "backend/key/resident/owner_objects.h"
-
-/* The size in bytes of the input for a secret key. */
-#define KEY_TEST_INPUT_SIZE 32
-
-/* The function of a secret key whose output identifies it. ResidentRecord.test stores these
- * numbers, so they never change. */
-enum key_test {
-	KEY_TEST_ANY = 0,
-	KEY_TEST_AES_ENCRYPT = 1,
-	KEY_TEST_AES_DECRYPT = 2,
-	KEY_TEST_AES_CMAC = 3,
-	KEY_TEST_AES_GCM = 4,
-	KEY_TEST_HMAC_SHA256 = 5,
-	KEY_TEST_HMAC_SHA384 = 6,
-	KEY_TEST_HMAC_SHA512 = 7,
-	KEY_TEST_HMAC_SHA224 = 8,
-	KEY_TEST_HMAC_SHA1 = 9,
-};
+#include "common/cryptoki/proof/proof_call.h"
 
 /* A private or secret key as a search of its token has found it. */
 struct found_key {
@@ -33,6 +12,11 @@ struct found_key {
 	struct source_object object;
 	struct attribute_list attributes;
 	struct companions companions;
+
+	/* The session of a key that has no `source`, and so is not resident. Only such a key is
+	 * tested by deriving or wrapping, which creates a session object. */
+	CK_FUNCTION_LIST *p11;
+	CK_SESSION_HANDLE session;
 };
 
 /* Performs a single-part operation with `key`, and appends the result to `out`. `signature` is used
@@ -53,5 +37,10 @@ CK_RV key_test_private(const struct found_key *key, EVP_PKEY *likely, EVP_PKEY *
 /* Computes the identity of the secret `key` for `input`. If *test is KEY_TEST_ANY, it is replaced
  * by the first test that the token performs. Returns the token's code. */
 CK_RV key_test_secret(const struct found_key *key, enum key_test *test,
-                      const uint8_t input[KEY_TEST_INPUT_SIZE],
+                      const uint8_t input[PROOF_SEED_SIZE],
                       uint8_t identity[RESIDENT_IDENTITY_SIZE]);
+
+/* Like key_test_secret, for a secret or Diffie-Hellman key that permits no numbered test. The
+ * result may change between releases, so it must not be stored. */
+CK_RV key_test_further(const struct found_key *key, const uint8_t input[PROOF_SEED_SIZE],
+                       uint8_t digest[SHA256_SIZE]);

@@ -397,7 +397,7 @@ static CK_RV run_test_locked(struct source_key *key, const Craton__ResidentRecor
 	}
 
 	enum key_test test = (enum key_test)record->test;
-	if (test == KEY_TEST_ANY || record->test_input.len != KEY_TEST_INPUT_SIZE)
+	if (test == KEY_TEST_ANY || record->test_input.len != PROOF_SEED_SIZE)
 		return CKR_ARGUMENTS_BAD;
 	return key_test_secret(&key->found, &test, record->test_input.data, identity);
 }
@@ -465,7 +465,7 @@ CK_RV source_key_prove(struct source_key *key, const Craton__ResidentRecord *rec
 
 /* The identity goes into the key's record, and no holder could prove a wrong one. */
 static CK_RV identify_secret(const struct found_key *key, enum key_test *test,
-                             const uint8_t input[KEY_TEST_INPUT_SIZE],
+                             const uint8_t input[PROOF_SEED_SIZE],
                              uint8_t identity[RESIDENT_IDENTITY_SIZE])
 {
 	uint8_t again[RESIDENT_IDENTITY_SIZE];
@@ -477,7 +477,7 @@ static CK_RV identify_secret(const struct found_key *key, enum key_test *test,
 	return rv;
 }
 
-static CK_RV identify_locked(struct source_key *key, const uint8_t input[KEY_TEST_INPUT_SIZE],
+static CK_RV identify_locked(struct source_key *key, const uint8_t input[PROOF_SEED_SIZE],
                              Craton__ResidentRecord *out)
 {
 	struct test_result result = { .identity = { 0 } };
@@ -496,7 +496,7 @@ static CK_RV identify_locked(struct source_key *key, const uint8_t input[KEY_TES
 		is_set = wire_set_bytes(&out->public_key, key->proved.info.data,
 		                        key->proved.info.size);
 	else
-		is_set = wire_set_bytes(&out->test_input, input, KEY_TEST_INPUT_SIZE);
+		is_set = wire_set_bytes(&out->test_input, input, PROOF_SEED_SIZE);
 	if (!is_set || !wire_set_bytes(&out->identity, result.identity, sizeof result.identity))
 		return CKR_HOST_MEMORY;
 
@@ -504,7 +504,7 @@ static CK_RV identify_locked(struct source_key *key, const uint8_t input[KEY_TES
 	return keep_result_locked(key, out, result);
 }
 
-CK_RV source_key_identify(struct source_key *key, const uint8_t input[KEY_TEST_INPUT_SIZE],
+CK_RV source_key_identify(struct source_key *key, const uint8_t input[PROOF_SEED_SIZE],
                           Craton__ResidentRecord *out)
 {
 	CK_RV rv = source_key_compare(key);

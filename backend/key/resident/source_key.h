@@ -88,7 +88,7 @@ bool source_key_inherit_pause(struct source_key *key, const struct source_key *e
 /* Tests a key that is to be attached, which counts as its proof. It fills in `identity`, and
  * `public_key` or `test` and `test_input`, of the empty record `out`. `input` is the input for a
  * secret key. The errors are those of key_test.h, and CKR_KEY_CHANGED. */
-CK_RV source_key_identify(struct source_key *key, const uint8_t input[KEY_TEST_INPUT_SIZE],
+CK_RV source_key_identify(struct source_key *key, const uint8_t input[PROOF_SEED_SIZE],
                           Craton__ResidentRecord *out);
 
 /* Returns the public key that a test has shown for a private key, or NULL. It belongs to `key`. */

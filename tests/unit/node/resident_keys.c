@@ -88,7 +88,7 @@ CK_FUNCTION_LIST *__wrap_p11_kit_module_load(const char *path, int flags)
 
 __typeof__(key_test_secret) __real_key_test_secret, __wrap_key_test_secret;
 CK_RV __wrap_key_test_secret(const struct found_key *key, enum key_test *test,
-                             const uint8_t input[KEY_TEST_INPUT_SIZE],
+                             const uint8_t input[PROOF_SEED_SIZE],
                              uint8_t identity[RESIDENT_IDENTITY_SIZE])
 {
 	token.tests++;

@@ -13,7 +13,7 @@ cli_key_lib = static_library('cli-key',
   'move/inventory.c', 'move/match.c', 'move/move.c', 'move/pipeline.c',
   'move/admission.c', 'move/select.c', 'transfer/export_record.c', 'transfer/exposure.c',
   'transfer/key_proof.c',
-  'transfer/other_token.c', 'transfer/proof_call.c', 'transfer/transport.c', 'transfer/wrapping.c',
+  'transfer/other_token.c', 'transfer/transport.c', 'transfer/wrapping.c',
   'period/due.c', 'period/period.c', 'period/plan.c', 'period/set.c',
   'wrapped/locked_file.c', 'wrapped/rewrap.c', 'wrapped/wrap.c', 'wrapped/wrap_cipher.c',
   dependencies: cli_key_deps, c_args: escaped_output)

@@ -1,9 +1,12 @@
 #include "tools/cli/key/export/rsa_aes.h"
+#include "common/base/crypto/rsa_encrypt.h"
+#include "common/cryptoki/openssl_key.h"
 #include "common/base/id.h"
 #include "tools/cli/key/transfer/other_token.h"
 #include <openssl/asn1.h>
 #include <openssl/evp.h>
 #include <string.h>
+#include <openssl/evp.h>
 
 /* Members whose tokens are of different makers may each encode a private key in their own way. */
 #define WRAPPINGS_MAX 6
@@ -55,10 +58,13 @@ static bool encrypt_aes_value(struct rsa_aes_wrap *wrap)
 	               attribute_list_set(&key, CKA_MODULUS, recipient->modulus,
 	                                  recipient->modulus_size) == ERR_OK &&
 	               attribute_list_set(&key, CKA_PUBLIC_EXPONENT, recipient->exponent,
-	                                  recipient->exponent_size) == ERR_OK &&
-	               wrapping_encrypt_on_host(&key, wrap->request->hash, value, out,
-	                                        &wrap->wrapped_aes.size);
+	                                  recipient->exponent_size) == ERR_OK;
 
+	EVP_PKEY *public_key = is_done ? openssl_key_from_parts(&key) : NULL;
+	is_done = rsa_encrypt_text(public_key, wrap->request->hash->name, value, out,
+	                           &wrap->wrapped_aes.size);
+
+	EVP_PKEY_free(public_key);
 	attribute_list_finish(&key);
 	return is_done;
 }

@@ -1,29 +1,19 @@
 #include "tools/cli/key/transfer/key_proof.h"
-#include "common/base/array.h"
 #include "common/cryptoki/key_state.h"
 #include "common/cryptoki/key_types.h"
-#include "common/cryptoki/signature_check.h"
+#include "common/cryptoki/proof/proof_call.h"
 #include "common/messages/bytes.h"
 #include "tools/cli/key/public.h"
 #include "tools/cli/key/transfer/other_token.h"
-#include "tools/cli/key/transfer/proof_call.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 
-/* A shorter output could be equal by chance. */
-#define OUTPUT_SIZE_MIN 8
-
 /* The most public key objects with a key's name that are tried on its signature. */
 #define PUBLIC_KEYS_MAX 16
 
-/* The uses that can prove a key, with the cheapest first. */
-static const struct key_use_flag proving_uses[] = {
-	{ CKF_ENCRYPT, CKA_ENCRYPT }, { CKF_SIGN, CKA_SIGN }, { CKF_DECRYPT, CKA_DECRYPT },
-	{ CKF_DERIVE, CKA_DERIVE },   { CKF_WRAP, CKA_WRAP },
-};
-
 struct key_comparison {
+	const struct key_session *source;
 	struct proof_key original, copy;
 
 	/* The present call, and its output with each key. */
@@ -61,7 +51,8 @@ static bool is_secret(const struct proof_key *key)
 	return attribute_list_ulong(&key->attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY;
 }
 
-static CK_RV read_key(struct proof_key *key)
+static CK_RV read_key(const struct key_session *session, CK_OBJECT_HANDLE handle,
+                      struct proof_key *key)
 {
 	static const CK_ATTRIBUTE_TYPE types[] = {
 		CKA_CLASS,
@@ -84,8 +75,12 @@ static CK_RV read_key(struct proof_key *key)
 		CKA_PRIME,
 		CKA_BASE,
 	};
-	return key_session_read_each(key->session, key->handle, KEY_TEMPLATE(types),
-	                             &key->attributes);
+
+	*key = (struct proof_key){ .p11 = session->p11,
+		                   .session = session->handle,
+		                   .handle = handle,
+		                   .pin = session->pin };
+	return key_session_read_each(session, handle, KEY_TEMPLATE(types), &key->attributes);
 }
 
 /* SoftHSM gives X25519 and X448 keys the type of Edwards' curves. */
@@ -130,23 +125,19 @@ static void judge_verdicts(struct key_comparison *comparison, enum signature_ver
 
 static void verify_on_host(struct key_comparison *comparison, const struct proof_key *owner)
 {
-	const CK_MECHANISM *mechanism = &comparison->call.mechanism;
-	struct bytes input = { comparison->call.input, comparison->call.input_size };
+	const struct proof_call *call = &comparison->call;
 	EVP_PKEY *key = public_key_decode(&owner->attributes);
-	if (!key)
-		return;
 
-	judge_verdicts(
-		comparison,
-		signature_check(key, mechanism, input, bytes_of_buf(&comparison->original_output)),
-		signature_check(key, mechanism, input, bytes_of_buf(&comparison->copy_output)));
+	judge_verdicts(comparison,
+	               proof_call_check(call, key, bytes_of_buf(&comparison->original_output)),
+	               proof_call_check(call, key, bytes_of_buf(&comparison->copy_output)));
 	EVP_PKEY_free(key);
 }
 
 static enum signature_verdict verify_with_object(struct key_comparison *comparison,
                                                  CK_OBJECT_HANDLE key, const struct buf *signature)
 {
-	const struct key_session *session = comparison->original.session;
+	const struct key_session *session = comparison->source;
 	struct proof_call *call = &comparison->call;
 	CK_RV rv = session->p11->C_VerifyInit(session->handle, &call->mechanism, key);
 	if (rv == CKR_OK)
@@ -171,8 +162,7 @@ static void verify_in_source(struct key_comparison *comparison)
 	if (link)
 		template[2] = (CK_ATTRIBUTE){ link->type, link->value.data, link->value.len };
 
-	CK_RV rv = key_slot_find(KEY_SLOT(comparison->original.session), KEY_TEMPLATE(template),
-	                         &found);
+	CK_RV rv = key_slot_find(KEY_SLOT(comparison->source), KEY_TEMPLATE(template), &found);
 	record_code(comparison, rv);
 
 	for (size_t i = 0; is_undecided(comparison) && i < found.count && i < PUBLIC_KEYS_MAX; i++)
@@ -204,8 +194,11 @@ static bool judge_outputs(struct key_comparison *comparison)
 	                     call->mechanism.mechanism != CKM_EDDSA;
 
 	/* Outputs of two sizes come from tokens that pad differently. */
-	if (first->size < OUTPUT_SIZE_MIN ||
+	if (first->size < PROOF_OUTPUT_SIZE_MIN ||
 	    (is_secret(&comparison->original) && first->size != second->size))
+		return false;
+
+	if (!is_equal && call->may_vary)
 		return false;
 
 	if (!is_equal && may_be_random)
@@ -215,23 +208,15 @@ static bool judge_outputs(struct key_comparison *comparison)
 	return true;
 }
 
-static bool is_permitted(const struct proof_key *key, const struct mechanism_facts *facts,
-                         const struct key_use_flag *use)
-{
-	CK_KEY_TYPE type = attribute_list_ulong(&key->attributes, CKA_KEY_TYPE, KEY_TYPE_NONE);
-	return (facts->uses & use->use) && facts_take_key_type(facts, type) &&
-	       attribute_list_bool(&key->attributes, use->type, false) &&
-	       key_allows_mechanism(&key->attributes, facts->type);
-}
-
 /* The copy comes first, so that the source is used only for a call that the target performs. */
-static bool try_mechanism(struct key_comparison *comparison, const struct mechanism_facts *facts,
-                          const struct key_use_flag *use)
+static bool try_method(struct key_comparison *comparison, const struct proof_method *method,
+                       EVP_PKEY *public_key)
 {
 	const struct proof_key *original = &comparison->original, *copy = &comparison->copy;
 	struct proof_call *call = &comparison->call;
-	if (!is_permitted(original, facts, use) || !is_permitted(copy, facts, use) ||
-	    !proof_call_prepare(facts, use->type, &original->attributes, call))
+	if (!proof_method_is_permitted(method, &original->attributes) ||
+	    !proof_method_is_permitted(method, &copy->attributes) ||
+	    !proof_call_prepare(method, &original->attributes, public_key, NULL, call))
 		return false;
 
 	CK_RV rv = proof_call_run(call, copy, &comparison->copy_output);
@@ -244,19 +229,18 @@ static bool try_mechanism(struct key_comparison *comparison, const struct mechan
 	return is_done;
 }
 
-/* The first pass takes the mechanisms that nearly every token has: with SHA-256, or no hash. */
-static void try_use(struct key_comparison *comparison, const struct key_use_flag *use)
+/* If no public key verifies one pair of signatures, further signatures would not help. */
+static void try_methods(struct key_comparison *comparison)
 {
-	size_t count = 0;
-	const struct mechanism_facts *table = mechanism_facts_all(&count);
+	const struct attribute_list *key = &comparison->original.attributes;
+	EVP_PKEY *public_key = public_key_decode(key);
+	struct proof_walk walk = { .next = 0 };
+	bool has_signed = false;
 
-	for (int pass = 0; pass < 2; pass++) {
-		for (size_t i = 0; is_undecided(comparison) && i < count; i++) {
-			bool is_common = !table[i].hash || table[i].hash == CKM_SHA256;
-			if (is_common == (pass == 0) && try_mechanism(comparison, &table[i], use))
-				return;
-		}
-	}
+	while (is_undecided(comparison) && proof_walk_next(&walk, key))
+		if (!has_signed || walk.method.use != CKA_SIGN)
+			has_signed |= try_method(comparison, &walk.method, public_key);
+	EVP_PKEY_free(public_key);
 }
 
 /*
@@ -281,8 +265,7 @@ static void compare_keys(struct key_comparison *comparison, struct transport *tr
 	if (has_other_attributes(comparison))
 		record_result(comparison, false);
 
-	for (size_t i = 0; is_undecided(comparison) && i < COUNT(proving_uses); i++)
-		try_use(comparison, &proving_uses[i]);
+	try_methods(comparison);
 
 	/* Unlike CKA_PUBLIC_KEY_INFO, the modulus is a part of the private key itself. */
 	if (is_undecided(comparison))
@@ -294,13 +277,10 @@ static void compare_keys(struct key_comparison *comparison, struct transport *tr
 CK_RV key_proof_compare(struct transport *transport, CK_OBJECT_HANDLE original,
                         CK_OBJECT_HANDLE copy, enum key_proof *out)
 {
-	struct key_comparison comparison = {
-		.original = { .session = transport->source, .handle = original },
-		.copy = { .session = transport->target, .handle = copy },
-	};
+	struct key_comparison comparison = { .source = transport->source };
 
-	if (record_code(&comparison, read_key(&comparison.original)) &&
-	    record_code(&comparison, read_key(&comparison.copy)))
+	if (record_code(&comparison, read_key(transport->source, original, &comparison.original)) &&
+	    record_code(&comparison, read_key(transport->target, copy, &comparison.copy)))
 		compare_keys(&comparison, transport);
 
 	attribute_list_finish(&comparison.original.attributes);

@@ -1,9 +1,8 @@
 /*
  * Proves that a key in a transport's target is the same as a key in its source.
  *
- * Both keys work on a fresh test value, with a use and a mechanism that both permit. A value that
- * is signed has a fixed prefix, so that its signature means nothing elsewhere. A cipher's input is
- * random, and its output is wiped. Keys that permit no such call are compared in wrapped form.
+ * Both keys perform one call of common/cryptoki/proof/proof_call.h. Keys that permit no such
+ * call are compared in wrapped form.
  */
 #pragma once
 #include "tools/cli/key/transfer/transport.h"

@@ -1,8 +1,5 @@
 #include "tools/cli/key/transfer/wrapping.h"
-#include "common/cryptoki/openssl_key.h"
 #include "tools/cli/key/transfer/other_token.h"
-#include <openssl/evp.h>
-#include <openssl/rsa.h>
 
 /* A slot's secret keys have up to 64 KiB. */
 #define WRAPPED_SIZE_MAX (1 << 17)
@@ -130,23 +127,4 @@ CK_RV wrapping_find_mechanism(const struct key_session *session, CK_OBJECT_HANDL
 
 	session->p11->C_DestroyObject(session->handle, key);
 	return rv;
-}
-
-bool wrapping_encrypt_on_host(const struct attribute_list *key, const struct oaep_hash *hash,
-                              struct bytes text, uint8_t *out, size_t *size)
-{
-	EVP_PKEY *public_key = openssl_key_from_parts(key);
-	EVP_PKEY_CTX *context = NULL;
-	if (public_key && (size_t)EVP_PKEY_get_size(public_key) <= *size)
-		context = EVP_PKEY_CTX_new_from_pkey(digest_context(), public_key, NULL);
-
-	bool is_ready = context && EVP_PKEY_encrypt_init(context) == 1;
-	if (is_ready && hash)
-		is_ready = EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) == 1 &&
-		           EVP_PKEY_CTX_set_rsa_oaep_md_name(context, hash->name, NULL) == 1;
-	bool is_done = is_ready && EVP_PKEY_encrypt(context, out, size, text.data, text.size) == 1;
-
-	EVP_PKEY_CTX_free(context);
-	EVP_PKEY_free(public_key);
-	return is_done;
 }

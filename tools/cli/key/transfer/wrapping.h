@@ -54,10 +54,3 @@ CK_RV wrapping_wrap_key(const struct key_session *session, CK_MECHANISM mechanis
  */
 CK_RV wrapping_find_mechanism(const struct key_session *session, CK_OBJECT_HANDLE wrapping_key,
                               enum wrap_format format, CK_MECHANISM_TYPE *out, struct buf *sample);
-
-/*
- * Encrypts `text` in software for the RSA key with the attributes `key`. The padding is OAEP, or
- * PKCS #1 v1.5 if `hash` is NULL. `*size` is the size of `out` before, and of the result after.
- */
-bool wrapping_encrypt_on_host(const struct attribute_list *key, const struct oaep_hash *hash,
-                              struct bytes text, uint8_t *out, size_t *size);
