@@ -159,6 +159,10 @@ static bool check_offer(const struct options *options, FILE *messages)
 		fprintf(messages, "cratond: %s\n", why.text);
 		return false;
 	}
+	if (is_offer && strcasestr(operand, "pin-value=")) {
+		fprintf(messages, "cratond: the URI must not contain a PIN\n");
+		return false;
+	}
 	if (is_offer && !options->slot) {
 		fprintf(messages, "cratond: an offer is for one slot; add --slot LABEL\n");
 		return false;

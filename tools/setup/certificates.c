@@ -2,7 +2,6 @@
  * Certificates come from the cluster's own authority, or from a company's PKI. Every file that
  * exists is kept. */
 #include "common/pki/pair_files.h"
-#include "common/base/file.h"
 #include "common/cryptoki/uri/uri.h"
 #include "common/base/id.h"
 #include "common/base/pin/pin_input.h"

@@ -225,7 +225,9 @@ static enum err parse_attribute(const struct uri_parser *parser, char *text)
 		                "the URI has a part that is not NAME=VALUE: in a value, write ; as "
 		                "%%3B and ? as %%3F");
 
-	parser->uri->has_pin_value = strcasestr(name, PIN_VALUE) == name;
+	/* After a wrong separator the PIN is part of a value, which messages about a key show. */
+	bool is_in_value = !parser->is_setting && strcasestr(text, PIN_VALUE "=");
+	parser->uri->has_pin_value = is_in_value || strcasestr(name, PIN_VALUE) == name;
 	if (parser->uri->has_pin_value)
 		return complain(parser->complaint, ERR_CONFIG,
 		                "the URI has a pin-value, which other users can read%s",

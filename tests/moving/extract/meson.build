@@ -4,5 +4,7 @@ foreach words : [['slot'], ['kinds'], ['faults'], ['tokens'], ['kills', '1'], ['
   test('moving: extract ' + ' '.join(words), find_program('run'), args: words, suite: ['moving'] + (words == ['slot'] ? [] : ['integration']),
     env: pooled_env, timeout: 900, depends: [prime_pool, craton, cratond, craton_pkcs11, standin_token, fault_token, fault_disk, kill_at_program, kill_at_sync, port_map])
 endforeach
-test('moving: extract placement', executable('test-placement', 'placement.c', include_directories: top, dependencies: [backend_needs, cunit]),
-  suite: ['moving', 'unit'], env: backend_env, timeout: 300)
+foreach name : ['placement', 'proof']
+  test('moving: extract ' + name, executable('test-' + name, name + '.c', include_directories: top, dependencies: [backend_needs, cunit]),
+    suite: ['moving', 'unit'], env: backend_env, timeout: 300)
+endforeach

@@ -72,6 +72,12 @@ static CK_RV list_slots(CK_BBOOL is_present, CK_SLOT_ID *slots, CK_ULONG *count)
 	return CKR_OK;
 }
 
+static CK_RV describe_module(CK_INFO *info)
+{
+	*info = (CK_INFO){ .cryptokiVersion = { 2, 40 } };
+	return CKR_OK;
+}
+
 static CK_RV describe_slot(CK_SLOT_ID slot, CK_SLOT_INFO *info)
 {
 	(void)slot;
@@ -247,6 +253,7 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST 
 		.version = { 2, 40 },
 		.C_Initialize = start_module,
 		.C_Finalize = stop_module,
+		.C_GetInfo = describe_module,
 		.C_GetSlotList = list_slots,
 		.C_GetSlotInfo = describe_slot,
 		.C_GetTokenInfo = describe_token,

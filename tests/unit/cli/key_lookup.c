@@ -398,6 +398,7 @@ static void invalid_uri_is_refused_without_repeating_it(void)
 	static const char *const uris[] = {
 		"pkcs11:object=a?pin-value=hush",
 		"pkcs11:object=a;PIN-VALUE=hush",
+		"pkcs11:object=a&pin-value=hush",
 		"pkcs11:token=hush",
 		"pkcs11:object=hush%4",
 		"pkcs11:object=a;hush",

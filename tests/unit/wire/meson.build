@@ -8,7 +8,7 @@ wire_wraps = {
 }
 unit_programs += { 'wire': { 'needs': [wire_dep, certificates_support_dep, threads], 'files': [
   'address', 'attribute_form', 'attributes', 'attributes_native', 'call', 'census', 'certificate_names', 'descriptors', 'envelope', 'eviction', 'identity', 'key_forms', 'key_types',
-  'further_clients', 'mechanism', 'mechanism_cipher', 'mechanism_derive', 'mechanism_table', 'portable', 'result_size', 'tls_chain', 'unpack',
+  'further_clients', 'mechanism', 'mechanism_cipher', 'mechanism_derive', 'mechanism_table', 'portable', 'result_size', 'tls_chain', 'unpack', 'uri',
 ] } }
 foreach file : wire_wraps.keys() + ['tls', 'tls_files']
   exe = executable('test-wire-' + file, file + '.c', include_directories: top,
