@@ -1,4 +1,5 @@
 #include "node/enrol/applicant.h"
+#include "common/cryptoki/uri/uri.h"
 #include "common/base/terminal/advice.h"
 #include "common/base/crypto/join_code.h"
 #include "node/enrol/enrol_private.h"
@@ -222,7 +223,7 @@ static enum err refuse_domain(const struct applicant *applicant, struct complain
 		"cluster's domain keys were replaced, %s; the token keeps its old keys. "
 		"Otherwise repeat the command there with another token (--token). Or, if no "
 		"cluster or backup needs its keys, see \"Clearing a token\" in tokens.md",
-		applicant->config->name, applicant->config->uri, remedy);
+		applicant->config->name, uri_redact(applicant->config->uri).text, remedy);
 }
 
 /* ERR_CONFIG unless the sponsor means this host as it is. */

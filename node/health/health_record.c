@@ -1,6 +1,7 @@
 /* The token's record of its cluster (backend/token/records.h): read at the start, written once the
  * node knows the cluster's id. */
 #include "backend/domain/domain_list.h"
+#include "common/cryptoki/uri/uri.h"
 #include "backend/token/records.h"
 #include "common/base/terminal/advice.h"
 #include "common/base/log/log.h"
@@ -115,7 +116,7 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 			"%s: this token belongs to another domain than the cluster, whose domain "
 			"is %s. Stop the node, and enrol the token: cratond -c FILE domain enroll "
 			"--new-domain. With --from, name the cluster's domain by --domain",
-			node->config->uri,
+			uri_redact(node->config->uri).text,
 			hex_format(agreed.data, agreed.size < 8 ? agreed.size : 8).text);
 	buf_finish(&agreed);
 	return err;

@@ -248,7 +248,7 @@ enum err setup_check_authority_token(struct setup *setup)
 	return is_same ? complain(&setup->complaint, ERR_CONFIG,
 	                          "%s fits the token that has the authority's key, which no node "
 	                          "may use; name another with %stoken",
-	                          setup->uri, setup_get_option_prefix(setup))
+	                          uri_redact(setup->uri).text, setup_get_option_prefix(setup))
 	               : ERR_OK;
 }
 

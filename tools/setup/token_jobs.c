@@ -1,6 +1,7 @@
 /* The set-up's calls of the vendor's module. Each runs in a worker, with the user and the
  * environment that the node will have. */
 #include "backend/domain/domain_list.h"
+#include "common/cryptoki/uri/uri.h"
 #include "backend/second/environment.h"
 #include "backend/second/second_token.h"
 #include "backend/survey/pair_trial.h"
@@ -296,7 +297,7 @@ static enum err try_second(struct token_job *job)
 		return ERR_OK;
 	return complain(&job->result.complaint, ERR_TOKEN,
 	                "the token %s fails after the login: %s; check it with its maker's tool",
-	                job->token.uri, answer_describe(rv).text);
+	                uri_redact(job->token.uri).text, answer_describe(rv).text);
 }
 
 enum err setup_try_second(struct setup *second)
@@ -352,14 +353,14 @@ static enum err inspect_token(struct token_job *job)
 		                "the token %s has served a node (cluster id %s); take another "
 		                "token. If that node was removed, "
 		                "`craton spare add` registers its token as it is",
-		                job->token.uri, text);
+		                uri_redact(job->token.uri).text, text);
 	return complain(&result->complaint, ERR_REFUSED,
 	                "the token %s has served in a cluster (id %s), and founds no second one. "
 	                "If that cluster runs, "
 	                "use `cratond join`. To restore it from a backup, add --settings-only and "
 	                "then run `cratond restore`. For a new cluster, take "
 	                "another token",
-	                job->token.uri, text);
+	                uri_redact(job->token.uri).text, text);
 }
 
 static struct path name_token(const struct setup *setup)
@@ -435,7 +436,7 @@ enum err setup_verify_spare(struct setup *setup)
 		"the token %s holds the domain keys of another cluster, or former ones of "
 		"this cluster, and keeps them. If the domain keys were replaced, repeat the "
 		"command with --new-domain; otherwise take another token",
-		setup->uri);
+		uri_redact(setup->uri).text);
 }
 
 /* ---- changes */

@@ -396,18 +396,12 @@ static void public_key_that_encrypts_does_not_make_a_retired_key_active(void)
 static void invalid_uri_is_refused_without_repeating_it(void)
 {
 	static const char *const uris[] = {
-		"pkcs11:object=a?pin-value=hush",
-		"pkcs11:object=a;PIN-VALUE=hush",
-		"pkcs11:object=a&pin-value=hush",
-		"pkcs11:token=hush",
-		"pkcs11:object=hush%4",
-		"pkcs11:object=a;hush",
-		"pkcs11:object=a;object=hush",
-		"pkcs11:object=a;type=hush",
-		"pkcs11:object=a;slot-id=-1",
-		"pkcs11:object=a;color=hush",
-		"pkcs11:id=%01?pin-source=|hush",
-		"",
+		"pkcs11:object=a?pin-value=hush", "pkcs11:object=a;PIN-VALUE=hush",
+		"pkcs11:object=a&pin-value=hush", "pkcs11:token=hush",
+		"pkcs11:object=hush%4",           "pkcs11:object=a;hush",
+		"pkcs11:object=a;object=hush",    "pkcs11:object=a;type=hush",
+		"pkcs11:object=a;slot-id=-1",     "pkcs11:object=a;color=hush",
+		"pkcs11:id=%01?pin-source=|hush", "",
 	};
 	struct key_name name;
 	for (size_t i = 0; i < sizeof uris / sizeof *uris; i++) {
