@@ -1,4 +1,5 @@
 /* Findings about the slot and its user PIN. */
+#include "common/base/secret_text.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/doctor/doctor.h"
 #include "common/wire/access_list.h"
@@ -117,9 +118,17 @@ static void describe_login(const struct member_exam *exam, uint64_t rv, const st
 	}
 }
 
-static bool has_stray_bytes(const struct secret *pin)
+static void advise_on_stray_bytes(const struct secret *pin, struct doctor_finding *finding)
 {
-	return strchr("\xef \"'", pin->data[0]) || strchr("\r\n\t ", pin->data[pin->size - 1]);
+	const char *addition = secret_text_find_addition(pin);
+	if (addition)
+		finding_advise(finding,
+		               "It has %s, which counted as part of the PIN. Save the PIN alone, "
+		               "as one line of UTF-8.",
+		               addition);
+	else if (strchr(" \"'", pin->data[0]) || strchr("\t ", pin->data[pin->size - 1]))
+		finding_advise(finding, "A quote or blank at its start or end counted as part of "
+		                        "the PIN. Remove it.");
 }
 
 /* No second member is tried after a failure: the first may have counted the PIN. */
@@ -129,10 +138,8 @@ static void try_pin(struct member_exam *exam, const struct secret *pin,
 	uint64_t rv;
 	if (exam_login(exam, pin, &rv)) {
 		describe_login(exam, rv, pin, finding);
-		if (rv == CKR_PIN_INCORRECT && has_stray_bytes(pin))
-			finding_advise(finding,
-			               "A byte order mark, quote, blank or CR at its start or end "
-			               "counted as part of the PIN. Remove it.");
+		if (rv == CKR_PIN_INCORRECT)
+			advise_on_stray_bytes(pin, finding);
 		return;
 	}
 	finding_set(finding, FINDING_ERROR, "could not be checked: %s", exam->reach.problem.text);
