@@ -316,7 +316,7 @@ struct path setup_describe_token(const struct setup *setup)
 {
 	const char *token = setup->options->token;
 	bool is_plain = strncmp(setup->uri, "pkcs11:token=", 13) == 0 && !strpbrk(setup->uri, "%;");
-	return path_format("%s", is_plain ? setup->uri + 13 : token ? token : setup->uri);
+	return uri_redact(is_plain ? setup->uri + 13 : token ? token : setup->uri);
 }
 
 static enum err ask_pin(struct setup *setup, const struct pin_source *source, const char *token,
