@@ -122,10 +122,6 @@ CK_TOKEN_INFO token_info(struct token *token);
 /* Returns true if the token's slot had the flag CKF_HW_SLOT when the token was last opened. */
 bool token_is_hardware(struct token *token);
 
-/* Returns the length, without trailing blanks, of a PKCS#11 text field of `size` bytes, such as a
- * token's label. Such fields are padded with blanks and have no terminating zero. */
-size_t token_text_size(const CK_UTF8CHAR *text, size_t size);
-
 /* Returns the id of the module's slot that holds the token. */
 CK_SLOT_ID token_slot(const struct token *token);
 

@@ -14,6 +14,7 @@
 #include "node/witness.h"
 #include "store/approvals.h"
 #include "common/wire/transport/tls_group.h"
+#include "common/token/choice.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -23,6 +23,7 @@
 #include "store/repair.h"
 #include "store/size.h"
 #include "store/former_domains.h"
+#include "common/token/choice.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,6 +4,7 @@
 #include "node/admin/status.h"
 #include "node/pin/pin_watch.h"
 #include "node/tls/tls_watch.h"
+#include "common/token/choice.h"
 #include <string.h>
 #include <sys/statvfs.h>
 

@@ -6,6 +6,7 @@
 #include "node/node_secrets.h"
 #include "common/pki/csr.h"
 #include "common/messages/bytes.h"
+#include "common/token/choice.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -3,6 +3,7 @@
 #include "node/health/health.h"
 #include "node/proof/proof_private.h"
 #include "common/messages/bytes.h"
+#include "common/token/choice.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

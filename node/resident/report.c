@@ -6,6 +6,7 @@
 #include "node/message.h"
 #include "node/resident/attachment.h"
 #include "node/resident/residents_private.h"
+#include "common/token/choice.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -11,6 +11,7 @@
 #include "common/pki/authority_change.h"
 #include "common/pki/csr.h"
 #include "common/pki/outside_key.h"
+#include "common/token/choice.h"
 #include <errno.h>
 #include <glob.h>
 #include <pwd.h>

@@ -5,6 +5,7 @@
 #include "common/base/text/json_result.h"
 #include "node/daemon/daemon.h"
 #include "tools/setup/setup_private.h"
+#include "common/token/choice.h"
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
