@@ -341,7 +341,12 @@ enum err tls_files_save_next_key(const struct node_config *config, const struct 
 
 void tls_files_remove(const struct node_config *config, enum tls_file file)
 {
-	unlink(tls_files_locate(config, file).text);
+	struct path path = tls_files_locate(config, file);
+	if (file_check_links(path.text, NULL) != ERR_OK)
+		return;
+
+	/* The node has written the next key through any link, and no copy of it may stay there. */
+	unlink(file == TLS_FILE_NEXT_KEY ? file_resolve(path.text).text : path.text);
 }
 
 /* A configured file that cannot be read at the moment supersedes nothing. */

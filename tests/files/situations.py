@@ -117,6 +117,8 @@ def full_disk(cell):
         for name in filter(os.path.isfile, list_files()):
             held.enter_context(open(name))
         cell.run()
+    if cell.row.appends and cell.file.exists() and not cell.file.stat().st_size:
+        cell.file.unlink()
     cell.expect(is_written=False)
     cell.expect_unchanged("*", but=cell.row.owns)
 

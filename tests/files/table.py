@@ -14,6 +14,7 @@ class Row:
     is_public: bool = False       # all users may read a new file
     warning: str = ""             # a pattern; the command's main work is elsewhere, so it may succeed with this text if it cannot write the file
     only_own: bool = False        # the command refuses another user's file
+    appends: bool = False         # the file is a log, which a full disk may leave new and empty
     owns: tuple = ()              # patterns of further names that the manual reserves for the command, and of its empty locks
     line: str = ""                # the whole line, if it does not begin with the command
 
@@ -57,7 +58,7 @@ QUICK = [
 FURTHER = [
     Row("craton debug", "d/out.tar", "empty", "out.tar", REFUSES),
     Row("craton backup save", "--folder d --keep 1", "empty", "*Z.backup", FOLLOWS),
-    Row("craton audit export", "--output d/trail", "empty", "trail", FOLLOWS),
+    Row("craton audit export", "--output d/trail", "empty", "trail", FOLLOWS, appends=True),
     Row("craton key rotate", "leaving --escrow $WORK/recipient.pem --folder d", "empty", "*.escrow", FOLLOWS),
     Row("craton key export", "leaving --version 1 --for $WORK/recipient.pem --output d/key", "empty", "key", REFUSES),
     Row("craton client add", "$NAME --slot files --output d/web.tar", "empty", "web.tar", FOLLOWS),
@@ -91,7 +92,7 @@ SLOW = [
     Row("cratond init", "--name d --dir . $(place_node 2) --authority $SCRATCH/home --settings-only", "empty", "token.pin", FOLLOWS, owns=MARKER),
     Row("cratond join", "", "changing_cluster", "cluster.secret", FOLLOWS, owns=MARKER, line="join_node d . 2 add"),
     Row("cratond domain check", "-c $SCRATCH/cratond.conf --so-pin-file $SCRATCH/token.so-pin --report d/report", "old_report", "report", FOLLOWS),
-    Row("cratond extract", f"$SCRATCH/backup {NODE} --slot files --pin-file $WORK/new.pin --yes", "spare_token", "extract.log", REFUSES),
+    Row("cratond extract", f"$SCRATCH/backup {NODE} --slot files --pin-file $WORK/new.pin --yes", "spare_token", "extract.log", REFUSES, appends=True),
 ]
 
 MARIADB = [

@@ -1,10 +1,22 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /* The MariaDB plugin's login without a server: plugin-login MODULE CRATON.CONF LABEL PIN-FILE */
 #include "tools/mariadb/login.h"
+#include "tools/mariadb/server.h"
+#include <stdarg.h>
 #include <stdio.h>
 
 /* The plugin logs in at the start, and again at each periodic check. */
 #define ATTEMPT_COUNT 3
+
+void server_log(enum server_severity severity, const char *format, ...)
+{
+	(void)severity;
+	va_list arguments;
+	va_start(arguments, format);
+	vfprintf(stderr, format, arguments);
+	va_end(arguments);
+	fputc('\n', stderr);
+}
 
 int main(int count, char **words)
 {

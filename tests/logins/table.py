@@ -15,6 +15,7 @@ class Login:
     is_literal: bool = False   # An editor's additions count as part of the PIN, and the refusal names them.
     goes_on: bool = False      # The command can do its job without this PIN.
     label: str = ""            # The label by which the command chooses the token.
+    takes_first: bool = False  # With equal labels it warns, and uses the first token, as earlier releases did.
 
 
 def on_slot(line, **more):
@@ -89,7 +90,7 @@ LOGINS = [
     on_slot("plugin-login $CRATON_MODULE web/craton.conf first tested"),
     on_slot("craton-mariadb-setup --defaults-file my.cnf", before="rm -f keys.wrapped"),
 
-    Login("plugin-login $STANDIN '' other tested", needs_node=False, label="other"),
+    Login("plugin-login $STANDIN '' other tested", needs_node=False, label="other", takes_first=True),
     Login(f"craton key import --all --dry-run {MOVE} --from-module $STANDIN --from-token other --from-pin-file tested", label="other"),
     Login(f"craton key export movable {MOVE} --to-module $STANDIN --to-token pkcs11:token=other --to-pin-file tested", label="other"),
     on_authority("client add new --slot first --output new"),

@@ -182,6 +182,6 @@ void learned_members_save(struct admin *admin, const struct id *cluster,
 	admin->saved_version = list->version;
 	if (has_unlisted(admin, list))
 		write_saved(admin, path, list);
-	else
+	else if (file_check_links(path, NULL) == ERR_OK)
 		unlink(path);
 }

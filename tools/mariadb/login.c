@@ -3,6 +3,7 @@
 #include "tools/mariadb/disk.h"
 #include "tools/mariadb/locked.h"
 #include "tools/mariadb/pin_text.h"
+#include "tools/mariadb/server.h"
 #include "tools/keys/slot.h"
 #include <dlfcn.h>
 #include <errno.h>
@@ -107,12 +108,21 @@ static bool check_label_is_unique(const struct slot_login *login, const CK_SLOT_
 	for (CK_ULONG i = 0; i < count; i++) {
 		CK_TOKEN_INFO token;
 		CK_RV rv = login->slot.p11->C_GetTokenInfo(others[i], &token);
-		if (rv == CKR_OK && has_label(&token, label))
-			return FAIL(failure,
-			            "several slots are labelled '%s'; give one another label. With "
-			            "Craton's module, you can also remove craton_slot to use the "
-			            "slot of craton.conf, or remove a [client] section there",
-			            label);
+		if (rv != CKR_OK || !has_label(&token, label))
+			continue;
+		if (login->slot.craton)
+			return FAIL(
+				failure,
+				"several slots are labelled '%s'; remove craton_slot to use the "
+				"slot of craton.conf, or remove a [client] section there",
+				label);
+
+		/* With another maker's module, such a server has always started. */
+		server_log(SERVER_WARNING,
+		           "several slots are labelled '%s', and the first is used; give the "
+		           "others another label",
+		           label);
+		break;
 	}
 	return true;
 }

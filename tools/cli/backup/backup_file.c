@@ -176,7 +176,7 @@ enum err backup_file_complete(struct backup_file *file, struct complaint *compla
 {
 	const struct file_options options = { FILE_ACCESS(0600, FILE_TRY_OWNER),
 		                              .must_be_new = !file->may_replace };
-	if (!file_commit_own(file->fd, basename(file->part), file->target.text, &options))
+	if (!file_commit_own(file->fd, basename(file->part), file->path, &options))
 		return fail(file, "complete it", complaint);
 	backup_file_close(file);
 	return ERR_OK;

@@ -1,5 +1,5 @@
 /* The files of a dev cluster that its programs read. */
-#include "common/base/file.h"
+#include "common/pki/pair_files.h"
 #include "common/base/id.h"
 #include "common/base/path.h"
 #include "common/base/secret.h"
@@ -59,9 +59,25 @@ static enum err issue_files(const struct dev *dev, const char *uri, const char *
 	enum err err = authority_open(&files, NULL, &authority, complaint);
 	if (err != ERR_OK)
 		return err;
-	remove(key_file);
-	err = authority_issue_files(&authority, &identity, AUTHORITY_DAYS, certificate_file,
-	                            key_file, complaint);
+
+	EVP_PKEY *key = NULL;
+	pki_certificates *chain = NULL;
+	err = pki_key_create(&key, complaint);
+	if (err == ERR_OK)
+		err = authority_issue(&authority, &identity, key, AUTHORITY_DAYS * INT64_C(86400),
+		                      &chain, complaint);
+
+	const struct pki_pair pair = { certificate_file,
+		                       key_file,
+		                       chain,
+		                       key,
+		                       FILE_ACCESS(0644, FILE_TRY_OWNER),
+		                       FILE_ACCESS(0600, FILE_TRY_OWNER) };
+	if (err == ERR_OK)
+		err = pki_pair_save(&pair, complaint);
+
+	pki_certificates_free(chain);
+	EVP_PKEY_free(key);
 	authority_close(&authority);
 	return err;
 }

@@ -71,6 +71,17 @@ enum err install_keep_default(struct client_install *job)
 
 /* ---- a further slot */
 
+static bool has_key_file(const char *settings_file)
+{
+	struct client_config config = { .file = NULL };
+	struct config_warnings warnings = { .count = 0 };
+	struct complaint ignored;
+	bool has_key = client_config_read(settings_file, &config, &warnings, &ignored) == ERR_OK &&
+	               config.key_file && !path_is_absent(config.key_file);
+	client_config_release(&config);
+	return has_key;
+}
+
 static struct path locate_listing_file(const char *client)
 {
 	struct path path = path_format("%s", client);
@@ -78,7 +89,14 @@ static struct path locate_listing_file(const char *client)
 		path = path_join(install_locate_system().text, client);
 
 	struct path inside = path_join(path.text, "craton.conf");
-	return file_resolve(path_exists(inside) ? inside.text : path.text);
+	if (path_exists(inside))
+		path = inside;
+
+	/* The file may be a link. Its relative paths start in the folder through which the
+	 * application reads it, and that is the folder with the key. */
+	struct path named = path_join(file_resolve(path_parent(path.text).text).text,
+	                              basename(path.text));
+	return has_key_file(named.text) ? named : file_resolve(path.text);
 }
 
 static bool is_section_name(const char *name)
@@ -142,7 +160,7 @@ enum err install_prepare_listing(struct client_install *job)
 {
 	job->listing_file = locate_listing_file(job->options->add_to);
 	const char *file = job->listing_file.text;
-	if (path_is_absent(file) || strcmp(file, job->file.text) == 0)
+	if (path_is_absent(file) || strcmp(file_resolve(file).text, job->file.text) == 0)
 		return complain(job->complaint, ERR_CONFIG,
 		                "--add-to %s: name another installed client, or the path of its "
 		                "craton.conf",
@@ -150,7 +168,7 @@ enum err install_prepare_listing(struct client_install *job)
 
 	struct client_config config = { .file = NULL };
 	struct config_warnings warnings = { .count = 0 };
-	enum err err = install_check_protected(file, job->complaint);
+	enum err err = install_check_protected(file_resolve(file).text, job->complaint);
 	if (err == ERR_OK)
 		err = client_config_read(file, &config, &warnings, job->complaint);
 	if (err == ERR_OK && !config.key_file)

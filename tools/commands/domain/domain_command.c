@@ -224,7 +224,7 @@ static void mention_extraction(const struct node_config *config)
  * the command has given up the right to rename in its folder. */
 static enum err open_report(struct domain_invocation *task, const char *path)
 {
-	int fd = file_open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOCTTY, DEFFILEMODE);
+	int fd = file_open(path, O_WRONLY | O_CREAT | O_NOCTTY, DEFFILEMODE);
 	task->report = fd < 0 ? NULL : fdopen(fd, "w");
 	if (task->report)
 		return ERR_OK;

@@ -1,10 +1,14 @@
 #include "tools/commands/domain/domain_report.h"
 #include "common/cryptoki/uri/uri.h"
 #include "common/base/escape.h"
+#include "common/base/file.h"
 #include "tools/commands/domain/domain_private.h"
 #include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 #define REPORT_FORMAT 1
 
@@ -128,8 +132,8 @@ static void write_answer(FILE *out, const struct question_answer *answer)
 	        answer->meaning, parts[answer->parts], answer->parts_rv);
 }
 
-enum err domain_report_write(FILE *out, const struct requirements_report *report,
-                             const struct capabilities *found, struct complaint *complaint)
+static void write_report(FILE *out, const struct requirements_report *report,
+                         const struct capabilities *found)
 {
 	const struct token_description *description = &report->description;
 	fprintf(out, "craton-token-report %d\ncratond %s\n", REPORT_FORMAT, CRATON_VERSION);
@@ -142,8 +146,33 @@ enum err domain_report_write(FILE *out, const struct requirements_report *report
 	write_mechanisms(out, description);
 	for (size_t i = 0; i < found->answers.count; i++)
 		write_answer(out, &found->answers.list[i]);
-	return fflush(out) == 0 && !ferror(out)
-	               ? ERR_OK
-	               : complain(complaint, ERR_IO, "the report can't be written: %s",
-	                          strerror(errno));
+}
+
+/* The space is reserved first, so that a full disk leaves an earlier report as it is. */
+static bool overwrite_file(int fd, const char *text, size_t size)
+{
+	if (fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size) != 0 &&
+	    (errno == ENOSPC || errno == EDQUOT))
+		return false;
+
+	/* A pipe cannot be truncated. */
+	return file_write_all(fd, (const uint8_t *)text, size) &&
+	       (ftruncate(fd, (off_t)size) == 0 || errno == EINVAL);
+}
+
+enum err domain_report_write(FILE *out, const struct requirements_report *report,
+                             const struct capabilities *found, struct complaint *complaint)
+{
+	char *text = NULL;
+	size_t size = 0;
+	FILE *memory = open_memstream(&text, &size);
+	if (memory)
+		write_report(memory, report, found);
+
+	enum err err = ERR_OK;
+	if (!memory || fclose(memory) != 0 || !overwrite_file(fileno(out), text, size))
+		err = complain(complaint, ERR_IO, "the report can't be written: %s",
+		               strerror(errno));
+	free(text);
+	return err;
 }

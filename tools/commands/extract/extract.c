@@ -2,6 +2,7 @@
 #include "backend/domain/own_objects.h"
 #include "common/base/escape.h"
 #include "common/base/file.h"
+#include "common/base/write/place.h"
 #include "common/base/log/report.h"
 #include "common/base/terminal/progress.h"
 #include "common/base/terminal/prompt.h"
@@ -30,7 +31,7 @@ static enum err refuse_log(struct extraction *task)
 	return complain(&task->complaint, ERR_IO,
 	                "the record %s cannot be written: %s; make its folder writable, or use a "
 	                "copy of the settings in another one",
-	                locate_file(task, EXTRACT_LOG_FILE).text, strerror(errno));
+	                locate_file(task, EXTRACT_LOG_FILE).text, file_strerror(errno));
 }
 
 static enum err open_log(struct extraction *task)
@@ -38,9 +39,8 @@ static enum err open_log(struct extraction *task)
 	if (task->options->is_dry_run)
 		return ERR_OK;
 
-	task->log_fd = open(locate_file(task, EXTRACT_LOG_FILE).text,
-	                    O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK,
-	                    0600);
+	task->log_fd = file_open(locate_file(task, EXTRACT_LOG_FILE).text,
+	                         O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0600);
 	return task->log_fd >= 0 ? ERR_OK : refuse_log(task);
 }
 
