@@ -7,6 +7,7 @@
 #include "backend/domain/domain.h"
 #include "backend/survey/question/question_answers.h"
 #include "common/base/state/state_folder.h"
+#include "common/token/choice.h"
 #include "tools/commands/domain/domain_command.h"
 #include "node/config/config.h"
 #include <stdio.h>
