@@ -1,10 +1,17 @@
 /* The MariaDB plugin's check of its next start, with a fake module that counts wrong PINs as a slot
  * does. */
 #include "tools/mariadb/login.h"
+#include "tools/mariadb/server.h"
 #include "tools/mariadb/pin_text.h"
 #include "tests/check.h"
 #include <fcntl.h>
 #include <unistd.h>
+
+/* tests/logins checks the warning about equal labels. */
+void server_log(enum server_severity severity, const char *format, ...)
+{
+	(void)severity, (void)format;
+}
 
 #define TRIES_MAX 10
 
