@@ -2,7 +2,7 @@
  *
  *   - Text that the parent has printed appears once, and before the child's.
  *   - No signal is blocked in the child. A program gets the default actions of SIGPIPE and SIGXFSZ,
- *     which our programs ignore. Other ignored signals stay so, which nohup(1) relies on.
+ *     even if this process ignores them. Other ignored signals stay so, which nohup(1) relies on.
  *   - A program gets only the descriptors that it is given. A function keeps all of them.
  *   - The child's end is reported even if a signal interrupts the wait, or if this process was
  *     started with SIGCHLD ignored.

@@ -1,5 +1,6 @@
-/* Opens a session on a chosen token, and logs in (PKCS#11 3.1, 5.6). A login is never retried. The
- * caller words the token's code, because the remedy differs between a slot and a maker's token. */
+/* Opens a session on a chosen token, and logs in (PKCS#11 3.1, 5.6). A PIN is sent once, or once in
+ * each form with `tries_both_forms`. The caller words the token's code, because the remedy differs
+ * between a slot and a maker's token. */
 #pragma once
 #include "common/base/pin/pin_guard.h"
 #include "common/cryptoki/cryptoki.h"

@@ -116,7 +116,5 @@ enum err spool_read(const char *path, struct buf *batch)
 
 void spool_sweep(const char *state_folder)
 {
-	struct spool_listing listing;
 	file_sweep(path_join(state_folder, SPOOL_FOLDER).text);
-	list_files(state_folder, &listing);
 }

@@ -117,7 +117,8 @@ static bool check_label_is_unique(const struct slot_login *login, const CK_SLOT_
 				"slot of craton.conf, or remove a [client] section there",
 				label);
 
-		/* With another maker's module, such a server has always started. */
+		/* Earlier releases accepted equal labels with other makers' modules, so this only
+		 * warns. */
 		server_log(SERVER_WARNING,
 		           "several slots are labelled '%s', and the first is used; give the "
 		           "others another label",

@@ -287,13 +287,14 @@ static enum err write_holder(struct setup *setup, const struct holder *holder,
 	if (!given->chain)
 		return path_exists(holder->certificate) ? ERR_OK : write_own(setup, holder);
 
+	uid_t owner = holder->identity.kind == IDENTITY_NODE ? setup->uid : (uid_t)-1;
 	const struct pki_pair pair = {
 		.certificate_file = holder->certificate.text,
 		.key_file = holder->key.text,
 		.chain = given->chain,
 		.key = given->key,
 		.certificate_access = FILE_ACCESS(0644, FILE_TRY_OWNER),
-		.key_access = FILE_ACCESS(0600, FILE_TRY_OWNER),
+		.key_access = { 0600, owner, (gid_t)-1, FILE_SET_OWNER },
 	};
 	enum err err = pki_pair_save(&pair, &setup->complaint);
 	if (err == ERR_OK)

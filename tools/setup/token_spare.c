@@ -58,7 +58,8 @@ static enum err check_authority_token(struct setup *setup)
 	struct uri uri;
 	bool is_same = !setup->is_softhsm && authority_read_uri(file.text, text) &&
 	               uri_parse(text, URI_SYNTAX_KEY, &uri, NULL) == ERR_OK &&
-	               !uri_compare(&uri, &(struct uri_target){ .token = &setup->report.token });
+	               !(uri_compare(&uri, &(struct uri_target){ .token = &setup->report.token }) &
+	                 URI_KEY_SELECTORS);
 	return is_same ? complain(&setup->complaint, ERR_CONFIG,
 	                          "token %s fits the URI in %s, and the authority's token may not "
 	                          "hold domain keys; name another "

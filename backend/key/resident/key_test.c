@@ -64,7 +64,7 @@ static CK_RV run_method(const struct found_key *key, const struct proof_method *
 	return proof_call_run(call, &tested, out);
 }
 
-/* Every member must reach a resident key's identity, without creating an object. */
+/* Every member must compute the same identity for a resident key, without creating an object. */
 static bool suits_resident(const struct proof_method *method)
 {
 	return method->test != KEY_TEST_ANY ||

@@ -64,7 +64,7 @@ static enum err check_pin(const struct pin_guard *guard, struct complaint *compl
 
 	if (path_exists(guard->record))
 		return complain(complaint, ERR_CONFIG,
-		                HELD_BACK ", or if it is right now, run: rm %s", origin.text,
+		                HELD_BACK ", or if it is correct, run: rm %s", origin.text,
 		                shell_word_quote(guard->record.text).text);
 	if (guard->wrong_pin_advice && !can_record_in(guard->folder))
 		return complain(complaint, ERR_CONFIG,
@@ -136,15 +136,17 @@ enum err pin_guard_end(struct pin_guard *guard, enum pin_outcome outcome,
 
 /* ---- the folder of a scheduled command */
 
-/* Returns an empty path if the user has no home. */
+/* Returns a path that does not exist if the user has no home. */
 static struct path create_user_folder(void)
 {
 	const char *state = secure_getenv("XDG_STATE_HOME"), *home = secure_getenv("HOME");
-	struct path folder = { "" };
+	struct path folder;
 	if (state && *state == '/')
 		folder = path_join(state, "craton");
 	else if (home && *home == '/')
 		folder = path_join(home, ".local/state/craton");
+	else
+		return path_format("$HOME/.local/state/craton");
 
 	for (int size = 1; folder.text[size - 1]; size++)
 		if (folder.text[size] == '/' || !folder.text[size])
@@ -160,6 +162,9 @@ struct path pin_guard_choose_folder(const char *settings_file)
 		if (can_record_in(of_unit.text))
 			return of_unit;
 	}
+
+	if (!settings_file)
+		return create_user_folder();
 
 	/* The settings may come from a pipe in /dev. */
 	struct stat settings;

@@ -30,7 +30,7 @@ struct pin_guard {
 
 	const struct secret *pin;
 
-	/* A file or folder that is locked during the login, so that two commands do not both send a
+	/* A private file that is locked during the login, so that two commands do not both send a
 	 * wrong PIN, or NULL. */
 	const char *lock_path;
 
@@ -67,5 +67,6 @@ enum err pin_guard_end(struct pin_guard *guard, enum pin_outcome outcome,
 
 /* Chooses the folder for a scheduled command: systemd's $STATE_DIRECTORY, else the folder of
  * `settings_file`, else craton in $XDG_STATE_HOME or ~/.local/state, which it creates. A folder
- * that this process may not write to is skipped. If all are, returns that of `settings_file`. */
+ * that this process may not write to is skipped. If all are, returns one of them. `settings_file`
+ * may be NULL. */
 struct path pin_guard_choose_folder(const char *settings_file);

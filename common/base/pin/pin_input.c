@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PRESENT_SIZE_MAX (PIN_SIZE_MAX + 1)
+#define EXISTING_SIZE_MAX (PIN_SIZE_MAX + 1)
 
 /* An editor's additions count towards the least size of an exact PIN, but not towards the most. */
 static enum err load_pin(const struct pin_input *input, size_t size_min, size_t size_max,
@@ -29,7 +29,7 @@ enum err pin_input_read(const struct pin_input *input, struct secret **out,
                         struct complaint *complaint)
 {
 	size_t size_min = input->size_min ? input->size_min : 1;
-	size_t size_max = input->form == PIN_FORM_NEW ? PIN_SIZE_MAX : PRESENT_SIZE_MAX;
+	size_t size_max = input->form == PIN_FORM_NEW ? PIN_SIZE_MAX : EXISTING_SIZE_MAX;
 	struct complaint why = { "" };
 	enum err err = load_pin(input, size_min, size_max, out, &why);
 	if (err == ERR_OK)
@@ -46,7 +46,7 @@ enum err pin_input_read(const struct pin_input *input, struct secret **out,
 
 enum err pin_input_receive(int fd, struct secret **out, struct complaint *complaint)
 {
-	struct secret *pin = secret_create(NULL, PRESENT_SIZE_MAX + 1);
+	struct secret *pin = secret_create(NULL, EXISTING_SIZE_MAX + 1);
 	if (!pin)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 
@@ -58,11 +58,11 @@ enum err pin_input_receive(int fd, struct secret **out, struct complaint *compla
 			size += (size_t)got;
 	} while (got > 0 || (got < 0 && errno == EINTR));
 
-	if (got < 0 || size == 0 || size > PRESENT_SIZE_MAX) {
+	if (got < 0 || size == 0 || size > EXISTING_SIZE_MAX) {
 		secret_destroy(pin);
 		return complain(complaint, ERR_CONFIG,
 		                "descriptor %d: no PIN of at most %d bytes can be read there", fd,
-		                PRESENT_SIZE_MAX);
+		                EXISTING_SIZE_MAX);
 	}
 
 	pin->size = size;

@@ -6,7 +6,7 @@
 #pragma once
 #include "common/base/secret.h"
 
-/* The longest PIN that Craton sets, in bytes. A present PIN may have one byte more, because nodes
+/* The longest PIN that Craton sets, in bytes. An existing PIN may have one byte more, because nodes
  * have always taken that for their tokens. */
 #define PIN_SIZE_MAX 255
 
@@ -14,10 +14,10 @@
 #define PIN_SIZE_MIN 4
 
 enum pin_form {
-	/* A present PIN, without what an editor has added. */
+	/* An existing PIN, without what an editor has added. */
 	PIN_FORM_TEXT,
 
-	/* A present PIN with all its bytes but one last newline. Releases up to 0.2.0 made an
+	/* An existing PIN with all its bytes but one last newline. Releases up to 0.2.0 made an
 	 * editor's additions part of a new PIN. A slot gets both forms (pin_input_try_forms). A
 	 * node's token gets only this one, because a second wrong try may lock or erase it. */
 	PIN_FORM_EXACT,

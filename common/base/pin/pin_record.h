@@ -1,5 +1,6 @@
 /* The file in which a node keeps a token's answers to its PINs. The caller gives the bytes their
- * meaning. Unlike a command (pin_guard.h), a node sends no PIN unless the answer has a place.
+ * meaning. Unlike a command (pin_guard.h), a node sends no PIN until it has reserved disk space to
+ * record the answer.
  *
  * The file is locked from opening to close(2), so two processes do not both send a wrong PIN. It is
  * written in place, so a refusal can be recorded on a disk that has filled up meanwhile. A link is

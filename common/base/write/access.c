@@ -15,7 +15,7 @@ static bool is_acl(const char *name)
 	return strcmp(name, ACL_ATTRIBUTE) == 0 || strcmp(name, NFS_ACL_ATTRIBUTE) == 0;
 }
 
-/* The other attributes of security modules vouch for the old content. */
+/* Attributes such as security.ima describe the old content, so they are not copied. */
 static bool is_inherited(const char *name)
 {
 	return is_acl(name) || strcmp(name, "security.selinux") == 0 ||

@@ -58,7 +58,7 @@ enum uri_attribute {
 #define URI_KEY_SELECTORS (URI_BIT(URI_TOKEN) | URI_BIT(URI_SERIAL) | URI_BIT(URI_SLOT_ID))
 #define URI_TOKEN_SELECTORS (URI_OF_TOKEN | URI_OF_SLOT)
 
-/* Both released syntaxes read a URI that follows the RFC alike. They differ in what else they
+/* Both syntaxes give the same result for a valid RFC 7512 URI. They differ in what else they
  * accept. */
 enum uri_syntax {
 	/* For a key on a command line or in an authority's folder. Blanks count, names have any

@@ -78,7 +78,7 @@ static void replaced_key_keeps_its_owner_and_gets_no_wider_mode(void)
 		CHECK_SKIP("only root can give a file away");
 	begin_case();
 	runner_check(ISSUE "--output web --user 1234", 0, "");
-	CHECK_EQUAL(chmod("web/client-web.key", 0644), 0);
+	CHECK_EQUAL(chmod("web/client-web.key", 0640), 0);
 	runner_check(ISSUE "--output web --force", 0, "");
 	CHECK_EQUAL(stat("web/client-web.key", &status), 0);
 	CHECK_EQUAL(status.st_uid, 1234);

@@ -25,10 +25,11 @@ static void step(void)
 		_exit(7);
 }
 
-__attribute__((visibility("default"))) int rename(const char *old, const char *new)
+__attribute__((visibility("default"))) int renameat(int oldfd, const char *old, int newfd,
+                                                    const char *new)
 {
 	step();
-	int rv = (int)syscall(SYS_renameat2, -100 /* AT_FDCWD */, old, -100, new, 0);
+	int rv = (int)syscall(SYS_renameat2, oldfd, old, newfd, new, 0);
 	step();
 	return rv;
 }

@@ -62,8 +62,8 @@ struct issuance {
 	bool keeps_previous;
 
 	/*
-	 * The contents of the output files: the authorities, the certificate chain, the new
-	 * settings, and a copy of the settings that they replace.
+	 * The contents of the output files: the authorities, the certificate chain, and the new
+	 * settings.
 	 */
 	struct buf trusted_text, chain_text, settings_text;
 

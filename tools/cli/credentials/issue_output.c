@@ -253,6 +253,29 @@ static uid_t choose_key_owner(const struct issue_output *output, const char *pat
 	return uid;
 }
 
+/* The library refuses a key that a group can write, and a user's key that a group can read. Such a
+ * mode is not passed on, but root still keeps the owner. */
+static struct file_access choose_key_access(const char *path, uid_t owner)
+{
+	struct file_place old;
+	if (owner != (uid_t)-1 || !file_place_open(path, &old))
+		return (struct file_access){ 0600, owner, (gid_t)-1, FILE_RESET_ACCESS };
+
+	bool is_roots = old.status.st_uid == 0;
+	bool is_too_wide = old.exists && !file_place_is_planted(&old) &&
+	                   (old.status.st_mode & (is_roots ? S_IWGRP | S_IXGRP : S_IRWXG));
+	file_place_close(&old);
+
+	if (!is_too_wide)
+		return FILE_ACCESS(0600, FILE_TRY_OWNER);
+	if (geteuid() != 0)
+		return FILE_ACCESS(0600, FILE_RESET_ACCESS);
+
+	mode_t mode = is_roots ? 0600 | (old.status.st_mode & S_IRGRP) : 0600;
+	return (struct file_access){ mode, old.status.st_uid, old.status.st_gid,
+		                     FILE_RESET_ACCESS };
+}
+
 /* Writes the draft of the authorities or of the settings, unless the file needs no change. */
 static enum err draft_beside_pair(const struct issue_output *output, const struct output_file *file,
                                   struct file_access access, struct file_draft *out,
@@ -312,7 +335,7 @@ static enum err write_folder(const struct issue_output *output, const pki_certif
 		.chain = chain,
 		.key = key,
 		.certificate_access = FILE_ACCESS(0644, rule),
-		.key_access = { 0600, owner, (gid_t)-1, rule },
+		.key_access = choose_key_access(key_file.text, owner),
 	};
 
 	struct file_draft drafts[OUTPUT_FILES_MAX] = { 0 };

@@ -97,9 +97,9 @@ enum err output_check(const struct issue_output *output, struct complaint *compl
 
 /*
  * Writes the files. `chain` and `key` are those that were added as text; `key` may be NULL. A full
- * disk replaces no file, and signals are blocked until the end. A new key file gets mode 0600, and
- * other new files 0644. Replaced files keep their access, unless the key goes to another user.
- * Replaced settings are kept as FILE.old.
+ * disk replaces no file except FILE.old, and signals are blocked until the end. A new key file gets
+ * mode 0600, and other new files 0644. Replaced files keep their access, unless the key goes to
+ * another user. Replaced settings are kept as FILE.old.
  */
 enum err output_write(const struct issue_output *output, const pki_certificates *chain,
                       const EVP_PKEY *key, struct complaint *complaint);

@@ -64,7 +64,6 @@ static enum err log_in_guarded(const struct key_session *session, struct token_l
 		.folder = folder.text,
 		.token = token,
 		.token_count = COUNT(token),
-		.lock_path = folder.text,
 	};
 	if (info.flags & TOKEN_WRONG_PIN_FLAGS)
 		guard.wrong_pin_advice = "log in once with `craton key list`, or set "
