@@ -1,9 +1,7 @@
 #include "common/pki/pair_files.h"
+#include "common/base/array.h"
 #include "common/pki/authority_change.h"
 #include <string.h>
-
-/* The drafts, in the order in which they replace their files. */
-enum pair_step { STEP_BOTH_CERTIFICATES, STEP_KEY, STEP_CERTIFICATE, STEP_COUNT };
 
 /* Either `certificates` or `key` may be NULL. */
 static enum err write_draft(const struct pki_pair *pair, const pki_certificates *certificates,
@@ -55,30 +53,44 @@ static bool is_one_file(const struct pki_pair *pair)
 	return strcmp(certificate.text, file_resolve(pair->key_file).text) == 0;
 }
 
-static enum err write_drafts(const struct pki_pair *pair, struct file_draft drafts[STEP_COUNT],
-                             struct complaint *complaint)
+enum err pki_pair_write(const struct pki_pair *pair, struct pki_pair_drafts *out,
+                        struct complaint *complaint)
 {
+	memset(out, 0, sizeof *out);
 	if (!pair->key || is_one_file(pair))
-		return write_draft(pair, pair->chain, pair->key, &drafts[STEP_CERTIFICATE],
-		                   complaint);
+		return write_draft(pair, pair->chain, pair->key, &out->certificate, complaint);
 
-	enum err err = write_draft(pair, pair->chain, NULL, &drafts[STEP_CERTIFICATE], complaint);
+	enum err err = write_draft(pair, pair->chain, NULL, &out->certificate, complaint);
 	if (err == ERR_OK)
-		err = draft_both_certificates(pair, &drafts[STEP_BOTH_CERTIFICATES], complaint);
+		err = draft_both_certificates(pair, &out->both_certificates, complaint);
 	if (err == ERR_OK)
-		err = write_draft(pair, NULL, pair->key, &drafts[STEP_KEY], complaint);
+		err = write_draft(pair, NULL, pair->key, &out->key, complaint);
 	return err;
+}
+
+enum err pki_pair_commit(struct pki_pair_drafts *drafts, struct complaint *complaint)
+{
+	struct file_draft *steps[] = { &drafts->both_certificates, &drafts->key,
+		                       &drafts->certificate };
+	for (size_t i = 0; i < COUNT(steps); i++)
+		if (!file_draft_commit(steps[i]))
+			return file_report(steps[i]->place.path.text, complaint);
+	return ERR_OK;
+}
+
+void pki_pair_close(struct pki_pair_drafts *drafts)
+{
+	file_draft_close(&drafts->both_certificates);
+	file_draft_close(&drafts->key);
+	file_draft_close(&drafts->certificate);
 }
 
 enum err pki_pair_save(const struct pki_pair *pair, struct complaint *complaint)
 {
-	struct file_draft drafts[STEP_COUNT] = { 0 };
-	enum err err = write_drafts(pair, drafts, complaint);
-
-	for (size_t step = 0; step < STEP_COUNT; step++) {
-		if (err == ERR_OK && !file_draft_commit(&drafts[step]))
-			err = file_report(drafts[step].place.path.text, complaint);
-		file_draft_close(&drafts[step]);
-	}
+	struct pki_pair_drafts drafts;
+	enum err err = pki_pair_write(pair, &drafts, complaint);
+	if (err == ERR_OK)
+		err = pki_pair_commit(&drafts, complaint);
+	pki_pair_close(&drafts);
 	return err;
 }

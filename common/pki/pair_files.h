@@ -24,3 +24,17 @@ struct pki_pair {
 };
 
 enum err pki_pair_save(const struct pki_pair *pair, struct complaint *complaint);
+
+/* ---- the steps of pki_pair_save, for a caller that replaces a further file in between */
+
+/* The drafts replace their files in this order. */
+struct pki_pair_drafts {
+	struct file_draft both_certificates, key, certificate;
+};
+
+/* Writes the drafts. The caller calls pki_pair_close, also after an error. */
+enum err pki_pair_write(const struct pki_pair *pair, struct pki_pair_drafts *out,
+                        struct complaint *complaint);
+
+enum err pki_pair_commit(struct pki_pair_drafts *drafts, struct complaint *complaint);
+void pki_pair_close(struct pki_pair_drafts *drafts);

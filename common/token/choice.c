@@ -118,7 +118,7 @@ static enum err judge_tally(const struct token_choice *choice, const struct toke
 		return complain(
 			complaint, ERR_CONFIG,
 			"more than one token of %s matches %s; %s must name exactly one token, "
-			"for example with pkcs11:serial=NUMBER; there is %s",
+			"by its label or for example with pkcs11:serial=NUMBER; there is %s",
 			choice->module_path, choice->name, choice->setting, tally->matching);
 
 	enum err err = tally->is_incomplete ? ERR_CLOSED : ERR_NOT_FOUND;

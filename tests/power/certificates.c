@@ -164,10 +164,11 @@ static void withdrawn_next_authority_does_not_come_back(void)
 
 static char old_key[RUNNER_TEXT_SIZE];
 
+/* The next certificate comes from an authority that the client does not know yet. */
 static void prepare_issued(void)
 {
 	prepare_authority();
-	REQUIRE(runner_run(ISSUE "web") == 0);
+	REQUIRE(runner_run(ISSUE "web") == 0 && change_folder(CHANGE_ADD));
 	snprintf(old_key, sizeof old_key, "%s", runner_read("web/client-web.key"));
 }
 

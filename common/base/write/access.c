@@ -138,7 +138,7 @@ bool file_access_apply(int fd, struct file_access access, const struct file_plac
 	if ((access.rule == FILE_KEEP_OWNER && !(keeps_user && keeps_group)) ||
 	    (access.rule == FILE_KEEP_READERS && !keeps_readers))
 		return file_refuse("its owner and group cannot be kept: %s; run this as its owner "
-		                   "or as root",
+		                   "in its group, or as root",
 		                   strerror(errno));
 
 	/* The rights of the old file's group must not pass to another group. */

@@ -507,6 +507,13 @@ static CK_RV get_backup_state(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object
 	return CKR_OK;
 }
 
+static CK_RV get_pin_generation(CK_SESSION_HANDLE session, CK_ULONG *generation)
+{
+	(void)session;
+	*generation = 0;
+	return CKR_OK;
+}
+
 static CK_RV destroy_revision(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ULONG revision)
 {
 	if (revision && revision != fake_slot->kmip_revision)
@@ -521,6 +528,7 @@ CK_RV C_GetInterface(CK_UTF8CHAR_PTR name, CK_VERSION_PTR version, CK_INTERFACE_
 	static struct craton_functions functions = { .version = { 1, 0 },
 		                                     .synchronize = synchronize_view,
 		                                     .get_backup_state = get_backup_state,
+		                                     .get_pin_generation = get_pin_generation,
 		                                     .destroy_kmip_object = destroy_revision };
 	static CK_INTERFACE interface = { vendor_name, &functions, 0 };
 	if (fake_slot->lacks_interface || fake_slot->has_source || !name ||

@@ -298,6 +298,15 @@ static enum err draft_beside_pair(const struct issue_output *output, const struc
 	return ERR_OK;
 }
 
+static enum err commit_role(const struct issue_output *output, struct file_draft *drafts,
+                            enum output_role role, struct complaint *complaint)
+{
+	for (size_t i = 0; i < output->count; i++)
+		if (output->files[i].role == role && !file_draft_commit(&drafts[i]))
+			return file_report(drafts[i].place.path.text, complaint);
+	return ERR_OK;
+}
+
 static enum err replace_files(const struct issue_output *output, const struct pki_pair *pair,
                               struct file_draft *drafts, struct complaint *complaint)
 {
@@ -306,10 +315,16 @@ static enum err replace_files(const struct issue_output *output, const struct pk
 	if (mark >= 0)
 		close(mark);
 
-	enum err err = pki_pair_save(pair, complaint);
-	for (size_t i = 0; err == ERR_OK && i < output->count; i++)
-		if (!file_draft_commit(&drafts[i]))
-			err = file_report(drafts[i].place.path.text, complaint);
+	/* The new certificate may need a new authority, so that comes first. */
+	struct pki_pair_drafts pair_drafts;
+	enum err err = pki_pair_write(pair, &pair_drafts, complaint);
+	if (err == ERR_OK)
+		err = commit_role(output, drafts, OUTPUT_ROLE_AUTHORITY, complaint);
+	if (err == ERR_OK)
+		err = pki_pair_commit(&pair_drafts, complaint);
+	if (err == ERR_OK)
+		err = commit_role(output, drafts, OUTPUT_ROLE_SETTINGS, complaint);
+	pki_pair_close(&pair_drafts);
 
 	for (size_t i = 0; i < OUTPUT_FILES_MAX; i++)
 		unlink(locate_mark(output, i).text);

@@ -121,7 +121,7 @@ void wrap_advise_earlier(const char *path, struct complaint *complaint)
 	if (!path || access(earlier, F_OK) == 0)
 		complain(complaint, ERR_NOT_FOUND,
 		         "%s. After a restore, unwrap %s, which `craton key rewrap` keeps, and "
-		         "copy it over the file",
+		         "copy that wrapped file over this one",
 		         complaint->text, shell_word_quote(earlier).text);
 }
 
