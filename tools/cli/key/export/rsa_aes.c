@@ -6,7 +6,6 @@
 #include <openssl/asn1.h>
 #include <openssl/evp.h>
 #include <string.h>
-#include <openssl/evp.h>
 
 /* Members whose tokens are of different makers may each encode a private key in their own way. */
 #define WRAPPINGS_MAX 6
