@@ -92,7 +92,8 @@ SLOW = [
     Row("cratond init", "--name d --dir . $(place_node 2) --authority $SCRATCH/home --settings-only", "empty", "token.pin", FOLLOWS, owns=MARKER),
     Row("cratond join", "", "changing_cluster", "cluster.secret", FOLLOWS, owns=MARKER, line="join_node d . 2 add"),
     Row("cratond domain check", "-c $SCRATCH/cratond.conf --so-pin-file $SCRATCH/token.so-pin --report d/report", "old_report", "report", FOLLOWS),
-    Row("cratond extract", f"$SCRATCH/backup {NODE} --slot files --pin-file $WORK/new.pin --yes", "spare_token", "extract.log", REFUSES, appends=True),
+    Row("cratond extract", f"$SCRATCH/backup {NODE} --slot files --pin-file $WORK/new.pin --yes", "spare_token", "extract.log", REFUSES, appends=True,
+        owns=("extract-*.journal",)),
 ]
 
 MARIADB = [

@@ -23,9 +23,12 @@ def run_commands_0_4_0(w):
     w.succeed("craton-kmip create first --conf kmip.conf --json")
     w.succeed(f"craton key list --json {SLOT}", "a key of KMIP")
 
+    # The record of a refused PIN holds back each PIN whose hash has the same first byte, and the right one is random.
+    right_byte = hashlib.sha256(env["CRATON_PIN"].encode()).digest()[0]
+    wrong_pin = next(pin for pin in ("wrong-pin", "other-pin") if hashlib.sha256(pin.encode()).digest()[0] != right_byte)
     edit_settings(w, "kmip", "kmip-bare", r"pin_file = .*", "")
-    w.fail("craton-kmip create second -c kmip-bare.conf", "wrong PIN", env={"CRATON_PIN": "wrong-pin"})
-    w.fail("craton-kmip serve -c kmip-bare.conf", "wrong PIN", env={"CRATON_PIN": "wrong-pin"})
+    w.fail("craton-kmip create second -c kmip-bare.conf", "wrong PIN", env={"CRATON_PIN": wrong_pin})
+    w.fail("craton-kmip serve -c kmip-bare.conf", "wrong PIN", env={"CRATON_PIN": wrong_pin})
 
     for line in ("craton-kmip serve --conf kmip.conf", "craton-kmip -c kmip.conf"):
         server = w.start(line)

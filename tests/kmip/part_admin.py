@@ -1,10 +1,12 @@
 """The parts about a server's own files: `init`, `renew`, `client`, cipher suites and expiry."""
 import contextlib
 import datetime
+import filecmp
 import json
 import os
 import re
 import shlex
+import shutil
 import socket
 import ssl
 import subprocess
@@ -288,11 +290,35 @@ def check_links(world):
     passed("the commands follow their own user's links")
 
 
+def check_renewal_of_odd_files(world):
+    """Release 0.5.0 left these links if it was killed after it had replaced the key."""
+    server = world.add_server()
+    shutil.copy(server.path("server.pem"), server.path("former.pem"))
+    shutil.copy(server.path("server.pem"), server.path("linked.pem"))
+    command(server, "renew")
+    for name in ("server.pem", "server.pem.old"):
+        os.remove(server.path(name))
+        os.symlink("linked.pem", server.path(name))
+    command(server, "renew")
+    must(filecmp.cmp(server.path("former.pem"), server.path("server.pem.old"), shallow=False), "the former certificate is lost")
+    passed("a renewal keeps a former certificate that was only linked")
+
+    command(server, "client", "add", "a")
+    os.chmod(server.path("clients/a.pem"), 0o600)
+    if os.geteuid() != 0:
+        print("skipped: a key for another user: only root can give a file away")
+        return
+    command(server, "client", "add", "a", "--renew", "--user", "nobody")
+    must_equal(os.stat(server.path("clients/a.pem")).st_mode & 0o777, 0o644, "the certificate's mode")
+    passed("the new owner of a key can read its certificate")
+
+
 def upkeep(world):
     world.found()
     server = world.add_server()
     check_expiry(server)
     check_failed_renewal(world)
     check_links(world)
+    check_renewal_of_odd_files(world)
     check_host_policy(world)
     check_cluster_client(world, server)

@@ -68,11 +68,15 @@ static int claim_name(int folder, const char *name)
 	return -1;
 }
 
-static bool create_draft(struct file_draft *draft)
+static bool create_draft(struct file_draft *draft, const char *first_name)
 {
 	char name[sizeof draft->name];
 	for (unsigned number = 0; number < DRAFTS_MAX; number++) {
-		snprintf(name, sizeof name, DRAFT_FORMAT, draft->place.name, number);
+		if (first_name && number == 0)
+			snprintf(name, sizeof name, "%s", first_name);
+		else
+			snprintf(name, sizeof name, DRAFT_FORMAT, draft->place.name, number);
+
 		draft->fd = claim_name(draft->place.folder, name);
 		if (draft->fd >= 0) {
 			memcpy(draft->name, name, sizeof name);
@@ -118,7 +122,7 @@ bool file_draft_write(const char *path, struct bytes content, const struct file_
                       struct file_draft *out)
 {
 	*out = (struct file_draft){ .must_be_new = options->must_be_new };
-	if (!open_target(path, options, &out->place) || !create_draft(out)) {
+	if (!open_target(path, options, &out->place) || !create_draft(out, options->draft_name)) {
 		file_place_close(&out->place);
 		return false;
 	}

@@ -24,6 +24,9 @@ struct file_options {
 	/* If it is not NULL, the access comes from this file, and not from the replaced one. */
 	const char *model;
 
+	/* A name for the draft in place of the usual one, or NULL. */
+	const char *draft_name;
+
 	/* The write fails if the last part of the path is a link. */
 	bool refuses_link;
 

@@ -135,8 +135,11 @@ struct path output_locate(const struct issue_output *output, const char *name, c
 	return path_format("%s/%s%s", output->folder, name, suffix);
 }
 
-/* A mark exists while the files of a folder are being replaced. This release makes only mark 1.
- * Up to release 0.5.0, the drafts had these names, from 0 on. */
+/* A mark shows that this identity's files in a folder are being replaced. One is an empty file, for
+ * the time of the pair. Another is the draft of the settings, so it ends with the last rename. Up
+ * to release 0.5.0, all drafts had such names. */
+enum { MARK_OF_PAIR = 1, MARK_OF_SETTINGS };
+
 static struct path locate_mark(const struct issue_output *output, size_t index)
 {
 	return path_format("%s/.%s.%zu.new", output->folder, output->stem, index);
@@ -288,8 +291,11 @@ static enum err draft_beside_pair(const struct issue_output *output, const struc
 	if (is_same && (access.rule != FILE_RESET_ACCESS || (old.st_mode & S_IROTH)))
 		return ERR_OK;
 
-	if (!file_draft_write(path.text, file->content, &(struct file_options){ .access = access },
-	                      out))
+	struct path mark = locate_mark(output, MARK_OF_SETTINGS);
+	struct file_options options = { .access = access };
+	if (file->role == OUTPUT_ROLE_SETTINGS)
+		options.draft_name = basename(mark.text);
+	if (!file_draft_write(path.text, file->content, &options, out))
 		return file_report(path.text, complaint);
 
 	/* The file may have settings of the user's own. */
@@ -310,8 +316,8 @@ static enum err commit_role(const struct issue_output *output, struct file_draft
 static enum err replace_files(const struct issue_output *output, const struct pki_pair *pair,
                               struct file_draft *drafts, struct complaint *complaint)
 {
-	int mark = file_open(locate_mark(output, 1).text, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW,
-	                     0600);
+	int mark = file_open(locate_mark(output, MARK_OF_PAIR).text,
+	                     O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW, 0600);
 	if (mark >= 0)
 		close(mark);
 
@@ -322,14 +328,15 @@ static enum err replace_files(const struct issue_output *output, const struct pk
 		err = commit_role(output, drafts, OUTPUT_ROLE_AUTHORITY, complaint);
 	if (err == ERR_OK)
 		err = pki_pair_commit(&pair_drafts, complaint);
+	unlink(locate_mark(output, MARK_OF_PAIR).text);
 	if (err == ERR_OK)
 		err = commit_role(output, drafts, OUTPUT_ROLE_SETTINGS, complaint);
 	pki_pair_close(&pair_drafts);
 
 	for (size_t i = 0; i < OUTPUT_FILES_MAX; i++)
 		unlink(locate_mark(output, i).text);
-	if (err == ERR_OK && !file_sync_folder_of(locate_mark(output, 1).text) && errno != EACCES &&
-	    errno != EINVAL)
+	if (err == ERR_OK && !file_sync_folder_of(locate_mark(output, MARK_OF_PAIR).text) &&
+	    errno != EACCES && errno != EINVAL)
 		err = file_report(output->folder, complaint);
 	return err;
 }

@@ -63,6 +63,8 @@ static enum err write_settings(struct kmip_setup *setup)
 	const struct options *options = setup->options;
 	const char *file = setup->file.text;
 	enum err err = path_is_absent(file) ? write_new_settings(setup) : ERR_OK;
+	if (err == ERR_OK && (options->listen || options->cipher_suites || options->keys))
+		err = file_check_links(file, setup->complaint);
 	if (err == ERR_OK && options->listen)
 		err = config_set(file, "server", "listen", options->listen, "certificate",
 		                 setup->complaint);

@@ -161,6 +161,13 @@ enum err kmip_setup_make_server_files(struct kmip_setup *setup)
 
 /* ---- craton-kmip renew */
 
+/* Release 0.5.0 kept a linked file as a second link to the same target. */
+static bool is_own_old_copy(const char *path)
+{
+	struct path old = file_resolve(path_format("%s.old", path).text);
+	return strcmp(old.text, file_resolve(path).text) == 0;
+}
+
 static enum err replace_pair(const struct kmip_setup *setup, struct kmip_tls_pair *pair)
 {
 	if (strcmp(pair->key_file, pair->certificate_file) == 0)
@@ -174,7 +181,7 @@ static enum err replace_pair(const struct kmip_setup *setup, struct kmip_tls_pai
 	enum err err = kmip_tls_pair_prepare(setup, pair);
 	if (err == ERR_OK && keeps_old)
 		err = file_keep_old(pair->key_file, setup->complaint);
-	if (err == ERR_OK && keeps_old)
+	if (err == ERR_OK && (keeps_old || is_own_old_copy(pair->certificate_file)))
 		err = file_keep_old(pair->certificate_file, setup->complaint);
 	if (err == ERR_OK)
 		err = kmip_tls_pair_install(setup, pair, true);

@@ -144,6 +144,13 @@ enum err kmip_tls_pair_install(const struct kmip_setup *setup, const struct kmip
 	};
 	files.key_access.rule = keeps_access ? FILE_KEEP_READERS : FILE_RESET_ACCESS;
 
+	/* A new owner of the key must be able to read the certificate. */
+	struct stat key;
+	bool has_new_owner = setup->options->user &&
+	                     (stat(pair->key_file, &key) != 0 || key.st_uid != pair->access.user);
+	if (has_new_owner || !keeps_access)
+		files.certificate_access.rule = FILE_RESET_ACCESS;
+
 	remove_former_draft(pair);
 	return pki_pair_save(&files, setup->complaint);
 }
