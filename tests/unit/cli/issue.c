@@ -2,6 +2,7 @@
  * certificate that exists, so no cluster is asked. */
 #include "common/pki/authority.h"
 #include "tests/check.h"
+#include "tools/cli/certificate/changeover.h"
 #include "tools/cli/certificate/renew_private.h"
 #include "tests/unit/cli/runner.h"
 #include <openssl/x509v3.h>
@@ -295,6 +296,27 @@ static void half_swap_of_release_0_5_0_is_completed_without_force(void)
 	runner_check(ISSUE "--output web", 1, "exists; add --force");
 }
 
+static void next_authority_key_gets_the_place_and_mode_of_a_linked_one(void)
+{
+	struct authority_files files;
+	struct changeover changeover;
+	pki_certificates *next = NULL;
+	begin_case();
+	CU_ASSERT_TRUE(mkdir("safe", 0700) == 0 && rename("ca/authority.key", "safe/key") == 0);
+	CU_ASSERT_TRUE(chmod("safe/key", 0400) == 0 &&
+	               symlink("../safe/key", "ca/authority.key") == 0);
+
+	CHECK_EQUAL(authority_locate("ca", &files, NULL), ERR_OK);
+	CHECK_EQUAL(changeover_open(&files, NULL, &changeover, NULL), ERR_OK);
+	CHECK_EQUAL(changeover_prepare(&changeover, NULL, &next, NULL), ERR_OK);
+	CHECK_EQUAL(changeover_begin(&changeover, next, NULL), ERR_OK);
+	pki_certificates_free(next);
+	changeover_close(&changeover);
+
+	CHECK_EQUAL(runner_read_mode(runner_list("safe/authority-*.key")), 0400);
+	runner_check(ISSUE "--output web", 0, "");
+}
+
 TESTS_WITH("cli: issue", NULL, runner_leave_folder,
            SAY(only_the_owner_can_read_a_key_or_change_a_file),
            SAY(replaced_key_keeps_its_owner_and_gets_no_wider_mode),
@@ -308,4 +330,5 @@ TESTS_WITH("cli: issue", NULL, runner_leave_folder,
            SAY(sign_command_needs_valid_syntax_and_a_program),
            SAY(encryption_fails_without_a_key_file),
            SAY(root_does_not_encrypt_the_key_of_another_user),
-           SAY(half_swap_of_release_0_5_0_is_completed_without_force))
+           SAY(half_swap_of_release_0_5_0_is_completed_without_force),
+           SAY(next_authority_key_gets_the_place_and_mode_of_a_linked_one))

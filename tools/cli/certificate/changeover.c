@@ -1,15 +1,17 @@
 #include "tools/cli/certificate/changeover.h"
-#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "common/base/path.h"
 #include "common/base/text/shell_word.h"
 #include "common/pki/authority_change.h"
 #include "common/wire/transport/tls_trust.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <libgen.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 static void name_files(const struct authority_files *present, const char *name,
                        struct authority_files *out)
@@ -124,6 +126,60 @@ static enum err read_added(const struct changeover *changeover, const char *file
 	return ERR_OK;
 }
 
+/* Keys change their names by renames, which move a link and leave its target. So if the present key
+ * is behind a link, the next one gets a link to a new file in the same folder. */
+static bool link_next_key(const struct changeover *changeover, const struct file_place *present)
+{
+	struct path folder = path_parent(present->path.text);
+	struct path target = path_format("%s/authority-%lld.key", folder.text,
+	                                 (long long)clock_wall_ms());
+	if (access(folder.text, W_OK) == 0 && symlink(target.text, changeover->next.key) == 0)
+		return true;
+
+	if (errno != EEXIST)
+		fprintf(stderr,
+		        "craton: warning: the new key goes into %s, and not beside %s: %s\n",
+		        changeover->present.folder, present->path.text, strerror(errno));
+	return false;
+}
+
+static enum err copy_key_access(const char *path, const struct file_place *present,
+                                struct complaint *complaint)
+{
+	int fd = file_open(path, O_RDONLY, 0);
+	bool is_copied = fd >= 0 &&
+	                 file_access_apply(fd, FILE_ACCESS(0600, FILE_TRY_OWNER), present) &&
+	                 fsync(fd) == 0;
+	enum err err = is_copied ? ERR_OK : file_report(path, complaint);
+	if (fd >= 0)
+		close(fd);
+	return err;
+}
+
+/* A key that the command generates will replace the present one, so it gets its place and access.
+ */
+static enum err create_next(const struct changeover *changeover, struct authority *out,
+                            struct complaint *complaint)
+{
+	const char *key_file = changeover->next.key;
+	bool is_new = path_is_absent(key_file);
+	struct file_place present = { .folder = -1 };
+	if (is_new && !file_place_open(changeover->present.key, &present) && errno != ENOENT)
+		return file_report(changeover->present.key, complaint);
+
+	bool is_linked = present.exists && present.is_behind_link &&
+	                 link_next_key(changeover, &present);
+	enum err err = authority_create_after(&changeover->signer, &changeover->next,
+	                                      changeover->passphrase_file, out, complaint);
+	if (err == ERR_OK && present.exists)
+		err = copy_key_access(key_file, &present, complaint);
+	if (is_linked && path_is_absent(key_file))
+		unlink(key_file);
+
+	file_place_close(&present);
+	return err;
+}
+
 enum err changeover_prepare(struct changeover *changeover, const char *file,
                             pki_certificates **added, struct complaint *complaint)
 {
@@ -136,8 +192,7 @@ enum err changeover_prepare(struct changeover *changeover, const char *file,
 	}
 	enum err err = changeover_open_signer(changeover, complaint);
 	if (err == ERR_OK)
-		err = authority_create_after(&changeover->signer, &changeover->next,
-		                             changeover->passphrase_file, &created, complaint);
+		err = create_next(changeover, &created, complaint);
 	if (err == ERR_OK && !created.is_protected)
 		fprintf(stderr, "craton: " AUTHORITY_UNENCRYPTED_FORMAT "\n",
 		        shell_word_quote(changeover->present.folder).text);
@@ -238,6 +293,10 @@ static enum err retire_key(const struct changeover *changeover, const char *path
 	if (err == ERR_OK)
 		printf("The withdrawn authority's key is now %s; you may delete it.\n",
 		       retired.key);
+
+	struct stat status;
+	if (err == ERR_OK && lstat(retired.key, &status) == 0 && S_ISLNK(status.st_mode))
+		printf("That is a link. The key itself is %s.\n", file_resolve(retired.key).text);
 	return err;
 }
 
