@@ -1,5 +1,4 @@
 #include "common/pki/pair_files.h"
-#include "common/base/array.h"
 #include "common/pki/authority_change.h"
 #include <string.h>
 
@@ -71,8 +70,8 @@ enum err pki_pair_write(const struct pki_pair *pair, struct pki_pair_drafts *out
 enum err pki_pair_commit(struct pki_pair_drafts *drafts, struct complaint *complaint)
 {
 	struct file_draft *steps[] = { &drafts->both_certificates, &drafts->key,
-		                       &drafts->certificate };
-	for (size_t i = 0; i < COUNT(steps); i++)
+		                       &drafts->certificate, NULL };
+	for (size_t i = 0; steps[i]; i++)
 		if (!file_draft_commit(steps[i]))
 			return file_report(steps[i]->place.path.text, complaint);
 	return ERR_OK;
