@@ -132,7 +132,7 @@ void worker_outlive_supervisor(void)
 
 struct forked_worker {
 	const struct worker_job *job;
-	const int *ends; /* of the link: the supervisor's, and the worker's */
+	const int *ends; /* The link's two ends: the supervisor's, and the worker's. */
 };
 
 static int run_function(void *context)

@@ -1,4 +1,4 @@
-"""One run of one row's command, on a small disk of its own. The disk is the current folder meanwhile."""
+"""One run of one row's command, on a small disk of its own. The disk is the current folder during the run."""
 import collections
 import fnmatch
 import itertools

@@ -2,7 +2,7 @@
  * lock the token. The caller puts pin_guard_begin and pin_guard_end around its login.
  *
  * Each refusal is an empty file, named refused-pin-TOKEN-XX. XX is one byte of the PIN's hash. That
- * recognises the PIN also in a variable, or in a file that is written anew before each run. It
+ * recognises the PIN also in a variable, or in a file that is rewritten before each run. It
  * cannot confirm a guess, because every 256th PIN has the same byte. For the same reason a
  * corrected PIN may be taken for the refused one, and the operator then removes the file. Nothing
  * is stored about a PIN that the token accepts. A typed PIN is always sent, and never recorded. */

@@ -3,7 +3,7 @@
  * record the answer.
  *
  * The file is locked from opening to close(2), so two processes do not both send a wrong PIN. It is
- * written in place, so a refusal can be recorded on a disk that has filled up meanwhile. A link is
+ * written in place, so a refusal can be recorded on a disk that has filled up since. A link is
  * refused. All functions set errno on failure. */
 #pragma once
 #include <stdbool.h>

@@ -90,7 +90,7 @@ static enum err start_module(struct key_session *token, const struct other_side 
 	return other_token_explain(rv, what.text, complaint);
 }
 
-/* The slot-id has selected the slot in its cluster. The library numbers its second slot anew. */
+/* The slot-id has selected the slot in its cluster. The library renumbers its second slot. */
 static enum err check_second_slot(const struct key_session *token, const struct other_side *side,
                                   const struct uri *uri, struct complaint *complaint)
 {
