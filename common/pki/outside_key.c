@@ -129,7 +129,6 @@ static enum err log_in(const struct outside_key *key, CK_USER_TYPE user,
 		.folder = folder.text,
 		.token = token,
 		.token_count = COUNT(token),
-		.lock_path = key->path.text,
 	};
 	if (info->flags & TOKEN_WRONG_PIN_FLAGS)
 		guard.wrong_pin_advice = "log in once with the token's own tool";

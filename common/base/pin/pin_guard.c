@@ -13,6 +13,8 @@
 /* The number of bytes of the token's hash in a record's name. */
 #define TOKEN_HASH_SIZE 4
 
+#define LOCK_NAME ".craton-login-lock"
+
 #define HELD_BACK \
 	"the PIN is wrong%s: it was refused before, and is not sent again so that it does not " \
 	"lock. Correct the PIN"
@@ -74,25 +76,53 @@ static enum err check_pin(const struct pin_guard *guard, struct complaint *compl
 	return ERR_OK;
 }
 
+/* ---- the lock */
+
+/* Returns the locked file, or -1. Another user's file is not used, because that user could hold the
+ * lock for ever. A login goes on without the lock. */
+static int take_lock(const char *folder)
+{
+	struct path path = path_join(folder, LOCK_NAME);
+	for (;;) {
+		int fd = open(path.text, O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC,
+		              0600);
+		if (fd < 0)
+			return -1;
+
+		struct stat file;
+		bool is_locked = fstat(fd, &file) == 0 && file.st_uid == geteuid() &&
+		                 flock(fd, LOCK_EX) == 0 && fstat(fd, &file) == 0;
+		if (is_locked && file.st_nlink > 0)
+			return fd;
+
+		/* A locked file without a name was removed by the command that had it before. */
+		close(fd);
+		if (!is_locked)
+			return -1;
+	}
+}
+
 static void release_lock(const struct pin_guard *guard)
 {
 	if (guard->lock < 0)
 		return;
+
+	unlink(path_join(guard->folder, LOCK_NAME).text);
 
 	/* The module may have forked a process that keeps the descriptor. */
 	flock(guard->lock, LOCK_UN);
 	close(guard->lock);
 }
 
+/* ---- around a login */
+
 enum err pin_guard_begin(struct pin_guard *guard, struct complaint *complaint)
 {
 	sha256(guard->token, guard->token_count, guard->token_hash);
 	guard->record = locate_record(guard);
 
-	/* NFS refuses this lock, and goes without. */
-	guard->lock = guard->lock_path ? open(guard->lock_path, O_RDONLY | O_CLOEXEC) : -1;
-	if (guard->lock >= 0)
-		flock(guard->lock, LOCK_EX);
+	bool is_server = guard->memory != NULL;
+	guard->lock = guard->folder && !is_server ? take_lock(guard->folder) : -1;
 
 	enum err err = check_pin(guard, complaint);
 	if (err != ERR_OK)

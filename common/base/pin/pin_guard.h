@@ -5,7 +5,10 @@
  * recognises the PIN also in a variable, or in a file that is rewritten before each run. It
  * cannot confirm a guess, because every 256th PIN has the same byte. For the same reason a
  * corrected PIN may be taken for the refused one, and the operator then removes the file. Nothing
- * is stored about a PIN that the token accepts. A typed PIN is always sent, and never recorded. */
+ * is stored about a PIN that the token accepts. A typed PIN is always sent, and never recorded.
+ *
+ * One user's commands with the same folder log in one at a time, so that commands which start
+ * together send a wrong PIN only once. A server waits for no other process. */
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/base/path.h"
@@ -29,10 +32,6 @@ struct pin_guard {
 	size_t token_count;
 
 	const struct secret *pin;
-
-	/* A private file that is locked during the login, so that two commands do not both send a
-	 * wrong PIN, or NULL. */
-	const char *lock_path;
 
 	/* If the token's flags show a wrong PIN, the step that clears them, else NULL. No PIN is
 	 * then sent unless a refusal could be recorded, because the wrong one may have been this

@@ -4,11 +4,14 @@
 #include "common/base/pin/pin_record.h"
 #include "tests/check.h"
 #include "tests/unit/raft/scratch.h"
+#include <fcntl.h>
+#include <sys/file.h>
 
 #define VARIABLE "CRATON_TEST_PIN"
 
 /* The name that release 0.5.0 gives to the record of the PIN "stale" for the token "token". */
 #define STALE_RECORD "refused-pin-3c469e9d-a0"
+#define LOCK_NAME ".craton-login-lock"
 
 static struct scratch scratch;
 static struct complaint complaint;
@@ -145,7 +148,7 @@ static int try_login(struct pin_guard guard, const char *text, const char *origi
 
 static void only_a_refused_pin_is_held_back_from_its_token(void)
 {
-	struct pin_guard guard = { .folder = ".", .lock_path = "." };
+	struct pin_guard guard = { .folder = "." };
 	enter_folder();
 	CHECK_EQUAL(try_login(guard, "stale", "file", PIN_OUTCOME_UNJUDGED), SENT);
 	CHECK_EQUAL(try_login(guard, "stale", "file", PIN_OUTCOME_REFUSED), SENT);
@@ -166,6 +169,45 @@ static void typed_pin_is_sent_and_clears_its_record(void)
 	scratch_write(STALE_RECORD, "", 0);
 	CHECK_EQUAL(try_login(guard, "typo", NULL, PIN_OUTCOME_REFUSED), SENT);
 	CHECK_EQUAL(try_login(guard, "stale", NULL, PIN_OUTCOME_ACCEPTED), SENT);
+	CHECK_EQUAL(rmdir(scratch.path), 0);
+}
+
+static bool is_lock_held(void)
+{
+	int fd = open(LOCK_NAME, O_RDONLY | O_CLOEXEC);
+	bool is_held = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0;
+	close(fd);
+	return is_held;
+}
+
+static void command_holds_a_private_lock_during_its_login(void)
+{
+	struct secret *pin = secret_create_from("right", strlen("right"), "file");
+	struct pin_guard guard = { .folder = ".", .pin = pin };
+	struct stat lock = { .st_mode = 0 };
+	enter_folder();
+
+	CHECK_EQUAL(pin_guard_begin(&guard, &complaint), ERR_OK);
+	CU_ASSERT_TRUE(is_lock_held());
+	CHECK_EQUAL(stat(LOCK_NAME, &lock), 0);
+	CHECK_EQUAL(lock.st_mode & ACCESSPERMS, 0600);
+
+	struct pin_memory memory = { .pin = NULL };
+	struct pin_guard of_server = { .folder = ".", .memory = &memory };
+	CHECK_EQUAL(try_login(of_server, "right", "file", PIN_OUTCOME_ACCEPTED), SENT);
+	CU_ASSERT_TRUE(is_lock_held());
+
+	CHECK_EQUAL(pin_guard_end(&guard, PIN_OUTCOME_ACCEPTED, &complaint), ERR_OK);
+	CHECK_EQUAL(rmdir(scratch.path), 0);
+	secret_destroy(pin);
+}
+
+static void lock_of_a_killed_command_is_taken_and_removed(void)
+{
+	const struct pin_guard guard = { .folder = "." };
+	enter_folder();
+	scratch_write(LOCK_NAME, "", 0);
+	CHECK_EQUAL(try_login(guard, "right", "file", PIN_OUTCOME_ACCEPTED), SENT);
 	CHECK_EQUAL(rmdir(scratch.path), 0);
 }
 
@@ -243,6 +285,8 @@ TESTS("pin", SAY(file_comes_before_variable_and_credential),
       SAY(sizes_of_earlier_releases_are_accepted), SAY(pin_from_a_pipe_is_never_cut),
       SAY(exact_bytes_follow_only_a_wrong_text),
       SAY(only_a_refused_pin_is_held_back_from_its_token),
-      SAY(typed_pin_is_sent_and_clears_its_record), SAY(flags_decide_if_nothing_can_be_recorded),
-      SAY(server_remembers_without_a_folder), SAY(first_writable_folder_is_chosen),
-      SAY(record_of_a_node_has_one_user_and_is_no_link))
+      SAY(typed_pin_is_sent_and_clears_its_record),
+      SAY(command_holds_a_private_lock_during_its_login),
+      SAY(lock_of_a_killed_command_is_taken_and_removed),
+      SAY(flags_decide_if_nothing_can_be_recorded), SAY(server_remembers_without_a_folder),
+      SAY(first_writable_folder_is_chosen), SAY(record_of_a_node_has_one_user_and_is_no_link))
