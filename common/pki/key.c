@@ -182,6 +182,9 @@ enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **
 
 enum err pki_key_load_or_create(const char *path, EVP_PKEY **out, struct complaint *complaint)
 {
+	if (file_check_leftover(path, complaint) != ERR_OK)
+		return ERR_CONFIG;
+
 	enum err err = pki_key_load(path, NULL, out, complaint);
 	if (err != ERR_NOT_FOUND)
 		return err;

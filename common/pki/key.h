@@ -52,7 +52,8 @@ enum err pki_key_load(const char *path, const char *passphrase_file, EVP_PKEY **
 enum err pki_key_take(struct key_file *file, EVP_PKEY **out, struct complaint *complaint);
 
 /* Loads the private key at `path`. If the file does not exist, generates a key and saves it there.
- * A command that is repeated therefore keeps its key. */
+ * A command that is repeated therefore keeps its key. Returns ERR_CONFIG for a file that
+ * file_check_leftover refuses. */
 enum err pki_key_load_or_create(const char *path, EVP_PKEY **out, struct complaint *complaint);
 
 /* A callback that tries to decrypt something with `passphrase`, and returns true on success. */

@@ -46,17 +46,20 @@ static enum err draft_both_certificates(const struct pki_pair *pair, struct file
 	return err;
 }
 
-static bool is_one_file(const struct pki_pair *pair)
-{
-	struct path certificate = file_resolve(pair->certificate_file);
-	return strcmp(certificate.text, file_resolve(pair->key_file).text) == 0;
-}
-
 enum err pki_pair_write(const struct pki_pair *pair, struct pki_pair_drafts *out,
                         struct complaint *complaint)
 {
 	memset(out, 0, sizeof *out);
-	if (!pair->key || is_one_file(pair))
+
+	bool is_one_file = pair->key_file &&
+	                   file_is_same_place(pair->certificate_file, pair->key_file);
+	if (is_one_file && !pair->key)
+		return complain(
+			complaint, ERR_CONFIG,
+			"%s also holds the private key, which a new certificate would erase; "
+			"give the key a file of its own",
+			pair->certificate_file);
+	if (is_one_file || !pair->key)
 		return write_draft(pair, pair->chain, pair->key, &out->certificate, complaint);
 
 	enum err err = write_draft(pair, pair->chain, NULL, &out->certificate, complaint);

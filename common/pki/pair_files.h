@@ -17,7 +17,8 @@ struct pki_pair {
 
 	const pki_certificates *chain;
 
-	/* If it is NULL, only the certificate's file is written. */
+	/* If it is NULL, only the certificate's file is written, and `key_file` may be NULL too.
+	 * The write is refused if both name one file, because that would erase the key. */
 	const EVP_PKEY *key;
 
 	struct file_access certificate_access, key_access;

@@ -19,7 +19,7 @@
 	"the PIN is wrong%s: it was refused before, and is not sent again so that it does not " \
 	"lock. Correct the PIN"
 
-/* The PIN's hash has no salt, so several records of one PIN tell no more than a single one. */
+/* The PIN's hash has no salt, because each record of one PIN would then reveal another byte. */
 static struct path locate_record(const struct pin_guard *guard)
 {
 	if (!guard->folder)

@@ -14,8 +14,8 @@
 #include "common/base/path.h"
 #include "common/base/secret.h"
 
-/* A server's last refused PIN. It starts as zeros, and its owner destroys `pin` in the end. Once
- * the server has sent a PIN, this exact copy decides instead of the files. */
+/* A server's last refused PIN. It starts as zeros, and its owner destroys `pin` in the end. After
+ * its first login attempt, a server compares PINs with `pin`, and ignores the files. */
 struct pin_memory {
 	struct secret *pin;
 	uint8_t token_hash[SHA256_SIZE];
@@ -33,12 +33,12 @@ struct pin_guard {
 
 	const struct secret *pin;
 
-	/* If the token's flags show a wrong PIN, the step that clears them, else NULL. No PIN is
-	 * then sent unless a refusal could be recorded, because the wrong one may have been this
-	 * one. */
+	/* The caller sets this if the token's flags show a wrong PIN, which may have been this one.
+	 * The PIN is then sent only if `folder` is writable. The text tells the operator how to
+	 * clear the flags. */
 	const char *wrong_pin_advice;
 
-	/* NULL in a command. */
+	/* A server's memory, or NULL for a command. */
 	struct pin_memory *memory;
 
 	/* Private, from pin_guard_begin to pin_guard_end. */

@@ -18,8 +18,9 @@ enum pin_form {
 	PIN_FORM_TEXT,
 
 	/* An existing PIN with all its bytes but one last newline. Releases up to 0.2.0 made an
-	 * editor's additions part of a new PIN. A slot gets both forms (pin_input_try_forms). A
-	 * node's token gets only this one, because a second wrong try may lock or erase it. */
+	 * editor's additions part of a new PIN. `craton key` and `craton slot pin` send both forms
+	 * (pin_input_try_forms). A node's token gets only this one, because a second wrong try may
+	 * lock or erase it. */
 	PIN_FORM_EXACT,
 
 	/* A PIN that is to be set, without what an editor has added. A terminal asks twice. */

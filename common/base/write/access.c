@@ -144,5 +144,12 @@ bool file_access_apply(int fd, struct file_access access, const struct file_plac
 	/* The rights of the old file's group must not pass to another group. */
 	if (!file_access_keeps_readers(mode, true, keeps_group))
 		return set_new_access(fd, access);
-	return copy_permissions(fd, !(access.mode & S_IROTH), old);
+
+	/* Craton refuses a secret that a group can read, unless the file is root's. */
+	bool is_secret = !(access.mode & S_IROTH);
+	bool leaves_root = old->status.st_uid == 0 && !keeps_user;
+	if (is_secret && (mode & S_IRWXG) && (!keeps_group || leaves_root))
+		return set_new_access(fd, access);
+
+	return copy_permissions(fd, is_secret, old);
 }

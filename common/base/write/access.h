@@ -1,11 +1,12 @@
 /* The owner, mode and access control list of a file that is written.
  *
  * A file that replaces another gets all three from it, and also its SELinux label and user
- * attributes, as far as this process may set them. There are two exceptions:
+ * attributes, as far as this process may set them. There are three exceptions:
  *
  *   - A secret never inherits access for all users. If the old file gave such access, the new one
  *     is only for its owner, and for readers that were chosen: by an access control list, or as
  *     the group of a file of root's.
+ *   - A secret is for its owner alone if it cannot keep its group, or cannot stay root's.
  *   - Under FILE_TRY_OWNER, a file that another user has put into a folder like /tmp passes nothing
  *     on. Otherwise that user could collect a new key. */
 #pragma once

@@ -162,7 +162,11 @@ bool file_draft_commit(struct file_draft *draft)
 		draft->is_committed = rename_to_new(folder, draft->name, draft->place.name);
 	else
 		draft->is_committed = renameat(folder, draft->name, folder, draft->place.name) == 0;
-	return draft->is_committed && file_place_sync(&draft->place);
+	if (!draft->is_committed)
+		return false;
+
+	/* A folder that may only be written is synced with its whole file system. */
+	return file_place_sync(&draft->place) || (errno == EACCES && syncfs(draft->fd) == 0);
 }
 
 void file_draft_close(struct file_draft *draft)

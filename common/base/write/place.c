@@ -225,7 +225,7 @@ bool file_place_sync(const struct file_place *place)
 {
 	int fd = openat(place->folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
-		return errno == EACCES;
+		return false;
 
 	bool is_synced = fsync(fd) == 0 || errno == EINVAL;
 	close(fd);
@@ -242,6 +242,12 @@ struct path file_resolve(const char *path)
 	return place.path;
 }
 
+bool file_is_same_place(const char *first, const char *second)
+{
+	struct path resolved = file_resolve(first);
+	return strcmp(resolved.text, file_resolve(second).text) == 0;
+}
+
 enum err file_check_links(const char *path, struct complaint *complaint)
 {
 	struct file_place place;
@@ -250,6 +256,22 @@ enum err file_check_links(const char *path, struct complaint *complaint)
 
 	file_place_close(&place);
 	return ERR_OK;
+}
+
+enum err file_check_leftover(const char *path, struct complaint *complaint)
+{
+	struct file_place place;
+	if (!file_place_open(path, &place))
+		return file_check_links(path, complaint);
+
+	bool is_planted = place.exists && file_place_is_planted(&place);
+	file_place_close(&place);
+	if (!is_planted)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED,
+	                "%s is another user's file in a folder that all may write; use a folder "
+	                "of your own",
+	                path);
 }
 
 int file_open(const char *path, int flags, unsigned mode)
@@ -300,7 +322,7 @@ static bool make_one_folder(const char *path, unsigned mode, bool is_last)
 		/* place.folder is not the parent if the path ends in "/" or ".". */
 		struct path parent = path_join(place.name, "..");
 		if (set_folder(&place, openat(place.folder, parent.text, O_PATH | O_CLOEXEC)))
-			is_made = file_place_sync(&place) || errno == EROFS;
+			is_made = file_place_sync(&place) || errno == EROFS || errno == EACCES;
 		else
 			is_made = errno == EACCES;
 	}

@@ -39,17 +39,24 @@ void file_place_close(struct file_place *place);
 /* Returns true if another user has put the file into a folder like /tmp. */
 bool file_place_is_planted(const struct file_place *place);
 
-/* Syncs the folder. It is no error if the folder may not be read, or if its file system syncs no
- * folders. Returns false and sets errno on failure. */
+/* Syncs the folder. It is no error if its file system syncs no folders. Returns false and sets
+ * errno on failure, to EACCES if the folder may not be read. */
 bool file_place_sync(const struct file_place *place);
 
 /* Returns `path` without links. Use it in place of realpath(3) for a file that will be written. If
  * file_place_open fails, `path` is returned unchanged, so that the write reports the reason. */
 struct path file_resolve(const char *path);
 
+/* Returns true if a write to one path replaces the file of the other too. */
+bool file_is_same_place(const char *first, const char *second);
+
 /* Returns ERR_REFUSED if `path` has a link that may not be followed. A command calls it to fail
  * before its first change. */
 enum err file_check_links(const char *path, struct complaint *complaint);
+
+/* Like file_check_links, but also refuses a file that another user has put into a folder like /tmp.
+ * A command calls it before it takes a file for the one that its earlier run has left. */
+enum err file_check_leftover(const char *path, struct complaint *complaint);
 
 /* These work like open(2) with O_CLOEXEC and like chown(2), under the rule for links. file_open is
  * for output that is appended, or that may go to a pipe. */

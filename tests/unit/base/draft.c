@@ -159,6 +159,25 @@ static void user_who_cannot_keep_the_readers_fails_only_if_asked(void)
 	CHECK_EQUAL(read_status("file").st_mode, S_IFREG | 0600);
 }
 
+static void check_secret_becomes_private(unsigned mode, gid_t group)
+{
+	begin_case(mode);
+	CU_ASSERT_FATAL(chmod(".", 0777) == 0 && chown("file", 0, group) == 0);
+
+	CHECK_EQUAL(seteuid(OTHER_USER), 0);
+	CHECK_EQUAL(write_secret("file"), ERR_OK);
+	CHECK_EQUAL(seteuid(0), 0);
+
+	CHECK_EQUAL(read_status("file").st_mode, S_IFREG | 0600);
+}
+
+static void secret_that_cannot_stay_roots_is_for_its_writer_alone(void)
+{
+	NEED_ROOT();
+	check_secret_becomes_private(0640, getegid());
+	check_secret_becomes_private(0644, THIRD_USER);
+}
+
 /* ---- links */
 
 static void own_links_stay_and_their_target_is_written(void)
@@ -312,6 +331,29 @@ static void failed_write_leaves_the_old_file_and_no_draft(void)
 	CU_ASSERT_TRUE(path_is_absent(DRAFT));
 }
 
+static int file_system_sync_count;
+
+/* This replaces the function of the C library. */
+int syncfs(int fd)
+{
+	file_system_sync_count++;
+	return fsync(fd);
+}
+
+static void file_in_a_write_only_folder_is_synced(void)
+{
+	uid_t user = geteuid();
+	begin_case(0600);
+	CU_ASSERT_FATAL(chmod(".", 0333) == 0 && (user != 0 || seteuid(OTHER_USER) == 0));
+
+	file_system_sync_count = 0;
+	CHECK_EQUAL(write_secret("dropped"), ERR_OK);
+	CHECK_EQUAL(file_system_sync_count, 1);
+
+	CHECK_EQUAL(seteuid(user), 0);
+	CHECK_EQUAL(chmod(".", 0700), 0);
+}
+
 static void file_with_the_longest_name_can_be_written(void)
 {
 	char name[NAME_MAX + 1] = "";
@@ -333,6 +375,8 @@ TESTS_WITH("base: draft", set_up, tear_down, SAY(replaced_file_keeps_owner_group
            SAY(secret_inherits_no_access_for_all),
            SAY(other_user_collects_no_secret_in_a_shared_folder),
            SAY(user_who_cannot_keep_the_readers_fails_only_if_asked),
+           SAY(secret_that_cannot_stay_roots_is_for_its_writer_alone),
+           SAY(file_in_a_write_only_folder_is_synced),
            SAY(own_links_stay_and_their_target_is_written),
            SAY(root_follows_another_users_link_only_to_that_users_file),
            SAY(link_that_appears_after_the_check_redirects_nothing),

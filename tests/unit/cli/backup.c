@@ -380,6 +380,54 @@ static void partial_file_is_locked_and_no_link(void)
 	unlink(first.part);
 }
 
+#define PART_SUFFIX ".0123456789abcdef0123456789abcdef.part"
+
+static void check_part_stays_empty(const char *name)
+{
+	struct path path = path_join(folder, name);
+	struct path part = path_format("%s" PART_SUFFIX, path.text);
+	struct stat status = { .st_size = -1 };
+	fake_backups_reset();
+	CHECK_EQUAL(RUN("save", path.text), COMMAND_OK);
+	CU_ASSERT_TRUE(stat(part.text, &status) == 0 && status.st_size == 0);
+	CU_ASSERT_TRUE(stat(path.text, &status) == 0 && status.st_uid == geteuid());
+	CU_ASSERT_TRUE(unlink(part.text) == 0 && unlink(path.text) == 0);
+}
+
+static void partial_file_with_a_second_name_receives_no_backup(void)
+{
+	touch("second", "");
+	CHECK_EQUAL(link(in_folder("second"), in_folder("linked" PART_SUFFIX)), 0);
+	check_part_stays_empty("linked");
+	CHECK_EQUAL(unlink(in_folder("second")), 0);
+}
+
+static void partial_file_of_another_user_in_a_shared_folder_receives_no_backup(void)
+{
+	if (geteuid() != 0)
+		CHECK_SKIP("only root can give a file away");
+
+	CU_ASSERT_TRUE(mkdir(in_folder("shared"), 0) == 0 &&
+	               chmod(in_folder("shared"), 01777) == 0);
+	touch("shared/keys" PART_SUFFIX, "");
+	CHECK_EQUAL(chown(in_folder("shared/keys" PART_SUFFIX), 1234, 1234), 0);
+	check_part_stays_empty("shared/keys");
+	CHECK_EQUAL(rmdir(in_folder("shared")), 0);
+}
+
+static void backup_inherits_no_access_for_all_from_its_partial_file(void)
+{
+	struct stat status = { .st_mode = 0 };
+	fake_backups_reset();
+	touch("file" PART_SUFFIX, "");
+	CHECK_EQUAL(chmod(in_folder("file" PART_SUFFIX), 0644), 0);
+	unlink(file_name());
+
+	CHECK_EQUAL(RUN("save", file_name()), COMMAND_OK);
+	CHECK_EQUAL(stat(file_name(), &status), 0);
+	CHECK_EQUAL(status.st_mode, S_IFREG | 0600);
+}
+
 static void file_that_appears_during_the_backup_is_not_replaced(void)
 {
 	struct backup_file file;
@@ -509,6 +557,9 @@ TESTS_WITH("cli backup", start_nodes, stop_nodes, SAY(a_backup_is_saved_checked_
            SAY(thinning_and_rotation_remove_only_their_own_files),
            SAY(follower_refuses_a_cluster_that_reports_no_changes),
            SAY(partial_file_is_locked_and_no_link),
+           SAY(partial_file_with_a_second_name_receives_no_backup),
+           SAY(partial_file_of_another_user_in_a_shared_folder_receives_no_backup),
+           SAY(backup_inherits_no_access_for_all_from_its_partial_file),
            SAY(file_that_appears_during_the_backup_is_not_replaced),
            SAY(partial_file_with_holes_is_fetched_again),
            SAY(rotation_keeps_the_saved_file_and_backups_of_a_cluster_with_the_same_prefix))

@@ -2,10 +2,15 @@
  * node runs. */
 #include "tools/cli/certificate/changeover.h"
 #include "tools/cli/certificate/trust_view.h"
+#include "common/base/path.h"
 #include "common/pki/authority_change.h"
 #include "tests/check.h"
 #include "tests/support/certificates.h"
 #include <fcntl.h>
+#include <glob.h>
+#include <linux/magic.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 /* ---- the folder */
@@ -189,7 +194,86 @@ static void interrupted_addition_excludes_another_authority(void)
 	test_authority_destroy(other);
 }
 
-TESTS("cli: changeover", SAY(commands_can_be_repeated_after_a_kill_at_each_step),
+/* ---- a key behind a link */
+
+/* Only a folder with the name "memory" is on a tmpfs. Linked with --wrap. */
+typeof(statfs64) __wrap_statfs64;
+int __wrap_statfs64(const char *path, struct statfs64 *out)
+{
+	bool is_in_memory = strcmp(basename(path), "memory") == 0;
+	*out = (struct statfs64){ .f_type = is_in_memory ? TMPFS_MAGIC : EXT4_SUPER_MAGIC };
+	return 0;
+}
+
+/* Creates an authority whose key is in the folder `name`, and returns that folder. */
+static struct path create_linked_authority(const struct test_authority *folder, const char *name,
+                                           struct authority_files *files)
+{
+	struct authority first;
+	CHECK_EQUAL(authority_locate(test_authority_folder(folder), files, NULL), ERR_OK);
+	unlink(files->key);
+	CU_ASSERT_EQUAL_FATAL(authority_create(files, NULL, &first, NULL), ERR_OK);
+	authority_close(&first);
+
+	struct path safe = path_join(files->folder, name);
+	struct path key = path_join(safe.text, "key");
+	CU_ASSERT_FATAL(mkdir(safe.text, 0700) == 0 && rename(files->key, key.text) == 0 &&
+	                symlink(key.text, files->key) == 0);
+	return safe;
+}
+
+static size_t remove_files(const char *folder, const char *pattern)
+{
+	glob_t found = { .gl_pathc = 0 };
+	glob(path_join(folder, pattern).text, 0, NULL, &found);
+	size_t count = found.gl_pathc;
+	for (size_t i = 0; i < count; i++)
+		CHECK_EQUAL(unlink(found.gl_pathv[i]), 0);
+
+	globfree(&found);
+	return count;
+}
+
+static void new_key_does_not_follow_a_link_into_memory(void)
+{
+	struct test_authority *folder = test_authority_create();
+	struct authority_files files;
+	struct path memory = create_linked_authority(folder, "memory", &files);
+	CHECK_EQUAL(run_add(&files), ERR_OK);
+
+	CHECK_EQUAL(remove_files(memory.text, "*"), 1);
+	CHECK_EQUAL(rmdir(memory.text), 0);
+
+	struct authority now;
+	CU_ASSERT_EQUAL_FATAL(authority_open(&files, NULL, &now, NULL), ERR_OK);
+	CU_ASSERT_PTR_NOT_NULL(now.key);
+	authority_close(&now);
+	test_authority_destroy(folder);
+}
+
+static void undone_addition_keeps_the_link_to_its_key(void)
+{
+	struct test_authority *folder = test_authority_create();
+	struct authority_files files;
+	struct path safe = create_linked_authority(folder, "safe", &files);
+
+	struct changeover changeover;
+	pki_certificates *added = NULL;
+	CU_ASSERT_EQUAL_FATAL(changeover_open(&files, NULL, &changeover, NULL), ERR_OK);
+	CHECK_EQUAL(changeover_prepare(&changeover, NULL, &added, NULL), ERR_OK);
+	CHECK_EQUAL(changeover_remove(&changeover, added, NULL), ERR_OK);
+	pki_certificates_free(added);
+	changeover_close(&changeover);
+
+	CHECK_EQUAL(remove_files(files.folder, "withdrawn-*.key"), 1);
+	CHECK_EQUAL(remove_files(safe.text, "*"), 2);
+	CHECK_EQUAL(rmdir(safe.text), 0);
+	test_authority_destroy(folder);
+}
+
+TESTS("cli: changeover", SAY(new_key_does_not_follow_a_link_into_memory),
+      SAY(undone_addition_keeps_the_link_to_its_key),
+      SAY(commands_can_be_repeated_after_a_kill_at_each_step),
       SAY(node_is_renewed_only_if_another_member_has_it_as_not_revoked),
       SAY(change_replaces_no_key_and_takes_only_a_valid_authority),
       SAY(interrupted_addition_excludes_another_authority))

@@ -206,6 +206,22 @@ static void key_of_a_request_is_private_and_stays_until_its_certificate_comes(vo
 	CHECK_EQUAL(runner_read_mode("web/client-web.csr"), 0644);
 }
 
+static void request_is_not_made_for_a_key_that_another_user_has_planted(void)
+{
+	if (geteuid() != 0)
+		CHECK_SKIP("only root can give a file away");
+
+	begin_case();
+	CHECK_EQUAL(unlink("ca/authority.key"), 0);
+	CU_ASSERT_TRUE(mkdir("shared", 0) == 0 && chmod("shared", 01777) == 0);
+	runner_check(ISSUE "--output shared", 1, "--certificate FILE");
+	CHECK_EQUAL(unlink("shared/client-web.csr"), 0);
+
+	CHECK_EQUAL(chown("shared/client-web.key", 1234, 1234), 0);
+	runner_check(ISSUE "--output shared", 1, "another user's file");
+	CHECK_EQUAL(runner_read_mode("shared/client-web.csr"), -1);
+}
+
 /* ---- refusals */
 
 /* A draft of an interrupted run turns off the check that the certificate's place is free. */
@@ -325,6 +341,7 @@ TESTS_WITH("cli: issue", NULL, runner_leave_folder,
            SAY(certificate_has_a_new_key_and_serial_and_cannot_issue),
            SAY(given_certificate_must_fit_the_authority_the_identity_and_the_key),
            SAY(weak_or_exposed_key_is_refused),
+           SAY(request_is_not_made_for_a_key_that_another_user_has_planted),
            SAY(key_of_a_request_is_private_and_stays_until_its_certificate_comes),
            SAY(failed_rename_is_reported_and_leaves_no_settings), SAY(wrong_options_issue_nothing),
            SAY(sign_command_needs_valid_syntax_and_a_program),

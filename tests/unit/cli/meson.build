@@ -13,7 +13,7 @@ unit_programs += { 'cli-clock': { 'needs': [cli_fakes_dep, cli_dep, certificates
 unit_programs += { 'cli-checkup': { 'needs': [cli_checkup_dep, declare_dependency(sources: files('../status/cluster.c'))], 'files': ['checkup'] } }
 test('cli: backup_follow', executable('test-cli-backup_follow', 'backup_follow.c', include_directories: top, link_args: '-Wl,--wrap=fsync,--wrap=rename,--wrap=unlink',
   dependencies: [cli_fakes_dep, cli_dep, stepped_clock_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
-test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename,--wrap=renameat',
+test('cli: changeover', executable('test-cli-changeover', 'changeover.c', include_directories: top, link_args: '-Wl,--wrap=rename,--wrap=renameat,--wrap=statfs64',
   dependencies: [cli_dep, certificates_support_dep, cunit]), suite: ['unit', 'cli'], timeout: 300)
 test('cli: key_files', executable('test-cli-key_files', 'key_files.c', include_directories: top,
   link_args: '-Wl,--wrap=flock,--wrap=fchown,--wrap=getentropy,--wrap=fsetxattr,--wrap=renameat,--wrap=renameat2',

@@ -3,6 +3,7 @@
 #include "common/base/path.h"
 #include "common/base/text/format.h"
 #include "tools/cli/certificate/changeover.h"
+#include "tools/cli/certificate/renew_files.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/unit/cli/fake_renewal.h"
@@ -445,6 +446,21 @@ static void one_file_with_certificate_and_key_is_renewed(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(runner_read("web/both"), "PRIVATE KEY"));
 }
 
+static void certificate_alone_does_not_replace_a_file_with_its_key(void)
+{
+	begin_case();
+	runner_write(
+		"web/both",
+		path_format("%s%s", runner_read("web/web.key"), runner_read("web/web.pem")).text);
+	CU_ASSERT_TRUE(unlink("web/web.key") == 0 && symlink("both", "web/web.key") == 0);
+	CU_ASSERT_TRUE(unlink("web/web.pem") == 0 && symlink("both", "web/web.pem") == 0);
+
+	CHECK_EQUAL(renew_replace_files("web/web.pem", fake_renewal.authority.trusted,
+	                                "web/web.key", NULL, &(struct complaint){ "" }),
+	            ERR_CONFIG);
+	CU_ASSERT_PTR_NOT_NULL(strstr(runner_read("web/both"), "PRIVATE KEY"));
+}
+
 /* ---- obstacles */
 
 static void contested_request_from_an_older_node_is_neither_signed_nor_installed(void)
@@ -505,5 +521,6 @@ TESTS_WITH("cli: renewal", NULL, tear_down,
            SAY(key_that_is_given_by_hand_gets_a_successor_of_its_own),
            SAY(renewal_keeps_links_modes_and_the_span),
            SAY(one_file_with_certificate_and_key_is_renewed),
+           SAY(certificate_alone_does_not_replace_a_file_with_its_key),
            SAY(expired_answer_is_requested_again),
            SAY(answer_of_a_withdrawn_authority_is_requested_again))

@@ -31,6 +31,14 @@ bool backup_file_parse(const char *name, size_t *size, struct id *id)
 	return hex_parse(id->bytes, ID_SIZE, name + *size + 1);
 }
 
+bool backup_file_can_resume(const char *folder, const char *name)
+{
+	struct stat status;
+	struct path part = path_join(folder, name);
+	return lstat(part.text, &status) == 0 && status.st_nlink == 1 &&
+	       file_check_leftover(part.text, NULL) == ERR_OK;
+}
+
 static enum err name_part(struct backup_file *file, const struct id *id,
                           struct complaint *complaint)
 {
@@ -46,10 +54,12 @@ static bool find_unfinished(const struct backup_file *file, struct id *id)
 	const char *name = basename(file->target.text);
 	size_t size, expected = strlen(name);
 	bool found = false;
-	DIR *folder = opendir(path_parent(file->target.text).text);
+	struct path parent = path_parent(file->target.text);
+	DIR *folder = opendir(parent.text);
 	for (struct dirent *entry; folder && !found && (entry = readdir(folder));)
 		found = strncmp(entry->d_name, name, expected) == 0 &&
-		        backup_file_parse(entry->d_name, &size, id) && size == expected;
+		        backup_file_parse(entry->d_name, &size, id) && size == expected &&
+		        backup_file_can_resume(parent.text, entry->d_name);
 	if (folder)
 		closedir(folder);
 	return found;
@@ -85,6 +95,11 @@ static enum err take(struct backup_file *file, struct complaint *complaint)
 			file->path);
 	if (fstat(file->fd, &about) != 0 || lseek(file->fd, 0, SEEK_END) < 0)
 		return fail(file, "read the partial backup", complaint);
+
+	/* A file system such as FAT has one mode for all files. */
+	if (about.st_mode & S_IRWXO)
+		(void)fchmod(file->fd, 0600);
+
 	file->size = (uint64_t)about.st_size;
 	return ERR_OK;
 }

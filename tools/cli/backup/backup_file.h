@@ -74,3 +74,9 @@ void backup_file_discard(struct backup_file *file);
  * to the length of FILE, and `*id` to the backup's id.
  */
 bool backup_file_parse(const char *name, size_t *size, struct id *id);
+
+/*
+ * Returns false if the partial file `name` must not receive a backup: it has a second name, or
+ * another user has put it into a folder like /tmp.
+ */
+bool backup_file_can_resume(const char *folder, const char *name);

@@ -97,7 +97,8 @@ enum err backup_folder_next(const char *folder, const struct id *cluster, int64_
 	backup_name(soon, cluster, time_ms + RECENT_MS);
 	backup_name(old, cluster, time_ms - OLD_MS);
 	for (struct dirent *entry; (entry = readdir(list));) {
-		if (!find_unfinished(entry, cluster, unfinished))
+		if (!find_unfinished(entry, cluster, unfinished) ||
+		    !backup_file_can_resume(folder, entry->d_name))
 			continue;
 		if (strcmp(unfinished, recent) >= 0 && strcmp(unfinished, soon) <= 0)
 			memcpy(name, unfinished, sizeof name);

@@ -7,9 +7,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/magic.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -126,6 +128,13 @@ static enum err read_added(const struct changeover *changeover, const char *file
 	return ERR_OK;
 }
 
+static bool is_in_memory(const char *folder)
+{
+	struct statfs system;
+	return statfs(folder, &system) == 0 &&
+	       (system.f_type == TMPFS_MAGIC || system.f_type == RAMFS_MAGIC);
+}
+
 /* Keys change their names by renames, which move a link and leave its target. So if the present key
  * is behind a link, the next one gets a link to a new file in the same folder. */
 static bool link_next_key(const struct changeover *changeover, const struct file_place *present)
@@ -133,13 +142,21 @@ static bool link_next_key(const struct changeover *changeover, const struct file
 	struct path folder = path_parent(present->path.text);
 	struct path target = path_format("%s/authority-%lld.key", folder.text,
 	                                 (long long)clock_wall_ms());
-	if (access(folder.text, W_OK) == 0 && symlink(target.text, changeover->next.key) == 0)
-		return true;
 
-	if (errno != EEXIST)
+	/* A present key in memory is a temporary copy, but the new key will have no other. */
+	bool is_volatile = is_in_memory(folder.text) && !is_in_memory(changeover->present.folder);
+	if (!is_volatile && access(folder.text, W_OK) == 0 &&
+	    symlink(target.text, changeover->next.key) == 0) {
+		fprintf(stderr, "craton: the new key goes into %s, beside the present one\n",
+		        target.text);
+		return true;
+	}
+
+	const char *reason = is_volatile ? "a reboot would erase it there" : strerror(errno);
+	if (is_volatile || errno != EEXIST)
 		fprintf(stderr,
 		        "craton: warning: the new key goes into %s, and not beside %s: %s\n",
-		        changeover->present.folder, present->path.text, strerror(errno));
+		        changeover->present.folder, present->path.text, reason);
 	return false;
 }
 
@@ -279,6 +296,12 @@ enum changeover_step changeover_judge(const struct changeover *changeover, pki_c
 
 /* ---- removing */
 
+static bool is_link(const char *path)
+{
+	struct stat status;
+	return lstat(path, &status) == 0 && S_ISLNK(status.st_mode);
+}
+
 /* The key may be a company's only copy, so it is not deleted. */
 static enum err retire_key(const struct changeover *changeover, const char *path,
                            struct complaint *complaint)
@@ -294,8 +317,7 @@ static enum err retire_key(const struct changeover *changeover, const char *path
 		printf("The withdrawn authority's key is now %s; you may delete it.\n",
 		       retired.key);
 
-	struct stat status;
-	if (err == ERR_OK && lstat(retired.key, &status) == 0 && S_ISLNK(status.st_mode))
+	if (err == ERR_OK && is_link(retired.key))
 		printf("That is a link. The key itself is %s.\n", file_resolve(retired.key).text);
 	return err;
 }
@@ -317,10 +339,15 @@ static enum err drop_next(const struct changeover *changeover, const pki_certifi
 	bool is_removed = pki_certificates_read(changeover->next.certificates, &next, NULL) ==
 	                          ERR_OK &&
 	                  authority_list_has_all(removed, next);
-	enum err err = is_removed ? remove_file(changeover->next.key, complaint) : ERR_OK;
 	pki_certificates_free(next);
-	return is_removed && err == ERR_OK ? remove_file(changeover->next.certificates, complaint)
-	                                   : err;
+	if (!is_removed)
+		return ERR_OK;
+
+	/* Removing a link would leave its key behind unnoticed. */
+	enum err err = is_link(changeover->next.key)
+	                       ? retire_key(changeover, changeover->next.key, complaint)
+	                       : remove_file(changeover->next.key, complaint);
+	return err == ERR_OK ? remove_file(changeover->next.certificates, complaint) : err;
 }
 
 static enum err end_change(const struct changeover *changeover, const pki_certificates *left,

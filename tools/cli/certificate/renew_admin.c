@@ -32,6 +32,9 @@ static bool is_in_folder(const char *path, const char *folder)
 /* A command that was killed may have left the key that is now in use. */
 static enum err prepare_next_key(struct admin_job *task, struct complaint *complaint)
 {
+	if (file_check_leftover(task->next_file, complaint) != ERR_OK)
+		return ERR_CONFIG;
+
 	EVP_PKEY *present = task->job->view.own.key;
 	enum err err = pki_key_load(task->next_file, NULL, &task->key, complaint);
 	if (err != ERR_NOT_FOUND && (err != ERR_OK || EVP_PKEY_eq(task->key, present) != 1))
@@ -136,7 +139,7 @@ bool renew_admin_has_files(const struct trust_view *view)
 	const struct client_config *config = &view->admin->config;
 	return view->has_folder && is_in_folder(config->certificate_file, view->folder.folder) &&
 	       is_in_folder(config->key_file, view->folder.folder) &&
-	       strcmp(config->certificate_file, config->key_file) != 0;
+	       !file_is_same_place(config->certificate_file, config->key_file);
 }
 
 enum err renew_admin(struct renew_job *job, struct complaint *complaint)

@@ -114,7 +114,7 @@ static enum err install_answer(struct holder_renewal *holder, const Craton__Rene
 {
 	const struct holder_files *files = holder->files;
 	const EVP_PKEY *key = holder->next_key;
-	if (keeps_key(holder) && strcmp(files->certificate.text, files->key.text) != 0)
+	if (keeps_key(holder) && !file_is_same_place(files->certificate.text, files->key.text))
 		key = NULL;
 
 	enum err err = check_answer(holder, answer);
@@ -167,6 +167,9 @@ static enum err take_step(struct holder_renewal *holder, const Craton__Renewal *
 	if (renewal && renewal->is_contested)
 		return complain(holder->complaint, ERR_REFUSED, RENEWAL_CONTESTED_FORMAT,
 		                holder->name);
+
+	if (file_check_leftover(holder->next_file.text, holder->complaint) != ERR_OK)
+		return ERR_CONFIG;
 
 	enum err err = pki_key_load(locate_next_key(holder), NULL, &holder->next_key,
 	                            holder->complaint);

@@ -135,9 +135,10 @@ struct path output_locate(const struct issue_output *output, const char *name, c
 	return path_format("%s/%s%s", output->folder, name, suffix);
 }
 
-/* A mark shows that this identity's files in a folder are being replaced. One is an empty file, for
- * the time of the pair. Another is the draft of the settings, so it ends with the last rename. Up
- * to release 0.5.0, all drafts had such names. */
+/* A mark is a file that shows that this identity's files in a folder are being replaced.
+ * MARK_OF_PAIR is empty, and exists while the key and the certificate are replaced.
+ * MARK_OF_SETTINGS is the draft of the settings, so the last rename removes it. Up to release
+ * 0.5.0, all drafts had the names of marks. */
 enum { MARK_OF_PAIR = 1, MARK_OF_SETTINGS };
 
 static struct path locate_mark(const struct issue_output *output, size_t index)
@@ -182,12 +183,16 @@ static enum err check_free(const struct issue_output *output, const char *path,
 	if (S_ISDIR(status.st_mode))
 		return complain(complaint, ERR_CONFIG, "%s is a folder; choose another --output",
 		                path);
-	return output->may_replace
-	               ? ERR_OK
-	               : complain(
-				 complaint, ERR_CONFIG,
-				 "%s exists; add --force to replace it, or choose another --output",
-				 path);
+	if (output->may_replace)
+		return ERR_OK;
+
+	struct path owner = { "" };
+	if (geteuid() == 0 && status.st_uid != 0 && file_check_leftover(path, NULL) == ERR_OK)
+		owner = path_format(". It belongs to the user %u, who would also get the new file",
+		                    status.st_uid);
+	return complain(complaint, ERR_CONFIG,
+	                "%s exists; add --force to replace it, or choose another --output%s", path,
+	                owner.text);
 }
 
 /* The folder, or the nearest one above it that exists. */

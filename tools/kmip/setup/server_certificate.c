@@ -164,8 +164,7 @@ enum err kmip_setup_make_server_files(struct kmip_setup *setup)
 /* Release 0.5.0 kept a linked file as a second link to the same target. */
 static bool is_own_old_copy(const char *path)
 {
-	struct path old = file_resolve(path_format("%s.old", path).text);
-	return strcmp(old.text, file_resolve(path).text) == 0;
+	return file_is_same_place(path_format("%s.old", path).text, path);
 }
 
 static enum err replace_pair(const struct kmip_setup *setup, struct kmip_tls_pair *pair)

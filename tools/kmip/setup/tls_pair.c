@@ -139,7 +139,7 @@ enum err kmip_tls_pair_install(const struct kmip_setup *setup, const struct kmip
 		.key_file = pair->key_file,
 		.chain = pair->chain,
 		.key = pair->key,
-		.certificate_access = FILE_ACCESS(0644, FILE_TRY_OWNER),
+		.certificate_access = FILE_ACCESS(0644, FILE_KEEP_READERS),
 		.key_access = pair->access,
 	};
 	files.key_access.rule = keeps_access ? FILE_KEEP_READERS : FILE_RESET_ACCESS;

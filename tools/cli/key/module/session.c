@@ -86,7 +86,9 @@ static enum err log_in(struct key_session *session, const struct secret *pin,
 		.session = session->handle,
 		.user = CKU_USER,
 		.pin = pin,
-		.tries_both_forms = true,
+
+		/* A PIN in the options has the form that the slot has accepted. */
+		.tries_both_forms = !options->pin,
 	};
 	if (other_side_read(options).module)
 		login.accepted_pin = &session->pin;
