@@ -1,8 +1,9 @@
 /* libprime-pool.so, for LD_PRELOAD. Each new token of a cluster generates an RSA-4096 pair, and
- * RSA-2048 pairs for its survey. Searching for their primes costs more processor time than most
- * tests do. With this library SoftHSM takes them from files in the build folder instead: each pair
- * is another combination of two primes, so n primes give n(n-1)/2 different keys. Such keys work
- * like any other, and protect nothing. The survey also generates a DH group, and gets a fixed one.
+ * RSA-2048 pairs for its survey. A move of keys generates RSA-3072. Searching for their primes
+ * costs more processor time than most tests do. With this library SoftHSM takes them from files in
+ * the build folder instead: each pair is another combination of two primes, so n primes give
+ * n(n-1)/2 different keys. Such keys work like any other, and protect nothing. The survey also
+ * generates a DH group, and gets a fixed one.
  *
  * A running node still generates RSA-4096 and DH groups itself: tests use them as slow calls.
  * `scripts/soak matrices` and tests/package run without the pool. It takes no lock, because tests
@@ -34,7 +35,9 @@ __attribute__((constructor)) static void read_arguments(int count, char **argume
 	pools_slow_calls = strncmp(program_invocation_short_name, "test-", strlen("test-")) == 0;
 	for (int i = 1; i < count; i++)
 		pools_slow_calls |= strcmp(arguments[i], "domain") == 0 ||
+		                    strcmp(arguments[i], "init") == 0 ||
 		                    strcmp(arguments[i], "join") == 0 ||
+		                    strcmp(arguments[i], "create-spare") == 0 ||
 		                    strcmp(arguments[i], "probe") == 0;
 }
 
@@ -64,8 +67,9 @@ static BIGNUM *get_prime(int bits, long place)
 /* The counter file grows by one byte for each key. Negative: this process cannot use the pool. */
 static long take_key_number(int bits)
 {
-	int counter = open(bits == 4096 ? PRIME_POOL "-4096" : PRIME_POOL "-2048",
-	                   O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
+	char path[sizeof PRIME_POOL + 16];
+	snprintf(path, sizeof path, "%s-%d", PRIME_POOL, bits);
+	int counter = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 	if (counter < 0)
 		return -1;
 	long number = write(counter, "", 1) == 1 ? (long)lseek(counter, 0, SEEK_CUR) - 1 : -1;
@@ -94,7 +98,7 @@ static void assemble_key(RSA *rsa, const BIGNUM *e, BIGNUM *p, BIGNUM *q)
 __attribute__((visibility("default"))) int RSA_generate_key_ex(RSA *rsa, int bits, BIGNUM *e,
                                                                BN_GENCB *cb)
 {
-	bool is_pooled = (bits == 2048 || (bits == 4096 && pools_slow_calls)) &&
+	bool is_pooled = (bits == 2048 || bits == 3072 || (bits == 4096 && pools_slow_calls)) &&
 	                 BN_is_word(e, RSA_F4);
 	long low = is_pooled ? take_key_number(bits) : -1, high = 1;
 	if (low < 0)
