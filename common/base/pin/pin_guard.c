@@ -19,7 +19,7 @@
 	"the PIN is wrong%s: it was refused before, and is not sent again so that it does not " \
 	"lock. Correct the PIN"
 
-/* The PIN's hash has no salt, because each record of one PIN would then reveal another byte. */
+/* The PIN's hash has no salt. With a salt, each record of one PIN would reveal another byte. */
 static struct path locate_record(const struct pin_guard *guard)
 {
 	if (!guard->folder)
@@ -79,7 +79,7 @@ static enum err check_pin(const struct pin_guard *guard, struct complaint *compl
 /* ---- the lock */
 
 /* Returns the locked file, or -1. Another user's file is not used, because that user could hold the
- * lock for ever. A login goes on without the lock. */
+ * lock for ever. After -1, the login goes on without the lock. */
 static int take_lock(const char *folder)
 {
 	struct path path = path_join(folder, LOCK_NAME);

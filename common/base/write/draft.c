@@ -165,7 +165,8 @@ bool file_draft_commit(struct file_draft *draft)
 	if (!draft->is_committed)
 		return false;
 
-	/* A folder that may only be written is synced with its whole file system. */
+	/* A folder without read permission cannot be opened for fsync, so its whole file system is
+	 * synced. */
 	return file_place_sync(&draft->place) || (errno == EACCES && syncfs(draft->fd) == 0);
 }
 

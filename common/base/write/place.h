@@ -55,7 +55,7 @@ bool file_is_same_place(const char *first, const char *second);
 enum err file_check_links(const char *path, struct complaint *complaint);
 
 /* Like file_check_links, but also refuses a file that another user has put into a folder like /tmp.
- * A command calls it before it takes a file for the one that its earlier run has left. */
+ * A command calls it before it reuses a file from an earlier run. */
 enum err file_check_leftover(const char *path, struct complaint *complaint);
 
 /* These work like open(2) with O_CLOEXEC and like chown(2), under the rule for links. file_open is

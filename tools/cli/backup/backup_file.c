@@ -96,7 +96,8 @@ static enum err take(struct backup_file *file, struct complaint *complaint)
 	if (fstat(file->fd, &about) != 0 || lseek(file->fd, 0, SEEK_END) < 0)
 		return fail(file, "read the partial backup", complaint);
 
-	/* A file system such as FAT has one mode for all files. */
+	/* Close a resumed file to other users. A failure is ignored, because FAT has one mode for
+	 * all files. */
 	if (about.st_mode & S_IRWXO)
 		(void)fchmod(file->fd, 0600);
 

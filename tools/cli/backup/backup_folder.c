@@ -97,10 +97,11 @@ enum err backup_folder_next(const char *folder, const struct id *cluster, int64_
 	backup_name(soon, cluster, time_ms + RECENT_MS);
 	backup_name(old, cluster, time_ms - OLD_MS);
 	for (struct dirent *entry; (entry = readdir(list));) {
-		if (!find_unfinished(entry, cluster, unfinished) ||
-		    !backup_file_can_resume(folder, entry->d_name))
+		if (!find_unfinished(entry, cluster, unfinished))
 			continue;
-		if (strcmp(unfinished, recent) >= 0 && strcmp(unfinished, soon) <= 0)
+
+		bool is_recent = strcmp(unfinished, recent) >= 0 && strcmp(unfinished, soon) <= 0;
+		if (is_recent && backup_file_can_resume(folder, entry->d_name))
 			memcpy(name, unfinished, sizeof name);
 		else if (strcmp(unfinished, old) < 0)
 			unlinkat(dirfd(list), entry->d_name, 0);

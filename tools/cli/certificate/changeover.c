@@ -143,7 +143,8 @@ static bool link_next_key(const struct changeover *changeover, const struct file
 	struct path target = path_format("%s/authority-%lld.key", folder.text,
 	                                 (long long)clock_wall_ms());
 
-	/* A present key in memory is a temporary copy, but the new key will have no other. */
+	/* A key in memory is a temporary copy of a stored one. The new key would be the only copy,
+	 * and a reboot would erase it. */
 	bool is_volatile = is_in_memory(folder.text) && !is_in_memory(changeover->present.folder);
 	if (!is_volatile && access(folder.text, W_OK) == 0 &&
 	    symlink(target.text, changeover->next.key) == 0) {
@@ -344,7 +345,7 @@ static enum err drop_next(const struct changeover *changeover, const pki_certifi
 		return ERR_OK;
 
 	/* Removing a link would leave its key behind unnoticed. */
-	enum err err = is_link(changeover->next.key)
+	enum err err = is_link(changeover->next.key) && !path_is_absent(changeover->next.key)
 	                       ? retire_key(changeover, changeover->next.key, complaint)
 	                       : remove_file(changeover->next.key, complaint);
 	return err == ERR_OK ? remove_file(changeover->next.certificates, complaint) : err;

@@ -187,7 +187,9 @@ static enum err check_free(const struct issue_output *output, const char *path,
 		return ERR_OK;
 
 	struct path owner = { "" };
-	if (geteuid() == 0 && status.st_uid != 0 && file_check_leftover(path, NULL) == ERR_OK)
+	bool keeps_owner = geteuid() == 0 && !output->user &&
+	                   file_check_leftover(path, NULL) == ERR_OK;
+	if (keeps_owner && stat(path, &status) == 0 && status.st_uid != 0)
 		owner = path_format(". It belongs to the user %u, who would also get the new file",
 		                    status.st_uid);
 	return complain(complaint, ERR_CONFIG,

@@ -38,6 +38,8 @@ static enum err save_key(const struct kmip_setup *setup, const struct kmip_tls_p
 /* The key is written first, so a certificate without its key is never the result of a kill. */
 static enum err provide_key(const struct kmip_setup *setup, struct kmip_tls_pair *pair)
 {
+	if (file_check_leftover(pair->key_file, setup->complaint) != ERR_OK)
+		return ERR_CONFIG;
 	if (!path_is_absent(pair->key_file) || !path_is_absent(pair->certificate_file))
 		return pki_key_load(pair->key_file, NULL, &pair->key, setup->complaint);
 
@@ -139,7 +141,7 @@ enum err kmip_tls_pair_install(const struct kmip_setup *setup, const struct kmip
 		.key_file = pair->key_file,
 		.chain = pair->chain,
 		.key = pair->key,
-		.certificate_access = FILE_ACCESS(0644, FILE_KEEP_READERS),
+		.certificate_access = FILE_ACCESS(0644, FILE_TRY_OWNER),
 		.key_access = pair->access,
 	};
 	files.key_access.rule = keeps_access ? FILE_KEEP_READERS : FILE_RESET_ACCESS;
