@@ -30,5 +30,5 @@ foreach name : power_procedures
 endforeach
 foreach name, run : power_runs
   test('power: ' + name, find_program('daemons'), args: run[1], suite: ['power'] + run[0], timeout: run[0] == ['soak'] ? 3600 : 600, priority: 50,
-    depends: [fault_disk, fault_power, keys_program, craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
+    depends: [fault_disk, fault_power, keys_program, prime_pool, craton, cratond, craton_pkcs11], env: pooled_env)
 endforeach

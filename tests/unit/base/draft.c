@@ -159,6 +159,19 @@ static void user_who_cannot_keep_the_readers_fails_only_if_asked(void)
 	CHECK_EQUAL(read_status("file").st_mode, S_IFREG | 0600);
 }
 
+static void public_file_that_loses_its_group_stays_readable(void)
+{
+	NEED_ROOT();
+	begin_case(0660);
+	CU_ASSERT_FATAL(chmod(".", 0777) == 0 && chown("file", THIRD_USER, THIRD_USER) == 0);
+
+	CHECK_EQUAL(seteuid(OTHER_USER), 0);
+	CHECK_EQUAL(file_write("file", "", 0, 0644), ERR_OK);
+	CHECK_EQUAL(seteuid(0), 0);
+
+	CHECK_EQUAL(read_status("file").st_mode, S_IFREG | 0644);
+}
+
 static void check_secret_becomes_private(unsigned mode, gid_t group)
 {
 	begin_case(mode);
@@ -375,6 +388,7 @@ TESTS_WITH("base: draft", set_up, tear_down, SAY(replaced_file_keeps_owner_group
            SAY(secret_inherits_no_access_for_all),
            SAY(other_user_collects_no_secret_in_a_shared_folder),
            SAY(user_who_cannot_keep_the_readers_fails_only_if_asked),
+           SAY(public_file_that_loses_its_group_stays_readable),
            SAY(secret_that_cannot_stay_roots_is_for_its_writer_alone),
            SAY(file_in_a_write_only_folder_is_synced),
            SAY(own_links_stay_and_their_target_is_written),
