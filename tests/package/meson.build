@@ -30,6 +30,9 @@ foreach name, about : host_tests
   test('package: ' + name, find_program(about[0]), args: about[1], suite: about[2], timeout: 900, priority: 60,
     depends: [craton, cratond, craton_kmip, craton_pkcs11, teller_program], env: package_environment + ('soak' in about[2] ? [] : ['LOAD_PAUSE_MS=5']))
 endforeach
+usb_probe = executable('usb-probe', 'usb_probe.c', dependencies: [unoptimised, dependency('dl')])
+test('package: usb', find_program('usb'), suite: ['devices', 'integration'], timeout: 900, priority: 60,
+  depends: [craton, cratond, craton_kmip, craton_pkcs11, usb_probe], env: package_environment)
 test('package: clean builds on Debian 12 and 13', find_program('release'), suite: ['package', 'soak'], timeout: 7200, is_parallel: false)
 test('package: two builds give the same bytes', find_program('reproducible'), suite: ['package', 'soak'], timeout: 3600, is_parallel: false)
 if has_portable

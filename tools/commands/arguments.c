@@ -16,7 +16,7 @@
 #define FINDS_SETTINGS "offer offers withdraw token"
 #define TOKEN_OPTIONS \
 	"module token softhsm no-copying pin-file so-pin-file level environment init-arguments " \
-	"set allow"
+	"set allow allow-usb"
 
 /* The options that a command ignores with a warning, although they are not its own. */
 static const struct {

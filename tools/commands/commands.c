@@ -161,6 +161,8 @@ static const struct option option_rows[] = {
 	     "without it"),
 	LIST(setup.allow, "allow", "FILE",
 	     "let the service use this device, or write to this folder; may be repeated"),
+	LIST(setup.allow_usb, "allow-usb", "VENDOR:PRODUCT",
+	     "let the service use this USB device; may be repeated; none takes it back"),
 	ROW(setup.resident_module, "resident-module", "FILE",
 	    "the module of a second token whose keys stay in it; for a TPM or a smart card"),
 	ROW(setup.resident_token, "resident-token", "LABEL",
@@ -252,7 +254,7 @@ static const struct option option_rows[] = {
 
 #define SETUP \
 	"name address module token softhsm pin-file so-pin-file level environment init-arguments " \
-	"no-copying set allow listen port client-port http-port dir " \
+	"no-copying set allow allow-usb listen port client-port http-port dir " \
 	"authority-file certificate key passphrase-file " RESIDENT_OPTIONS
 #define REPEATABLE \
 	"Asks on the terminal for what is missing. If the command is interrupted, run it again " \

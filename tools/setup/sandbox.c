@@ -173,8 +173,13 @@ void sandbox_allow_paths(const struct setup *setup, struct buf *text)
 		allow_kmdata(setup, text);
 	if (setup_has_module(setup, TPM_MODULE))
 		allow_path(text, sandbox_find_tpm_store(setup));
-	for (size_t i = 0; i < SETUP_DEVICES_MAX; i++)
+	for (size_t i = 0; i < SETUP_DEVICES_MAX; i++) {
 		allow_path(text, setup->devices[i]);
+		if (is_below(setup->devices[i], "/dev/bus/usb") && !setup->options->allow_usb.count)
+			fprintf(stderr,
+			        "cratond: warning: the module uses a USB device, for which the "
+			        "service needs --allow-usb VENDOR:PRODUCT\n");
+	}
 	for (size_t i = 0; i < setup->options->allow.count; i++)
 		allow_path(text, setup->options->allow.values[i]);
 }

@@ -38,6 +38,15 @@ static bool run_systemctl(const struct setup *setup, const char *verb)
 	return child_wait(start_systemctl(setup, verb)).status == 0;
 }
 
+enum err setup_reload_units(struct setup *setup)
+{
+	if (run_systemctl(setup, "daemon-reload"))
+		return ERR_OK;
+	return complain(&setup->complaint, ERR_IO,
+	                "`systemctl daemon-reload` failed; correct the cause, and run this "
+	                "command again");
+}
+
 /* ---- the background */
 
 static struct path locate_log(const struct setup *setup)
@@ -132,7 +141,7 @@ static enum err report_failure(struct setup *setup)
 	                "%s did not start; correct the cause, and run this command again. The "
 	                "service sees no devices and "
 	                "writes only to its own folders: if the token's module needs more, add "
-	                "--allow DEVICE or --allow FOLDER",
+	                "--allow DEVICE or --allow FOLDER, or --allow-usb VENDOR:PRODUCT",
 	                unit.text);
 }
 
@@ -183,11 +192,9 @@ static enum err start_service(struct setup *setup)
 {
 	struct path unit = name_unit(setup);
 	fprintf(stderr, "Starting %s.\n", unit.text);
-	if (!run_systemctl(setup, "daemon-reload"))
-		return complain(&setup->complaint, ERR_IO,
-		                "`systemctl daemon-reload` failed; correct the cause, and run this "
-		                "command again");
-	enum err err = await_serving(setup, start_systemctl(setup, "restart"));
+	enum err err = setup_reload_units(setup);
+	if (err == ERR_OK)
+		err = await_serving(setup, start_systemctl(setup, "restart"));
 	if (err == ERR_OK && !run_systemctl(setup, "enable"))
 		return complain(&setup->complaint, ERR_IO,
 		                "`systemctl enable %s` failed; correct the cause, and run this "

@@ -120,13 +120,19 @@ static enum err refuse_settings(struct setup *setup)
 	                setup->name, setup->folder.text);
 }
 
+static bool has_changed_files(const struct setup *setup)
+{
+	return setup->has_changed_softhsm || setup->has_changed_usb;
+}
+
 static enum err report_finished(struct setup *setup)
 {
 	const char *option = setup_compare_settings(setup);
 	if (setup_is_member(setup) && setup_needs_move(setup))
-		return run_steps(
-			setup, (setup_step *const[]){ setup_begin_move, setup_forbid_copying,
-		                                      setup_start_node, setup_finish_move, NULL });
+		return run_steps(setup,
+		                 (setup_step *const[]){ setup_begin_move, setup_forbid_copying,
+		                                        setup_allow_usb, setup_start_node,
+		                                        setup_finish_move, NULL });
 	if (setup->options->is_new_domain && !setup_is_running(setup))
 		return complain(
 			&setup->complaint, ERR_CONFIG,
@@ -141,11 +147,13 @@ static enum err report_finished(struct setup *setup)
 		                setup->name, option, setup->file.text);
 
 	enum err err = setup_forbid_copying(setup);
+	if (err == ERR_OK)
+		err = setup_allow_usb(setup);
 	if (err != ERR_OK)
 		return err;
 
 	printf("%s is set up already, in %s; nothing %swas changed.\n", setup->name,
-	       setup->folder.text, setup->has_changed_softhsm ? "else " : "");
+	       setup->folder.text, has_changed_files(setup) ? "else " : "");
 	if (setup->options->keep_destroyed)
 		printf("--keep-destroyed was not applied; use `craton cluster set keep-destroyed "
 		       "%s`.\n",
@@ -452,10 +460,15 @@ static void print_result(const struct setup *setup)
 
 static int set_up_node(struct setup *setup, setup_enrol *enrol)
 {
-	static setup_step *const examine[] = { check_grace,     setup_take_token_settings,
-		                               setup_find_host, setup_begin_again,
-		                               examine_host,    NULL };
-	static setup_step *const prepare[] = { stop_starting_node, prepare_node, NULL };
+	static setup_step *const examine[] = { check_grace,
+		                               setup_check_usb,
+		                               setup_take_token_settings,
+		                               setup_find_host,
+		                               setup_begin_again,
+		                               examine_host,
+		                               NULL };
+	static setup_step *const prepare[] = { stop_starting_node, setup_allow_usb, prepare_node,
+		                               NULL };
 	static setup_step *const start[] = {
 		setup_read_settings,       setup_start_node, setup_finish_move, setup_note_cluster,
 		setup_record_certificates, set_grace,        setup_finish,      NULL,
@@ -524,7 +537,7 @@ int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
 	json_put_bool(json_result(), "changed",
-	              !setup.is_finished || setup.is_moving || setup.has_changed_softhsm);
+	              !setup.is_finished || setup.is_moving || has_changed_files(&setup));
 	if (setup.is_init && *setup.authority_files.folder)
 		json_put_text(json_result(), "authority", setup.authority_files.folder);
 	if (setup.config.file)

@@ -18,6 +18,9 @@ struct setup_options {
 	/* The values of the repeatable options --environment, --allow and --set. */
 	struct option_list environment, allow, settings;
 
+	/* The values of --allow-usb: VENDOR:PRODUCT for each device, or only "none". */
+	struct option_list allow_usb;
+
 	/* The options that name the node's second token. */
 	const char *resident_module, *resident_token, *resident_pin_file;
 	struct option_list resident_environment;

@@ -138,6 +138,9 @@ struct setup {
 	/* True if --no-copying has changed the softhsm2.conf of an earlier run. */
 	bool has_changed_softhsm;
 
+	/* True if --allow-usb has written or removed a file. */
+	bool has_changed_usb;
+
 	/* The path of the token's PKCS#11 module. */
 	struct path module;
 
@@ -657,6 +660,20 @@ void sandbox_allow_paths(const struct setup *setup, struct buf *text);
  * contents of a systemd drop-in file. Lines that `text` has already are not repeated. */
 void sandbox_add_path(struct buf *text, const char *path, bool is_device);
 
+/* ---- usb.c: the USB devices that the node may open */
+
+/* Checks the form of the values of --allow-usb. Returns ERR_CONFIG for a wrong one. */
+enum err setup_check_usb(struct setup *setup);
+
+/* Lets the node open exactly the USB devices that --allow-usb names, in place of those of an
+ * earlier run. Does nothing without that option, and only warns with --dir. Call it before the
+ * module is first loaded as the user craton. */
+enum err setup_allow_usb(struct setup *setup);
+
+/* Writes or removes the udev rules, and under systemd the unit's drop-in. `folder` stands for /etc.
+ * Sets `has_changed_usb` if a file has changed. */
+enum err usb_write_files(struct setup *setup, const char *folder);
+
 /* ---- requests.c: requests to the new node, over its Unix socket */
 
 /* The stages of a node's start. The node does not accept connections yet (SILENT), or it accepts
@@ -689,6 +706,9 @@ enum err setup_record_address(struct setup *setup, const char *address);
 enum err setup_set_cluster(struct setup *setup, const char *name, const char *value);
 
 /* ---- service.c: starting and stopping the node */
+
+/* Has systemd read its units and their drop-ins again. Returns ERR_IO if that fails. */
+enum err setup_reload_units(struct setup *setup);
 
 /* Returns true if the node answers on its socket, runs in the background, or is an active systemd
  * service. */

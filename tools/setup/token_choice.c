@@ -217,6 +217,11 @@ static enum err advise_access(struct setup *setup, enum err err, const char *lab
 		        "The user craton must be able to write to the module's store: chown -R "
 		        "craton %s\n",
 		        shell_word_quote(sandbox_find_tpm_store(setup)).text);
+	if (setup_has_module(setup, "yubihsm_pkcs11.so") && !setup->options->allow_usb.count)
+		fprintf(stderr, "Without its connector, a YubiHSM needs --allow-usb 1050:0030.\n");
+	if (setup_has_module(setup, "opensc-pkcs11.so") || setup_has_module(setup, "libykcs11.so"))
+		fprintf(stderr, "pcscd must run, and polkit must let the user craton use it; see "
+		                "tokens.md.\n");
 	return complain(&setup->complaint, err,
 	                "the module ran as the service does: as the user craton, without this "
 	                "shell's variables. If it needs a "

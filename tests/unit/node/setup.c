@@ -335,6 +335,77 @@ static void drop_in_quotes_each_path_once(void)
 	buf_finish(&text);
 }
 
+static enum err check_usb(const char *first, const char *second)
+{
+	options.allow_usb = (struct option_list){ .values = { first, second },
+		                                  .count = second ? 2 : 1 };
+	return setup_check_usb(&setup);
+}
+
+static void usb_id_has_two_numbers_of_four_digits(void)
+{
+	static const char *const wrong[] = { "",
+		                             "1050",
+		                             "1050:",
+		                             "1050:030",
+		                             "1050:00300",
+		                             "105:00030",
+		                             "1050-0030",
+		                             "1050:003g",
+		                             "1050:*",
+		                             "1050:0030\n",
+		                             "/dev/bus/usb/001/002" };
+	begin_setup(NULL);
+	for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
+		CHECK_EQUAL(check_usb("1050:0030", wrong[i]), ERR_CONFIG);
+
+	CHECK_EQUAL(check_usb("none", "1050:0030"), ERR_CONFIG);
+	CHECK_EQUAL(check_usb("1050:0030", "20A0:42b2"), ERR_OK);
+	CHECK_EQUAL(check_usb("none", NULL), ERR_OK);
+}
+
+/* Returns true if a file has changed. */
+static bool write_usb_files(const char *first, const char *second)
+{
+	setup.has_changed_usb = false;
+	CHECK_EQUAL(check_usb(first, second), ERR_OK);
+	CHECK_EQUAL(usb_write_files(&setup, folder), ERR_OK);
+	return setup.has_changed_usb;
+}
+
+static bool has_text(struct path file, const char *part)
+{
+	struct buf text;
+	buf_init(&text, 4096);
+	bool is_found = file_read(file.text, &text) == ERR_OK &&
+	                memmem(text.data, text.size, part, strlen(part));
+	buf_finish(&text);
+	return is_found;
+}
+
+static void usb_files_follow_the_latest_list(void)
+{
+	struct path rules = path_format("%s/udev/rules.d/99-cratond-a.rules", folder);
+	struct path drop_in = path_format("%s/systemd/system/cratond@a.service.d/usb.conf", folder);
+	begin_setup(NULL);
+	CU_ASSERT_TRUE(write_usb_files("1050:0030", NULL));
+	CU_ASSERT_FALSE(path_exists(drop_in));
+
+	setup.has_systemd = true;
+	CU_ASSERT_TRUE(write_usb_files("1050:0030", "20A0:42B2"));
+	CU_ASSERT_FALSE(write_usb_files("1050:0030", "20a0:42b2"));
+	CU_ASSERT_TRUE(has_text(drop_in, "\nDeviceAllow=char-usb_device rw\n"));
+	CU_ASSERT_TRUE(has_text(
+		rules, "ATTR{idVendor}==\"20a0\", ATTR{idProduct}==\"42b2\", OWNER=\"craton\"\n"));
+
+	CU_ASSERT_TRUE(write_usb_files("20a0:42b2", NULL));
+	CU_ASSERT_FALSE(has_text(rules, "1050"));
+
+	CU_ASSERT_TRUE(write_usb_files("none", NULL));
+	CU_ASSERT_FALSE(path_exists(rules) || path_exists(drop_in));
+	CU_ASSERT_FALSE(write_usb_files("none", NULL));
+}
+
 static void drop_in_opens_kmdata_only_for_nshield(void)
 {
 	struct buf text;
@@ -447,6 +518,7 @@ TESTS_WITH("node/setup", set_up, tear_down,
            SAY(removing_the_founder_keeps_the_operators_edits),
            SAY(modules_of_p11_kit_are_listed_once_without_cratons_own),
            SAY(drop_in_quotes_each_path_once), SAY(drop_in_opens_kmdata_only_for_nshield),
-           SAY(drop_in_opens_the_store_of_a_tpm),
+           SAY(drop_in_opens_the_store_of_a_tpm), SAY(usb_id_has_two_numbers_of_four_digits),
+           SAY(usb_files_follow_the_latest_list),
            SAY(socket_that_the_service_cannot_see_is_refused),
            SAY(softhsm_conf_that_the_service_cannot_see_is_refused))
