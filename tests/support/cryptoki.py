@@ -12,7 +12,8 @@ FUNCTIONS = {"Initialize": 0, "Finalize": 1, "GetSlotList": 4, "GetTokenInfo": 6
              "GetMechanismInfo": 8, "InitToken": 9, "CloseAllSessions": 14,
              "CopyObject": 21, "SetAttributeValue": 25, "EncryptUpdate": 31, "EncryptFinal": 32, "DecryptInit": 33, "Decrypt": 34, "DeriveKey": 62,
              "DecryptUpdate": 35, "DecryptFinal": 36, "DigestInit": 37, "Digest": 38, "DigestUpdate": 39, "DigestFinal": 41, "GenerateKey": 58,
-             "GenerateRandom": 64, "SetPIN": 11}
+             "GenerateRandom": 64, "SetPIN": 11, "GetMechanismList": 7, "CloseSession": 13,
+             "SignRecoverInit": 46, "SignRecover": 47, "VerifyRecoverInit": 52, "VerifyRecover": 53}
 # A template is a dictionary with these names.
 ATTRIBUTES = {"object_class": 0x0, "token": 0x1, "private": 0x2, "label": 0x3, "value": 0x11, "key_type": 0x100, "sensitive": 0x103, "encrypt": 0x104,
               "wrap": 0x106, "unwrap": 0x107, "sign": 0x108, "verify": 0x10a, "public_key_info": 0x129, "value_len": 0x161, "extractable": 0x162,
