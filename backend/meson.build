@@ -8,7 +8,7 @@
 backend_token_deps = [token_access_dep, wire_dep, craton_pb_dep, p11kit, crypto, threads]
 backend_token_lib = static_library('backend-token',
   'token/adapt.c', 'token/answer.c', 'token/background.c', 'token/identity.c', 'token/key_source.c', 'token/known_key.c', 'token/marker.c', 'token/module.c', 'token/new_keys.c', 'token/offered.c', 'token/pool_size.c', 'token/records.c', 'token/share.c', 'token/token.c', 'token/token_pool.c', 'token/token_watch.c', 'token/traits.c', 'token/unwrap.c',
-  'token/known_mac.c', 'token/pause.c', 'token/provision.c', 'token/softhsm_files.c',
+  'token/known_mac.c', 'token/pause.c', 'token/provision.c', 'token/recovery.c', 'token/softhsm_files.c',
   include_directories: top, dependencies: backend_token_deps)
 backend_token_dep = declare_dependency(link_with: backend_token_lib, include_directories: top, dependencies: backend_token_deps)
 # The keys that tokens share, and how a token gets them.
@@ -37,7 +37,7 @@ backend_worker_dep = declare_dependency(link_with: backend_worker_lib, include_d
 # A second token, whose module runs in a child process.
 backend_second_deps = [backend_key_dep, backend_worker_dep]
 backend_second_lib = static_library('backend-second',
-  'second/channel.c', 'second/channel_pool.c', 'second/child.c', 'second/child_session.c',
+  'second/channel.c', 'second/channel_pool.c', 'second/child.c', 'second/child_login.c', 'second/child_session.c',
   'second/environment.c', 'second/login_record.c', 'second/protocol.c', 'second/second_token.c',
   'second/sign_ahead.c', 'second/source.c', 'second/supervision.c', 'second/tpm_keys.c', 'second/tpm_store.c',
   include_directories: top, dependencies: backend_second_deps)

@@ -21,6 +21,11 @@ void restart_prepare(char **argv)
 	pthread_sigmask(SIG_SETMASK, NULL, &mask);
 }
 
+bool restart_is_prepared(void)
+{
+	return arguments != NULL;
+}
+
 /* By its name where it still has that, so that tools show it under it; a program that was replaced or removed meanwhile is still at hand. */
 static void run_again(void)
 {

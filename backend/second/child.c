@@ -3,10 +3,8 @@
 #include "backend/second/child_session.h"
 #include "backend/second/protocol.h"
 #include "backend/second/second_private.h"
-#include "backend/token/answer.h"
 #include "backend/worker/worker.h"
 #include <fcntl.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -61,36 +59,13 @@ static enum err open_token(struct child_process *child, struct cursor request,
 	return ERR_OK;
 }
 
-static void judge_login(enum pin_verdict verdict, CK_RV rv, struct child_step *step)
+static void keep_pin(struct child_token *token, struct secret *pin)
 {
-	if (verdict == PIN_ACCEPTED) {
-		step->login = LOGIN_OUTCOME_ACCEPTED;
-	} else if (rv == CKR_PIN_LOCKED) {
-		step->login = LOGIN_OUTCOME_LOCKED;
-		step->err = complain(&step->complaint, ERR_CONFIG,
-		                     "the second token's user PIN is locked; unlock it with the "
-		                     "token's own tool");
-	} else if (verdict != PIN_UNCHECKED) {
-		step->login = LOGIN_OUTCOME_REFUSED;
-		step->err = ERR_CONFIG;
-	} else if (rv != CKR_USER_ALREADY_LOGGED_IN) {
-		step->err = ERR_TOKEN;
-		if (!answer_is_transient(rv) && rv != CKR_USER_PIN_NOT_INITIALIZED)
-			step->login = LOGIN_OUTCOME_UNKNOWN;
-	}
-}
-
-/* A kill during a login can cost the token, because SoftHSM rewrites the token's file then. So a
- * login is the only call that may finish after the node has ended. */
-static void send_pin(struct child_process *child, const struct secret *pin, struct child_step *step)
-{
-	CK_RV rv;
-	worker_outlive_supervisor();
-	enum pin_verdict verdict = module_try_pin(&child->token.module, child->sessions[0].handle,
-	                                          pin, &rv, &step->complaint);
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-
-	judge_login(verdict, rv, step);
+	token->is_tpm = pin && *token->store.path;
+	if (token->is_tpm)
+		token->tpm_keys.pin = pin;
+	else
+		token->login.pin = pin;
 }
 
 static void log_in(struct child_process *child, struct cursor request, struct child_step *step)
@@ -103,17 +78,19 @@ static void log_in(struct child_process *child, struct cursor request, struct ch
 		step->err = complain(&step->complaint, ERR_NO_MEMORY,
 		                     "no memory for the second token's PIN");
 	else if (pin || (flags & CKF_PROTECTED_AUTHENTICATION_PATH))
-		send_pin(child, pin, step);
+		child_login_send(&child->token.module, child->sessions[0].handle, pin, step);
 	else if (flags & CKF_LOGIN_REQUIRED)
 		step->err = complain(&step->complaint, ERR_CONFIG,
 		                     "the second token needs a PIN; set pin_file in [resident]");
 
-	child->token.is_tpm = pin && step->login == LOGIN_OUTCOME_ACCEPTED &&
-	                      *child->token.store.path;
-	if (child->token.is_tpm)
-		child->token.tpm_keys.pin = pin;
+	if (step->login == LOGIN_OUTCOME_ACCEPTED && pin)
+		keep_pin(&child->token, pin);
 	else
 		secret_destroy(pin);
+
+	/* tpm2-pkcs11 logs in to a token without a PIN by itself, and takes an empty one too. */
+	if (!pin && !(flags & CKF_LOGIN_REQUIRED) && *child->token.store.path)
+		keep_pin(&child->token, secret_create("", 0));
 }
 
 /* Opens a session for each channel, or as many as the token gives. */
@@ -140,6 +117,7 @@ static enum err describe_token(struct child_process *child, struct complaint *co
 
 	child->description.info = module->info;
 	child->description.is_hardware = module->is_hardware;
+	child->description.has_random = child->token.has_random;
 	slot_describe_place(module->p11, module->slot, &child->description.place);
 	CK_RV rv = slot_list_mechanisms(module->p11, module->slot, &child->description);
 	if (rv != CKR_OK)
@@ -233,6 +211,7 @@ bool second_token_is_worker(int argc, char *const argv[])
 int second_token_serve(void)
 {
 	struct child_process child = {
+		.token.login.lock = PTHREAD_MUTEX_INITIALIZER,
 		.token.login_lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP,
 	};
 	prctl(PR_SET_NAME, "cratond-second");
@@ -250,6 +229,7 @@ int second_token_serve(void)
 		child.token.module.p11->C_CloseSession(child.sessions[i].handle);
 	module_stop(&child.token.module);
 	secret_destroy(child.token.tpm_keys.pin);
+	secret_destroy(child.token.login.pin);
 
 	/* The module's exit handlers could hang or crash, and have nothing left to do. */
 	_exit(EX_OK);

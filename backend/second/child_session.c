@@ -1,18 +1,27 @@
 #include "backend/second/child_session.h"
 #include "backend/key/use/operate_private.h"
 #include "backend/second/protocol.h"
+#include "backend/second/second_token.h"
 #include "backend/token/answer.h"
 #include "common/cryptoki/mechanism.h"
 #include "common/cryptoki/mechanism_table.h"
 #include "common/messages/bytes.h"
 #include "common/messages/unpacking.h"
+#include "common/token/login.h"
 #include <stdlib.h>
 #include <sys/socket.h>
 
-CK_RV child_session_open(const struct child_token *token, CK_SESSION_HANDLE *out)
+CK_RV child_session_open(struct child_token *token, CK_SESSION_HANDLE *out)
 {
-	return token->module.p11->C_OpenSession(token->module.slot, CKF_SERIAL_SESSION, NULL, NULL,
-	                                        out);
+	const struct module *module = &token->module;
+	CK_RV rv = token_open_session(module->p11, module->slot, TOKEN_PREFER_READ_ONLY, out);
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = child_login_extend(&token->login, module, *out);
+	if (rv != CKR_OK)
+		module->p11->C_CloseSession(*out);
+	return rv;
 }
 
 CK_RV child_session_operate(const struct child_session *session, CK_OBJECT_HANDLE key,
@@ -61,7 +70,8 @@ static CK_RV use_key(struct child_session *session, CK_OBJECT_HANDLE key,
 		rv = child_session_operate(session, key, operation, out);
 	session->ahead.is_begun = false;
 
-	if (rv == CKR_OK && token->session_count > 1)
+	/* The end of a streak costs a new session, which must not cost a login too. */
+	if (rv == CKR_OK && token->session_count > 1 && !token->login.is_per_session)
 		sign_ahead_count(&session->ahead, key, operation);
 	else
 		end_streak(session);
@@ -81,7 +91,7 @@ static CK_RV check_login(const struct child_token *token, CK_SESSION_HANDLE sess
 	return is_user ? CKR_OK : CKR_USER_NOT_LOGGED_IN;
 }
 
-/* A module can answer most calls from memory, but it takes random bytes from the device. */
+/* Most modules take random bytes from the device, but ykcs11 does not. */
 static CK_RV draw_random(const struct child_token *token, CK_SESSION_HANDLE session)
 {
 	CK_BYTE bytes[8];
@@ -102,9 +112,15 @@ static CK_RV check_session(const struct child_session *session)
 	return check_login(session->token, session->handle);
 }
 
+static CK_RV check_slot(const struct child_session *session)
+{
+	CK_RV rv = module_check_presence(&session->token->module);
+	return rv == CKR_OK ? check_session(session) : rv;
+}
+
 CK_RV child_session_check_token(const struct child_session *session)
 {
-	CK_RV rv = check_session(session);
+	CK_RV rv = check_slot(session);
 	if (rv != CKR_OK)
 		return rv;
 
@@ -131,9 +147,16 @@ static struct child_status diagnose_failure(const struct child_session *session,
 	return (struct child_status){ CHILD_HEALTHY, rv };
 }
 
-static struct child_status check_health(const struct child_session *session)
+/* Some modules look for their devices only when the slots are listed. */
+static struct child_status check_health(const struct child_session *session, uint8_t check)
 {
-	CK_RV rv = child_session_check_token(session);
+	CK_ULONG count = 0;
+	CK_RV rv = session->token->module.p11->C_GetSlotList(CK_TRUE, NULL, &count);
+	if (rv == CKR_OK && check == SECOND_CHECK_SLOT)
+		rv = check_slot(session);
+	else if (rv == CKR_OK)
+		rv = child_session_check_token(session);
+
 	if (rv != CKR_OK)
 		return (struct child_status){ CHILD_TOKEN_LOST, rv };
 	if (tpm_store_has_changed(&session->token->store))
@@ -247,7 +270,7 @@ static void answer_request(struct child_session *session, struct cursor request,
 	if (kind != CHILD_OPERATE)
 		end_streak(session);
 	if (kind == CHILD_CHECK) {
-		child_write_status(check_health(session), reply);
+		child_write_status(check_health(session, cursor_u8(&request)), reply);
 		return;
 	}
 

@@ -2,15 +2,17 @@
  * session's channel. */
 #pragma once
 #include "backend/second/channel.h"
+#include "backend/second/child_login.h"
 #include "backend/second/sign_ahead.h"
 #include "backend/second/tpm_keys.h"
 #include "backend/second/tpm_store.h"
 #include "backend/token/module.h"
 
-/* The state that the sessions share. Only `tpm_keys` changes while they serve. */
+/* The state that the sessions share. Only `login` and `tpm_keys` change while they serve. */
 struct child_token {
 	struct module module;
 	struct tpm_store store;
+	struct child_login login;
 	size_t session_count;
 
 	/* True if a session's state shows the login, and if C_GenerateRandom works. */
@@ -19,7 +21,7 @@ struct child_token {
 	/* A session reads this lock during a request, and writes it to log out and in again. */
 	pthread_rwlock_t login_lock;
 
-	/* True if the module is tpm2-pkcs11, and has accepted a PIN. */
+	/* True if the module is tpm2-pkcs11, and has accepted a PIN or needs none. */
 	bool is_tpm;
 	struct tpm_keys tpm_keys;
 };
@@ -32,8 +34,9 @@ struct child_session {
 	pthread_t thread;
 };
 
-/* Opens a read-only session, in which the token itself refuses to change a stored object. */
-CK_RV child_session_open(const struct child_token *token, CK_SESSION_HANDLE *out);
+/* Opens a session, and logs in there if the token needs that. It prefers a read-only session, in
+ * which the token itself refuses to change a stored object. */
+CK_RV child_session_open(struct child_token *token, CK_SESSION_HANDLE *out);
 
 /* Finds out which health checks work on `token`. The user has just logged in. */
 void child_session_choose_checks(struct child_token *token, CK_SESSION_HANDLE session);

@@ -62,7 +62,7 @@ void child_write_description(const struct source_description *description, size_
                              struct buf *out)
 {
 	buf_add_u32(out, (uint32_t)sessions);
-	buf_add_u8(out, description->is_hardware);
+	buf_add_u8(out, (uint8_t)(description->is_hardware | description->has_random << 1));
 	buf_add(out, &description->info, sizeof description->info);
 	buf_add(out, &description->place, sizeof description->place);
 	buf_add(out, description->mechanisms,
@@ -82,7 +82,7 @@ enum err child_read_description(struct cursor message, struct source_description
                                 size_t *sessions)
 {
 	size_t opened = cursor_u32(&message);
-	bool is_hardware = cursor_u8(&message) != 0;
+	uint8_t flags = cursor_u8(&message);
 	const uint8_t *info = cursor_bytes(&message, sizeof out->info);
 	const uint8_t *place = cursor_bytes(&message, sizeof out->place);
 	if (message.failed || opened == 0 || opened > *sessions)
@@ -102,7 +102,8 @@ enum err child_read_description(struct cursor message, struct source_description
 
 	memcpy(&out->info, info, sizeof out->info);
 	memcpy(&out->place, place, sizeof out->place);
-	out->is_hardware = is_hardware;
+	out->is_hardware = flags & 1;
+	out->has_random = flags & 2;
 	out->mechanisms = mechanisms;
 	out->mechanism_count = count;
 	*sessions = opened;

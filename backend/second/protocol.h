@@ -22,7 +22,7 @@ enum child_request {
 
 	/* The replies to the other requests begin with a struct child_status. More follows only
 	 * after CKR_OK. */
-	CHILD_CHECK,   /* The child checks the login, the device and the module's store. */
+	CHILD_CHECK,   /* The request has an enum second_check. */
 	CHILD_FIND,    /* The request has attributes, and the reply has handles. */
 	CHILD_READ,    /* The request has a handle and types, and the reply has attributes. */
 	CHILD_OPERATE, /* The request has a handle and an operation, the reply an output and an IV.

@@ -25,9 +25,6 @@ struct second_token {
 	bool has_thread;
 	_Atomic bool is_stopping;
 
-	/* The trouble that the thread has last reported, or an empty text. Only it uses this. */
-	struct complaint reported;
-
 	/* After a login without a clear answer, the thread holds that PIN back until this time. */
 	struct pin_version held_pin;
 	int64_t held_until_ms;
@@ -37,8 +34,13 @@ struct second_token {
 	pthread_cond_t changed;
 	struct source_description description;
 
-	/* The reason why the token is out of service. */
+	struct token_recovery recovery;
+
+	/* The reason why the token is out of service, or has yet to pass a test. */
 	struct complaint trouble;
+
+	/* The trouble that was last logged, or an empty text. */
+	struct complaint reported;
 
 	/* The number of finished attempts to open the token, and the result of the last one. */
 	uint64_t attempts;
@@ -50,8 +52,8 @@ struct second_token {
 
 extern const struct key_source_ops second_source_ops;
 
-/* Has the child check the token, and restarts the token if that fails. */
-void second_source_check(struct second_token *token);
+/* Works like second_token_restart for a token whose store has changed. That is no failure. */
+void second_token_reload(struct second_token *token, uint64_t generation);
 
 /* Starts a child process, opens the token in it, and returns when that process has ended. Returns
  * ERR_OK if the token has been in service. `complaint` is then empty, unless the process has

@@ -7,11 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The pause before a new process doubles between these bounds. It starts again from the lower one
- * if a process has served for the longer time. */
-#define PAUSE_MIN_MS 100
-#define PAUSE_MAX_MS 10000
-
 /* ---- In service or out of it */
 
 void second_token_explain(struct second_token *token, struct complaint *out)
@@ -29,15 +24,24 @@ static void notify_owner(const struct second_token *token)
 
 void second_token_report(struct second_token *token)
 {
-	struct complaint trouble;
-	second_token_explain(token, &trouble);
-	if (token->is_stopping || strcmp(trouble.text, token->reported.text) == 0)
+	pthread_mutex_lock(&token->lock);
+	struct complaint trouble = token->trouble;
+	bool is_new = !token->is_stopping && strcmp(trouble.text, token->reported.text) != 0;
+	token->reported = trouble;
+	pthread_mutex_unlock(&token->lock);
+	if (!is_new)
 		return;
 
-	token->reported = trouble;
 	if (!token->is_for_command)
 		log_warn("backend", "second token out of service reason=\"%s\"", trouble.text);
 	notify_owner(token);
+}
+
+static void end_trouble_locked(struct second_token *token)
+{
+	*token->trouble.text = *token->reported.text = '\0';
+	if (!token->is_for_command)
+		log_info("backend", "second token in service sessions=%zu", token->pool.count);
 }
 
 static void count_attempt_locked(struct second_token *token, enum err err)
@@ -56,35 +60,74 @@ void second_token_begin_service(struct second_token *token, const int *fds, size
 	token->description = *description;
 
 	channel_pool_open(&token->pool, fds, count);
+	token_recovery_note(&token->recovery, RECOVERY_OPENED, clock_ms());
 	bool is_stopping = token->is_stopping;
 	if (is_stopping)
 		channel_pool_close(&token->pool);
-	else
-		*token->trouble.text = '\0';
+	else if (!token->recovery.failures)
+		end_trouble_locked(token);
 	count_attempt_locked(token, ERR_OK);
 	pthread_mutex_unlock(&token->lock);
-	if (is_stopping)
-		return;
 
-	*token->reported.text = '\0';
-	if (!token->is_for_command)
-		log_info("backend", "second token in service sessions=%zu", count);
-	notify_owner(token);
+	if (!is_stopping)
+		notify_owner(token);
+}
+
+static bool end_generation_locked(struct second_token *token, uint64_t generation, const char *why)
+{
+	if (channel_pool_check(&token->pool, generation) != CKR_OK)
+		return false;
+
+	complain(&token->trouble, ERR_TOKEN, "%s", why);
+	channel_pool_close(&token->pool);
+	return true;
 }
 
 void second_token_restart(struct second_token *token, uint64_t generation, const char *why)
 {
 	pthread_mutex_lock(&token->lock);
+	if (end_generation_locked(token, generation, why))
+		token_recovery_note(&token->recovery, RECOVERY_FAILED, clock_ms());
+	pthread_mutex_unlock(&token->lock);
+}
+
+void second_token_reload(struct second_token *token, uint64_t generation)
+{
+	pthread_mutex_lock(&token->lock);
+	end_generation_locked(token, generation,
+	                      "the second token's store has changed, and is being read again");
+	pthread_mutex_unlock(&token->lock);
+}
+
+void second_token_suspect(struct second_token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	token_recovery_note(&token->recovery, RECOVERY_SUSPECTED, clock_ms());
+	pthread_mutex_unlock(&token->lock);
+}
+
+void second_token_confirm(struct second_token *token, uint64_t generation)
+{
+	pthread_mutex_lock(&token->lock);
 	if (channel_pool_check(&token->pool, generation) == CKR_OK) {
-		complain(&token->trouble, ERR_TOKEN, "%s", why);
-		channel_pool_close(&token->pool);
+		if (token->recovery.failures)
+			end_trouble_locked(token);
+		token_recovery_note(&token->recovery, RECOVERY_PASSED, clock_ms());
 	}
 	pthread_mutex_unlock(&token->lock);
 }
 
+struct token_recovery second_token_get_recovery(struct second_token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	struct token_recovery recovery = token->recovery;
+	pthread_mutex_unlock(&token->lock);
+	return recovery;
+}
+
 void second_token_refresh(struct second_token *token)
 {
-	second_source_check(token);
+	second_token_check(token, SECOND_CHECK_DEVICE);
 
 	deadline_ms deadline = deadline_in(token->config.answer_limit_ms);
 	pthread_mutex_lock(&token->lock);
@@ -102,7 +145,7 @@ void second_token_refresh(struct second_token *token)
 
 /* ---- The thread */
 
-static enum err run_attempt(struct second_token *token)
+static void run_attempt(struct second_token *token)
 {
 	struct complaint why = { "" };
 	enum err err = second_supervise_child(token, &why);
@@ -110,18 +153,22 @@ static enum err run_attempt(struct second_token *token)
 	pthread_mutex_lock(&token->lock);
 	if (*why.text)
 		token->trouble = why;
-	if (err != ERR_OK)
+	if (err != ERR_OK) {
+		token_recovery_note(&token->recovery, RECOVERY_FAILED, clock_ms());
 		count_attempt_locked(token, err);
+	}
 	pthread_mutex_unlock(&token->lock);
 
 	second_token_report(token);
-	return err;
 }
 
-static void await_next_attempt(struct second_token *token, deadline_ms deadline)
+/* A token that was only reloaded needs no step, and is opened at once. */
+static void await_next_attempt(struct second_token *token)
 {
 	pthread_mutex_lock(&token->lock);
-	while (!token->is_stopping && !token->is_awaited && !deadline_passed(deadline))
+	deadline_ms deadline = token_recovery_plan(&token->recovery).at_ms;
+	while (token->recovery.needs_step && !token->is_stopping && !token->is_awaited &&
+	       !deadline_passed(deadline))
 		wait_until(&token->changed, &token->lock, deadline);
 	pthread_mutex_unlock(&token->lock);
 }
@@ -130,22 +177,13 @@ static void await_next_attempt(struct second_token *token, deadline_ms deadline)
 static void *keep_token_open(void *argument)
 {
 	struct second_token *token = argument;
-	int64_t pause_ms = PAUSE_MIN_MS;
 	thread_set_name("second-token");
 
 	while (!token->is_stopping) {
-		deadline_ms steady = deadline_in(PAUSE_MAX_MS);
-		enum err err = run_attempt(token);
+		run_attempt(token);
 		if (token->is_for_command)
 			break;
-
-		if (err == ERR_OK && deadline_passed(steady))
-			pause_ms = PAUSE_MIN_MS;
-		await_next_attempt(token, deadline_in(pause_ms));
-
-		pause_ms *= 2;
-		if (pause_ms > PAUSE_MAX_MS)
-			pause_ms = PAUSE_MAX_MS;
+		await_next_attempt(token);
 	}
 	return NULL;
 }
@@ -192,6 +230,7 @@ static struct second_token *start_token(const struct second_token_config *config
 
 	token->source.ops = &second_source_ops;
 	token->is_for_command = is_for_command;
+	token->recovery.first_step = RECOVERY_NEW_PROCESS;
 	channel_pool_init(&token->pool, config->answer_limit_ms);
 	pthread_mutex_init(&token->lock, NULL);
 	pthread_cond_init(&token->changed, NULL);

@@ -9,11 +9,16 @@
  * Callers wait in a queue for the token's sessions (channel_pool.h). CKR_SESSION_COUNT means that
  * this queue is full or too slow. The token is then busy, but in good order.
  *
- * Each second token has a thread that starts the process, and starts it again with a growing pause.
+ * Each second token has a thread that starts the process, and starts it again when its recovery
+ * (backend/token/recovery.h) says so. A new process disturbs nothing else and includes the milder
+ * steps, so it is the only step. The owner of this structure tests the token with a key, because
+ * many modules answer all other calls without their device.
+ *
  * Once the token has refused the PIN, no run of the node logs in until the PIN's file has been
  * written or touched. That allows one more try, even with the same PIN (login_record.h). */
 #pragma once
 #include "backend/token/key_source.h"
+#include "backend/token/recovery.h"
 
 /* The name of second_token_config.refusal_file in a node's state folder. */
 #define SECOND_TOKEN_REFUSAL_FILE "resident-login"
@@ -25,7 +30,8 @@ struct second_token_config {
 	/* The module, the token's URI, its PIN and the number of sessions. */
 	struct token_config token;
 
-	/* The file with the PIN, or NULL. It takes the place of `token.pin`, and is read before
+	/* The file with the PIN, or NULL. Without any PIN, a token that needs no login gets none.
+	 * The file takes the place of `token.pin`, and is read before
 	 * each login. After a refusal, the next login waits until this file has changed. */
 	const char *pin_file;
 
@@ -65,19 +71,41 @@ void second_token_destroy(struct second_token *token);
 /* Returns the token as a key source, which is valid as long as the token. */
 struct key_source *second_token_source(struct second_token *token);
 
-/* Takes the token out of service and opens it in a new process, unless `generation` has ended
- * already. `why` is the reason for the log. It does not block. */
+/* Counts a failure of the token, takes it out of service and opens it in a new process, unless
+ * `generation` has ended already. `why` is the reason for the log. It does not block. */
 void second_token_restart(struct second_token *token, uint64_t generation, const char *why);
 
-/* Makes sure that later searches show the token as it is now. A module may answer searches from
- * memory even after its device has vanished, and tpm2-pkcs11 reads its store only when it is
- * initialised. So this call checks the login, the device and that store, and restarts the token if
- * necessary. If the token is out of service then, it waits for one attempt to open it, but no
- * longer than `answer_limit_ms`. */
+/* Returns the reason for second_token_restart after a test has failed with `rv`. */
+struct complaint second_token_describe_code(CK_RV rv);
+
+/* Reports that a call has failed for an unknown reason, so that a test becomes due. */
+void second_token_suspect(struct second_token *token);
+
+/* Reports that the token has passed a test in `generation`, which ends its recovery. */
+void second_token_confirm(struct second_token *token, uint64_t generation);
+
+/* Returns a copy of the state of the token's recovery. */
+struct token_recovery second_token_get_recovery(struct second_token *token);
+
+enum second_check {
+	/* A check of the slot, the login and tpm2-pkcs11's store, which that module reads only when
+	 * it is initialised. It adds nothing to an HSM's log. */
+	SECOND_CHECK_SLOT,
+
+	/* The same check, and a request for random bytes if the token has them. */
+	SECOND_CHECK_DEVICE,
+};
+
+/* Restarts the token if it fails `check`. A token that passes may still have lost its device. */
+void second_token_check(struct second_token *token, enum second_check check);
+
+/* Makes sure that later searches show the token as it is now, by SECOND_CHECK_DEVICE. If the token
+ * is out of service then, it waits for one attempt to open it, but no longer than
+ * `answer_limit_ms`. */
 void second_token_refresh(struct second_token *token);
 
-/* Copies to `out` why the token is out of service, and what to do. The text is empty while the
- * token serves. */
+/* Copies to `out` why the token is out of service, and what to do. After a failure, the text stays
+ * until second_token_confirm. */
 void second_token_explain(struct second_token *token, struct complaint *out);
 
 /* Returns true if the arguments of main() show that this process is a second token's child. main()

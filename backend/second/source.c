@@ -29,6 +29,14 @@ const char *second_describe_failure(enum err err)
 	return "the second token's process has ended; check the device and its module";
 }
 
+struct complaint second_token_describe_code(CK_RV rv)
+{
+	struct complaint why;
+	complain(&why, ERR_TOKEN, "the second token has failed: %s; check the device",
+	         answer_describe(rv).text);
+	return why;
+}
+
 static struct child_call begin_call(struct key_source *source, uint64_t generation,
                                     enum child_request kind)
 {
@@ -61,14 +69,12 @@ static CK_RV read_status(struct child_call *call)
 
 	if (status.health == CHILD_HEALTHY)
 		return status.rv;
-	if (status.health == CHILD_OUTDATED)
-		return abandon_child(
-			call, "the second token's store has changed, and is being read again");
+	if (status.health == CHILD_OUTDATED) {
+		second_token_reload(call->token, call->generation);
+		return CKR_TOKEN_NOT_PRESENT;
+	}
 
-	struct complaint why;
-	complain(&why, ERR_TOKEN, "the second token has failed: %s; check the device",
-	         answer_describe(status.rv).text);
-	return abandon_child(call, why.text);
+	return abandon_child(call, second_token_describe_code(status.rv).text);
 }
 
 static CK_RV perform_call(struct child_call *call, enum channel_priority priority)
@@ -199,9 +205,10 @@ const struct key_source_ops second_source_ops = {
 	.operate = use_key,
 };
 
-void second_source_check(struct second_token *token)
+void second_token_check(struct second_token *token, enum second_check check)
 {
 	struct child_call call = begin_call(&token->source, token->pool.generation, CHILD_CHECK);
+	buf_add_u8(&call.request, (uint8_t)check);
 	perform_call(&call, CHANNEL_FOR_LOOKUP);
 	finish_call(&call);
 }

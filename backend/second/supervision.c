@@ -1,5 +1,6 @@
 /* The life of one child process of the second token, as the token's thread sees it. */
 #include "backend/second/channel.h"
+#include "backend/second/child_login.h"
 #include "backend/second/login_record.h"
 #include "backend/second/second_private.h"
 #include "common/base/pin/pin_input.h"
@@ -156,6 +157,15 @@ static struct child_step perform_step(struct supervision *run, enum child_reques
 	return step;
 }
 
+static void end_login(struct supervision *run, enum login_outcome outcome)
+{
+	login_record_end(&run->record, outcome);
+	if (outcome == LOGIN_OUTCOME_UNKNOWN) {
+		run->token->held_pin = run->record.version;
+		run->token->held_until_ms = clock_ms() + LOGIN_HOLD_MS;
+	}
+}
+
 static enum err log_in(struct supervision *run)
 {
 	struct second_token *token = run->token;
@@ -171,11 +181,7 @@ static enum err log_in(struct supervision *run)
 		return err;
 
 	struct child_step step = perform_step(run, CHILD_LOGIN);
-	login_record_end(&run->record, step.login);
-	if (step.login == LOGIN_OUTCOME_UNKNOWN) {
-		token->held_pin = run->record.version;
-		token->held_until_ms = clock_ms() + LOGIN_HOLD_MS;
-	}
+	end_login(run, step.login);
 
 	secret_destroy(run->pin);
 	run->pin = NULL;
@@ -238,6 +244,21 @@ static bool has_crashed(const struct worker_end *end)
 	return end->signal || end->status;
 }
 
+/* Returns true if the child has exited after a failed login on a further session. */
+static bool record_further_login(struct supervision *run, const struct worker_end *end)
+{
+	bool is_refused = end->status == CHILD_EXIT_PIN_REFUSED;
+	if (!is_refused && end->status != CHILD_EXIT_PIN_UNANSWERED)
+		return false;
+
+	if (login_record_begin(&run->record, run->complaint) == ERR_OK)
+		end_login(run, is_refused ? LOGIN_OUTCOME_REFUSED : LOGIN_OUTCOME_UNKNOWN);
+	complain(
+		run->complaint, ERR_TOKEN,
+		"the second token has not accepted its PIN in a further session; check the device");
+	return true;
+}
+
 static enum err run_child(struct supervision *run)
 {
 	struct second_token *token = run->token;
@@ -261,6 +282,9 @@ static enum err run_child(struct supervision *run)
 
 	second_token_restart(token, token->pool.generation, second_describe_failure(ERR_CLOSED));
 	channel_pool_drain(&token->pool);
+
+	if (record_further_login(run, &end))
+		return run->err;
 
 	/* A wrong setting or PIN matters more than a crash in the module's shutdown. */
 	if (!run->has_started || (has_crashed(&end) && run->err != ERR_CONFIG))

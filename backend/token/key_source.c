@@ -166,6 +166,20 @@ static CK_RV read_alone(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJ
 	return rv == CKR_OK ? keep_attribute(attribute, out) : rv;
 }
 
+/* A token that limits the rate of reads may give the same vague code as for an unknown attribute.
+ * Then it also refuses an attribute that it has just given. */
+static CK_RV confirm_reading(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
+                             CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template_,
+                             const struct attribute_list *read)
+{
+	CK_ATTRIBUTE *attribute = template_;
+	while (!attribute_list_get(read, attribute->type))
+		attribute++;
+
+	attribute->ulValueLen = choose_stated_size(attribute->type);
+	return p11->C_GetAttributeValue(session, object, attribute, 1);
+}
+
 CK_RV session_read_attributes(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                               CK_OBJECT_HANDLE object, const CK_ATTRIBUTE_TYPE *types, size_t count,
                               struct attribute_list *out)
@@ -191,6 +205,8 @@ CK_RV session_read_attributes(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	/* If no attribute can be read, the code concerns the object or the token. */
 	if (rv == CKR_OK && is_refused && out->count == 0)
 		rv = first_rv;
+	if (rv == CKR_OK && is_refused)
+		rv = confirm_reading(p11, session, object, template_, out);
 
 	free(memory);
 	if (rv != CKR_OK)

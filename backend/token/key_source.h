@@ -61,6 +61,9 @@ struct source_description {
 	/* True if its slot has the flag CKF_HW_SLOT. */
 	bool is_hardware;
 
+	/* True if a second token gives random bytes, which can serve as a test of its device. */
+	bool has_random;
+
 	/* The token's mechanisms, sorted by type. The caller frees the array with free(). */
 	struct mechanism *mechanisms;
 	size_t mechanism_count;

@@ -208,6 +208,22 @@ enum err token_check_module(const struct token_config *config, struct complaint 
 	return err;
 }
 
+CK_RV module_check_presence(const struct module *module)
+{
+	CK_SLOT_INFO slot;
+	CK_RV rv = module->p11->C_GetSlotInfo(module->slot, &slot);
+	if (rv == CKR_OK && !(slot.flags & CKF_TOKEN_PRESENT))
+		return CKR_TOKEN_NOT_PRESENT;
+	return rv;
+}
+
+static enum err complain_of_absence(const CK_TOKEN_INFO *info, struct complaint *complaint)
+{
+	return complain(complaint, ERR_CLOSED,
+	                "token \"%.*s\": its slot reports no token; connect or unlock the device",
+	                width(info->label, sizeof info->label), (const char *)info->label);
+}
+
 static enum err adopt_token(struct module *module, const struct token_choice *choice,
                             struct complaint *complaint)
 {
@@ -215,6 +231,8 @@ static enum err adopt_token(struct module *module, const struct token_choice *ch
 	CK_RV rv = module->p11->C_GetSlotInfo(choice->token.slot, &slot);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its slot does not answer", rv);
+	if (!(slot.flags & CKF_TOKEN_PRESENT))
+		return complain_of_absence(&choice->token.info, complaint);
 
 	struct complaint why;
 	if (!module->is_known &&
@@ -377,7 +395,7 @@ enum err module_complain_unfit(const struct module *module, struct complaint *co
 enum err module_session(const struct module *module, CK_SESSION_HANDLE *out,
                         struct complaint *complaint)
 {
-	enum token_access access = module->is_second ? TOKEN_READ_ONLY : TOKEN_READ_WRITE;
+	enum token_access access = module->is_second ? TOKEN_PREFER_READ_ONLY : TOKEN_READ_WRITE;
 	CK_RV rv = token_open_session(module->p11, module->slot, access, out);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "no session can be opened", rv);
@@ -473,7 +491,8 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 }
 
 /* The caller fills in the session, the user and the PIN. login->rv is the answer of C_Login, or
- * CKR_PIN_LOCKED if the token's flags forbid the call. */
+ * CKR_PIN_LOCKED if the token's flags forbid the call. It is CKR_TOKEN_NOT_PRESENT if the PIN was
+ * not sent because the token is absent or does not answer. */
 static enum err log_in(const struct module *module, struct token_login *login,
                        struct complaint *complaint)
 {
@@ -483,8 +502,12 @@ static enum err log_in(const struct module *module, struct token_login *login,
 	login->slot = module->slot;
 
 	CK_TOKEN_INFO info;
-	CK_RV rv = module->p11->C_GetTokenInfo(module->slot, &info);
-	login->rv = rv;
+	login->rv = CKR_TOKEN_NOT_PRESENT;
+	CK_RV rv = module_check_presence(module);
+	if (rv == CKR_TOKEN_NOT_PRESENT)
+		return complain_of_absence(&module->info, complaint);
+	if (rv == CKR_OK)
+		rv = module->p11->C_GetTokenInfo(module->slot, &info);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "it does not answer", rv);
 

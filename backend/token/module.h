@@ -123,6 +123,10 @@ void module_stop(struct module *module);
  * C_GetTokenInfo. */
 CK_RV module_recognize(const struct module *module, CK_TOKEN_INFO *now);
 
+/* Returns CKR_TOKEN_NOT_PRESENT if the selected slot reports no token. A locked NetHSM does so,
+ * although its module still lists and describes the token. */
+CK_RV module_check_presence(const struct module *module);
+
 /* Finds the initialised token that matches the module's URI, and sets `slot`, `info` and
  * `is_hardware`. Returns ERR_CONFIG if the URI is invalid or several tokens match, and
  * ERR_NOT_FOUND if none matches. Returns ERR_CLOSED instead if there is no token at all or a token
@@ -130,7 +134,8 @@ CK_RV module_recognize(const struct module *module, CK_TOKEN_INFO *now);
 enum err module_choose(struct module *module, struct complaint *complaint);
 
 /* Logs in as `user` with a single C_Login. The PIN is not tried if one more wrong PIN would lock
- * the token. If `pin` is NULL, the token asks for the PIN on its own keypad.
+ * the token, nor while the slot reports no token, which gives ERR_CLOSED. If `pin` is NULL, the
+ * token asks for the PIN on its own keypad.
  *
  * Returns ERR_CONFIG if the PIN is wrong, missing, locked or expired, and ERR_NOT_FOUND if the
  * token has no PIN yet. Returns ERR_BUSY if a login or session of this process prevents the login,
@@ -167,7 +172,8 @@ enum pin_verdict module_try_pin(const struct module *module, CK_SESSION_HANDLE s
 /* Returns the reason why the flags in `info` forbid trying a PIN of `user`, or NULL. */
 const char *module_find_pin_obstacle(const CK_TOKEN_INFO *info, CK_USER_TYPE user);
 
-/* Opens a read/write session on the token. Returns ERR_TOKEN or ERR_NO_MEMORY on failure. */
+/* Opens a read/write session, or on a second token a read-only one if it has such sessions. Returns
+ * ERR_TOKEN or ERR_NO_MEMORY on failure. */
 enum err module_session(const struct module *module, CK_SESSION_HANDLE *out,
                         struct complaint *complaint);
 

@@ -148,6 +148,11 @@ bool token_has_refused_pin(const struct token *token)
 	return token->is_pin_refused;
 }
 
+void token_note_refused_pin(struct token *token)
+{
+	token->is_pin_refused = true;
+}
+
 static void close_lease(struct token *token, struct pool_entry *lease)
 {
 	assert(lease->state != LEASE_OUT);
@@ -293,8 +298,9 @@ static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struc
 	pthread_mutex_unlock(&token->lock);
 
 	if (token->is_single)
-		log_info("backend", "using a single token session reason=\"the token allows only "
-		                    "one, or its sessions do not share session objects\"");
+		log_info("backend",
+		         "using a single token session reason=\"the token allows only "
+		         "one, or its sessions do not share session objects or the login\"");
 }
 
 static enum err open_keeper(struct token *token, struct complaint *complaint)

@@ -108,6 +108,10 @@ enum err token_set_pin(struct token *token, const struct secret *pin);
  * thread that reopens the token may call this. */
 bool token_has_refused_pin(const struct token *token);
 
+/* Records that the token has refused the user PIN to another process, so that token_reopen does not
+ * try it either. Only the thread that reopens the token may call this. */
+void token_note_refused_pin(struct token *token);
+
 /* Closes the sessions, unloads the module and frees `token`. No other thread may be using the
  * token. Accepts NULL. */
 void token_close(struct token *token);

@@ -518,6 +518,17 @@ static bool copies(struct trying *trying)
 	return does;
 }
 
+/* Some modules show the user's state in all sessions, although a login counts only in its own. */
+static bool lacks_login(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session)
+{
+	CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
+	CK_RV rv = p11->C_FindObjectsInit(session,
+	                                  &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1);
+	if (rv == CKR_OK)
+		p11->C_FindObjectsFinal(session);
+	return rv == CKR_USER_NOT_LOGGED_IN;
+}
+
 /* A token with a single session shares nothing. */
 static bool shares_objects(struct trying *trying)
 {
@@ -529,7 +540,8 @@ static bool shares_objects(struct trying *trying)
 	                              NULL, NULL, &other);
 	if (rv != CKR_OK)
 		return rv != CKR_SESSION_COUNT; /* a moment's failure says nothing */
-	bool does = p11->C_GetAttributeValue(other, trying->sample, &attribute, 1) == CKR_OK;
+	bool does = p11->C_GetAttributeValue(other, trying->sample, &attribute, 1) == CKR_OK &&
+	            !lacks_login(p11, other);
 	p11->C_CloseSession(other);
 	return does;
 }

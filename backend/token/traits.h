@@ -46,7 +46,7 @@ struct traits {
 	bool unwraps_sensitive;
 
 	/* True if the other sessions of the process can see a session object. It is false for a
-	 * token that allows only one session. */
+	 * token that allows only one session, or whose login counts only in one. */
 	bool shares_objects;
 
 	/* True if the token has CKM_ECDH_AES_KEY_WRAP, so that its EC keys can wrap and unwrap. */

@@ -50,6 +50,10 @@ struct node_second_token {
 	char *module, *entry_point, *uri, *init_arguments, *pin_file;
 	int64_t sessions, answer_limit_ms;
 
+	/* The time between two checks for changed keys, or 0 for none. Without a second token, it
+	 * applies to the keys that are offered in the node's own. */
+	int64_t check_interval_ms;
+
 	/* The variables that [resident-environment NAME] sections set for this module alone. */
 	struct node_variable *variables;
 	size_t variable_count;

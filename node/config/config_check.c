@@ -307,13 +307,10 @@ static enum err check_second_token(const struct node_config *config, struct comp
 		missing = "module";
 	else if (!token->uri)
 		missing = "uri";
-	else if (!token->pin_file)
-		missing = "pin_file";
 
 	if (!is_named || !missing)
 		return ERR_OK;
-	return WRONG(complaint,
-	             "%s: [resident] %s: missing; a second token needs module, uri and pin_file",
+	return WRONG(complaint, "%s: [resident] %s: missing; a second token needs module and uri",
 	             config->file, missing);
 }
 

@@ -277,8 +277,8 @@ static enum err review_second_token(const struct node_config *config, struct com
 		                node_config_locate(config, "[resident] uri").text,
 		                find_hint("[resident] uri"));
 
-	enum err err = node_read_token_pin(token->pin_file, &pin, &why);
-	if (err == ERR_OK)
+	enum err err = token->pin_file ? node_read_token_pin(token->pin_file, &pin, &why) : ERR_OK;
+	if (err == ERR_OK && pin)
 		err = check_pin_end(pin, &why);
 	secret_destroy(pin);
 	if (err != ERR_OK)

@@ -297,6 +297,10 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 		remove_lost_keys(context, keys);
 
 	rv = translate_code(context, call, keys, verdict, rv);
+	if (resident && context->reply->fault == CRATON__FAULT__FAULT_NONE &&
+	    resident_test_key(context, resident) != CKR_OK)
+		return CKR_FUNCTION_FAILED;
+
 	if (rv == verdict && is_verdict_final(call))
 		context->failure.is_refused = false;
 	return rv;

@@ -154,6 +154,8 @@ CK_RV resident_compare(struct context *context, const struct loaded_key *key)
 		return CKR_OK;
 	if (rv == CKR_KEY_CHANGED)
 		residents_ask_for_search(context->node->residents);
+	else if (key->is_in_second_token && rv != CKR_SESSION_COUNT)
+		residents_suspect_token(context->node->residents);
 
 	if (key->is_in_second_token || answer_classify(rv) == ANSWER_CALL)
 		return reply_pending(context, key->object);
@@ -270,15 +272,33 @@ CK_RV resident_reject_result(struct context *context, const struct loaded_key *k
 	return CKR_DEVICE_ERROR;
 }
 
-/* A TPM gives the same vague code for a wrong ciphertext as for a failure of its own. The input is
- * blamed only if the call fails twice, and the key passes a proof in between. */
-static CK_RV judge_vague_code(struct context *context, const struct key_call *call,
-                              const struct loaded_key *key, CK_RV rv)
+CK_RV resident_test_key(struct context *context, const struct loaded_key *key)
 {
-	CK_RV proof_rv = context->failure.repeats ? CKR_OK : prove_again(context, key, 0);
-	if (proof_rv != CKR_OK || ask_for_repeat(context))
-		return CKR_FUNCTION_FAILED;
+	if (residents_test_key(context->node->residents, key->resident, key->object,
+	                       context->deadline))
+		return CKR_OK;
+	return reply_pending(context, key->object);
+}
 
+/* A device's failure can come with any code: a TPM gives the same as for a wrong ciphertext, and a
+ * YubiHSM may give CKR_ENCRYPTED_DATA_INVALID. So the call is blamed only if it fails twice, and
+ * the key passes a proof in between. Returns CKR_OK once that has happened. */
+static CK_RV confirm_failure(struct context *context, const struct loaded_key *key)
+{
+	if (context->failure.control == CONTROL_PASSED)
+		return CKR_OK;
+
+	CK_RV rv = resident_test_key(context, key);
+	if (rv != CKR_OK)
+		return rv;
+
+	context->failure.control = CONTROL_PASSED;
+	return ask_for_repeat(context) ? CKR_FUNCTION_FAILED : CKR_OK;
+}
+
+/* A TPM gives no reason for a wrong ciphertext. */
+static CK_RV judge_vague_code(struct context *context, const struct key_call *call, CK_RV rv)
+{
 	context->failure.is_refused = true;
 	if (answer_classify(rv) != ANSWER_AMBIGUOUS)
 		return CKR_DEVICE_ERROR;
@@ -296,11 +316,13 @@ CK_RV resident_judge_second_token(struct context *context, const struct key_call
 	CK_RV other_rv = input_check(call);
 	if (other_rv == CKR_OK)
 		other_rv = resident_compare(context, key);
+	if (other_rv == CKR_OK)
+		other_rv = confirm_failure(context, key);
 	if (other_rv != CKR_OK)
 		return other_rv;
 
 	if (answer_classify(rv) != ANSWER_CALL)
-		return judge_vague_code(context, call, key, rv);
+		return judge_vague_code(context, call, rv);
 
 	/* The buffer was the node's, so this code says that the token cannot take so much data. */
 	if (rv == CKR_BUFFER_TOO_SMALL)

@@ -17,10 +17,7 @@
 #include <string.h>
 
 #define CHECK_MS 5000          /* between two looks at a token that nobody complains of */
-#define BETWEEN_CHECKS_MS 100  /* however many complain */
 #define LEAVING_MS 100         /* for calls that are in it, before one looks again */
-#define BACKOFF_MS_MIN 200
-#define BACKOFF_MS_MAX 5000
 
 enum node_state health_state_of(enum err err)
 {
@@ -148,13 +145,10 @@ static enum err open_once(struct health *health, bool anew, struct complaint *wh
 	return err == ERR_OK ? token_identify(node->token, health->identity, why) : err;
 }
 
-/* The module anew only where its sessions alone are not enough, but nothing is said of the token before that was tried. */
-enum err health_open_token(struct health *health, struct complaint *why)
+enum err health_open_token(struct health *health, bool anew, struct complaint *why)
 {
 	bool was_open = *token_info(health->node->token).serialNumber;
-	enum err err = was_open ? open_once(health, false, why) : ERR_CLOSED;
-	if (err != ERR_OK)
-		err = open_once(health, true, why);
+	enum err err = open_once(health, anew || !was_open, why);
 	if (err == ERR_OK && health->is_probed)
 		greet_stranger(health);
 	return err;
@@ -197,17 +191,37 @@ static bool is_left(struct health *health)
 	return token_is_left(health->node->token, deadline_in(LEAVING_MS));
 }
 
-/* One attempt; true if the token serves. `is_open`: try_first has opened it. */
-static bool mend(struct health *health, bool is_open)
+static void note(struct health *health, enum recovery_event event)
+{
+	token_recovery_note(&health->recovery, event, clock_ms());
+}
+
+/* Puts the token into service if `err`, the result of opening it, is ERR_OK. Returns true if it serves. */
+static bool finish_opening(struct health *health, enum err err, struct complaint *why)
+{
+	if (err == ERR_OK)
+		err = take_in(health, why);
+
+	note(health, err == ERR_OK ? RECOVERY_OPENED : RECOVERY_FAILED);
+	if (err != ERR_OK)
+		health_take_out(health, health_state_of(err), why->text);
+	return err == ERR_OK;
+}
+
+static void reopen_token(struct health *health, enum recovery_step step)
 {
 	struct complaint why = { "" };
-	enum err err = is_open ? ERR_OK : health_open_token(health, &why);
-	if (err == ERR_OK)
-		err = take_in(health, &why);
-	if (err == ERR_OK)
-		return true;
-	health_take_out(health, health_state_of(err), why.text);
-	return false;
+	enum err err;
+	if (step == RECOVERY_NEW_PROCESS)
+		err = health_open_or_restart(health, &why);
+	else
+		err = health_open_token(health, step == RECOVERY_NEW_INITIALIZE, &why);
+
+	/* A module that is not initialised anew may give a misleading reason, so the operator is not told this one. */
+	if (err != ERR_OK && step < RECOVERY_NEW_INITIALIZE)
+		note(health, RECOVERY_FAILED);
+	else
+		finish_opening(health, err, &why);
 }
 
 void health_reinitialise(struct health *health)
@@ -216,10 +230,12 @@ void health_reinitialise(struct health *health)
 	while (!is_left(health))
 		if (node_state(health->node) != NODE_SERVING)
 			return;
-	if (token_stop(health->node->token) == ERR_OK && mend(health, false))
+	struct complaint why = { "" };
+	if (token_stop(health->node->token) == ERR_OK && finish_opening(health, health_open_token(health, true, &why), &why))
 		log_info("node", "token module reinitialised paused_ms=%lld", (long long)(clock_ms() - begun_ms));
 }
 
+/* Each check opens a new session, so the first step of the recovery is another check. */
 static void check(struct health *health)
 {
 	struct node *node = health->node;
@@ -229,29 +245,46 @@ static void check(struct health *health)
 		recount_domains(node);
 		token_trim_pool(node->token);
 		health_run_self_test(health);
+		note(health, RECOVERY_PASSED);
 		health_reclaim_memory(health);
-	} else if (!token_is_shut(node->token)) {
-		health_take_out(health, NODE_TOKEN_OUT, answer_describe(rv).text);
+		return;
 	}
+
+	note(health, RECOVERY_FAILED);
+	if (!token_is_shut(node->token) && token_recovery_plan(&health->recovery).step > RECOVERY_NEW_SESSION)
+		health_take_out(health, NODE_TOKEN_OUT, answer_describe(rv).text);
 }
 
-/* Until somebody has trouble, or it is time. */
-static bool wait_for_trouble(struct health *health)
+/* Waits until the next check is due. A slice of the self-test follows each check. Returns false if the thread must stop. */
+static bool await_check(struct health *health)
 {
-	if (!health_rest(health, NULL, BETWEEN_CHECKS_MS))
+	deadline_ms self_test_at = health_find_next_self_test(health);
+	deadline_ms check_at = token_recovery_plan(&health->recovery).at_ms;
+	if (!health_rest(health, &health->is_told, (self_test_at < check_at ? self_test_at : check_at) - clock_ms()))
 		return false;
-	int64_t test_in_ms = health_find_next_self_test(health) - clock_ms();
-	if (!health_rest(health, &health->is_told, test_in_ms < CHECK_MS ? test_in_ms : CHECK_MS))
-		return false;
-	pthread_mutex_lock(&health->lock);
-	health->is_told = false;
-	pthread_mutex_unlock(&health->lock);
-	return true;
+
+	note(health, RECOVERY_SUSPECTED);
+	bool go_on = health_rest(health, NULL, token_recovery_plan(&health->recovery).at_ms - clock_ms());
+	health_set_flag(health, &health->is_told, false);
+	return go_on;
+}
+
+/* Takes the next step with a token that is out of service, or waits for it. Returns false if the thread must stop. */
+static bool recover(struct health *health)
+{
+	if (!health->recovery.needs_step) /* the token has hung, was lent, or belongs to another domain */
+		note(health, RECOVERY_FAILED);
+
+	struct recovery_plan plan = token_recovery_plan(&health->recovery);
+	if (!deadline_passed(plan.at_ms))
+		return health_rest(health, NULL, plan.at_ms - clock_ms());
+
+	reopen_token(health, plan.step);
+	return health_rest(health, NULL, 0);
 }
 
 static void care(struct health *health)
 {
-	int64_t backoff_ms = BACKOFF_MS_MIN;
 	bool go_on = health_rest(health, NULL, 0);
 	while (go_on) {
 		enum node_state state = node_token_state(health->node);
@@ -259,17 +292,15 @@ static void care(struct health *health)
 			health_lend_until_back(health);
 			go_on = health_rest(health, NULL, 0);
 		} else if (state == NODE_SERVING) {
-			backoff_ms = BACKOFF_MS_MIN;
-			go_on = wait_for_trouble(health);
+			go_on = await_check(health);
 			if (go_on && node_token_state(health->node) == NODE_SERVING)
 				check(health);
 		} else if (state == NODE_TOKEN_HANGS) { /* the watch says when not any more */
 			go_on = health_rest(health, NULL, LEAVING_MS);
 		} else if (!is_left(health)) {
 			go_on = health_rest(health, NULL, 0);
-		} else if (!mend(health, false)) {
-			go_on = health_rest(health, NULL, backoff_ms);
-			backoff_ms = backoff_ms * 2 < BACKOFF_MS_MAX ? backoff_ms * 2 : BACKOFF_MS_MAX;
+		} else {
+			go_on = recover(health);
 		}
 	}
 }
@@ -278,7 +309,7 @@ static void care(struct health *health)
 static bool try_first(struct health *health)
 {
 	struct complaint why = { "" };
-	enum err err = health_open_token(health, &why);
+	enum err err = health_open_token(health, true, &why);
 	pthread_mutex_lock(&health->lock);
 	health->first = err;
 	health->first_why = why;
@@ -295,9 +326,10 @@ void *health_care(void *context)
 {
 	thread_set_name("health-care");
 	struct health *health = context;
+	health->recovery = (struct token_recovery){ .first_step = RECOVERY_NEW_SESSION, .interval_ms = CHECK_MS };
 	if (try_first(health)) {
 		if (health->first == ERR_OK)
-			mend(health, true);
+			finish_opening(health, ERR_OK, &(struct complaint){ "" });
 		care(health);
 	}
 	self_test_destroy(health->self_test);

@@ -3,6 +3,7 @@
  * health, and reopens it after a failure. */
 #pragma once
 #include "backend/selftest/self_test.h"
+#include "backend/token/recovery.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/terminal/progress.h"
 #include "node/health/health.h"
@@ -24,6 +25,10 @@ struct health {
 	/* The time at which the present hang was detected, and the earliest time for the next
 	 * attempt to hand leadership over. Only the watch thread uses them. */
 	int64_t hangs_since_ms, next_transfer_ms;
+
+	/* The state that decides when the token is checked and how it is reopened. Only the care
+	 * thread uses it. */
+	struct token_recovery recovery;
 
 	/* True once the token's survey has succeeded, so that its capabilities are known. */
 	_Atomic bool is_probed;
@@ -110,11 +115,16 @@ bool health_rest(struct health *health, const bool *flag, int64_t ms);
 /* Sets `flag`, one of the flags of `health`, under the lock, and wakes all waiting threads. */
 void health_set_flag(struct health *health, bool *flag, bool value);
 
-/* Opens or reopens the token and finds the domain keys in it (health_care.c). Reinitialises the
- * module if new sessions are not enough. The token then has a new generation, and does not accept
+/* Opens or reopens the token and finds the domain keys in it (health_care.c). With `anew` the
+ * module is reinitialised first. The token then has a new generation, and does not accept
  * calls yet. Returns the errors of token_reopen and domain_find. Restarts the process if the token
  * is not the one that was surveyed. */
-enum err health_open_token(struct health *health, struct complaint *why);
+enum err health_open_token(struct health *health, bool anew, struct complaint *why);
+
+/* Opens the token anew, as health_open_token does (health_restart.c). If that fails although a
+ * fresh child process reaches the token, it restarts the node. It does not do so after a refused
+ * PIN, with [token] restart_after = 0, or while another member's token needs this node's vote. */
+enum err health_open_or_restart(struct health *health, struct complaint *why);
 
 /* Finds out what the token can do, from the cache or by a survey (health_probe.c). The token must
  * be open and accept calls. After one success, further calls do nothing. Returns ERR_CLOSED if the

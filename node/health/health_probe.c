@@ -36,7 +36,7 @@ static enum err take_back(struct health *health, struct complaint *why)
 {
 	uint8_t before[sizeof health->identity];
 	memcpy(before, health->identity, sizeof before);
-	enum err err = health_open_token(health, why);
+	enum err err = health_open_token(health, true, why);
 	if (err == ERR_OK && memcmp(before, health->identity, sizeof before) != 0)
 		err = complain(why, ERR_TOKEN, "the token was changed during its probe");
 	if (err == ERR_OK)

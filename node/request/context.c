@@ -74,6 +74,8 @@ CK_RV context_check_rv(struct context *context, CK_RV rv)
 	enum answer_class class = answer_classify(rv);
 	if (class != ANSWER_CALL && class != ANSWER_MEMORY)
 		return token_failure_doubt(context, rv);
+	if (class == ANSWER_CALL && !token_failure_passes_test(context))
+		return token_failure_doubt(context, rv);
 
 	context->failure.is_refused = true;
 	return rv;

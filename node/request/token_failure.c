@@ -28,6 +28,14 @@ static bool is_reproduced(const struct context *context, CK_RV rv)
 	       !token_is_shut(token);
 }
 
+bool token_failure_passes_test(const struct context *context)
+{
+	struct node *node = context->node;
+	uint8_t mac[SHA256_SIZE];
+	return domain_mac(node->domain, "health test", NULL, 0, mac) == CKR_OK &&
+	       token_generation(node->token) == context->failure.begun_generation;
+}
+
 CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 {
 	struct token_failure *failure = &context->failure;
@@ -107,6 +115,7 @@ static CK_RV repeat_handler(struct context *context, request_handler *handler)
 {
 	struct token_failure *failure = &context->failure;
 	failure->repeats++;
+	failure->begun_generation = token_generation(context->node->token);
 	failure->is_repeat_due = failure->is_refused = false;
 	context->resident_key = NULL;
 	context_clear_fault(context);
@@ -296,6 +305,9 @@ CK_RV token_failure_run(struct context *context, request_handler *handler)
 	failure->fails_self_test = health_get_failing(context->node->health) != 0;
 	if (failure->fails_self_test && admit_to_failing_token(context) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
+
+	if (context->node->token)
+		failure->begun_generation = token_generation(context->node->token);
 
 	CK_RV rv = handler(context);
 	while (failure->is_repeat_due && context->reply->fault == CRATON__FAULT__FAULT_NOT_SERVING)

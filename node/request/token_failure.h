@@ -8,6 +8,9 @@
  * member once. Running a handler again is safe, because the library also repeats a request after
  * FAULT_NOT_SERVING.
  *
+ * A failing device may also give a code that blames the call, such as CKR_ENCRYPTED_DATA_INVALID.
+ * Such a code takes the same path unless the token computes an HMAC right afterwards.
+ *
  * CKR_WRONG_RESULT takes the same path, and also starts the token's self-test. Only that test
  * judges the token. If every member's result is wrong, the application gets CKR_DEVICE_ERROR.
  *
@@ -38,6 +41,9 @@ struct token_failure {
 	/* The token's generation when it returned `doubtful_rv`. Another generation means that the
 	 * token has been reopened since. */
 	uint64_t generation;
+
+	/* The token's generation when the handler last began. */
+	uint64_t begun_generation;
 
 	/* True if the handler must run again. Until then the reply holds a provisional fault. */
 	bool is_repeat_due;
@@ -89,6 +95,10 @@ struct deferred_request {
  * Returns the handler's last result. If that is a refusal by the token, the reply tells the library
  * that other members may succeed. */
 CK_RV token_failure_run(struct context *context, CK_RV (*handler)(struct context *));
+
+/* Returns true if the token uses a key of the node's own, and has not been reopened since the
+ * handler began. That takes one operation. */
+bool token_failure_passes_test(const struct context *context);
 
 /* Treats the token's code `rv` as a possible failure of the token, whatever its class. Sets a fault
  * in the reply if the health check fails or the handler is to run again. Otherwise the error

@@ -70,6 +70,8 @@ static CK_RV prove_key(struct residents *residents, struct source_key *key,
 	CK_RV rv = source_key_prove(key, record, age_max_ms, was_tested);
 	if (*was_tested)
 		residents_count_proof(residents, object->slot, &object->id, &attributes, rv);
+	if (*was_tested && rv != CKR_OK && rv != CKR_SESSION_COUNT)
+		residents_suspect_token(residents);
 	return rv;
 }
 
@@ -269,8 +271,11 @@ static enum key_presence bind_key(struct residents *residents, const struct resi
 		.budget = budget,
 	};
 	enum key_presence presence = match_key(&match);
-	if (presence == KEY_PRESENT)
+	if (presence == KEY_PRESENT) {
 		set_binding(residents, match.entry, &match.binding);
+		match.entry->proved.slot = key->slot;
+		match.entry->proved.object = key->id;
+	}
 
 	craton__object__free_unpacked(object, NULL);
 	return presence;

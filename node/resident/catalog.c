@@ -4,10 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Up to this number of offers, each gets a search of its own. For more offers all keys are read,
- * because many tokens look at every object in each search. */
-#define OFFER_SEARCHES_MAX 8
-
 struct key_catalog *key_catalog_create(void)
 {
 	struct key_catalog *catalog = calloc(1, sizeof *catalog);
@@ -21,6 +17,7 @@ static void free_catalog(struct key_catalog *catalog)
 	for (size_t i = 0; i < catalog->count; i++)
 		source_key_release(catalog->entries[i].key);
 	free(catalog->entries);
+	object_readings_finish(&catalog->readings);
 	free(catalog->token.mechanisms);
 	free(catalog);
 }
@@ -160,6 +157,28 @@ static bool is_bound(const struct catalog_entry *entry)
 	return entry && !id_is_zero(&entry->binding.object);
 }
 
+static bool is_retest_due(const struct catalog_entry *entry)
+{
+	return !is_bound(entry) && source_key_was_tested(entry->key) &&
+	       source_key_is_retest_due(entry->key);
+}
+
+bool key_catalog_has_due_retest(const struct key_catalog *catalog)
+{
+	for (size_t i = 0; i < catalog->count; i++)
+		if (is_retest_due(&catalog->entries[i]))
+			return true;
+	return false;
+}
+
+CK_RV key_catalog_find_failure(const struct key_catalog *catalog)
+{
+	CK_RV rv = CKR_OK;
+	for (size_t i = 0; rv == CKR_OK && i < catalog->count; i++)
+		rv = source_key_get_failure(catalog->entries[i].key);
+	return rv;
+}
+
 static bool can_be_kept(const struct catalog_search *search, const struct catalog_entry *known)
 {
 	if (search->previous->generation != search->generation || source_key_is_dropped(known->key))
@@ -183,7 +202,9 @@ static void set_key(const struct catalog_search *search, const struct found_key 
 	entry->key = source_key_create(found, search->is_second_token);
 	if (!entry->key || !known)
 		return;
-	if (!search->forgets_misfits && source_key_inherit_pause(entry->key, known->key))
+
+	bool keeps_pause = !search->forgets_misfits && !search->ends_pauses;
+	if (keeps_pause && source_key_inherit_pause(entry->key, known->key))
 		return;
 
 	/* After the token was reopened, the node stays a holder of a key whose public values are
@@ -210,6 +231,11 @@ static CK_RV add_entry(const struct catalog_search *search, const struct found_k
 		catalog->is_cut = true;
 		return CKR_OK;
 	}
+
+	const struct key_catalog *previous = search->previous;
+	size_t earlier = key_catalog_find(previous, (struct bytes){ entry.reference, SHA256_SIZE });
+	if (earlier < previous->count)
+		entry.proved = (known ? known : &previous->entries[earlier])->proved;
 
 	set_key(search, found, known, &entry);
 	if (entry.key && ARRAY_APPEND(catalog->entries, catalog->count, entry))
@@ -251,7 +277,20 @@ static CK_RV add_key(const struct catalog_search *search, const struct owner_obj
 
 static CK_RV add_keys(const struct catalog_search *search, struct key_catalog *catalog)
 {
-	struct owner_objects keys = { .source = search->source, .generation = search->generation };
+	static const struct object_readings none;
+	bool is_same_generation = search->previous->generation == search->generation;
+	struct object_reader reader = {
+		.token = search->source,
+		.generation = search->generation,
+		.earlier = is_same_generation ? &search->previous->readings : &none,
+		.reads_all = search->reads_all,
+		.pause = search->pause,
+		.context = search->context,
+		.out = &catalog->readings,
+	};
+	object_reader_begin(&reader, search->offers);
+
+	struct owner_objects keys = { .source = &reader.source, .generation = search->generation };
 	struct owner_objects companions = keys;
 
 	CK_RV rv = load_class(search->offers, CKO_PRIVATE_KEY, &keys);
@@ -259,6 +298,8 @@ static CK_RV add_keys(const struct catalog_search *search, struct key_catalog *c
 		rv = owner_objects_load_companions(&companions, &keys);
 	if (rv == CKR_OK)
 		rv = load_class(search->offers, CKO_SECRET_KEY, &keys);
+	if (rv == CKR_OK)
+		rv = object_reader_end(&reader);
 
 	for (size_t i = 0; rv == CKR_OK && i < keys.count; i++)
 		rv = add_key(search, &keys.list[i], &companions, catalog);

@@ -3,7 +3,7 @@
  * proof itself. Catalogs are counted references, which several threads may hold. */
 #pragma once
 #include "backend/key/resident/source_key.h"
-#include "node/resident/offers.h"
+#include "node/resident/object_reader.h"
 
 /* The size of a slot's serial number as a text, with its NUL. */
 #define SLOT_SERIAL_SIZE 17
@@ -25,12 +25,19 @@ struct catalog_entry {
 	bool is_ambiguous;
 
 	/* The attached key for which this entry makes the node a holder. `object` is its id in the
-	 * directory, or zeros if there is none. This is the only part of a catalog that changes
-	 * (residents_private.h). */
+	 * directory, or zeros if there is none. This and `proved` are the only parts of a catalog
+	 * that change (residents_private.h). */
 	struct catalog_binding {
 		struct id object;
 		uint8_t identity[RESIDENT_IDENTITY_SIZE];
 	} binding;
+
+	/* The attached key to which an entry with this reference was last bound, or zeros. It
+	 * outlasts failures, so that the node knows which keys should work. Only a turn uses it. */
+	struct {
+		uint32_t slot;
+		struct id object;
+	} proved;
 };
 
 struct key_catalog {
@@ -39,6 +46,8 @@ struct key_catalog {
 	/* The generation of the token that was searched, and that token's description. */
 	uint64_t generation;
 	struct source_description token;
+
+	struct object_readings readings;
 
 	struct catalog_entry *entries;
 	size_t count;
@@ -59,6 +68,14 @@ struct catalog_search {
 	/* True to forget the tests of keys that have fitted no attached key, so that these keys are
 	 * tested again. */
 	bool forgets_misfits;
+
+	/* True if keys need not wait after the failed tests of an earlier generation. */
+	bool ends_pauses;
+
+	/* These three fields are those of struct object_reader. */
+	bool reads_all;
+	object_reader_pause *pause;
+	void *context;
 };
 
 /* Returns an empty catalog of generation 0, or NULL if memory runs out. */
@@ -73,6 +90,13 @@ void key_catalog_release(struct key_catalog *catalog);
 /* Returns the index of the first entry with this `reference`, or `catalog->count` if none has it.
  */
 size_t key_catalog_find(const struct key_catalog *catalog, struct bytes reference);
+
+/* Returns true if a key that has fitted no attached key deserves a new test, which takes a new
+ * search. Only a turn calls this. */
+bool key_catalog_has_due_retest(const struct key_catalog *catalog);
+
+/* Returns the code of a key whose proof has failed and is to be repeated, or CKR_OK. */
+CK_RV key_catalog_find_failure(const struct key_catalog *catalog);
 
 /* Drops (source_key_drop) each key of `previous` that `next` has not taken over. */
 void key_catalog_drop_replaced(const struct key_catalog *previous, const struct key_catalog *next);

@@ -1,18 +1,13 @@
-#include "backend/token/answer.h"
 #include "common/base/log/log.h"
 #include "common/base/path.h"
 #include "common/base/routine.h"
 #include "common/base/wait.h"
-#include "node/health/health.h"
 #include "node/propose.h"
 #include "node/resident/residents_private.h"
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* The time between two searches of the token. */
-#define SEARCH_INTERVAL_MS 20000
 
 /* The time between two turns, in which the thread looks for changed settings and a reopened token.
  * The shorter time holds while work is left. */
@@ -22,12 +17,8 @@
 /* The time for which one turn of the thread proves keys, before it publishes them. */
 #define PROVING_MS 2000
 
-/* The time for which a token may be out of service before its keys count as absent. Until then,
- * calls wait for it. */
-#define OUTAGE_GRACE_MS 5000
-
-static void set_trouble(struct residents *residents, struct complaint *field,
-                        const struct complaint *trouble)
+void residents_set_trouble(struct residents *residents, struct complaint *field,
+                           const struct complaint *trouble)
 {
 	pthread_mutex_lock(&residents->lock);
 	*field = *trouble;
@@ -50,7 +41,7 @@ static void follow_offers(struct residents *residents, bool is_fresh)
 	struct key_offers offers;
 	struct complaint trouble = { "" };
 	enum err err = offers_read(path, &offers, &trouble);
-	set_trouble(residents, &residents->settings_trouble, &trouble);
+	residents_set_trouble(residents, &residents->settings_trouble, &trouble);
 	if (err != ERR_OK) {
 		if (has_changed && residents->has_offers)
 			log_warn("resident", "offers not read reason=\"%s\"", trouble.text);
@@ -66,137 +57,6 @@ static void follow_offers(struct residents *residents, bool is_fresh)
 	residents->has_offers = offers.count > 0;
 	residents->are_offers_compared &= !has_changed;
 	residents->is_search_due = residents->is_binding_due = true;
-}
-
-/* ---- The search */
-
-static uint64_t get_generation(const struct residents *residents)
-{
-	return residents->source->ops->get_generation(residents->source);
-}
-
-static void warn_of_offers(const struct key_offers *offers, const struct key_catalog *catalog)
-{
-	struct complaint why;
-	for (size_t i = 0; i < offers->count; i++)
-		if (offer_check_skipped(&offers->list[i].uri, &catalog->token, &why) != ERR_OK)
-			log_warn("resident", "offer ignores attributes offer=%s reason=\"%s\"",
-			         offers->list[i].section->name, why.text);
-}
-
-static void replace_catalog(struct residents *residents, struct key_catalog *catalog)
-{
-	struct key_catalog *previous = residents->catalog;
-	pthread_mutex_lock(&residents->lock);
-	residents->catalog = catalog;
-	pthread_mutex_unlock(&residents->lock);
-
-	if (!residents->are_offers_compared)
-		warn_of_offers(&residents->offers, catalog);
-	residents->are_offers_compared = true;
-
-	if (catalog->is_cut && !previous->is_cut)
-		log_warn("resident", "too many keys offered limit=%d", RESIDENT_KEYS_MAX);
-	key_catalog_drop_replaced(previous, catalog);
-	key_catalog_release(previous);
-}
-
-/* A token that has lost its login shows no private objects, and reports no error. */
-static CK_RV check_login(struct residents *residents, uint64_t generation)
-{
-	if (residents->second) {
-		second_token_refresh(residents->second);
-		return get_generation(residents) == generation ? CKR_OK : CKR_SESSION_CLOSED;
-	}
-
-	CK_RV rv = domain_probe(residents->node->domain);
-	if (rv != CKR_OK)
-		health_tell(residents->node->health);
-	return rv;
-}
-
-static CK_RV search_token(struct residents *residents, bool is_fresh)
-{
-	const struct catalog_search search = {
-		.source = residents->source,
-		.generation = get_generation(residents),
-		.is_second_token = residents->second != NULL,
-		.offers = &residents->offers,
-		.previous = residents->catalog,
-		.forgets_misfits = is_fresh,
-	};
-	if (!search.generation)
-		return CKR_TOKEN_NOT_PRESENT;
-
-	struct key_catalog *catalog = NULL;
-	CK_RV rv = key_catalog_search(&search, &catalog);
-
-	/* One failed call must not make the node deny a key, so a loss is confirmed. */
-	if (rv == CKR_OK && catalog->count < residents->catalog->count) {
-		key_catalog_release(catalog);
-		catalog = NULL;
-		rv = key_catalog_search(&search, &catalog);
-		if (rv == CKR_OK)
-			rv = check_login(residents, search.generation);
-	}
-
-	if (rv == CKR_OK)
-		replace_catalog(residents, catalog);
-	else
-		key_catalog_release(catalog);
-	return rv;
-}
-
-static void explain_search(struct residents *residents, CK_RV rv)
-{
-	struct complaint trouble = { "" };
-	if (rv != CKR_OK && residents->second)
-		second_token_explain(residents->second, &trouble);
-	if (rv != CKR_OK && !trouble.text[0])
-		complain(&trouble, ERR_TOKEN, "the token cannot be searched: %s",
-		         answer_describe(rv).text);
-
-	set_trouble(residents, &residents->token_trouble, &trouble);
-}
-
-/* A failed search alone loses no key, because the handles of the last search stay valid until the
- * token is reopened. */
-static void note_search(struct residents *residents, CK_RV rv)
-{
-	explain_search(residents, rv);
-	if (rv == CKR_OK)
-		residents->failing_since_ms = 0;
-	else if (!residents->failing_since_ms)
-		residents->failing_since_ms = clock_ms();
-
-	uint64_t generation = get_generation(residents);
-	bool is_outdated = !generation || generation != residents->catalog->generation;
-	bool is_lasting = rv != CKR_OK &&
-	                  clock_ms() - residents->failing_since_ms >= OUTAGE_GRACE_MS;
-	residents->is_token_lost = is_outdated && is_lasting;
-	residents->is_binding_due = true;
-}
-
-/* Returns false if a search has failed and should be repeated soon. */
-static bool follow_token(struct residents *residents, bool is_fresh)
-{
-	bool is_asked = atomic_exchange(&residents->is_search_due, false);
-	if (!residents->has_offers && !residents->second && !residents->catalog->count && !is_fresh)
-		return true;
-
-	bool is_periodic = is_fresh || deadline_passed(residents->search_at);
-	if (is_periodic && residents->second)
-		second_token_refresh(residents->second);
-
-	bool is_reopened = get_generation(residents) != residents->catalog->generation;
-	if (!is_asked && !is_periodic && !is_reopened && !residents->failing_since_ms)
-		return true;
-
-	CK_RV rv = search_token(residents, is_fresh);
-	note_search(residents, rv);
-	if (is_periodic)
-		residents->search_at = deadline_in(SEARCH_INTERVAL_MS);
-	return rv == CKR_OK || clock_ms() - residents->failing_since_ms >= OUTAGE_GRACE_MS;
 }
 
 /* ---- The holdings */
@@ -288,7 +148,7 @@ bool residents_update(struct residents *residents, bool is_fresh, deadline_ms de
 
 	bool is_done = false;
 	if (node_token_state(residents->node) == NODE_SERVING) {
-		is_done = follow_token(residents, is_fresh);
+		is_done = token_search_follow(residents, is_fresh);
 		if (!follow_directory(residents, deadline))
 			is_done = false;
 	} else {
@@ -393,6 +253,7 @@ struct residents *residents_create(struct node *node)
 	residents->node = node;
 	residents->has_offers = node->config->offer_count > 0;
 	residents->is_binding_due = true;
+	residents->check_at = deadline_in(node->config->resident.check_interval_ms);
 	pthread_mutex_init(&residents->lock, NULL);
 	pthread_cond_init(&residents->changed, NULL);
 

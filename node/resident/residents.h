@@ -2,9 +2,9 @@
  * is the node's second token if it has one, and otherwise its own.
  *
  * A background thread does the work in periodic passes, called turns. In a turn it follows the
- * offers in cratond.conf, searches the token if that is due, proves the attached keys that it has
- * newly found, and publishes which keys the node holds. A request does not wait until the thread
- * reaches its key, but proves that key itself. */
+ * offers in cratond.conf, checks or searches the token if that is due, proves the attached keys
+ * that it has newly found, and publishes which keys the node holds. A request does not wait until
+ * the thread reaches its key, but proves that key itself. */
 #pragma once
 #include "node/resident/catalog.h"
 
@@ -29,6 +29,10 @@ void residents_wake(struct residents *residents);
 
 /* Tells the thread that the token differs from the last search. It never blocks. */
 void residents_ask_for_search(struct residents *residents);
+
+/* Reports that a call of the node's own has failed, so that the token is tested soon. It never
+ * blocks. */
+void residents_suspect_token(struct residents *residents);
 
 /* Takes a turn on the calling thread. With `is_fresh` the token is searched even if that is not
  * due. Returns false if work is left at `deadline`. */
@@ -66,6 +70,13 @@ enum key_presence residents_find(struct residents *residents, const Craton__Obje
  * busy. */
 bool residents_prove_again(struct residents *residents, struct source_key *key,
                            const Craton__Object *object, int64_t age_max_ms);
+
+/* Finds out whether `key` still works after a client's call with it has failed. It waits for a
+ * proof that begins after this call, as residents_prove_again makes it. Such proofs are
+ * RECOVERY_TEST_PAUSE_MS apart on average, and threads that wait for the same key share one.
+ * Returns false if the proof fails, or has not begun by `deadline`. */
+bool residents_test_key(struct residents *residents, struct source_key *key,
+                        const Craton__Object *object, deadline_ms deadline);
 
 /* Counts a proof in the audit trail. `id` and `attributes` are those of the directory's key in
  * `slot`, and `rv` is the proof's result. */

@@ -5,6 +5,20 @@
 #include "common/base/file_stamp.h"
 #include "node/resident/residents.h"
 
+/* The tests of keys that threads run after their clients' calls have failed. */
+struct call_tests {
+	bool is_running;
+	deadline_ms next_at;
+
+	/* The number of tests that have begun. */
+	uint64_t begun;
+
+	/* The number of the last finished test, and its key if it has passed. The key is only
+	 * compared with those of waiting threads, which hold references to theirs. */
+	uint64_t passed;
+	const struct source_key *passed_key;
+};
+
 struct residents {
 	struct node *node;
 	struct routine *routine;
@@ -21,8 +35,7 @@ struct residents {
 
 	_Atomic bool has_offers, is_stopping;
 
-	/* True if the token could not be searched for some seconds. Its keys then count as
-	 * absent. */
+	/* True if the token has been failing for some seconds. Its keys then count as absent. */
 	_Atomic bool is_token_lost;
 
 	/* The lock for the next group of fields, and for the bindings of all catalogs. Only a turn
@@ -31,6 +44,7 @@ struct residents {
 	pthread_cond_t changed;
 
 	bool is_in_turn, is_publishing;
+	struct call_tests call_tests;
 	struct key_offers offers;
 	struct key_catalog *catalog;
 
@@ -45,11 +59,40 @@ struct residents {
 	/* True once the URIs of these settings have been compared with the token. */
 	bool are_offers_compared;
 
-	deadline_ms search_at;
+	/* The time of the next periodic check of the token, and the number of checks so far. */
+	deadline_ms check_at;
+	unsigned check_count;
+
+	/* The result of the last search, and the token's generation at that search. */
+	CK_RV search_rv;
+	uint64_t searched_generation;
 
 	/* The time since which searches have failed, or 0. */
 	int64_t failing_since_ms;
+
+	/* The time at which unreadable keys are tried again, and the pause before it. */
+	deadline_ms reread_at;
+	int64_t reread_pause_ms;
+
+	/* The index of the catalog's entry with which the next test of the device begins. */
+	size_t next_tested;
 };
+
+/* Sets `field`, which is one of the two troubles, under the lock. */
+void residents_set_trouble(struct residents *residents, struct complaint *field,
+                           const struct complaint *trouble);
+
+/* ---- token_search.c */
+
+/* Checks, searches and tests the token as far as that is due, and sets `is_token_lost`. Returns
+ * false if the next turn should come soon. */
+bool token_search_follow(struct residents *residents, bool is_fresh);
+
+/* ---- device_test.c */
+
+/* Tests the second token if its recovery asks for that, and tells it the result. Returns false if a
+ * test is still to come. Only a turn calls this. */
+bool device_test_run(struct residents *residents);
 
 /* ---- binding.c */
 

@@ -10,6 +10,12 @@
 static struct cursor input;
 static CK_OBJECT_HANDLE last_handle;
 
+static uint64_t get_generation(struct key_source *source)
+{
+	(void)source;
+	return 1;
+}
+
 static CK_RV describe_token(struct key_source *source, uint64_t generation,
                             struct source_description *out)
 {
@@ -83,7 +89,7 @@ static void attach_key(struct source_key *key)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const struct key_source_ops ops = { NULL, describe_token, find_objects,
+	static const struct key_source_ops ops = { get_generation, describe_token, find_objects,
 		                                   read_attributes, use_key };
 	struct key_source source = { &ops };
 	struct node_offer section = { .slot = "0123456789abcdef" };

@@ -8,6 +8,7 @@
 #include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
 #include "node/enrol/sponsor.h"
+#include "node/health/reach_worker.h"
 #include "node/pin/pin_check.h"
 #include "node/restart.h"
 #include <stdlib.h>
@@ -79,6 +80,8 @@ int main(int argc, char **argv)
 		return survey_worker_main();
 	if (sponsor_is_worker(argc, argv))
 		return sponsor_worker_main();
+	if (reach_is_worker(argc, argv))
+		return reach_worker_main();
 	if (pin_check_is_worker(argc, argv))
 		return pin_check_serve();
 	if (second_token_is_worker(argc, argv))

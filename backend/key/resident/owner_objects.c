@@ -57,8 +57,7 @@ static CK_OBJECT_CLASS get_class(const struct attribute_list *attributes)
 
 /* ---- Loading */
 
-/* An object is left out if the owner has destroyed it since the search, or the token refuses to
- * describe it. One damaged object must not take the other keys out of service. */
+/* An object is left out if the owner has destroyed it since the search. */
 static CK_RV read_object(struct owner_objects *objects, CK_OBJECT_CLASS class,
                          CK_OBJECT_HANDLE handle)
 {
@@ -75,7 +74,7 @@ static CK_RV read_object(struct owner_objects *objects, CK_OBJECT_CLASS class,
 	}
 
 	attribute_list_finish(&object.attributes);
-	return answer_classify(rv) == ANSWER_KEY ? CKR_OK : answer_ignore_refusal(rv);
+	return answer_classify(rv) == ANSWER_KEY ? CKR_OK : rv;
 }
 
 static CK_RV read_new_objects(struct owner_objects *objects, CK_OBJECT_CLASS class,

@@ -5,7 +5,7 @@ backend_env = ['TSAN_OPTIONS=intercept_tls_get_addr=0:suppressions=' + meson.pro
 # One program has the files that run on SoftHSM or need no token, and those that run on the stand-in for other makers' tokens.
 on_softhsm = [
   'afresh', 'answer', 'attack', 'derive', 'domain', 'domain_list', 'domain_pair', 'held', 'import', 'import_keys', 'key_cache', 'key_source', 'learn', 'operate', 'peer_value',
-  'plain_points', 'plan', 'pool', 'pool_size', 'question', 'reseal', 'rsa_signature', 'run_count', 'sample', 'seal', 'survey', 'token', 'traits',
+  'plain_points', 'plan', 'pool', 'pool_size', 'question', 'recovery', 'reseal', 'rsa_signature', 'run_count', 'sample', 'seal', 'survey', 'token', 'traits',
   'signature_check', 'unwrap', 'wrap',
 ]
 on_standin = ['disclosure', 'exposure', 'held_set', 'level', 'question_run', 'single', 'strict', 'values']

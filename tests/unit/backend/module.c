@@ -14,6 +14,15 @@ static CK_RV get_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO *info)
 	return CKR_OK;
 }
 
+static CK_FLAGS slot_flags = CKF_TOKEN_PRESENT;
+
+static CK_RV get_slot_info(CK_SLOT_ID slot, CK_SLOT_INFO *info)
+{
+	(void)slot;
+	*info = (CK_SLOT_INFO){ .flags = slot_flags };
+	return CKR_OK;
+}
+
 static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_BYTE *pin, CK_ULONG size)
 {
 	(void)session, (void)user, (void)pin, (void)size;
@@ -23,7 +32,7 @@ static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_BYTE *pin, 
 
 static enum err try_login(CK_USER_TYPE user, CK_FLAGS flags, CK_RV answer, const char *words)
 {
-	CK_FUNCTION_LIST functions = { .C_GetTokenInfo = get_token_info, .C_Login = log_in };
+	CK_FUNCTION_LIST functions = { .C_GetSlotInfo = get_slot_info, .C_GetTokenInfo = get_token_info, .C_Login = log_in };
 	struct module module = { .p11 = &functions, .path = "module.so" };
 	struct complaint complaint = { "" };
 	struct secret *pin = secret_create("1234", 4);
@@ -53,6 +62,14 @@ static void a_locked_pin_is_not_tried(void)
 	CU_ASSERT(logins == 0);
 	CU_ASSERT(try_login(CKU_SO, CKF_SO_PIN_LOCKED, CKR_OK, "is locked") == ERR_CONFIG);
 	CU_ASSERT(logins == 0);
+}
+
+static void pin_is_not_tried_while_the_slot_reports_no_token(void)
+{
+	slot_flags = 0;
+	CHECK_EQUAL(try_login(CKU_USER, CKF_USER_PIN_INITIALIZED, CKR_OK, "reports no token"), ERR_CLOSED);
+	CHECK_EQUAL(logins, 0);
+	slot_flags = CKF_TOKEN_PRESENT;
 }
 
 static void token_without_pin_flag_is_asked(void)
@@ -129,5 +146,6 @@ TESTS("backend: module",
       SAY(interface_with_a_separate_state_is_not_used),
       SAY(the_last_try_is_the_operators),
       SAY(a_locked_pin_is_not_tried),
-      SAY(token_without_pin_flag_is_asked), SAY(a_pin_is_tried_once_whatever_the_answer),
+      SAY(token_without_pin_flag_is_asked),
+      SAY(pin_is_not_tried_while_the_slot_reports_no_token), SAY(a_pin_is_tried_once_whatever_the_answer),
       SAY(init_arguments_stand_in_place_of_the_reserved_field))

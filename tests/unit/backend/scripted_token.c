@@ -17,7 +17,7 @@
 static struct token_script *script;
 static _Atomic CK_SESSION_HANDLE last_session;
 static _Atomic CK_OBJECT_HANDLE loaded_key;
-static bool is_active[SESSIONS_MAX], has_found[SESSIONS_MAX];
+static bool is_active[SESSIONS_MAX], has_found[SESSIONS_MAX], has_login[SESSIONS_MAX];
 
 static void suffer_fault(_Atomic enum scripted_fault *fault)
 {
@@ -82,6 +82,8 @@ static CK_RV describe_slot(CK_SLOT_ID slot, CK_SLOT_INFO *info)
 {
 	(void)slot;
 	*info = (CK_SLOT_INFO){ .flags = CKF_HW_SLOT };
+	if (!script->is_absent)
+		info->flags |= CKF_TOKEN_PRESENT;
 	return CKR_OK;
 }
 
@@ -116,7 +118,9 @@ static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *reserved, CK_NO
 	(void)slot;
 	(void)reserved;
 	(void)notify;
-	if (flags & CKF_RW_SESSION)
+	if (!(flags & CKF_RW_SESSION) && script->lacks_read_only)
+		return CKR_FUNCTION_FAILED;
+	if ((flags & CKF_RW_SESSION) && !script->lacks_read_only)
 		return CKR_TOKEN_WRITE_PROTECTED;
 	if ((script->has_one_session && script->sessions) || last_session + 1 == SESSIONS_MAX)
 		return CKR_SESSION_COUNT;
@@ -143,8 +147,10 @@ static CK_RV describe_session(CK_SESSION_HANDLE session, CK_SESSION_INFO *info)
 
 static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_BYTE *pin, CK_ULONG size)
 {
-	(void)session;
 	(void)user;
+	if (script->is_logged_in && !script->logs_in_each_session)
+		return CKR_USER_ALREADY_LOGGED_IN;
+
 	script->logins++;
 	suffer_fault(&script->in_login);
 	CK_RV rv = script->login_rv;
@@ -153,7 +159,7 @@ static CK_RV log_in(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_BYTE *pin, 
 	if (size != strlen(SCRIPTED_PIN) || memcmp(pin, SCRIPTED_PIN, size) != 0)
 		return CKR_PIN_INCORRECT;
 
-	script->is_logged_in = true;
+	script->is_logged_in = has_login[session] = true;
 	return CKR_OK;
 }
 
@@ -216,6 +222,8 @@ static CK_RV begin_operation(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 		return CKR_SESSION_HANDLE_INVALID;
 	if (is_active[session])
 		return CKR_OPERATION_ACTIVE;
+	if (script->logs_in_each_session && !has_login[session])
+		return CKR_USER_NOT_LOGGED_IN;
 	if (!script->is_logged_in || key > 2)
 		return CKR_KEY_HANDLE_INVALID;
 	if (script->is_dead || (script->loads_one_key && loaded_key && loaded_key != key))

@@ -2,7 +2,7 @@
  * shares this structure with the test through the file that $TOKEN_SCRIPT names.
  *
  * It has the keys 1 and 2. Their signatures and ciphertexts are the input itself. It has no
- * function that creates or changes an object, and opens only read-only sessions. */
+ * function that creates or changes an object, and normally opens only read-only sessions. */
 #pragma once
 #include "common/cryptoki/cryptoki.h"
 #include <stdatomic.h>
@@ -24,6 +24,10 @@ struct token_script {
 	_Atomic CK_RV login_rv;
 	_Atomic CK_FLAGS flags;
 	_Atomic bool has_one_session, lacks_locking, is_dead;
+	_Atomic bool lacks_read_only, logs_in_each_session;
+
+	/* True if the slot reports no token, although the token is listed. */
+	_Atomic bool is_absent;
 
 	/* True if only one key can be used in each login, as in a small TPM. */
 	_Atomic bool loads_one_key;

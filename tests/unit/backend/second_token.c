@@ -279,6 +279,24 @@ static void module_without_locking_gets_one_session(void)
 	check_shared_use(1);
 }
 
+static void token_without_read_only_sessions_is_served(void)
+{
+	prepare_case();
+	script->lacks_read_only = true;
+	check_shared_use(4);
+}
+
+static void each_session_gets_a_login_if_the_token_needs_that(void)
+{
+	prepare_case();
+	script->logs_in_each_session = true;
+	start_token();
+
+	start_signers(0, COUNT(signers));
+	await_signers(CKR_OK);
+	CHECK_EQUAL(script->logins, 4);
+}
+
 static void signature_begun_in_advance_serves_no_other_key(void)
 {
 	prepare_case();
@@ -452,6 +470,22 @@ static void dead_device_is_noticed_by_refresh_and_by_a_call(void)
 	CHECK_EQUAL(sign_text(2, 1, "text"), CKR_TOKEN_NOT_PRESENT);
 }
 
+static void token_counts_as_failing_until_it_is_confirmed(void)
+{
+	prepare_case();
+	start_token();
+
+	second_token_restart(token, 1, "a test");
+	CHECK_EQUAL(refresh_token(), 2);
+	second_token_confirm(token, 1);
+	CHECK_EQUAL(second_token_get_recovery(token).failures, 1);
+	CU_ASSERT(is_explained_by("a test"));
+
+	second_token_confirm(token, 2);
+	CHECK_EQUAL(second_token_get_recovery(token).failures, 0);
+	CU_ASSERT(!is_explained_by("a test"));
+}
+
 static void refresh_restarts_a_tpm_only_if_its_store_has_changed(void)
 {
 	prepare_case();
@@ -568,6 +602,7 @@ static void pin_is_sent_again_only_if_it_cannot_lock_the_token(void)
 		{ CKR_OK, SCRIPTED_CRASHES, 1, 2 },
 		{ CKR_PIN_LOCKED, SCRIPTED_WORKS, 1, 3 },
 		{ CKR_DEVICE_REMOVED, SCRIPTED_WORKS, 3, 3 },
+		{ CKR_USER_TYPE_INVALID, SCRIPTED_WORKS, 1, 2 },
 	};
 
 	for (size_t i = 0; i < COUNT(logins); i++) {
@@ -595,6 +630,35 @@ static void brief_outage_does_not_use_up_an_accepted_pin(void)
 	script->login_rv = CKR_OK;
 	skipping_clock_skip(60000);
 	AWAIT("the login", refresh_token() == 1);
+}
+
+static void pin_is_not_sent_while_the_slot_reports_no_token(void)
+{
+	prepare_case();
+	start_token();
+
+	script->is_absent = true;
+	CHECK_EQUAL(refresh_token(), 0);
+	CHECK_EQUAL(count_failing_logins(), 0);
+
+	script->is_absent = false;
+	AWAIT("the login", refresh_token() == 2);
+}
+
+/* A bad input leaves its operation active, so the next call needs a new session. */
+static void pin_that_a_further_session_refuses_is_not_sent_again(void)
+{
+	prepare_case();
+	config.token.sessions_max = 1;
+	script->logs_in_each_session = true;
+	start_token();
+
+	script->login_rv = CKR_PIN_INCORRECT;
+	CHECK_EQUAL(sign_text(1, 1, "!"), CKR_GENERAL_ERROR);
+	CHECK_EQUAL(sign_text(1, 1, "text"), CKR_TOKEN_NOT_PRESENT);
+	AWAIT("the refusal to be shown",
+	      !refresh_token() && is_explained_by("has refused its PIN"));
+	CHECK_EQUAL(script->logins, 2);
 }
 
 static void pin_is_not_sent_again_after_a_kill_during_its_login(void)
@@ -655,6 +719,8 @@ int main(int argc, char **argv)
 		SAY(callers_and_refresh_share_the_configured_sessions),
 		SAY(callers_and_refresh_share_a_single_session),
 		SAY(module_without_locking_gets_one_session),
+		SAY(token_without_read_only_sessions_is_served),
+		SAY(each_session_gets_a_login_if_the_token_needs_that),
 		SAY(signature_begun_in_advance_serves_no_other_key),
 		SAY(bad_input_causes_no_restart),
 		SAY(key_works_after_a_reset_of_its_tpm),
@@ -666,12 +732,15 @@ int main(int argc, char **argv)
 		SAY(stop_releases_hanging_callers),
 		SAY(lost_login_or_session_restarts_the_token),
 		SAY(dead_device_is_noticed_by_refresh_and_by_a_call),
+		SAY(token_counts_as_failing_until_it_is_confirmed),
 		SAY(refresh_restarts_a_tpm_only_if_its_store_has_changed),
 		SAY(child_gets_no_variable_or_descriptor_of_the_node),
 		SAY(hanging_child_ends_with_a_kill_or_an_execve_of_the_node),
 		SAY(refused_pin_is_not_sent_until_its_file_changes),
 		SAY(pin_is_sent_again_only_if_it_cannot_lock_the_token),
 		SAY(brief_outage_does_not_use_up_an_accepted_pin),
+		SAY(pin_is_not_sent_while_the_slot_reports_no_token),
+		SAY(pin_that_a_further_session_refuses_is_not_sent_again),
 		SAY(pin_is_not_sent_again_after_a_kill_during_its_login),
 		SAY(pin_is_not_sent_without_a_usable_record),
 		SAY(pin_is_not_sent_while_the_token_has_one_try_left),

@@ -18,6 +18,11 @@ void restart_process(void)
 	restarts++;
 }
 
+bool restart_is_prepared(void)
+{
+	return false;
+}
+
 /* The token's own word of which one it is. */
 static atomic_bool is_another, is_newer;
 
@@ -166,6 +171,20 @@ static void ambiguous_code_takes_only_an_unhealthy_token_out(void)
 	CU_ASSERT_EQUAL(mac_rv(&key, NULL, &fault), CKR_OK);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NONE);
 	refuses(CKR_GENERAL_ERROR, ALWAYS);
+	mac_rv(&key, NULL, &fault);
+	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
+	await_out_and_recover();
+}
+
+static void code_that_blames_the_input_is_not_believed_of_a_failing_token(void)
+{
+	Craton__Fault fault;
+	start_node();
+	refuses(CKR_DATA_INVALID, 1);
+	CU_ASSERT_EQUAL(mac_rv(&key, NULL, &fault), CKR_DATA_INVALID);
+	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NONE);
+
+	refuses(CKR_DATA_INVALID, ALWAYS);
 	mac_rv(&key, NULL, &fault);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NOT_SERVING);
 	await_out_and_recover();
@@ -378,6 +397,7 @@ static void tear_down(void)
 
 TESTS_WITH("node health", set_up, tear_down, SAY(one_sessions_trouble_is_not_the_tokens), SAY(a_token_that_fails_is_started_afresh_and_serves_again),
       SAY(a_login_that_is_lost_is_made_again), SAY(ambiguous_code_takes_only_an_unhealthy_token_out),
+      SAY(code_that_blames_the_input_is_not_believed_of_a_failing_token),
       SAY(nor_is_anything_wrong_with_curve_or_wrapped_key_where_the_token_is_ill),
       SAY(another_token_in_its_place_means_a_new_beginning), SAY(so_does_new_firmware),
       SAY(a_leader_without_its_token_hands_over_again_and_again),

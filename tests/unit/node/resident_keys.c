@@ -20,9 +20,19 @@ static struct {
 	/* C_SignInit takes the handle `from` for `to`. */
 	CK_OBJECT_HANDLE from, to;
 
+	/* Readings of this object fail, either for ever or `refusals` times. */
 	CK_OBJECT_HANDLE unreadable;
+	unsigned refusals;
+
+	/* This key's signatures fail with a code that blames the data. */
+	CK_OBJECT_HANDLE broken;
+
 	bool hides_check_values;
 	unsigned tests, derivations;
+
+	/* The number of readings of the case's first key. */
+	CK_OBJECT_HANDLE first;
+	unsigned readings;
 
 	/* The code with which each test of a key fails. */
 	CK_RV test_failure;
@@ -47,14 +57,20 @@ static CK_RV sign_data(CK_SESSION_HANDLE session, CK_BYTE *data, CK_ULONG size, 
 
 static CK_RV begin_signing(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism, CK_OBJECT_HANDLE key)
 {
+	if (key == token.broken)
+		return CKR_DATA_INVALID;
 	return real.C_SignInit(session, mechanism, key == token.from ? token.to : key);
 }
 
 static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *list,
                             CK_ULONG count)
 {
-	if (object == token.unreadable)
-		return CKR_GENERAL_ERROR;
+	if (object == token.unreadable) {
+		if (token.refusals && --token.refusals == 0)
+			token.unreadable = 0;
+		return CKR_DEVICE_ERROR;
+	}
+	token.readings += object == token.first;
 
 	CK_RV rv = real.C_GetAttributeValue(session, object, list, count);
 	for (CK_ULONG i = 0; token.hides_check_values && i < count; i++)
@@ -147,7 +163,9 @@ static void reopen_token(void)
 static void take_turn_after(int64_t ms)
 {
 	stepped_clock_advance(ms);
+	stepped_clock_expire_waits(true);
 	routines_run_turn(house.node->residents);
+	stepped_clock_expire_waits(false);
 }
 
 /* Returns the handle of a new key, which the node offers to a new slot. */
@@ -167,9 +185,9 @@ static CK_OBJECT_HANDLE begin_offering(bool hides_check_values)
 	        slot.serial);
 	fclose(file);
 
-	CK_OBJECT_HANDLE handle = put_key(label, 1);
+	token.first = put_key(label, 1);
 	take_turn_after(0);
-	return handle;
+	return token.first;
 }
 
 /* Asks to attach the key that is offered to talk.slot. Returns its id, or zeros if it is refused.
@@ -336,6 +354,96 @@ static void unreadable_object_hides_no_other_key(void)
 	reopen_token();
 	token.unreadable = put_key(label, 2);
 	take_turn_after(0);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+}
+
+static void key_survives_a_limit_on_the_rate_of_reads(void)
+{
+	begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+
+	remove_key(token.first);
+	token.unreadable = put_key(label, 1);
+	token.refusals = 3;
+	take_turn_after(MINUTE_MS);
+	CHECK_EQUAL(token.refusals, 0);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+}
+
+static void unreadable_key_returns_without_a_change_in_the_token(void)
+{
+	begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	put_key(label, 2);
+
+	remove_key(token.first);
+	token.unreadable = put_key(label, 1);
+	take_turn_after(MINUTE_MS);
+	CHECK_EQUAL(count_holders(&id), 0);
+
+	token.unreadable = 0;
+	take_turn_after(5000);
+	CHECK_EQUAL(count_holders(&id), 1);
+}
+
+static size_t count_offered(void)
+{
+	struct key_catalog *catalog = residents_borrow_catalog(house.node->residents);
+	size_t count = catalog->count;
+	key_catalog_release(catalog);
+	return count;
+}
+
+/* A new node has no offers of earlier cases, and no reading of all objects is near. */
+static void restart_without_offers(void)
+{
+	house_close(&house);
+	memset(&house, 0, sizeof house);
+}
+
+static void unchanged_key_is_not_read_again(void)
+{
+	restart_without_offers();
+	begin_offering(false);
+	attach_key_to(talk.slot);
+	token.readings = 0;
+
+	take_turn_after(MINUTE_MS);
+	put_key(label, 2);
+	take_turn_after(MINUTE_MS);
+	CHECK_EQUAL(count_offered(), 2);
+	CHECK_EQUAL(token.readings, 0);
+}
+
+static void interval_of_zero_ends_the_periodic_checks(void)
+{
+	begin_offering(false);
+	size_t before = count_offered();
+	int64_t interval_ms = house.config.resident.check_interval_ms;
+
+	house.config.resident.check_interval_ms = 0;
+	put_key(label, 2);
+	take_turn_after(MINUTE_MS);
+	CHECK_EQUAL(count_offered(), before);
+
+	house.config.resident.check_interval_ms = interval_ms;
+	take_turn_after(MINUTE_MS);
+	CHECK_EQUAL(count_offered(), before + 1);
+}
+
+static void key_that_fails_every_use_loses_its_holder_and_blames_no_input(void)
+{
+	begin_offering(false);
+	struct id id = attach_key_to(talk.slot);
+	CHECK_EQUAL(use_key(&id), CKR_OK);
+
+	token.broken = token.first;
+	CHECK_EQUAL(use_key(&id), CKR_FUNCTION_FAILED);
+	take_turn_after(0);
+	CHECK_EQUAL(count_holders(&id), 0);
+
+	token.broken = 0;
+	take_turn_after(MINUTE_MS);
 	CHECK_EQUAL(use_key(&id), CKR_OK);
 }
 
@@ -592,6 +700,10 @@ TESTS_WITH("node: resident_keys", NULL, tear_down,
            SAY(replaced_key_without_check_value_is_noticed_after_a_minute),
            SAY(refused_proof_is_repeated_within_a_minute),
            SAY(unreadable_object_hides_no_other_key), SAY(key_in_use_stops_when_its_offer_ends),
+           SAY(key_survives_a_limit_on_the_rate_of_reads),
+           SAY(unreadable_key_returns_without_a_change_in_the_token),
+           SAY(unchanged_key_is_not_read_again), SAY(interval_of_zero_ends_the_periodic_checks),
+           SAY(key_that_fails_every_use_loses_its_holder_and_blames_no_input),
            SAY(key_is_not_attached_to_another_slot),
            SAY(record_that_was_moved_to_another_slot_finds_no_key),
            SAY(eviction_leaves_the_key_in_the_token),

@@ -74,7 +74,8 @@ static void offer_needs_a_valid_uri_and_a_serial(void)
 static void second_token_must_be_complete(void)
 {
 	check_settings(TOKEN SECOND "pin_file = p\n", NULL);
-	check_settings(TOKEN SECOND, "pin_file: missing");
+	check_settings(TOKEN SECOND, NULL);
+	check_settings(TOKEN "[resident]\ncheck_interval = 0\n", NULL);
 	check_settings(TOKEN "[resident]\nuri = pkcs11:\n", "module: missing");
 	check_settings(TOKEN "[resident-environment A]\nvalue = b\n", "module: missing");
 }

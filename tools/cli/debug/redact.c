@@ -50,7 +50,7 @@ static const struct {
 	                  "trailing_entries sessions keys answer_limit generate_limit "
 	                  "restart_after wrap_mechanism unix_mode connections hello frame "
 	                  "catch_up stop pin_check reclaim_after rsa_bits dsa_bits dh_bits "
-	                  "frame_memory self_test ",
+	                  "frame_memory self_test check_interval ",
 	                  "^(-?[0-9]{1,7} ?(ms|s|m|h)?|0x[0-9a-fA-F]{1,8}|auto)$" },
 	[FORM_CHOICE] = { " mode syslog learn level parameter policy witness removable required "
 	                  "check_results ",

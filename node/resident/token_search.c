@@ -1,0 +1,272 @@
+/* Keeps the catalog up to date with as few token calls as possible, and decides whether the token
+ * counts as lost. */
+#include "backend/token/answer.h"
+#include "common/base/log/log.h"
+#include "common/base/wait.h"
+#include "node/health/health.h"
+#include "node/resident/residents_private.h"
+
+/* After this many periodic checks all offered objects are read again, because a listing does not
+ * show every change. */
+#define CHECKS_PER_READING 30
+
+/* A search that has left out unreadable keys is repeated. The pause doubles between these bounds.
+ */
+#define REREAD_PAUSE_MIN_MS 2000
+#define REREAD_PAUSE_MAX_MS 600000
+
+/* The time for which a token may be out of service before its keys count as absent. Until then,
+ * calls wait for it. */
+#define OUTAGE_GRACE_MS 5000
+
+enum search_need {
+	SEARCH_NONE,
+
+	/* A search that reads only new objects, and those that have changed in the listing. */
+	SEARCH_CHANGES,
+
+	SEARCH_ALL,
+};
+
+static uint64_t get_generation(const struct residents *residents)
+{
+	return residents->source->ops->get_generation(residents->source);
+}
+
+/* ---- One search */
+
+static void warn_of_offers(const struct key_offers *offers, const struct key_catalog *catalog)
+{
+	struct complaint why;
+	for (size_t i = 0; i < offers->count; i++)
+		if (offer_check_skipped(&offers->list[i].uri, &catalog->token, &why) != ERR_OK)
+			log_warn("resident", "offer ignores attributes offer=%s reason=\"%s\"",
+			         offers->list[i].section->name, why.text);
+}
+
+static void note_unread(struct residents *residents, const struct object_readings *before,
+                        const struct object_readings *now)
+{
+	if (now->unread_keys > before->unread_keys || now->unread_others > before->unread_others)
+		log_warn("resident", "unreadable objects left out keys=%zu others=%zu reason=%s",
+		         now->unread_keys, now->unread_others, answer_name(now->unread_rv).text);
+
+	int64_t pause_ms = before->unread_keys ? 2 * residents->reread_pause_ms
+	                                       : REREAD_PAUSE_MIN_MS;
+	residents->reread_pause_ms = pause_ms < REREAD_PAUSE_MAX_MS ? pause_ms
+	                                                            : REREAD_PAUSE_MAX_MS;
+	residents->reread_at = deadline_in(residents->reread_pause_ms);
+}
+
+static void replace_catalog(struct residents *residents, struct key_catalog *catalog)
+{
+	struct key_catalog *previous = residents->catalog;
+	pthread_mutex_lock(&residents->lock);
+	residents->catalog = catalog;
+	pthread_mutex_unlock(&residents->lock);
+
+	if (!residents->are_offers_compared)
+		warn_of_offers(&residents->offers, catalog);
+	residents->are_offers_compared = true;
+
+	if (catalog->is_cut && !previous->is_cut)
+		log_warn("resident", "too many keys offered limit=%d", RESIDENT_KEYS_MAX);
+	note_unread(residents, &previous->readings, &catalog->readings);
+	key_catalog_drop_replaced(previous, catalog);
+	key_catalog_release(previous);
+}
+
+/* A token that has lost its login shows no private objects, and reports no error. */
+static CK_RV check_login(struct residents *residents, uint64_t generation)
+{
+	if (residents->second) {
+		second_token_refresh(residents->second);
+		return get_generation(residents) == generation ? CKR_OK : CKR_SESSION_CLOSED;
+	}
+
+	CK_RV rv = domain_probe(residents->node->domain);
+	if (rv != CKR_OK)
+		health_tell(residents->node->health);
+	return rv;
+}
+
+static bool pause_search(void *context, int64_t ms)
+{
+	struct residents *residents = context;
+	deadline_ms deadline = deadline_in(ms);
+
+	pthread_mutex_lock(&residents->lock);
+	while (!residents->is_stopping && !deadline_passed(deadline))
+		wait_until(&residents->changed, &residents->lock, deadline);
+	pthread_mutex_unlock(&residents->lock);
+	return !residents->is_stopping;
+}
+
+static CK_RV search_token(struct residents *residents, const struct catalog_search *search)
+{
+	if (!search->generation)
+		return CKR_TOKEN_NOT_PRESENT;
+
+	struct key_catalog *catalog = NULL;
+	CK_RV rv = key_catalog_search(search, &catalog);
+
+	/* One failed call must not make the node deny a key, so a loss is confirmed. */
+	if (rv == CKR_OK && catalog->count < residents->catalog->count) {
+		key_catalog_release(catalog);
+		catalog = NULL;
+		rv = key_catalog_search(search, &catalog);
+		if (rv == CKR_OK)
+			rv = check_login(residents, search->generation);
+	}
+
+	if (rv == CKR_OK)
+		replace_catalog(residents, catalog);
+	else
+		key_catalog_release(catalog);
+	return rv;
+}
+
+/* Returns the time at which the second token began to fail, or 0 if it works. */
+static int64_t find_failure_start(const struct residents *residents)
+{
+	if (!residents->second)
+		return 0;
+
+	struct token_recovery recovery = second_token_get_recovery(residents->second);
+	return recovery.failures ? recovery.failing_since_ms : 0;
+}
+
+/* Proofs that have failed during an outage say nothing about their keys. */
+static void run_search(struct residents *residents, enum search_need need, bool is_fresh)
+{
+	const struct catalog_search search = {
+		.source = residents->source,
+		.generation = get_generation(residents),
+		.is_second_token = residents->second != NULL,
+		.offers = &residents->offers,
+		.previous = residents->catalog,
+		.reads_all = need == SEARCH_ALL,
+		.forgets_misfits = is_fresh,
+		.ends_pauses = residents->is_token_lost && residents->second,
+		.pause = pause_search,
+		.context = residents,
+	};
+	CK_RV rv = search_token(residents, &search);
+
+	residents->search_rv = rv;
+	residents->searched_generation = search.generation;
+	residents->is_binding_due = true;
+	if (rv == CKR_OK) {
+		residents->failing_since_ms = 0;
+	} else if (!residents->failing_since_ms) {
+		residents->failing_since_ms = clock_ms();
+		residents_suspect_token(residents);
+	}
+}
+
+/* ---- Whether a search is needed */
+
+static bool has_listing_changed(struct residents *residents)
+{
+	struct object_listing listing;
+	listing_take(residents->source, residents->catalog->generation, &residents->offers,
+	             &listing);
+
+	bool has_changed = !listing_is_equal(&listing, &residents->catalog->readings.listing);
+	listing_finish(&listing);
+	return has_changed;
+}
+
+/* An HSM's log may have few entries, so a check sends one command. Some modules answer a search
+ * from memory and others a request for random bytes, so the two take turns. */
+static enum search_need check_token(struct residents *residents)
+{
+	unsigned number = ++residents->check_count;
+	bool draws_random = residents->catalog->token.has_random && number % 2;
+	residents->is_binding_due = true;
+
+	if (residents->second)
+		second_token_check(residents->second,
+		                   draws_random ? SECOND_CHECK_DEVICE : SECOND_CHECK_SLOT);
+	if (residents->failing_since_ms)
+		residents_suspect_token(residents);
+
+	if (number % CHECKS_PER_READING == 0)
+		return SEARCH_ALL;
+	return !draws_random && has_listing_changed(residents) ? SEARCH_CHANGES : SEARCH_NONE;
+}
+
+static enum search_need find_search_need(struct residents *residents, bool is_fresh)
+{
+	int64_t interval_ms = residents->node->config->resident.check_interval_ms;
+	bool is_asked = atomic_exchange(&residents->is_search_due, false);
+	bool is_periodic = interval_ms && deadline_passed(residents->check_at);
+	enum search_need need = SEARCH_NONE;
+
+	if (is_fresh && residents->second)
+		second_token_refresh(residents->second);
+	else if (is_periodic && !is_fresh)
+		need = check_token(residents);
+	if (is_periodic || is_fresh)
+		residents->check_at = deadline_in(interval_ms);
+
+	const struct key_catalog *catalog = residents->catalog;
+	if (is_fresh || is_asked || residents->failing_since_ms ||
+	    get_generation(residents) != catalog->generation)
+		return SEARCH_ALL;
+
+	bool is_reread_due = catalog->readings.unread_keys && deadline_passed(residents->reread_at);
+	if (need == SEARCH_NONE && (is_reread_due || key_catalog_has_due_retest(catalog)))
+		return SEARCH_CHANGES;
+	return need;
+}
+
+/* ---- The verdict */
+
+static bool has_lasted(int64_t since_ms)
+{
+	return since_ms && clock_ms() - since_ms >= OUTAGE_GRACE_MS;
+}
+
+/* A failed search alone loses no key, because the handles of the last search stay valid until the
+ * token is reopened. Returns false while the grace of an outage lasts. */
+static bool judge_token(struct residents *residents)
+{
+	struct complaint trouble = { "" };
+	int64_t failure_start_ms = find_failure_start(residents);
+	if (residents->second && (failure_start_ms || residents->failing_since_ms))
+		second_token_explain(residents->second, &trouble);
+	if (residents->failing_since_ms && !trouble.text[0])
+		complain(&trouble, ERR_TOKEN, "the token cannot be searched: %s",
+		         answer_describe(residents->search_rv).text);
+	residents_set_trouble(residents, &residents->token_trouble, &trouble);
+
+	uint64_t generation = get_generation(residents);
+	bool is_outdated = !generation || generation != residents->catalog->generation;
+	bool is_lost = has_lasted(failure_start_ms) ||
+	               (is_outdated && has_lasted(residents->failing_since_ms));
+	if (atomic_exchange(&residents->is_token_lost, is_lost) != is_lost)
+		residents->is_binding_due = true;
+
+	return is_lost || has_lasted(residents->failing_since_ms) ||
+	       (!failure_start_ms && !residents->failing_since_ms);
+}
+
+/* A suspect token is tested before the search too, which could wait long for a failing device. */
+bool token_search_follow(struct residents *residents, bool is_fresh)
+{
+	if (!residents->has_offers && !residents->second && !residents->catalog->count && !is_fresh)
+		return true;
+
+	if (residents->second)
+		device_test_run(residents);
+
+	enum search_need need = find_search_need(residents, is_fresh);
+	if (need != SEARCH_NONE)
+		run_search(residents, need, is_fresh);
+	if (key_catalog_find_failure(residents->catalog) != CKR_OK)
+		residents->is_binding_due = true;
+
+	bool is_tested = !residents->second || device_test_run(residents);
+	return judge_token(residents) && is_tested;
+}
