@@ -271,6 +271,10 @@ const struct secret *domain_ticket_key(const struct domain *domain);
 CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes *parts,
                  size_t count, uint8_t out[SHA256_SIZE]);
 
+/* Finds out whether the token performs a whole operation now, and returns its code. domain_mac does
+ * not show that, because it may use a preinitialised session. */
+CK_RV domain_try_mac(struct domain *domain);
+
 /* Computes an HMAC that will be stored. The token must give it twice, and must also give a known
  * HMAC correctly. Returns CKR_WRONG_RESULT if that fails twice in a row. */
 CK_RV domain_mac_confirmed(struct domain *domain, const char *purpose, const struct bytes *parts,

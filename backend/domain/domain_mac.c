@@ -124,6 +124,24 @@ CK_RV domain_mac(struct domain *domain, const char *purpose, const struct bytes 
 	return rv;
 }
 
+CK_RV domain_try_mac(struct domain *domain)
+{
+	struct token *token = domain_token(domain);
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow(token, &session);
+	if (rv != CKR_OK)
+		return rv;
+
+	CK_OBJECT_HANDLE key;
+	uint8_t id[DOMAIN_ID_SIZE];
+	rv = domain_key_handle(domain, session, DOMAIN_MAC, &key);
+	if (rv == CKR_OK)
+		rv = mac_with(token_functions(token), session, key, DOMAIN_ID_PURPOSE, NULL, 0, id);
+
+	token_return(token, session, rv);
+	return rv;
+}
+
 CK_RV domain_keys_confirm_id(struct domain *domain, CK_SESSION_HANDLE session,
                              const struct domain_keys *keys)
 {

@@ -31,8 +31,7 @@ static bool is_reproduced(const struct context *context, CK_RV rv)
 bool token_failure_passes_test(const struct context *context)
 {
 	struct node *node = context->node;
-	uint8_t mac[SHA256_SIZE];
-	return domain_mac(node->domain, "health test", NULL, 0, mac) == CKR_OK &&
+	return domain_try_mac(node->domain) == CKR_OK &&
 	       token_generation(node->token) == context->failure.begun_generation;
 }
 
