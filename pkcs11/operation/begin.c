@@ -59,6 +59,14 @@ static bool is_allowed(const struct object *key, CK_MECHANISM_TYPE mechanism)
 	return false;
 }
 
+/* Some modules list only the mechanism that signs a digest, and hash for it all the same. Hashing
+ * gives the application nothing that it could not do itself. Only a resident key has a hint. */
+static bool may_hash_for_resident(const struct object *key, CK_MECHANISM_TYPE mechanism)
+{
+	const struct mechanism_facts *facts = key->hint ? mechanism_facts(mechanism) : NULL;
+	return facts && facts->is_split && is_allowed(key, facts->raw);
+}
+
 CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission,
                           CK_MECHANISM_TYPE mechanism, struct object *key)
 {
@@ -73,7 +81,9 @@ CK_RV operation_check_key(struct session *session, CK_ATTRIBUTE_TYPE permission,
 			return rv;
 	}
 
-	return is_allowed(key, mechanism) ? CKR_OK : CKR_MECHANISM_INVALID;
+	if (is_allowed(key, mechanism) || may_hash_for_resident(key, mechanism))
+		return CKR_OK;
+	return CKR_MECHANISM_INVALID;
 }
 
 /* Whether the library hashes the data and a member signs the hash. Data of any size then takes one
