@@ -214,11 +214,22 @@ static enum err report_offer(struct offer_command *command, const struct node_of
 		return err;
 
 	offer_print_trouble(command);
-	if (!offer_find_state(command, offer) && !*command->offers->offer_list->trouble)
+	const Craton__OfferList *list = command->offers->offer_list;
+	const Craton__OfferState *state = offer_find_state(command, offer);
+	if (!state && !*list->trouble)
 		return complain(&command->complaint, ERR_CONFIG,
 		                "node %s has not read the offer; check that it runs with %s",
 		                command->config.name, command->config.file);
-	return offer_print(command, offer);
+
+	err = offer_print(command, offer);
+	fflush(stdout);
+	if (state && !state->keys && !*list->trouble)
+		fprintf(stderr,
+		        "cratond: warning: the offer matches no key of token \"%s\". Compare its "
+		        "URI "
+		        "with the key's label and id; `cratond withdraw %s` takes it back\n",
+		        list->token_label, offer->name);
+	return err;
 }
 
 static enum err offer_to_slot(struct offer_command *command, const Craton__SlotInfo *slot)

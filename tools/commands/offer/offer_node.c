@@ -148,8 +148,8 @@ static bool matches_key(const struct uri *uri, const Craton__OfferedKey *key)
 	       uri_value_matches(&uri->values[URI_ID], key->key_id.data, key->key_id.len);
 }
 
-enum err offer_mark_keys(const struct offer_command *command, const struct node_offer *offer,
-                         bool *marks)
+static enum err mark_keys(const struct offer_command *command, const struct node_offer *offer,
+                          bool is_for_any_slot, bool *marks)
 {
 	/* Only the node's count shows that a URI names another token. */
 	const Craton__OfferState *state = offer_find_state(command, offer);
@@ -161,10 +161,22 @@ enum err offer_mark_keys(const struct offer_command *command, const struct node_
 		return ERR_NO_MEMORY;
 
 	const Craton__OfferList *list = command->offers->offer_list;
-	for (size_t i = 0; i < list->n_keys; i++)
-		if (strcmp(list->keys[i]->slot_serial, offer->slot) == 0 &&
-		    matches_key(&uri, list->keys[i]))
+	for (size_t i = 0; i < list->n_keys; i++) {
+		bool has_slot = strcmp(list->keys[i]->slot_serial, offer->slot) == 0;
+		if ((has_slot || is_for_any_slot) && matches_key(&uri, list->keys[i]))
 			marks[i] = true;
-
+	}
 	return ERR_OK;
+}
+
+enum err offer_mark_keys(const struct offer_command *command, const struct node_offer *offer,
+                         bool *marks)
+{
+	return mark_keys(command, offer, false, marks);
+}
+
+enum err offer_mark_keys_of_any_slot(const struct offer_command *command,
+                                     const struct node_offer *offer, bool *marks)
+{
+	return mark_keys(command, offer, true, marks);
 }

@@ -44,6 +44,10 @@ const Craton__OfferState *offer_find_state(const struct offer_command *command,
 enum err offer_mark_keys(const struct offer_command *command, const struct node_offer *offer,
                          bool *marks);
 
+/* Like offer_mark_keys, but also marks those keys where they are listed for another slot. */
+enum err offer_mark_keys_of_any_slot(const struct offer_command *command,
+                                     const struct node_offer *offer, bool *marks);
+
 /* Prints a line for `key`, and appends it to the JSON array `list`. */
 void offer_print_key(const Craton__OfferedKey *key, json_t *list);
 

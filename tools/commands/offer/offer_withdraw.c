@@ -77,6 +77,89 @@ static enum err remove_offer(struct offer_command *command, const struct node_of
 	return ERR_OK;
 }
 
+/* ---- Keys that stay offered */
+
+static void warn_of_cover(const struct offer_command *command, const struct node_offer *other,
+                          const Craton__OfferedKey *first, size_t count)
+{
+	struct path keys = path_format("%zu of these keys", count);
+	if (count == 1 && first->label.len)
+		keys = path_format("key \"%.*s\"", (int)first->label.len,
+		                   (const char *)first->label.data);
+
+	json_t *object = json_append(json_result_list("still_offered"), json_object());
+	json_put_text(object, "name", other->name);
+	json_put_text(object, "uri", other->uri);
+	json_put_text(object, "serial", other->slot);
+	json_put_unsigned(object, "keys", count);
+
+	fprintf(stderr,
+	        "cratond: warning: the offer %s (%s) still covers %s, so node %s goes on offering "
+	        "%s. To end that, withdraw this offer too, and make narrower ones for other keys\n",
+	        other->name, other->uri, keys.text, command->config.name,
+	        count == 1 ? "it" : "them");
+}
+
+/* `withdrawn` marks the keys of the withdrawn offers. */
+static enum err check_cover(const struct offer_command *command, const struct node_offer *other,
+                            const bool *withdrawn)
+{
+	const Craton__OfferList *list = command->offers->offer_list;
+	bool *covered = calloc(list->n_keys + 1, sizeof *covered);
+	if (!covered)
+		return ERR_NO_MEMORY;
+
+	enum err err = offer_mark_keys(command, other, covered);
+	size_t count = 0, first = 0;
+	for (size_t i = 0; i < list->n_keys; i++)
+		if (covered[i] && withdrawn[i] && count++ == 0)
+			first = i;
+	if (count)
+		warn_of_cover(command, other, list->keys[first], count);
+
+	free(covered);
+	return err;
+}
+
+/* `command->offers` is the node's list from before the withdrawal. */
+static enum err warn_of_covers(const struct offer_command *command)
+{
+	const struct node_config *config = &command->config;
+	bool *withdrawn = calloc(command->offers->offer_list->n_keys + 1, sizeof *withdrawn);
+	if (!withdrawn)
+		return ERR_NO_MEMORY;
+
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < config->offer_count; i++)
+		if (is_withdrawn(command, &config->offers[i]))
+			err = offer_mark_keys_of_any_slot(command, &config->offers[i], withdrawn);
+
+	for (size_t i = 0; err == ERR_OK && i < config->offer_count; i++)
+		if (!is_withdrawn(command, &config->offers[i]))
+			err = check_cover(command, &config->offers[i], withdrawn);
+
+	free(withdrawn);
+	return err;
+}
+
+static enum err report_remaining_offers(const struct offer_command *command)
+{
+	const struct node_config *config = &command->config;
+	bool are_keys_known = command->offers && !*command->offers->offer_list->trouble;
+	size_t remaining = 0;
+	for (size_t i = 0; i < config->offer_count; i++)
+		remaining += !is_withdrawn(command, &config->offers[i]);
+
+	json_result_list("still_offered");
+	fflush(stdout);
+	if (remaining && !are_keys_known)
+		fprintf(stderr, "cratond: warning: another offer may still cover these keys; "
+		                "`cratond offers` lists the others\n");
+	return command->offers ? warn_of_covers(command) : ERR_OK;
+}
+
+/* ---- The command */
+
 /* Makes the node read its settings, and checks that it has dropped the offers. */
 static enum err notify_node(struct offer_command *command)
 {
@@ -117,6 +200,8 @@ static enum err withdraw_offers(struct offer_command *command)
 		if (is_withdrawn(command, &config->offers[i]))
 			err = remove_offer(command, &config->offers[i]);
 
+	if (err == ERR_OK)
+		err = report_remaining_offers(command);
 	if (err != ERR_OK || !command->offers)
 		return err;
 	return notify_node(command);
