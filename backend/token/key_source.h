@@ -1,8 +1,8 @@
 /* A key source is a token in which resident keys are searched and used. It is the node's own token,
  * or a second token whose module runs in a child process (backend/second/second_token.h).
  *
- * The interface has no function that creates, changes, wraps, copies or destroys an object. So code
- * that reaches the owner's objects only through it cannot harm them.
+ * The interface has no function that creates, changes, wraps, copies or destroys an object of the
+ * owner. So code that reaches those objects only through it cannot harm them.
  *
  * A handle is valid for one generation of the source, which ends when the token is reopened. Each
  * function takes the generation of its handles, and returns CKR_SESSION_CLOSED if that has ended,
@@ -70,6 +70,7 @@ struct source_description {
 };
 
 struct key_source;
+struct proof_call;
 
 struct key_source_ops {
 	/* Returns the current generation, or 0 while the token is out of service. It neither blocks
@@ -94,6 +95,18 @@ struct key_source_ops {
 	 * code. */
 	CK_RV (*operate)(struct key_source *source, struct source_object key,
 	                 const struct source_operation *operation, struct buf *out);
+
+	/* Only the node's own token has the following two, and they are NULL for a second token. */
+
+	/* Performs a proof's `call` that derives, wraps or unwraps with `key`, as proof_call_run
+	 * does. It makes one session object of its own, and destroys that again. */
+	CK_RV (*prove)(struct key_source *source, struct source_object key, struct proof_call *call,
+	               struct buf *out);
+
+	/* Like `read`, for those of CKA_WRAP_TEMPLATE, CKA_UNWRAP_TEMPLATE and CKA_DERIVE_TEMPLATE
+	 * that `object` has. It takes several token calls. */
+	CK_RV (*read_templates)(struct key_source *source, struct source_object object,
+	                        struct attribute_list *out);
 };
 
 /* An implementation begins with this structure. */

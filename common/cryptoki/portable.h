@@ -69,3 +69,7 @@ struct portable_source {
  */
 CK_RV portable_read(const struct portable_source *source, struct attribute_list *out,
                     bool *has_unreadable_date);
+
+/* Like portable_read, but reads only the `count` attributes `types`, of which none is a date. */
+CK_RV portable_read_types(const struct portable_source *source, const CK_ATTRIBUTE_TYPE *types,
+                          size_t count, struct attribute_list *out);

@@ -158,3 +158,11 @@ CK_RV portable_read(const struct portable_source *source, struct attribute_list 
 		*has_unreadable_date = is_unreadable;
 	return rv;
 }
+
+CK_RV portable_read_types(const struct portable_source *source, const CK_ATTRIBUTE_TYPE *types,
+                          size_t count, struct attribute_list *out)
+{
+	bool has_unreadable_date = false;
+	*out = (struct attribute_list){ 0 };
+	return read_types(source, types, count, out, &has_unreadable_date);
+}

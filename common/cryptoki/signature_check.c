@@ -62,7 +62,14 @@ static const EVP_MD *find_mask_digest(CK_ULONG mgf)
 	}
 }
 
-/* A salt of any length is accepted, because some TPMs choose the length themselves. */
+static bool verifies_with_salt(EVP_PKEY_CTX *context, int salt_size, struct bytes data,
+                               struct bytes signature)
+{
+	return EVP_PKEY_CTX_set_rsa_pss_saltlen(context, salt_size) == 1 &&
+	       EVP_PKEY_verify(context, signature.data, signature.size, data.data, data.size) == 1;
+}
+
+/* Some devices choose the length of the salt themselves. */
 static enum signature_verdict check_pss(EVP_PKEY_CTX *context, const CK_MECHANISM *mechanism,
                                         struct bytes data, struct bytes signature)
 {
@@ -75,12 +82,15 @@ static enum signature_verdict check_pss(EVP_PKEY_CTX *context, const CK_MECHANIS
 	if (!digest || !mask_digest || EVP_PKEY_verify_init(context) != 1 ||
 	    EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PSS_PADDING) != 1 ||
 	    EVP_PKEY_CTX_set_signature_md(context, digest) != 1 ||
-	    EVP_PKEY_CTX_set_rsa_mgf1_md(context, mask_digest) != 1 ||
-	    EVP_PKEY_CTX_set_rsa_pss_saltlen(context, RSA_PSS_SALTLEN_AUTO) != 1)
+	    EVP_PKEY_CTX_set_rsa_mgf1_md(context, mask_digest) != 1)
 		return SIGNATURE_UNCHECKED;
 
-	int result = EVP_PKEY_verify(context, signature.data, signature.size, data.data, data.size);
-	return make_verdict(result == 1);
+	if (pss->sLen <= RSA_SIZE_MAX &&
+	    verifies_with_salt(context, (int)pss->sLen, data, signature))
+		return SIGNATURE_RIGHT;
+	if (verifies_with_salt(context, RSA_PSS_SALTLEN_AUTO, data, signature))
+		return SIGNATURE_OTHER_SALT;
+	return SIGNATURE_WRONG;
 }
 
 /* PKCS#11 has r and s side by side, and OpenSSL takes them in DER. The writer fails on the number

@@ -9,6 +9,9 @@ enum signature_verdict {
 
 	/* The mechanism or its parameter is one that this check does not cover. */
 	SIGNATURE_UNCHECKED,
+
+	/* The key has made this signature of PSS, but with a salt of another length. */
+	SIGNATURE_OTHER_SALT,
 };
 
 /* Checks that `signature` is the result of C_Sign with `mechanism`, `data` and the private half of

@@ -231,6 +231,10 @@
  * beside those that open a release's ciphertexts without it (node/agreement/obedience.h). */
 #define OLD_FORMAT_LEVEL 6
 
+/* From this cluster level (format version) on, the record of a resident secret key may name a test
+ * after KEY_TEST_HMAC_SHA1 (common/cryptoki/proof/proof_call.h). */
+#define KEY_TESTS_LEVEL 6
+
 /* From this cluster level (format version) on, the directory records the last result of `craton
  * cluster verify`. A program that knows this level also checks each backup that it writes. */
 #define VERIFY_LEVEL 6

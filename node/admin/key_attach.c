@@ -6,6 +6,7 @@
 #include "node/request/audit.h"
 #include "node/resident/attachment.h"
 #include "node/resident/residents.h"
+#include "store/level.h"
 #include "store/resident.h"
 #include <stdlib.h>
 #include <string.h>
@@ -55,6 +56,11 @@ static CK_RV refuse_unproved(struct attaching *attaching, const struct source_ke
 		return refuse_key(result,
 		                  "the key cannot be proved: the token has no public key or "
 		                  "certificate with its id or label that fits it");
+	if (rv == CKR_TEMPLATE_INCONSISTENT)
+		return refuse_key(
+			result,
+			"the key cannot be proved: it may only unwrap or derive, and its "
+			"template or its token forbids the extractable key that the slot needs");
 
 	struct complaint reason;
 	complain(&reason, ERR_TOKEN, "the key cannot be proved: the token answers a test with %s",
@@ -113,6 +119,12 @@ static CK_RV prove_key(struct attaching *attaching, struct source_key *key,
 	                      &source_key_get_found(key)->attributes, rv);
 	if (rv != CKR_OK)
 		return refuse_unproved(attaching, key, rv, result);
+
+	if (record->test > KEY_TEST_HMAC_SHA1 &&
+	    directory_level(attaching->context->node->directory) < KEY_TESTS_LEVEL)
+		return refuse_key(result,
+		                  "older releases cannot prove such a key; upgrade all nodes, "
+		                  "and run `craton cluster upgrade`");
 
 	result->was_attached = has_object(attaching, &id);
 	if (!result->was_attached)

@@ -1,6 +1,9 @@
 /* The list of the keys that this node offers, for `cratond offer` and `craton key offered`. */
+#include "node/object/object.h"
 #include "node/request/context.h"
+#include "node/resident/differences.h"
 #include "node/resident/residents.h"
+#include "node/resident/unattached.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -20,6 +23,74 @@ static CK_RV add_slot_ids(struct context *context, Craton__OfferList *list)
 	free(slots);
 	return CKR_OK;
 }
+
+/* ---- What differs between the token and a slot */
+
+/* Only a generic secret can have got another type when it was attached. */
+static CK_KEY_TYPE find_slot_type(struct node *node, const Craton__OfferedKey *key)
+{
+	Craton__Object *object = NULL;
+	uint64_t version;
+	struct id id;
+	if (key->key_type != CKK_GENERIC_SECRET ||
+	    !id_from_bytes(&id, key->object.data, key->object.len) ||
+	    directory_object(node->directory, key->slot, &id, &object, &version) != ERR_OK)
+		return key->key_type;
+
+	struct attribute_list attributes = object_list(object);
+	bool is_aes = attribute_list_ulong(&attributes, CKA_KEY_TYPE, KEY_TYPE_NONE) == CKK_AES;
+	object_destroy(object);
+	return is_aes ? CKK_AES : key->key_type;
+}
+
+/* Also sets search->source, if the node offers a key to the slot. Returns false if the result is
+ * incomplete. */
+static bool compare_keys(struct node *node, const struct key_catalog *catalog,
+                         struct unattached_search *search, Craton__OfferList *list)
+{
+	const struct compared_tokens tokens = { &catalog->token, &node->capabilities };
+	bool is_complete = true;
+
+	for (size_t i = 0; i < list->n_keys; i++) {
+		Craton__OfferedKey *key = list->keys[i];
+		if (key->slot != search->slot->slot || *key->refusal)
+			continue;
+
+		size_t index = key_catalog_find(catalog, bytes_of_field(key->reference));
+		if (index == catalog->count || deadline_passed(search->deadline))
+			return false;
+
+		const struct source_key *source_key = catalog->entries[index].key;
+		search->source = source_key_get_found(source_key)->source;
+		if (differences_list(&tokens, source_key, find_slot_type(node, key), key) != CKR_OK)
+			is_complete = false;
+	}
+	return is_complete;
+}
+
+static void compare_with_slot(struct context *context, Craton__OfferList *list)
+{
+	struct node *node = context->node;
+	struct slot_record slot;
+	if (directory_slot(node->directory, context->request->offer_list->compared_slot, &slot) !=
+	    ERR_OK)
+		return;
+
+	struct key_catalog *catalog = residents_borrow_catalog(node->residents);
+	struct unattached_search search = {
+		.generation = catalog->generation,
+		.directory = node->directory,
+		.slot = &slot,
+		.deadline = context_deadline_in(context, context->patience_ms / 4),
+	};
+
+	list->is_compared = compare_keys(node, catalog, &search, list);
+	if (search.source && unattached_list(&search, list) != CKR_OK)
+		list->is_compared = false;
+	key_catalog_release(catalog);
+}
+
+/* ---- The request */
 
 static const char *explain_unfinished(struct node *node)
 {
@@ -52,5 +123,9 @@ CK_RV answer_offer_list(struct context *context)
 			return CKR_HOST_MEMORY;
 		list->trouble = trouble;
 	}
-	return add_slot_ids(context, list);
+
+	CK_RV rv = add_slot_ids(context, list);
+	if (rv == CKR_OK && context->request->offer_list->compared_slot)
+		compare_with_slot(context, list);
+	return rv;
 }

@@ -4,6 +4,7 @@
 #include "backend/key/use/operate.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/multipart.h"
+#include "node/crypt/public_copy.h"
 #include "node/crypt/resident_use.h"
 #include "node/crypt/result.h"
 #include "node/crypt/routing.h"
@@ -20,6 +21,7 @@
  * parameter set */
 #define RESULT_MARGIN 4096
 #define MODULUS_SIZE_MAX 2048 /* bytes, of RSA-16384 */
+#define AES_BLOCK_SIZE 16
 
 static bool is_key(const Craton__Object *object)
 {
@@ -256,9 +258,43 @@ static CK_RV verify_raw_rsa(struct context *context, const struct key_call *call
 	return operate_whole(context, &padded, mechanism, key, out);
 }
 
+static bool lacks_end_of_block(const struct key_call *call)
+{
+	CK_MECHANISM_TYPE type = call->row.type;
+	bool is_stream = type == CKM_AES_CTR || type == CKM_AES_CFB128 || type == CKM_AES_OFB;
+	return is_stream && call->data.size % AES_BLOCK_SIZE != 0;
+}
+
+/* A TPM's module takes only whole blocks, but buffers the parts that an application gives it. The
+ * library sends each part at once. In these modes, no byte of output depends on later input. */
+static CK_RV run_whole_blocks(struct context *context, const struct key_call *call,
+                              CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
+{
+	static const uint8_t zeros[AES_BLOCK_SIZE];
+	size_t added = AES_BLOCK_SIZE - call->data.size % AES_BLOCK_SIZE;
+	struct buf input;
+	buf_init(&input, call->data.size + added);
+	buf_add(&input, call->data.data, call->data.size);
+	buf_add(&input, zeros, added);
+
+	struct key_call filled = *call;
+	filled.data = bytes_of_buf(&input);
+	CK_RV rv = input.failed ? CKR_HOST_MEMORY
+	                        : operate_whole(context, &filled, mechanism, key, out);
+	if (rv == CKR_OK && out->size == input.size) {
+		out->size -= added;
+		secret_wipe(out->data + out->size, added);
+	}
+
+	buf_finish(&input);
+	return rv;
+}
+
 static CK_RV perform_whole(struct context *context, const struct key_call *call,
                            CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
+	if (key->is_in_second_token && lacks_end_of_block(call))
+		return run_whole_blocks(context, call, mechanism, key, out);
 	if (call->use == CKF_DECRYPT)
 		return decrypt_whole(context, call, mechanism, key, out);
 	if (call->use == CKF_VERIFY && mechanism->mechanism == CKM_RSA_X_509)
@@ -284,6 +320,25 @@ static CK_RV check_result(struct context *context, const struct key_call *call,
 	return result_admit(context, call, key, &result);
 }
 
+static CK_RV run_in_token(struct context *context, const struct key_call *call,
+                          CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
+{
+	struct route route;
+	CK_RV rv = routing_check(context, call, mechanism, &route);
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = perform_whole(context, call, mechanism, key, out);
+	if (rv != CKR_OK) {
+		rv = key_call_judge(context, call, &(struct call_keys){ &key, 1, mechanism }, rv);
+		return routing_pass_on(context, &route, rv);
+	}
+
+	if (key->resident || result_may_need_check(context, call))
+		return check_result(context, call, mechanism, key, out);
+	return CKR_OK;
+}
+
 static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded_key *key)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
@@ -296,20 +351,12 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 	const struct parameter_set *set = key_call_find_set(&call);
 	buf_init(&out, crypt->data.len + RESULT_MARGIN + (set ? set->signature_size : 0));
 
-	struct route route;
 	CK_RV rv = key_call_admit(context, &call);
-	if (rv == CKR_OK)
-		rv = routing_check(context, &call, mechanism, &route);
 	if (rv == CKR_OK) {
-		rv = perform_whole(context, &call, mechanism, key, &out);
-		if (rv != CKR_OK) {
-			rv = key_call_judge(context, &call,
-			                    &(struct call_keys){ &key, 1, mechanism }, rv);
-			rv = routing_pass_on(context, &route, rv);
-		}
+		rv = run_in_token(context, &call, mechanism, key, &out);
+		if (rv != CKR_OK && public_copy_may_serve(context, &call, rv))
+			rv = public_copy_serve(context, &call, mechanism, rv, &out);
 	}
-	if (rv == CKR_OK && (key->resident || result_may_need_check(context, &call)))
-		rv = check_result(context, &call, mechanism, key, &out);
 	if (rv == CKR_OK)
 		rv = cipher_body(context, mechanism, &out);
 	if (rv == CKR_OK && key->resident)
@@ -327,13 +374,16 @@ static CK_RV try_on_token(struct context *context, CK_MECHANISM *mechanism, stru
 	call.is_unfinished = true;
 
 	CK_RV rv = key_call_admit(context, &call);
-	if (rv == CKR_OK)
-		rv = routing_check(context, &call, mechanism, NULL);
 	if (rv != CKR_OK)
 		return rv;
 
-	rv = parts_try(context->node->token, crypt->kind, mechanism, key);
-	rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
+	rv = routing_check(context, &call, mechanism, NULL);
+	if (rv == CKR_OK) {
+		rv = parts_try(context->node->token, crypt->kind, mechanism, key);
+		rv = key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
+	}
+	if (public_copy_may_serve(context, &call, rv))
+		rv = public_copy_serve(context, &call, mechanism, rv, NULL);
 	if (rv != CKR_OK)
 		return rv;
 

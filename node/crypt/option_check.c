@@ -2,6 +2,7 @@
 #include "backend/key/resident/source_key.h"
 #include "backend/survey/option_trial.h"
 #include "backend/token/answer.h"
+#include "common/base/array.h"
 #include "common/base/log/log.h"
 #include "node/agreement/agreement.h"
 #include "node/crypt/key_call.h"
@@ -187,6 +188,14 @@ static bool allow_old_format(struct context *context, const struct key_call *cal
 	return is_ignored;
 }
 
+static CK_RV judge_trial(struct context *context, const struct key_call *call,
+                         CK_MECHANISM *mechanism, CK_RV rv)
+{
+	/* key_call_judge only reads the key. */
+	struct loaded_key *key = (struct loaded_key *)(uintptr_t)context->resident_key;
+	return key_call_judge(context, call, &(struct call_keys){ &key, 1, mechanism }, rv);
+}
+
 CK_RV option_check_resident_key(struct context *context, const struct key_call *call,
                                 CK_MECHANISM *mechanism, bool *opens_only_old_format)
 {
@@ -208,7 +217,48 @@ CK_RV option_check_resident_key(struct context *context, const struct key_call *
 	if (use == CKF_UNWRAP && answer_is_refusal(rv))
 		return CKR_OK;
 
-	/* key_call_judge only reads the key. */
-	struct loaded_key *key = (struct loaded_key *)(uintptr_t)context->resident_key;
-	return key_call_judge(context, call, &(struct call_keys){ &key, 1, mechanism }, rv);
+	return judge_trial(context, call, mechanism, rv);
+}
+
+/* The result is never 0. */
+static uint64_t hash_oaep(const Craton__OaepParameter *oaep)
+{
+	const struct bytes parts[] = {
+		{ &oaep->hash, sizeof oaep->hash },
+		{ &oaep->mgf, sizeof oaep->mgf },
+		bytes_of_field(oaep->label),
+	};
+	uint8_t digest[SHA256_SIZE];
+	sha256(parts, COUNT(parts), digest);
+	return canonical_get(digest) | UINT64_C(1) << 63;
+}
+
+CK_RV option_check_opening(struct context *context, const struct key_call *call,
+                           CK_MECHANISM *mechanism)
+{
+	const struct loaded_key *key = context->resident_key;
+	struct option_results *results = source_key_get_option_results(key->resident);
+	uint64_t hash = hash_oaep(call->wire->oaep);
+	_Atomic uint64_t *known = &results->opened[hash % COUNT(results->opened)];
+	if (*known == hash)
+		return CKR_OK;
+
+	struct option_trial trial = {
+		.domain = context->node->domain,
+		.cache = context->node->key_cache,
+		.mechanism = call->wire,
+		.use = CKF_DECRYPT,
+	};
+	CK_RV rv = run_trial(context, call, key, &trial);
+	if (trial.ignored || trial.is_for_this_call_only)
+		return refuse_option(context);
+	if (rv == CKR_OK) {
+		*known = hash;
+		return CKR_OK;
+	}
+
+	rv = judge_trial(context, call, mechanism, rv);
+	bool has_failed = context->reply->fault != CRATON__FAULT__FAULT_NONE ||
+	                  answer_is_transient(rv);
+	return has_failed ? rv : refuse_option(context);
 }

@@ -1,6 +1,6 @@
 /* Refuses a call with an option (backend/survey/option.h) that the key's token ignores, where the
  * survey cannot tell. The node then makes a trial (backend/survey/option_trial.h), and keeps its
- * result. Both functions return CKR_OK if the call may go on. After CKR_MECHANISM_PARAM_INVALID the
+ * result. The functions return CKR_OK if the call may go on. After CKR_MECHANISM_PARAM_INVALID the
  * library tries the other members, whose tokens may obey. */
 #pragma once
 #include "node/request/context.h"
@@ -17,3 +17,8 @@ CK_RV option_check_public_key(struct context *context, const struct key_call *ca
  */
 CK_RV option_check_resident_key(struct context *context, const struct key_call *call,
                                 CK_MECHANISM *mechanism, bool *opens_only_old_format);
+
+/* Checks that context->resident_key decrypts with exactly the parameter of OAEP in `call`, which
+ * describes such a decryption. Unlike the other checks, it refuses whatever the token refuses. */
+CK_RV option_check_opening(struct context *context, const struct key_call *call,
+                           CK_MECHANISM *mechanism);

@@ -2,22 +2,33 @@
 #include "node/agreement/agreement.h"
 #include "node/holders.h"
 
-/* Sets *out to the id of the slot's private key with this modulus, or to zero unless exactly one
- * matches. Of two such keys one is sealed, so any member can use it. */
-static enum err find_private_half(const struct context *context, struct bytes modulus,
-                                  struct id *out)
+/* The maximum number of private keys with one modulus that a search returns. */
+#define PRIVATE_HALVES_MAX 16
+
+enum err public_half_find_private(const struct context *context, struct bytes modulus,
+                                  Craton__FindReply *out)
 {
 	struct attribute_list wanted = { NULL, 0 };
-	Craton__FindReply found;
-	*out = (struct id){ 0 };
-
 	enum err err = attribute_list_set_ulong(&wanted, CKA_CLASS, CKO_PRIVATE_KEY);
 	if (err == ERR_OK)
 		err = attribute_list_set(&wanted, CKA_MODULUS, modulus.data, modulus.size);
 	if (err == ERR_OK)
 		err = directory_find(context->node->directory, context->request->slot, &wanted,
-		                     true, NULL, 2, &found);
+		                     true, NULL, PRIVATE_HALVES_MAX, out);
+
 	attribute_list_finish(&wanted);
+	return err;
+}
+
+/* Sets *out to the id of the slot's private key with this modulus, or to zero unless exactly one
+ * matches. Of two such keys one is sealed, so any member can use it. */
+static enum err find_private_half(const struct context *context, struct bytes modulus,
+                                  struct id *out)
+{
+	Craton__FindReply found;
+	*out = (struct id){ 0 };
+
+	enum err err = public_half_find_private(context, modulus, &found);
 	if (err != ERR_OK)
 		return err;
 

@@ -250,6 +250,12 @@ CK_RV resident_check_result(struct context *context, const struct token_result *
 	if (verdict == SIGNATURE_UNCHECKED)
 		return confirm_key(context, key);
 
+	/* The token has ignored a part of the parameter. Another holder's token may obey it. */
+	if (verdict == SIGNATURE_OTHER_SALT) {
+		context->failure.is_refused = true;
+		return CKR_MECHANISM_PARAM_INVALID;
+	}
+
 	*is_verified = verdict == SIGNATURE_RIGHT;
 	return *is_verified ? CKR_OK : resident_reject_result(context, key);
 }

@@ -4,6 +4,7 @@
 #include "node/holders.h"
 #include "node/object/object.h"
 #include "node/object/period.h"
+#include "node/object/renewed_copy.h"
 #include "node/object/secret_read.h"
 #include "node/request/audit.h"
 #include "store/find.h"
@@ -43,6 +44,8 @@ static CK_RV destroy_found(struct context *context, const struct id *key,
 		return rv;
 	struct attribute_list view = object_list(found.object);
 	rv = rules_destroy(&context->asker, &view);
+	if (rv == CKR_ACTION_PROHIBITED)
+		rv = renewed_copy_check_destruction(context, found.object);
 	if (rv == CKR_OK)
 		rv = require_revision(context, &found, &event);
 	object_destroy(found.object);

@@ -99,12 +99,32 @@ static CK_RV make_copy_attributes(const struct attribute_list *original, const s
 	return rv == CKR_OK ? copy_attribute(original, CKA_EC_PARAMS, out) : rv;
 }
 
+/* Releases up to 0.5.0 did not read the locks. The id leaves them out, so that a copy which such a
+ * release has made for another key is recognised. */
+static CK_RV derive_copy_id(const struct slot_record *slot, const struct attribute_list *original,
+                            struct id *out)
+{
+	static const CK_ATTRIBUTE_TYPE locks[] = { OWNER_LOCK_TYPES };
+	struct attribute_list unlocked = { NULL, 0 };
+	uint8_t contents[SHA256_SIZE] = { 0 };
+
+	enum err err = attribute_list_set_all(&unlocked, original);
+	for (size_t i = 0; i < COUNT(locks); i++)
+		attribute_list_remove(&unlocked, locks[i]);
+
+	owner_object_hash(&unlocked, contents);
+	*out = attachment_derive_id(slot, (struct bytes){ contents, sizeof contents });
+	attribute_list_finish(&unlocked);
+	return attribute_list_rv(err);
+}
+
 static CK_RV add_copy(const struct slot_record *slot, const struct attribute_list *original,
                       Craton__ResidentRecord *record, Craton__AttachedKey *out)
 {
-	uint8_t contents[SHA256_SIZE] = { 0 };
-	owner_object_hash(original, contents);
-	struct id id = attachment_derive_id(slot, (struct bytes){ contents, sizeof contents });
+	struct id id;
+	CK_RV rv = derive_copy_id(slot, original, &id);
+	if (rv != CKR_OK)
+		return rv;
 
 	if (!ARRAY_RESERVE(out->copies, out->n_copies + 1) ||
 	    !ARRAY_RESERVE(record->copies, record->n_copies + 1) ||
@@ -113,7 +133,7 @@ static CK_RV add_copy(const struct slot_record *slot, const struct attribute_lis
 	record->n_copies++;
 
 	struct attribute_list attributes = { NULL, 0 };
-	CK_RV rv = make_copy_attributes(original, &id, &attributes);
+	rv = make_copy_attributes(original, &id, &attributes);
 	if (rv != CKR_OK) {
 		attribute_list_finish(&attributes);
 		return rv;
@@ -310,15 +330,32 @@ static CK_RV set_public_values(const EVP_PKEY *public_key, const Craton__Residen
 	return rv;
 }
 
+/* An AES key gets that type although its token calls it a generic secret. Libraries and nodes of
+ * all releases then let it encrypt. */
+static CK_RV take_attributes(const struct source_key *key, const struct id *id,
+                             const Craton__ResidentRecord *record, struct attribute_list *out)
+{
+	struct attribute_list original = { NULL, 0 };
+	enum err err = attribute_list_set_all(&original, &source_key_get_found(key)->attributes);
+	if (err == ERR_OK && proof_test_is_aes((enum key_test)record->test))
+		err = attribute_list_set_ulong(&original, CKA_KEY_TYPE, CKK_AES);
+
+	CK_RV rv = attribute_list_rv(err);
+	if (rv == CKR_OK)
+		rv = make_defaults(&original, id, out);
+	if (rv == CKR_OK)
+		rv = copy_attributes(&original, out);
+
+	attribute_list_finish(&original);
+	return rv;
+}
+
 static CK_RV make_key_attributes(const struct source_key *key, const struct id *id,
                                  Craton__ResidentRecord *record, struct attribute_list *out)
 {
-	const struct attribute_list *original = &source_key_get_found(key)->attributes;
 	const EVP_PKEY *public_key = source_key_get_public_key(key);
 
-	CK_RV rv = make_defaults(original, id, out);
-	if (rv == CKR_OK)
-		rv = copy_attributes(original, out);
+	CK_RV rv = take_attributes(key, id, record, out);
 	if (rv == CKR_OK)
 		rv = set_guards(out);
 	if (rv == CKR_OK)

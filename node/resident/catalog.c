@@ -115,7 +115,7 @@ const char *key_catalog_explain_refusal(const struct catalog_entry *entry)
 		return "another key of the token has the same label, id and attributes; give one "
 		       "of "
 		       "them another label or id with the maker's tool";
-	return key_test_explain_refusal(&source_key_get_found(entry->key)->attributes);
+	return key_test_explain_refusal(source_key_get_found(entry->key));
 }
 
 /* ---- Searching */

@@ -5,6 +5,7 @@
 #include "node/holders.h"
 #include "node/message.h"
 #include "node/resident/attachment.h"
+#include "node/resident/differences.h"
 #include "node/resident/residents_private.h"
 #include "common/token/choice.h"
 #include <stdlib.h>
@@ -35,9 +36,14 @@ static CK_FLAGS find_offered_uses(const struct key_catalog *catalog,
 		const struct catalog_entry *entry = &catalog->entries[i];
 		const struct attribute_list *key = &source_key_get_found(entry->key)->attributes;
 		CK_KEY_TYPE type = attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE);
-		if (facts_take_key_type(facts, type))
-			return mechanism->info.flags & facts->uses &
-			       attachment_limit_uses(entry->key);
+		bool may_fit_as_aes = facts->key_type == CKK_AES && proof_key_may_be_aes(key);
+		if (!facts_take_key_type(facts, type) && !may_fit_as_aes)
+			continue;
+
+		CK_FLAGS uses = attachment_limit_uses(entry->key);
+		if (source_key_is_in_second_token(entry->key))
+			uses |= differences_list_software_uses(mechanism_find(mechanism->type));
+		return mechanism->info.flags & facts->uses & uses;
 	}
 	return 0;
 }

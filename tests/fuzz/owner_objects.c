@@ -89,8 +89,11 @@ static void attach_key(struct source_key *key)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const struct key_source_ops ops = { get_generation, describe_token, find_objects,
-		                                   read_attributes, use_key };
+	static const struct key_source_ops ops = { .get_generation = get_generation,
+		                                   .describe = describe_token,
+		                                   .find = find_objects,
+		                                   .read = read_attributes,
+		                                   .operate = use_key };
 	struct key_source source = { &ops };
 	struct node_offer section = { .slot = "0123456789abcdef" };
 	struct key_offer offer = { .section = &section };

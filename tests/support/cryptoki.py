@@ -12,7 +12,7 @@ FUNCTIONS = {"Initialize": 0, "Finalize": 1, "GetSlotList": 4, "GetTokenInfo": 6
              "GetMechanismInfo": 8, "InitToken": 9, "CloseAllSessions": 14,
              "CopyObject": 21, "SetAttributeValue": 25, "EncryptUpdate": 31, "EncryptFinal": 32, "DecryptInit": 33, "Decrypt": 34, "DeriveKey": 62,
              "DecryptUpdate": 35, "DecryptFinal": 36, "DigestInit": 37, "Digest": 38, "DigestUpdate": 39, "DigestFinal": 41, "GenerateKey": 58,
-             "GenerateRandom": 64, "SetPIN": 11, "GetMechanismList": 7, "CloseSession": 13,
+             "GenerateRandom": 64, "SetPIN": 11, "GetMechanismList": 7, "CloseSession": 13, "Logout": 19,
              "SignRecoverInit": 46, "SignRecover": 47, "VerifyRecoverInit": 52, "VerifyRecover": 53}
 # A template is a dictionary with these names.
 ATTRIBUTES = {"object_class": 0x0, "token": 0x1, "private": 0x2, "label": 0x3, "value": 0x11, "key_type": 0x100, "sensitive": 0x103, "encrypt": 0x104,
@@ -57,6 +57,13 @@ def make_mechanism(number, parameter=None):
     mechanism = Triple(number) if parameter is None else Triple(number, ctypes.addressof(parameter), ctypes.sizeof(parameter))
     mechanism.parameter = parameter    # keeps it alive
     return byref(mechanism)
+
+
+def with_fields(mechanism, *fields):
+    """A mechanism whose parameter consists of numbers and of pointers to bytes."""
+    parameter = (c_ulong * len(fields))(*(ctypes.cast(each, c_void_p).value if isinstance(each, bytes) else each for each in fields))
+    parameter.fields = fields    # keeps them alive
+    return make_mechanism(mechanism, parameter)
 
 
 def make_signing(number=CKM_ML_DSA, hedge=CKH_HEDGE_PREFERRED, context=b"", digest=None):

@@ -247,6 +247,8 @@ const struct option_text command_option_texts[] = {
 	    KEY_NAMES " For administrators; it needs no PIN.\n" \
 	              "The label, id and certificates come from the first member by name that " \
 	              "offers the key.\n" \
+	              "It warns of what will work differently in the slot, and of objects that " \
+	              "stay behind.\n" \
 	              "Exits with 1 unless all chosen keys are attached. If the command is " \
 	              "interrupted, run it again.") \
 	ROW(key_detach_run, PLAIN, "key detach", "[KEY]", "all conf slot yes", \

@@ -53,7 +53,8 @@ CK_RV public_point_recover(const struct module *module, CK_SESSION_HANDLE sessio
 
 /* A signature of CKM_ECDSA. `numbers` holds r and s, which have `size` bytes together. */
 struct point_signature {
-	CK_BYTE digest[SHA256_SIZE];
+	CK_BYTE digest[POINT_NUMBER_SIZE_MAX];
+	CK_ULONG digest_size;
 	CK_BYTE numbers[2 * POINT_NUMBER_SIZE_MAX];
 	CK_ULONG size;
 };

@@ -13,14 +13,15 @@ static bool recover_candidate(const EC_GROUP *group, const struct point_signatur
                               int y_bit, EC_POINT *out, BN_CTX *context)
 {
 	const BIGNUM *order = EC_GROUP_get0_order(group);
-	int half = (int)signature->size / 2, excess = 8 * SHA256_SIZE - BN_num_bits(order);
+	int half = (int)signature->size / 2, digest_size = (int)signature->digest_size;
+	int excess = 8 * digest_size - BN_num_bits(order);
 	EC_POINT *nonce_point = EC_POINT_new(group);
 	BN_CTX_start(context);
 	BIGNUM *r = BN_CTX_get(context), *s = BN_CTX_get(context), *e = BN_CTX_get(context),
 	       *inverse = BN_CTX_get(context);
 	bool is_done = nonce_point && inverse && BN_bin2bn(signature->numbers, half, r) &&
 	               BN_bin2bn(signature->numbers + half, half, s) &&
-	               BN_bin2bn(signature->digest, SHA256_SIZE, e) &&
+	               BN_bin2bn(signature->digest, digest_size, e) &&
 	               BN_rshift(e, e, excess > 0 ? excess : 0) && BN_sub(e, order, e) &&
 	               BN_mod_inverse(inverse, r, order, context) &&
 	               BN_mod_mul(e, e, inverse, order, context) &&
@@ -91,10 +92,11 @@ CK_RV public_point_compute(struct bytes params,
 static CK_RV sign_digest(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                          struct point_signature *signature)
 {
+	signature->digest_size = SHA256_SIZE;
 	signature->size = sizeof signature->numbers;
 	CK_RV rv = p11->C_SignInit(session, &(CK_MECHANISM){ CKM_ECDSA, NULL, 0 }, key);
 	if (rv == CKR_OK)
-		rv = p11->C_Sign(session, signature->digest, sizeof signature->digest,
+		rv = p11->C_Sign(session, signature->digest, signature->digest_size,
 		                 signature->numbers, &signature->size);
 	return rv == CKR_BUFFER_TOO_SMALL ||
 	                       (rv == CKR_OK && signature->size > sizeof signature->numbers)

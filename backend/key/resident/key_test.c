@@ -3,11 +3,16 @@
 #include "backend/key/use/operate_private.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
+#include "common/base/clock.h"
 #include "common/messages/bytes.h"
 #include <openssl/evp.h>
 #include <string.h>
 
 #define IDENTITY_PREFIX "craton resident key test "
+
+/* The time for which a test goes on with other methods after CKR_DEVICE_ERROR. A device refuses a
+ * method quickly, whereas each call to a lost one may wait for a timeout. */
+#define DOUBT_MS 2000
 
 CK_RV found_key_operate(const struct found_key *key, Craton__CryptKind kind,
                         CK_MECHANISM *mechanism, struct bytes data, struct bytes signature,
@@ -36,6 +41,9 @@ static CK_RV operate_key(const void *context, struct proof_call *call, struct bu
 	const struct found_key *key = context;
 	const struct bytes data = { call->input, call->input_size }, none = { NULL, 0 };
 
+	if (proof_use_makes_object(call->use))
+		return key->source->ops->prove(key->source, key->object, call, out);
+
 	Craton__CryptKind kind = CRATON__CRYPT_KIND__SIGN;
 	if (call->use == CKA_ENCRYPT)
 		kind = CRATON__CRYPT_KIND__ENCRYPT;
@@ -56,7 +64,7 @@ static CK_RV run_method(const struct found_key *key, const struct proof_method *
 		.p11 = key->p11,
 		.session = key->session,
 		.handle = key->object.handle,
-		.operate = operate_key,
+		.operate = key->source || !proof_use_makes_object(method->use) ? operate_key : NULL,
 		.context = key,
 	};
 	if (!proof_call_prepare(method, &key->attributes, public_key, seed, call))
@@ -64,43 +72,96 @@ static CK_RV run_method(const struct found_key *key, const struct proof_method *
 	return proof_call_run(call, &tested, out);
 }
 
-/* Every member must compute the same identity for a resident key, without creating an object. */
-static bool suits_resident(const struct proof_method *method)
+/* ---- The choice of a method */
+
+static struct proof_walk begin_walk(const struct found_key *key)
 {
-	return method->test != KEY_TEST_ANY ||
-	       (proof_method_is_checkable(method) && method->use != CKA_DERIVE);
+	return (struct proof_walk){ .suspects_aes = key->source != NULL };
 }
 
-const char *key_test_explain_refusal(const struct attribute_list *attributes)
+/* Every member must compute the same identity for a resident key. */
+static bool gives_identity(const struct proof_method *method)
 {
+	return method->test != KEY_TEST_ANY || proof_method_is_checkable(method);
+}
+
+/* A second token gets no objects, not even session objects. */
+static bool suits_token(const struct found_key *key, const struct proof_method *method)
+{
+	return !proof_use_makes_object(method->use) || !key->source || key->source->ops->prove;
+}
+
+static bool is_usable(const struct found_key *key, const struct proof_method *method)
+{
+	return gives_identity(method) && suits_token(key, method) &&
+	       proof_method_is_permitted(method, &key->attributes);
+}
+
+const char *key_test_explain_refusal(const struct found_key *key)
+{
+	const struct attribute_list *attributes = &key->attributes;
 	if (attribute_list_bool(attributes, CKA_ALWAYS_AUTHENTICATE, false))
 		return "the key wants the token's PIN for each use (CKA_ALWAYS_AUTHENTICATE)";
 
-	bool fits_type = false, fits_use = false;
-	for (struct proof_walk walk = { .next = 0 }; proof_walk_next(&walk, attributes);) {
-		if (!suits_resident(&walk.method))
-			continue;
-		if (proof_method_is_permitted(&walk.method, attributes))
+	bool fits_type = false, fits_use = false, fits_own_token = false;
+	for (struct proof_walk walk = begin_walk(key); proof_walk_next(&walk, attributes);) {
+		if (is_usable(key, &walk.method))
 			return NULL;
+		if (!gives_identity(&walk.method))
+			continue;
+
 		fits_type = true;
 		fits_use |= attribute_list_bool(attributes, walk.method.use, false);
+		fits_own_token |= proof_method_is_permitted(&walk.method, attributes);
 	}
 
 	if (!fits_type)
 		return "the key cannot be proved: it is no RSA, EC, Edwards, AES or HMAC key";
+	if (fits_own_token)
+		return "the key cannot be proved: it may only derive, wrap or unwrap, which a key "
+		       "in "
+		       "a second token cannot do in the slot; it needs a node's own token";
 	if (!fits_use)
-		return "the key cannot be proved: its token lets it neither sign, encrypt nor "
-		       "decrypt a test value";
+		return "the key cannot be proved: it has no use that works on a test value. A "
+		       "secret "
+		       "key that may only verify or unwrap needs one more, such as CKA_WRAP";
 	return "the key cannot be proved: its CKA_ALLOWED_MECHANISMS has no basic mechanism, "
 	       "such as CKM_RSA_PKCS, CKM_ECDSA or CKM_AES_CBC";
 }
 
-/* Returns true if the token has clearly refused a call, so that the next call should be tried.
- * After a failure without a reason, the same call may work later. Going on would then make a secret
- * key's identity depend on chance. */
+/* Returns true if the token has clearly refused a call. After a failure without a reason, the same
+ * call may work later. */
 static bool is_clear_refusal(CK_RV rv)
 {
 	return rv != CKR_OK && answer_classify(rv) == ANSWER_CALL;
+}
+
+/* The outcome of the methods that a test has tried so far. */
+struct attempts {
+	CK_RV rv;
+
+	/* The end of the time for further methods after CKR_DEVICE_ERROR, or 0. */
+	deadline_ms doubt_until;
+};
+
+/* A later refusal must not make a transient failure look final. */
+static void note_attempt(struct attempts *attempts, CK_RV rv, deadline_ms doubt_until)
+{
+	if (rv == CKR_DEVICE_ERROR && !attempts->doubt_until)
+		attempts->doubt_until = doubt_until;
+
+	bool is_weaker = answer_is_refusal(rv) && attempts->rv == CKR_DEVICE_ERROR;
+	if (is_clear_refusal(attempts->rv) || !(is_clear_refusal(rv) || is_weaker))
+		attempts->rv = rv;
+}
+
+/* Some modules of owners' devices answer a hash that the key is not bound to with CKR_DEVICE_ERROR.
+ */
+static bool may_try_another(const struct found_key *key, const struct attempts *attempts)
+{
+	if (attempts->rv == CKR_DEVICE_ERROR)
+		return key->source && !deadline_passed(attempts->doubt_until);
+	return answer_is_refusal(attempts->rv);
 }
 
 /* ---- Private keys */
@@ -124,10 +185,12 @@ static EVP_PKEY *find_public_key(const struct found_key *key, EVP_PKEY *likely,
 static bool keep_signature(const struct proof_call *call, const struct buf *signature,
                            struct point_signature *out)
 {
-	if (!signature->size || signature->size > sizeof out->numbers)
+	if (!signature->size || signature->size > sizeof out->numbers ||
+	    call->input_size > sizeof out->digest)
 		return false;
 
-	memcpy(out->digest, call->input, sizeof out->digest);
+	memcpy(out->digest, call->input, call->input_size);
+	out->digest_size = call->input_size;
 	memcpy(out->numbers, signature->data, signature->size);
 	out->size = signature->size;
 	return true;
@@ -176,36 +239,59 @@ static CK_RV test_private_by(const struct found_key *key, const struct proof_met
 	return CKR_OK;
 }
 
-CK_RV key_test_private(const struct found_key *key, EVP_PKEY *likely, EVP_PKEY **out)
+/* Tries the methods from `*position` on, or with `is_single` only the first of them. */
+static CK_RV walk_private(const struct found_key *key, EVP_PKEY *likely, bool is_single,
+                          size_t *position, EVP_PKEY **out)
 {
-	struct proof_walk walk = { .next = 0 };
+	struct proof_walk walk = { .next = *position };
+	struct attempts attempts = { .rv = CKR_KEY_FUNCTION_NOT_PERMITTED };
 	struct buf result = { .size = 0 };
-	*out = NULL;
 
-	CK_RV rv = CKR_KEY_FUNCTION_NOT_PERMITTED;
-	while (answer_is_refusal(rv) && proof_walk_next(&walk, &key->attributes)) {
+	while (may_try_another(key, &attempts) && proof_walk_next(&walk, &key->attributes)) {
 		const struct proof_method *method = &walk.method;
-		bool is_suited = key->source ? suits_resident(method)
-		                             : proof_method_is_checkable(method);
-		if (!is_suited || !proof_method_is_permitted(method, &key->attributes))
+		if (!is_usable(key, method))
 			continue;
 
-		/* A failing token is spared the many rare methods. */
-		if (!walk.is_common && !is_clear_refusal(rv))
+		/* A failing token is spared the many rare methods, and its code is not hidden by a
+		 * method that lacks the public key. */
+		bool is_last_resort = !walk.is_common || (!likely && method->use != CKA_SIGN);
+		if (is_last_resort && !is_clear_refusal(attempts.rv))
 			break;
 
 		/* The refusal of a rare method must not hide the reason for a common one. */
-		CK_RV call_rv = test_private_by(key, method, likely, &result, out);
-		if (!walk.is_common && answer_is_refusal(call_rv))
-			continue;
-
-		/* A later refusal must not make a transient failure look final. */
-		if (is_clear_refusal(rv) || !is_clear_refusal(call_rv))
-			rv = call_rv;
+		deadline_ms doubt_until = deadline_in(DOUBT_MS);
+		CK_RV rv = test_private_by(key, method, likely, &result, out);
+		if (walk.is_common || is_single || !answer_is_refusal(rv))
+			note_attempt(&attempts, rv, doubt_until);
+		if (is_single)
+			break;
 	}
 
+	if (*out)
+		*position = walk.next;
 	buf_finish(&result);
-	return rv == CKR_OK && !*out ? CKR_SIGNATURE_INVALID : rv;
+	return attempts.rv == CKR_OK && !*out ? CKR_SIGNATURE_INVALID : attempts.rv;
+}
+
+CK_RV key_test_private_again(const struct found_key *key, EVP_PKEY *likely, size_t *position,
+                             EVP_PKEY **out)
+{
+	*out = NULL;
+	if (*position) {
+		size_t known = *position - 1;
+		CK_RV rv = walk_private(key, likely, true, &known, out);
+		if (!is_clear_refusal(rv) || rv == CKR_SIGNATURE_INVALID)
+			return rv;
+	}
+
+	*position = 0;
+	return walk_private(key, likely, false, position, out);
+}
+
+CK_RV key_test_private(const struct found_key *key, EVP_PKEY *likely, EVP_PKEY **out)
+{
+	size_t position = 0;
+	return key_test_private_again(key, likely, &position, out);
 }
 
 /* ---- Secret keys */
@@ -233,23 +319,45 @@ static CK_RV hash_output(const struct found_key *key, const struct proof_method 
 	return rv;
 }
 
+/* Sets *has_doubt if a method before the one that has worked failed without a clear reason. */
+static CK_RV walk_secret(const struct found_key *key, enum key_test *test,
+                         const uint8_t input[PROOF_SEED_SIZE],
+                         uint8_t identity[RESIDENT_IDENTITY_SIZE], bool *has_doubt)
+{
+	struct proof_walk walk = begin_walk(key);
+	struct attempts attempts = { .rv = CKR_KEY_FUNCTION_NOT_PERMITTED };
+	const struct proof_method *method = &walk.method;
+
+	while (may_try_another(key, &attempts) && proof_walk_next(&walk, &key->attributes)) {
+		bool is_wanted = *test == KEY_TEST_ANY || *test == method->test;
+		if (method->test == KEY_TEST_ANY || !is_wanted || !is_usable(key, method))
+			continue;
+
+		*has_doubt = !is_clear_refusal(attempts.rv);
+		deadline_ms doubt_until = deadline_in(DOUBT_MS);
+		note_attempt(&attempts, hash_output(key, method, input, identity), doubt_until);
+	}
+
+	if (attempts.rv == CKR_OK)
+		*test = method->test;
+	return attempts.rv;
+}
+
+/* The identity must not depend on chance. So a failure without a reason counts as a refusal only if
+ * it recurs after the token has performed another method. */
 CK_RV key_test_secret(const struct found_key *key, enum key_test *test,
                       const uint8_t input[PROOF_SEED_SIZE],
                       uint8_t identity[RESIDENT_IDENTITY_SIZE])
 {
-	struct proof_walk walk = { .next = 0 };
-	const struct proof_method *method = &walk.method;
+	enum key_test first = *test;
+	bool has_doubt = false;
 
-	CK_RV rv = CKR_KEY_FUNCTION_NOT_PERMITTED;
-	while (is_clear_refusal(rv) && proof_walk_next(&walk, &key->attributes)) {
-		bool is_wanted = *test == KEY_TEST_ANY || *test == method->test;
-		if (method->test != KEY_TEST_ANY && is_wanted &&
-		    proof_method_is_permitted(method, &key->attributes))
-			rv = hash_output(key, method, input, identity);
-	}
+	CK_RV rv = walk_secret(key, &first, input, identity, &has_doubt);
+	if (rv == CKR_OK && *test == KEY_TEST_ANY && has_doubt)
+		return walk_secret(key, test, input, identity, &has_doubt);
 
 	if (rv == CKR_OK)
-		*test = method->test;
+		*test = first;
 	return rv;
 }
 

@@ -13,8 +13,7 @@ struct found_key {
 	struct attribute_list attributes;
 	struct companions companions;
 
-	/* The session of a key that has no `source`, and so is not resident. Only such a key is
-	 * tested by deriving or wrapping, which creates a session object. */
+	/* The session of a key that has no `source`, and so is not resident. */
 	CK_FUNCTION_LIST *p11;
 	CK_SESSION_HANDLE session;
 };
@@ -25,14 +24,19 @@ CK_RV found_key_operate(const struct found_key *key, Craton__CryptKind kind,
                         CK_MECHANISM *mechanism, struct bytes data, struct bytes signature,
                         struct buf *out);
 
-/* Returns why a key with these `attributes` cannot be tested or served, as a sentence for the
- * operator. Returns NULL if the attributes show no reason. */
-const char *key_test_explain_refusal(const struct attribute_list *attributes);
+/* Returns why the resident `key` cannot be tested or served, as a sentence for the operator.
+ * Returns NULL if its attributes show no reason. */
+const char *key_test_explain_refusal(const struct found_key *key);
 
 /* Finds the public key of the private `key`. `likely` is tried first, and may be NULL. The caller
  * frees *out with EVP_PKEY_free. Returns CKR_SIGNATURE_INVALID if the token's result fits no public
  * key that is known or can be computed, and otherwise the token's code. */
 CK_RV key_test_private(const struct found_key *key, EVP_PKEY *likely, EVP_PKEY **out);
+
+/* Like key_test_private, for a key that is tested many times. `*position` is 0 at first, and then
+ * remembers the method that has worked. A failing token is not tried with all the others. */
+CK_RV key_test_private_again(const struct found_key *key, EVP_PKEY *likely, size_t *position,
+                             EVP_PKEY **out);
 
 /* Computes the identity of the secret `key` for `input`. If *test is KEY_TEST_ANY, it is replaced
  * by the first test that the token performs. Returns the token's code. */

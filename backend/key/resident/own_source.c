@@ -1,5 +1,8 @@
 #include "backend/key/resident/own_source.h"
 #include "backend/key/use/operate_private.h"
+#include "common/base/array.h"
+#include "common/cryptoki/portable.h"
+#include "common/cryptoki/proof/proof_call.h"
 
 static struct token *get_token(struct key_source *source)
 {
@@ -80,6 +83,40 @@ static CK_RV use_key(struct key_source *source, struct source_object key,
 	return rv;
 }
 
+static CK_RV prove_key(struct key_source *source, struct source_object key, struct proof_call *call,
+                       struct buf *out)
+{
+	struct token *token = get_token(source);
+	struct token_need need = { .generation = key.generation };
+	struct proof_key tested = { .handle = key.handle };
+	CK_RV rv = token_borrow_for(token, &need, &tested.session);
+	if (rv != CKR_OK)
+		return rv;
+
+	tested.p11 = token_functions(token);
+	rv = proof_call_run(call, &tested, out);
+	token_return(token, tested.session, rv);
+	return rv;
+}
+
+static CK_RV read_templates(struct key_source *source, struct source_object object,
+                            struct attribute_list *out)
+{
+	struct token *token = get_token(source);
+	struct token_need need = { .generation = object.generation };
+	CK_SESSION_HANDLE session;
+	CK_RV rv = token_borrow_for(token, &need, &session);
+	if (rv != CKR_OK)
+		return rv;
+
+	static const CK_ATTRIBUTE_TYPE types[] = { CKA_WRAP_TEMPLATE, CKA_UNWRAP_TEMPLATE,
+		                                   CKA_DERIVE_TEMPLATE };
+	const struct portable_source place = { token_functions(token), session, object.handle };
+	rv = portable_read_types(&place, types, COUNT(types), out);
+	token_return(token, session, rv);
+	return rv;
+}
+
 void own_source_init(struct own_source *out, struct token *token)
 {
 	static const struct key_source_ops ops = {
@@ -88,6 +125,8 @@ void own_source_init(struct own_source *out, struct token *token)
 		.find = find_objects,
 		.read = read_attributes,
 		.operate = use_key,
+		.prove = prove_key,
+		.read_templates = read_templates,
 	};
 
 	*out = (struct own_source){ .source = { .ops = &ops }, .token = token };

@@ -5,6 +5,9 @@
 #include "backend/token/key_source.h"
 #include "common/cryptoki/resident_key.h"
 
+/* The attributes with which an owner locks a companion. Those of a key are not read. */
+#define OWNER_LOCK_TYPES CKA_MODIFIABLE, CKA_COPYABLE, CKA_DESTROYABLE
+
 struct owner_object {
 	/* The token's handle. It comes first, so that array_compare_keys sorts by it. */
 	uint64_t handle;

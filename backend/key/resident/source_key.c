@@ -1,6 +1,7 @@
 #include "backend/key/resident/source_key.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
+#include "common/cryptoki/key_state.h"
 #include "common/cryptoki/mechanism_table.h"
 #include "common/cryptoki/openssl_key.h"
 #include "common/messages/bytes.h"
@@ -70,6 +71,9 @@ struct source_key {
 	struct test_result *results;
 	size_t result_count;
 	int64_t tested_ms;
+
+	/* The method that has proved a private key, for key_test_private_again. */
+	size_t method_position;
 };
 
 /* ---- Public keys */
@@ -158,7 +162,7 @@ struct source_key *source_key_create(const struct found_key *found, bool is_in_s
 	const struct attribute_list *attributes = &found->attributes;
 	key->is_in_second_token = is_in_second_token;
 	key->is_private = attribute_list_ulong(attributes, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY;
-	key->is_refused = key_test_explain_refusal(attributes) != NULL;
+	key->is_refused = key_test_explain_refusal(found) != NULL;
 	key->type = attribute_list_ulong(attributes, CKA_KEY_TYPE, KEY_TYPE_NONE);
 	if (key->is_private)
 		make_identity(read_claim(found), &key->claimed);
@@ -276,6 +280,28 @@ CK_RV source_key_compare(struct source_key *key)
 	return rv;
 }
 
+static bool has_name_of(const struct source_key *key, const Craton__ResidentRecord *record)
+{
+	const struct attribute_list *own = &key->found.attributes;
+	return bytes_equal(attribute_list_bytes(own, CKA_ID), bytes_of_field(record->key_id)) &&
+	       bytes_equal(attribute_list_bytes(own, CKA_LABEL), bytes_of_field(record->label));
+}
+
+/* Most tokens let an HMAC key encrypt too. So a generic secret that may sign is taken for an AES
+ * key only if more than its type suggests that. */
+static bool may_be_aes_key_of(const struct source_key *key, const Craton__ResidentRecord *record)
+{
+	const struct attribute_list *own = &key->found.attributes;
+	if (key->type == CKK_AES)
+		return true;
+	if (!proof_key_may_be_aes(own))
+		return false;
+
+	bool may_compute_hmac = attribute_list_bool(own, CKA_SIGN, false) &&
+	                        key_allows_mechanism(own, CKM_SHA256_HMAC);
+	return !may_compute_hmac || has_name_of(key, record);
+}
+
 /* Tokens give one HMAC key different types, so only AES is told apart among secret keys. */
 static bool has_type_of(const struct source_key *key, const Craton__ResidentRecord *record,
                         const struct attribute_list *attributes)
@@ -283,14 +309,7 @@ static bool has_type_of(const struct source_key *key, const Craton__ResidentReco
 	CK_KEY_TYPE type = attribute_list_ulong(attributes, CKA_KEY_TYPE, KEY_TYPE_NONE);
 	if (key->is_private || record->public_key.len)
 		return key->type == type;
-	return (key->type == CKK_AES) == (type == CKK_AES);
-}
-
-static bool has_name_of(const struct source_key *key, const Craton__ResidentRecord *record)
-{
-	const struct attribute_list *own = &key->found.attributes;
-	return bytes_equal(attribute_list_bytes(own, CKA_ID), bytes_of_field(record->key_id)) &&
-	       bytes_equal(attribute_list_bytes(own, CKA_LABEL), bytes_of_field(record->label));
+	return type == CKK_AES ? may_be_aes_key_of(key, record) : key->type != CKK_AES;
 }
 
 /* A companion may be left over from another key, and some tokens compute check values in their own
@@ -371,7 +390,7 @@ static CK_RV test_private_locked(struct source_key *key, EVP_PKEY *likely,
                                  uint8_t identity[RESIDENT_IDENTITY_SIZE])
 {
 	EVP_PKEY *public_key;
-	CK_RV rv = key_test_private(&key->found, likely, &public_key);
+	CK_RV rv = key_test_private_again(&key->found, likely, &key->method_position, &public_key);
 	if (rv != CKR_OK)
 		return rv;
 

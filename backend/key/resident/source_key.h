@@ -105,6 +105,9 @@ const uint8_t *source_key_get_identity(const struct source_key *key);
  * option in one kind of call and ignore it in another, so each kind has its own word. */
 struct option_results {
 	atomic_uint crypt, secret_decrypt, oaep_unwrap, rsa_aes_unwrap;
+
+	/* Hashes of whole parameters of OAEP with which the key has decrypted, or zeros. */
+	_Atomic uint64_t opened[16];
 };
 
 struct option_results *source_key_get_option_results(struct source_key *key);

@@ -18,12 +18,18 @@
 
 /* ---- Test values. Each begins as the seed in call->input. */
 
-/* With an IV of zeros, the first block of CBC is that of ECB. */
+/* With an IV of zeros, the first block of CBC is that of ECB. So is CTR's first block for zeros, if
+ * the counter is the test value. */
 static void make_numbered_input(struct proof_call *call)
 {
-	call->input_size = PROOF_BLOCK_SIZE;
+	call->input_size = call->derived_size = PROOF_BLOCK_SIZE;
 	if (call->mechanism.mechanism == CKM_AES_GCM)
 		memcpy(call->iv, call->input + PROOF_BLOCK_SIZE, GCM_IV_SIZE);
+
+	if (call->mechanism.mechanism == CKM_AES_CTR) {
+		memcpy(call->iv, call->input, PROOF_BLOCK_SIZE);
+		memset(call->input, 0, PROOF_BLOCK_SIZE);
+	}
 }
 
 static void make_iv(struct proof_call *call)
@@ -47,12 +53,13 @@ static void make_signing_input(const struct proof_method *method, struct proof_c
 		return;
 	}
 
-	const struct hash_facts *hash = hash_facts(CKM_SHA256);
+	/* SHA-256 is cut or filled with zeros, because the host's policy may forbid the other hash.
+	 */
+	const struct hash_facts *hash = hash_facts(method->hash ? method->hash : CKM_SHA256);
 	size_t info_size = type == CKM_RSA_PKCS ? hash->info_size : 0;
 	memcpy(call->input, hash->info, info_size);
 	sha256(&(struct bytes){ text, sizeof text }, 1, call->input + info_size);
-	call->input_size = info_size +
-	                   (method->hash ? hash_facts(method->hash)->size : SHA256_SIZE);
+	call->input_size = info_size + hash->size;
 }
 
 static bool make_rsa_ciphertext(const struct proof_method *method, EVP_PKEY *public_key,
@@ -65,6 +72,27 @@ static bool make_rsa_ciphertext(const struct proof_method *method, EVP_PKEY *pub
 	call->input_size = sizeof call->input;
 	return rsa_encrypt_text(public_key, hash, (struct bytes){ call->expected, PROOF_SEED_SIZE },
 	                        call->input, &call->input_size);
+}
+
+/* A token need not reveal a key that it has unwrapped, so that key is known by what it encrypts. */
+static bool make_wrapped_key(const struct proof_method *method, EVP_PKEY *public_key,
+                             struct proof_call *call)
+{
+	static const uint8_t zeros[PROOF_BLOCK_SIZE];
+	if (!make_rsa_ciphertext(method, public_key, call))
+		return false;
+
+	EVP_CIPHER *aes = EVP_CIPHER_fetch(digest_context(), "AES-256-ECB", NULL);
+	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
+	int size = 0;
+	bool is_made = aes && context &&
+	               EVP_EncryptInit_ex2(context, aes, call->expected, NULL, NULL) == 1 &&
+	               EVP_EncryptUpdate(context, call->expected, &size, zeros, sizeof zeros) == 1;
+
+	call->expected_size = (size_t)size;
+	EVP_CIPHER_CTX_free(context);
+	EVP_CIPHER_free(aes);
+	return is_made;
 }
 
 static void expect_shared_secret(EVP_PKEY *peer, EVP_PKEY *public_key, struct proof_call *call)
@@ -114,6 +142,8 @@ static bool make_input(const struct proof_method *method, const struct attribute
 	}
 	if (method->use == CKA_DECRYPT && facts->key_type == CKK_RSA)
 		return make_rsa_ciphertext(method, public_key, call);
+	if (method->use == CKA_UNWRAP)
+		return make_wrapped_key(method, public_key, call);
 	if (method->use == CKA_DERIVE && facts->key_type == CKK_EC)
 		return make_peer_point(key, public_key, call);
 
@@ -147,9 +177,13 @@ static CK_ULONG find_mgf(CK_MECHANISM_TYPE hash)
 	return 0;
 }
 
-static bool choose_pss(const struct mechanism_facts *facts, struct proof_call *call)
+static bool choose_pss(const struct proof_method *method, const struct mechanism_facts *facts,
+                       struct proof_call *call)
 {
-	CK_MECHANISM_TYPE hash = facts->hash ? facts->hash : CKM_SHA256;
+	CK_MECHANISM_TYPE hash = facts->hash ? facts->hash : method->hash;
+	if (!hash)
+		hash = CKM_SHA256;
+
 	call->parameter.pss = (CK_RSA_PKCS_PSS_PARAMS){ hash, find_mgf(hash),
 		                                        hash_facts(hash)->size };
 	set_parameter(call, &call->parameter, sizeof call->parameter.pss);
@@ -177,7 +211,7 @@ static bool choose_parameter(const struct proof_method *method, struct proof_cal
 		set_parameter(call, call->iv, form->min);
 		return form->min == form->max && form->min <= sizeof call->iv;
 	case FORM_PSS:
-		return choose_pss(row.facts, call);
+		return choose_pss(method, row.facts, call);
 	case FORM_OAEP:
 		call->parameter.oaep = (CK_RSA_PKCS_OAEP_PARAMS){ method->hash,
 			                                          find_mgf(method->hash),
@@ -203,6 +237,12 @@ static bool choose_parameter(const struct proof_method *method, struct proof_cal
 		call->parameter.string = (CK_KEY_DERIVATION_STRING_DATA){ call->input,
 			                                                  call->input_size };
 		set_parameter(call, &call->parameter, sizeof call->parameter.string);
+		return true;
+	case FORM_ENCRYPT_DATA_16:
+		call->parameter.cbc_data.pData = call->input;
+		call->parameter.cbc_data.length = call->input_size;
+		memcpy(call->parameter.cbc_data.iv, call->iv, sizeof call->iv);
+		set_parameter(call, &call->parameter, sizeof call->parameter.cbc_data);
 		return true;
 	default:
 		return false;

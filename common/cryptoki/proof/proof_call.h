@@ -34,20 +34,36 @@ enum key_test {
 	KEY_TEST_HMAC_SHA512 = 7,
 	KEY_TEST_HMAC_SHA224 = 8,
 	KEY_TEST_HMAC_SHA1 = 9,
+
+	/* Releases up to 0.5.0 do not know the following tests. */
+	KEY_TEST_AES_KEY_WRAP = 10,
+	KEY_TEST_AES_KEY_WRAP_KWP = 11,
+	KEY_TEST_AES_KEY_WRAP_PAD = 12,
+	KEY_TEST_HMAC_SHA512_224 = 13,
+	KEY_TEST_HMAC_SHA512_256 = 14,
+	KEY_TEST_HMAC_SHA3_224 = 15,
+	KEY_TEST_HMAC_SHA3_256 = 16,
+	KEY_TEST_HMAC_SHA3_384 = 17,
+	KEY_TEST_HMAC_SHA3_512 = 18,
+	KEY_TEST_HMAC_MD5 = 19,
 };
+
+/* Returns true if only an AES key passes `test`. */
+bool proof_test_is_aes(enum key_test test);
 
 /* One way to use a key. */
 struct proof_method {
 	CK_MECHANISM_TYPE mechanism;
 
-	/* CKA_SIGN, CKA_ENCRYPT, CKA_DECRYPT, CKA_DERIVE or CKA_WRAP. */
+	/* CKA_SIGN, CKA_ENCRYPT, CKA_DECRYPT, CKA_DERIVE, CKA_WRAP or CKA_UNWRAP. */
 	CK_ATTRIBUTE_TYPE use;
 
 	/* Methods with the same number give the same first block, so tokens that allow different
 	 * cipher modes still agree. KEY_TEST_ANY stands for no number. */
 	enum key_test test;
 
-	/* The hash of RSA-OAEP, or one to whose size a signed digest is cut. Otherwise 0. */
+	/* The hash of RSA-OAEP, or that of which a signed digest has the form. 0 stands for none,
+	 * or for SHA-256 in a digest. */
 	CK_MECHANISM_TYPE hash;
 };
 
@@ -58,13 +74,24 @@ struct proof_walk {
 
 	/* True for the methods that most tokens have, which come first. */
 	bool is_common;
+
+	/* The caller sets this to get the methods of AES after those of a generic secret, if
+	 * proof_key_may_be_aes is true. */
+	bool suspects_aes;
 };
+
+/* Returns true if `key` calls itself a generic secret, but has the size and a use of an AES key.
+ * Some modules show all their AES keys so. */
+bool proof_key_may_be_aes(const struct attribute_list *key);
 
 /* Advances to the next method for the class and type of `key`. Returns false after the last. */
 bool proof_walk_next(struct proof_walk *walk, const struct attribute_list *key);
 
 /* Returns true if the uses and the allowed mechanisms of `key` permit `method`. */
 bool proof_method_is_permitted(const struct proof_method *method, const struct attribute_list *key);
+
+/* Returns true if a call with this `use` needs a session object, which it destroys again. */
+bool proof_use_makes_object(CK_ATTRIBUTE_TYPE use);
 
 /* Returns true if proof_call_check can judge the output of `method`. */
 bool proof_method_is_checkable(const struct proof_method *method);
@@ -80,6 +107,7 @@ struct proof_call {
 		CK_AES_CTR_PARAMS ctr;
 		CK_ECDH1_DERIVE_PARAMS ecdh;
 		CK_KEY_DERIVATION_STRING_DATA string;
+		CK_AES_CBC_ENCRYPT_DATA_PARAMS cbc_data;
 	} parameter;
 	uint8_t iv[PROOF_BLOCK_SIZE];
 
@@ -89,7 +117,8 @@ struct proof_call {
 	/* The length in bytes of a derived secret. */
 	CK_ULONG derived_size;
 
-	/* The plaintext of RSA or the secret of ECDH, if the public key has given it. */
+	/* The plaintext of RSA or the secret of ECDH, if the public key has given it. For an
+	 * unwrapping, the block of zeros as the unwrapped AES key encrypts it. */
 	uint8_t expected[PROOF_SECRET_SIZE_MAX];
 	size_t expected_size;
 
@@ -100,14 +129,13 @@ struct proof_call {
 
 /* Chooses the parameter and the test value. Returns false if `method` cannot prove this key.
  *
- * `public_key` is the expected one, or NULL. An RSA decryption needs it. A secret key's call
+ * `public_key` is the expected one, or NULL. RSA needs it to decrypt or unwrap. A secret key's call
  * depends only on `seed`, which has PROOF_SEED_SIZE random bytes. NULL stands for a fresh seed. */
 bool proof_call_prepare(const struct proof_method *method, const struct attribute_list *key,
                         EVP_PKEY *public_key, const uint8_t *seed, struct proof_call *out);
 
 /* A private or secret key in a token. */
 struct proof_key {
-	/* If `p11` is NULL, the key cannot derive or wrap, because these need a session object. */
 	CK_FUNCTION_LIST *p11;
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE handle;
@@ -116,7 +144,7 @@ struct proof_key {
 	/* The PIN for a key with CKA_ALWAYS_AUTHENTICATE, or NULL. */
 	const struct secret *pin;
 
-	/* If this is not NULL, it signs, encrypts and decrypts in place of `p11`. */
+	/* If this is not NULL, it performs the call in place of `p11`. */
 	CK_RV (*operate)(const void *context, struct proof_call *call, struct buf *out);
 	const void *context;
 };

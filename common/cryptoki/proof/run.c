@@ -39,6 +39,13 @@ static CK_RV run_operation(struct proof_call *call, const struct proof_key *key,
 	return finish(key->session, call->input, call->input_size, out, size);
 }
 
+/* Returns `rv`, or else the failure to destroy the session object that a call has made. */
+static CK_RV destroy_made(const struct proof_key *key, CK_OBJECT_HANDLE made, CK_RV rv)
+{
+	CK_RV destroy_rv = key->p11->C_DestroyObject(key->session, made);
+	return rv == CKR_OK ? destroy_rv : rv;
+}
+
 static CK_RV run_derivation(struct proof_call *call, const struct proof_key *key, void *out,
                             CK_ULONG *size)
 {
@@ -59,8 +66,7 @@ static CK_RV run_derivation(struct proof_call *call, const struct proof_key *key
 	CK_ATTRIBUTE value = { CKA_VALUE, out, *size };
 	rv = key->p11->C_GetAttributeValue(key->session, derived, &value, 1);
 	*size = value.ulValueLen;
-	key->p11->C_DestroyObject(key->session, derived);
-	return rv;
+	return destroy_made(key, derived, rv);
 }
 
 static CK_RV run_wrapping(struct proof_call *call, const struct proof_key *key, uint8_t *out,
@@ -69,7 +75,7 @@ static CK_RV run_wrapping(struct proof_call *call, const struct proof_key *key, 
 	CK_ATTRIBUTE template[] = {
 		NUMBER(CKA_CLASS, CKO_SECRET_KEY),
 		NUMBER(CKA_KEY_TYPE, CKK_AES),
-		{ CKA_VALUE, call->input, PROOF_SEED_SIZE },
+		{ CKA_VALUE, call->input, call->input_size },
 		FLAG(CKA_TOKEN, false),
 		FLAG(CKA_PRIVATE, true),
 		FLAG(CKA_SENSITIVE, true),
@@ -83,8 +89,55 @@ static CK_RV run_wrapping(struct proof_call *call, const struct proof_key *key, 
 		return rv;
 
 	rv = key->p11->C_WrapKey(key->session, &call->mechanism, key->handle, sample, out, size);
-	key->p11->C_DestroyObject(key->session, sample);
-	return rv;
+	return destroy_made(key, sample, rv);
+}
+
+static CK_RV encrypt_zeros(const struct proof_key *key, CK_OBJECT_HANDLE aes_key, uint8_t *out,
+                           CK_ULONG *size)
+{
+	uint8_t zeros[PROOF_BLOCK_SIZE] = { 0 }, iv[PROOF_BLOCK_SIZE] = { 0 };
+	CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 }, cbc = { CKM_AES_CBC, iv, sizeof iv };
+
+	CK_RV rv = key->p11->C_EncryptInit(key->session, &ecb, aes_key);
+	if (rv == CKR_MECHANISM_INVALID)
+		rv = key->p11->C_EncryptInit(key->session, &cbc, aes_key);
+	if (rv != CKR_OK)
+		return rv;
+	return key->p11->C_Encrypt(key->session, zeros, sizeof zeros, out, size);
+}
+
+/* The new key is guarded like one that a node unwraps, which the key's template must allow. */
+static CK_RV run_unwrapping(struct proof_call *call, const struct proof_key *key, uint8_t *out,
+                            CK_ULONG *size)
+{
+	CK_ATTRIBUTE template[] = {
+		NUMBER(CKA_CLASS, CKO_SECRET_KEY),
+		NUMBER(CKA_KEY_TYPE, CKK_AES),
+		FLAG(CKA_TOKEN, false),
+		FLAG(CKA_PRIVATE, true),
+		FLAG(CKA_SENSITIVE, true),
+		FLAG(CKA_EXTRACTABLE, true),
+		FLAG(CKA_ENCRYPT, true),
+		FLAG(CKA_DECRYPT, true),
+		FLAG(CKA_WRAP, false),
+		FLAG(CKA_UNWRAP, false),
+		FLAG(CKA_SIGN, false),
+		FLAG(CKA_VERIFY, false),
+		FLAG(CKA_DERIVE, false),
+		NUMBER(CKA_VALUE_LEN, PROOF_SEED_SIZE),
+	};
+	CK_OBJECT_HANDLE unwrapped = 0;
+	CK_RV rv = CKR_TEMPLATE_INCOMPLETE;
+
+	/* Some tokens refuse the length, and others need it. */
+	for (size_t count = COUNT(template) - 1;
+	     rv == CKR_TEMPLATE_INCOMPLETE && count <= COUNT(template); count++)
+		rv = key->p11->C_UnwrapKey(key->session, &call->mechanism, key->handle, call->input,
+		                           call->input_size, template, count, &unwrapped);
+	if (rv != CKR_OK)
+		return rv;
+
+	return destroy_made(key, unwrapped, encrypt_zeros(key, unwrapped, out, size));
 }
 
 static CK_RV run_once(struct proof_call *call, const struct proof_key *key, struct buf *out)
@@ -93,10 +146,8 @@ static CK_RV run_once(struct proof_call *call, const struct proof_key *key, stru
 	buf_finish(out);
 	buf_init(out, size);
 
-	if (key->operate && call->use != CKA_DERIVE && call->use != CKA_WRAP)
+	if (key->operate)
 		return key->operate(key->context, call, out);
-	if (!key->p11)
-		return CKR_KEY_FUNCTION_NOT_PERMITTED;
 
 	uint8_t *output = buf_extend(out, size);
 	if (!output)
@@ -107,6 +158,8 @@ static CK_RV run_once(struct proof_call *call, const struct proof_key *key, stru
 		rv = run_derivation(call, key, output, &size);
 	else if (call->use == CKA_WRAP)
 		rv = run_wrapping(call, key, output, &size);
+	else if (call->use == CKA_UNWRAP)
+		rv = run_unwrapping(call, key, output, &size);
 	else
 		rv = run_operation(call, key, output, &size);
 
@@ -148,8 +201,11 @@ enum signature_verdict proof_call_check(const struct proof_call *call, EVP_PKEY 
 {
 	struct bytes input = { call->input, call->input_size };
 	struct bytes expected = { call->expected, call->expected_size };
-	if (public_key && call->use == CKA_SIGN)
-		return signature_check(public_key, &call->mechanism, input, output);
+	if (public_key && call->use == CKA_SIGN) {
+		enum signature_verdict verdict = signature_check(public_key, &call->mechanism,
+		                                                 input, output);
+		return verdict == SIGNATURE_OTHER_SALT ? SIGNATURE_RIGHT : verdict;
+	}
 	if (!public_key || !expected.size)
 		return SIGNATURE_UNCHECKED;
 

@@ -64,6 +64,13 @@ static void stored_identities_never_change(void)
 		{ { CKM_AES_CMAC, CKA_SIGN, 3, 0 }, "55a3354302353d18" },
 		{ { CKM_AES_GCM, CKA_ENCRYPT, 4, 0 }, "6b9c61fb28f19112" },
 		{ { CKM_SHA256_HMAC, CKA_SIGN, 5, 0 }, "953505f6313a1996" },
+		{ { CKM_AES_CTR, CKA_ENCRYPT, 1, 0 }, "6faddde65e971c71" },
+		{ { CKM_AES_CTR, CKA_DECRYPT, 1, 0 }, "6faddde65e971c71" },
+		{ { CKM_AES_CBC, CKA_WRAP, 1, 0 }, "6faddde65e971c71" },
+		{ { CKM_AES_ECB_ENCRYPT_DATA, CKA_DERIVE, 1, 0 }, "6faddde65e971c71" },
+		{ { CKM_AES_CBC_ENCRYPT_DATA, CKA_DERIVE, 1, 0 }, "6faddde65e971c71" },
+		{ { CKM_AES_KEY_WRAP, CKA_WRAP, 10, 0 }, "b8341c44bc2bee5b" },
+		{ { CKM_AES_KEY_WRAP_PAD, CKA_WRAP, 12, 0 }, "a21d6e60576e6cba" },
 	};
 	for (size_t i = 0; i < COUNT(rows); i++) {
 		uint8_t identity[RESIDENT_IDENTITY_SIZE] = { 0 };
@@ -79,10 +86,8 @@ static void stored_identities_never_change(void)
 static void further_methods_tell_secret_keys_apart(void)
 {
 	static const struct proof_method methods[] = {
-		{ CKM_AES_CTR, CKA_ENCRYPT, 0, 0 },
 		{ CKM_DES3_CBC, CKA_DECRYPT, 0, 0 },
-		{ CKM_AES_KEY_WRAP, CKA_WRAP, 0, 0 },
-		{ CKM_AES_ECB_ENCRYPT_DATA, CKA_DERIVE, 0, 0 },
+		{ CKM_DES3_ECB_ENCRYPT_DATA, CKA_DERIVE, 0, 0 },
 	};
 	for (size_t i = 0; i < COUNT(methods); i++) {
 		uint8_t digests[3][SHA256_SIZE] = { { 0 } };
@@ -93,7 +98,6 @@ static void further_methods_tell_secret_keys_apart(void)
 
 		CU_ASSERT_EQUAL(memcmp(digests[0], digests[1], SHA256_SIZE), 0);
 		CU_ASSERT_NOT_EQUAL(memcmp(digests[0], digests[2], SHA256_SIZE), 0);
-		CU_ASSERT_PTR_NOT_NULL(key_test_explain_refusal(&key.attributes));
 	}
 }
 
@@ -137,6 +141,8 @@ static void private_key_fits_only_its_own_public_key(void)
 		{ CKM_RSA_X_509, CKA_SIGN, 0, 0 },
 		{ CKM_RSA_X_509, CKA_DECRYPT, 0, 0 },
 		{ CKM_RSA_PKCS_OAEP, CKA_DECRYPT, 0, 0 },
+		{ CKM_RSA_PKCS_OAEP, CKA_UNWRAP, 0, 0 },
+		{ CKM_RSA_PKCS, CKA_UNWRAP, 0, 0 },
 	};
 	for (size_t i = 0; i < COUNT(methods); i++) {
 		EVP_PKEY *other = make_pair(&methods[i]);

@@ -27,10 +27,10 @@ def expect(what, found, wanted):
 
 
 class Scene(DevCluster):
-    """The nodes a, b and c. `tokens` has the token with each node's resident keys, which runs behind swap_token.c."""
+    """The nodes a, b and c. `tokens` has the token with each node's resident keys, which runs behind a module of this folder."""
 
-    def start(self, is_second):
-        module = f"{self.build}/tests/resident/keys/swap-token.so"
+    def start(self, is_second, module_name):
+        module = f"{self.build}/tests/resident/keys/{module_name}"
         self.is_second = is_second
         self.dev("start", "--module", module)
         if is_second:
@@ -56,12 +56,12 @@ class Scene(DevCluster):
         return counts
 
 
-def run_cases(*cases):
+def run_cases(*cases, module_name="swap-token.so"):
     """Runs the functions in turn on one Scene. The program's argument is own or second, for the token that has the keys."""
     with tempfile.TemporaryDirectory() as folder:
         scene = Scene(f"{folder}/cluster", os.environ["CRATON_BUILD"])
         try:
-            scene.start(sys.argv[1] == "second")
+            scene.start(sys.argv[1] == "second", module_name)
             for case in cases:
                 case(scene)
                 print("ok:", case.__name__, flush=True)

@@ -11,6 +11,7 @@ foreach name, arguments : {
   'programs beside dying TPMs': ['3', '--resident', 'tpm', files('programs')],
   'a TPM gains and loses keys': ['2', '--resident', 'tpm', files('changes')],
   'the habits of a TPM': ['1', '--resident', 'tpm', files('habits')],
+  'the public key of a TPM': ['2', '--resident', 'tpm', files('public-key')],
   'keys of stock programs': ['2', files('defaults')],
 }
   test('resident: ' + name, find_program('../../clients/with-slot'), args: arguments, suite: ['resident', 'integration'],

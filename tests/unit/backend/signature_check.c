@@ -32,8 +32,10 @@ static struct made_signature sign_text(EVP_PKEY *key, CK_MECHANISM_TYPE type)
 	EVP_PKEY_CTX *settings;
 
 	EVP_DigestSignInit_ex(context, &settings, digest, digest_context(), NULL, key, NULL);
-	if (type == CKM_SHA384_RSA_PKCS_PSS)
+	if (type == CKM_SHA384_RSA_PKCS_PSS) {
 		EVP_PKEY_CTX_set_rsa_padding(settings, RSA_PKCS1_PSS_PADDING);
+		EVP_PKEY_CTX_set_rsa_pss_saltlen(settings, RSA_PSS_SALTLEN_DIGEST);
+	}
 	CHECK_EQUAL(EVP_DigestSign(context, signature.data, &signature.size, text.data, text.size),
 	            1);
 	EVP_MD_CTX_free(context);
@@ -71,6 +73,20 @@ static void rsa_signature_fits_only_its_key_and_data(void)
 	                 TWO_KEYS("RSA", (size_t)1024));
 	check_keys_apart(&(CK_MECHANISM){ CKM_SHA384_RSA_PKCS_PSS, &pss, sizeof pss },
 	                 TWO_KEYS("RSA", (size_t)1024));
+}
+
+static void salt_of_another_length_is_told_from_a_wrong_signature(void)
+{
+	CK_RSA_PKCS_PSS_PARAMS pss = { CKM_SHA384, CKG_MGF1_SHA384, 11 };
+	const CK_MECHANISM mechanism = { CKM_SHA384_RSA_PKCS_PSS, &pss, sizeof pss };
+	EVP_PKEY *key = GENERATE("RSA", (size_t)1024);
+	struct made_signature made = sign_text(key, mechanism.mechanism);
+	struct bytes signature = { made.data, made.size };
+
+	CHECK_EQUAL(signature_check(key, &mechanism, text, signature), SIGNATURE_OTHER_SALT);
+	made.data[1] ^= 1;
+	CHECK_EQUAL(signature_check(key, &mechanism, text, signature), SIGNATURE_WRONG);
+	EVP_PKEY_free(key);
 }
 
 static void curve_signature_fits_only_its_key_and_data(void)
@@ -122,6 +138,7 @@ static void ecdsa_signature_of_zeros_is_wrong(void)
 }
 
 TESTS("backend: signature_check", SAY(rsa_signature_fits_only_its_key_and_data),
+      SAY(salt_of_another_length_is_told_from_a_wrong_signature),
       SAY(curve_signature_fits_only_its_key_and_data),
       SAY(unknown_variant_is_neither_right_nor_wrong), SAY(raw_rsa_signature_fits_only_its_number),
       SAY(ecdsa_signature_of_zeros_is_wrong))

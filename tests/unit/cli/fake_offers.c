@@ -50,8 +50,20 @@ static void note_change(const char *name, const ProtobufCBinaryData *keys, size_
 	         read_key(keys[0]), read_key(keys[count - 1]));
 }
 
-static void list_offers(const char *name, Craton__OfferList *list)
+static void add_difference(Craton__OfferedKey *key)
 {
+	Craton__KeyDifference *difference = MESSAGE_APPEND(key, differences);
+	difference->cause = CRATON__DIFFERENCE_CAUSE__DIFFERENCE_SECOND_TOKEN;
+	difference->use = CKF_DERIVE;
+	message_append_text(&difference->mechanisms, &difference->n_mechanisms, "CKM_ECDH1_DERIVE");
+}
+
+static void list_offers(const char *name, uint32_t compared_slot, Craton__OfferList *list)
+{
+	list->is_compared = compared_slot && *name != fake_offers.uncompared_member;
+	if (list->is_compared && *name == fake_offers.member_with_data)
+		MESSAGE_APPEND(list, left_behind)->count = 2;
+
 	for (size_t i = 0; i < fake_offers.count; i++) {
 		const struct fake_offer *offer = &fake_offers.list[i];
 		if (!strstr(offer->members, name))
@@ -65,6 +77,9 @@ static void list_offers(const char *name, Craton__OfferList *list)
 		wire_set_bytes(&key->label, offer->label, strlen(offer->label));
 		wire_set_bytes(&key->key_id, &offer->id, offer->id != 0);
 		wire_set_bytes(&key->check_value, &offer->check_value, offer->check_value != 0);
+
+		if (list->is_compared && offer->loses_derivation)
+			add_difference(key);
 
 		write_key(&key->reference, offer->key, ID_BYTES);
 		if (fake_offers.is_attached[offer->key])
@@ -167,7 +182,8 @@ static void fill_reply(const char *name, const Craton__Request *request, Craton_
 		reply->is_unknown_request = true;
 	} else if (kind == CRATON__REQUEST__BODY_OFFER_LIST) {
 		reply->may_be_stale = *name == fake_offers.stale_member;
-		list_offers(name, REPLY_BODY(reply, OFFER_LIST, offer_list));
+		list_offers(name, request->offer_list->compared_slot,
+		            REPLY_BODY(reply, OFFER_LIST, offer_list));
 	} else if (kind == CRATON__REQUEST__BODY_KEY_ATTACH) {
 		attach_keys(name, request->key_attach, reply);
 	} else if (kind == CRATON__REQUEST__BODY_KEY_DETACH) {

@@ -21,6 +21,9 @@ struct fake_offer {
 	bool is_secret;
 
 	const char *refusal;
+
+	/* True if its members report that the key will not derive. */
+	bool loses_derivation;
 };
 
 extern struct fake_offers {
@@ -32,6 +35,10 @@ extern struct fake_offers {
 	/* The member of an older release, the one without a majority, and the one whose token fails
 	 * when it attaches. */
 	char old_member, stale_member, failing_member;
+
+	/* The member that does not compare its token with the slot, and the one whose token has
+	 * data objects. */
+	char uncompared_member, member_with_data;
 
 	/* With approvals on, a request's act has the number of its first key. */
 	bool needs_approval, is_approved[FAKE_OFFERS_MAX];

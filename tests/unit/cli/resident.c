@@ -61,6 +61,36 @@ static void attach_asks_the_first_member_and_can_be_repeated(void)
 	CHECK_SENT("b:1-1 ");
 }
 
+static void attach_names_each_difference_once_and_again_when_repeated(void)
+{
+	fake_offers_reset();
+	fake_offers_add("ab", "one", 1)->loses_derivation = true;
+	fake_offers_add("ab", "two", 2)->loses_derivation = true;
+	fake_offers_add("ac", "plain", 3);
+	fake_offers.member_with_data = 'b';
+	fake_offers.uncompared_member = 'c';
+
+	runner_check("key attach --all --slot ca", 0, "keys one, two (on a, b) will not derive");
+	CHECK_PRINTED("2 data objects stay behind in the token of b");
+	CHECK_PRINTED("c: has not listed all that differs");
+
+	runner_check("key attach one --slot ca --json", 0, "key one (on a, b) will not derive");
+	CHECK_PRINTED("\"mechanisms\":[\"CKM_ECDH1_DERIVE\"]");
+	CHECK_PRINTED("\"differences_known\":false");
+}
+
+static void differences_are_named_before_the_approval(void)
+{
+	fake_offers_reset();
+	add_secret("a", "data", 1, 0);
+	fake_offers.list[0].loses_derivation = true;
+	fake_offers.member_with_data = 'a';
+	fake_offers.needs_approval = true;
+
+	runner_check("key attach data --slot ca", 1, "key data (on a) will not derive");
+	CU_ASSERT_PTR_NULL(strstr(runner_printed, "behind"));
+}
+
 static void attach_goes_on_with_the_next_member(void)
 {
 	fake_offers_reset();
@@ -263,7 +293,8 @@ static void detach_fails_while_the_act_of_one_batch_waits(void)
 TESTS_WITH("cli resident", fake_offers_start, fake_offers_stop,
            SAY(offered_merges_by_identity_and_names_older_members),
            SAY(attach_asks_the_first_member_and_can_be_repeated),
-           SAY(attach_goes_on_with_the_next_member),
+           SAY(attach_names_each_difference_once_and_again_when_repeated),
+           SAY(differences_are_named_before_the_approval), SAY(attach_goes_on_with_the_next_member),
            SAY(attach_ignores_the_list_of_a_member_without_majority),
            SAY(name_of_different_keys_needs_a_choice),
            SAY(attach_all_leaves_out_namesakes_and_refused_keys),

@@ -27,7 +27,7 @@ static struct {
 	/* This key's signatures fail with a code that blames the data. */
 	CK_OBJECT_HANDLE broken;
 
-	bool hides_check_values;
+	bool hides_check_values, hides_locks;
 	unsigned tests, derivations;
 
 	/* The number of readings of the case's first key. */
@@ -76,6 +76,10 @@ static CK_RV get_attributes(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object, 
 	for (CK_ULONG i = 0; token.hides_check_values && i < count; i++)
 		if (list[i].type == CKA_CHECK_VALUE)
 			list[i].ulValueLen = 0;
+
+	for (CK_ULONG i = 0; token.hides_locks && i < count; i++)
+		if (list[i].type >= CKA_MODIFIABLE && list[i].type <= CKA_DESTROYABLE)
+			list[i].ulValueLen = CK_UNAVAILABLE_INFORMATION;
 	return rv;
 }
 
@@ -640,12 +644,13 @@ static void attachment_needs_a_slot_and_has_a_limit(void)
 	CHECK_EQUAL(fault, CRATON__FAULT__FAULT_MALFORMED);
 }
 
-static void put_ec_pair(void)
+static void put_ec_pair(bool is_locked)
 {
 	static const uint8_t p256[] = { 6, 8, 0x2a, 0x86, 0x48, 0xce, 0x3d, 3, 1, 7 };
 	struct physical halves[2] = { { .count = 0 }, { .count = 0 } };
 	for (size_t i = 0; i < 2; i++) {
 		physical_flag(&halves[i], CKA_TOKEN, true);
+		physical_flag(&halves[i], CKA_DESTROYABLE, !is_locked);
 		physical_bytes(&halves[i], CKA_LABEL, label, strlen(label));
 	}
 	physical_bytes(&halves[0], CKA_EC_PARAMS, p256, sizeof p256);
@@ -663,7 +668,7 @@ static void put_ec_pair(void)
 static void wrong_signature_of_the_right_key_is_repeated_once_and_never_returned(void)
 {
 	remove_key(begin_offering(false));
-	put_ec_pair();
+	put_ec_pair(false);
 	take_turn_after(MINUTE_MS);
 	struct id id = attach_key_to(talk.slot);
 
@@ -686,6 +691,70 @@ static void wrong_signature_of_the_right_key_is_repeated_once_and_never_returned
 		CHECK_EQUAL(reply->body_case == CRATON__REPLY__BODY_CRYPT, count < 2);
 		reply_free(reply);
 	}
+}
+
+/* Returns the id of the one copy that was made with the attached `key`. */
+static struct id find_copy(const struct id *key)
+{
+	Craton__Object *object;
+	uint64_t version;
+	CU_ASSERT_EQUAL_FATAL(
+		directory_object(house.node->directory, talk.slot, key, &object, &version), ERR_OK);
+
+	struct id id = { { 0 } };
+	Craton__ResidentRecord *record = resident_record_unpack(object);
+	CU_ASSERT_EQUAL_FATAL(record->n_copies, 1);
+	id_from_bytes(&id, record->copies[0].data, record->copies[0].len);
+
+	craton__resident_record__free_unpacked(record, NULL);
+	object_destroy(object);
+	return id;
+}
+
+static void detach_key(struct id *id)
+{
+	Craton__KeyDetach body = CRATON__KEY_DETACH__INIT;
+	struct id request_id = id_random();
+	body.slot = talk.slot;
+	body.objects = &(ProtobufCBinaryData){ ID_SIZE, id->bytes };
+	body.n_objects = 1;
+
+	REQUEST(KEY_DETACH, key_detach, body);
+	request.request_id = (ProtobufCBinaryData){ ID_SIZE, request_id.bytes };
+	CHECK_EQUAL(talk_rv(&talk, &request, NULL), CKR_OK);
+}
+
+static void locked_copy_goes_only_with_its_key(void)
+{
+	remove_key(begin_offering(false));
+	put_ec_pair(true);
+	take_turn_after(MINUTE_MS);
+	struct id key = attach_key_to(talk.slot), public_key = find_copy(&key);
+
+	CHECK_EQUAL(destroy(&public_key, NULL), CKR_ACTION_PROHIBITED);
+	CHECK_EQUAL(count_of(label), 2);
+	detach_key(&key);
+	CHECK_EQUAL(count_of(label), 0);
+}
+
+/* Releases up to 0.5.0 did not read the locks. */
+static void copy_has_the_same_id_with_and_without_its_locks(void)
+{
+	remove_key(begin_offering(false));
+	token.hides_locks = true;
+	put_ec_pair(true);
+	take_turn_after(MINUTE_MS);
+	struct id key = attach_key_to(talk.slot), before = find_copy(&key);
+	CHECK_EQUAL(destroy(&before, NULL), CKR_OK);
+	detach_key(&key);
+
+	token.hides_locks = false;
+	reopen_token();
+	take_turn_after(MINUTE_MS);
+	key = attach_key_to(talk.slot);
+	struct id after = find_copy(&key);
+	CU_ASSERT_TRUE(id_equal(&before, &after));
+	CHECK_EQUAL(destroy(&after, NULL), CKR_ACTION_PROHIBITED);
 }
 
 static void tear_down(void)
@@ -711,5 +780,6 @@ TESTS_WITH("node: resident_keys", NULL, tear_down,
            SAY(key_in_a_second_token_does_not_wrap_unwrap_or_derive),
            SAY(loaded_key_is_not_tested_for_a_client_without_a_login),
            SAY(key_that_fails_its_test_is_not_attached),
-           SAY(attachment_needs_a_slot_and_has_a_limit),
+           SAY(attachment_needs_a_slot_and_has_a_limit), SAY(locked_copy_goes_only_with_its_key),
+           SAY(copy_has_the_same_id_with_and_without_its_locks),
            SAY(wrong_signature_of_the_right_key_is_repeated_once_and_never_returned))

@@ -123,7 +123,8 @@ static enum err check_one_key(const struct attachment *job, struct complaint *co
 static enum err choose_keys(struct attachment *job, const struct attach_choice *choice,
                             struct complaint *complaint)
 {
-	enum err err = offer_lists_fetch(&job->catalog.admin, &job->lists, complaint);
+	const struct offer_query query = { .is_fresh = true };
+	enum err err = offer_lists_fetch(&job->catalog.admin, query, &job->lists, complaint);
 	if (err == ERR_OK && choice->filter.member)
 		err = check_member(&job->lists, choice->filter.member, complaint);
 	if (err == ERR_OK)

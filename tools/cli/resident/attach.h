@@ -68,3 +68,20 @@ enum err attachment_send(struct attachment *job, struct complaint *complaint);
 /* Makes all members prove the attached keys, and prints the result for each key. Returns an error
  * unless all keys are attached. */
 enum err attachment_report(struct attachment *job, struct complaint *complaint);
+
+/* ---- What will differ between the tokens and the slot (attach_differences.c) */
+
+/* Returns a new JSON array with the differences that the members report for `key`, which may be
+ * NULL. */
+json_t *attachment_list_differences(const struct merged_key *key);
+
+/* Warns of the differences in the JSON result's `keys`. Equal ones are printed once. */
+void attachment_warn_of_differences(void);
+
+/* Warns of the objects that stay behind, and adds them to the JSON result. */
+void attachment_report_left_behind(const struct attachment *job, const struct offer_lists *lists);
+
+/* Warns of each member that offers keys to the slot but has not compared them, and adds
+ * `differences_known` to the JSON array `members`, which describes `lists`. */
+void attachment_report_uncompared(const struct attachment *job, const struct offer_lists *lists,
+                                  bool is_expected, json_t *members);

@@ -1,4 +1,5 @@
 /* The result of `craton key attach`: each key's holders, and the warnings. */
+#include "common/messages/bytes.h"
 #include "tools/cli/resident/attach.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -26,17 +27,37 @@ static int compare_identity(const void *identity, const void *element)
 }
 
 /* The instances in `present` are of one slot, and therefore sorted by identity. */
+static const struct merged_key *find_key(const struct merged_keys *present,
+                                         const struct attach_item *item)
+{
+	const struct key_instance *found = NULL;
+	if (present->instance_count)
+		found = bsearch(item->identity.text, present->instances, present->instance_count,
+		                sizeof *present->instances, compare_identity);
+	return found ? found->key : NULL;
+}
+
 static struct member_names find_holders(const struct merged_keys *present,
                                         const struct attach_item *item)
 {
-	const struct key_instance *found = NULL;
-	if (is_attached(item) && present->instance_count)
-		found = bsearch(item->identity.text, present->instances, present->instance_count,
-		                sizeof *present->instances, compare_identity);
-
-	if (!found)
+	const struct merged_key *key = is_attached(item) ? find_key(present, item) : NULL;
+	if (!key)
 		return (struct member_names){ .count = 0 };
-	return merged_key_name_members(found->key, true);
+	return merged_key_name_members(key, true);
+}
+
+/* A key that waits for approval may have no identity yet, or another one than in the first list. */
+static const struct merged_key *find_compared_key(const struct merged_keys *present,
+                                                  const struct attach_item *item)
+{
+	if (is_attached(item))
+		return find_key(present, item);
+
+	struct bytes reference = bytes_of_field(item->instance->facts->reference);
+	for (size_t i = 0; i < present->instance_count; i++)
+		if (bytes_equal(bytes_of_field(present->instances[i].facts->reference), reference))
+			return present->instances[i].key;
+	return NULL;
 }
 
 static bool has_name(const struct member_names *names, const char *name)
@@ -88,7 +109,8 @@ static const char *explain_failure(const struct attach_item *item)
 	return item->state == ATTACH_OPEN ? item->failure.text : "";
 }
 
-static void put_item(const struct attach_item *item, const struct member_names *holders)
+static void put_item(const struct merged_keys *present, const struct attach_item *item,
+                     const struct member_names *holders)
 {
 	static const char *const results[] = {
 		[ATTACH_OPEN] = "failed",       [ATTACH_AMBIGUOUS] = "ambiguous",
@@ -105,6 +127,10 @@ static void put_item(const struct attach_item *item, const struct member_names *
 		json_put(object, "object", json_from_bytes(item->object.bytes, ID_SIZE));
 	else if (*explain_failure(item))
 		json_put_text(object, "reason", explain_failure(item));
+
+	if (is_attached(item) || item->state == ATTACH_WAITS_FOR_VOTES)
+		json_put(object, "differences",
+		         attachment_list_differences(find_compared_key(present, item)));
 }
 
 static void print_attached(const struct attach_item *item, const struct member_names *holders)
@@ -127,7 +153,7 @@ static void print_attached(const struct attach_item *item, const struct member_n
 static size_t report_item(const struct merged_keys *present, const struct attach_item *item)
 {
 	struct member_names holders = find_holders(present, item);
-	put_item(item, &holders);
+	put_item(present, item, &holders);
 
 	if (is_attached(item)) {
 		print_attached(item, &holders);
@@ -167,8 +193,21 @@ static enum err report_items(const struct attachment *job, const struct offer_li
 		        "key. "
 		        "Put it into another member's token, and run `cratond offer` there\n",
 		        with_one_holder, with_one_holder == 1 ? "key has" : "keys have");
-	json_put(json_result(), "members", offer_lists_to_json(lists));
 	return err;
+}
+
+/* While a key waits for approval, its own public key and certificates would count as left behind.
+ */
+static void report_differences(const struct attachment *job, const struct offer_lists *lists,
+                               bool was_asked)
+{
+	json_t *members = json_put(json_result(), "members", offer_lists_to_json(lists));
+
+	attachment_warn_of_differences();
+	json_result_list("left_behind");
+	if (!count_items(job, ATTACH_WAITS_FOR_VOTES))
+		attachment_report_left_behind(job, lists);
+	attachment_report_uncompared(job, lists, was_asked, members);
 }
 
 static void report_acts(const struct attachment *job)
@@ -189,16 +228,21 @@ enum err attachment_report(struct attachment *job, struct complaint *complaint)
 	const struct offer_lists *lists = &job->lists;
 	struct complaint why = { "" };
 
-	if (count_items(job, ATTACH_DONE)) {
+	size_t attached = count_items(job, ATTACH_DONE) + count_items(job, ATTACH_DONE_EARLIER);
+	const struct offer_query query = { .is_fresh = count_items(job, ATTACH_DONE) > 0,
+		                           .compared_slot = job->slot };
+	bool is_asked = attached || count_items(job, ATTACH_WAITS_FOR_VOTES);
+
+	if (is_asked && offer_lists_fetch(&job->catalog.admin, query, &refreshed, &why) == ERR_OK) {
 		lists = &refreshed;
-		if (offer_lists_fetch(&job->catalog.admin, &refreshed, &why) != ERR_OK) {
-			fprintf(stderr, "craton: warning: the holders are not known: %s\n",
-			        why.text);
-			offer_lists_finish(&refreshed);
-		}
+	} else if (is_asked && query.is_fresh) {
+		fprintf(stderr, "craton: warning: the holders are not known: %s\n", why.text);
+		offer_lists_finish(&refreshed);
+		lists = &refreshed;
 	}
 
 	enum err err = report_items(job, lists, complaint);
+	report_differences(job, lists, is_asked);
 	offer_lists_warn_of_gaps(lists);
 	report_acts(job);
 	offer_lists_finish(&refreshed);
@@ -212,7 +256,6 @@ enum err attachment_report(struct attachment *job, struct complaint *complaint)
 		       imported, imported == 1 ? "key" : "keys");
 
 	size_t chosen = job->keys.count - count_items(job, ATTACH_SKIPPED) - imported;
-	size_t attached = count_items(job, ATTACH_DONE) + count_items(job, ATTACH_DONE_EARLIER);
 	if (attached == chosen)
 		return ERR_OK;
 	if (chosen == 1)

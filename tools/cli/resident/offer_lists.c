@@ -57,10 +57,11 @@ static void take_result(struct admin *admin, struct member_reply *result,
 	result->reply = NULL;
 }
 
-static void ask_members(struct admin *admin, struct offer_lists *lists)
+static void ask_members(struct admin *admin, struct offer_query query, struct offer_lists *lists)
 {
 	Craton__OfferListRequest body = CRATON__OFFER_LIST_REQUEST__INIT;
-	body.is_fresh = true;
+	body.is_fresh = query.is_fresh;
+	body.compared_slot = query.compared_slot;
 	Craton__Request *request = REQUEST_FOR(offer_list, &body);
 	request->timeout_ms = REFRESH_MS;
 
@@ -77,7 +78,7 @@ static void ask_members(struct admin *admin, struct offer_lists *lists)
 	}
 }
 
-enum err offer_lists_fetch(struct admin *admin, struct offer_lists *out,
+enum err offer_lists_fetch(struct admin *admin, struct offer_query query, struct offer_lists *out,
                            struct complaint *complaint)
 {
 	*out = (struct offer_lists){ .count = 0 };
@@ -89,7 +90,7 @@ enum err offer_lists_fetch(struct admin *admin, struct offer_lists *out,
 	add_members(admin, records->member_list, out);
 	reply_free(records);
 
-	ask_members(admin, out);
+	ask_members(admin, query, out);
 	for (size_t i = 0; i < out->count; i++)
 		if (out->members[i].reply)
 			return ERR_OK;

@@ -24,10 +24,18 @@ struct offer_lists {
 	size_t count;
 };
 
-/* Makes every member search its token and prove its attached keys, and collects the lists. If
+struct offer_query {
+	/* True makes every member search its token and prove its attached keys first. */
+	bool is_fresh;
+
+	/* The slot for which the members also list what differs from their tokens, or 0. */
+	uint32_t compared_slot;
+};
+
+/* Collects the members' lists. If
  * admin->needs_current is set, the list of a member without contact to a majority is left out.
  * Fails if no member gives a list. The caller calls offer_lists_finish also after an error. */
-enum err offer_lists_fetch(struct admin *admin, struct offer_lists *out,
+enum err offer_lists_fetch(struct admin *admin, struct offer_query query, struct offer_lists *out,
                            struct complaint *complaint);
 
 void offer_lists_finish(struct offer_lists *lists);

@@ -51,7 +51,8 @@ static enum err show_offers(struct catalog *catalog, uint32_t slot, struct compl
 	struct merged_keys keys = { .count = 0 };
 	const struct offer_filter filter = { .slot = slot };
 
-	enum err err = offer_lists_fetch(&catalog->admin, &lists, complaint);
+	const struct offer_query query = { .is_fresh = true };
+	enum err err = offer_lists_fetch(&catalog->admin, query, &lists, complaint);
 	if (err == ERR_OK)
 		err = merged_keys_init(&keys, &lists, &filter, complaint);
 

@@ -129,9 +129,14 @@ static CK_RV place_authority(struct certificate_replacement *renewal, X509 *cert
 	return rv;
 }
 
-static bool may_replace(const struct neighbour *own)
+/* The slot lets the locked certificate of a resident key go once it has a successor. */
+static bool may_replace(const struct certificate_replacement *renewal, const struct neighbour *own)
 {
-	return own->likeness == LIKENESS_SAME && own->certificate && may_destroy(&own->attributes);
+	if (own->likeness != LIKENESS_SAME || !own->certificate)
+		return false;
+	if (renewal->import->has_resident_key)
+		return !attribute_list_bool(&own->attributes, CKA_TRUSTED, false);
+	return may_destroy(&own->attributes);
 }
 
 /* It has the same issuer, or else the key's label. One with another issuer and another label is a
@@ -141,7 +146,7 @@ static void choose_predecessor(struct certificate_replacement *renewal, struct b
 	const struct neighbours *own = &renewal->import->certificates;
 	unsigned best_rate = 0;
 	for (size_t i = 0; i < own->count; i++) {
-		if (!may_replace(&own->list[i]))
+		if (!may_replace(renewal, &own->list[i]))
 			continue;
 		bool has_issuer = X509_issuer_name_cmp(own->list[i].certificate,
 		                                       renewal->import->chain.certificates[0]) == 0;
@@ -165,6 +170,23 @@ static bool is_step_back(X509 *predecessor, X509 *certificate)
 	                          X509_get0_notBefore(certificate)) > 0);
 }
 
+static CK_RV remove_predecessor(const struct certificate_replacement *renewal,
+                                const struct neighbour *stored, struct import_step *step)
+{
+	CK_RV rv = destroy_stored(renewal, "removed", stored);
+	if (rv != CKR_OK)
+		return rv;
+
+	step->outcome = "replaced";
+	if (!may_destroy(&stored->attributes))
+		import_say(
+			renewal->import->notes,
+			"the removed certificate was locked, and the new one is not. For a locked "
+			"copy, renew it in the key's token instead, then detach and attach the "
+			"key");
+	return CKR_OK;
+}
+
 static CK_RV remove_predecessors(const struct certificate_replacement *renewal,
                                  struct import_step *step)
 {
@@ -176,16 +198,22 @@ static CK_RV remove_predecessors(const struct certificate_replacement *renewal,
 		if (bytes_equal(own->list[i].label, renewal->label) && own->list[i].certificate &&
 		    X509_cmp(own->list[i].certificate, step->certificate) == 0)
 			continue;
-		if (is_in_place && may_replace(&own->list[i])) {
-			rv = destroy_stored(renewal, "removed", &own->list[i]);
-			step->outcome = "replaced";
-		} else if (own->list[i].id.size &&
-		           json_array_size(renewal->import->notes) < NOTES_MAX) {
+
+		bool is_staying = !is_in_place || !may_replace(renewal, &own->list[i]);
+		if (!is_staying) {
+			rv = remove_predecessor(renewal, &own->list[i], step);
+			is_staying = rv == CKR_ACTION_PROHIBITED &&
+			             !may_destroy(&own->list[i].attributes);
+		}
+		if (!is_staying)
+			continue;
+
+		rv = CKR_OK;
+		if (own->list[i].id.size && json_array_size(renewal->import->notes) < NOTES_MAX)
 			report_stored(
 				renewal->import->notes,
 				"Java may take another certificate with the key's id, which stays:",
 				&own->list[i]);
-		}
 	}
 	return rv;
 }

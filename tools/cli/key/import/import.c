@@ -285,6 +285,9 @@ static enum err run_round(struct import_round *round, struct complaint *complain
 	if (round->placement.key && round->placement.key->class == CKO_PUBLIC_KEY)
 		import_say(import->notes,
 		           "the slot has the certificate's public key, but no private key for it");
+	import->has_resident_key = import->chain.count && round->placement.key &&
+	                           key_session_is_resident(round->session,
+	                                                   round->placement.key->handle);
 	import->step_count = 0;
 	if (import->name.has_key)
 		err = store_keys(round, complaint);

@@ -85,6 +85,9 @@ struct import {
 	 */
 	struct bytes label, id;
 
+	/* True if the certificate's key is in the slot as a resident key. */
+	bool has_resident_key;
+
 	struct import_step steps[IMPORT_STEPS_MAX];
 	size_t step_count;
 

@@ -1,0 +1,215 @@
+#include "node/crypt/public_copy.h"
+#include "backend/survey/question/question_reference.h"
+#include "common/cryptoki/openssl_key.h"
+#include "node/crypt/crypt.h"
+#include "node/crypt/key_call.h"
+#include "node/crypt/option_check.h"
+#include "node/crypt/public_half.h"
+#include "node/holders.h"
+#include "node/resident/differences.h"
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/rsa.h>
+
+static bool has_second_token(struct node *node)
+{
+	const struct holder_view *view = holders_borrow(node->holders);
+	bool is_found = false;
+	for (size_t i = 0; i < view->count; i++)
+		is_found |= view->members[i].holdings->has_second_token;
+
+	holders_return(node->holders, view);
+	return is_found;
+}
+
+bool public_copy_may_serve(const struct context *context, const struct key_call *call, CK_RV rv)
+{
+	bool is_refused = rv == CKR_MECHANISM_PARAM_INVALID || rv == CKR_MECHANISM_INVALID ||
+	                  rv == CKR_FUNCTION_NOT_SUPPORTED;
+	if (!is_refused || context->reply->fault != CRATON__FAULT__FAULT_NONE)
+		return false;
+
+	return attribute_list_ulong(&call->key, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY &&
+	       differences_list_software_uses(call->row) & call->use &&
+	       has_second_token(context->node);
+}
+
+/* ---- The operations */
+
+static CK_RV encrypt_oaep(const struct key_call *call, const struct fixed_key *key, struct buf *out)
+{
+	const struct question_input input = { .row = call->row, .oaep = *call->wire->oaep };
+	struct blob text = { 0 }, encrypted;
+
+	bool is_done = blob_add(&text, call->data.data, call->data.size) &&
+	               reference_encrypt(&input, key, &text, &encrypted);
+	secret_wipe(&text, sizeof text);
+	if (!is_done)
+		return CKR_MECHANISM_PARAM_INVALID;
+
+	buf_add(out, encrypted.data, encrypted.size);
+	return CKR_OK;
+}
+
+static bool is_pss_sound(const struct key_call *call)
+{
+	const Craton__PssParameter *pss = call->wire->pss;
+	const struct hash_facts *hash = hash_facts((CK_MECHANISM_TYPE)pss->hash);
+	if (!hash || !hash_facts(question_hash_of_mgf(pss->mgf)))
+		return false;
+	if (call->row.facts->hash && call->row.facts->hash != hash->type)
+		return false;
+
+	/* RFC 8017, 9.1.1. */
+	size_t modulus_size = key_modulus_size(&call->key);
+	return pss->salt_size <= modulus_size && pss->salt_size + hash->size + 2 <= modulus_size;
+}
+
+static bool take_digest(const struct key_call *call, struct blob *out)
+{
+	const struct hash_facts *hash = hash_facts(call->row.facts->hash);
+	if (!hash)
+		return blob_add(out, call->data.data, call->data.size);
+	return EVP_Q_digest(digest_context(), hash->name, NULL, call->data.data, call->data.size,
+	                    out->data, &out->size) == 1;
+}
+
+static CK_RV verify_pss(const struct key_call *call, const struct fixed_key *key)
+{
+	struct question_input input = { .row = mechanism_find(CKM_RSA_PKCS_PSS),
+		                        .mechanism = *call->wire };
+	struct blob signature = { 0 };
+	if (call->signature.size != key_modulus_size(&call->key) ||
+	    !blob_add(&signature, call->signature.data, call->signature.size))
+		return CKR_SIGNATURE_LEN_RANGE;
+	if (!take_digest(call, &input.data))
+		return CKR_MECHANISM_PARAM_INVALID;
+
+	enum verdict verdict = reference_check_signature(&input, key, &signature);
+	if (verdict == VERDICT_NONE)
+		return CKR_MECHANISM_PARAM_INVALID;
+	return verdict == VERDICT_RIGHT ? CKR_OK : CKR_SIGNATURE_INVALID;
+}
+
+static CK_RV recover_data(const struct key_call *call, const struct fixed_key *key, struct buf *out)
+{
+	int padding = call->row.type == CKM_RSA_PKCS ? RSA_PKCS1_PADDING : RSA_NO_PADDING;
+	struct blob data = { .size = sizeof data.data };
+	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), key->pair, NULL);
+
+	CK_RV rv = CKR_OK;
+	if (!context || EVP_PKEY_verify_recover_init(context) != 1 ||
+	    EVP_PKEY_CTX_set_rsa_padding(context, padding) != 1)
+		rv = CKR_MECHANISM_INVALID;
+	else if (EVP_PKEY_verify_recover(context, data.data, &data.size, call->data.data,
+	                                 call->data.size) != 1)
+		rv = CKR_SIGNATURE_INVALID;
+	else
+		buf_add(out, data.data, data.size);
+
+	EVP_PKEY_CTX_free(context);
+	return rv;
+}
+
+static CK_RV perform_call(const struct key_call *call, struct buf *out)
+{
+	const struct fixed_key key = {
+		.type = CKK_RSA,
+		.shared_parts = call->key,
+		.pair = openssl_key_from_parts(&call->key),
+	};
+
+	CK_RV rv;
+	if (!key.pair || key_modulus_size(&call->key) > BLOB_SIZE_MAX)
+		rv = CKR_KEY_SIZE_RANGE;
+	else if (call->use == CKF_ENCRYPT)
+		rv = encrypt_oaep(call, &key, out);
+	else if (call->use == CKF_VERIFY)
+		rv = verify_pss(call, &key);
+	else
+		rv = recover_data(call, &key, out);
+
+	/* The thread's TLS connection shares OpenSSL's error queue. */
+	EVP_PKEY_free(key.pair);
+	ERR_clear_error();
+	return rv;
+}
+
+/* ---- The private key */
+
+/* Sets *out to the id of the resident key of which `public_key` is the other half, or to zero. */
+static enum err find_resident_half(const struct context *context,
+                                   const struct attribute_list *public_key, struct id *out)
+{
+	struct bytes modulus = bytes_skip_zeros(attribute_list_bytes(public_key, CKA_MODULUS));
+	Craton__FindReply found;
+	*out = (struct id){ 0 };
+
+	enum err err = public_half_find_private(context, modulus, &found);
+	if (err != ERR_OK)
+		return err;
+
+	for (size_t i = 0; i < found.n_list; i++)
+		if (found.list[i]->holders)
+			id_from_bytes(out, found.list[i]->id.data, found.list[i]->id.len);
+	directory_find_release(&found);
+	return ERR_OK;
+}
+
+/* A member that does not hold the key leaves the call to those that do. */
+static CK_RV check_opening(struct context *context, const struct key_call *call,
+                           CK_MECHANISM *mechanism, struct id *private_id)
+{
+	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
+	struct loaded_key *key = NULL;
+	ref.id = (ProtobufCBinaryData){ ID_SIZE, private_id->bytes };
+
+	/* The audit trail counts a trial as a proof, and not as this client's use of the key. */
+	size_t noted = context->client->usage.count;
+	CK_RV rv = key_borrow(context, &ref, &key);
+	context->client->usage.count = noted;
+
+	if (rv == CKR_OK) {
+		struct key_call opening = key_call_make(context, CKF_DECRYPT, call->wire, key,
+		                                        NULL);
+		opening.is_unfinished = true;
+		rv = option_check_opening(context, &opening, mechanism);
+		key_cache_return(context->node->key_cache, key);
+	}
+
+	context->resident_key = NULL;
+	return rv;
+}
+
+static bool has_its_parameter(const struct key_call *call)
+{
+	if (call->use == CKF_ENCRYPT)
+		return call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_OAEP;
+	if (call->use == CKF_VERIFY)
+		return call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_PSS &&
+		       is_pss_sound(call);
+	return true;
+}
+
+CK_RV public_copy_serve(struct context *context, const struct key_call *call,
+                        CK_MECHANISM *mechanism, CK_RV refusal, struct buf *out)
+{
+	struct id private_id;
+	enum err err = find_resident_half(context, &call->key, &private_id);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "looking for the private key");
+
+	/* The slot may list CKF_VERIFY_RECOVER only because of this module, so it holds for any
+	 * key. */
+	bool is_served = !id_is_zero(&private_id) || call->use == CKF_VERIFY_RECOVER;
+	if (!is_served || !has_its_parameter(call))
+		return refusal;
+
+	context->failure.is_refused = false;
+	CK_RV rv = input_check(call);
+	if (rv == CKR_OK && call->use == CKF_ENCRYPT)
+		rv = check_opening(context, call, mechanism, &private_id);
+	if (rv != CKR_OK || call->is_unfinished)
+		return rv;
+	return perform_call(call, out);
+}
