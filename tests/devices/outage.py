@@ -8,7 +8,7 @@ import time
 
 import cryptoki as ck
 from application import Caller
-from clusters import must, read_json, until
+from clusters import must, read, read_json, until, write
 from keys import Key
 from resident import open_slot
 from scene import CRATON, attach_all, start_cluster
@@ -19,7 +19,8 @@ DEVICE_CODES = {0x5, 0x6, 0x30, 0x31, 0x32, 0xe0}
 # The calls of the load, which every device has: family, verb, mechanism and variant.
 LOAD = (("ec", "sign", ECDSA, "SHA256"), ("rsa", "decrypt", RSA_PKCS, ""))
 OUT_OF_SERVICE = "second token out of service"
-IDLE_SECONDS = 20
+IDLE_SECONDS = 30    # longer than the default of check_interval
+LONG_OUTAGE_SECONDS = 100    # for several of the node's attempts to log in
 
 
 def make_keys():
@@ -100,8 +101,8 @@ def check_pins(devices):
     must(not any(counts), f"the devices got wrong PINs: {counts}")
 
 
-def survive_alone(kind, folder):
-    """The only holder's device fails."""
+def survive_alone(kind, folder, least_seconds=0):
+    """The only holder's device fails, each time until that is reported and `least_seconds` have passed."""
     keys = make_keys()
     with kind(f"{folder}/device", keys) as device, start_cluster(folder, {"a": device}) as cluster:
         attach_all()
@@ -112,6 +113,7 @@ def survive_alone(kind, folder):
                     print(f"{outage}: status reports it after {await_findings('key_without_holder'):.1f} s")
                     errors = len(load.errors)
                     until("the application gets an error", lambda: len(load.errors) > errors)
+                    time.sleep(least_seconds)
                 print(f"{outage}: the application works {load.await_successes():.1f} s after the device's return")
                 await_findings("last_holder")
 
@@ -122,6 +124,10 @@ def survive_alone(kind, folder):
         print("the application's errors:", load.count_errors())
         must({error.code for error in load.errors} <= DEVICE_CODES, "the device's failure was blamed on the application")
         check_pins([device])
+
+
+def survive_long_outages(kind, folder):
+    survive_alone(kind, folder, LONG_OUTAGE_SECONDS)
 
 
 def survive_in_pair(kind, folder):
@@ -146,7 +152,7 @@ def survive_in_pair(kind, folder):
 
 
 def stay_in_service(kind, folder):
-    """Wrong inputs disturb neither the token nor another application. An idle node's commands are counted."""
+    """Wrong inputs disturb neither the token nor another application."""
     keys = make_keys()
     with kind(f"{folder}/device", keys) as device, start_cluster(folder, {"a": device}) as cluster:
         attach_all()
@@ -155,8 +161,33 @@ def stay_in_service(kind, folder):
             load.await_successes()
         must(not load.errors, f"the other application got errors: {load.count_errors()}")
         must(OUT_OF_SERVICE not in cluster.log("a"), "wrong inputs have taken the token out of service")
+        check_pins([device])
 
-        before = device.command_count
-        time.sleep(IDLE_SECONDS)
-        print(f"the idle node has sent {device.command_count - before} commands in {IDLE_SECONDS} s")
+
+def count_idle_commands(device, seconds):
+    before = device.command_count
+    time.sleep(seconds)
+    return device.command_count - before
+
+
+def watch_idle_device(kind, folder):
+    """Without an application, the node notices the loss of its device and its return. With check_interval = 0 it leaves the device alone."""
+    with kind(f"{folder}/device", make_keys()) as device, start_cluster(folder, {"a": device}) as cluster:
+        attach_all()
+        await_findings("last_holder")
+        print(f"the idle node has sent {count_idle_commands(device, IDLE_SECONDS)} commands in {IDLE_SECONDS} s")
+
+        with device.unplug():
+            print(f"unplug: status reports it after {await_findings('key_without_holder'):.1f} s")
+        print(f"unplug: the holder works {await_findings('last_holder'):.1f} s after the device's return")
+
+        cluster.dev("stop")
+        settings = f"{cluster.folder}/a/cratond.conf"
+        write(settings, read(settings).replace("[resident]\n", "[resident]\ncheck_interval = 0\n"))
+        cluster.dev("start")
+        with open_slot(cluster) as session, Load(session.module, device.keys) as load:
+            load.await_successes()
+
+        count = count_idle_commands(device, IDLE_SECONDS)
+        must(count == 0, f"with check_interval = 0, the idle node has sent {count} commands")
         check_pins([device])

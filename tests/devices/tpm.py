@@ -44,7 +44,7 @@ class Tpm(Device):
     """`unplug` ends the simulator and its resource manager, and `lock` is the TPM's lockout."""
     KEYS = (("rsa", 2048), ("ec", 256), ("ec", 384), ("aes", 256), ("hmac", 256))
     RECIPE = "A TPM"
-    module, label, pin = f"{SYSTEM_LIBRARIES}/libtpm2_pkcs11.so.1", "tpm", "12345678"
+    module, label, pin = f"{SYSTEM_LIBRARIES}/pkcs11/libtpm2_pkcs11.so", "tpm", "12345678"
 
     def start(self):
         os.makedirs(f"{self.folder}/store")
