@@ -68,7 +68,9 @@ class Device:
     def format_settings(self, pin_file):
         """The sections of cratond.conf that make it a second token."""
         label = "".join(f"%{byte:02x}" for byte in self.label.encode())
-        text = f"\n[resident]\nmodule = {self.module}\nuri = pkcs11:token={label}\npin_file = {pin_file}\n"
+        text = f"\n[resident]\nmodule = {self.module}\nuri = pkcs11:token={label}\n"
+        if self.pin:
+            text += f"pin_file = {pin_file}\n"
         return text + "".join(f"[resident-environment {name}]\nvalue = {value}\n" for name, value in self.variables.items())
 
     def list_recipe_variables(self):

@@ -19,7 +19,7 @@ DEVICE_CODES = {0x5, 0x6, 0x30, 0x31, 0x32, 0xe0}
 # The calls of the load, which every device has: family, verb, mechanism and variant.
 LOAD = (("ec", "sign", ECDSA, "SHA256"), ("rsa", "decrypt", RSA_PKCS, ""))
 OUT_OF_SERVICE = "second token out of service"
-IDLE_SECONDS = 30    # longer than the default of check_interval
+IDLE_SECONDS = 25    # longer than the default of check_interval
 LONG_OUTAGE_SECONDS = 100    # for several of the node's attempts to log in
 
 

@@ -13,7 +13,7 @@ SOURCES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../..")
 # The page's reader answers questions on a terminal, and installs packages.
 PRELUDE = """
 apt-get() { :; }
-cratond() { "$CRATON_BUILD/cratond" "$@" --dir nodes --authority authority --listen 127.0.0.1 --resident-pin-file pin; }
+cratond() { "$CRATON_BUILD/cratond" "$@" --dir nodes --authority authority --listen 127.0.0.1 $([ ! -s pin ] || echo --resident-pin-file pin); }
 """
 FIRST_SIGNATURE = """
 craton() { "$CRATON_BUILD/craton" -c authority/admin.conf "$@"; }
@@ -38,7 +38,7 @@ def check_packages(recipe):
     """Each package that the recipe installs is one that the tests use."""
     tested = set((read(f"{BUILD}/devices/versions") + read(f"{SOURCES}/scripts/dependencies")).split())
     named = {word for words in re.findall(r"apt-get install -y (.*)", recipe) for word in words.split()}
-    must(named and named <= tested, f"the recipe installs {named}, of which the tests lack {named - tested}")
+    must(named <= tested, f"the recipe installs {named}, of which the tests lack {named - tested}")
 
 
 def imitate_host(folder):

@@ -117,3 +117,8 @@ class Tpm(Device):
         self.run_tool("tpm2_dictionarylockout", "--clear-lockout")
         self.run_tool("tpm2_nvundefine", "1")
         self.limit_tries(1000)
+
+
+class TpmWithoutPin(Tpm):
+    RECIPE = "A TPM without a PIN"
+    pin = ""

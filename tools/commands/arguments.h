@@ -5,8 +5,10 @@
 #include "tools/commands/domain/domain_command.h"
 #include "tools/setup/setup.h"
 
-/* The options of `init` and `join` that name a second token. */
-#define RESIDENT_OPTIONS "resident-module resident-token resident-pin-file resident-environment"
+/* The options of `init` and `join` for a second token and resident keys. */
+#define RESIDENT_OPTIONS \
+	"resident-module resident-token resident-pin-file resident-no-pin " \
+	"resident-environment resident-check-interval"
 
 /* The options of `cratond restore`. The commands `recover` and `found` use some of them too. */
 struct restore_options {

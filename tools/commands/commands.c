@@ -169,6 +169,11 @@ static const struct option option_rows[] = {
 	    "the second token's label; or a pkcs11: URI; default: choose from a list"),
 	ROW(setup.resident_pin_file, "resident-pin-file", "FILE",
 	    "read the second token's user PIN from this file; default: ask"),
+	ROW(setup.resident_lacks_pin, "resident-no-pin", NULL,
+	    "the second token has no PIN, and needs no login"),
+	ROW(setup.resident_check_interval, "resident-check-interval", "TIME",
+	    "how often an idle node checks the token with the offered keys; 0: never; default: "
+	    "20s"),
 	LIST(setup.resident_environment, "resident-environment", "NAME=VALUE",
 	     "a variable for the second token's module; may be repeated"),
 	ROW(setup.listen, "listen", "HOST[:PORT]", "the address to listen on; default: all"),

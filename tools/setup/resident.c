@@ -2,6 +2,7 @@
  * the sandbox by the same steps as the node's own token, on a `struct setup` of its own. */
 #include "common/base/terminal/prompt.h"
 #include "tools/setup/setup_private.h"
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,24 @@
 static bool has_resident_options(const struct setup_options *options)
 {
 	return options->resident_module || options->resident_token || options->resident_pin_file ||
-	       options->resident_environment.count;
+	       options->resident_lacks_pin || options->resident_environment.count;
+}
+
+/* The settings' parser judges the interval later, so it must not begin another line. */
+enum err setup_check_resident_options(struct setup *setup)
+{
+	const struct setup_options *options = setup->options;
+	const char *interval = options->resident_check_interval;
+
+	if (options->resident_lacks_pin && options->resident_pin_file)
+		return complain(&setup->complaint, ERR_CONFIG,
+		                "give either --resident-no-pin or --resident-pin-file");
+	if (interval &&
+	    (!isdigit((unsigned char)*interval) || interval[strspn(interval, "0123456789hms")]))
+		return complain(
+			&setup->complaint, ERR_CONFIG,
+			"--resident-check-interval takes a time such as 20s, 5m or 1h, or 0");
+	return ERR_OK;
 }
 
 /* The result borrows the lock and the authority from `setup`. */
@@ -69,9 +87,14 @@ static void explain_protection(const struct setup *setup, const struct setup *se
 	if (!second->report.description.is_hardware)
 		fprintf(stderr, "That token does not call itself hardware.\n");
 
+	if (!second->pin)
+		fprintf(stderr, "It has no PIN, so each program that can reach it can use them.\n");
+
 	if (!setup_uses_softhsm(setup)) {
-		fprintf(stderr, "Its PIN is stored on this host's disk. All other keys and the "
-		                "logins are protected by the node's own token.\n");
+		if (second->pin)
+			fprintf(stderr, "Its PIN is stored on this host's disk. ");
+		fprintf(stderr,
+		        "All other keys and the logins are protected by the node's own token.\n");
 		return;
 	}
 	fprintf(stderr,
@@ -88,7 +111,9 @@ static enum err choose_second(struct setup *setup, struct setup *second)
 	                                         : setup_choose_token(second);
 	if (err == ERR_OK)
 		err = setup_check_authority_token(second);
-	if (err == ERR_OK)
+	if (err == ERR_OK && setup->options->resident_lacks_pin)
+		err = setup_try_without_pin(second);
+	else if (err == ERR_OK)
 		err = setup_check_second_pin(second);
 	if (err == ERR_OK)
 		err = setup_try_second(second);
@@ -106,7 +131,9 @@ static bool needs_trial(const struct setup *setup)
 {
 	if (!setup_keeps_second(setup))
 		return has_resident_options(setup->options);
-	return setup->options->resident_pin_file || path_is_absent(setup->config.resident.pin_file);
+
+	const char *pin_file = setup->config.resident.pin_file;
+	return setup->options->resident_pin_file || (pin_file && path_is_absent(pin_file));
 }
 
 enum err setup_check_second(struct setup *setup)
@@ -209,7 +236,7 @@ enum err setup_retire_second_pin(struct setup *setup)
 /* The node reads this file before each login, so it cannot be a credential of the service. */
 enum err setup_write_second_pin(struct setup *setup)
 {
-	if (!setup->second)
+	if (!setup->second || !setup->second->pin)
 		return ERR_OK;
 
 	const struct secret *pin = setup->second->pin;

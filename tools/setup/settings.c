@@ -109,11 +109,14 @@ static void print_token(struct buf *out, const struct setup *setup)
 	print_variables(out, "environment", setup->variables, setup->variable_count);
 }
 
+/* `pin_file` is NULL for a token without a PIN. */
 static void print_second_head(struct buf *out, const char *module, const char *uri,
                               const char *pin_file)
 {
-	buf_add_format(out, "\n[resident]\nmodule = %s\nuri = %s\npin_file = %s\n",
-	               setup_quote(module).text, setup_quote(uri).text, setup_quote(pin_file).text);
+	buf_add_format(out, "module = %s\nuri = %s\n", setup_quote(module).text,
+	               setup_quote(uri).text);
+	if (pin_file)
+		buf_add_format(out, "pin_file = %s\n", setup_quote(pin_file).text);
 }
 
 static void print_kept_second(struct buf *out, const struct node_second_token *token)
@@ -128,17 +131,33 @@ static void print_kept_second(struct buf *out, const struct node_second_token *t
 	print_variables(out, "resident-environment", token->variables, token->variable_count);
 }
 
-/* New settings keep the offers of the old ones, and their second token unless the options name
- * another. */
+static void print_resident_head(struct buf *out, const struct setup *setup)
+{
+	const char *interval = setup->options->resident_check_interval;
+	struct path old;
+	if (!interval && setup->config.file &&
+	    config_find(setup->file.text, "resident", "check_interval", old.text, sizeof old.text))
+		interval = old.text;
+
+	if (interval || setup->second || setup_keeps_second(setup))
+		buf_add_format(out, "\n[resident]\n");
+	if (interval)
+		buf_add_format(out, "check_interval = %s\n", interval);
+}
+
+/* New settings keep the offers of the old ones, and their check_interval and second token unless
+ * the options name others. */
 static void print_resident(struct buf *out, const struct setup *setup)
 {
 	const struct node_config *config = &setup->config;
 	const struct setup *second = setup->second;
 
+	print_resident_head(out, setup);
 	if (setup_keeps_second(setup)) {
 		print_kept_second(out, &config->resident);
 	} else if (second) {
-		print_second_head(out, second->module.text, second->uri, RESIDENT_PIN_FILE);
+		print_second_head(out, second->module.text, second->uri,
+		                  second->pin ? RESIDENT_PIN_FILE : NULL);
 		print_variables(out, "resident-environment", second->variables,
 		                second->variable_count);
 	}
@@ -349,8 +368,10 @@ static const char *compare_second(const struct setup *setup)
 		return "--resident-module";
 	if (options->resident_token && !has_token(token->uri, options->resident_token))
 		return "--resident-token";
-	if (options->resident_pin_file && !token->module)
+	if (options->resident_pin_file && !token->pin_file)
 		return "--resident-pin-file";
+	if (options->resident_lacks_pin && (!token->module || token->pin_file))
+		return "--resident-no-pin";
 
 	for (size_t i = 0; i < pairs->count; i++)
 		if (!has_variable(token->variables, token->variable_count, pairs->values[i]))
@@ -361,6 +382,14 @@ static const char *compare_second(const struct setup *setup)
 bool setup_keeps_second(const struct setup *setup)
 {
 	return setup->config.resident.module && !compare_second(setup);
+}
+
+static bool has_check_interval(const struct setup *setup, const char *interval)
+{
+	struct path written;
+	return config_find(setup->file.text, "resident", "check_interval", written.text,
+	                   sizeof written.text) &&
+	       strcmp(written.text, interval) == 0;
 }
 
 const char *setup_compare_settings(const struct setup *setup)
@@ -389,6 +418,9 @@ const char *setup_compare_settings(const struct setup *setup)
 			return "--set";
 	if (compare_second(setup))
 		return compare_second(setup);
+	if (options->resident_check_interval &&
+	    !has_check_interval(setup, options->resident_check_interval))
+		return "--resident-check-interval";
 	if (options->is_settings_only && config->founder_count)
 		return "--settings-only";
 	uint16_t page = 0;

@@ -462,6 +462,7 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 {
 	static setup_step *const examine[] = { check_grace,
 		                               setup_check_usb,
+		                               setup_check_resident_options,
 		                               setup_take_token_settings,
 		                               setup_find_host,
 		                               setup_begin_again,

@@ -25,6 +25,12 @@ struct setup_options {
 	const char *resident_module, *resident_token, *resident_pin_file;
 	struct option_list resident_environment;
 
+	/* True for --resident-no-pin. The second token then gets no login. */
+	bool resident_lacks_pin;
+
+	/* The value for [resident] check_interval, which also applies without a second token. */
+	const char *resident_check_interval;
+
 	/* The id of the cluster's wrapping keys (the domain keys), in hex. It is set only when
 	 * setting up a spare token, which holds these keys but belongs to no node. */
 	const char *spare_domain;

@@ -458,6 +458,9 @@ enum err setup_list_tokens(struct setup *setup, struct token_list *out);
 enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secret *pin,
                        bool *is_wrong);
 
+/* Opens a second token without a login. Returns ERR_CONFIG if the token says that it needs one. */
+enum err setup_try_without_pin(struct setup *second);
+
 /* Tests whether the token meets some of a node's requirements, and adds the results to
  * setup->report. `trials` selects the tests, with the bit 1 << id for each enum requirement_id. A
  * requirement that is not met is recorded in the report, and is not an error. */
@@ -561,6 +564,10 @@ enum err setup_choose_level(struct setup *setup);
 enum err setup_check_pairs(struct setup *setup);
 
 /* ---- resident.c: the node's second token */
+
+/* Checks the form of the options for resident keys, and that they do not contradict each other.
+ * Returns ERR_CONFIG if they are wrong. */
+enum err setup_check_resident_options(struct setup *setup);
 
 /* Chooses and tries the second token, sets setup->second, and tells the operator what it protects.
  * Does nothing without such a token, or if an earlier run has set it up. */

@@ -238,6 +238,30 @@ enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secr
 	return err;
 }
 
+static enum err try_without_login(struct token_job *job)
+{
+	struct module module;
+	enum err err = module_open(&job->token, &module, &job->result.complaint);
+	if (err != ERR_OK)
+		return err;
+
+	if (module.info.flags & CKF_LOGIN_REQUIRED)
+		err = complain(&job->result.complaint, ERR_CONFIG,
+		               "the token %s needs a login; leave out --resident-no-pin",
+		               uri_redact(job->token.uri).text);
+	note_devices(&job->result);
+	module_close(&module);
+	return err;
+}
+
+enum err setup_try_without_pin(struct setup *second)
+{
+	struct token_job job = { .run = try_without_login };
+	enum err err = run_job(second, &job, CALLS_MS);
+	memcpy(second->devices, job.result.devices, sizeof second->devices);
+	return err;
+}
+
 /* ---- what the token can do */
 
 static enum err try_requirements(struct token_job *job)

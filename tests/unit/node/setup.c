@@ -213,6 +213,38 @@ static void write_settings(void)
 	CU_ASSERT_EQUAL_FATAL(setup_write_settings(&setup), ERR_OK);
 }
 
+static void resident_options_are_checked(void)
+{
+	static const char *const wrong[] = { "", "s", "-1", "5 s", "5s\n[log]", "5s ; a" };
+	begin_setup(NULL);
+	for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
+		options.resident_check_interval = wrong[i];
+		CHECK_EQUAL(setup_check_resident_options(&setup), ERR_CONFIG);
+	}
+
+	options.resident_check_interval = "5m";
+	options.resident_lacks_pin = true;
+	CHECK_EQUAL(setup_check_resident_options(&setup), ERR_OK);
+	options.resident_pin_file = "pin";
+	CHECK_EQUAL(setup_check_resident_options(&setup), ERR_CONFIG);
+}
+
+static void new_settings_keep_the_interval_and_a_token_without_pin(void)
+{
+	struct setup second = { .module = { "/second.so" }, .uri = "pkcs11:token=open" };
+	write_settings();
+	options.resident_check_interval = "5m";
+	setup.second = &second;
+	CHECK_EQUAL(setup_write_settings(&setup), ERR_OK);
+
+	options.resident_check_interval = NULL;
+	setup.second = NULL;
+	CHECK_EQUAL(setup_write_settings(&setup), ERR_OK);
+	CHECK_EQUAL(setup.config.resident.check_interval_ms, 300000);
+	CU_ASSERT_STRING_EQUAL(setup.config.resident.module, "/second.so");
+	CU_ASSERT_PTR_NULL(setup.config.resident.pin_file);
+}
+
 static void option_that_contradicts_the_settings_is_named(void)
 {
 	write_settings();
@@ -224,8 +256,12 @@ static void option_that_contradicts_the_settings_is_named(void)
 	/* Each further option is compared before the previous ones. */
 	options.http_port = "17";
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--http-port");
+	options.resident_check_interval = "0";
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-check-interval");
 	options.resident_environment = options.environment;
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-environment");
+	options.resident_lacks_pin = true;
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-no-pin");
 	options.resident_pin_file = "pin";
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-pin-file");
 	options.resident_token = "a";
@@ -514,7 +550,8 @@ TESTS_WITH("node/setup", set_up, tear_down,
            SAY(invalid_or_shared_port_is_refused), SAY(init_arguments_must_be_one_line),
            SAY(name_cannot_leave_its_folder), SAY(label_becomes_an_escaped_uri),
            SAY(settings_keep_each_value_or_are_refused),
-           SAY(option_that_contradicts_the_settings_is_named),
+           SAY(option_that_contradicts_the_settings_is_named), SAY(resident_options_are_checked),
+           SAY(new_settings_keep_the_interval_and_a_token_without_pin),
            SAY(removing_the_founder_keeps_the_operators_edits),
            SAY(modules_of_p11_kit_are_listed_once_without_cratons_own),
            SAY(drop_in_quotes_each_path_once), SAY(drop_in_opens_kmdata_only_for_nshield),
