@@ -123,6 +123,7 @@ def survive_alone(kind, folder, least_seconds=0):
 
         print("the application's errors:", load.count_errors())
         must({error.code for error in load.errors} <= DEVICE_CODES, "the device's failure was blamed on the application")
+        must(OUT_OF_SERVICE in cluster.log("a"), f"the node has not logged {OUT_OF_SERVICE!r}")
         check_pins([device])
 
 
