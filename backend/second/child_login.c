@@ -46,13 +46,11 @@ void child_login_send(const struct module *module, CK_SESSION_HANDLE session,
 		                     "token's own tool");
 }
 
-static CK_RV extend_locked(struct child_login *login, const struct module *module,
-                           CK_SESSION_HANDLE session)
+/* The first further login follows the accepted one at once. It leaves out C_GetTokenInfo, for which
+ * a smart card's module may end the card's login to count the remaining tries. */
+static enum login_outcome send_again(const struct child_login *login, const struct module *module,
+                                     CK_SESSION_HANDLE session, CK_RV *rv)
 {
-	CK_RV rv = module_check_presence(module);
-	if (rv != CKR_OK)
-		return rv;
-
 	struct token_login sent = {
 		.p11 = module->p11,
 		.slot = module->slot,
@@ -60,30 +58,47 @@ static CK_RV extend_locked(struct child_login *login, const struct module *modul
 		.user = CKU_USER,
 		.pin = login->pin,
 	};
-	token_log_in(&sent, NULL);
-	if (sent.outcome == PIN_OUTCOME_ACCEPTED) {
-		login->is_per_session = true;
-		return CKR_OK;
+	enum pin_verdict verdict = PIN_UNCHECKED;
+	struct complaint why;
+
+	if (login->is_per_session) {
+		verdict = module_try_pin(module, session, login->pin, rv, &why);
+	} else {
+		token_log_in(&sent, NULL);
+		bool is_shared = sent.rv == CKR_OK && sent.outcome == PIN_OUTCOME_UNJUDGED;
+		*rv = is_shared ? CKR_USER_ALREADY_LOGGED_IN : sent.rv;
 	}
 
-	enum login_outcome outcome = LOGIN_OUTCOME_NOT_TRIED;
-	if (sent.rv != CKR_OK)
-		outcome = judge_failure(module, sent.rv, sent.outcome == PIN_OUTCOME_REFUSED);
+	if (*rv == CKR_OK)
+		return LOGIN_OUTCOME_ACCEPTED;
+	if (*rv == CKR_USER_ALREADY_LOGGED_IN || *rv == CKR_USER_ANOTHER_ALREADY_LOGGED_IN)
+		return LOGIN_OUTCOME_NOT_TRIED;
+	return judge_failure(module, *rv, verdict != PIN_UNCHECKED || token_is_wrong_pin(*rv));
+}
+
+static CK_RV extend_locked(struct child_login *login, const struct module *module,
+                           CK_SESSION_HANDLE session)
+{
+	CK_RV rv = module_check_presence(module);
+	if (rv != CKR_OK)
+		return rv;
+
+	enum login_outcome outcome = send_again(login, module, session, &rv);
 	if (outcome == LOGIN_OUTCOME_REFUSED)
 		_exit(CHILD_EXIT_PIN_REFUSED);
-	if (outcome == LOGIN_OUTCOME_NOT_TRIED && sent.rv != CKR_OK)
-		return sent.rv;
+	if (outcome == LOGIN_OUTCOME_UNKNOWN && login->is_per_session)
+		_exit(CHILD_EXIT_PIN_UNANSWERED);
+	if (outcome == LOGIN_OUTCOME_ACCEPTED)
+		login->is_per_session = true;
 
-	/* Tokens with a shared login do not all refuse a second one with the standard's code. */
-	if (!login->is_per_session) {
+	/* A token that answers the first further login vaguely keeps its one session. */
+	bool is_shared = rv == CKR_USER_ALREADY_LOGGED_IN ||
+	                 rv == CKR_USER_ANOTHER_ALREADY_LOGGED_IN;
+	if (is_shared || outcome == LOGIN_OUTCOME_UNKNOWN) {
 		secret_destroy(login->pin);
 		login->pin = NULL;
-		return CKR_OK;
 	}
-
-	if (outcome == LOGIN_OUTCOME_UNKNOWN)
-		_exit(CHILD_EXIT_PIN_UNANSWERED);
-	return sent.rv;
+	return is_shared ? CKR_OK : rv;
 }
 
 CK_RV child_login_extend(struct child_login *login, const struct module *module,

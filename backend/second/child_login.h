@@ -1,7 +1,7 @@
 /* The logins of the second token's child process.
  *
  * By the standard, one login counts for all sessions of a process. NetHSM's module needs one in
- * each session, although all of them show the user's state. So the child also sends the accepted
+ * each session, although each session shows the user's state. So the child also sends the accepted
  * PIN on its next session. A standard token then answers that the user is logged in already,
  * without looking at the PIN, and gets no further login. */
 #pragma once

@@ -70,7 +70,8 @@ static CK_RV use_key(struct child_session *session, CK_OBJECT_HANDLE key,
 		rv = child_session_operate(session, key, operation, out);
 	session->ahead.is_begun = false;
 
-	/* The end of a streak costs a new session, which must not cost a login too. */
+	/* The end of a streak takes a new session. So a token that would need a login for it gets
+	 * no streaks. */
 	if (rv == CKR_OK && token->session_count > 1 && !token->login.is_per_session)
 		sign_ahead_count(&session->ahead, key, operation);
 	else

@@ -52,6 +52,12 @@ struct second_token {
 
 extern const struct key_source_ops second_source_ops;
 
+/* Closes a token that has failed a test, once the pause of its recovery has passed. */
+void second_token_close_if_due(struct second_token *token);
+
+/* Returns the reason for giving up a child process after the token has answered `rv`. */
+struct complaint second_describe_code(CK_RV rv);
+
 /* Works like second_token_restart for a token whose store has changed. That is no failure. */
 void second_token_reload(struct second_token *token, uint64_t generation);
 

@@ -91,6 +91,27 @@ void second_token_restart(struct second_token *token, uint64_t generation, const
 	pthread_mutex_unlock(&token->lock);
 }
 
+void second_token_close_if_due(struct second_token *token)
+{
+	pthread_mutex_lock(&token->lock);
+	struct recovery_plan plan = token_recovery_plan(&token->recovery);
+	if (token->pool.generation && plan.step != RECOVERY_TEST && deadline_passed(plan.at_ms))
+		channel_pool_close(&token->pool);
+	pthread_mutex_unlock(&token->lock);
+}
+
+void second_token_fail(struct second_token *token, uint64_t generation, CK_RV rv)
+{
+	pthread_mutex_lock(&token->lock);
+	if (channel_pool_check(&token->pool, generation) == CKR_OK) {
+		token->trouble = second_describe_code(rv);
+		token_recovery_note(&token->recovery, RECOVERY_FAILED, clock_ms());
+	}
+	pthread_mutex_unlock(&token->lock);
+
+	second_token_close_if_due(token);
+}
+
 void second_token_reload(struct second_token *token, uint64_t generation)
 {
 	pthread_mutex_lock(&token->lock);

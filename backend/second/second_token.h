@@ -75,8 +75,9 @@ struct key_source *second_token_source(struct second_token *token);
  * `generation` has ended already. `why` is the reason for the log. It does not block. */
 void second_token_restart(struct second_token *token, uint64_t generation, const char *why);
 
-/* Returns the reason for second_token_restart after a test has failed with `rv`. */
-struct complaint second_token_describe_code(CK_RV rv);
+/* Reports that the token has failed a test in `generation` with `rv`. It stays open until its
+ * recovery asks for a new process, so that a key which works can still be attached. */
+void second_token_fail(struct second_token *token, uint64_t generation, CK_RV rv);
 
 /* Reports that a call has failed for an unknown reason, so that a test becomes due. */
 void second_token_suspect(struct second_token *token);

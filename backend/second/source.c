@@ -29,7 +29,7 @@ const char *second_describe_failure(enum err err)
 	return "the second token's process has ended; check the device and its module";
 }
 
-struct complaint second_token_describe_code(CK_RV rv)
+struct complaint second_describe_code(CK_RV rv)
 {
 	struct complaint why;
 	complain(&why, ERR_TOKEN, "the second token has failed: %s; check the device",
@@ -74,7 +74,7 @@ static CK_RV read_status(struct child_call *call)
 		return CKR_TOKEN_NOT_PRESENT;
 	}
 
-	return abandon_child(call, second_token_describe_code(status.rv).text);
+	return abandon_child(call, second_describe_code(status.rv).text);
 }
 
 static CK_RV perform_call(struct child_call *call, enum channel_priority priority)

@@ -228,6 +228,8 @@ static bool follow_service(void *context)
 	struct supervision *run = context;
 	if (!run->has_started)
 		return !run->token->is_stopping;
+
+	second_token_close_if_due(run->token);
 	if (run->token->pool.generation)
 		return true;
 
@@ -244,7 +246,8 @@ static bool has_crashed(const struct worker_end *end)
 	return end->signal || end->status;
 }
 
-/* Returns true if the child has exited after a failed login on a further session. */
+/* Records the failed login on a further session if the child has exited for that reason, and then
+ * returns true. */
 static bool record_further_login(struct supervision *run, const struct worker_end *end)
 {
 	bool is_refused = end->status == CHILD_EXIT_PIN_REFUSED;

@@ -167,7 +167,7 @@ static CK_RV read_alone(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJ
 }
 
 /* A token that limits the rate of reads may give the same vague code as for an unknown attribute.
- * Then it also refuses an attribute that it has just given. */
+ * Such a token also refuses an attribute that it has just given. */
 static CK_RV confirm_reading(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                              CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template_,
                              const struct attribute_list *read)

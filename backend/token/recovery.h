@@ -44,7 +44,8 @@ struct token_recovery {
 	/* The time between two tests of a token that is not suspect, or 0 for no such tests. */
 	int64_t interval_ms;
 
-	/* The number of failures since the last passed test, and the time of the first. */
+	/* The number of failures since the last passed test, counted up to the last step, and the
+	 * time of the first. */
 	unsigned failures;
 	int64_t failing_since_ms;
 

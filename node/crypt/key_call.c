@@ -256,6 +256,14 @@ static void remove_lost_keys(const struct context *context, const struct call_ke
 			key_cache_remove(context->node->key_cache, &id);
 }
 
+/* An application may discard its data after such a code, so one failure of a device must not cause
+ * it. */
+static bool blames_data(CK_RV rv)
+{
+	return rv == CKR_DATA_INVALID || rv == CKR_ENCRYPTED_DATA_INVALID ||
+	       rv == CKR_WRAPPED_KEY_INVALID;
+}
+
 bool key_call_is_surveyed(const struct context *context, const struct key_call *call)
 {
 	const Craton__MechanismInfo *info = capabilities_find(&context->node->capabilities,
@@ -297,8 +305,11 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 		remove_lost_keys(context, keys);
 
 	rv = translate_code(context, call, keys, verdict, rv);
-	if (resident && context->reply->fault == CRATON__FAULT__FAULT_NONE &&
-	    resident_test_key(context, resident) != CKR_OK)
+	if (context->reply->fault != CRATON__FAULT__FAULT_NONE)
+		return rv;
+	if (resident && resident_test_own_key(context, resident) != CKR_OK)
+		return CKR_FUNCTION_FAILED;
+	if (blames_data(rv) && token_failure_ask_for_repeat(context))
 		return CKR_FUNCTION_FAILED;
 
 	if (rv == verdict && is_verdict_final(call))

@@ -224,18 +224,6 @@ CK_RV resident_admit(struct context *context, const struct loaded_key *key)
 	return is_result_checked(request, key) ? CKR_OK : confirm_key(context, key);
 }
 
-/* Asks for a second run of the request's handler. Returns false if this run is the last. */
-static bool ask_for_repeat(struct context *context)
-{
-	struct token_failure *failure = &context->failure;
-	if (failure->repeats || failure->is_last_try)
-		return false;
-
-	failure->is_repeat_due = failure->is_explained = true;
-	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the resident key has failed");
-	return true;
-}
-
 CK_RV resident_check_result(struct context *context, const struct token_result *result,
                             bool *is_verified)
 {
@@ -273,17 +261,20 @@ CK_RV resident_reject_result(struct context *context, const struct loaded_key *k
 
 	/* The key is the right one, so the token has miscalculated. */
 	context->failure.has_wrong_result = true;
-	if (!ask_for_repeat(context))
+	if (!token_failure_ask_for_repeat(context))
 		context->failure.is_refused = true;
 	return CKR_DEVICE_ERROR;
 }
 
-CK_RV resident_test_key(struct context *context, const struct loaded_key *key)
+CK_RV resident_test_own_key(struct context *context, const struct loaded_key *key)
 {
-	if (residents_test_key(context->node->residents, key->resident, key->object,
-	                       context->deadline))
+	if (context->failure.has_key_passed)
 		return CKR_OK;
-	return reply_pending(context, key->object);
+
+	enum retest_verdict verdict = residents_test_key(context->node->residents, key->resident,
+	                                                 key->object, deadline_in(0));
+	context->failure.has_key_passed = verdict == RETEST_PASSED;
+	return verdict == RETEST_FAILED ? reply_pending(context, key->object) : CKR_OK;
 }
 
 /* A device's failure can come with any code: a TPM gives the same as for a wrong ciphertext, and a
@@ -291,15 +282,14 @@ CK_RV resident_test_key(struct context *context, const struct loaded_key *key)
  * the key passes a proof in between. Returns CKR_OK once that has happened. */
 static CK_RV confirm_failure(struct context *context, const struct loaded_key *key)
 {
-	if (context->failure.control == CONTROL_PASSED)
+	if (context->failure.has_key_passed)
 		return CKR_OK;
+	if (residents_test_key(context->node->residents, key->resident, key->object,
+	                       context->deadline) != RETEST_PASSED)
+		return reply_pending(context, key->object);
 
-	CK_RV rv = resident_test_key(context, key);
-	if (rv != CKR_OK)
-		return rv;
-
-	context->failure.control = CONTROL_PASSED;
-	return ask_for_repeat(context) ? CKR_FUNCTION_FAILED : CKR_OK;
+	context->failure.has_key_passed = true;
+	return token_failure_ask_for_repeat(context) ? CKR_FUNCTION_FAILED : CKR_OK;
 }
 
 /* A TPM gives no reason for a wrong ciphertext. */

@@ -33,9 +33,9 @@ CK_RV resident_reject_result(struct context *context, const struct loaded_key *k
 /* Reads the attributes of the resident `key` again, and fails if they have changed. */
 CK_RV resident_compare(struct context *context, const struct loaded_key *key);
 
-/* Proves the resident `key` after a call with it has failed. Returns CKR_OK if the key works, and
- * otherwise sends the library to the other holders. */
-CK_RV resident_test_key(struct context *context, const struct loaded_key *key);
+/* Proves a resident `key` in the node's own token after a call with it has failed, unless the rate
+ * of such proofs is used up. If the proof fails, it sends the library to the other holders. */
+CK_RV resident_test_own_key(struct context *context, const struct loaded_key *key);
 
 /* Does the work of key_call_judge for a `key` in the second token, whose return codes the node has
  * never tested. It never takes the node's own token out of service. */

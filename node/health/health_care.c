@@ -217,7 +217,7 @@ static void reopen_token(struct health *health, enum recovery_step step)
 	else
 		err = health_open_token(health, step == RECOVERY_NEW_INITIALIZE, &why);
 
-	/* A module that is not initialised anew may give a misleading reason, so the operator is not told this one. */
+	/* A module that is not initialised anew may give a misleading reason, so the state waits for the next step's reason. */
 	if (err != ERR_OK && step < RECOVERY_NEW_INITIALIZE)
 		note(health, RECOVERY_FAILED);
 	else

@@ -33,8 +33,8 @@ static bool has_serving_token(struct node *node, const struct consensus_peer *pe
 	return vitals.numbers[VITAL_STATE] == NODE_SERVING;
 }
 
-/* Returns true if the cluster keeps its majority without this node, or if no token would be served
- * by that majority anyway. */
+/* Returns true if the cluster keeps its majority without this node, or if no other member has a
+ * token that serves. */
 static bool can_spare_vote(struct node *node)
 {
 	struct consensus_status status;

@@ -1,6 +1,7 @@
 #include "node/health/reach_worker.h"
 #include "backend/domain/domain_list.h"
 #include "backend/key/use/control.h"
+#include "backend/token/identity.h"
 #include "backend/worker/worker.h"
 #include "common/base/crypto/crypto_policy.h"
 #include "common/base/log/log.h"
@@ -16,11 +17,13 @@
 
 /* ---- In the worker */
 
+/* The worker must fail wherever a restarted node would, or the node would restart for ever. */
 static bool has_domain(struct token *token, const uint8_t *id)
 {
 	struct domain *domain = NULL;
 	struct complaint why;
-	if (control_finds_wrong_mac(token))
+	uint8_t identity[SHA256_SIZE];
+	if (control_finds_wrong_mac(token) || token_identify(token, identity, &why) != ERR_OK)
 		return false;
 
 	token_admit(token);

@@ -35,6 +35,17 @@ bool token_failure_passes_test(const struct context *context)
 	       token_generation(node->token) == context->failure.begun_generation;
 }
 
+bool token_failure_ask_for_repeat(struct context *context)
+{
+	struct token_failure *failure = &context->failure;
+	if (failure->repeats || failure->is_last_try)
+		return false;
+
+	failure->is_repeat_due = failure->is_explained = true;
+	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "the token has failed a call");
+	return true;
+}
+
 CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 {
 	struct token_failure *failure = &context->failure;

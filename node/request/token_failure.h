@@ -9,7 +9,8 @@
  * FAULT_NOT_SERVING.
  *
  * A failing device may also give a code that blames the call, such as CKR_ENCRYPTED_DATA_INVALID.
- * Such a code takes the same path unless the token computes an HMAC right afterwards.
+ * Such a code takes the same path unless the token computes an HMAC right afterwards. A code that
+ * blames the data must also come twice.
  *
  * CKR_WRONG_RESULT takes the same path, and also starts the token's self-test. Only that test
  * judges the token. If every member's result is wrong, the application gets CKR_DEVICE_ERROR.
@@ -62,6 +63,9 @@ struct token_failure {
 	/* True if a result of the token has failed a check during this request. */
 	bool has_wrong_result;
 
+	/* True if the request's resident key has passed a proof after a failed call. */
+	bool has_key_passed;
+
 	/* Set by a handler whose wrong result may be due to an inconsistent key of the client's. */
 	bool has_imported_key;
 
@@ -96,9 +100,13 @@ struct deferred_request {
  * that other members may succeed. */
 CK_RV token_failure_run(struct context *context, CK_RV (*handler)(struct context *));
 
-/* Returns true if the token uses a key of the node's own, and has not been reopened since the
- * handler began. That takes one operation. */
+/* Has the token compute an HMAC. Returns true if that works, and the token has not been reopened
+ * since the handler began. */
 bool token_failure_passes_test(const struct context *context);
+
+/* Asks for a second run of the request's handler, and sets a provisional fault. Returns false if
+ * this run is a repetition already, or must be the last. */
+bool token_failure_ask_for_repeat(struct context *context);
 
 /* Treats the token's code `rv` as a possible failure of the token, whatever its class. Sets a fault
  * in the reply if the health check fails or the handler is to run again. Otherwise the error

@@ -273,8 +273,7 @@ static enum key_presence bind_key(struct residents *residents, const struct resi
 	enum key_presence presence = match_key(&match);
 	if (presence == KEY_PRESENT) {
 		set_binding(residents, match.entry, &match.binding);
-		match.entry->proved.slot = key->slot;
-		match.entry->proved.object = key->id;
+		match.entry->proved = key->id;
 	}
 
 	craton__object__free_unpacked(object, NULL);

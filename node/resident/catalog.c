@@ -4,6 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Up to this number of offers, each gets a search of its own. For more offers all keys are read,
+ * because many tokens look at every object in each search. */
+#define OFFER_SEARCHES_MAX 8
+
 struct key_catalog *key_catalog_create(void)
 {
 	struct key_catalog *catalog = calloc(1, sizeof *catalog);
@@ -171,12 +175,12 @@ bool key_catalog_has_due_retest(const struct key_catalog *catalog)
 	return false;
 }
 
-CK_RV key_catalog_find_failure(const struct key_catalog *catalog)
+bool key_catalog_has_paused_proof(const struct key_catalog *catalog)
 {
-	CK_RV rv = CKR_OK;
-	for (size_t i = 0; rv == CKR_OK && i < catalog->count; i++)
-		rv = source_key_get_failure(catalog->entries[i].key);
-	return rv;
+	for (size_t i = 0; i < catalog->count; i++)
+		if (source_key_is_paused(catalog->entries[i].key))
+			return true;
+	return false;
 }
 
 static bool can_be_kept(const struct catalog_search *search, const struct catalog_entry *known)

@@ -34,10 +34,7 @@ struct catalog_entry {
 
 	/* The attached key to which an entry with this reference was last bound, or zeros. It
 	 * outlasts failures, so that the node knows which keys should work. Only a turn uses it. */
-	struct {
-		uint32_t slot;
-		struct id object;
-	} proved;
+	struct id proved;
 };
 
 struct key_catalog {
@@ -95,8 +92,8 @@ size_t key_catalog_find(const struct key_catalog *catalog, struct bytes referenc
  * search. Only a turn calls this. */
 bool key_catalog_has_due_retest(const struct key_catalog *catalog);
 
-/* Returns the code of a key whose proof has failed and is to be repeated, or CKR_OK. */
-CK_RV key_catalog_find_failure(const struct key_catalog *catalog);
+/* Returns true if the proof of a key has failed, and is to be repeated after a pause. */
+bool key_catalog_has_paused_proof(const struct key_catalog *catalog);
 
 /* Drops (source_key_drop) each key of `previous` that `next` has not taken over. */
 void key_catalog_drop_replaced(const struct key_catalog *previous, const struct key_catalog *next);

@@ -11,76 +11,94 @@
 #include "store/resident.h"
 #include <openssl/evp.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* The number of keys that must fail before the token counts as failing. One key may have a fault of
  * its own, which must not stop the others. */
 #define TESTED_KEYS_MAX 3
 
-/* The number of unused tests that are saved up, so that a few wrong inputs need not wait. */
-#define TESTS_SAVED_MAX 10
+/* After a quiet time, this many tests may follow each other without the usual pause. */
+#define TEST_BURST 10
 
 /* ---- After a client's call has failed */
 
-/* Returns false at the deadline. `*has_passed` tells whether another thread has tested `key` in the
- * meantime. If not, it is the caller's turn. */
-static bool await_test_locked(struct residents *residents, const struct source_key *key,
-                              deadline_ms deadline, bool *has_passed)
+/* A thread that waits for a test of its key. */
+struct test_waiter {
+	const struct source_key *key;
+
+	/* The number of tests that had begun when the thread's call failed. */
+	uint64_t begun_before;
+
+	/* RETEST_NOT_RUN until a later test of the key has ended. */
+	enum retest_verdict verdict;
+
+	TAILQ_ENTRY(test_waiter) link;
+};
+
+/* Returns true if `waiter` is to run a test. Otherwise it has got a verdict, or must give up. */
+static bool await_turn_locked(struct residents *residents, const struct test_waiter *waiter,
+                              deadline_ms deadline)
 {
 	struct call_tests *tests = &residents->call_tests;
-	uint64_t begun_before = tests->begun;
 
-	for (;;) {
-		*has_passed = tests->passed_key == key && tests->passed > begun_before;
-		if (*has_passed || (!tests->is_running && deadline_passed(tests->next_at)))
+	while (waiter->verdict == RETEST_NOT_RUN && !residents->is_stopping) {
+		bool is_next = !tests->is_running && TAILQ_FIRST(&tests->waiters) == waiter;
+		if (is_next && deadline_passed(tests->next_at))
 			return true;
-		if (deadline_passed(deadline) || residents->is_stopping)
+		if (deadline_passed(deadline))
 			return false;
 
-		bool awaits_pause = !tests->is_running && tests->next_at < deadline;
 		wait_until(&residents->changed, &residents->lock,
-		           awaits_pause ? tests->next_at : deadline);
+		           is_next && tests->next_at < deadline ? tests->next_at : deadline);
 	}
+	return false;
 }
 
-static deadline_ms plan_next_test(deadline_ms planned_at)
+static void end_test_locked(struct call_tests *tests, const struct source_key *key,
+                            enum retest_verdict verdict)
 {
-	deadline_ms earliest = clock_ms() - ((int64_t)TESTS_SAVED_MAX * RECOVERY_TEST_PAUSE_MS);
-	return (planned_at > earliest ? planned_at : earliest) + RECOVERY_TEST_PAUSE_MS;
+	deadline_ms earliest = clock_ms() - ((int64_t)TEST_BURST * RECOVERY_TEST_PAUSE_MS);
+	if (tests->next_at < earliest)
+		tests->next_at = earliest;
+	tests->next_at += RECOVERY_TEST_PAUSE_MS;
+	tests->is_running = false;
+
+	for (struct test_waiter *waiter = TAILQ_FIRST(&tests->waiters); waiter;
+	     waiter = TAILQ_NEXT(waiter, link))
+		if (waiter->key == key && waiter->begun_before < tests->begun)
+			waiter->verdict = verdict;
 }
 
-bool residents_test_key(struct residents *residents, struct source_key *key,
-                        const Craton__Object *object, deadline_ms deadline)
+enum retest_verdict residents_test_key(struct residents *residents, struct source_key *key,
+                                       const Craton__Object *object, deadline_ms deadline)
 {
 	struct call_tests *tests = &residents->call_tests;
-	bool has_passed;
-
 	pthread_mutex_lock(&residents->lock);
-	bool is_turn = await_test_locked(residents, key, deadline, &has_passed) && !has_passed &&
-	               source_key_is_current(key);
-	if (is_turn) {
+	struct test_waiter waiter = { .key = key, .begun_before = tests->begun };
+	TAILQ_INSERT_TAIL(&tests->waiters, &waiter, link);
+
+	if (await_turn_locked(residents, &waiter, deadline)) {
 		tests->is_running = true;
 		tests->begun++;
+		pthread_mutex_unlock(&residents->lock);
+
+		bool works = source_key_is_current(key) &&
+		             residents_prove_again(residents, key, object, 0);
+
+		pthread_mutex_lock(&residents->lock);
+		end_test_locked(tests, key, works ? RETEST_PASSED : RETEST_FAILED);
 	}
-	pthread_mutex_unlock(&residents->lock);
-	if (!is_turn)
-		return has_passed;
 
-	has_passed = residents_prove_again(residents, key, object, 0);
-
-	pthread_mutex_lock(&residents->lock);
-	tests->is_running = false;
-	tests->passed = tests->begun;
-	tests->passed_key = has_passed ? key : NULL;
-	tests->next_at = plan_next_test(tests->next_at);
+	TAILQ_REMOVE(&tests->waiters, &waiter, link);
 	pthread_cond_broadcast(&residents->changed);
 	pthread_mutex_unlock(&residents->lock);
-	return has_passed;
+	return waiter.verdict;
 }
 
 /* ---- The recovery of a second token */
 
-/* The result of another key is good enough here, because the device has computed it. The proof
- * before the key's next use finds that out. */
+/* A result that does not fit the record passes too, because the device has computed it. The proof
+ * before the key's next use will refuse such a key. */
 static CK_RV use_key(const struct found_key *key, const Craton__ResidentRecord *record)
 {
 	if (record->test_input.len == PROOF_SEED_SIZE) {
@@ -97,18 +115,50 @@ static CK_RV use_key(const struct found_key *key, const Craton__ResidentRecord *
 	return rv == CKR_SIGNATURE_INVALID ? CKR_OK : rv;
 }
 
-/* Returns false if `entry` has never been proved for a key that is still attached. */
-static bool test_entry(struct residents *residents, const struct catalog_entry *entry, CK_RV *rv)
+static bool is_offered(const struct residents *residents, const struct catalog_entry *entry)
+{
+	for (size_t i = 0; i < residents->offers.count; i++)
+		if (key_catalog_is_offered(residents->catalog, entry, &residents->offers.list[i]))
+			return true;
+	return false;
+}
+
+/* Returns the offered key that should work as `object`, or NULL. It has been proved before, or has
+ * the object's name or public values. */
+static const struct catalog_entry *find_expected(const struct residents *residents,
+                                                 const struct id *id, const Craton__Object *object,
+                                                 const Craton__ResidentRecord *record)
+{
+	struct attribute_list attributes = object_list(object);
+	for (size_t i = 0; i < residents->catalog->count; i++) {
+		const struct catalog_entry *entry = &residents->catalog->entries[i];
+		if (strcmp(entry->slot_serial, record->slot_serial) != 0)
+			continue;
+
+		bool is_expected = id_equal(&entry->proved, id) ||
+		                   source_key_liken(entry->key, record, &attributes) >=
+		                           LIKENESS_NAME;
+		if (is_expected && is_offered(residents, entry))
+			return entry;
+	}
+	return NULL;
+}
+
+/* Uses the attached `key`, and stores the token's code in `*rv`. Returns false if the token is not
+ * expected to have that key. */
+static bool test_key(struct residents *residents, const struct resident_entry *key, CK_RV *rv)
 {
 	Craton__Object *object = NULL;
 	uint64_t version;
-	if (id_is_zero(&entry->proved.object) ||
-	    directory_object(residents->node->directory, entry->proved.slot, &entry->proved.object,
-	                     &object, &version) != ERR_OK)
+	if (directory_object(residents->node->directory, key->slot, &key->id, &object, &version) !=
+	    ERR_OK)
 		return false;
 
 	Craton__ResidentRecord *record = resident_record_unpack(object);
-	if (record) {
+	const struct catalog_entry *entry = NULL;
+	if (record)
+		entry = find_expected(residents, &key->id, object, record);
+	if (entry) {
 		struct attribute_list attributes = object_list(object);
 		*rv = use_key(source_key_get_found(entry->key), record);
 		residents_count_proof(residents, object->slot, &object->id, &attributes, *rv);
@@ -116,7 +166,7 @@ static bool test_entry(struct residents *residents, const struct catalog_entry *
 
 	craton__resident_record__free_unpacked(record, NULL);
 	object_destroy(object);
-	return record != NULL;
+	return entry != NULL;
 }
 
 static uint64_t get_generation(const struct residents *residents)
@@ -124,36 +174,30 @@ static uint64_t get_generation(const struct residents *residents)
 	return residents->source->ops->get_generation(residents->source);
 }
 
-/* Returns false if the token has no key that has ever worked. Each test continues with the key
- * after the last one, so that even a key that crashes the module is passed over. */
-static bool test_keys(struct residents *residents, CK_RV *rv)
-{
-	const struct key_catalog *catalog = residents->catalog;
-	size_t tested = 0;
-
-	for (size_t i = 0; i < catalog->count && tested < TESTED_KEYS_MAX; i++) {
-		size_t index = residents->next_tested++ % catalog->count;
-		if (!test_entry(residents, &catalog->entries[index], rv))
-			continue;
-
-		tested++;
-		if (*rv == CKR_OK || *rv == CKR_SESSION_COUNT ||
-		    get_generation(residents) != catalog->generation)
-			break;
-	}
-	return tested > 0;
-}
-
-/* Without a key that is known to work, the search has to stand for the test. A key that has never
- * worked may be unusable for good, so each of its failed proofs costs only one new process. */
-static CK_RV test_device(struct residents *residents, uint64_t generation, bool is_recovering)
+/* A test begins with the key that passed the last one, or else after the keys that failed. So it
+ * gets past any number of broken keys, even if they crash the module. A token without an attached
+ * key is judged by its last search. */
+static CK_RV test_device(struct residents *residents, uint64_t generation)
 {
 	CK_RV rv = residents->search_rv;
-	if (generation != residents->catalog->generation || test_keys(residents, &rv))
+	struct resident_entry *keys = NULL;
+	size_t count = 0, failed = 0;
+	if (generation != residents->catalog->generation || !residents->catalog->count ||
+	    directory_resident_keys(residents->node->directory, &keys, &count) != ERR_OK)
 		return rv;
 
-	if (rv == CKR_OK && !is_recovering)
-		rv = key_catalog_find_failure(residents->catalog);
+	for (size_t i = 0; i < count && failed < TESTED_KEYS_MAX; i++) {
+		bool is_tested = test_key(residents, &keys[residents->next_tested % count], &rv);
+		if (is_tested && (rv == CKR_OK || rv == CKR_SESSION_COUNT))
+			break;
+
+		residents->next_tested++;
+		failed += is_tested;
+		if (get_generation(residents) != generation)
+			break;
+	}
+
+	free(keys);
 	return rv;
 }
 
@@ -169,11 +213,11 @@ bool device_test_run(struct residents *residents)
 	if (!deadline_passed(plan.at_ms) || generation != residents->searched_generation)
 		return false;
 
-	CK_RV rv = test_device(residents, generation, recovery.failures > 0);
+	CK_RV rv = test_device(residents, generation);
 	if (rv == CKR_OK)
 		second_token_confirm(token, generation);
 	else if (rv != CKR_SESSION_COUNT)
-		second_token_restart(token, generation, second_token_describe_code(rv).text);
+		second_token_fail(token, generation, rv);
 	return rv != CKR_SESSION_COUNT;
 }
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 static bool add_matches(struct key_source *source, uint64_t generation,
-                        const struct attribute_list *match, unsigned offers,
+                        const struct attribute_list *match, uint64_t offers,
                         struct object_listing *out)
 {
 	struct attribute_list wanted = { NULL, 0 };
@@ -43,15 +43,11 @@ static void merge_objects(struct object_listing *listing)
 void listing_take(struct key_source *source, uint64_t generation, const struct key_offers *offers,
                   struct object_listing *out)
 {
-	static const struct attribute_list any = { NULL, 0 };
-	*out = (struct object_listing){ .is_valid = true };
+	*out = (struct object_listing){ .is_valid = offers->count <= LISTED_OFFERS_MAX };
 
-	if (offers->count > OFFER_SEARCHES_MAX)
-		out->is_valid = add_matches(source, generation, &any, 1, out);
-	else
-		for (size_t i = 0; out->is_valid && i < offers->count; i++)
-			out->is_valid = add_matches(source, generation, &offers->list[i].match,
-			                            1u << i, out);
+	for (size_t i = 0; out->is_valid && i < offers->count; i++)
+		out->is_valid = add_matches(source, generation, &offers->list[i].match,
+		                            UINT64_C(1) << i, out);
 	merge_objects(out);
 }
 
@@ -61,7 +57,7 @@ void listing_finish(struct object_listing *listing)
 	*listing = (struct object_listing){ .is_valid = false };
 }
 
-static unsigned find_offers(const struct object_listing *listing, uint64_t handle)
+static uint64_t find_offers(const struct object_listing *listing, uint64_t handle)
 {
 	const struct listed_object *objects = listing->objects;
 	size_t at = array_find_key(objects, listing->count, sizeof *objects, handle);

@@ -4,16 +4,15 @@
 #pragma once
 #include "node/resident/offers.h"
 
-/* Up to this number of offers, each gets a search of its own. For more offers one search covers all
- * objects, because many tokens look at every object in each search. */
-#define OFFER_SEARCHES_MAX 8
+/* For more offers no listing is taken, because many tokens look at every object in each search. */
+#define LISTED_OFFERS_MAX 64
 
 struct listed_object {
 	/* The handle comes first, so that array_compare_keys sorts by it. */
 	uint64_t handle;
 
 	/* Bit N is set if the search for offer N has found the object. */
-	unsigned offers;
+	uint64_t offers;
 };
 
 /* A zeroed structure is a listing that has failed. */
@@ -24,7 +23,7 @@ struct object_listing {
 };
 
 /* Lists the objects of `source`. The caller frees `out` with listing_finish, also if it is not
- * valid because the token has failed. */
+ * valid because the token has failed or there are too many offers. */
 void listing_take(struct key_source *source, uint64_t generation, const struct key_offers *offers,
                   struct object_listing *out);
 

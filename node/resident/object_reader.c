@@ -116,7 +116,8 @@ static CK_RV read_attributes(struct key_source *source, struct source_object obj
 {
 	struct object_reader *reader = (struct object_reader *)source;
 	const struct attribute_list *earlier = find_earlier(reader, object.handle);
-	bool was_read = earlier && earlier->count, was_unreadable = earlier && !earlier->count;
+	bool was_read = earlier && earlier->count;
+	bool is_patient = !earlier || reader->reads_all;
 	bool is_recalled = was_read && !reader->reads_all;
 	int64_t pause_ms = 0;
 	CK_RV rv = CKR_OK;
@@ -124,7 +125,7 @@ static CK_RV read_attributes(struct key_source *source, struct source_object obj
 	if (!is_recalled) {
 		do
 			rv = reader->token->ops->read(reader->token, object, types, count, out);
-		while (!was_unreadable && await_repetition(reader, rv, &pause_ms));
+		while (is_patient && await_repetition(reader, rv, &pause_ms));
 	}
 
 	if (is_local_failure(reader, rv) && answer_classify(rv) != ANSWER_KEY) {
@@ -153,9 +154,9 @@ CK_RV object_reader_end(struct object_reader *reader)
 		qsort(readings->list, readings->count, sizeof *readings->list, array_compare_keys);
 
 	for (size_t i = 0; i < readings->count; i++)
-		if (readings->list[i].attributes.count)
+		if (is_key_class(readings->list[i].class) && readings->list[i].attributes.count)
 			return CKR_OK;
-	return readings->unread_keys ? answer_ignore_refusal(readings->unread_rv) : CKR_OK;
+	return readings->unread_keys ? readings->unread_rv : CKR_OK;
 }
 
 void object_readings_finish(struct object_readings *readings)

@@ -256,6 +256,7 @@ struct residents *residents_create(struct node *node)
 	residents->check_at = deadline_in(node->config->resident.check_interval_ms);
 	pthread_mutex_init(&residents->lock, NULL);
 	pthread_cond_init(&residents->changed, NULL);
+	TAILQ_INIT(&residents->call_tests.waiters);
 
 	residents->catalog = key_catalog_create();
 	residents->routine = routine_create("residents", take_turn, residents);

@@ -71,12 +71,14 @@ enum key_presence residents_find(struct residents *residents, const Craton__Obje
 bool residents_prove_again(struct residents *residents, struct source_key *key,
                            const Craton__Object *object, int64_t age_max_ms);
 
-/* Finds out whether `key` still works after a client's call with it has failed. It waits for a
- * proof that begins after this call, as residents_prove_again makes it. Such proofs are
- * RECOVERY_TEST_PAUSE_MS apart on average, and threads that wait for the same key share one.
- * Returns false if the proof fails, or has not begun by `deadline`. */
-bool residents_test_key(struct residents *residents, struct source_key *key,
-                        const Craton__Object *object, deadline_ms deadline);
+enum retest_verdict { RETEST_NOT_RUN, RETEST_PASSED, RETEST_FAILED };
+
+/* Finds out whether `key` still works after a client's call with it has failed. It waits for a new
+ * proof, as residents_prove_again makes it. Such proofs are RECOVERY_TEST_PAUSE_MS apart on
+ * average. Threads take turns, and those that wait for the same key share one proof. Returns
+ * RETEST_NOT_RUN if there is no turn by `deadline`. */
+enum retest_verdict residents_test_key(struct residents *residents, struct source_key *key,
+                                       const Craton__Object *object, deadline_ms deadline);
 
 /* Counts a proof in the audit trail. `id` and `attributes` are those of the directory's key in
  * `slot`, and `rv` is the proof's result. */

@@ -4,6 +4,7 @@
 #include "backend/second/second_token.h"
 #include "common/base/file_stamp.h"
 #include "node/resident/residents.h"
+#include <sys/queue.h>
 
 /* The tests of keys that threads run after their clients' calls have failed. */
 struct call_tests {
@@ -13,10 +14,8 @@ struct call_tests {
 	/* The number of tests that have begun. */
 	uint64_t begun;
 
-	/* The number of the last finished test, and its key if it has passed. The key is only
-	 * compared with those of waiting threads, which hold references to theirs. */
-	uint64_t passed;
-	const struct source_key *passed_key;
+	/* The threads that wait for a test or run one, with the oldest first. */
+	TAILQ_HEAD(, test_waiter) waiters;
 };
 
 struct residents {
@@ -74,7 +73,7 @@ struct residents {
 	deadline_ms reread_at;
 	int64_t reread_pause_ms;
 
-	/* The index of the catalog's entry with which the next test of the device begins. */
+	/* The index of the attached key with which the next test of the device begins. */
 	size_t next_tested;
 };
 

@@ -13,7 +13,7 @@
 /* A search that has left out unreadable keys is repeated. The pause doubles between these bounds.
  */
 #define REREAD_PAUSE_MIN_MS 2000
-#define REREAD_PAUSE_MAX_MS 600000
+#define REREAD_PAUSE_MAX_MS 60000
 
 /* The time for which a token may be out of service before its keys count as absent. Until then,
  * calls wait for it. */
@@ -136,7 +136,6 @@ static int64_t find_failure_start(const struct residents *residents)
 	return recovery.failures ? recovery.failing_since_ms : 0;
 }
 
-/* Proofs that have failed during an outage say nothing about their keys. */
 static void run_search(struct residents *residents, enum search_need need, bool is_fresh)
 {
 	const struct catalog_search search = {
@@ -147,6 +146,7 @@ static void run_search(struct residents *residents, enum search_need need, bool 
 		.previous = residents->catalog,
 		.reads_all = need == SEARCH_ALL,
 		.forgets_misfits = is_fresh,
+		/* Proofs that have failed during an outage say nothing about their keys. */
 		.ends_pauses = residents->is_token_lost && residents->second,
 		.pause = pause_search,
 		.context = residents,
@@ -177,8 +177,8 @@ static bool has_listing_changed(struct residents *residents)
 	return has_changed;
 }
 
-/* An HSM's log may have few entries, so a check sends one command. Some modules answer a search
- * from memory and others a request for random bytes, so the two take turns. */
+/* Some modules answer a search from memory, and others a request for random bytes. An HSM's log may
+ * have few entries, so the checks take turns between the two and do not send both. */
 static enum search_need check_token(struct residents *residents)
 {
 	unsigned number = ++residents->check_count;
@@ -252,7 +252,7 @@ static bool judge_token(struct residents *residents)
 	       (!failure_start_ms && !residents->failing_since_ms);
 }
 
-/* A suspect token is tested before the search too, which could wait long for a failing device. */
+/* A search can wait long for a failing device, so a suspect token is tested before it too. */
 bool token_search_follow(struct residents *residents, bool is_fresh)
 {
 	if (!residents->has_offers && !residents->second && !residents->catalog->count && !is_fresh)
@@ -264,7 +264,7 @@ bool token_search_follow(struct residents *residents, bool is_fresh)
 	enum search_need need = find_search_need(residents, is_fresh);
 	if (need != SEARCH_NONE)
 		run_search(residents, need, is_fresh);
-	if (key_catalog_find_failure(residents->catalog) != CKR_OK)
+	if (key_catalog_has_paused_proof(residents->catalog))
 		residents->is_binding_due = true;
 
 	bool is_tested = !residents->second || device_test_run(residents);

@@ -228,9 +228,9 @@ bool source_key_is_retest_due(const struct source_key *key)
 	return deadline_passed(key->retest_at);
 }
 
-CK_RV source_key_get_failure(const struct source_key *key)
+bool source_key_is_paused(const struct source_key *key)
 {
-	return key->pause_ms ? key->failure : CKR_OK;
+	return key->pause_ms > 0;
 }
 
 bool source_key_inherit_pause(struct source_key *key, const struct source_key *earlier)

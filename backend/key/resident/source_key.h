@@ -81,8 +81,8 @@ bool source_key_was_tested(const struct source_key *key);
  * then replaces it with a new source key. */
 bool source_key_is_retest_due(const struct source_key *key);
 
-/* Returns the code of the last test if that failure may be transient, and otherwise CKR_OK. */
-CK_RV source_key_get_failure(const struct source_key *key);
+/* Returns true if the last test has failed with a code that may be transient. */
+bool source_key_is_paused(const struct source_key *key);
 
 /* Lets the new `key` continue the pause between the failed tests of `earlier`, which looks the
  * same. Returns true if there is such a pause. */

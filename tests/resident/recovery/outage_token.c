@@ -1,9 +1,8 @@
 /* SoftHSM as a module that never recovers from an outage. Files beside SOFTHSM2_CONF steer it:
  *
- *	.outage       While it exists, C_SignInit fails with the code that it holds in hexadecimal. A
- *	              process that has met the outage keeps failing afterwards.
- *	.new-pin      A process that is loaded while it exists gets CKR_PIN_INCORRECT.
- *	.own-login    A login counts only in its own session.
+ *	.outage       While it exists, C_SignInit fails with the code that it holds in hexadecimal.
+ *A process that has met the outage keeps failing afterwards. .new-pin      A process that is loaded
+ *while it exists gets CKR_PIN_INCORRECT. .own-login    A login counts only in its own session.
  *
  * Each C_Initialize and each refused login adds a line with the process id to the file .trace. */
 #include "common/cryptoki/cryptoki.h"

@@ -181,7 +181,7 @@ static void code_that_blames_the_input_is_not_believed_of_a_failing_token(void)
 	Craton__Fault fault;
 	start_node();
 	refuses(CKR_DATA_INVALID, 1);
-	CU_ASSERT_EQUAL(mac_rv(&key, NULL, &fault), CKR_DATA_INVALID);
+	CU_ASSERT_EQUAL(mac_rv(&key, NULL, &fault), CKR_OK);
 	CU_ASSERT_EQUAL(fault, CRATON__FAULT__FAULT_NONE);
 
 	refuses(CKR_DATA_INVALID, ALWAYS);
