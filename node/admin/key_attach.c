@@ -57,10 +57,10 @@ static CK_RV refuse_unproved(struct attaching *attaching, const struct source_ke
 		                  "the key cannot be proved: the token has no public key or "
 		                  "certificate with its id or label that fits it");
 	if (rv == CKR_TEMPLATE_INCONSISTENT)
-		return refuse_key(
-			result,
-			"the key cannot be proved: it may only unwrap or derive, and its "
-			"template or its token forbids the extractable key that the slot needs");
+		return refuse_key(result,
+		                  "the key cannot be proved: it may only wrap, unwrap or derive, "
+		                  "and its template or its token refuses the test's extractable "
+		                  "session key. The slot needs such keys too");
 
 	struct complaint reason;
 	complain(&reason, ERR_TOKEN, "the key cannot be proved: the token answers a test with %s",

@@ -14,6 +14,7 @@
 #include "node/request/budget.h"
 #include "common/cryptoki/mechanism.h"
 #include "common/cryptoki/parameter_set.h"
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -397,6 +398,7 @@ static CK_RV run_with_key(struct context *context, bool is_trial)
 	CK_MECHANISM *mechanism = NULL;
 	CK_RV rv = take(context, &mechanism, &key);
 	if (rv == CKR_OK) {
+		assert(key);
 		if (is_trial)
 			rv = try_on_token(context, mechanism, key);
 		else

@@ -150,6 +150,10 @@ static void note_attempt(struct attempts *attempts, CK_RV rv, deadline_ms doubt_
 	if (rv == CKR_DEVICE_ERROR && !attempts->doubt_until)
 		attempts->doubt_until = doubt_until;
 
+	/* A refused template says more than the refusal of a later method's parameter. */
+	if (attempts->rv == CKR_TEMPLATE_INCONSISTENT && is_clear_refusal(rv))
+		return;
+
 	bool is_weaker = answer_is_refusal(rv) && attempts->rv == CKR_DEVICE_ERROR;
 	if (is_clear_refusal(attempts->rv) || !(is_clear_refusal(rv) || is_weaker))
 		attempts->rv = rv;
