@@ -107,6 +107,13 @@ static Craton__DifferenceCause judge_key_use(const struct comparison *comparison
 	const struct mechanism_facts *facts = mechanism_facts(type);
 	if (!key_allows_mechanism(comparison->attributes, type))
 		return NO_CAUSE;
+
+	/* A module may list a use that cannot work, such as signing by OAEP. Any cipher can wrap.
+	 */
+	bool may_wrap = facts && facts->uses & CKF_ENCRYPT && use & (CKF_WRAP | CKF_UNWRAP);
+	if (facts && !(facts->uses & use) && !may_wrap)
+		return NO_CAUSE;
+
 	if (!(attachment_limit_uses(comparison->key) & use))
 		return CAUSE(SECOND_TOKEN);
 	if (comparison->forbidden_uses & use)
