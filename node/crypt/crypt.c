@@ -238,7 +238,12 @@ static CK_RV decrypt_whole(struct context *context, const struct key_call *call,
 	/* The owner may have allowed a resident key only the mechanism with padding. */
 	if (rv == CKR_MECHANISM_INVALID && key->resident)
 		return operate_whole(context, call, mechanism, key, out);
-	return rv == CKR_OK ? unpad_remove(out, input_get_facts(call)->block_size) : rv;
+	if (rv != CKR_OK)
+		return rv;
+
+	rv = unpad_remove(out, input_get_facts(call)->block_size);
+	context->failure.has_wrong_padding = rv != CKR_OK;
+	return rv;
 }
 
 /* Raw RSA takes short data as a number. Some tokens compare only as many bytes as they are given,

@@ -277,6 +277,9 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
 
+	if (context->failure.has_wrong_padding)
+		return rv;
+
 	/* The damage may be in the token's copy of a key. */
 	if (rv == CKR_WRONG_RESULT) {
 		remove_lost_keys(context, keys);

@@ -63,6 +63,10 @@ struct token_failure {
 	/* True if a result of the token has failed a check during this request. */
 	bool has_wrong_result;
 
+	/* True if the token has decrypted the data, and the node has found its padding wrong. The
+	 * token then gets no further call, whose time would tell an observer about the padding. */
+	bool has_wrong_padding;
+
 	/* True if the request's resident key has passed a proof after a failed call. */
 	bool has_key_passed;
 

@@ -70,8 +70,6 @@ static CK_RV prove_key(struct residents *residents, struct source_key *key,
 	CK_RV rv = source_key_prove(key, record, age_max_ms, was_tested);
 	if (*was_tested)
 		residents_count_proof(residents, object->slot, &object->id, &attributes, rv);
-	if (*was_tested && rv != CKR_OK && rv != CKR_SESSION_COUNT)
-		residents_suspect_token(residents);
 	return rv;
 }
 
@@ -88,6 +86,7 @@ bool residents_prove_again(struct residents *residents, struct source_key *key,
 
 	if (rv != CKR_OK && rv != CKR_SESSION_COUNT) {
 		source_key_drop(key);
+		residents_suspect_token(residents);
 		residents_ask_for_search(residents);
 	}
 	return rv == CKR_OK;
@@ -113,7 +112,8 @@ struct key_match {
 	struct catalog_binding binding;
 };
 
-static enum key_presence try_entry(struct key_match *match, struct catalog_entry *entry)
+static enum key_presence try_entry(struct key_match *match, struct catalog_entry *entry,
+                                   enum key_likeness likeness)
 {
 	struct residents *residents = match->residents;
 	if (source_key_is_dropped(entry->key) || is_spent(match->budget))
@@ -142,6 +142,14 @@ static enum key_presence try_entry(struct key_match *match, struct catalog_entry
 	if (is_refuted || answer_classify(rv) == ANSWER_KEY)
 		residents_ask_for_search(residents);
 
+	/* The device may be at fault. A second token's test decides that before the key is denied.
+	 */
+	bool is_surprise = was_tested && rv != CKR_SESSION_COUNT &&
+	                   (likeness >= LIKENESS_NAME || is_refuted);
+	if (is_surprise)
+		residents_suspect_token(residents);
+	if (is_surprise && residents->second)
+		return KEY_PENDING;
 	return rv == CKR_KEY_CHANGED ? KEY_ABSENT : KEY_PENDING;
 }
 
@@ -158,7 +166,7 @@ static enum key_presence try_entries(struct key_match *match)
 			    source_key_liken(entry->key, match->record, &attributes) != wanted)
 				continue;
 
-			enum key_presence found = try_entry(match, entry);
+			enum key_presence found = try_entry(match, entry, wanted);
 			if (found == KEY_PRESENT)
 				return found;
 			if (found == KEY_PENDING)
@@ -166,6 +174,15 @@ static enum key_presence try_entries(struct key_match *match)
 		}
 	}
 	return presence;
+}
+
+static bool awaits_device_test(const struct residents *residents)
+{
+	if (!residents->second)
+		return false;
+
+	struct token_recovery recovery = second_token_get_recovery(residents->second);
+	return recovery.is_suspect || recovery.failures;
 }
 
 static bool is_catalog_current(const struct residents *residents, const struct key_catalog *catalog)
@@ -179,7 +196,7 @@ static enum key_presence match_key(struct key_match *match)
 	struct residents *residents = match->residents;
 	if (!residents->has_offers || residents->is_token_lost)
 		return KEY_ABSENT;
-	if (!is_catalog_current(residents, match->catalog))
+	if (!is_catalog_current(residents, match->catalog) || awaits_device_test(residents))
 		return KEY_PENDING;
 
 	match->record = resident_record_unpack(match->object);

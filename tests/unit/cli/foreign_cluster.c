@@ -220,7 +220,9 @@ static void offers_of_a_foreign_node_are_not_listed(void)
 	struct offer_lists lists;
 	begin_case();
 
-	CHECK_EQUAL(offer_lists_fetch(&admin, &lists, &why), ERR_OK);
+	CHECK_EQUAL(
+		offer_lists_fetch(&admin, (struct offer_query){ .is_fresh = true }, &lists, &why),
+		ERR_OK);
 	CU_ASSERT_PTR_NULL(lists.members[0].reply);
 	CU_ASSERT_PTR_NOT_NULL(lists.members[1].reply);
 	offer_lists_finish(&lists);

@@ -5,6 +5,7 @@
 #include "tools/cli/dev/dev_run.h"
 #include "common/token/library.h"
 #include <ctype.h>
+#include <glob.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #include <unistd.h>
 
 #define MODULE_NAME "libtpm2_pkcs11.so.1"
+#define MODULE_PATTERN "/usr/lib/*/pkcs11/libtpm2_pkcs11.so"
 #define MANAGER_TCTI "tabrmd:bus_type=session"
 #define LOOK_EVERY_MS 50
 
@@ -33,13 +35,30 @@ static const char *locate_manager(void)
 	return access(path, X_OK) == 0 ? path : "tpm2-abrmd";
 }
 
-static bool has_library(const char *name)
+/* Debian 13 has the module only in p11-kit's folder. The caller frees the result. */
+static char *locate_module(void)
 {
-	char *path = token_library_locate(name);
-	bool is_found = path != NULL;
+	glob_t found;
+	char *path = token_library_locate(MODULE_NAME);
+	if (path || glob(MODULE_PATTERN, 0, NULL, &found) != 0)
+		return path;
 
+	path = strdup(found.gl_pathv[0]);
+	globfree(&found);
+	return path;
+}
+
+/* Frees `path`. */
+static bool is_located(char *path)
+{
+	bool is_found = path != NULL;
 	free(path);
 	return is_found;
+}
+
+static bool has_library(const char *name)
+{
+	return is_located(token_library_locate(name));
 }
 
 static enum err check_software(struct complaint *complaint)
@@ -52,7 +71,7 @@ static enum err check_software(struct complaint *complaint)
 		{ "dbus-daemon", dev_has_program("dbus-daemon") },
 		{ "tpm2-abrmd", dev_has_program(locate_manager()) },
 		{ "tpm2-tools", dev_has_program("tpm2_dictionarylockout") },
-		{ "libtpm2-pkcs11-1", has_library(MODULE_NAME) },
+		{ "libtpm2-pkcs11-1", is_located(locate_module()) },
 		{ "libtpm2-pkcs11-tools", dev_has_program("tpm2_ptool") },
 		{ "libtss2-tcti-swtpm0", has_library("libtss2-tcti-swtpm.so.0") },
 		{ "libtss2-tcti-tabrmd0", has_library("libtss2-tcti-tabrmd.so.0") },
@@ -85,7 +104,7 @@ enum err dev_tpm_plan(struct dev *dev, struct complaint *complaint)
 			"%s is too long a path for the TPM's sockets; choose a shorter --dir",
 			dev->dir);
 
-	dev->resident_module = token_library_locate(MODULE_NAME);
+	dev->resident_module = locate_module();
 	return check_software(complaint);
 }
 
