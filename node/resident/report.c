@@ -1,5 +1,6 @@
 /* The two reports of a node about its resident keys: Holdings for the directory, and OfferList for
  * an administrator. */
+#include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/cryptoki/mechanism_table.h"
 #include "node/holders.h"
@@ -242,6 +243,7 @@ static bool add_offer(const struct key_catalog *catalog, const struct key_offer 
 
 static struct complaint explain_trouble_locked(const struct residents *residents)
 {
+	const struct object_readings *readings = &residents->catalog->readings;
 	struct complaint trouble = residents->token_trouble;
 	if (residents->settings_trouble.text[0])
 		complain(&trouble, ERR_CONFIG, "the node keeps its earlier offers: %s",
@@ -251,6 +253,11 @@ static struct complaint explain_trouble_locked(const struct residents *residents
 			&trouble, ERR_TOO_BIG,
 			"the offers cover more than %d keys, and the rest is left out; narrow them",
 			RESIDENT_KEYS_MAX);
+	else if (!trouble.text[0] && readings->unread_keys)
+		complain(&trouble, ERR_TOKEN,
+		         "offered keys are left out, because the token does not let the node read "
+		         "them: %s; check the rights of the token's user",
+		         answer_name(readings->unread_rv).text);
 	return trouble;
 }
 
