@@ -1,5 +1,6 @@
 #include "node/crypt/public_copy.h"
 #include "backend/survey/question/question_reference.h"
+#include "common/cryptoki/key_state.h"
 #include "common/cryptoki/openssl_key.h"
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
@@ -156,9 +157,10 @@ static enum err find_resident_half(const struct context *context,
 	return ERR_OK;
 }
 
-/* A member that does not hold the key leaves the call to those that do. */
+/* Checks that the private key decrypts with the call's parameter. A member that does not hold the
+ * key leaves the call to those that do. */
 static CK_RV check_opening(struct context *context, const struct key_call *call,
-                           CK_MECHANISM *mechanism, struct id *private_id)
+                           CK_MECHANISM *mechanism, struct id *private_id, CK_RV refusal)
 {
 	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
 	struct loaded_key *key = NULL;
@@ -173,7 +175,10 @@ static CK_RV check_opening(struct context *context, const struct key_call *call,
 		struct key_call opening = key_call_make(context, CKF_DECRYPT, call->wire, key,
 		                                        NULL);
 		opening.is_unfinished = true;
-		rv = option_check_opening(context, &opening, mechanism);
+
+		bool may_decrypt = attribute_list_bool(&opening.key, CKA_DECRYPT, false) &&
+		                   key_allows_mechanism(&opening.key, call->row.type);
+		rv = may_decrypt ? option_check_opening(context, &opening, mechanism) : refusal;
 		key_cache_return(context->node->key_cache, key);
 	}
 
@@ -199,8 +204,8 @@ CK_RV public_copy_serve(struct context *context, const struct key_call *call,
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "looking for the private key");
 
-	/* The slot may list CKF_VERIFY_RECOVER only because of this module, so it holds for any
-	 * key. */
+	/* The slot may list CKF_VERIFY_RECOVER only because this file performs it. So that use is
+	 * served for every public key. */
 	bool is_served = !id_is_zero(&private_id) || call->use == CKF_VERIFY_RECOVER;
 	if (!is_served || !has_its_parameter(call))
 		return refusal;
@@ -208,7 +213,7 @@ CK_RV public_copy_serve(struct context *context, const struct key_call *call,
 	context->failure.is_refused = false;
 	CK_RV rv = input_check(call);
 	if (rv == CKR_OK && call->use == CKF_ENCRYPT)
-		rv = check_opening(context, call, mechanism, &private_id);
+		rv = check_opening(context, call, mechanism, &private_id, refusal);
 	if (rv != CKR_OK || call->is_unfinished)
 		return rv;
 	return perform_call(call, out);

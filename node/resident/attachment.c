@@ -198,7 +198,18 @@ static CK_RV add_copies(const struct slot_record *slot, const struct source_key 
 	return rv;
 }
 
-/* A copy that is shared with another resident key has the same object id, and is no duplicate. */
+static enum err copy_locks(const struct attribute_list *from, struct attribute_list *to)
+{
+	static const CK_ATTRIBUTE_TYPE locks[] = { OWNER_LOCK_TYPES };
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < COUNT(locks); i++)
+		if (!attribute_list_bool(from, locks[i], true))
+			err = attribute_list_set_bool(to, locks[i], false);
+	return err;
+}
+
+/* A copy that is shared with another resident key has the same object id, and is no duplicate. Nor
+ * is an object without the copy's locks, which any client may have created. */
 static enum err find_duplicate(struct directory *directory, const Craton__Object *copy,
                                bool *is_found)
 {
@@ -209,7 +220,7 @@ static enum err find_duplicate(struct directory *directory, const Craton__Object
 	};
 	struct attribute_list attributes = object_list(copy);
 	struct attribute_list wanted = { NULL, 0 };
-	enum err err = ERR_OK;
+	enum err err = copy_locks(&attributes, &wanted);
 
 	for (size_t i = 0; err == ERR_OK && i < COUNT(compared); i++) {
 		const Craton__Attribute *attribute = attribute_list_get(&attributes, compared[i]);

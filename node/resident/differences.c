@@ -108,8 +108,8 @@ static Craton__DifferenceCause judge_key_use(const struct comparison *comparison
 	if (!key_allows_mechanism(comparison->attributes, type))
 		return NO_CAUSE;
 
-	/* A module may list a use that cannot work, such as signing by OAEP. Any cipher can wrap.
-	 */
+	/* A module may list a use that cannot work, such as signing by OAEP. Wrapping is no such
+	 * use, because a token may wrap with any cipher. */
 	bool may_wrap = facts && facts->uses & CKF_ENCRYPT && use & (CKF_WRAP | CKF_UNWRAP);
 	if (facts && !(facts->uses & use) && !may_wrap)
 		return NO_CAUSE;

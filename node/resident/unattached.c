@@ -44,7 +44,9 @@ static enum err find_equal(const struct unattached_search *search,
 		struct bytes value = attribute_list_bytes(object, types[i]);
 		if (types[i] == CKA_MODULUS)
 			value = bytes_skip_zeros(value);
-		if (value.size)
+
+		/* An empty name is all that tells some data objects from the others. */
+		if (value.size || types == data_types)
 			err = attribute_list_set(&wanted, types[i], value.data, value.size);
 	}
 

@@ -60,7 +60,8 @@ static bool is_allowed(const struct object *key, CK_MECHANISM_TYPE mechanism)
 }
 
 /* Some modules list only the mechanism that signs a digest, and hash for it all the same. Hashing
- * gives the application nothing that it could not do itself. Only a resident key has a hint. */
+ * gives the application nothing that it could not do itself. `key->hint` names the holders, and so
+ * marks a resident key. */
 static bool may_hash_for_resident(const struct object *key, CK_MECHANISM_TYPE mechanism)
 {
 	const struct mechanism_facts *facts = key->hint ? mechanism_facts(mechanism) : NULL;

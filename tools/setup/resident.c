@@ -15,7 +15,7 @@ static bool has_resident_options(const struct setup_options *options)
 	       options->resident_lacks_pin || options->resident_environment.count;
 }
 
-/* The settings' parser judges the interval later, so it must not begin another line. */
+/* The settings' parser judges the interval later. This check only keeps a line end out of it. */
 enum err setup_check_resident_options(struct setup *setup)
 {
 	const struct setup_options *options = setup->options;
@@ -126,14 +126,17 @@ static enum err choose_second(struct setup *setup, struct setup *second)
 }
 
 /* A token that an earlier run has set up is not tried again, so that a node can join while its
- * second token is broken. */
+ * second token is broken. A missing PIN file shows that the earlier run was interrupted. A token
+ * without a PIN has no such sign, and is tried whenever the command names it. */
 static bool needs_trial(const struct setup *setup)
 {
 	if (!setup_keeps_second(setup))
 		return has_resident_options(setup->options);
 
 	const char *pin_file = setup->config.resident.pin_file;
-	return setup->options->resident_pin_file || (pin_file && path_is_absent(pin_file));
+	if (!pin_file)
+		return setup->options->resident_lacks_pin;
+	return setup->options->resident_pin_file || path_is_absent(pin_file);
 }
 
 enum err setup_check_second(struct setup *setup)

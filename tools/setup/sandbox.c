@@ -174,8 +174,13 @@ void sandbox_allow_paths(const struct setup *setup, struct buf *text)
 	if (setup_has_module(setup, TPM_MODULE))
 		allow_path(text, sandbox_find_tpm_store(setup));
 	for (size_t i = 0; i < SETUP_DEVICES_MAX; i++) {
+		/* A USB device gets another path each time that it is plugged in. */
+		bool is_usb = is_below(setup->devices[i], "/dev/bus/usb");
+		if (is_usb && setup->options->allow_usb.count)
+			continue;
+
 		allow_path(text, setup->devices[i]);
-		if (is_below(setup->devices[i], "/dev/bus/usb") && !setup->options->allow_usb.count)
+		if (is_usb)
 			fprintf(stderr,
 			        "cratond: warning: the module uses a USB device, for which the "
 			        "service needs --allow-usb VENDOR:PRODUCT\n");

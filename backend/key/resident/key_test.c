@@ -256,8 +256,9 @@ static CK_RV walk_private(const struct found_key *key, EVP_PKEY *likely, bool is
 		if (!is_usable(key, method))
 			continue;
 
-		/* A failing token is spared the many rare methods, and its code is not hidden by a
-		 * method that lacks the public key. */
+		/* A failing token is spared the many rare methods. A method that cannot run without
+		 * the public key counts as rare too, so that its result does not replace the
+		 * token's code. */
 		bool is_last_resort = !walk.is_common || (!likely && method->use != CKA_SIGN);
 		if (is_last_resort && !is_clear_refusal(attempts.rv))
 			break;

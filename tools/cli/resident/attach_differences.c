@@ -303,7 +303,7 @@ void attachment_report_uncompared(const struct attachment *job, const struct off
 		const struct member_offers *member = &lists->members[i];
 		const Craton__OfferList *list = member->reply ? member->reply->offer_list : NULL;
 		json_put_bool(json_array_get(members, i), "differences_known",
-		              list && list->is_compared);
+		              list && list->is_compared && !job->act_count);
 
 		if (is_expected && list && !list->is_compared && offers_to_slot(list, job->slot))
 			fprintf(stderr,
