@@ -481,8 +481,9 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 		                "token \"%.*s\": this process uses it already, the %s can't log in",
 		                label_width, label, whose);
 	case CKR_USER_TYPE_INVALID:
-		return complain(complaint, ERR_REFUSED, "token \"%.*s\" has no %s: %s", label_width,
-		                label, whose, answer_describe(rv).text);
+		return complain(complaint, ERR_REFUSED, "token \"%.*s\" has no %s: %s%s",
+		                label_width, label, whose, answer_describe(rv).text,
+		                user == CKU_SO ? "" : "; a NetHSM answers so to a wrong password");
 	default:
 		return module_complain(
 			module, complaint,

@@ -124,8 +124,8 @@ static enum err judge_tally(const struct token_choice *choice, const struct toke
 	enum err err = tally->is_incomplete ? ERR_CLOSED : ERR_NOT_FOUND;
 	if (!*tally->present)
 		return complain(complaint, err,
-		                "no token of %s matches %s; it has no initialised token: check the "
-		                "device and the module's own configuration for this user",
+		                "no token of %s matches %s; it has no initialised token: connect "
+		                "the device, or check the module's own configuration for this user",
 		                choice->module_path, choice->name);
 	return complain(complaint, err,
 	                "no token of %s matches %s; connect the token, or correct %s; there is %s",

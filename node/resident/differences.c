@@ -139,13 +139,17 @@ static Craton__DifferenceCause judge_public_use(const struct comparison *compari
 	if (differences_list_software_uses(row) & use)
 		return NO_CAUSE;
 
+	/* The survey leaves EdDSA out if the token cannot seal its keys, but the token may verify.
+	 */
+	if (type == CKM_EDDSA)
+		return CAUSE(PUBLIC_PARAMETERS);
+
 	bool is_split = row.facts && row.facts->is_split;
 	if (!has_use_in_own_token(comparison, type, use) &&
 	    !(is_split && has_use_in_own_token(comparison, row.facts->raw, use)))
 		return CAUSE(PUBLIC_MECHANISM);
 
-	bool has_options = type == CKM_RSA_PKCS_OAEP || type == CKM_RSA_AES_KEY_WRAP ||
-	                   type == CKM_EDDSA;
+	bool has_options = type == CKM_RSA_PKCS_OAEP || type == CKM_RSA_AES_KEY_WRAP;
 	return has_options ? CAUSE(PUBLIC_PARAMETERS) : NO_CAUSE;
 }
 

@@ -435,7 +435,14 @@ enum err setup_check_second_pin(struct setup *second)
 		                         .title = "user PIN",
 		                         .option = "--resident-pin-file",
 		                         .file = second->options->pin_file };
-	return check_pin(second, user, &second->pin);
+	enum err err = check_pin(second, user, &second->pin);
+
+	if (err == ERR_CONFIG) {
+		const struct complaint why = second->complaint;
+		complain(&second->complaint, err,
+		         "%s; a token without a PIN takes --resident-no-pin", why.text);
+	}
+	return err;
 }
 
 bool setup_is_attended(const struct setup *setup)

@@ -4,8 +4,9 @@
 #include "common/messages/bytes.h"
 #include <string.h>
 
-/* The longest output is a signature of SLH-DSA, with 49,856 bytes. */
-#define OUTPUT_SIZE_MAX (1 << 16)
+/* The longest output is a signature of SLH-DSA, with 49,856 bytes. YubiHSM's module keeps only 16
+ * bits of a buffer's size. */
+#define OUTPUT_SIZE_MAX UINT16_MAX
 
 #define FLAG(type, value) { type, &(CK_BBOOL){ value }, sizeof(CK_BBOOL) }
 #define NUMBER(type, value) { type, &(CK_ULONG){ value }, sizeof(CK_ULONG) }

@@ -182,8 +182,8 @@ static CK_RV remove_predecessor(const struct certificate_replacement *renewal,
 		import_say(
 			renewal->import->notes,
 			"the removed certificate was locked, and the new one is not. For a locked "
-			"copy, renew it in the key's token instead, then detach and attach the "
-			"key");
+			"copy, renew it in the key's token, detach and attach the key, and then "
+			"destroy the imported certificate");
 	return CKR_OK;
 }
 
