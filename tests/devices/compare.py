@@ -8,7 +8,7 @@ import re
 from application import Task, run_application
 from clusters import must, read, run
 from keys import Key
-from scene import attach_all, start_cluster
+from scene import CRATON, attach_all, start_cluster
 
 
 def read_mechanism_numbers():
@@ -86,3 +86,15 @@ def compare(kind, folder):
     must(not differences, f"{len(differences)} calls differ, and attach has said only: {json.dumps(attached)}")
     must(len(named) < len(working) / 2, "attach has excused most of the calls")
     must(device.wrong_pin_count == 0, f"the device got {device.wrong_pin_count} wrong PINs")
+
+
+def recognise_attached_keys(kind, folder):
+    """`key attach` advises `key import --all` for the objects that stay behind. That command proves the attached keys in the bare module."""
+    keys = [Key(*arguments) for arguments in kind.KEYS]
+    with kind(f"{folder}/device", keys) as device, start_cluster(folder, {"a": device}) as cluster:
+        attach_all()
+        said = run([CRATON, "key", "import", "--all", "--dry-run", "--from-module", device.module, "--from-pin-file", f"{cluster.folder}/a/resident.pin"],
+                   None, env=os.environ | device.variables)
+
+    private_keys = [line for line in said.splitlines() if re.match(r"\w+ +private key ", line)]
+    must(private_keys and all(line.startswith("present ") for line in private_keys), said)

@@ -1,7 +1,7 @@
 # The makers' modules before simulated devices. They need `scripts/fetch-devices BUILD/devices`.
 device_parts = ['compare', 'outage', 'pair', 'inputs', 'idle', 'long', 'recipe']
 foreach device, parts : {
-  'yubihsm': device_parts,
+  'yubihsm': device_parts + ['import'],
   'nethsm': device_parts,
   'nethsm-password': ['compare', 'outage', 'pair', 'inputs', 'long'],
   'opensc': device_parts,

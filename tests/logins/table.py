@@ -140,6 +140,7 @@ WITHOUT_ROW = {
         "cratond offer", "cratond offers", "cratond recover", "cratond reload", "cratond completion",
         "craton-kmip renew", "craton-kmip client add", "craton-kmip client list", "craton-kmip client remove",
     ],
+    "It sends no PIN.": ["cratond init --resident-no-pin", "cratond join --resident-no-pin"],
     "It sets new PINs.": ["craton slot create --pin-file", "craton slot create --so-pin-file"],
     "The passphrase opens only files.": [f"{command} --passphrase-file" for command in [
         "craton key import", "craton client install", "craton authority encrypt", "craton approver renew",
