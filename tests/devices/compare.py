@@ -92,7 +92,7 @@ def recognise_attached_keys(kind, folder):
     """`key attach` advises `key import --all` for the objects that stay behind. That command proves the attached keys in the bare module."""
     keys = [Key(*arguments) for arguments in kind.KEYS]
     with kind(f"{folder}/device", keys) as device, start_cluster(folder, {"a": device}) as cluster:
-        attach_all()
+        attach_all(succeeds=None)
         said = run([CRATON, "key", "import", "--all", "--dry-run", "--from-module", device.module, "--from-pin-file", f"{cluster.folder}/a/resident.pin"],
                    None, env=os.environ | device.variables)
 
