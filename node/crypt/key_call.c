@@ -277,7 +277,8 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
 
-	if (context->failure.has_wrong_padding)
+	/* An empty ciphertext has no padding either, but its fault is its length. */
+	if (context->failure.has_wrong_padding && input_check(call) == CKR_OK)
 		return rv;
 
 	/* The damage may be in the token's copy of a key. */

@@ -480,6 +480,8 @@ static void every_wrong_padding_has_one_code(void)
 		CHECK_RESULT(decrypt_result(encrypted), CKR_ENCRYPTED_DATA_INVALID, false);
 		CHECK_EQUAL(failure.calls, 1); /* no more work than for a right one */
 	}
+	CHECK_RESULT(decrypt_result((struct result){ .size = 0 }), CKR_ENCRYPTED_DATA_LEN_RANGE,
+	             false);
 	for (size_t size = 0; size <= 17; size++) {
 		struct result wanted = { .size = size };
 		memcpy(wanted.data, plain, size);
