@@ -127,13 +127,13 @@ static void recount_domains(struct node *node)
 		proofs_wake(node->proofs);
 }
 
-static enum err open_once(struct health *health, bool anew, struct complaint *why)
+static enum err open_once(struct health *health, bool reinitialises, struct complaint *why)
 {
 	struct node *node = health->node;
 	*why = (struct complaint){ "" };
 	enum err err = find_pin(node, why);
 	if (err == ERR_OK)
-		err = token_reopen(node->token, anew, why);
+		err = token_reopen(node->token, reinitialises, why);
 	if (err == ERR_OK || token_has_refused_pin(node->token))
 		pin_watch_note_login(node->pin_watch, node->token_pin, err == ERR_OK);
 	if (err == ERR_OK)
@@ -145,10 +145,10 @@ static enum err open_once(struct health *health, bool anew, struct complaint *wh
 	return err == ERR_OK ? token_identify(node->token, health->identity, why) : err;
 }
 
-enum err health_open_token(struct health *health, bool anew, struct complaint *why)
+enum err health_open_token(struct health *health, bool reinitialises, struct complaint *why)
 {
 	bool was_open = *token_info(health->node->token).serialNumber;
-	enum err err = open_once(health, anew || !was_open, why);
+	enum err err = open_once(health, reinitialises || !was_open, why);
 	if (err == ERR_OK && health->is_probed)
 		greet_stranger(health);
 	return err;
@@ -191,7 +191,7 @@ static bool is_left(struct health *health)
 	return token_is_left(health->node->token, deadline_in(LEAVING_MS));
 }
 
-static void note(struct health *health, enum recovery_event event)
+static void note_event(struct health *health, enum recovery_event event)
 {
 	token_recovery_note(&health->recovery, event, clock_ms());
 }
@@ -202,7 +202,7 @@ static bool finish_opening(struct health *health, enum err err, struct complaint
 	if (err == ERR_OK)
 		err = take_in(health, why);
 
-	note(health, err == ERR_OK ? RECOVERY_OPENED : RECOVERY_FAILED);
+	note_event(health, err == ERR_OK ? RECOVERY_OPENED : RECOVERY_FAILED);
 	if (err != ERR_OK)
 		health_take_out(health, health_state_of(err), why->text);
 	return err == ERR_OK;
@@ -217,9 +217,9 @@ static void reopen_token(struct health *health, enum recovery_step step)
 	else
 		err = health_open_token(health, step == RECOVERY_NEW_INITIALIZE, &why);
 
-	/* A module that is not initialised anew may give a misleading reason, so the state waits for the next step's reason. */
+	/* A module that is not reinitialised may give a misleading reason, so the state waits for the next step's reason. */
 	if (err != ERR_OK && step < RECOVERY_NEW_INITIALIZE)
-		note(health, RECOVERY_FAILED);
+		note_event(health, RECOVERY_FAILED);
 	else
 		finish_opening(health, err, &why);
 }
@@ -245,12 +245,12 @@ static void check(struct health *health)
 		recount_domains(node);
 		token_trim_pool(node->token);
 		health_run_self_test(health);
-		note(health, RECOVERY_PASSED);
+		note_event(health, RECOVERY_PASSED);
 		health_reclaim_memory(health);
 		return;
 	}
 
-	note(health, RECOVERY_FAILED);
+	note_event(health, RECOVERY_FAILED);
 	if (!token_is_shut(node->token) && token_recovery_plan(&health->recovery).step > RECOVERY_NEW_SESSION)
 		health_take_out(health, NODE_TOKEN_OUT, answer_describe(rv).text);
 }
@@ -263,17 +263,17 @@ static bool await_check(struct health *health)
 	if (!health_rest(health, &health->is_told, (self_test_at < check_at ? self_test_at : check_at) - clock_ms()))
 		return false;
 
-	note(health, RECOVERY_SUSPECTED);
+	note_event(health, RECOVERY_SUSPECTED);
 	bool go_on = health_rest(health, NULL, token_recovery_plan(&health->recovery).at_ms - clock_ms());
 	health_set_flag(health, &health->is_told, false);
 	return go_on;
 }
 
 /* Takes the next step with a token that is out of service, or waits for it. Returns false if the thread must stop. */
-static bool recover(struct health *health)
+static bool recover_token(struct health *health)
 {
 	if (!health->recovery.needs_step) /* the token has hung, was lent, or belongs to another domain */
-		note(health, RECOVERY_FAILED);
+		note_event(health, RECOVERY_FAILED);
 
 	struct recovery_plan plan = token_recovery_plan(&health->recovery);
 	if (!deadline_passed(plan.at_ms))
@@ -300,7 +300,7 @@ static void care(struct health *health)
 		} else if (!is_left(health)) {
 			go_on = health_rest(health, NULL, 0);
 		} else {
-			go_on = recover(health);
+			go_on = recover_token(health);
 		}
 	}
 }

@@ -115,13 +115,13 @@ bool health_rest(struct health *health, const bool *flag, int64_t ms);
 /* Sets `flag`, one of the flags of `health`, under the lock, and wakes all waiting threads. */
 void health_set_flag(struct health *health, bool *flag, bool value);
 
-/* Opens or reopens the token and finds the domain keys in it (health_care.c). With `anew` the
- * module is reinitialised first. The token then has a new generation, and does not accept
- * calls yet. Returns the errors of token_reopen and domain_find. Restarts the process if the token
- * is not the one that was surveyed. */
-enum err health_open_token(struct health *health, bool anew, struct complaint *why);
+/* Opens or reopens the token and finds the domain keys in it (health_care.c). With `reinitialises`
+ * the module is reinitialised first. The token then has a new generation, and does not accept calls
+ * yet. Returns the errors of token_reopen and domain_find. Restarts the process if the token is not
+ * the one that was surveyed. */
+enum err health_open_token(struct health *health, bool reinitialises, struct complaint *why);
 
-/* Opens the token anew, as health_open_token does (health_restart.c). If that fails although a
+/* Reinitialises the module and opens the token (health_restart.c). If that fails although a
  * fresh child process reaches the token, it restarts the node. It does not do so after a refused
  * PIN, with [token] restart_after = 0, or while another member's token needs this node's vote. */
 enum err health_open_or_restart(struct health *health, struct complaint *why);

@@ -1,5 +1,5 @@
 /* Finds out whether a fresh process can use the node's token, which this process cannot. Some
- * modules work again after a lost connection only when they are loaded anew. A worker
+ * modules work again after a lost connection only when they are reloaded. A worker
  * (backend/worker/worker.h) opens the token, logs in, and computes the domain's id. */
 #pragma once
 #include "node/node.h"
