@@ -148,13 +148,9 @@ static void watch_seats(struct group *group, struct window_waiter *waiter)
 		window_wake(to_wake);
 }
 
-/* Cancellation is disabled meanwhile, because a cancelled thread would leave its waiter in the
- * queue. */
 static struct window_seat await_seat(struct group *group)
 {
 	struct window_waiter waiter = { 0 };
-	int cancel_state;
-	pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancel_state);
 	pthread_cond_init(&waiter.signalled, NULL);
 	sem_init(&waiter.posted, 0, 0);
 
@@ -166,7 +162,6 @@ static struct window_seat await_seat(struct group *group)
 
 	sem_destroy(&waiter.posted);
 	pthread_cond_destroy(&waiter.signalled);
-	pthread_setcancelstate(cancel_state, NULL);
 	return waiter.seat;
 }
 

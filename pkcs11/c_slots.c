@@ -247,7 +247,8 @@ static void wait_or_probe_next(const struct slot_set *slots, int64_t *probed_ms)
 }
 
 /* "If C_Finalize is called while a thread blocks …, the C_WaitForSlotEvent call returns with
- * CKR_CRYPTOKI_NOT_INITIALIZED." The caller is outside the gate afterwards. */
+ * CKR_CRYPTOKI_NOT_INITIALIZED." The caller is outside the gate afterwards. Unlike other calls,
+ * this one may never end, so its thread can be cancelled between two probes. */
 static CK_RV wait_for_event(const struct slot_set *slots, CK_SLOT_ID *slot)
 {
 	struct library *first = slots->list[0];
@@ -261,7 +262,7 @@ static CK_RV wait_for_event(const struct slot_set *slots, CK_SLOT_ID *slot)
 		else
 			wait_or_probe_next(slots, probed_ms);
 
-		CK_RV rv = gate_lock_mutex();
+		CK_RV rv = gate_resume();
 		if (rv != CKR_OK)
 			return rv;
 	}

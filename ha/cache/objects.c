@@ -14,7 +14,6 @@ struct released {
 	uint32_t members; /* a bit for each member that has seen it and has not been told yet */
 };
 
-/* A watch is on the heap, because the caller's thread may be cancelled. */
 struct objects_watch {
 	struct table destroyed; /* token objects, by id; holds one reference each */
 	struct objects_watch *next;

@@ -97,6 +97,26 @@ static void locking_leave(const struct locking *locking, void *mutex)
 		locking->unlock(mutex);
 }
 
+/* The library's waits are cancellation points, and a thread that ended there would keep its locks,
+ * its connection and its place among the running calls. So cancellation is off inside the library.
+ * Calls can nest, because the application's mutex functions may make calls of their own. */
+static _Thread_local struct {
+	unsigned depth;
+	int outer_state;
+} cancellation;
+
+static void hold_cancellation(void)
+{
+	if (!cancellation.depth++)
+		pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &cancellation.outer_state);
+}
+
+static void release_cancellation(void)
+{
+	if (!--cancellation.depth)
+		pthread_setcancelstate(cancellation.outer_state, NULL);
+}
+
 #define EXIT_PATIENCE_MS 1000 /* time for running calls to return when the process exits */
 
 struct call_gate {
@@ -112,8 +132,9 @@ struct call_gate {
 	struct locking locking;
 	/* GATE_CALL for each running call, plus GATE_SHUT while no new call may begin */
 	atomic_uint calls;
-	bool opening; /* C_Initialize is creating the mutexes of the slots */
-	bool closing; /* C_Finalize is running */
+	unsigned initializations; /* how often the gate has opened; constant during a call */
+	bool opening;             /* C_Initialize is creating the mutexes of the slots */
+	bool closing;             /* C_Finalize is running */
 	/* the process is exiting: the gate stays shut, and the library is not destroyed */
 	bool exiting;
 };
@@ -164,12 +185,12 @@ static struct call_gate *gate_get_or_create(void)
 static void end_call(struct call_gate *gate)
 {
 	unsigned before = atomic_fetch_sub(&gate->calls, GATE_CALL);
-	if (!(before & GATE_SHUT))
-		return;
-
-	pthread_mutex_lock(&gate->lock);
-	pthread_cond_broadcast(&gate->left);
-	pthread_mutex_unlock(&gate->lock);
+	if (before & GATE_SHUT) {
+		pthread_mutex_lock(&gate->lock);
+		pthread_cond_broadcast(&gate->left);
+		pthread_mutex_unlock(&gate->lock);
+	}
+	release_cancellation();
 }
 
 /* Checks the gate again after the call is counted: a call that began while the gate was being shut
@@ -179,6 +200,7 @@ static bool begin_call(struct call_gate *gate)
 	if (atomic_load(&gate->calls) & GATE_SHUT)
 		return false;
 
+	hold_cancellation();
 	unsigned before = atomic_fetch_add(&gate->calls, GATE_CALL);
 	if (!(before & GATE_SHUT))
 		return true;
@@ -204,7 +226,7 @@ CK_RV gate_enter(const struct slot_set **slots)
 		return CKR_CRYPTOKI_NOT_INITIALIZED;
 
 	*slots = gate->slots;
-	return gate_lock_mutex();
+	return lock_or_end_call(gate, gate->locking.mutex);
 }
 
 /* Ends the call with `rv_not_found` if `library` is NULL. */
@@ -258,9 +280,19 @@ void gate_unlock_mutex(void)
 	locking_leave(locking, locking->mutex);
 }
 
-CK_RV gate_lock_mutex(void)
+CK_RV gate_resume(void)
 {
 	struct call_gate *gate = atomic_load(&newest);
+	unsigned initializations = gate->initializations;
+	end_call(gate);
+	pthread_testcancel();
+	if (!begin_call(gate))
+		return CKR_CRYPTOKI_NOT_INITIALIZED;
+
+	if (gate->initializations != initializations) {
+		end_call(gate);
+		return CKR_CRYPTOKI_NOT_INITIALIZED;
+	}
 	return lock_or_end_call(gate, gate->locking.mutex);
 }
 
@@ -377,12 +409,14 @@ static CK_RV admit_calls_locked(struct call_gate *gate, const struct locking *lo
 
 	gate->slots = slots;
 	gate->locking = *locking;
+	gate->initializations++;
 	if (!gate->exiting)
 		atomic_fetch_and(&gate->calls, ~GATE_SHUT);
 	return CKR_OK;
 }
 
-CK_RV gate_open(const CK_C_INITIALIZE_ARGS *arguments, const struct operation_functions *functions)
+static CK_RV open_gate(const CK_C_INITIALIZE_ARGS *arguments,
+                       const struct operation_functions *functions)
 {
 	struct locking locking;
 	CK_RV rv = locking_open(&locking, arguments);
@@ -409,7 +443,15 @@ CK_RV gate_open(const CK_C_INITIALIZE_ARGS *arguments, const struct operation_fu
 	return rv;
 }
 
-CK_RV gate_close(void)
+CK_RV gate_open(const CK_C_INITIALIZE_ARGS *arguments, const struct operation_functions *functions)
+{
+	hold_cancellation();
+	CK_RV rv = open_gate(arguments, functions);
+	release_cancellation();
+	return rv;
+}
+
+static CK_RV close_gate(void)
 {
 	struct call_gate *gate = gate_get_current();
 	if (!gate)
@@ -441,4 +483,12 @@ CK_RV gate_close(void)
 	pthread_cond_broadcast(&gate->left);
 	pthread_mutex_unlock(&gate->lock);
 	return CKR_OK;
+}
+
+CK_RV gate_close(void)
+{
+	hold_cancellation();
+	CK_RV rv = close_gate();
+	release_cancellation();
+	return rv;
 }

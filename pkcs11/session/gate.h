@@ -1,6 +1,7 @@
 /* The gate through which PKCS#11 calls enter and leave the library. It lets a call begin only if
  * the library is initialized in this process. It also counts the running calls, so that C_Finalize
- * can wait for them.
+ * can wait for them. Between entering and leaving, pthread_cancel has no effect on the thread: the
+ * cancellation stays pending.
  *
  * In a forked child, the gate is closed until the child calls C_Initialize itself. The library then
  * starts with a new state, and leaves the parent's connections, threads and memory untouched. When
@@ -40,9 +41,11 @@ void gate_leave(void);
  * operating system's locks. */
 void gate_unlock_mutex(void);
 
-/* Locks the application's mutex again after gate_unlock_mutex. Returns CKR_GENERAL_ERROR if that
- * fails. The call has then already ended, so the caller must not call gate_leave. */
-CK_RV gate_lock_mutex(void);
+/* Continues a call after gate_unlock_mutex. The thread leaves the gate for a moment, and ends there
+ * if it has been cancelled, so the caller must hold nothing else. Then it enters again, and locks
+ * the application's mutex. Returns CKR_CRYPTOKI_NOT_INITIALIZED if C_Finalize has begun meanwhile,
+ * and CKR_GENERAL_ERROR if locking fails. After an error, the caller must not call gate_leave. */
+CK_RV gate_resume(void);
 
 /* Implements C_Initialize: creates the library's state and lets calls in. `arguments` may be NULL.
  * Returns CKR_GENERAL_ERROR, and logs the reason, if craton.conf or its TLS files cannot be loaded.
