@@ -18,6 +18,7 @@
 #include "common/wire/transport/socket.h"
 #include <fcntl.h>
 #include <netdb.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -77,6 +78,16 @@ void connection_end(struct connection *connection, bool now)
 	else if (connection->channel && (now || !connection->is_busy))
 		interrupt_locked(connection);
 	pthread_mutex_unlock(&connection->lock);
+}
+
+bool connection_has_spoken(struct connection *connection)
+{
+	pthread_mutex_lock(&connection->lock);
+	struct pollfd input = { .fd = connection->handshake_fd, .events = POLLIN };
+	if (poll(&input, 1, 0) > 0)
+		connection->has_spoken = true;
+	pthread_mutex_unlock(&connection->lock);
+	return connection->has_spoken;
 }
 
 /* Records a rejection, and returns whether the certificate is accepted. A rejected connection
@@ -627,9 +638,14 @@ static enum err serve(struct connection *connection, struct client *client)
 	deadline_ms deadline = deadline_in(connection->node->config->hello_ms);
 	read_origin(connection->fd, client);
 
+	enum err err = socket_wait(connection->fd, POLLIN, deadline);
+	if (err != ERR_OK)
+		return err;
+	connection->has_spoken = true;
+
 	/* a reload may come during the handshake */
 	client->trust.tls_generation = connection->tls ? tls_generation(connection->tls) : 0;
-	enum err err = shake_hands(connection, deadline);
+	err = shake_hands(connection, deadline);
 	if (err == ERR_OK)
 		err = take_certificate(connection, client);
 	if (err != ERR_OK)

@@ -22,6 +22,7 @@ struct connection {
 	struct pace pace;
 	struct peer_certificate certificate; /* over TLS; constant once `is_watched` */
 	struct trust_stamp watched; /* the watchdog's */
+	_Atomic bool has_spoken;  /* its first bytes have arrived; set before they are read */
 	_Atomic bool is_watched;  /* the client was admitted with a certificate */
 	const char *_Atomic rejection; /* why its certificate is no longer accepted, for the log; NULL: it is */
 	/* under `lock` */
@@ -50,6 +51,8 @@ void connection_destroy(struct connection *connection);
 /* From other threads, while the connection is on the list. */
 /* No further call: at once if idle or `now`, else after the call in progress. */
 void connection_end(struct connection *connection, bool now);
+/* Brings `has_spoken` up to date, because the connection's thread may not have run since the bytes arrived. */
+bool connection_has_spoken(struct connection *connection);
 /* Ends the connection if its certificate is no longer accepted (node/trust.h). From the watchdog; each request is checked by the connection's own thread. */
 void connection_review(struct connection *connection);
 /* Tells a client whose call takes long that it is being worked on: soon, that the node lives, then now and then, while the token

@@ -50,6 +50,7 @@ enum err server_open(const struct node_config *config, bool is_patient, struct s
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	server->config = config;
 	server->is_patient = is_patient;
+	server_fit_to_descriptors(server);
 	budget_init(&server->budget, (size_t)config->frame_memory_mib << 20);
 	pthread_mutex_init(&server->lock, NULL);
 	pthread_cond_init(&server->changed, NULL);

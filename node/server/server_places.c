@@ -6,8 +6,16 @@
 #include "node/server/connection.h"
 #include "node/server/server_private.h"
 #include "common/wire/eviction.h"
+#include <sys/resource.h>
 
-#define UNKNOWN_MAX 128 /* unauthenticated connections of one listener */
+/* The most connections of one listener that have sent nothing. */
+#define SILENT_MAX 128
+/* The most unauthenticated connections of one listener. When a server's workers start together on a
+ * busy host, all their handshakes are open at once, and closing one only adds another. */
+#define UNKNOWN_MAX 1024
+/* Each has two descriptors, so those of both listeners get at most half of the process's. */
+#define DESCRIPTORS_PER_UNKNOWN 8
+#define DESCRIPTORS_WANTED 65536
 /* The most unauthenticated connections that were told to close and whose threads still run. At this
  * limit a new connection waits. */
 #define ENDING_MAX 128
@@ -128,7 +136,27 @@ bool server_accept_client(struct server *server, struct connection *connection, 
 	return has_room;
 }
 
-static void end_unknown(struct server *server, struct connection *connection)
+/* ---- unauthenticated connections */
+
+void server_fit_to_descriptors(struct server *server)
+{
+	struct rlimit files = { 0 };
+	getrlimit(RLIMIT_NOFILE, &files);
+	if (files.rlim_cur < DESCRIPTORS_WANTED) {
+		files.rlim_cur = files.rlim_max < DESCRIPTORS_WANTED ? files.rlim_max
+		                                                     : DESCRIPTORS_WANTED;
+		setrlimit(RLIMIT_NOFILE, &files);
+	}
+
+	size_t most = UNKNOWN_MAX;
+	if (most > (size_t)server->config->connections)
+		most = (size_t)server->config->connections;
+	if (most > files.rlim_cur / DESCRIPTORS_PER_UNKNOWN)
+		most = files.rlim_cur / DESCRIPTORS_PER_UNKNOWN;
+	server->unknown_max = most > SILENT_MAX ? most : SILENT_MAX;
+}
+
+static void end_unknown(struct server *server, struct connection *connection, size_t limit)
 {
 	static struct seldom seldom;
 	unsigned untold;
@@ -137,34 +165,56 @@ static void end_unknown(struct server *server, struct connection *connection)
 	count_one(&server->node->counters, COUNTER_CONNECTIONS_DROPPED);
 
 	if (seldom_may_tell(&seldom, &untold))
-		log_warn("node", "too many unauthenticated connections limit=%d suppressed=%u",
-		         UNKNOWN_MAX, untold);
+		log_warn("node", "too many unauthenticated connections limit=%zu suppressed=%u",
+		         limit, untold);
 }
 
+/* The unauthenticated connections of one listener, the newest first. */
 struct unknown {
-	size_t staying, ending;
-	struct eviction_candidate candidates[UNKNOWN_MAX]; /* the staying connections */
+	size_t staying_count, silent_count, ending_count;
+	struct eviction_candidate staying[UNKNOWN_MAX];
+	struct eviction_candidate silent[SILENT_MAX]; /* these are also in `staying` */
 };
 
-static struct unknown count_unknown_locked(const struct server *server, bool has_tls)
+static void list_unknown_locked(const struct server *server, bool has_tls, struct unknown *unknown)
 {
-	struct unknown unknown = { 0 };
-	if (server->count - server->known < UNKNOWN_MAX)
-		return unknown; /* below the limit in any case: no need to count */
+	unknown->staying_count = unknown->silent_count = unknown->ending_count = 0;
+	if (server->count - server->known < SILENT_MAX)
+		return; /* below all limits in any case: no need to count */
 
 	for (struct connection *connection = LIST_FIRST(&server->connections); connection;
 	     connection = LIST_NEXT(connection, link)) {
 		if (connection->is_known || (connection->tls != NULL) != has_tls)
 			continue;
+		if (connection->is_closing) {
+			unknown->ending_count++;
+			continue;
+		}
 
-		if (connection->is_closing)
-			unknown.ending++;
-		else if (unknown.staying < UNKNOWN_MAX)
-			unknown.candidates[unknown.staying++] =
-				(struct eviction_candidate){ connection->source, connection };
+		struct eviction_candidate candidate = { connection->source, connection };
+		if (unknown->staying_count < UNKNOWN_MAX)
+			unknown->staying[unknown->staying_count++] = candidate;
+		if (!connection->has_spoken && unknown->silent_count < SILENT_MAX)
+			unknown->silent[unknown->silent_count++] = candidate;
+	}
+}
+
+/* Closes at most one connection, so that both limits hold with one more from `source`. */
+static void make_room_locked(struct server *server, const struct unknown *unknown, uint64_t source)
+{
+	if (unknown->silent_count >= SILENT_MAX) {
+		struct connection *chosen = eviction_choose(unknown->silent, unknown->silent_count,
+		                                            source);
+		if (!connection_has_spoken(chosen)) {
+			end_unknown(server, chosen, SILENT_MAX);
+			return;
+		}
 	}
 
-	return unknown;
+	if (unknown->staying_count >= server->unknown_max)
+		end_unknown(server,
+		            eviction_choose(unknown->staying, unknown->staying_count, source),
+		            server->unknown_max);
 }
 
 /* Unauthenticated connections have places of their own, so they take none from clients. A thread
@@ -172,16 +222,16 @@ static struct unknown count_unknown_locked(const struct server *server, bool has
 bool server_expect_locked(struct server *server, bool has_tls, uint64_t source)
 {
 	deadline_ms deadline = deadline_in(ENDING_MS);
-	struct unknown unknown = count_unknown_locked(server, has_tls);
-	while (unknown.ending >= ENDING_MAX && !server->is_stopping) {
+	struct unknown unknown;
+	list_unknown_locked(server, has_tls, &unknown);
+	while (unknown.ending_count >= ENDING_MAX && !server->is_stopping) {
 		if (!wait_until(&server->changed, &server->lock, deadline))
 			break;
-		unknown = count_unknown_locked(server, has_tls);
+		list_unknown_locked(server, has_tls, &unknown);
 	}
-	if (unknown.ending >= ENDING_MAX || server->is_stopping)
+	if (unknown.ending_count >= ENDING_MAX || server->is_stopping)
 		return false;
 
-	if (unknown.staying >= UNKNOWN_MAX)
-		end_unknown(server, eviction_choose(unknown.candidates, unknown.staying, source));
+	make_room_locked(server, &unknown, source);
 	return true;
 }

@@ -43,6 +43,9 @@ struct server {
 	struct listener listeners[LISTENERS_MAX];
 	size_t listener_count;
 
+	/* The most unauthenticated connections of one listener. */
+	size_t unknown_max;
+
 	/* An eventfd that becomes readable when the server stops. */
 	int stop_fd;
 
@@ -69,6 +72,10 @@ struct server {
 	 * ones. */
 	size_t count, known;
 };
+
+/* Raises the process's soft limit on descriptors to that of the systemd unit, as far as the hard
+ * limit allows, and sets `unknown_max`. */
+void server_fit_to_descriptors(struct server *server);
 
 /* Makes room for one more unauthenticated connection from `source`, if necessary by closing another
  * one. TLS and Unix socket connections have separate limits. Returns false if there is no room or
