@@ -73,6 +73,25 @@ uint64_t call_take_census_index(struct call *call)
 	return call->index_min;
 }
 
+void call_postpone(struct call *call, int64_t delay_ms)
+{
+	call->deadline_ms += delay_ms;
+	call->end_ms += delay_ms;
+	if (call->next_at_ms != DEADLINE_NEVER)
+		call->next_at_ms += delay_ms;
+	if (call->hint)
+		holder_route_postpone(call, delay_ms);
+
+	for (size_t i = 0; i < call->count; i++) {
+		struct attempt *attempt = &call->attempts[i];
+		attempt->own_delay_ms += delay_ms;
+		attempt->heard_ms += delay_ms;
+		attempt->slow_at_ms += delay_ms;
+		if (attempt->trial_end_ms)
+			attempt->trial_end_ms += delay_ms;
+	}
+}
+
 /* ---- the result */
 
 void call_forget_refusals(struct call *call)

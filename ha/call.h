@@ -50,6 +50,9 @@ struct attempt {
 	 * the time at which connecting began. */
 	int64_t sent_us;
 
+	/* How much of the time since `sent_us` the calling thread has lost by itself. */
+	int64_t own_delay_ms;
+
 	/* The time of the member's last sign of life in this attempt, such as a heartbeat. Until
 	 * the first sign, this is the time at which connecting began or the request was sent. */
 	int64_t heard_ms;
@@ -329,6 +332,10 @@ void call_begin(struct call *call, struct group *group, const struct request *re
  * be far away or silent. */
 uint64_t call_take_census_index(struct call *call);
 
+/* Moves all time limits of the call by `delay_ms`, which the calling thread has lost by itself
+ * (ha/own_delay.h). The caller need not hold the group's lock. */
+void call_postpone(struct call *call, int64_t delay_ms);
+
 /* Decides on the call's next step and returns it. The function may modify `call`, but it does not
  * modify the group or its members. */
 struct call_step call_next(struct call *call, int64_t now_us);
@@ -393,8 +400,9 @@ void call_recovered(struct call *call, bool is_recovered, int64_t now_ms);
 /* The leader is not preferred while its requests in flight are, on average, older than this. */
 #define LEADER_BACKLOG_US 10000
 
-/* Returns a number that identifies how `request` creates objects. Requests with the same type and
- * mechanism get the same number. Returns 0 for a request that creates no objects. */
+/* Returns a number that identifies how `request` creates objects. Requests get the same number if
+ * they agree in type, mechanism, CKA_TOKEN and the size of an RSA key. Returns 0 for a request that
+ * creates no objects. */
 uint64_t leader_route_classify(const Craton__Request *request);
 
 /* Records whether `reply` says that `member` is the leader and has created the objects quickly.
@@ -404,7 +412,8 @@ void leader_route_learn(struct member *member, uint64_t creation, const Craton__
 
 /* Chooses the member for a request that creates objects. Returns the leader if it has recently been
  * quick at this kind of `creation`, has no backlog, and ranks no worse than the other members.
- * Otherwise it returns the choice of members_pick, which is NULL if no member is available. The
+ * Otherwise it returns the choice of members_pick, given the members' times for such creations
+ * (ha/creation_time.h). That is NULL if no member is available. The
  * choice ignores picking->index_min. */
 struct member *leader_route_pick(struct member *const *members, size_t count,
                                  const struct picking *picking, uint64_t creation);

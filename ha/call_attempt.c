@@ -73,6 +73,9 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 		member->outstanding++;
 		member->outstanding_since_us += now_us;
 		attempt->depth = member->outstanding;
+		if (call->creation)
+			creation_time_note_choice(group->members, group->count, member,
+			                          call->creation, now_us);
 	}
 
 	call->checked |= member->bit;
@@ -101,6 +104,7 @@ void call_sent(struct call *call, struct attempt *attempt, enum connection_state
 	attempt->is_idle = state == CONNECTION_IDLE;
 
 	attempt->sent_us = now_us;
+	attempt->own_delay_ms = 0;
 	plan_next(call, attempt, now_us / 1000);
 }
 

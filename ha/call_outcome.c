@@ -23,9 +23,9 @@ static void rest_member(const struct group *group, struct member *member, Craton
 
 static void measure_attempt(const struct attempt *attempt, int64_t now_us)
 {
-	member_measured(attempt->member, now_us - attempt->sent_us, now_us);
-	distance_note_reply(&attempt->member->distance, now_us - attempt->sent_us, attempt->depth,
-	                    now_us);
+	int64_t took_us = attempt_took_us(attempt, now_us);
+	member_measured(attempt->member, took_us, now_us);
+	distance_note_reply(&attempt->member->distance, took_us, attempt->depth, now_us);
 }
 
 static bool is_served_below(const Craton__Reply *reply, uint64_t index)
@@ -61,6 +61,10 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 	else if (!rest_ms && !request_is_mutation(call->kind) &&
 	         reply->fault != CRATON__FAULT__FAULT_UNABLE)
 		measure_attempt(attempt, now_us);
+	else if (call->creation)
+		creation_time_note_reply(member, call->creation, attempt_took_us(attempt, now_us),
+		                         reply->fault != CRATON__FAULT__FAULT_NONE ||
+		                                 reply->rv != CKR_OK);
 	if (member->distance.least_us)
 		distance_note_round_trip(&member->distance, now_us - attempt->taken_us);
 	if (now_us / 1000 >= group->measure_at_ms)
@@ -80,7 +84,7 @@ static bool was_only_waiting(const struct attempt *attempt, const Craton__Reply 
                              int64_t now_us)
 {
 	return reply->fault == CRATON__FAULT__FAULT_NO_MAJORITY &&
-	       now_us - attempt->sent_us < 2000 * (int64_t)attempt->timeout_ms;
+	       attempt_took_us(attempt, now_us) < 2000 * (int64_t)attempt->timeout_ms;
 }
 
 /* Keeps the most up-to-date of the stale replies, and lets the call try another member. */
@@ -263,7 +267,7 @@ struct member_change call_abandon(struct call *call, struct attempt *attempt, in
 	struct group *group = call->group;
 	struct attempt ended = end_attempt(call, attempt);
 	struct member *member = ended.member;
-	int64_t took_us = now_us - ended.sent_us;
+	int64_t took_us = attempt_took_us(&ended, now_us);
 	bool is_slow = now_us / 1000 >= ended.slow_at_ms;
 
 	/* The time that a slow attempt has taken is a lower bound on the member's latency. */

@@ -72,6 +72,12 @@ static inline int64_t silence_ms(const struct call *call, const struct attempt *
 	return max_of(limit_ms, settings->hedge_most_ms);
 }
 
+/* Returns how long the member has had the attempt's request, without the thread's own delay. */
+static inline int64_t attempt_took_us(const struct attempt *attempt, int64_t now_us)
+{
+	return max_of(now_us - attempt->sent_us - attempt->own_delay_ms * 1000, 0);
+}
+
 /* Removes the attempt from the call and from its member's load. Returns a copy of the attempt. */
 static inline struct attempt end_attempt(struct call *call, struct attempt *attempt)
 {

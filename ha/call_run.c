@@ -14,8 +14,23 @@ struct run {
 	unsigned phase; /* the group's phase when the call began */
 	struct request *request;
 	struct call call;
+	struct own_delay delay;
+	int64_t postponed_ms; /* the part of the delay by which the call is postponed already */
 	struct id released[RELEASED_MAX];
 };
+
+/* Returns the time in microseconds, after it has postponed the call by the thread's own delay.
+ * Every time that the call's state machine gets must come from here. */
+static int64_t read_clock(struct run *run)
+{
+	int64_t now_us = clock_us();
+	own_delay_note(&run->delay, now_us / 1000);
+	if (run->delay.total_ms > run->postponed_ms) {
+		call_postpone(&run->call, run->delay.total_ms - run->postponed_ms);
+		run->postponed_ms = run->delay.total_ms;
+	}
+	return now_us;
+}
 
 /* ---- session objects: only the library keeps them, and sends a key to each member once */
 
@@ -168,7 +183,8 @@ static void end_lost(struct run *run, struct attempt *attempt, enum err err,
 	struct attempt ended = *attempt;
 
 	pthread_mutex_lock(&run->group->lock);
-	struct member_change change = call_lost(&run->call, attempt, err, poll, clock_ms());
+	struct member_change change = call_lost(&run->call, attempt, err, poll,
+	                                        read_clock(run) / 1000);
 	pthread_mutex_unlock(&run->group->lock);
 
 	release_connection(ended.member, ended.connection, RELEASE_BROKEN);
@@ -198,7 +214,7 @@ static void send_request(struct run *run, struct attempt *attempt, enum connecti
 	enum err err = attempt->member->ops->send(attempt->member, &attempt->connection,
 	                                          &request->message, reuse, &state);
 	if (err == ERR_OK)
-		call_sent(&run->call, attempt, state, clock_us());
+		call_sent(&run->call, attempt, state, read_clock(run));
 	else
 		end_lost(run, attempt, err, &(struct connection_poll){ .is_unsent = true });
 }
@@ -209,11 +225,13 @@ static void end_connecting(struct run *run, struct attempt *attempt,
 	struct group *group = run->group;
 	struct attempt before = *attempt;
 	struct member_change change = { .what = CHANGE_NONE };
-	int64_t now_ms = clock_ms();
+	int64_t now_ms = read_clock(run) / 1000;
 
 	pthread_mutex_lock(&group->lock);
-	if (cluster_choice_claim(group, welcome->reply))
-		cluster_choice_make(group, run->call.deadline_ms);
+	if (cluster_choice_claim(group, welcome->reply)) {
+		cluster_choice_make(group, run->call.deadline_ms, &run->delay);
+		now_ms = read_clock(run) / 1000;
+	}
 	enum err err = member_welcome(group, attempt->member, welcome, now_ms, &change);
 	bool is_wanted = false;
 	if (err == ERR_OK)
@@ -269,7 +287,7 @@ static void end_replied(struct run *run, struct attempt *attempt, Craton__Reply 
 	}
 
 	pthread_mutex_lock(&run->group->lock);
-	int64_t now_us = clock_us();
+	int64_t now_us = read_clock(run);
 	if (!request->hint)
 		window_note_reply(&ended.member->pace, reply, now_us);
 	struct member_change change = call_replied(&run->call, attempt, reply, is_refused, now_us);
@@ -301,7 +319,7 @@ static void receive_event(struct run *run, struct attempt *attempt, int64_t wait
 		break;
 	case CONNECTION_HEARTBEAT:
 		pthread_mutex_lock(&run->group->lock);
-		call_heartbeat(attempt, clock_ms());
+		call_heartbeat(attempt, read_clock(run) / 1000);
 		pthread_mutex_unlock(&run->group->lock);
 		attempt->poll_at = 0; /* more frames may have arrived already */
 		break;
@@ -335,8 +353,9 @@ static void poll_all(struct run *run, deadline_ms until)
 	/* Go backwards, because an attempt that ends is removed from the array. */
 	for (size_t i = call->count; i-- && !call->is_done;) {
 		struct attempt *attempt = &call->attempts[i];
+		/* A large request is making progress. */
 		if (wanted[i].revents & POLLOUT)
-			attempt->heard_ms = clock_ms(); /* a large request is making progress */
+			attempt->heard_ms = read_clock(run) / 1000;
 
 		/* After a timeout, check every connection: the application may have closed its
 		 * descriptor. */
@@ -361,10 +380,10 @@ static void wait_for_members(struct run *run, deadline_ms until)
 {
 	struct group *group = run->group;
 	int64_t wait_ms = run->request->is_look ? 0 : group->settings.recovery_wait_ms;
-	bool is_recovered = recovery_wait(group, until, wait_ms);
+	bool is_recovered = recovery_wait(group, until, wait_ms, &run->delay);
 
 	pthread_mutex_lock(&group->lock);
-	call_recovered(&run->call, is_recovered, clock_ms());
+	call_recovered(&run->call, is_recovered, read_clock(run) / 1000);
 	pthread_mutex_unlock(&group->lock);
 }
 
@@ -379,7 +398,7 @@ static void abandon_all(struct run *run)
 		bool is_open = !ended.is_forgotten && !ended.is_idle && !run->request->multipart;
 
 		pthread_mutex_lock(&run->group->lock);
-		struct member_change change = call_abandon(&run->call, last, clock_us());
+		struct member_change change = call_abandon(&run->call, last, read_clock(run));
 		pthread_mutex_unlock(&run->group->lock);
 
 		release_connection(ended.member, ended.connection,
@@ -415,7 +434,7 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 {
 	struct group *group = run->group;
 	if (step->action == CALL_SEND && group->is_choice_due) {
-		cluster_choice_make(group, run->call.deadline_ms);
+		cluster_choice_make(group, run->call.deadline_ms, &run->delay);
 		run->request->message.index_min = call_take_census_index(&run->call);
 		pthread_mutex_unlock(&group->lock);
 		return;
@@ -424,6 +443,7 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 	if (lacks_member(&run->call, step) && claim_member_update(group)) {
 		pthread_mutex_unlock(&group->lock);
 		membership_update(group);
+		run->delay.due_ms = clock_ms(); /* without a thread, that was a wait for members */
 		return;
 	}
 
@@ -434,9 +454,9 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 	if (step->is_urgent)
 		recovery_hurry(group, now_us / 1000);
 	if (is_pause) {
-		group_wait(group, step->until);
+		group_wait(group, own_delay_plan_wait(&run->delay, step->until));
 		/* A member may have recovered during the pause, so try the members again. */
-		call_recovered(&run->call, true, clock_ms());
+		call_recovered(&run->call, true, read_clock(run) / 1000);
 	}
 	pthread_mutex_unlock(&group->lock);
 
@@ -447,7 +467,7 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 	else if (step->action == CALL_ABANDON)
 		abandon_all(run);
 	else if (!is_pause)
-		wait_for_event(run, step->until);
+		wait_for_event(run, own_delay_plan_wait(&run->delay, step->until));
 }
 
 /* Abandons the remaining attempts and releases the members. The caller holds the group's lock, and
@@ -535,12 +555,14 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 		seat = window_enter(group, &now_us);
 	run.phase = members_hold(group);
 	call_begin(&run.call, group, request, now_us / 1000);
+	run.delay = own_delay_begin(now_us / 1000);
+	run.postponed_ms = 0;
 	request->message.index_min = run.call.index_min;
 
 	struct call_step step = call_next(&run.call, now_us);
 	while (step.action != CALL_END) {
 		run_step(&run, &step, now_us);
-		now_us = clock_us();
+		now_us = read_clock(&run);
 		pthread_mutex_lock(&group->lock);
 		step = call_next(&run.call, now_us);
 	}

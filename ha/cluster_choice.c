@@ -27,11 +27,23 @@ struct census_attempt {
 struct cluster_choice {
 	struct group *group;
 	uint64_t losses; /* group->losses when the census began */
+	struct own_delay *delay;
 	struct census census;
 	struct census_attempt attempts[MEMBERS_MAX];
 };
 
 /* ---- without the lock */
+
+/* Returns the time, after it has postponed the census by the thread's own delay. */
+static int64_t read_clock(struct cluster_choice *choice)
+{
+	int64_t now_ms = clock_ms();
+	int64_t delay_ms = own_delay_note(choice->delay, now_ms);
+	census_postpone(&choice->census, delay_ms);
+	for (size_t i = 0; i < choice->census.count; i++)
+		choice->attempts[i].asked_ms += delay_ms;
+	return now_ms;
+}
 
 static void continue_attempt(struct cluster_choice *choice, size_t i)
 {
@@ -42,15 +54,23 @@ static void continue_attempt(struct cluster_choice *choice, size_t i)
 	if (attempt->err == ERR_OK && attempt->poll.event == CONNECTION_SILENT)
 		return;
 
+	if (attempt->err != ERR_OK && attempt->poll.is_stale) {
+		/* The failure says nothing about the member, so it is asked again. */
+		choice->census.votes[i].state = CENSUS_UNASKED;
+		*attempt = (struct census_attempt){ .member = attempt->member };
+		return;
+	}
+
 	bool is_welcome = attempt->err == ERR_OK && attempt->poll.event == CONNECTION_WELCOME;
-	census_note_reply(&choice->census, i, is_welcome ? attempt->poll.reply : NULL, clock_ms());
+	census_note_reply(&choice->census, i, is_welcome ? attempt->poll.reply : NULL,
+	                  read_clock(choice));
 }
 
 static void begin_attempt(struct cluster_choice *choice, size_t i)
 {
 	struct census_attempt *attempt = &choice->attempts[i];
 	enum connection_state state;
-	attempt->asked_ms = clock_ms();
+	attempt->asked_ms = read_clock(choice);
 	census_note_asked(&choice->census, i, attempt->asked_ms);
 
 	attempt->err = attempt->member->ops->send(attempt->member, &attempt->connection, NULL,
@@ -71,7 +91,7 @@ static void wait_for_attempts(struct cluster_choice *choice, deadline_ms until)
 			until = last->until;
 	}
 
-	poll(wanted, census->count, deadline_left(until));
+	poll(wanted, census->count, deadline_left(own_delay_plan_wait(choice->delay, until)));
 
 	for (size_t i = 0; i < census->count; i++)
 		if (census->votes[i].state == CENSUS_PENDING)
@@ -81,7 +101,7 @@ static void wait_for_attempts(struct cluster_choice *choice, deadline_ms until)
 static void run_census(struct cluster_choice *choice)
 {
 	for (;;) {
-		struct census_step step = census_next(&choice->census, clock_ms());
+		struct census_step step = census_next(&choice->census, read_clock(choice));
 		if (step.action == CENSUS_END)
 			return;
 
@@ -163,12 +183,13 @@ static void end_attempt(const struct cluster_choice *choice, const struct census
 }
 
 /* The caller holds the lock. This function releases it while it waits for the members. */
-static void choose_cluster(struct group *group, deadline_ms deadline)
+static void choose_cluster(struct group *group, deadline_ms deadline, struct own_delay *delay)
 {
 	struct cluster_choice choice = {
 		.group = group,
 		.losses = group->losses,
-		.census = { .count = group->count, .begun_ms = clock_ms(), .deadline = deadline }
+		.delay = delay,
+		.census = { .count = group->count, .begun_ms = delay->due_ms, .deadline = deadline }
 	};
 	for (size_t i = 0; i < group->count; i++)
 		choice.attempts[i].member = group->members[i];
@@ -188,16 +209,21 @@ static void choose_cluster(struct group *group, deadline_ms deadline)
 	pthread_mutex_lock(&group->lock);
 }
 
-void cluster_choice_make(struct group *group, deadline_ms deadline)
+void cluster_choice_make(struct group *group, deadline_ms deadline, struct own_delay *delay)
 {
-	while (group->is_choosing && !group->is_stopping && !deadline_passed(deadline))
-		group_wait(group, deadline);
+	for (;;) {
+		int64_t now_ms = clock_ms();
+		deadline += own_delay_note(delay, now_ms);
+		if (!group->is_choosing || group->is_stopping || now_ms >= deadline)
+			break;
+		group_wait(group, own_delay_plan_wait(delay, deadline));
+	}
 	if (group->is_choosing || !group->is_choice_due)
 		return;
 
 	group->is_choosing = true;
 	if (id_is_zero(&group->cluster) && group->count > 1 && !group->is_stopping)
-		choose_cluster(group, deadline);
+		choose_cluster(group, deadline, delay);
 	group->is_choosing = group->is_choice_due = false;
 	pthread_cond_broadcast(&group->changed);
 }

@@ -16,6 +16,9 @@
 #define SPARE_MAX 4
 /* The most connections that a pool keeps while they await the reply to an abandoned attempt. */
 #define OWING_MAX 16
+/* The pause before a Unix socket with a full queue is dialled again. No event tells of room there.
+ */
+#define REDIAL_MS 20
 
 /* ---- lists of connections */
 
@@ -292,6 +295,10 @@ static enum err dial_node(struct node_member *node, struct member_connection *co
 
 	enum err err = channel_dial(&endpoint->address, where, node->tls, &node->expected,
 	                            &channel);
+	if (err == ERR_TIMEOUT && endpoint->address.is_unix) {
+		connection->stage = STAGE_AWAITING_ROOM;
+		return ERR_OK;
+	}
 	if (err != ERR_OK)
 		return err;
 
@@ -308,7 +315,10 @@ static enum err begin_connection(struct node_member *node, struct member_connect
 
 	struct endpoint *endpoint = endpoints_choose(&node->endpoints);
 	connection->endpoint = endpoint;
-	connection->deadline = deadline_in(node->connect_ms);
+	connection->stage = STAGE_RESOLVING;
+	int64_t now_ms = clock_ms();
+	connection->deadline = now_ms + node->connect_ms;
+	connection->delay = own_delay_begin(now_ms);
 	connection->tls_generation = node->tls ? tls_generation(node->tls) : 0;
 
 	enum err err = pool_add(&node->pool, connection);
@@ -339,6 +349,20 @@ static enum err resolve_address(struct node_member *node, struct member_connecti
 	return explain_dialing(node, &connection->endpoint->address, err);
 }
 
+static enum err redial_node(struct node_member *node, struct member_connection *connection)
+{
+	enum err err = dial_node(node, connection, &(struct resolved){ .count = 0 });
+	return explain_dialing(node, &connection->endpoint->address, err);
+}
+
+/* Returns the time, after it has extended the connection's deadline by the process's own delay. */
+static int64_t read_clock(struct member_connection *connection)
+{
+	int64_t now_ms = clock_ms();
+	connection->deadline += own_delay_note(&connection->delay, now_ms);
+	return now_ms;
+}
+
 static enum err finish_dialing(struct node_member *node, struct member_connection *connection,
                                short *events)
 {
@@ -354,6 +378,13 @@ static enum err finish_dialing(struct node_member *node, struct member_connectio
 	connection->asked_us = clock_us();
 	if (connection->endpoint->names)
 		names_prefer(connection->endpoint->names, channel_place(connection->channel));
+
+	/* A node that has answered the handshake is alive, however long its other clients made it
+	 * take. */
+	if (connection->handshake_us) {
+		int64_t now_ms = read_clock(connection);
+		connection->deadline = now_ms + node->connect_ms;
+	}
 
 	connection->stage = STAGE_GREETING;
 	snprintf(program, sizeof program, "libcraton-pkcs11 in %s", program_invocation_short_name);
@@ -415,28 +446,41 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 	return err;
 }
 
+/* Returns the time at which the connection must be polled again, even without an event. */
+static deadline_ms plan_poll(struct member_connection *connection, int64_t now_ms)
+{
+	deadline_ms until = DEADLINE_NEVER;
+	if (connection->stage == STAGE_AWAITING_ROOM)
+		until = now_ms + REDIAL_MS;
+	else if (connection->stage == STAGE_CONNECTING)
+		until = channel_dial_until(connection->channel);
+
+	if (connection->deadline < until)
+		until = connection->deadline;
+	return own_delay_plan_wait(&connection->delay, until);
+}
+
 static enum err poll_connecting(struct node_member *node, struct member_connection *connection,
                                 struct connection_poll *out)
 {
 	enum err err = ERR_OK;
 	if (connection->channel && !channel_has_socket(connection->channel))
 		err = ERR_CLOSED;
-	out->until = connection->deadline;
 
 	/* A stage that completes leads straight into the next stage. */
+	if (err == ERR_OK && connection->stage == STAGE_AWAITING_ROOM)
+		err = redial_node(node, connection);
 	if (err == ERR_OK && connection->stage == STAGE_RESOLVING)
 		err = resolve_address(node, connection, &out->events);
 	if (err == ERR_OK && connection->stage == STAGE_CONNECTING)
 		err = finish_dialing(node, connection, &out->events);
-	if (err == ERR_OK && connection->stage == STAGE_CONNECTING &&
-	    channel_dial_until(connection->channel) < out->until)
-		out->until = channel_dial_until(connection->channel);
 	if (err == ERR_OK && connection->stage == STAGE_GREETING)
 		err = receive_hello(node, connection, out);
 
-	if (err == ERR_OK && out->event == CONNECTION_SILENT &&
-	    deadline_passed(connection->deadline))
+	int64_t now_ms = read_clock(connection);
+	if (err == ERR_OK && out->event == CONNECTION_SILENT && now_ms >= connection->deadline)
 		err = ERR_TIMEOUT;
+	out->until = plan_poll(connection, now_ms);
 
 	if (err != ERR_OK || out->event != CONNECTION_SILENT)
 		endpoints_judge(&node->endpoints, connection->endpoint,
@@ -518,6 +562,20 @@ static enum err poll_ready(const struct node_member *node, struct member_connect
 	return ERR_OK;
 }
 
+/* Returns true if the connection's end does not show that the node is down. A node closes a new
+ * connection whose client takes too long to authenticate. */
+static bool is_stale(const struct member_connection *connection)
+{
+	if (connection->was_free ||
+	    (connection->channel && !channel_has_socket(connection->channel)))
+		return true;
+
+	bool is_authenticating = connection->stage == STAGE_GREETING ||
+	                         (connection->stage == STAGE_CONNECTING &&
+	                          channel_place(connection->channel));
+	return is_authenticating && connection->delay.total_ms;
+}
+
 static enum err node_poll(struct member *member, struct member_connection **at, int64_t wait_ms,
                           struct connection_poll *out)
 {
@@ -533,14 +591,14 @@ static enum err node_poll(struct member *member, struct member_connection **at, 
 
 	if (connection->channel)
 		out->fd = channel_fd(connection->channel);
-	else
+	else if (connection->stage == STAGE_RESOLVING)
 		out->fd = names_fd(connection->endpoint->names);
+	else
+		out->fd = -1;
 	if (err == ERR_OK)
 		return ERR_OK;
 
-	out->is_stale = err == ERR_CLOSED &&
-	                (connection->was_free ||
-	                 (connection->channel && !channel_has_socket(connection->channel)));
+	out->is_stale = err == ERR_CLOSED && is_stale(connection);
 	out->is_unsent = connection->stage < STAGE_SENT || channel_is_sending(connection->channel);
 	pool_return(&node->pool, connection, RELEASE_BROKEN);
 	*at = NULL;

@@ -4,6 +4,7 @@
 #pragma once
 #include "ha/connection.h"
 #include "ha/endpoints.h"
+#include "ha/own_delay.h"
 #include "common/wire/transport/call.h"
 #include <pthread.h>
 #include <stdatomic.h>
@@ -14,12 +15,20 @@
 
 /* The stages of a connection, in order. It resolves the host name, connects (including the TLS
  * handshake), and exchanges Hello with the node. Then it alternates between being ready for a
- * request and waiting for the reply to a request that was sent. */
-enum stage { STAGE_RESOLVING, STAGE_CONNECTING, STAGE_GREETING, STAGE_READY, STAGE_SENT };
+ * request and waiting for the reply to a request that was sent. A connection to a Unix socket has
+ * no name to resolve, but may have to wait for room in the socket's queue. */
+enum stage {
+	STAGE_AWAITING_ROOM,
+	STAGE_RESOLVING,
+	STAGE_CONNECTING,
+	STAGE_GREETING,
+	STAGE_READY,
+	STAGE_SENT
+};
 
 /* One connection to a node. */
 struct member_connection {
-	/* The socket and its TLS state. It is NULL while the host name is being resolved. */
+	/* The socket and its TLS state. It is NULL before STAGE_CONNECTING. */
 	struct channel *channel;
 
 	/* The node's address that this connection uses. */
@@ -61,6 +70,9 @@ struct member_connection {
 	 * with ERR_TIMEOUT. */
 	deadline_ms deadline;
 
+	/* The time that this process has lost by itself while connecting. It extends `deadline`. */
+	struct own_delay delay;
+
 	/* The links in one of the pool's lists. `place` is the address of the pointer that points
 	 * to this connection. */
 	struct member_connection *next, **place;
@@ -95,7 +107,8 @@ struct node_member {
 	/* The identity that the node's TLS certificate must show. */
 	struct identity expected;
 
-	/* The time limit for setting up a connection, including TLS and Hello. */
+	/* The time limit for connecting, including TLS. The node then has as long again for Hello.
+	 */
 	int64_t connect_ms;
 
 	struct pool pool;

@@ -8,6 +8,7 @@
  * The caller holds the group's lock for every function here, unless the comment says otherwise. */
 #pragma once
 #include "ha/membership.h"
+#include "ha/own_delay.h"
 #include "ha/wake.h"
 #include <pthread.h>
 
@@ -296,8 +297,9 @@ enum err member_welcome(struct group *group, struct member *member,
 
 /* Chooses the group's cluster by asking the members (the census), if that is due. If another call
  * is already taking the census, the function waits for it until `deadline`. In both cases the
- * group's lock is released while the function waits. The caller must have called members_hold. */
-void cluster_choice_make(struct group *group, deadline_ms deadline);
+ * group's lock is released while the function waits. The caller must have called members_hold.
+ * The thread's own delay is added to `delay`, and extends the deadline. */
+void cluster_choice_make(struct group *group, deadline_ms deadline, struct own_delay *delay);
 
 /* Returns true, and makes a census due, if `welcome` (a reply to Hello) names a cluster while the
  * group still has to choose its cluster by census. The caller must then not pass the reply to
@@ -357,8 +359,10 @@ void recovery_hurry(struct group *group, int64_t now_ms);
  * is no recovery thread, one of the waiting threads sends the probes.
  *
  * Returns false at `deadline`, when the group stops, or `wait_ms` after it became certain that no
- * member is reachable. The caller must not hold the group's lock. */
-bool recovery_wait(struct group *group, deadline_ms deadline, int64_t wait_ms);
+ * member is reachable. The thread's own delay is added to `delay`, and extends both limits. The
+ * caller must not hold the group's lock. */
+bool recovery_wait(struct group *group, deadline_ms deadline, int64_t wait_ms,
+                   struct own_delay *delay);
 
 /* Takes back `index`, after a majority has confirmed a reply with a lower one. Nothing changes if
  * two members have reported it. The caller holds the lock. */

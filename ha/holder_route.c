@@ -144,7 +144,15 @@ bool holder_route_is_wait_over(const struct call *call, int64_t now_ms)
 		if (may_hold(call, group->members[i]) && group->members[i]->missed_at_ms < since_ms)
 			return false;
 
-	return call->is_look || now_ms >= since_ms + group->settings.recovery_wait_ms;
+	int64_t waited_ms = now_ms - since_ms - call->route.own_delay_ms;
+	return call->is_look || max_of(waited_ms, 0) >= group->settings.recovery_wait_ms;
+}
+
+void holder_route_postpone(struct call *call, int64_t delay_ms)
+{
+	call->route.hedge_at_ms += delay_ms;
+	if (call->route.outage_since_ms)
+		call->route.own_delay_ms += delay_ms;
 }
 
 /* ---- replies */
@@ -200,7 +208,7 @@ void holder_route_learn(struct call *call, const struct attempt *attempt,
                         const Craton__Reply *reply, int64_t now_us)
 {
 	struct member *member = attempt->member;
-	int64_t took_us = now_us - attempt->sent_us;
+	int64_t took_us = attempt_took_us(attempt, now_us);
 	call->route.denied &= ~member->bit;
 	call->route.pending &= ~member->bit;
 

@@ -45,6 +45,9 @@ struct holder_route {
 
 	/* The time before which the call is not hedged, because its token is usually that slow. */
 	int64_t hedge_at_ms;
+
+	/* How much of the outage's time the calling thread has lost by itself. */
+	int64_t own_delay_ms;
 };
 
 /* Sets call->hint, call->unlisted and call->route for a request with a resident key. */
@@ -70,3 +73,6 @@ bool holder_route_is_beyond_holders(const struct call *call);
 
 /* Returns true if the key has an outage, and the call has waited long enough for it to end. */
 bool holder_route_is_wait_over(const struct call *call, int64_t now_ms);
+
+/* Does the part of call_postpone that concerns the search for a holder. */
+void holder_route_postpone(struct call *call, int64_t delay_ms);

@@ -7,7 +7,11 @@ uint64_t leader_route_classify(const Craton__Request *request)
 		return 0;
 
 	const Craton__Mechanism *mechanism = request_get_mechanism(request);
-	return (uint64_t)request->body_case << 32 | (mechanism ? (uint32_t)mechanism->type : 0);
+	struct attribute_list wanted = request_get_template(request, 0);
+	uint64_t is_token = attribute_list_bool(&wanted, CKA_TOKEN, false);
+	uint64_t bits = (uint16_t)attribute_list_ulong(&wanted, CKA_MODULUS_BITS, 0);
+	return is_token << 63 | bits << 47 | (uint64_t)request->body_case << 32 |
+	       (mechanism ? (uint32_t)mechanism->type : 0);
 }
 
 void leader_route_learn(struct member *member, uint64_t creation, const Craton__Reply *reply,
@@ -38,6 +42,9 @@ struct member *leader_route_pick(struct member *const *members, size_t count,
 {
 	struct picking any_index = *picking;
 	int64_t now_ms = picking->now_us / 1000;
+	int64_t creation_us[MEMBERS_MAX];
+	creation_time_expect(members, count, creation, picking->now_us, creation_us);
+	any_index.creation_us = creation_us;
 	any_index.index_min = 0;
 	struct member *best = members_pick(members, count, &any_index);
 

@@ -477,12 +477,15 @@ struct member *members_pick(struct member *const *members, size_t count,
 	unsigned best_rank = picking->rank_end;
 
 	for (size_t i = 0; i < count; i++) {
-		struct member *member = members[(i + picking->turn) % count];
+		size_t place = (i + picking->turn) % count;
+		struct member *member = members[place];
 		if (member->is_lost || picking->tried & member->bit)
 			continue;
 
 		unsigned rank = member_rank(member, picking->index_min, picking->now_us / 1000);
 		int64_t cost = member_cost(member, floor_us, picking->now_us);
+		if (picking->creation_us)
+			cost += picking->creation_us[place] * (member->outstanding + 1);
 		if (picking->preferred & member->bit)
 			cost /= PREFERENCE;
 

@@ -11,6 +11,7 @@
 #pragma once
 #include "common/base/clock.h"
 #include "common/base/err.h"
+#include "ha/creation_time.h"
 #include "ha/distance.h"
 #include "ha/resident_load.h"
 #include "ha/window.h"
@@ -72,9 +73,9 @@ struct connection_poll {
 	 * have performed it. */
 	bool is_unsent;
 
-	/* True after an error if the node had closed the connection while it lay in the pool, or if
-	 * the application has closed the socket. Such an error does not show that the member is
-	 * down. */
+	/* True after an error if the node had closed the connection while it lay in the pool or
+	 * while this process was too slow to authenticate, or if the application has closed the
+	 * socket. Such an error does not show that the member is down. */
 	bool is_stale;
 };
 
@@ -247,6 +248,9 @@ struct member {
 	/* The time at which the latency was last measured, or 0 if it never was. */
 	int64_t latency_at_ms;
 
+	/* How long the member takes to create objects. The latencies above leave that out. */
+	struct creation_time creation_times[CREATION_KINDS_MAX];
+
 	/* The requests with resident keys that are in flight, and how long they take. */
 	struct resident_load resident;
 
@@ -258,7 +262,7 @@ struct member {
 	 * (ha/distance.h). */
 	struct distance distance;
 
-	/* The kind of request (its type and mechanism, as numbered by leader_route_classify) with
+	/* The kind of request (as numbered by leader_route_classify) with
 	 * which this member, as the Raft leader, last created objects quickly. For a short time,
 	 * further requests of that kind go to this member first. */
 	uint64_t quick_creation;
@@ -410,6 +414,10 @@ struct picking {
 	/* The members, as a bit mask, that win against other members of the same rank unless they
 	 * are much busier. */
 	uint32_t preferred;
+
+	/* For a request that creates objects, the time that each member is expected to take for it,
+	 * in the order of the members. It is NULL for other requests. */
+	const int64_t *creation_us;
 };
 
 /* Returns the least busy member among those with the best rank (member_rank), or NULL if no member

@@ -16,6 +16,7 @@ struct probe {
 	struct member_connection *connection;
 	uint64_t losses;        /* the group's when it began, */
 	unsigned phase;         /* and its phase */
+	int64_t begun_ms;
 	struct connection_poll poll;
 };
 struct probes {
@@ -31,6 +32,12 @@ static bool needs_probe(const struct member *member)
 
 /* ---- one probe */
 
+/* The connection failed through the application's doing, or the member is so busy that it answers only on its other connections. The probe stays due. */
+static bool proves_nothing(const struct probe *probe, enum err err)
+{
+	return probe->poll.is_stale || (err == ERR_TIMEOUT && probe->member->heard_at_ms > probe->begun_ms);
+}
+
 static void probe_end(struct group *group, const struct probe *probe, enum err err)
 {
 	struct member *member = probe->member;
@@ -40,6 +47,8 @@ static void probe_end(struct group *group, const struct probe *probe, enum err e
 	member->loss = err;
 	if (err == ERR_OK)
 		change = member_recover(group, member);
+	else if (proves_nothing(probe, err))
+		member->probe_at_ms = 0;
 	else if (member->is_lost)
 		change = member_probe_failed(group, member, probe->losses, clock_ms());
 	else if (member->is_suspect && !group->is_stopping)
@@ -103,7 +112,7 @@ static size_t take_due(struct group *group, struct probe *due)
 		if (!needs_probe(member) || member->probe_at_ms > now_ms)
 			continue;
 		member->is_probed = true;
-		due[count++] = (struct probe){ .member = member, .losses = group->losses, .phase = members_hold(group) };
+		due[count++] = (struct probe){ .member = member, .losses = group->losses, .phase = members_hold(group), .begun_ms = now_ms };
 	}
 	pthread_mutex_unlock(&group->lock);
 	return count;
@@ -226,14 +235,18 @@ void recovery_end(struct group *group)
 /* ---- when every member is lost */
 
 /* Where there is no thread, one call probes for all calls that wait. Releases the lock during the probes. */
-static void probe_for_all(struct group *group, deadline_ms deadline)
+static void probe_for_all(struct group *group, deadline_ms *deadline, struct own_delay *delay)
 {
 	struct probes probes = { .group = group };
 	group->is_probing = true;
 	pthread_mutex_unlock(&group->lock);
 	probes_begin(&probes);
-	while (probes.count && !deadline_passed(deadline)) {
-		probes_wait(&probes, -1, deadline);
+	while (probes.count) {
+		int64_t now_ms = clock_ms();
+		*deadline += own_delay_note(delay, now_ms);
+		if (now_ms >= *deadline)
+			break;
+		probes_wait(&probes, -1, own_delay_plan_wait(delay, *deadline));
 		probes_continue(&probes);
 	}
 	for (size_t i = 0; i < probes.count; i++)
@@ -279,22 +292,27 @@ static deadline_ms end_of_wait(const struct group *group, deadline_ms deadline, 
 	return end < deadline ? end : deadline;
 }
 
-bool recovery_wait(struct group *group, deadline_ms deadline, int64_t wait_ms)
+bool recovery_wait(struct group *group, deadline_ms deadline, int64_t wait_ms, struct own_delay *delay)
 {
+	bool was_all_lost = false;
 	pthread_mutex_lock(&group->lock);
 	while (!group->is_stopping && group->lost_count == group->count) {
-		int64_t now_ms = clock_ms();
+		int64_t now_ms = clock_ms(), delay_ms = own_delay_note(delay, now_ms);
+		deadline += delay_ms;
+		if (was_all_lost) /* an earlier delay has taken nothing of wait_ms */
+			wait_ms += delay_ms;
+		was_all_lost = group->is_all_lost;
 		recovery_hurry(group, now_ms);
 		deadline_ms end = end_of_wait(group, deadline, wait_ms), due = next_hurry(group, now_ms);
 		bool is_ours = !group->has_thread && !group->is_probing;
 		if (is_ours && next_due(group) < due)
 			due = next_due(group);
 		if (is_ours && due <= now_ms)
-			probe_for_all(group, deadline);
+			probe_for_all(group, &deadline, delay);
 		else if (end <= now_ms)
 			break;
 		else
-			group_wait(group, due < end ? due : end);
+			group_wait(group, own_delay_plan_wait(delay, due < end ? due : end));
 	}
 	bool is_recovered = group->lost_count < group->count && !group->is_stopping;
 	pthread_mutex_unlock(&group->lock);

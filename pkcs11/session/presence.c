@@ -57,10 +57,12 @@ CK_RV presence_probe(struct library *library, Craton__Reply **reply)
 
 	int64_t begun_ms = clock_ms();
 	uint64_t recoveries = group_changes(library->group) / 2;
-	CK_RV rv = treat_failure_as_absence(
-		request_within(library, library->config.connect_ms + PROBE_MARGIN_MS, true, reply));
+	int64_t most_ms = library->config.connect_ms + PROBE_MARGIN_MS;
+	CK_RV rv = treat_failure_as_absence(request_within(library, most_ms, true, reply));
 	if (rv == CKR_DEVICE_REMOVED) {
-		int64_t backoff_ms = BACKOFF_FACTOR * (clock_ms() - begun_ms);
+		/* Any time beyond the limit was a pause of this process. */
+		int64_t took_ms = clock_ms() - begun_ms;
+		int64_t backoff_ms = BACKOFF_FACTOR * (took_ms < most_ms ? took_ms : most_ms);
 		atomic_store(&library->presence.recoveries, recoveries);
 		atomic_store(&library->presence.absent_until_ms, deadline_in(backoff_ms));
 	}

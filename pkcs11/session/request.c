@@ -326,15 +326,21 @@ static CK_RV request_slot_id(struct library *library, const struct request *caus
 	return rv;
 }
 
-/* Returns false if the time of `cause` runs out while another thread waits for the cluster. */
+/* Returns false if the time of `cause` runs out while another thread waits for the cluster. It
+ * waits a second at a time, so that a pause of the process costs it only one of them. */
 static bool lock_slot_id(struct library *library, const struct request *cause)
 {
-	struct timespec until;
-	if (!cause || !cause->most_ms || clock_gettime(CLOCK_REALTIME, &until) != 0)
+	if (!cause || !cause->most_ms)
 		return pthread_mutex_lock(&library->slot_lock) == 0;
 
-	until.tv_sec += (time_t)((cause->most_ms + 999) / 1000);
-	return pthread_mutex_timedlock(&library->slot_lock, &until) == 0;
+	for (int64_t left_ms = cause->most_ms; left_ms > 0; left_ms -= 1000) {
+		struct timespec until;
+		clock_gettime(CLOCK_REALTIME, &until);
+		until.tv_sec++;
+		if (pthread_mutex_timedlock(&library->slot_lock, &until) == 0)
+			return true;
+	}
+	return false;
 }
 
 /* All other requests need the slot id first. One thread requests it, and the others wait for the

@@ -106,3 +106,7 @@ void census_note_asked(struct census *census, size_t member, int64_t now_ms);
  * refused the client. */
 void census_note_reply(struct census *census, size_t member, const Craton__Reply *welcome,
                        int64_t now_ms);
+
+/* Moves the time limits of the census by `delay_ms`, during which the caller could not work on it.
+ */
+void census_postpone(struct census *census, int64_t delay_ms);

@@ -149,7 +149,7 @@ static bool was_one_good(void)
 static void check_use_of_good_member(int64_t took_us, const Craton__Reply *reply)
 {
 	int64_t most_us = current.work_us + (5 + 3 * simulation.count) * SECOND_US;
-	if (simulation.disturbed_us != current.disturbed_us || !was_one_good())
+	if (!was_one_good())
 		return;
 	if (!reply || reply->fault != CRATON__FAULT__FAULT_NONE || reply->rv != CKR_OK)
 		violation("FAILED although a member was good all the time");
@@ -215,7 +215,8 @@ static void call_once(void)
 	      reply ? fault_rule(reply->fault)->name : err_name(err));
 	check_answer(err, reply);
 	check_attempts();
-	check_time(took_us - (simulation.disturbed_us - current.disturbed_us));
+	took_us -= simulation.disturbed_us - current.disturbed_us;
+	check_time(took_us);
 	check_use_of_good_member(took_us, reply);
 	check_end_without_holder(took_us, err);
 	reply_free(reply);

@@ -14,7 +14,7 @@ static void start(void)
 
 static struct member *pick(uint64_t index_min, uint32_t tried)
 {
-	return members_pick(members, 3, &(struct picking){ index_min, tried, RANK_ANY, 0, 1000000, 0 });
+	return members_pick(members, 3, &(struct picking){ index_min, tried, RANK_ANY, 0, 1000000, 0, NULL });
 }
 
 static void pick_takes_the_least_busy(void)
@@ -64,13 +64,13 @@ static void equals_take_turns(void)
 	start();
 	busy = idle;
 	busy.bit = 2;
-	CU_ASSERT_PTR_EQUAL(members_pick(members, 2, &(struct picking){ 0, 0, RANK_ANY, 0, 1000000, 0 }), &idle);
-	CU_ASSERT_PTR_EQUAL(members_pick(members, 2, &(struct picking){ 0, 0, RANK_ANY, 1, 1000000, 0 }), &busy);
+	CU_ASSERT_PTR_EQUAL(members_pick(members, 2, &(struct picking){ 0, 0, RANK_ANY, 0, 1000000, 0, NULL }), &idle);
+	CU_ASSERT_PTR_EQUAL(members_pick(members, 2, &(struct picking){ 0, 0, RANK_ANY, 1, 1000000, 0, NULL }), &busy);
 }
 
 static void preferred_member_is_picked_while_it_is_well(void)
 {
-	struct picking picking = { 0, 0, RANK_ANY, 0, 1000000, 2 };
+	struct picking picking = { 0, 0, RANK_ANY, 0, 1000000, 2, NULL };
 	start();
 	busy.outstanding = 1;
 	busy.outstanding_since_us = 1000000;
@@ -120,7 +120,7 @@ static void one_not_asked_for_a_while_is_not_taken_for_the_fastest(void)
 	idle.latency_us = 5000;
 	unsigned taken = 0;
 	for (int i = 0; i < 20; i++) {
-		struct member *member = members_pick(members, 2, &(struct picking){ 0, 0, RANK_ANY, 0, later, 0 });
+		struct member *member = members_pick(members, 2, &(struct picking){ 0, 0, RANK_ANY, 0, later, 0, NULL });
 		member->outstanding++;
 		member->outstanding_since_us += later;
 		taken += member == &idle;
@@ -136,7 +136,7 @@ static void a_long_operation_moves_the_rest_elsewhere(void)
 	idle.outstanding = 1;
 	idle.outstanding_since_us = 1000000 - 300000; /* for 0.3 s already, and nobody knows how long still */
 	for (int i = 0; i < 20; i++) {
-		struct member *member = members_pick(members, 2, &(struct picking){ 0, 0, RANK_ANY, (unsigned)i, 1000000, 0 });
+		struct member *member = members_pick(members, 2, &(struct picking){ 0, 0, RANK_ANY, (unsigned)i, 1000000, 0, NULL });
 		CU_ASSERT_PTR_EQUAL(member, &busy);
 		member->outstanding++;
 		member->outstanding_since_us += 1000000;
@@ -169,8 +169,8 @@ static void of_a_lesser_rank_none_is_taken_if_it_is_not_to_be(void)
 {
 	start();
 	idle.duty = CRATON__DUTY__DUTY_STANDBY;
-	CU_ASSERT_PTR_NULL(members_pick(members, 3, &(struct picking){ 0, 6, RANKS_PER_DUTY, 0, 1000000, 0 }));
-	CU_ASSERT_PTR_EQUAL(members_pick(members, 3, &(struct picking){ 0, 6, RANK_ANY, 0, 1000000, 0 }), &idle);
+	CU_ASSERT_PTR_NULL(members_pick(members, 3, &(struct picking){ 0, 6, RANKS_PER_DUTY, 0, 1000000, 0, NULL }));
+	CU_ASSERT_PTR_EQUAL(members_pick(members, 3, &(struct picking){ 0, 6, RANK_ANY, 0, 1000000, 0, NULL }), &idle);
 }
 
 /* Members whose tokens do one operation at a time, in 5 ms; threads that ask one thing after the other. */
@@ -194,7 +194,7 @@ static unsigned operations_in_10_s(size_t count, size_t threads, const int64_t *
 				member_measured(call[t].member, now - call[t].begun, now);
 				done++;
 			}
-			struct member *member = members_pick(list, count, &(struct picking){ 0, 0, RANK_ANY, turn++, now, 0 });
+			struct member *member = members_pick(list, count, &(struct picking){ 0, 0, RANK_ANY, turn++, now, 0, NULL });
 			size_t i = (size_t)__builtin_ctz(member->bit);
 			free_at[i] = (free_at[i] > now ? free_at[i] : now) + takes_us[i];
 			call[t].member = member;
