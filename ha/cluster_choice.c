@@ -39,7 +39,10 @@ static int64_t read_clock(struct cluster_choice *choice)
 {
 	int64_t now_ms = clock_ms();
 	int64_t delay_ms = own_delay_note(choice->delay, now_ms);
-	census_postpone(&choice->census, delay_ms);
+	if (!delay_ms)
+		return now_ms;
+
+	census_postpone(&choice->census, delay_ms, now_ms);
 	for (size_t i = 0; i < choice->census.count; i++)
 		choice->attempts[i].asked_ms += delay_ms;
 	return now_ms;

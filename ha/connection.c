@@ -16,8 +16,8 @@
 #define SPARE_MAX 4
 /* The most connections that a pool keeps while they await the reply to an abandoned attempt. */
 #define OWING_MAX 16
-/* The pause before a Unix socket with a full queue is dialled again. No event tells of room there.
- */
+/* The pause before a Unix socket with a full queue is dialled again. The kernel offers no event
+ * that says when the queue has room. */
 #define REDIAL_MS 20
 
 /* ---- lists of connections */

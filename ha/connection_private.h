@@ -107,8 +107,7 @@ struct node_member {
 	/* The identity that the node's TLS certificate must show. */
 	struct identity expected;
 
-	/* The time limit for connecting, including TLS. The node then has as long again for Hello.
-	 */
+	/* The time limit for connecting. After a TLS handshake, Hello gets the same time again. */
 	int64_t connect_ms;
 
 	struct pool pool;

@@ -1,6 +1,6 @@
 /* Measures the time that a thread loses by itself: a debugger has stopped it, its machine is
  * paused, or the scheduler runs other processes. A timeout must not count that time against a
- * member, so whoever has a timeout extends it by the delay.
+ * member, so each timeout is extended by the delay.
  *
  * The thread plans each wait, and so knows when it should run again. If it next reads the clock
  * much later, the difference is its own delay. Long waits are cut into slices, because a pause that
