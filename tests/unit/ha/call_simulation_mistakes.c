@@ -12,7 +12,8 @@ enum {
 	FREES_TOO_SOON,
 	ASKS_DROPPED,
 	TRUSTS_HOLDERS,
-	IGNORES_OUTAGE
+	IGNORES_OUTAGE,
+	COUNTS_OWN_DELAY
 };
 const char *const mistake_names[] = {
 	[SENDS_ONCE_AGAIN] = "sends-once-again",
@@ -26,6 +27,7 @@ const char *const mistake_names[] = {
 	[ASKS_DROPPED] = "asks-dropped-member",
 	[TRUSTS_HOLDERS] = "asks-only-listed-holders",
 	[IGNORES_OUTAGE] = "ignores-outage-of-key",
+	[COUNTS_OWN_DELAY] = "counts-own-delay",
 	NULL,
 };
 int mistake = -1;
@@ -44,6 +46,8 @@ struct member_change __real_call_abandon(struct call *call, struct attempt *atte
                                          int64_t now_us);
 struct member_change __wrap_call_abandon(struct call *call, struct attempt *attempt,
                                          int64_t now_us);
+void __real_call_postpone(struct call *call, int64_t delay_ms);
+void __wrap_call_postpone(struct call *call, int64_t delay_ms);
 
 struct call_step __wrap_call_next(struct call *call, int64_t now_us)
 {
@@ -93,4 +97,10 @@ struct member_change __wrap_call_abandon(struct call *call, struct attempt *atte
 	struct member_change change = __real_call_abandon(call, attempt, now_us);
 	member->outstanding += mistake == FORGETS_ATTEMPT;
 	return change;
+}
+
+void __wrap_call_postpone(struct call *call, int64_t delay_ms)
+{
+	if (mistake != COUNTS_OWN_DELAY)
+		__real_call_postpone(call, delay_ms);
 }

@@ -1,6 +1,6 @@
 unit_programs += { 'ha': { 'needs': [declare_dependency(link_with: fake_node_lib), ha_dep, stepped_clock_dep], 'files': [
-  'brief', 'call', 'changing_group', 'cluster_choice', 'connection', 'distance', 'endpoints', 'era', 'group', 'hedge', 'holder_route', 'leader_route', 'member', 'membership',
-  'multipart', 'mutations', 'recovery', 'request', 'storm', 'table', 'window',
+  'brief', 'call', 'changing_group', 'cluster_choice', 'connecting', 'connection', 'creation_time', 'distance', 'endpoints', 'era', 'group', 'hedge', 'holder_route', 'leader_route', 'member', 'membership',
+  'multipart', 'mutations', 'own_delay', 'recovery', 'request', 'storm', 'table', 'window',
 ] } }
 unit_programs += { 'ha-real-clock': { 'needs': [declare_dependency(link_with: fake_node_lib), ha_dep, certificates_support_dep], 'files': [
   'inheritance', 'wake',
@@ -23,7 +23,8 @@ test('ha: objects', executable('test-ha-objects', 'objects.c', '../../../ha/cach
 
 # Every kind of request, through whatever can go wrong; a seed that fails is named, and fails again.
 call_simulation_wraps = []
-foreach function : ['clock_gettime', 'poll', '__poll_chk', 'group_wait', 'call_next', 'call_take', 'call_heartbeat', 'call_lost', 'call_abandon']
+foreach function : ['clock_gettime', 'poll', '__poll_chk', 'group_wait', 'call_next', 'call_take', 'call_heartbeat', 'call_lost', 'call_abandon',
+  'call_postpone']
   call_simulation_wraps += '-Wl,--wrap=' + function
 endforeach
 call_simulation = executable('test-ha-call_simulation', 'call_simulation.c', 'call_simulation_clock.c', 'call_simulation_cluster.c',

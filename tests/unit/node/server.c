@@ -203,6 +203,51 @@ static void silent_connections_take_no_place_from_clients(void)
 	doors_close();
 }
 
+/* Opens `count` connections, each of which sends one byte of a frame. */
+static void begin_handshakes(int *fds, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		uint64_t before = counted(COUNTER_CONNECTIONS);
+		fds[i] = raw();
+		CU_ASSERT_EQUAL(send(fds[i], "", 1, MSG_NOSIGNAL), 1);
+		comes_to(COUNTER_CONNECTIONS, before + 1);
+	}
+}
+
+static void handshakes_under_way_have_a_larger_limit_than_silent_connections(void)
+{
+	enum { LIMIT = 160, BEYOND = 10 };
+	int fds[LIMIT + BEYOND];
+	doors_open(0, LIMIT);
+	begin_handshakes(fds, LIMIT);
+	CU_ASSERT_EQUAL(counted(COUNTER_CONNECTIONS_DROPPED), 0);
+
+	begin_handshakes(fds + LIMIT, BEYOND);
+	for (size_t i = 0; i < BEYOND; i++)
+		hung_up(fds[i]);
+	for (size_t i = BEYOND; i < LIMIT + BEYOND; i++) {
+		CU_ASSERT_FALSE(has_hung_up(fds[i]));
+		close(fds[i]);
+	}
+	doors_close();
+}
+
+static void silent_connections_do_not_evict_a_handshake_under_way(void)
+{
+	int under_way, silent[200];
+	doors_open(0, 0);
+	begin_handshakes(&under_way, 1);
+	for (size_t i = 0; i < 200; i++)
+		silent[i] = raw();
+	comes_to(COUNTER_CONNECTIONS_DROPPED, 200 - 128);
+	CU_ASSERT_FALSE(has_hung_up(under_way));
+
+	close(under_way);
+	for (size_t i = 0; i < 200; i++)
+		close(silent[i]);
+	doors_close();
+}
+
 /* Descriptors are given from the lowest number on: there is room for one more, which is the client's own. */
 static struct rlimit room_for_one(void)
 {
@@ -300,5 +345,6 @@ TESTS_WITH("node server", NULL, the_end, SAY(who_says_nothing_is_dropped_in_time
       SAY(hello_comes_first), SAY(applications_that_know_a_later_era_are_refused_and_that_is_logged_once),
       SAY(beyond_the_limit_the_idle_give_way), SAY(but_not_for_strangers),
       SAY(silent_connections_take_no_place_from_clients),
+      SAY(handshakes_under_way_have_a_larger_limit_than_silent_connections), SAY(silent_connections_do_not_evict_a_handshake_under_way),
       SAY(without_descriptors_clients_wait_until_there_are_some_again), SAY(many_come_and_go_at_once),
       SAY(certificates_say_who_may_come), SAY(only_an_admin_certificate_administers))

@@ -1,7 +1,7 @@
 pkcs11_support = static_library('pkcs11-support', 'lost_kinds.c', 'module.c', 'parts_shared.c', '../../support/inventory.c', '../../support/toy_parts.c', '../../support/toy_token.c', '../../support/toy_objects.c',
   '../../support/toy_crypt.c', '../../support/toy_keys.c', link_with: fake_node_lib, include_directories: top, dependencies: [pkcs11_dep, cunit, threads])
 unit_programs += { 'pkcs11': { 'needs': [declare_dependency(link_with: pkcs11_support), pkcs11_dep, stepped_clock_dep], 'files': [
-  'arguments', 'beside', 'cipher', 'digest', 'door', 'dual', 'events', 'failover', 'failure', 'finalize', 'fitness', 'general', 'initialize',
+  'arguments', 'beside', 'cancel', 'cipher', 'digest', 'door', 'dual', 'events', 'failover', 'failure', 'finalize', 'fitness', 'general', 'initialize',
   'interfaces', 'long', 'lost', 'lost_calls', 'messages', 'next_start', 'objects', 'once', 'parts', 'parts_cipher', 'replaced', 'seed', 'sessions', 'sign',
   'several_slots', 'state', 'total_loss', 'unlike', 'version_3_2', 'wary', 'wrap',
 ] } }
