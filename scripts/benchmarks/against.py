@@ -33,6 +33,9 @@ def compare(ours, theirs, rounds):
     for layers in (ours, theirs):
         layers.environment("three")
         tls.make_key(layers, "one")
+        tls.make_key(layers, "three-tls")
     os.sync()
-    rows = [measure_row("a new process signs, TLS", tables.duration, lambda layers: tls.measure_start(layers, "one-tls"))]
+    rows = [measure_row("a new process signs, TLS", tables.duration, lambda layers: tls.measure_start(layers, "one-tls")),
+            measure_row("a new process signs, TLS, three nodes: processor time of all", tables.duration,
+                        lambda layers: tls.measure_start_processor(layers, "three-tls"))]
     return tables.table(["p50, or the rate of many threads", "this build", "the other", "ratio"], rows + [measure_task(*row) for row in ROWS])

@@ -1,13 +1,16 @@
 """The cost of TLS: for a call on an open connection, and for a new process."""
 import os
+import resource
 import statistics
 import subprocess
 import time
 
 import tables
+from layers import processor_us
 from speed import LATENCY, SECONDS
 
 STARTS = 10
+PROCESSOR_STARTS = 100    # the kernel counts the time of a node in ticks of 10 ms
 
 
 def measure_call(layers, what):
@@ -43,6 +46,20 @@ def make_key(layers, layer):
 
 def measure_start(layers, layer):
     return statistics.median(run_tool(layers, layer, "--sign", "--mechanism", "ECDSA", "--id", "01") for _ in range(STARTS))
+
+
+def measure_start_processor(layers, layer):
+    """Returns the microseconds of processor time that one new process costs, in itself and in the nodes."""
+    pids = layers.pids(layer)
+
+    def read_us():
+        children = resource.getrusage(resource.RUSAGE_CHILDREN)
+        return (children.ru_utime + children.ru_stime) * 1e6 + processor_us(pids)[0]
+
+    before_us = read_us()
+    for _ in range(PROCESSOR_STARTS):
+        run_tool(layers, layer, "--sign", "--mechanism", "ECDSA", "--id", "01")
+    return (read_us() - before_us) / PROCESSOR_STARTS
 
 
 def start(layers, rounds):
