@@ -24,6 +24,9 @@ fault_client = executable('fault-client', 'client.c', 'client_board.c', 'client_
 # A client without a PIN that takes as much as it gets.
 fault_greedy = executable('fault-greedy', 'greedy.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [p11kit_header, crypto, threads, cc.find_library('dl')])
+# Applications that start in a burst, are paused, or cancel their threads.
+fault_application = executable('fault-application', 'application.c', link_with: bench_module_lib, include_directories: top,
+  dependencies: [base_dep, p11kit_header, threads, cc.find_library('dl')])
 test('fault: history', executable('test-fault-history', 'history_test.c', 'history.c', 'client_board.c', '../conformance/names.c',
   include_directories: top, dependencies: [p11kit_header, cunit]), suite: ['soak', 'fault'])
 # Real clusters under load, and what is done to them (run). They take long and wait mostly, at this pace: so they begin first, and the
@@ -35,6 +38,8 @@ fault_kinds = ['token-hang', 'token-stuck', 'token-error', 'token-removed', 'tok
   'partition-clients', 'loss', 'half-open', 'half-open-clients', 'reset', 'delay', 'stall', 'drip', 'cut', 'kill', 'kill-leader', 'kill-majority',
   'kill-all', 'kill-leaders', 'rolling-restart', 'stop', 'stop-leader', 'snapshot-restart', 'kill-client', 'clock', 'clock-stopped', 'certificate-expiry',
   'member-added', 'member-removed', 'member-replaced', 'member-moved', 'power-one', 'power-all', 'greedy-client']
+fault_application_kinds = ['start-burst', 'start-burst-kill', 'pause-client', 'cancel-threads', 'slow-generator']
+fault_kinds += fault_application_kinds
 fault_witness_kinds = fault_kinds + ['witness-ahead']
 fault_resident_kinds = ['resident-key-lost', 'resident-key-replaced', 'resident-destroy', 'resident-init-token', 'resident-slot-remove']
 fault_second_kinds = ['second-token-hang', 'second-token-crash', 'second-token-error', 'second-token-removed', 'second-token-slow']
@@ -49,6 +54,7 @@ fault_runs = {
   'all disks full': [['integration'], 0, 20261226, ['disk-full-all'], []],
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
   'greedy client': [['integration'], 0, 20261227, ['greedy-client'], []],
+  'applications': [['integration'], 0, 20270103, fault_application_kinds, []],
   'resident keys in own tokens': [['resident', 'integration'], 0, 1, fault_resident_kinds + ['kill-leader', 'token-restart', 'member-removed'],
     ['--resident', 'own']],
   'resident keys in second tokens': [['resident', 'integration'], 0, 2, fault_second_kinds + ['resident-key-replaced', 'kill-all', 'member-replaced'],
@@ -63,11 +69,11 @@ fault_runs = {
   'power mix': [['soak'], 90, 20261225, ['power-one', 'power-all', 'kill', 'kill-all'], []],
   'cut off, refuse and linearizable': [['soak'], 90, 20261123, fault_cutting, ['--minority', 'refuse', '--reads', 'linearizable']],
 }
-# The greedy client loads the nodes fully, and its run keeps the default timeouts. So no other test may take their processors.
+# The greedy client and a burst of starts load the nodes fully, and their runs keep the default timeouts. So no other test may take their processors.
 foreach name, run : fault_runs
-  test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800, is_parallel: name != 'greedy client',
+  test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800, is_parallel: name not in ['greedy client', 'applications'],
     args: ['--seconds', run[1].to_string(), '--seed', run[2].to_string(), '--only', ','.join(run[3]), '--each', '--complete', '--pace-us', '100000'] + run[4],
-    depends: [fault_relay, fault_client, fault_greedy, fault_token, fault_disk, fault_power, craton, cratond, craton_pkcs11],
+    depends: [fault_relay, fault_client, fault_greedy, fault_application, fault_token, fault_disk, fault_power, craton, cratond, craton_pkcs11],
     env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 # What judges the histories (check) and tells of them (report).
