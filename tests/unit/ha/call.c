@@ -259,6 +259,21 @@ static void member_heard_on_another_connection_is_not_lost_by_a_timeout(void)
 	}
 }
 
+/* On a fast network, the previous reply often arrives in the millisecond of the next request. */
+static void reply_before_the_request_does_not_excuse_a_timeout(void)
+{
+	for (int64_t later_ms = 0; later_ms < 2; later_ms++) {
+		start(2);
+		begin(a_read());
+		struct attempt *attempt = sends_to(&members[0], CONNECTION_FRESH);
+		members[0].heard_at_ms = now_ms + later_ms;
+		now_ms += 2000;
+		call_lost(&one, attempt, ERR_TIMEOUT, &(struct connection_poll){ 0 }, now_ms);
+		CHECK_EQUAL(members[0].is_lost, !later_ms);
+		finish();
+	}
+}
+
 /* ---- until when */
 
 static void long_work_that_fails_leaves_the_whole_time_once(void)
@@ -517,6 +532,20 @@ static void member_whose_token_is_unable_is_asked_once(void)
 	replies(sends_to(&members[1], CONNECTION_FRESH), CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT_EQUAL(next().action, CALL_END);
 	CU_ASSERT_EQUAL(one.reply->fault, CRATON__FAULT__FAULT_NONE);
+	finish();
+}
+
+static void outdated_member_gets_a_read_as_soon_as_the_current_one_has_failed(void)
+{
+	start(2);
+	members[0].release = MEMBER_CURRENT;
+	members[1].release = MEMBER_OUTDATED;
+	members[1].release_check_at_ms = DEADLINE_NEVER;
+	begin(a_read());
+	one.demand.level = DEMAND_PREFERRED;
+
+	replies(sends_to(&members[0], CONNECTION_FRESH), CRATON__FAULT__FAULT_NOT_SERVING);
+	sends_to(&members[1], CONNECTION_FRESH);
 	finish();
 }
 
@@ -801,4 +830,6 @@ TESTS("ha call", SAY(era_above_the_index_of_its_member_is_not_adopted),
       SAY(member_is_given_up_after_connecting_only_for_what_is_new),
       SAY(lost_member_that_is_due_replaces_one_that_failed_where_there_is_no_thread),
       SAY(stale_connection_is_no_probe_of_a_lost_member),
-      SAY(member_of_an_earlier_era_or_with_another_cluster_id_is_refused))
+      SAY(member_of_an_earlier_era_or_with_another_cluster_id_is_refused),
+      SAY(reply_before_the_request_does_not_excuse_a_timeout),
+      SAY(outdated_member_gets_a_read_as_soon_as_the_current_one_has_failed))

@@ -372,6 +372,20 @@ static void recovery_wait_counts_from_the_beginning_of_each_outage(void)
 	CHECK_EQUAL(time_failure(), 30);
 }
 
+static void outage_begins_again_after_a_pause_longer_than_the_recovery_wait(void)
+{
+	start("");
+	group.count = 1; /* the first reply of a call shows the outage */
+	group.settings.recovery_wait_ms = group.settings.outage_ms = 30000;
+	CHECK_EQUAL(time_failure(), 30);
+
+	const int64_t reply_ms = 1;
+	now_ms = hint.outage_seen_ms + 30000 - reply_ms;
+	CHECK_EQUAL(time_failure(), 0);
+	now_ms = hint.outage_seen_ms + 30001 - reply_ms;
+	CHECK_EQUAL(time_failure(), 30);
+}
+
 static void member_that_names_itself_is_awaited_until_the_deadline(void)
 {
 	start("a");
@@ -565,4 +579,5 @@ TESTS("holder_route", SAY(calls_are_shared_by_the_holders_alone),
       SAY(refusal_waits_for_a_holder_that_will_serve_soon),
       SAY(redirect_in_a_multipart_operation_counts_as_the_loss_of_its_member),
       SAY(three_slow_tokens_are_kept_busy_without_hedges),
-      SAY(versions_of_a_resident_key_share_one_hint))
+      SAY(versions_of_a_resident_key_share_one_hint),
+      SAY(outage_begins_again_after_a_pause_longer_than_the_recovery_wait))

@@ -191,10 +191,28 @@ static void member_with_very_many_processors_gets_no_limit(void)
 	expect_no_limit(0);
 }
 
+static bool takes_seat(unsigned count, unsigned score, int64_t age_us)
+{
+	int64_t now_us = clock_us();
+	struct member member = { .pace = { count, score, now_us - age_us + WINDOW_PACE_US } };
+	struct group own = { .members = { &member }, .count = 1 };
+	return window_enter(&own, &now_us).until_us != 0;
+}
+
+static void limit_applies_up_to_each_of_its_bounds(void)
+{
+	unsigned most = WINDOW_SEATS_MAX / WINDOW_SEATS_EACH;
+	CU_ASSERT_TRUE(takes_seat(most, WINDOW_SCORE_MIN, WINDOW_PACE_US - 1));
+	CU_ASSERT_FALSE(takes_seat(most + 1, WINDOW_SCORE_MIN, 0));
+	CU_ASSERT_FALSE(takes_seat(most, WINDOW_SCORE_MIN - 1, 0));
+	CU_ASSERT_FALSE(takes_seat(most, WINDOW_SCORE_MIN, WINDOW_PACE_US));
+}
+
 TESTS("ha: window", SAY(threads_beyond_a_crowd_wait_and_go_on_when_calls_end),
       SAY(silent_calls_lose_their_seats), SAY(waiting_calls_end_when_the_group_stops),
       SAY(oldest_waiter_gets_a_seat_after_a_turn_of_calls), SAY(thread_does_not_wait_after_a_pause),
       SAY(thread_does_not_wait_in_a_short_series),
       SAY(member_whose_requests_begin_to_sleep_gets_no_limit),
       SAY(member_that_has_stopped_reporting_gets_no_limit), SAY(one_remote_member_lifts_the_limit),
-      SAY(member_with_very_many_processors_gets_no_limit))
+      SAY(member_with_very_many_processors_gets_no_limit),
+      SAY(limit_applies_up_to_each_of_its_bounds))
