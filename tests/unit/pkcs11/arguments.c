@@ -289,8 +289,32 @@ static void objects_that_are_none_are_said_so(void)
 	module_stop();
 }
 
+static void missing_template_is_reported_before_a_wrong_key(void)
+{
+	CK_SESSION_HANDLE s = module_start();
+	EXPECT(C_DeriveKey(s, &cbc, NOBODY, NULL, 1, &object), CKR_ARGUMENTS_BAD);
+	EXPECT(C_UnwrapKey(s, &cbc, NOBODY, bytes, 4, NULL, 1, &object), CKR_ARGUMENTS_BAD);
+	EXPECT(C_EncapsulateKey(s, &cbc, NOBODY, NULL, 1, bytes, &size, &object), CKR_ARGUMENTS_BAD);
+	EXPECT(C_DecapsulateKey(s, &cbc, NOBODY, NULL, 1, bytes, 4, &object), CKR_ARGUMENTS_BAD);
+	module_stop();
+}
+
+static void key_functions_need_their_input_and_a_place_for_the_handle(void)
+{
+	CK_SESSION_HANDLE s = module_start();
+	EXPECT(C_DeriveKey(s, &cbc, NOBODY, NULL, 0, NULL), CKR_ARGUMENTS_BAD);
+	EXPECT(C_UnwrapKey(s, &cbc, NOBODY, bytes, 4, NULL, 0, NULL), CKR_ARGUMENTS_BAD);
+	EXPECT(C_EncapsulateKey(s, &cbc, NOBODY, NULL, 0, bytes, &size, NULL), CKR_ARGUMENTS_BAD);
+	EXPECT(C_DecapsulateKey(s, &cbc, NOBODY, NULL, 0, bytes, 4, NULL), CKR_ARGUMENTS_BAD);
+	EXPECT(C_DecapsulateKey(s, &cbc, NOBODY, NULL, 0, NULL, 4, &object), CKR_ARGUMENTS_BAD);
+	EXPECT(C_DecapsulateKey(s, &cbc, NOBODY, NULL, 0, bytes, ABSURD, &object), CKR_ARGUMENTS_BAD);
+	module_stop();
+}
+
 TESTS_WITH("pkcs11 arguments", get_list, NULL, SAY(every_function_is_in_the_list), SAY(nothing_is_done_before_initialization),
 	SAY(no_session_and_no_slot_that_is_none_is_accepted), SAY(null_pointers_are_bad_arguments),
 	SAY(lengths_without_bytes_and_absurd_lengths_are_bad_arguments), SAY(results_without_a_place_are_bad_arguments),
 	SAY(templates_that_lie_are_refused), SAY(mechanism_parameters_that_lie_are_refused),
-	SAY(objects_that_are_none_are_said_so))
+	SAY(objects_that_are_none_are_said_so),
+	SAY(missing_template_is_reported_before_a_wrong_key),
+	SAY(key_functions_need_their_input_and_a_place_for_the_handle))

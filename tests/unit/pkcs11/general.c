@@ -1,3 +1,4 @@
+#include "common/wire/product.h"
 #include "tests/unit/pkcs11/module.h"
 #include "tests/support/inventory.h"
 #include "tests/support/syslog.h"
@@ -227,8 +228,39 @@ static void parallel_functions_answer_whatever_the_arguments(void)
 	EXPECT(C_CancelFunction(77), CKR_FUNCTION_NOT_PARALLEL);
 }
 
+static void expect_padded(const CK_UTF8CHAR *field, size_t size, const char *text)
+{
+	char actual[80], expected[80];
+	snprintf(actual, sizeof actual, "%.*s", (int)size, (const char *)field);
+	snprintf(expected, sizeof expected, "%-*s", (int)size, text);
+	CU_ASSERT_STRING_EQUAL(actual, expected);
+}
+#define EXPECT_PADDED(field, text) expect_padded(field, sizeof(field), text)
+
+static void texts_of_library_slot_and_token_are_padded_with_blanks(void)
+{
+	CK_INFO library;
+	CK_SLOT_INFO slot;
+	CK_TOKEN_INFO token;
+	module_start();
+	EXPECT(C_GetInfo(&library), CKR_OK);
+	EXPECT(C_GetSlotInfo(SLOT, &slot), CKR_OK);
+	EXPECT(C_GetTokenInfo(SLOT, &token), CKR_OK);
+
+	EXPECT_PADDED(library.manufacturerID, PRODUCT_MANUFACTURER);
+	EXPECT_PADDED(slot.manufacturerID, PRODUCT_MANUFACTURER);
+	EXPECT_PADDED(slot.slotDescription, PRODUCT_SLOT);
+	EXPECT_PADDED(token.manufacturerID, PRODUCT_MANUFACTURER);
+	EXPECT_PADDED(token.model, PRODUCT_NAME);
+	EXPECT_PADDED(token.label, "toy");
+	EXPECT_PADDED(token.serialNumber, "0001");
+	EXPECT_PADDED(token.utcTime, "");
+	module_stop();
+}
+
 TESTS("pkcs11 general", SAY(nothing_works_before_initialization_or_after_the_end), SAY(arguments_are_all_or_none),
 	SAY(without_settings_it_does_not_start_and_says_why), SAY(syslog_is_told_why_it_does_not_start_unless_the_settings_forbid_it),
 	SAY(no_node_is_needed_to_start_nor_to_show_the_slot),
 	SAY(fifteen_rounds_leave_nothing_behind), SAY(of_many_threads_that_initialize_one_does), SAY(a_forked_child_starts_afresh_and_its_parent_goes_on),
-	SAY(a_process_may_end_without_a_word), SAY(parallel_functions_answer_whatever_the_arguments))
+	SAY(a_process_may_end_without_a_word), SAY(parallel_functions_answer_whatever_the_arguments),
+	SAY(texts_of_library_slot_and_token_are_padded_with_blanks))

@@ -2,8 +2,8 @@ pkcs11_support = static_library('pkcs11-support', 'lost_kinds.c', 'module.c', 'p
   '../../support/toy_crypt.c', '../../support/toy_keys.c', link_with: fake_node_lib, include_directories: top, dependencies: [pkcs11_dep, cunit, threads])
 unit_programs += { 'pkcs11': { 'needs': [declare_dependency(link_with: pkcs11_support), pkcs11_dep, stepped_clock_dep], 'files': [
   'arguments', 'beside', 'cancel', 'cipher', 'digest', 'door', 'dual', 'events', 'failover', 'failure', 'finalize', 'fitness', 'general', 'initialize',
-  'interfaces', 'long', 'lost', 'lost_calls', 'messages', 'next_start', 'objects', 'once', 'parts', 'parts_cipher', 'replaced', 'seed', 'sessions', 'sign',
-  'several_slots', 'state', 'total_loss', 'unlike', 'version_3_2', 'wary', 'wrap',
+  'interfaces', 'limits', 'long', 'lost', 'lost_calls', 'messages', 'next_start', 'objects', 'once', 'parts', 'parts_cipher', 'replaced', 'seed', 'sessions', 'sign',
+  'several_slots', 'state', 'total_loss', 'unlike', 'vendor', 'version_3_2', 'wary', 'wrap', 'wrong_length',
 ] } }
 # Each links one part of pkcs11/ whole, without the parts that come before it: a call upward does not link.
 test('pkcs11: text', executable('test-pkcs11-text', 'text.c', include_directories: top, link_whole: pkcs11_session_lib,

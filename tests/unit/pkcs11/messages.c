@@ -276,7 +276,45 @@ static void the_mechanism_list_says_what_does_messages(void)
 	module_stop();
 }
 
+static void counter_iv_without_fixed_bits_is_the_number_of_the_message(void)
+{
+	CK_OBJECT_HANDLE key;
+	CK_SESSION_HANDLE s = start(&key);
+	prepare(CKG_GENERATE_COUNTER, 0);
+	for (CK_BYTE i = 0; i < 3; i++) {
+		CK_BYTE expected[sizeof iv] = { [sizeof iv - 1] = i };
+		EXPECT(encrypt(s, cipher, &(CK_ULONG){ sizeof cipher }), CKR_OK);
+		CHECK_EQUAL(memcmp(iv, expected, sizeof iv), 0);
+	}
+	module_stop();
+}
+
+static void bad_argument_ends_the_message_and_not_the_process(void)
+{
+	CK_OBJECT_HANDLE key, mac;
+	CK_SESSION_HANDLE s = start(&key);
+	CK_ULONG size = sizeof cipher;
+	prepare(CKG_NO_GENERATE, 0);
+	EXPECT(C_EncryptMessageBegin(s, &gcm, sizeof gcm, NULL, 4), CKR_ARGUMENTS_BAD);
+	EXPECT(C_EncryptMessageBegin(s, &gcm, sizeof gcm, NULL, 0), CKR_OK);
+	EXPECT(C_EncryptMessageNext(s, &gcm, sizeof gcm, NULL, 4, cipher, &size, 0), CKR_ARGUMENTS_BAD);
+	EXPECT(C_EncryptMessageNext(s, &gcm, sizeof gcm, plain, 4, cipher, &size, 0), CKR_OPERATION_NOT_INITIALIZED);
+	EXPECT(encrypt(s, cipher, &size), CKR_OK);
+
+	EXPECT(C_GenerateKey(s, &(CK_MECHANISM){ CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 }, NULL, 0, &mac), CKR_OK);
+	EXPECT(C_MessageVerifyInit(s, &hmac, mac), CKR_OK);
+	EXPECT(C_VerifyMessage(s, NULL, 0, NULL, 4, cipher, 32), CKR_ARGUMENTS_BAD);
+	EXPECT(C_VerifyMessage(s, NULL, 0, plain, 4, NULL, 32), CKR_ARGUMENTS_BAD);
+	EXPECT(C_VerifyMessageBegin(s, NULL, 0), CKR_OK);
+	EXPECT(C_VerifyMessageNext(s, NULL, 0, plain, 4, NULL, 32), CKR_ARGUMENTS_BAD);
+	EXPECT(C_VerifyMessageNext(s, NULL, 0, plain, 4, NULL, 0), CKR_OPERATION_NOT_INITIALIZED);
+	EXPECT(C_VerifyMessage(s, NULL, 0, plain, 4, cipher, 32), CKR_SIGNATURE_INVALID);
+	module_stop();
+}
+
 TESTS("pkcs11 messages", SAY(the_tag_is_apart_and_what_was_changed_is_not_opened), SAY(counters_count_in_the_bits_that_are_not_fixed),
 	SAY(a_counter_goes_over_the_first_iv), SAY(random_ivs_come_from_a_member_and_differ), SAY(lengths_are_known_and_cost_no_iv),
 	SAY(in_parts_is_the_same_as_at_once), SAY(an_empty_message_has_a_tag), SAY(an_iv_that_the_token_makes_is_the_messages), SAY(many_messages_are_signed_and_verified),
-	SAY(what_makes_no_sense_is_refused), SAY(the_mechanism_list_says_what_does_messages))
+	SAY(what_makes_no_sense_is_refused), SAY(the_mechanism_list_says_what_does_messages),
+	SAY(counter_iv_without_fixed_bits_is_the_number_of_the_message),
+	SAY(bad_argument_ends_the_message_and_not_the_process))

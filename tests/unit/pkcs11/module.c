@@ -36,9 +36,17 @@ static const char *socket_path(size_t n)
 	return path;
 }
 
+static void answer_request(void *toy, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+{
+	toy_answer(toy, call, request, reply);
+	fake_answer *amend_reply = module.amend_reply;
+	if (amend_reply)
+		amend_reply(toy, call, request, reply);
+}
+
 void node_start_as(size_t n, const char *name)
 {
-	module.nodes[n] = fake_node_start(name, socket_path(n), toy_answer, &module.toy);
+	module.nodes[n] = fake_node_start(name, socket_path(n), answer_request, &module.toy);
 }
 
 void node_start(size_t n)

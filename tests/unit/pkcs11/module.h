@@ -18,6 +18,7 @@ struct module {
 	struct fake_node *nodes[NODES_MAX];
 	char folder[32];
 	size_t count;
+	fake_answer *_Atomic amend_reply; /* if set, it runs after toy_answer, in the node's thread */
 };
 extern struct module module;
 extern const char *module_command; /* [timeouts] command: "5s" again after module_finish */

@@ -59,6 +59,25 @@ static void pages_of_a_search_grow(void)
 	module_stop();
 }
 
+static void search_requests_a_page_only_when_it_needs_one(void)
+{
+	static CK_OBJECT_HANDLE found[1000];
+	CK_SESSION_HANDLE session = module_start();
+	for (size_t i = 0; i <= COUNT(found); i++)
+		make_data(session, true, "many");
+
+	CK_ULONG count = 0;
+	EXPECT(C_FindObjectsInit(session, NULL, 0), CKR_OK);
+	EXPECT(C_FindObjects(session, found, COUNT(found), &count), CKR_OK);
+	CHECK_EQUAL(count, COUNT(found));
+	CHECK_EQUAL(module.toy.finds, 1);
+
+	EXPECT(C_FindObjects(session, found, 1, &count), CKR_OK);
+	CHECK_EQUAL(count, 1);
+	CHECK_EQUAL(module.toy.finds, 2);
+	module_stop();
+}
+
 static void session_objects_are_found_beside_the_others(void)
 {
 	CK_SESSION_HANDLE session = module_start(), other = open_session(RO);
@@ -228,4 +247,5 @@ TESTS("pkcs11 objects", SAY(a_pair_of_which_a_half_is_gone_already_was_made), SA
 	SAY(private_objects_are_nobodys_without_a_login), SAY(asking_for_lengths_and_then_for_values_is_one_round_trip),
 	SAY(barrier_discards_the_kept_replies_of_other_sessions), SAY(a_change_is_seen_by_the_next_reading), SAY(each_attribute_is_answered_for_itself),
 	SAY(a_read_only_session_changes_no_token_object), SAY(a_mechanism_that_makes_no_keys_makes_none),
-	SAY(a_search_is_begun_and_ended))
+	SAY(a_search_is_begun_and_ended),
+	SAY(search_requests_a_page_only_when_it_needs_one))

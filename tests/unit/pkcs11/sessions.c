@@ -233,6 +233,32 @@ static void token_texts_are_padded_and_cut_between_characters(void)
 	module_stop();
 }
 
+static _Atomic uint64_t last_index_min;
+
+static void note_index_min(void *toy, struct fake_call *call, const Craton__Request *request, Craton__Reply *reply)
+{
+	(void)toy, (void)call, (void)reply;
+	last_index_min = request->index_min;
+}
+
+/* A member that has the key, but not the later change of the PIN, would reject the ticket. */
+static void use_of_an_older_key_needs_the_index_of_the_login(void)
+{
+	CK_SESSION_HANDLE session = module_start();
+	CK_OBJECT_HANDLE key = make_aes(session, true, "key");
+	pthread_mutex_lock(&module.toy.lock);
+	uint64_t index = module.toy.index += 10;
+	pthread_mutex_unlock(&module.toy.lock);
+	EXPECT(C_SetPIN(session, BYTES(TOY_PIN), 4, BYTES("5678"), 4), CKR_OK);
+
+	CK_BYTE block[16] = { 0 };
+	module.amend_reply = note_index_min;
+	EXPECT(C_EncryptInit(session, &(CK_MECHANISM){ CKM_AES_ECB, NULL, 0 }, key), CKR_OK);
+	EXPECT(C_Encrypt(session, block, sizeof block, block, &(CK_ULONG){ sizeof block }), CKR_OK);
+	CHECK_EQUAL(last_index_min, index);
+	module_stop();
+}
+
 TESTS("pkcs11 sessions", SAY(state_is_the_applications_whatever_the_session), SAY(the_so_stands_no_read_only_session),
 	SAY(logging_in_says_what_is_wrong), SAY(changing_the_pin_keeps_the_login), SAY(a_ticket_that_died_ends_the_login),
 	SAY(closing_the_last_session_logs_out),
@@ -241,4 +267,5 @@ TESTS("pkcs11 sessions", SAY(state_is_the_applications_whatever_the_session), SA
 	SAY(initializing_the_token_needs_all_sessions_closed_and_forgets_every_object),
 	SAY(token_texts_are_padded_and_cut_between_characters),
 	SAY(private_key_and_its_operation_do_not_return_with_the_next_login),
-	SAY(change_of_pin_by_the_so_names_the_so))
+	SAY(change_of_pin_by_the_so_names_the_so),
+	SAY(use_of_an_older_key_needs_the_index_of_the_login))

@@ -20,6 +20,7 @@ static struct node {
 	atomic_uint requests; /* only those that need a token with these mechanisms */
 } nodes[NODES_MAX];
 static atomic_bool omits_parameter_set; /* in the briefs of new keys */
+static atomic_size_t ciphertext_size;
 static struct {
 	size_t size;
 	uint8_t last;
@@ -69,8 +70,8 @@ static void answer_kem(struct fake_call *call, const Craton__Request *request, C
 	toy_answer(&module.toy, call, &derivation, reply);
 	if (encapsulates && reply->body_case == CRATON__REPLY__BODY_CREATED)
 		reply->created->ciphertext = (ProtobufCBinaryData){
-			CIPHERTEXT_SIZE,
-			memset(fake_alloc(call, CIPHERTEXT_SIZE), 'c', CIPHERTEXT_SIZE)
+			ciphertext_size,
+			memset(fake_alloc(call, ciphertext_size), 'c', ciphertext_size)
 		};
 }
 
@@ -127,6 +128,7 @@ static void restart_node(size_t n, char kind)
 static CK_SESSION_HANDLE start_cluster(const char *kinds)
 {
 	omits_parameter_set = false;
+	ciphertext_size = CIPHERTEXT_SIZE;
 	module_prepare(strlen(kinds), "");
 	for (size_t i = 0; kinds[i]; i++)
 		restart_node(i, kinds[i]);
@@ -328,6 +330,17 @@ static void length_of_a_ciphertext_costs_no_request_and_no_key(void)
 	module_stop();
 }
 
+static void encapsulation_refuses_a_ciphertext_of_another_length(void)
+{
+	CK_SESSION_HANDLE s = start_cluster("n");
+	struct pair pair = make_pair(s, CKM_ML_KEM_KEY_PAIR_GEN);
+	ciphertext_size = CIPHERTEXT_SIZE - 1;
+	EXPECT(encapsulate_with(s, pair.public_key), CKR_DEVICE_ERROR);
+	ciphertext_size = CIPHERTEXT_SIZE + 1;
+	EXPECT(encapsulate_with(s, pair.public_key), CKR_DEVICE_ERROR);
+	module_stop();
+}
+
 static void encapsulation_checks_key_mechanism_and_session(void)
 {
 	CK_SESSION_HANDLE s = start_cluster("n");
@@ -507,4 +520,5 @@ TESTS("pkcs11 version_3_2", SAY(list_of_3_2_is_complete_and_has_no_asynchronous_
       SAY(outdated_cluster_refuses_at_once_and_gets_no_seed),
       SAY(idle_application_finds_the_mechanisms_of_upgraded_members),
       SAY(running_application_finds_a_new_use_of_a_known_mechanism),
-      SAY(unable_member_is_tried_last_for_a_while))
+      SAY(unable_member_is_tried_last_for_a_while),
+      SAY(encapsulation_refuses_a_ciphertext_of_another_length))
