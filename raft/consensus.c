@@ -75,6 +75,7 @@ void consensus_fail(struct consensus *c)
 static enum err turn(struct consensus *c, struct event *events)
 {
 	struct moment now = consensus_moment();
+	c->turn_since_ms = clock_ms();
 	driver_decline(c->driver, c->declines);
 	run_events(c, c->driver, now, events);
 	enum err err = ERR_OK;
@@ -88,8 +89,10 @@ static enum err turn(struct consensus *c, struct event *events)
 	}
 	c->contact_until = driver_contact_until(c->driver);
 	c->asks_until = driver_asks_until(c->driver);
+	c->behind_until = driver_behind_until(c->driver);
 	c->heard = driver_commit_heard(c->driver);
 	c->leads = driver_leads(c->driver);
+	c->turn_since_ms = 0;
 	if (c->may_defer && consensus_has_majority(c))
 		c->may_defer = false;
 	if (repair_is_due(c, NULL))
@@ -153,6 +156,7 @@ static enum err open_log(struct consensus *c, struct saved_state *saved, struct 
 		.damaged = on_log_damaged,
 		.checked = on_log_checked,
 		.fatal = on_log_failed,
+		.busy_since_ms = &c->write_since_ms,
 		.context = c,
 	};
 	enum err err = ERR_OK;

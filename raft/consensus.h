@@ -35,6 +35,9 @@ struct consensus_config {
 	uint32_t level;              /* what this program knows (store/level.h), told to the peers */
 	int64_t contact_ms;          /* how long contact with the leader counts once it was confirmed (a lease); the same on every
 	                              * node; 0: election_ms */
+	/* Proposals, barriers and apply barriers end with ERR_TIMEOUT before their deadlines when they can no longer succeed: when the node has no
+	 * majority after two election timeouts or later, and at once if it was removed, or if its disk hangs and it defers. */
+	bool ends_hopeless_waits;
 	uint64_t snapshot_entries;   /* take one after so many entries */
 	uint64_t trailing_entries;   /* kept in the log behind a snapshot */
 	/* The folder is not the one this node last ran with, or may not be: it does not vote before it is safe (driver/abstain.c). */
@@ -92,8 +95,10 @@ void consensus_stop(struct consensus *consensus, deadline_ms deadline);
  * state. `why` gets the write that failed; cheap if it is NULL. */
 bool consensus_is_suspended(struct consensus *consensus, struct complaint *why);
 /* True if this node must not serve, because it reaches a peer that is in contact, or one with a token that has applied a revocation that this node
- * lacks. Only from a suspension until the node is in contact again; cheap at other times. */
+ * lacks. Only from a suspension until the node is in contact again, and while its disk hangs and it has no lease; cheap at other times. */
 bool consensus_defers(struct consensus *consensus);
+/* For how long the disk has held up a write of the log or of the machine, if that is an election timeout or more. Otherwise 0. Never waits. */
+int64_t consensus_get_disk_stall_ms(struct consensus *consensus);
 
 /* On any node: gets the entry committed, through the leader whoever that is, and returns once it is applied
  * here (its index in *index). Sent again when leaders change, so the machine must recognise
@@ -119,8 +124,11 @@ bool consensus_in_contact(struct consensus *consensus);
 /* In contact; or a learner that is slow or far away, of a leader with a majority. The others don't wait until such a learner has applied
  * what they change, and it has no contact: it asks before it acts (consensus_read_settled). driver/learner.c says why. Cheap, too. */
 bool consensus_has_majority(struct consensus *consensus);
-/* What such a learner asks: an index such that everything settled before this call is at or below it, applied here. Where the leader is in
- * contact that takes one round trip to it, and costs it one message. */
+/* True if a leader with a majority has just refused this node a lease, because it is overdue with committed entries (driver/lag.c). Once its
+ * last lease has ended, changes do not wait for it, and it may hear of one only after that has returned. Cheap, too. */
+bool consensus_is_behind(struct consensus *consensus);
+/* What such a learner, or a node that is behind, asks: an index such that everything settled before this call is at or below it, applied here. Where
+ * the leader is in contact that takes one round trip to it, and costs it one message. */
 enum err consensus_read_settled(struct consensus *consensus, deadline_ms deadline, uint64_t *index);
 /* On any node, after `index` was committed: waits until every node has applied it or can no longer be in contact without having
  * done so. So nobody in contact acts on what was before `index` once this returns. At most about contact_ms after the commit (a

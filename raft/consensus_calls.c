@@ -74,6 +74,7 @@ enum err consensus_propose(struct consensus *c, const struct id *request, const 
 		return ERR_NO_MEMORY;
 	waiter_init(&waiter, NULL);
 	waiter.request = *request;
+	waiter.needs_majority = true;
 	struct waiter **bucket = waiter_bucket(c, request);
 	if (!waiter_enter(c, bucket, &waiter)) {
 		free(proposal);
@@ -127,7 +128,12 @@ uint64_t consensus_applied(struct consensus *c)
 /* ------------------------------------------------------------------ tickets */
 
 enum ask { ASK_BARRIER, ASK_READ_SETTLED, ASK_SETTLE, ASK_SETTLE_OBJECT, ASK_SPREAD, ASK_ADD, ASK_PROMOTE, ASK_REMOVE, ASK_MOVE, ASK_TRANSFER,
-           ASK_RETURN_LEASE, ASK_CHECK_LOG, ASK_SNAPSHOT };
+           ASK_RETURN_LEASE, ASK_CHECK_LOG, ASK_SNAPSHOT, ASK_WITHDRAW };
+
+static bool is_barrier(enum ask what)
+{
+	return what == ASK_BARRIER || what == ASK_READ_SETTLED || what == ASK_SETTLE || what == ASK_SETTLE_OBJECT || what == ASK_SPREAD;
+}
 
 struct ask_event {
 	struct event event;
@@ -182,11 +188,23 @@ static void run_ask(struct consensus *c, struct driver *driver, struct moment no
 		driver_transfer(driver, now, ask->ticket, deadline, ask->id);
 	else if (ask->what == ASK_RETURN_LEASE)
 		return_lease(c, now, ask->ticket, deadline);
+	else if (ask->what == ASK_WITHDRAW)
+		driver_withdraw_barrier(driver, ask->ticket);
 	else if (ask->what == ASK_CHECK_LOG)
 		log_store_check(c->log, ask->ticket);
 	else
 		driver_snapshot(driver, now, ask->ticket, deadline);
 	free(ask);
+}
+
+/* The driver would go on asking the leader until the deadline, which may be minutes away. */
+static void withdraw_barrier(struct consensus *c, uint64_t ticket)
+{
+	struct ask_event *event = calloc(1, sizeof *event);
+	if (!event)
+		return;
+	*event = (struct ask_event){ .event = { .run = run_ask }, .what = ASK_WITHDRAW, .ticket = ticket };
+	consensus_post(c, &event->event);
 }
 
 static enum err ask(struct consensus *c, enum ask what, uint64_t id, const struct consensus_node *node,
@@ -200,6 +218,7 @@ static enum err ask(struct consensus *c, enum ask what, uint64_t id, const struc
 	if (node)
 		event->node = *node;
 	waiter_init(&waiter, complaint);
+	waiter.needs_majority = is_barrier(what);
 	pthread_mutex_lock(&c->waiter_lock);
 	event->ticket = waiter.ticket = ++c->last_ticket;
 	pthread_mutex_unlock(&c->waiter_lock);
@@ -210,6 +229,8 @@ static enum err ask(struct consensus *c, enum ask what, uint64_t id, const struc
 	consensus_post(c, &event->event);
 	deadline_ms last = deadline > DEADLINE_NEVER - TICKET_GRACE_MS ? deadline : deadline + TICKET_GRACE_MS;
 	enum err err = waiter_wait(c, &c->tickets, &waiter, last);
+	if (!waiter.done && is_barrier(what))
+		withdraw_barrier(c, waiter.ticket);
 	waiter_leave(c);
 	if (err == ERR_TIMEOUT && complaint && !complaint->text[0])
 		complain(complaint, err, "the operation timed out; it may still take effect");
@@ -253,7 +274,13 @@ bool consensus_in_contact(struct consensus *c)
 bool consensus_has_majority(struct consensus *c)
 {
 	int64_t until = c->asks_until;
-	return consensus_in_contact(c) || (!c->has_failed && clock_boot_ms() < until);
+	return consensus_in_contact(c) || (!c->has_failed && clock_boot_ms() < until && !consensus_get_disk_stall_ms(c));
+}
+
+bool consensus_is_behind(struct consensus *c)
+{
+	int64_t until = c->behind_until;
+	return clock_boot_ms() < until;
 }
 
 enum err consensus_add(struct consensus *c, const struct consensus_node *node, deadline_ms deadline,

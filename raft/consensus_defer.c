@@ -1,4 +1,5 @@
-/* Deferral: a suspended node leaves requests to a peer that knows better (consensus_defers).
+/* Deferral: a node that is suspended, or whose disk hangs, leaves requests to a peer that knows
+ * better (consensus_defers).
  *
  * It learns that a peer is in contact from
  * - a leader's messages, of any version. A leader without a majority stops sending them within two
@@ -76,7 +77,8 @@ void deferral_await_peers(struct consensus *c)
 
 bool consensus_defers(struct consensus *c)
 {
-	if (!c->may_defer)
+	bool is_stalled = consensus_get_disk_stall_ms(c) && !consensus_in_contact(c);
+	if (!c->may_defer && !is_stalled)
 		return false;
 
 	bool defers = false;

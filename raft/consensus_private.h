@@ -1,6 +1,7 @@
 /* What the files of consensus share: consensus.c (threads, beginning and end), consensus_world.c (what the driver asks of
  * the world), consensus_calls.c (what others ask of consensus), consensus_waiter.c (how they wait), consensus_status.c,
- * consensus_snapshot.c (the snapshot thread), consensus_suspend.c and consensus_defer.c (after a failed write). */
+ * consensus_snapshot.c (the snapshot thread), consensus_suspend.c and consensus_defer.c (after a failed write), consensus_stall.c (a disk that
+ * hangs, and waits that cannot succeed). */
 #pragma once
 #include "common/base/log/reminder.h"
 #include "raft/peer/incarnations.h"
@@ -28,6 +29,7 @@ struct waiter {
 	struct id request;       /* in the table of proposals */
 	uint64_t ticket;         /* in the list of tickets */
 	uint64_t least;          /* in the list of those who wait for an index */
+	bool needs_majority;     /* it may end early: consensus_config.ends_hopeless_waits */
 	pthread_cond_t told;
 	bool done;
 	enum err err;
@@ -76,8 +78,10 @@ struct consensus {
 	struct peers *peers;
 	struct driver *driver;   /* the raft thread's; NULL while suspended, as is `log` */
 	atomic_uint_fast64_t applied, heard;
-	atomic_int_fast64_t contact_until, asks_until;
-	atomic_bool has_failed, declines, leads;
+	atomic_int_fast64_t contact_until, asks_until, behind_until;
+	/* Of clock_ms(): when the log's writer and the raft thread began their present work; 0: it has none. */
+	atomic_int_fast64_t write_since_ms, turn_since_ms;
+	atomic_bool has_failed, declines, leads, is_expelled;
 	bool abstains;           /* the raft thread's: votes_again is still to be called */
 
 	struct suspension suspension;
@@ -149,6 +153,11 @@ bool deferral_is_suspended(struct consensus *consensus, uint64_t id);
 void deferral_announce(struct consensus *consensus);
 void deferral_answer(struct consensus *consensus, uint64_t to);
 
+/* consensus_stall.c. From any thread. A wait for the majority looks at intervals whether it can still succeed. */
+deadline_ms stall_plan_look(const struct consensus *consensus);
+bool stall_is_hopeless(struct consensus *consensus, unsigned looks); /* `looks` includes this one */
+bool stall_holds_raft_thread(struct consensus *consensus);
+
 /* consensus_calls.c. As driver_return_lease; only consensus_stop calls it. */
 enum err consensus_return_lease(struct consensus *consensus, deadline_ms deadline, struct complaint *complaint);
 
@@ -171,7 +180,7 @@ void consensus_calls_finish(struct consensus *consensus);
 void waiter_init(struct waiter *waiter, struct complaint *complaint);
 /* Puts it on the list; false (and it is finished with) when consensus is closed. */
 bool waiter_enter(struct consensus *consensus, struct waiter **list, struct waiter *waiter);
-/* Until it is told or the deadline passes; then it is off the list and finished with. */
+/* Until it is told, the deadline passes, or it needs a majority in vain; then it is off the list and finished with. */
 enum err waiter_wait(struct consensus *consensus, struct waiter **list, struct waiter *waiter, deadline_ms deadline);
 void waiter_leave(struct consensus *consensus); /* after this `consensus` may be gone */
 void waiter_leave_locked(struct consensus *consensus);

@@ -5,6 +5,7 @@
 
 #define STATUS_MS 250 /* patience with a raft thread that is busy */
 
+/* From any thread. */
 static void add_what_the_world_knows(struct consensus *c, struct consensus_status *status)
 {
 	for (size_t i = 0; i < status->peer_count; i++) {
@@ -20,8 +21,6 @@ static void add_what_the_world_knows(struct consensus *c, struct consensus_statu
 	}
 	status->unreached_leader = peers_state(c->peers, status->leader).unreached;
 	status->frames_refused = peers_refused(c->peers);
-	if (c->log)
-		status->log_syncs = log_store_syncs(c->log);
 }
 
 static void run_status(struct consensus *c, struct driver *driver, struct moment now, struct event *event)
@@ -38,6 +37,8 @@ static void run_status(struct consensus *c, struct driver *driver, struct moment
 	else
 		*status = c->suspension.status;
 	add_what_the_world_knows(c, status);
+	if (c->log)
+		status->log_syncs = log_store_syncs(c->log);
 	pthread_mutex_lock(&c->waiter_lock);
 	c->status = *status;
 	c->status_given = c->status_wanted;
@@ -46,28 +47,42 @@ static void run_status(struct consensus *c, struct driver *driver, struct moment
 	free(status);
 }
 
+/* The raft thread has been silent for an election timeout. If this node led, another one does by now. */
+static void correct_stalled_status(struct consensus *c, struct consensus_status *status)
+{
+	add_what_the_world_knows(c, status);
+	if (status->role != ROLE_LEADER || !status->peer_count)
+		return;
+	status->role = ROLE_FOLLOWER;
+	status->leader = 0;
+}
+
 /* Asked of the raft thread; if that is busy for long (a snapshot is being restored), what was last known has to do. */
 void consensus_status(struct consensus *c, struct consensus_status *out)
 {
-	struct event *event = calloc(1, sizeof *event);
+	bool is_stalled = stall_holds_raft_thread(c);
+	struct event *event = is_stalled ? NULL : calloc(1, sizeof *event);
 	deadline_ms until = deadline_in(STATUS_MS);
 	pthread_mutex_lock(&c->waiter_lock);
 	uint64_t mine = ++c->status_wanted;
-	bool is_open = !c->is_closed && event;
+	bool is_open = !c->is_closed;
 	c->inside += is_open;
 	pthread_mutex_unlock(&c->waiter_lock);
-	if (is_open) {
+	bool asks = is_open && event;
+	if (asks) {
 		event->run = run_status;
 		consensus_post(c, event);
 	} else
 		free(event);
 	pthread_mutex_lock(&c->waiter_lock);
-	while (is_open && !c->is_closed && c->status_given < mine && wait_until(&c->status_changed, &c->waiter_lock, until))
+	while (asks && !c->is_closed && c->status_given < mine && wait_until(&c->status_changed, &c->waiter_lock, until))
 		;
 	*out = c->status;
-	if (is_open)
-		waiter_leave_locked(c);
 	pthread_mutex_unlock(&c->waiter_lock);
+	if (is_open && is_stalled)
+		correct_stalled_status(c, out);
+	if (is_open)
+		waiter_leave(c);
 }
 
 void consensus_redirect(struct consensus *c, uint64_t id, const struct address *address)

@@ -118,7 +118,7 @@ enum err suspension_begin(struct consensus *c)
 		repair_report(c, STORED_MACHINE, why.text);
 
 	c->may_defer = true;
-	c->contact_until = c->asks_until = 0;
+	c->contact_until = c->asks_until = c->behind_until = 0;
 	/* commits that it cannot apply must not keep every node from serving: see
 	 * consensus_defer.c */
 	c->heard = 0;

@@ -66,12 +66,29 @@ void waiter_leave_locked(struct consensus *c)
 		pthread_cond_broadcast(&c->nobody_inside);
 }
 
+static void await_word_locked(struct consensus *c, struct waiter *waiter, deadline_ms deadline)
+{
+	while (!waiter->done && wait_until(&waiter->told, &c->waiter_lock, deadline))
+		;
+}
+
+static void await_majority_locked(struct consensus *c, struct waiter *waiter, deadline_ms deadline)
+{
+	unsigned looks = 0;
+	do {
+		deadline_ms look = stall_plan_look(c);
+		await_word_locked(c, waiter, look < deadline ? look : deadline);
+	} while (!waiter->done && !deadline_passed(deadline) && !stall_is_hopeless(c, ++looks));
+}
+
 /* Waits to be told and takes itself off the list. */
 enum err waiter_wait(struct consensus *c, struct waiter **list, struct waiter *waiter, deadline_ms deadline)
 {
 	pthread_mutex_lock(&c->waiter_lock);
-	while (!waiter->done && wait_until(&waiter->told, &c->waiter_lock, deadline))
-		;
+	if (waiter->needs_majority && c->config.ends_hopeless_waits)
+		await_majority_locked(c, waiter, deadline);
+	else
+		await_word_locked(c, waiter, deadline);
 	take_out_locked(list, waiter);
 	pthread_mutex_unlock(&c->waiter_lock);
 	pthread_cond_destroy(&waiter->told);

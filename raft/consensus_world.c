@@ -60,6 +60,7 @@ static enum err restore(void *world, const struct snapshot_meta *meta)
 {
 	struct consensus *c = world;
 	struct complaint complaint = { "no memory" };
+	c->turn_since_ms = 0; /* this takes long on a sound disk, too */
 	char *plain = snapshots_scratch(c->snapshots);
 	enum err err = plain ? snapshots_unwrap(c->snapshots, meta->index, meta->term, plain, &complaint) : ERR_NO_MEMORY;
 	if (err == ERR_IO)
@@ -255,6 +256,7 @@ static void on_forgotten(void *context)
 static void on_expelled(void *context)
 {
 	struct consensus *c = context;
+	c->is_expelled = true;
 	if (c->config.expelled)
 		c->config.expelled(c->config.context);
 	else

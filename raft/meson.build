@@ -28,13 +28,13 @@ raft_peer_dep = declare_dependency(link_with: raft_peer_lib, include_directories
 # Decides, without clock, disk, socket or thread.
 raft_driver_lib = static_library('raft-driver',
   'driver/abstain.c', 'driver/apply.c', 'driver/contact.c', 'driver/driver.c', 'driver/election.c', 'driver/envelope.c', 'driver/guard.c', 'driver/id_map.c',
-  'driver/learner.c', 'driver/lease.c', 'driver/lease_return.c', 'driver/member.c', 'driver/memory_log.c', 'driver/propose.c', 'driver/read.c', 'driver/receive.c',
+  'driver/lag.c', 'driver/learner.c', 'driver/lease.c', 'driver/lease_return.c', 'driver/member.c', 'driver/memory_log.c', 'driver/propose.c', 'driver/read.c', 'driver/receive.c',
   'driver/send.c', 'driver/apply_barrier.c', 'driver/snapshot.c', 'driver/start.c', 'driver/step.c', 'driver/transfer.c',
   include_directories: top, dependencies: raft_types_dep)
 raft_driver_dep = declare_dependency(link_with: raft_driver_lib, include_directories: top, dependencies: raft_types_dep)
 
 raft_lib = static_library('raft',
-  'consensus.c', 'consensus_calls.c', 'consensus_defer.c', 'consensus_repair.c', 'consensus_snapshot.c', 'consensus_status.c', 'consensus_suspend.c',
-  'consensus_waiter.c', 'consensus_world.c', 'refounding.c',
+  'consensus.c', 'consensus_calls.c', 'consensus_defer.c', 'consensus_repair.c', 'consensus_snapshot.c', 'consensus_stall.c', 'consensus_status.c',
+  'consensus_suspend.c', 'consensus_waiter.c', 'consensus_world.c', 'refounding.c',
   include_directories: top, dependencies: [raft_driver_dep, raft_peer_dep, raft_log_dep])
 raft_dep = declare_dependency(link_with: raft_lib, include_directories: top, dependencies: [raft_driver_dep, raft_peer_dep, raft_log_dep])

@@ -34,7 +34,8 @@
  *   node gets none once its removal is in the leader's log. Every other leader learns of the
  *   removal later, so contact_ms and a margin after that is late enough.
  *
- * A lease ends sooner only if its holder returns it (lease_return.c).
+ * A lease ends sooner only if its holder returns it (lease_return.c). A slow learner (learner.c)
+ * and a node that is overdue with a committed entry (lag.c) get no further grants.
  *
  * A clock is only compared with itself. The margin is for the clocks' rates: if they are within 4 %
  * of the true one (0.9 / 1.1 of each other), a lease has ended everywhere before the leader takes
@@ -187,10 +188,12 @@ static void reply_to_contact(struct driver *d, struct contact *contact, uint64_t
 	m.contact_result.commit = d->guard.commit;
 
 	bool has_majority = may_grant(d, contact->id, &from_ms);
-	m.contact_result.granted = has_majority && driver_waits_for(d, contact);
-	if (has_majority && !m.contact_result.granted) {
+	if (has_majority && !driver_waits_for(d, contact)) {
 		m.contact_result.age_ms = CONTACT_AGE_ASK;
-	} else if (m.contact_result.granted) {
+	} else if (has_majority && driver_lag_is_overdue(d, contact)) {
+		m.contact_result.age_ms = CONTACT_AGE_BEHIND;
+	} else if (has_majority) {
+		m.contact_result.granted = true;
 		m.contact_result.age_ms = (uint64_t)(d->now.ms - from_ms);
 		d->lease.followed_ms = d->now.ms;
 		driver_note_grant(d, contact, stamp);
@@ -241,6 +244,7 @@ void driver_contact_asked(struct driver *d, const struct message *m)
 	if (is_report)
 		contact->applied = m->contact.applied;
 	driver_timing_end(d, contact, m->contact.heard);
+	driver_lag_track(d, contact);
 
 	struct heard *peer = driver_heard(d, m->from);
 	peer->declines = m->contact.declines;

@@ -9,6 +9,8 @@ void driver_finished(struct driver *d, uint64_t ticket, enum err err, uint64_t i
 {
 	struct complaint complaint = { "" };
 	va_list arguments;
+	if (ticket == TICKET_OWN)
+		return;
 	va_start(arguments, format);
 	if (err != ERR_OK)
 		vsnprintf(complaint.text, sizeof complaint.text, format, arguments);
@@ -107,6 +109,7 @@ enum err driver_settle(struct driver *d, struct moment now)
 	if (driver_has_more_to_apply(d))
 		d->config.world_ops->send_now(d->config.world);
 	driver_apply(d);
+	driver_lag_chores(d);
 	driver_member_chores(d);
 	driver_contact_chores(d);
 	driver_read_chores(d);

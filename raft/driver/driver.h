@@ -82,6 +82,8 @@ void driver_apply_barrier(struct driver *driver, struct moment now, uint64_t tic
 void driver_object_barrier(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index);
 /* The same, and without nodes whose connection to the leader has ended (consensus_spread). */
 void driver_spread_index(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t index);
+/* Forgets the barrier or read with this ticket, if it still runs. world->finished is not called for it. */
+void driver_withdraw_barrier(struct driver *driver, uint64_t ticket);
 /* On the leader, one at a time; ERR_NOT_LEADER, ERR_BUSY, ERR_REFUSED with a sentence. Done when committed and applied here. */
 void driver_add(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, const struct consensus_node *node);
 void driver_promote(struct driver *driver, struct moment now, uint64_t ticket, int64_t deadline, uint64_t id);
@@ -105,6 +107,8 @@ bool driver_leads(const struct driver *driver);
 int64_t driver_contact_until(const struct driver *driver);
 /* Until then it is a learner that is not waited for, of a leader with a majority (consensus_has_majority). */
 int64_t driver_asks_until(const struct driver *driver);
+/* Until then its leader has a majority, and grants it no lease because it is behind (consensus_is_behind). */
+int64_t driver_behind_until(const struct driver *driver);
 uint64_t driver_commit_heard(const struct driver *driver); /* consensus_heard */
 /* As of the last driver_settle: it has_forgotten, and can't do without what it forgot yet. The next start has_forgotten, too, until this
  * has been false. */

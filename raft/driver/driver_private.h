@@ -96,6 +96,7 @@ struct change {
 	uint64_t index;
 };
 
+#define TICKET_OWN UINT64_MAX /* of a transfer that the driver began itself; the world is not told of its end */
 struct transfer {
 	uint64_t ticket;         /* 0: none */
 	int64_t deadline;
@@ -145,6 +146,14 @@ struct contact {
 	bool was_timed;
 	int64_t late_until_ms;   /* a learner gets no lease before */
 	unsigned doublings;      /* of the pause until then */
+	uint64_t owed;           /* lag.c: the commit index as of owed_ms, which the node has not reported as applied; 0: it has caught up */
+	int64_t owed_ms;
+	int64_t step_ms;         /* the time that it took for the index that it owed before */
+};
+/* The leader's disk has stood at `stored` since then, while a majority was ahead (lag.c). */
+struct own_lag {
+	int64_t since_ms;        /* 0: no majority is ahead */
+	uint64_t stored;
 };
 /* A leader's word, good for contact_ms from from_ms on (our clock), as soon as `commit` is applied. */
 struct grant {
@@ -164,6 +173,7 @@ struct lease {
 	uint64_t applied_told, applied_wanted; /* what the leader has heard that we applied, and would like to hear at once */
 	uint64_t commit_heard;   /* the highest that any leader has named */
 	int64_t asks_until_ms;   /* until then it is a learner without a lease, but with a leader that has a majority (learner.c) */
+	int64_t behind_until_ms; /* until then the leader's last word was that it does not wait for this node (lag.c) */
 	bool is_in;              /* as last logged */
 	bool is_returned;        /* the node stops, and takes no more grants */
 	uint64_t return_ticket;  /* waits until the leader knows that; 0: none */
@@ -263,6 +273,7 @@ struct driver {
 	struct lease lease;
 	struct ended_leases ended_leases;
 	struct contact contacts[NODES_MAX]; /* on the leader */
+	struct own_lag own_lag;
 	int64_t led_since_ms;
 	int64_t configured_ms;   /* when we learned of the newest configuration; NEVER_MS for the founders' */
 	int64_t removed_ms;      /* and of the last one that lacks a node of the one before */
@@ -327,6 +338,7 @@ bool driver_member_refused(struct driver *d, uint64_t ticket);
 void driver_transfer_chores(struct driver *d); /* while one is under way */
 int64_t driver_transfer_timeout(const struct driver *d);
 bool driver_may_submit(const struct driver *d);
+bool driver_resign(struct driver *d); /* begins a transfer to the fittest voter; false if that is not possible now */
 /* read.c */
 void driver_read_receive(struct driver *d, const struct message *message);
 void driver_read_chores(struct driver *d);
@@ -376,6 +388,10 @@ void driver_timing_begin(struct driver *d, struct contact *contact, uint64_t ind
 void driver_timing_end(struct driver *d, struct contact *contact, uint64_t heard);
 void driver_learner_judge(struct driver *d, struct contact *contact); /* before driver_waits_for() */
 bool driver_waits_for(const struct driver *d, const struct contact *contact); /* so it may have a lease */
+/* lag.c */
+void driver_lag_track(struct driver *d, struct contact *contact); /* after its report, and after a commit */
+bool driver_lag_is_overdue(const struct driver *d, const struct contact *contact); /* so it gets no lease */
+void driver_lag_chores(struct driver *d);
 /* apply_barrier.c */
 /* In the number of a wish: nodes whose connection to the leader has ended are not waited for. A leader of the first release, to which a number means
  * nothing, waits for all. The upper half of a number is drawn at each start, also by the first release, and the lower half counts up from 0. */

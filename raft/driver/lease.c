@@ -48,6 +48,11 @@ int64_t driver_asks_until(const struct driver *d)
 	return d->lease.asks_until_ms;
 }
 
+int64_t driver_behind_until(const struct driver *d)
+{
+	return d->lease.behind_until_ms;
+}
+
 static void log_change(struct driver *d)
 {
 	bool is_in = d->lease.until_ms > d->now.ms;
@@ -121,12 +126,23 @@ static void leader_lives(struct driver *d, uint64_t id)
 		driver_step_message(d, &m);
 }
 
+/* A node that is refused for its lag reports each step of catching up, so that its next grant does not wait for a heartbeat. */
+static void note_lag(struct driver *d, const struct message *m)
+{
+	struct lease *lease = &d->lease;
+	bool is_behind = !m->contact_result.granted && m->contact_result.age_ms == CONTACT_AGE_BEHIND;
+	lease->behind_until_ms = is_behind ? d->now.ms + driver_contact_ms(d) : 0;
+	if (is_behind && m->contact_result.commit > lease->applied_wanted)
+		lease->applied_wanted = m->contact_result.commit;
+}
+
 static void receive_result(struct driver *d, const struct message *m)
 {
 	struct lease *lease = &d->lease;
 	int64_t stamp = (int64_t)(m->contact_result.stamp - lease->salt);
 	if (m->term != d->raft.current_term || driver_leads(d) || lease->is_returned)
 		return;
+	note_lag(d, m);
 	if (!m->contact_result.granted) /* whatever the distance: the answer to a barrier will say more */
 		lease->asks_until_ms = m->contact_result.age_ms == CONTACT_AGE_ASK ? d->now.ms + driver_contact_ms(d) : 0;
 	if (stamp <= d->now.ms - driver_contact_ms(d) || stamp > d->now.ms)

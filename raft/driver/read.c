@@ -208,6 +208,17 @@ void driver_spread_index(struct driver *d, struct moment now, uint64_t ticket, i
 	begin_settle(d, ticket, deadline, index, BARRIER_CONNECTED | BARRIER_NO_WITNESS);
 }
 
+void driver_withdraw_barrier(struct driver *d, uint64_t ticket)
+{
+	struct barrier **link = &d->barriers;
+	while (*link && (*link)->ticket != ticket)
+		link = &(*link)->next;
+	struct barrier *b = *link;
+	if (b)
+		*link = b->next;
+	free(b);
+}
+
 void driver_read_again(struct driver *d)
 {
 	for (struct barrier *b = d->barriers; b; b = b->next)

@@ -85,6 +85,14 @@ void driver_transfer(struct driver *d, struct moment now, uint64_t ticket, int64
 	}
 }
 
+bool driver_resign(struct driver *d)
+{
+	if (d->transfer.ticket)
+		return false;
+	driver_transfer(d, d->now, TICKET_OWN, d->now.ms + d->config.election_ms, 0);
+	return d->transfer.ticket != 0;
+}
+
 static void transfer_end(struct driver *d, enum err err, const char *why)
 {
 	struct transfer transfer = d->transfer;

@@ -118,6 +118,12 @@ static enum err check_files(struct log_store *store)
 
 /* ------------------------------------------------------------------ the writer */
 
+static void set_busy(struct log_store *store, bool is_busy)
+{
+	if (store->config.busy_since_ms)
+		*store->config.busy_since_ms = is_busy ? clock_ms() : 0;
+}
+
 /* Takes all there is; false when there is nothing and never will be. */
 static bool take_work(struct log_store *store, struct log_job **jobs, struct vote *vote, uint64_t *check_ticket)
 {
@@ -162,6 +168,7 @@ static void *write_forever(void *context)
 	struct vote vote;
 	uint64_t check_ticket;
 	while (take_work(store, &jobs, &vote, &check_ticket)) {
+		set_busy(store, true);
 		enum err err = commit(store, jobs, &vote);
 		if (err == ERR_OK && check_ticket)
 			err = check_files(store);
@@ -178,7 +185,9 @@ static void *write_forever(void *context)
 			store->config.checked(store->config.context, check_ticket);
 		disk_space_watch(&store->space, &store->table);
 		log_table_extend_wal(&store->table);
+		set_busy(store, false);
 	}
+	set_busy(store, false);
 	return NULL;
 }
 

@@ -11,6 +11,7 @@
 #include "raft/log/chain.h"
 #include "raft/snapshot/file.h"
 #include "raft/types/log_job.h"
+#include <stdatomic.h>
 
 struct log_store;
 
@@ -25,6 +26,8 @@ struct log_store_config {
 	void (*checked)(void *context, uint64_t ticket);
 	void (*fatal)(void *context);
 	void *context;
+	/* Holds the clock_ms() at which the writer took its present work, and 0 while it has none. May be NULL. */
+	atomic_int_fast64_t *busy_since_ms;
 };
 
 /* Makes log.db and watermark, empty. For a folder that is_fresh. The log goes on after `snapshot`, which is in place; NULL: there is none.

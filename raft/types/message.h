@@ -25,6 +25,8 @@
 
 /* In place of an age: the leader has a majority, but does not wait for this learner (driver/learner.c). The first release does not look at it. */
 #define CONTACT_AGE_ASK 1
+/* Likewise: it does not wait for this node until that has caught up (driver/lag.c). To releases up to 0.5.0 this is a refusal like 0. */
+#define CONTACT_AGE_BEHIND 2
 
 enum message_kind {
 	MESSAGE_VOTE = 1,
@@ -111,7 +113,7 @@ struct message {
 			uint64_t at;            /* the leader's clock */
 			uint64_t age_ms;        /* since a majority is known to have been in its term */
 			uint64_t commit;
-			bool granted;           /* without it, the age is 0 or CONTACT_AGE_ASK, and more may be committed */
+			bool granted;           /* without it, the age is 0 or a CONTACT_AGE_*, and more may be committed */
 		} contact_result;
 		struct {
 			uint64_t index;

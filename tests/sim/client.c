@@ -137,6 +137,7 @@ static void note_haste(const struct settle *settle)
 	int64_t took_ms = sim.now - settle->begun_ms;
 	if (sim.scenario == SCENARIO_ROLLING_RESTART && settle->begun_ms >= CALM_MS && took_ms > RESTART_BARRIER_MS)
 		violation("WAITS FOR A LEASE: an apply barrier took %lld ms in a rolling restart", (long long)took_ms);
+	hang_note_barrier(settle->node, settle->begun_ms);
 	if (sim.scenario != SCENARIO_FAR_LEARNERS || settle->begun_ms < CALM_MS || network_is_far(settle->node))
 		return;
 	calm_settles++;

@@ -183,7 +183,7 @@ struct log_job *disk_done(struct disk *disk)
 		job = disk->snapshot_job;
 		disk->snapshot_job = NULL;
 		carry_out(disk, job);
-	} else if (disk->jobs && disk->busy_ms <= sim.now) {
+	} else if (disk->jobs && disk->busy_ms <= sim.now && disk->hangs_until_ms <= sim.now) {
 		job = disk->jobs;
 		disk->jobs = job->next;
 		disk->busy_ms = sim.now + (chance(700) ? 0 : latency()); /* group commit: often several at once */
@@ -198,6 +198,8 @@ struct log_job *disk_done(struct disk *disk)
 int64_t disk_next(const struct disk *disk)
 {
 	int64_t next = disk->jobs ? disk->busy_ms : INT64_MAX;
+	if (next < disk->hangs_until_ms)
+		next = disk->hangs_until_ms;
 	return disk->snapshot_job && disk->snapshot_ms < next ? disk->snapshot_ms : next;
 }
 

@@ -31,6 +31,7 @@ struct disk {
 	int64_t busy_ms;         /* when the oldest is done */
 	struct log_job *snapshot_job;
 	int64_t snapshot_ms;
+	int64_t hangs_until_ms;  /* no entry is written before */
 };
 
 void disk_init(struct disk *disk, uint64_t id);

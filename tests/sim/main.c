@@ -8,6 +8,7 @@
  *	--far-learners      nothing goes wrong, and nothing is slower for learners that are far away
  *	--broken-link       one link to the leader at a time is closed and refused, and the leader stays
  *	--rolling-restart   nodes stop in order while leadership moves, and no apply barrier waits for a lease
+ *	--hung-disk         one disk at a time hangs, and apply barriers wait for it only once. For 3 nodes or more
  *	--witness-ahead     only the witness has the newest entries; it leads, and hands over. For 3, 5 or 7 nodes with --witness */
 #include "common/base/crypto/digest.h"
 #include "raft/types/engine.h"
@@ -31,7 +32,7 @@ struct options {
 };
 
 static const char *const scenario_options[SCENARIOS] = {
-	"", " --leader-stops", " --far-learners", " --broken-link", " --rolling-restart", " --witness-ahead",
+	"", " --leader-stops", " --far-learners", " --broken-link", " --rolling-restart", " --witness-ahead", " --hung-disk",
 };
 
 static struct {
@@ -160,7 +161,7 @@ static void run_all(const struct options *options)
 static void usage(const char *program)
 {
 	fprintf(stderr, "usage: %s [--nodes 1..15] [--witness] [--seed FIRST] [--seeds COUNT] [--jobs N] [--trace] [--expect-violation]\n"
-	                "       [--leader-stops | --far-learners | --broken-link | --rolling-restart | --witness-ahead]\n", program);
+	                "       [--leader-stops | --far-learners | --broken-link | --rolling-restart | --witness-ahead | --hung-disk]\n", program);
 	exit(2);
 }
 
@@ -172,7 +173,8 @@ static void parse(int argc, char **argv, struct options *options)
 		{ "trace", no_argument, NULL, 't' }, { "expect-violation", no_argument, NULL, 'x' },
 		{ "leader-stops", no_argument, NULL, 'l' }, { "far-learners", no_argument, NULL, 'f' },
 		{ "broken-link", no_argument, NULL, 'b' }, { "rolling-restart", no_argument, NULL, 'r' },
-		{ "witness", no_argument, NULL, 'w' }, { "witness-ahead", no_argument, NULL, 'a' }, { 0 },
+		{ "witness", no_argument, NULL, 'w' }, { "witness-ahead", no_argument, NULL, 'a' },
+		{ "hung-disk", no_argument, NULL, 'd' }, { 0 },
 	};
 	for (int option; (option = getopt_long(argc, argv, "", names, NULL)) != -1;) {
 		switch (option) {
@@ -186,6 +188,7 @@ static void parse(int argc, char **argv, struct options *options)
 		case 'b': options->scenario = SCENARIO_BROKEN_LINK; break;
 		case 'r': options->scenario = SCENARIO_ROLLING_RESTART; break;
 		case 'a': options->scenario = SCENARIO_WITNESS_AHEAD; break;
+		case 'd': options->scenario = SCENARIO_HUNG_DISK; break;
 		case 'w': options->has_witness = true; break;
 		case 'x': options->expect_violation = true; break;
 		default: usage(argv[0]);

@@ -1,5 +1,5 @@
 # The cluster simulator: at least 2,000 seeds over 1 to 15 nodes, and one build for each mistake that it must find.
-sim_sources = files('access.c', 'client.c', 'connection.c', 'copies.c', 'disk.c', 'era.c', 'health.c', 'link.c', 'machine.c', 'main.c', 'nemesis.c', 'network.c', 'node.c', 'operator.c',
+sim_sources = files('access.c', 'client.c', 'connection.c', 'copies.c', 'disk.c', 'era.c', 'hang.c', 'health.c', 'link.c', 'machine.c', 'main.c', 'nemesis.c', 'network.c', 'node.c', 'operator.c',
   'oracle.c', 'oracle_configuration.c', 'random.c', 'restart.c', 'run.c', 'stop.c', 'witness.c')
 sim = executable('sim', sim_sources, dependencies: [raft_dep, lines_only, quick_link])
 # what a sanitizer finds ends the seed
@@ -19,6 +19,8 @@ foreach plan : [
   ['5 nodes, one broken link deposes no leader', ['--broken-link', '--nodes', '5'], 10, 10],
   ['3 nodes, a rolling restart delays no apply barrier', ['--rolling-restart', '--nodes', '3'], 20, 20],
   ['5 nodes, a rolling restart delays no apply barrier', ['--rolling-restart', '--nodes', '5'], 10, 10],
+  ['3 nodes, a hung disk delays apply barriers once', ['--hung-disk', '--nodes', '3'], 20, 60],
+  ['5 nodes, a hung disk delays apply barriers once', ['--hung-disk', '--nodes', '5'], 10, 30],
   ['3 nodes with a witness', ['--witness', '--nodes', '3'], 50, 400],
   ['5 nodes with a witness', ['--witness', '--nodes', '5'], 10, 150],
   ['3 nodes with a witness, the leader stopped at each step', ['--leader-stops', '--witness', '--nodes', '3'], 10, 60],
@@ -40,12 +42,13 @@ foreach mistake, file : get_option('b_sanitize') == 'none' ? {
   'skip_chain_check': 'log/chain.c', 'contact_unapplied': 'driver/lease.c', 'contact_alone': 'driver/contact.c', 'parted_alone': 'driver/contact.c',
   'wait_for_gone': 'driver/guard.c', 'pass_round': 'driver/transfer.c', 'forget_and_vote': 'driver/abstain.c',
   'let_removed_in': 'peer/access.c', 'let_left_behind_in': 'peer/access.c', 'wait_for_far': 'driver/learner.c',
-  'no_loyalty': 'driver/guard.c', 'return_any_life': 'driver/lease_return.c',
+  'no_loyalty': 'driver/guard.c', 'return_any_life': 'driver/lease_return.c', 'wait_for_hung': 'driver/lag.c',
 } : {}
   test('sim: finds ' + mistake.replace('_', ' '),
     executable('sim-' + mistake.replace('_', '-'), '../../raft' / file, objects: sim.extract_all_objects(recursive: false),
       dependencies: [raft_dep, lines_only, quick_link], c_args: '-DPLANT_' + mistake.to_upper()),
     suite: ['sim', 'soak'], timeout: 900, env: sim_environment,
-    args: {'wait_for_far': ['--far-learners', '--nodes', '15'], 'no_loyalty': ['--broken-link']}.get(mistake, ['--nodes', '3']) +
+    args: {'wait_for_far': ['--far-learners', '--nodes', '15'], 'no_loyalty': ['--broken-link'],
+      'wait_for_hung': ['--hung-disk', '--nodes', '3']}.get(mistake, ['--nodes', '3']) +
       ['--seeds', '1000', '--expect-violation'])
 endforeach

@@ -75,6 +75,8 @@ static void strike(void)
 		crash(victim());
 	else if (kind < 28)
 		pause(victim());
+	else if (kind >= 75 && kind < 81)
+		hang_begin(victim(), 100 + roll((unsigned)sim.profile.election_ms * 5));
 	else if (kind < 46)
 		isolate(victim());
 	else if (kind < 56)

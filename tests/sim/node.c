@@ -50,6 +50,8 @@ static enum err log_vote(void *world, uint64_t term, uint64_t vote)
 	if (node_may_crash_now(node, 3000))
 		return ERR_CLOSED;
 	disk_vote(&node->disk, term, vote);
+	if (node->disk.hangs_until_ms > sim.now) /* the raft thread waits for this write */
+		node->paused_until_ms = node->disk.hangs_until_ms;
 	return node_may_crash_now(node, 3000) ? ERR_CLOSED : ERR_OK;
 }
 

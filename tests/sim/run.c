@@ -66,7 +66,7 @@ static void choose_profile(void)
 		sim.profile.election_ms = 150 + roll(150);
 		sim.profile.heartbeat_ms = 20 + roll(20);
 	}
-	if (sim.scenario == SCENARIO_ROLLING_RESTART)
+	if (sim.scenario == SCENARIO_ROLLING_RESTART || sim.scenario == SCENARIO_HUNG_DISK)
 		sim.profile.snapshot_entries = 0; /* a snapshot may take as long as a lease */
 	else if (chance(500)) /* any length will do; 0 is the election timeout's */
 		sim.profile.contact_ms = 4 * sim.profile.heartbeat_ms + roll((unsigned)sim.profile.election_ms * 3);
@@ -104,6 +104,7 @@ static int64_t next_moment(void)
 	sooner(&next, restart_next());
 	sooner(&next, era_next());
 	sooner(&next, witness_next());
+	sooner(&next, hang_next());
 	for (uint64_t id = 1; id < sim.next_id; id++)
 		sooner(&next, node_next(&sim.nodes[id]));
 	return next > sim.now ? next : sim.now + 1;
@@ -123,6 +124,7 @@ static void happen(void)
 	restart_events();
 	era_events();
 	witness_events();
+	hang_events();
 	oracle_contact();
 }
 

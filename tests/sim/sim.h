@@ -12,6 +12,7 @@
  *	access    addresses, and who is let in
  *	era       a cluster is recovered from one node, and the others return
  *	witness   only the witness has the newest entries
+ *	hang      one disk at a time hangs, and returns
  *	run       the clock */
 #pragma once
 #include "raft/log/chain.h"
@@ -109,6 +110,7 @@ enum sim_scenario {
 	SCENARIO_BROKEN_LINK,    /* link.c */
 	SCENARIO_ROLLING_RESTART, /* restart.c; no apply barrier waits for a lease */
 	SCENARIO_WITNESS_AHEAD,  /* witness.c */
+	SCENARIO_HUNG_DISK,      /* hang.c */
 	SCENARIOS
 };
 
@@ -273,6 +275,12 @@ int64_t restart_next(void);
 /* witness.c */
 void witness_events(void);
 int64_t witness_next(void);
+
+/* hang.c */
+void hang_begin(struct sim_node *node, int64_t for_ms);
+void hang_note_barrier(const struct sim_node *node, int64_t begun_ms); /* it is complete, or has timed out */
+void hang_events(void);
+int64_t hang_next(void);
 
 #define TICKET_RESTART (1ull << 60)
 #define TICKET_OPERATOR (1ull << 62)

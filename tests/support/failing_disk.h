@@ -20,10 +20,12 @@ enum disk_fault {
 	/* pwrite makes no file longer, and a file that ends in .tmp fails its sync: ENOSPC */
 	DISK_FULL,
 	DISK_SYNC_FAILS, /* EIO */
+	DISK_SYNC_HANGS, /* until another order is given */
 };
 
 static struct {
 	pthread_mutex_t lock;
+	pthread_cond_t changed;
 	struct disk_order {
 		char folder[PATH_MAX], ending[32];
 		enum disk_fault fault;
@@ -32,7 +34,7 @@ static struct {
 	/* files whose sync has failed, and that were not written from their beginning since */
 	char in_doubt[DISK_FILES_MAX][PATH_MAX];
 	unsigned failures, retried_syncs;
-} disk = { .lock = PTHREAD_MUTEX_INITIALIZER };
+} disk = { .lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER };
 
 /* For the files below `folder` whose names end in `ending`. The last order that fits a file
  * counts. */
@@ -44,6 +46,7 @@ static inline void disk_set(const char *folder, const char *ending, enum disk_fa
 	snprintf(order->folder, sizeof order->folder, "%s/", strrchr(folder, '/'));
 	snprintf(order->ending, sizeof order->ending, "%s", ending);
 	order->fault = fault;
+	pthread_cond_broadcast(&disk.changed);
 	pthread_mutex_unlock(&disk.lock);
 }
 
@@ -98,6 +101,9 @@ static inline int disk_sync(int fd)
 {
 	char path[PATH_MAX];
 	pthread_mutex_lock(&disk.lock);
+	while (disk_find_fault_locked(fd, path) == DISK_SYNC_HANGS)
+		pthread_cond_wait(&disk.changed, &disk.lock);
+
 	enum disk_fault fault = disk_find_fault_locked(fd, path);
 	bool is_scratch = disk_ends_in(path, ".tmp");
 	int error = fault == DISK_SYNC_FAILS ? EIO : fault == DISK_FULL && is_scratch ? ENOSPC : 0;

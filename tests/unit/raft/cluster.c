@@ -127,6 +127,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.heartbeat_ms = HEARTBEAT_MS,
 		.message_age_ms_max = 30000,
 		.level = cluster->level,
+		.ends_hopeless_waits = cluster->ends_hopeless_waits,
 		.snapshot_entries = cluster->snapshot_entries,
 		.trailing_entries = cluster->trailing_entries,
 		.machine_ops = &cluster_machine_ops,

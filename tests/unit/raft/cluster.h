@@ -33,6 +33,7 @@ struct cluster {
 	struct node nodes[CLUSTER_MAX];
 	size_t founders, count;
 	uint64_t snapshot_entries, trailing_entries;
+	bool ends_hopeless_waits; /* as in consensus_config */
 	uint32_t level;          /* that the nodes tell each other */
 	_Atomic uint64_t removed; /* the node of this id was, as all machines know; 0: none */
 };

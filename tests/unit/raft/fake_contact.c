@@ -35,6 +35,11 @@ void contact_say(struct fake_world *world, uint64_t from, uint64_t applied, bool
 	fake_receive(world, from, &m);
 }
 
+void contact_restart_lag(struct fake_world *world, uint64_t id)
+{
+	driver_contact_of(world->driver, id)->owed_ms = world->now.ms;
+}
+
 void with_node_2(struct fake_world *world, int64_t ms, uint64_t applied)
 {
 	fake_pass(world, ms);

@@ -20,7 +20,7 @@ driver_support = static_library('raft_test_driver', 'bare.c', 'fake_contact.c', 
 unit_programs += { 'raft': { 'needs': [declare_dependency(link_with: driver_support), raft_dep, certificates_support_dep], 'files': [
   'chain', 'contact', 'driver_abstain', 'driver_election', 'driver_member', 'driver_propose', 'driver_quorum', 'driver_read', 'driver_reports',
   'driver_safety', 'driver_snapshot', 'driver_start', 'driver_transfer', 'envelope', 'guard_log', 'guard_member', 'guard_vote', 'incarnations',
-  'lease_return', 'memory_log', 'message_codec', 'peer_access', 'settle', 'snapshot_stream',
+  'lag', 'lease_return', 'memory_log', 'message_codec', 'peer_access', 'settle', 'snapshot_stream',
 ] } }
 # Whole nodes in one process: real disks, threads and sockets.
 cluster_support = static_library('raft_test_cluster', 'cluster.c', 'cluster_machine.c',
@@ -29,7 +29,7 @@ cluster_dep = declare_dependency(link_with: cluster_support, dependencies: [raft
 unit_programs += { 'raft-cluster': { 'needs': [cluster_dep, stepped_clock_dep], 'files': [
   'coming_and_going', 'consensus', 'era', 'hostile', 'introduction', 'killed', 'membership', 'refounding', 'snapshot_killed', 'strangers',
 ] } }
-foreach name : ['lost_peer', 'snapshots', 'suspension']
+foreach name : ['lost_peer', 'snapshots', 'stall', 'suspension']
   test('raft: ' + name, executable('test-raft-' + name, name + '.c', dependencies: [cluster_dep, stepped_clock_dep],
     link_args: {'snapshots': '-Wl,--wrap=snapshot_source_next', 'lost_peer': '-Wl,--wrap=socket_get_peer,--wrap=address_connect,--wrap=link_seal'}.get(name, [])),
     suite: ['unit', 'raft'], timeout: 300)

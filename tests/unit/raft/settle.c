@@ -44,6 +44,7 @@ static void of_a_node_that_is_gone_the_lease_is_waited_for(void)
 	struct fake_world *world = fake_settled_leader();
 	fake_pass(world, 2 * CONTACT_MS); /* the term is old enough */
 	CU_ASSERT_TRUE(driver_leads(world->driver));
+	contact_restart_lag(world, 3);
 	contact_say(world, 2, 2, true);
 	contact_say(world, 3, 1, true);
 	CU_ASSERT_TRUE(said_to(world, 3)->contact_result.granted);
@@ -64,6 +65,7 @@ static void spreading_does_not_wait_for_a_node_whose_connection_has_ended(void)
 {
 	struct fake_world *world = fake_settled_leader();
 	fake_pass(world, 2 * CONTACT_MS);
+	contact_restart_lag(world, 3);
 	contact_say(world, 2, 2, true);
 	contact_say(world, 3, 1, true);
 	driver_spread_index(world->driver, world->now, 5, world->now.ms + 60000, 2);
@@ -83,6 +85,8 @@ static void only_barriers_of_objects_leave_out_a_witness(void)
 	struct fake_world *world = fake_settled_leader();
 	world->witness = 3;
 	fake_pass(world, 2 * CONTACT_MS);
+	contact_restart_lag(world, 2);
+	contact_restart_lag(world, 3);
 	contact_say(world, 2, 1, true);
 	contact_say(world, 3, 1, true);
 	CU_ASSERT_TRUE(said_to(world, 3)->contact_result.granted);
@@ -141,11 +145,12 @@ static void a_new_leader_need_not_wait_for_grants_that_have_ended(void)
 	fake_destroy(world);
 }
 
-/* It stays in touch and gets its grants, but they are worth nothing to it. */
+/* It stays in touch, but its last grant is worth nothing to it. */
 static void a_node_that_applies_nothing_does_not_hold_things_up(void)
 {
 	struct fake_world *world = fake_settled_leader();
 	fake_pass(world, 2 * CONTACT_MS);
+	contact_restart_lag(world, 3);
 	contact_say(world, 2, 2, true);
 	contact_say(world, 3, 1, true);
 	settle(world, 5, 2);
@@ -173,6 +178,7 @@ static struct fake_world *with_learner(int64_t answers_after_ms, bool asks)
 	if (asks)
 		fake_receive(world, 4, &parted);
 	driver_contact_of(world->driver, 4)->timed = 0; /* time has passed in this world */
+	contact_restart_lag(world, 4);
 	m.contact.heard = (uint64_t)(world->now.ms - answers_after_ms);
 	fake_receive(world, 4, &m); /* it has applied nothing yet */
 	return world;
