@@ -218,6 +218,10 @@ struct node {
 /* Returns true if the node knows of a leader, which may be the node itself. */
 bool node_has_leader(struct node *node);
 
+/* Returns true if the node's disk keeps it from the majority: a write has failed, or one hangs and
+ * has cost the node its lease. */
+bool node_is_held_by_disk(struct node *node);
+
 /* Returns true if this node is the Raft leader. */
 bool node_leads(struct node *node);
 

@@ -92,6 +92,14 @@ bool node_has_leader(struct node *node)
 	return status.leader != 0;
 }
 
+bool node_is_held_by_disk(struct node *node)
+{
+	if (consensus_is_suspended(node->consensus, NULL))
+		return true;
+	return consensus_get_disk_stall_ms(node->consensus) &&
+	       !consensus_has_majority(node->consensus);
+}
+
 bool node_leads(struct node *node)
 {
 	struct consensus_status status;

@@ -76,6 +76,12 @@ RULE(FINDING_WRITE_FAILED, "disk_write_failed", WARNING, OUT,
 	"cannot write to its disk and does not count towards the majority$1",
 	"free space on the file system of `[node] state`, or repair the disk. The node resumes by "
 	"itself")
+RULE(FINDING_DISK_HANGS, "disk_hangs", WARNING, OUT | TRAIT_CLAUSE,
+	"its disk has not finished a write for $1 s, so it does not count towards the majority",
+	CHECK_DISK ". The node resumes by itself")
+RULE(FINDING_DISK_SLOW, "disk_slow", WARNING, TRAIT_CLAUSE,
+	"its disk has not finished a write for $1 s",
+	CHECK_DISK)
 
 /* Findings about silent damage in a member's state folder or token. */
 RULE(FINDING_STATE_DAMAGED, "state_damaged", WARNING, OUT,
@@ -117,6 +123,9 @@ RULE(FINDING_NO_MAJORITY_OF_DISKS, "no_majority", CRITICAL, OUT,
 RULE(FINDING_ISOLATED, "member_isolated", WARNING, OUT,
 	"is out of contact with the leader, and does not learn of new or destroyed keys",
 	"check its clock and that it reaches the other nodes' `[raft] listen`, and " SEE_LOG)
+RULE(FINDING_ISOLATED_BY_LAG, "member_isolated", WARNING, OUT,
+	"hears the leader, but is out of contact until it has stored and applied $1 more log $2",
+	"if this lasts, check its disk, and " SEE_LOG)
 RULE(FINDING_MISADDRESSED, "member_misaddressed", WARNING, TRAIT_FAILS,
 	"runs, but does not answer node $2 at its recorded address $1",
 	ADVICE_REACH("$N"))

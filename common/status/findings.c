@@ -19,6 +19,7 @@
 #define RENEW_CLIENT \
 	"renew a client's with `craton client add`, your own with `craton certificate renew`, " \
 	"others with `craton certificate issue`"
+#define CHECK_DISK "check the device under `[node] state`, and the kernel's log on its host"
 #define SEE_LOG "$L"
 #define LIST_CALLS "`craton status --json` lists the calls"
 #define CHECK_SPARE \

@@ -143,6 +143,35 @@ static const char *describe_minority(const Craton__Status *status)
 	return ". Existing keys work, but none can be created, changed or destroyed";
 }
 
+static void judge_hung_disk(const struct judging *judging, const struct view_member *member)
+{
+	if (!view_has_hung_disk(member))
+		return;
+
+	enum finding_id id = member->is_isolated ? FINDING_DISK_HANGS : FINDING_DISK_SLOW;
+	int64_t stall_s = (member->vitals.numbers[VITAL_DISK_STALL_MS] + 999) / 1000;
+	judge_report(judging, id, member->answer.name, DETAILS(NUMBER(stall_s)));
+}
+
+static bool cannot_write(const struct view_member *member)
+{
+	return (member->is_suspended && !has_damaged_state(member)) || view_has_hung_disk(member);
+}
+
+/* A member that knows a leader and its commits lacks neither a connection nor a right clock. */
+static void report_isolation(const struct judging *judging, const struct view_member *member)
+{
+	const Craton__Status *status = member->answer.status;
+	int64_t lag = member->vitals.numbers[VITAL_LAG];
+	bool hears_leader = !status || *status->leader;
+
+	if (hears_leader && lag > 0)
+		judge_report(judging, FINDING_ISOLATED_BY_LAG, member->answer.name,
+		             DETAILS(NUMBER(lag), lag == 1 ? "entry" : "entries"));
+	else
+		judge_report(judging, FINDING_ISOLATED, member->answer.name, NO_DETAILS);
+}
+
 static void judge_contact(const struct judging *judging, const struct view_member *member)
 {
 	const struct cluster_view *view = judging->view;
@@ -151,8 +180,7 @@ static void judge_contact(const struct judging *judging, const struct view_membe
 	if (!member->is_isolated)
 		return;
 	for (size_t i = 0; i < view->count; i++)
-		suspended += view->members[i].is_voter && view->members[i].is_suspended &&
-		             !has_damaged_state(&view->members[i]);
+		suspended += view->members[i].is_voter && cannot_write(&view->members[i]);
 	if (member->vitals.numbers[VITAL_IS_OUTSIDE] > 0 && member->has_answered)
 		judge_report(judging, FINDING_NOT_A_MEMBER, name, NO_DETAILS);
 	else if (!view->has_majority && member->has_answered && suspended)
@@ -162,8 +190,8 @@ static void judge_contact(const struct judging *judging, const struct view_membe
 		judge_report(judging, FINDING_NO_MAJORITY, name,
 		             DETAILS(NUMBER(member->voters_reached), NUMBER(view->voters),
 		                     describe_minority(member->answer.status)));
-	else if (!member->is_suspended)
-		judge_report(judging, FINDING_ISOLATED, name, NO_DETAILS);
+	else if (!member->is_suspended && !view_has_hung_disk(member))
+		report_isolation(judging, member);
 }
 
 static void judge_address(const struct judging *judging, const struct view_member *member)
@@ -432,12 +460,13 @@ static void judge_running(const struct judging *judging, const struct view_membe
 {
 	const char *name = member->answer.name;
 	judge_state(judging, member);
+	judge_hung_disk(judging, member);
 	judge_contact(judging, member);
 	judge_address(judging, member);
 	judge_links(judging, member);
 	if (member->vitals.numbers[VITAL_ABSTAINS] > 0)
 		judge_report(judging, FINDING_ABSTAINS, name, NO_DETAILS);
-	if (member->lag > LAG_MAX)
+	if (member->lag > LAG_MAX && !view_has_hung_disk(member))
 		judge_report(judging, FINDING_BEHIND, name, DETAILS(NUMBER(member->lag)));
 	judge_digest(judging, member);
 	judge_resources(judging, member);

@@ -47,6 +47,11 @@ bool view_is_removed(const struct view_member *member)
 	return member->record && member->record->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 }
 
+bool view_has_hung_disk(const struct view_member *member)
+{
+	return member->vitals.numbers[VITAL_DISK_STALL_MS] > 0 && !member->is_suspended;
+}
+
 bool view_may_serve(const struct view_member *member)
 {
 	return view_belongs(member) && !member->is_witness && member->is_running &&
@@ -205,7 +210,8 @@ static const Craton__Member *find_record(const struct cluster_view *view, const 
 static bool is_working(const struct view_member *member)
 {
 	return view_belongs(member) && member->is_running && !member->is_suspended &&
-	       !member->is_isolated && member->vitals.numbers[VITAL_ABSTAINS] <= 0;
+	       !view_has_hung_disk(member) && !member->is_isolated &&
+	       member->vitals.numbers[VITAL_ABSTAINS] <= 0;
 }
 
 static void add_peer(struct cluster_view *view, const Craton__PeerStatus *peer)

@@ -186,6 +186,9 @@ bool view_belongs(const struct view_member *member);
 /* Returns true if the cluster's list of members marks `member` as removed. */
 bool view_is_removed(const struct view_member *member);
 
+/* Returns true if a write to the disk of `member` hangs, without having failed. */
+bool view_has_hung_disk(const struct view_member *member);
+
 /* Returns true if `member` serves applications, as far as the view knows. A running member with a
  * token counts as serving if it has reported no state. */
 bool view_may_serve(const struct view_member *member);

@@ -163,6 +163,10 @@ enum vital {
 	/* The number of stored objects whose seals the node has failed to open. */
 	VITAL_KEYS_UNOPENED,
 
+	/* The milliseconds for which a write to the node's disk has been hanging. 0 unless that is
+	 * an election timeout or more. */
+	VITAL_DISK_STALL_MS,
+
 	VITAL_COUNT
 };
 

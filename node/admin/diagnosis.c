@@ -70,7 +70,7 @@ bool diagnosis_add_health(struct node *node, const struct client *client,
 	health->level_known = LEVEL_KNOWN;
 	health->state = strdup(node_state_name(node_state(node)));
 	health->in_contact = consensus_has_majority(node->consensus);
-	health->is_suspended = consensus_is_suspended(node->consensus, NULL);
+	health->is_suspended = node_is_held_by_disk(node);
 	health->wall_ms = clock_wall_ms();
 	health->is_witness = node->config->is_witness;
 	consensus_status(node->consensus, &status);

@@ -167,6 +167,8 @@ static char *describe_wait(struct node *node, const struct consensus_status *con
 		         why.text,
 		         consensus_defers(node->consensus) ? "leaves requests to the other nodes"
 		                                           : "acts as a node without a majority");
+	else if (consensus_get_disk_stall_ms(node->consensus))
+		snprintf(text, sizeof text, "waits for a write to its disk; check the disk");
 	else if (!consensus_has_majority(node->consensus))
 		describe_isolation(consensus, text, sizeof text);
 	return strdup(text);
@@ -382,7 +384,9 @@ static CK_RV fail_as_unreadable(struct context *context)
 static CK_RV answer_full_status(struct context *context)
 {
 	struct consensus_status consensus;
-	if (context->request->status->checks_pin)
+	/* The check of the PIN writes its record to the disk. */
+	if (context->request->status->checks_pin &&
+	    !consensus_get_disk_stall_ms(context->node->consensus))
 		pin_watch_refresh(context->node->pin_watch, deadline_in(context->patience_ms / 2));
 	consensus_status(context->node->consensus, &consensus);
 	Craton__Status *body = build_status(context->node, &consensus, true);

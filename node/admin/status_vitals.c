@@ -41,6 +41,7 @@ static void describe_consensus(struct node *node, const struct consensus_status 
 	numbers[VITAL_ABSTAINS] = consensus->abstains;
 	numbers[VITAL_APPLIED] = (int64_t)applied;
 	numbers[VITAL_LAG] = committed > applied ? (int64_t)(committed - applied) : 0;
+	numbers[VITAL_DISK_STALL_MS] = consensus_get_disk_stall_ms(node->consensus);
 	numbers[VITAL_IS_OUTSIDE] = !consensus->self.id;
 	numbers[VITAL_MISADDRESSED] = (int64_t)node->misaddressed_id;
 	numbers[VITAL_UNHEARD] = (int64_t)node->unheard_id;

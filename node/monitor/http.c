@@ -85,7 +85,7 @@ static unsigned serve_ready(struct http_exchange *exchange)
 		return reply_line(exchange, MHD_HTTP_OK, "ready");
 	uint64_t committed = consensus_heard(node->consensus),
 		 applied = consensus_applied(node->consensus);
-	bool is_suspended = consensus_is_suspended(node->consensus, NULL);
+	bool is_suspended = node_is_held_by_disk(node);
 	if (committed > applied || consensus_defers(node->consensus))
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
 		                  is_suspended ? DISK_FAILED : "catching up");

@@ -25,7 +25,8 @@ struct consensus {
 static struct {
 	pthread_mutex_t lock;
 	_Atomic bool no_majority; /* consensus_barrier reads it without the lock */
-	_Atomic bool is_suspended, defers;
+	_Atomic bool is_suspended, defers, is_behind;
+	_Atomic int64_t disk_stall_ms;
 	bool out_of_contact, never_settles, stopped_in_time;
 	uint64_t heard, settled, since;
 	_Atomic uint32_t level;
@@ -171,7 +172,8 @@ enum err consensus_start(const struct consensus_config *config, struct consensus
 	consensus->applied = consensus->ops->applied(consensus->machine);
 	fake.consensus = consensus;
 	fake.no_majority = fake.out_of_contact = fake.never_settles = false;
-	fake.is_suspended = fake.defers = false;
+	fake.is_suspended = fake.defers = fake.is_behind = false;
+	fake.disk_stall_ms = 0;
 	fake.heard = fake.settled = 0;
 	fake.peer_count = 0;
 	for (size_t i = 0; i < config->founder_count; i++)
@@ -352,6 +354,29 @@ bool consensus_defers(struct consensus *consensus)
 {
 	(void)consensus;
 	return fake.defers;
+}
+
+int64_t consensus_get_disk_stall_ms(struct consensus *consensus)
+{
+	(void)consensus;
+	return fake.disk_stall_ms;
+}
+
+void fake_hang_disk(int64_t stall_ms, bool defers)
+{
+	fake.disk_stall_ms = stall_ms;
+	fake.defers = defers;
+}
+
+bool consensus_is_behind(struct consensus *consensus)
+{
+	(void)consensus;
+	return fake.is_behind;
+}
+
+void fake_fall_behind(bool is_behind)
+{
+	fake.is_behind = is_behind;
 }
 
 bool consensus_has_majority(struct consensus *consensus)

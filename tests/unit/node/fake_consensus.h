@@ -25,6 +25,10 @@ unsigned fake_proposals(void);
 void fake_contact(bool in_contact);
 /* A write has failed, so there is no majority either. `defers`: as consensus_defers. */
 void fake_suspend(bool is_suspended, bool defers);
+/* The results of consensus_get_disk_stall_ms and consensus_defers. */
+void fake_hang_disk(int64_t stall_ms, bool defers);
+/* The result of consensus_is_behind. */
+void fake_fall_behind(bool is_behind);
 /* A leader has said that so much is committed. */
 void fake_hear(uint64_t index);
 /* The index that was settled last; 0: none was. */

@@ -349,6 +349,34 @@ static void failed_write_is_reported_in_place_of_isolation(void)
 	CHECK_PAGE("a:no_majority! b:member_unreachable! c:disk_write_failed!");
 }
 
+static void hung_disk_is_reported_in_place_of_isolation_and_lag(void)
+{
+	cluster_reset(3);
+	c->vitals.numbers[VITAL_DISK_STALL_MS] = 1500;
+	CHECK_BOTH("c:disk_slow no_redundancy");
+
+	cluster_isolate(2);
+	c->vitals.numbers[VITAL_LAG] = 1001;
+	CHECK_BOTH("c:disk_hangs! no_redundancy");
+
+	c->status.is_suspended = true;
+	c->vitals.numbers[VITAL_LAG] = 0;
+	CHECK_BOTH("c:disk_write_failed! no_redundancy");
+}
+
+static void isolated_member_that_hears_the_leader_is_not_sent_to_its_clock(void)
+{
+	size_t counts[FINDING_ID_COUNT];
+	cluster_reset(3);
+	cluster_isolate(2);
+	c->status.leader = TEXT("a");
+	c->vitals.numbers[VITAL_LAG] = 1;
+
+	status_count_findings(cluster_view_listed(cluster.count), counts);
+	CHECK_EQUAL(counts[FINDING_ISOLATED_BY_LAG], 1);
+	CHECK_EQUAL(counts[FINDING_ISOLATED], 0);
+}
+
 static void last_failing_token_is_critical(void)
 {
 	cluster_reset(2);
@@ -696,6 +724,8 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(voters_that_do_not_hear_each_other_are_reported),
       SAY(node_under_another_name_is_recognised), SAY(lost_contact_is_isolation_or_a_lost_majority),
       SAY(distant_learner_is_not_isolated), SAY(failed_write_is_reported_in_place_of_isolation),
+      SAY(hung_disk_is_reported_in_place_of_isolation_and_lag),
+      SAY(isolated_member_that_hears_the_leader_is_not_sent_to_its_clock),
       SAY(last_failing_token_is_critical), SAY(outsiders_do_not_speak_for_the_cluster),
       SAY(records_show_invited_and_removed_members), SAY(released_nodes_are_judged_without_vitals),
       SAY(client_sees_redundancy_from_numbers), SAY(different_digests_at_one_index_fail),
