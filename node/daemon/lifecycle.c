@@ -497,6 +497,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.is_witness = config->is_witness,
 		.level = LEVEL_KNOWN,
 		.contact_ms = config->contact_ms,
+		.ends_hopeless_waits = true,
 		.snapshot_entries = (uint64_t)config->snapshot_entries,
 		.trailing_entries = (uint64_t)config->trailing_entries,
 		.has_forgotten = last_run_has_forgotten(node->last_run),

@@ -3,6 +3,7 @@
 #include "tools/keys/interface.h"
 #include "node/propose.h"
 #include "node/request/approval.h"
+#include "node/request/contact.h"
 #include "node/request/source.h"
 #include "store/approvals.h"
 #include "store/audit.h"
@@ -93,23 +94,6 @@ CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv,
 	return CKR_OK;
 }
 
-#define ELECTIONS_AWAITED 2
-
-/* A node that is cut off from the majority gives up before the client's deadline, so that the
- * client can retry on another member with the same request id. */
-static enum err propose(struct context *context, const struct id *key, const Craton__Event *event,
-                        deadline_ms deadline)
-{
-	struct node *node = context->node;
-	enum err err;
-	do {
-		deadline_ms until = deadline_in(ELECTIONS_AWAITED * node->config->election_ms);
-		err = node_propose(node, key, event, until < deadline ? until : deadline);
-	} while (err == ERR_TIMEOUT && !deadline_passed(deadline) &&
-	         consensus_has_majority(node->consensus));
-	return err;
-}
-
 /* Returns the level that an event with this actor needs. */
 static uint32_t describe_actor(const struct context *context, Craton__CertificateInfo *actor)
 {
@@ -168,7 +152,8 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 		dated.level = dated.level > actor_level ? dated.level : actor_level;
 	}
 
-	enum err err = propose(context, key, &dated, deadline);
+	enum err err = node_propose(node, key, &dated, contact_begin_wait(context, deadline));
+	contact_end_wait(context, err);
 	if (err == ERR_TOO_BIG)
 		return CKR_DEVICE_MEMORY;
 	if (err == ERR_NO_MEMORY)
@@ -231,29 +216,35 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 	return CKR_FUNCTION_FAILED;
 }
 
+/* ---- the apply barrier */
+
+#define UNSETTLED "the change is committed, but not confirmed by every member in contact"
+#define UNSPREAD "the creation is committed, but not confirmed by every connected member"
+
+typedef enum err apply_barrier(struct consensus *consensus, uint64_t index, deadline_ms deadline);
+
+static CK_RV await_barrier(struct context *context, apply_barrier *barrier, uint64_t index,
+                           const char *failure)
+{
+	deadline_ms deadline = contact_begin_wait(context, context->deadline);
+	enum err err = barrier(context->node->consensus, index, deadline);
+	contact_end_wait(context, err);
+	return context_fail_err(context, err, failure);
+}
+
 CK_RV change_settle(struct context *context, const struct request_record *record)
 {
-	enum err err = consensus_settle(context->node->consensus, record->index, context->deadline);
-	return context_fail_err(
-		context, err,
-		"the change is committed, but not confirmed by every member in contact");
+	return await_barrier(context, consensus_settle, record->index, UNSETTLED);
 }
 
 CK_RV change_settle_object(struct context *context, const struct request_record *record)
 {
-	enum err err = consensus_settle_object(context->node->consensus, record->index,
-	                                       context->deadline);
-	return context_fail_err(
-		context, err,
-		"the change is committed, but not confirmed by every member in contact");
+	return await_barrier(context, consensus_settle_object, record->index, UNSETTLED);
 }
 
 CK_RV change_spread(struct context *context, const struct request_record *record)
 {
-	enum err err = consensus_spread(context->node->consensus, record->index, context->deadline);
-	return context_fail_err(
-		context, err,
-		"the creation is committed, but not confirmed by every connected member");
+	return await_barrier(context, consensus_spread, record->index, UNSPREAD);
 }
 
 CK_RV change_once(struct context *context, const Craton__Event *event, CK_RV not_found,

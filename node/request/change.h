@@ -32,9 +32,9 @@ bool change_is_known(struct context *context, const struct id *key, struct reque
  *
  * CKR_OK means only that `out` is filled, so the caller must check the outcome with change_rv.
  * Returns CKR_SESSION_READ_ONLY if the client may not change the slot, and CKR_DEVICE_MEMORY if the
- * event is too large. Sets FAULT_NO_MAJORITY at the deadline, or earlier if this node has no
- * majority after two election timeouts. The event may then have been applied, or may be applied
- * later, but only once. The client finds out by retrying the request. */
+ * event is too large. Sets FAULT_NO_MAJORITY at the deadline, or earlier if this node has lost its
+ * majority (contact_begin_wait). The event may then have been applied, or may be applied later, but
+ * only once. The client finds out by retrying the request. */
 CK_RV change_commit(struct context *context, const struct id *key, const Craton__Event *event,
                     deadline_ms deadline, struct request_record *out);
 
@@ -46,8 +46,8 @@ CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv,
                        struct request_record *out);
 
 /* Waits until every node that holds a lease has applied the change in `record`. After this apply
- * barrier, no such node acts on the earlier state. Sets FAULT_NO_MAJORITY at the request's
- * deadline, although the change stays committed. */
+ * barrier, no such node acts on the earlier state. Sets FAULT_NO_MAJORITY when change_commit would,
+ * although the change stays committed. */
 CK_RV change_settle(struct context *context, const struct request_record *record);
 
 /* Works like change_settle, for the change or destruction of an object. It does not wait for

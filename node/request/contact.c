@@ -1,7 +1,5 @@
 #include "node/request/contact.h"
 
-#define ELECTIONS_AWAITED 2 /* an ordinary change of leaders is waited for */
-
 static bool no_majority(struct context *context)
 {
 	count_one(&context->node->counters, COUNTER_CALLS_WITHOUT_MAJORITY);
@@ -28,20 +26,59 @@ void contact_note_timeout(struct node *node)
 		atomic_store(&node->is_cut_off, true);
 }
 
+static bool is_retried_by_library(const struct context *context)
+{
+	unsigned needs = request_type(context->request)->needs;
+	return (needs & NEEDS_SLOT) && !(needs & NEEDS_ADMIN);
+}
+
+static deadline_ms extend_spent_deadline(const struct context *context, deadline_ms deadline)
+{
+	if (deadline < context->deadline)
+		return deadline; /* the handler's own, shorter limit */
+
+	int64_t least_ms = NODE_ELECTIONS_MS(context->node);
+	if (least_ms > context->patience_ms)
+		least_ms = context->patience_ms;
+
+	deadline_ms least = deadline_in(least_ms);
+	return least > deadline ? least : deadline;
+}
+
+deadline_ms contact_begin_wait(struct context *context, deadline_ms deadline)
+{
+	struct node *node = context->node;
+	deadline_ms earlier_end = context->majority_deadline;
+	if (!earlier_end)
+		context->majority_deadline = deadline_in(NODE_ELECTIONS_MS(node));
+
+	if (reaches_majority(node))
+		return extend_spent_deadline(context, deadline);
+
+	bool is_lost = is_retried_by_library(context) && contact_is_lost(node);
+	if (!is_lost && !earlier_end)
+		return deadline;
+
+	deadline_ms end = deadline_in(node->config->heartbeat_ms);
+	if (!is_lost && earlier_end > end)
+		end = earlier_end;
+	return end < deadline ? end : deadline;
+}
+
+void contact_end_wait(struct context *context, enum err err)
+{
+	if (err == ERR_TIMEOUT)
+		contact_note_timeout(context->node);
+	else
+		context->majority_deadline = 0;
+}
+
 bool contact_catch_up(struct context *context)
 {
 	struct node *node = context->node;
-	uint64_t index;
 	if (contact_is_lost(node))
 		return false;
-
-	deadline_ms deadline = context_deadline_in(context,
-	                                           ELECTIONS_AWAITED * node->config->election_ms);
-	if (consensus_barrier(node->consensus, deadline, &index) == ERR_OK)
-		return true;
-
-	contact_note_timeout(node);
-	return false;
+	return context_catch_up(context, NODE_ELECTIONS_MS(node)) == ERR_OK;
 }
 
 bool contact_confirm(struct context *context)
@@ -86,22 +123,18 @@ CK_RV contact_heed_minority(struct context *context, Craton__Fault fault, const 
 	return check_caller(context, needs_barrier, fault, act);
 }
 
-/* Catches up with the leader, so that a learner that the apply barrier does not wait for still
- * finds the same objects as every other member. */
+/* Catches up with the leader, so that a node that the apply barrier does not wait for still finds
+ * the same objects as every other member. */
 static bool ask_leader(struct context *context)
 {
 	struct node *node = context->node;
 	uint64_t index;
-	if (!reaches_majority(node))
-		return false;
+	deadline_ms deadline = context_deadline_in(context, NODE_ELECTIONS_MS(node));
 
-	deadline_ms deadline = context_deadline_in(context,
-	                                           ELECTIONS_AWAITED * node->config->election_ms);
-	if (consensus_read_settled(node->consensus, deadline, &index) == ERR_OK)
-		return true;
-
-	contact_note_timeout(node);
-	return false;
+	enum err err = consensus_read_settled(node->consensus,
+	                                      contact_begin_wait(context, deadline), &index);
+	contact_end_wait(context, err);
+	return err == ERR_OK;
 }
 
 bool contact_reach(struct context *context, uint64_t index)
@@ -130,32 +163,39 @@ bool contact_reach(struct context *context, uint64_t index)
 	return false;
 }
 
-static bool defer_to_peer(struct context *context)
+static bool defer_to_peer(struct context *context, const char *reason)
 {
 	count_one(&context->node->counters, COUNTER_CALLS_BEHIND);
 	context_fail(context, CRATON__FAULT__FAULT_BEHIND,
-	             "a write to this node's disk has failed, and another member has newer state; "
-	             "see craton status");
+	             "%s, and another member has newer state; see craton status", reason);
 	return false;
 }
 
 bool contact_may_answer(struct context *context)
 {
 	struct node *node = context->node;
+	if (consensus_get_disk_stall_ms(node->consensus) && consensus_defers(node->consensus))
+		return defer_to_peer(context, "a write to this node's disk hangs");
 	if (atomic_load(&node->settings.reads) == READS_LINEARIZABLE)
 		return contact_confirm(context);
 
 	if (consensus_in_contact(node->consensus))
 		return true;
-	if (ask_leader(context))
+	if (reaches_majority(node) && ask_leader(context))
 		return true;
 
 	if (atomic_load(&node->settings.minority) == MINORITY_REFUSE)
 		return contact_confirm(context);
 	if (consensus_defers(node->consensus))
-		return defer_to_peer(context);
+		return defer_to_peer(context, "a write to this node's disk has failed");
 
 	context->reply->may_be_stale = true;
 	/* An entry that the node has heard of, but not applied, may destroy a key. */
-	return contact_reach(context, consensus_heard(node->consensus));
+	if (!contact_reach(context, consensus_heard(node->consensus)))
+		return false;
+
+	/* So may an entry that did not wait for this node, and that it has not heard of yet. */
+	if (consensus_is_behind(node->consensus) && !ask_leader(context))
+		return defer_to_peer(context, "this node is catching up");
+	return true;
 }

@@ -39,6 +39,22 @@ CK_RV contact_heed_minority(struct context *context, Craton__Fault fault, const 
  * not by then, sets FAULT_BEHIND and returns false. */
 bool contact_reach(struct context *context, uint64_t index);
 
+/* Returns the deadline for a wait that needs the majority, such as a commit. That is `deadline`,
+ * with two exceptions:
+ *
+ * - With a majority, the request's own deadline is extended to two election timeouts, or to the
+ *   client's whole timeout if that is shorter. The token may have used it up while heartbeats kept
+ *   the client waiting.
+ * - Without one, the request's waits that fail in a row share two election timeouts. A library's
+ *   request gets only a heartbeat after any wait has failed (contact_is_lost), because a library
+ *   retries until its own deadline. A command tries each member once.
+ *
+ * Consensus ends the wait sooner if the node loses its majority meanwhile (raft/consensus.h). */
+deadline_ms contact_begin_wait(struct context *context, deadline_ms deadline);
+
+/* Records the result of a wait for the majority, for the waits that follow. */
+void contact_end_wait(struct context *context, enum err err);
+
 /* Returns true if an earlier request has waited in vain for the majority, and the node has had no
  * majority since. The caller can then fail at once instead of waiting too. */
 bool contact_is_lost(struct node *node);

@@ -1,6 +1,7 @@
 #include "node/request/context.h"
 #include "backend/token/answer.h"
 #include "node/request/budget.h"
+#include "node/request/contact.h"
 #include "store/certificates.h"
 #include "common/messages/bytes.h"
 #include "common/wire/transport/revoked_keys.h"
@@ -109,6 +110,18 @@ CK_RV context_claim_memory(struct context *context, size_t size)
 	return context_fail(
 		context, CRATON__FAULT__FAULT_BUSY,
 		"the node's memory for large messages is in use; raise [limits] frame_memory");
+}
+
+enum err context_catch_up(struct context *context, int64_t ms)
+{
+	uint64_t index;
+	deadline_ms deadline = contact_begin_wait(context, context->deadline);
+	deadline_ms until = deadline_in(ms);
+
+	enum err err = consensus_barrier(context->node->consensus,
+	                                 until < deadline ? until : deadline, &index);
+	contact_end_wait(context, err);
+	return err;
 }
 
 bool context_has_role(const struct context *context, Craton__Role role)

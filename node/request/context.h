@@ -119,6 +119,10 @@ struct context {
 	 * arrival. A handler may renew it after slow work in the token. */
 	deadline_ms deadline;
 
+	/* Two election timeouts after the request began to wait for the majority. 0 once such a
+	 * wait has succeeded (contact_begin_wait). */
+	deadline_ms majority_deadline;
+
 	/* The applied log index when the handler began, before it looked for the result of an
 	 * earlier attempt. It becomes Event.since. */
 	uint64_t since;
@@ -196,14 +200,9 @@ static inline deadline_ms context_deadline_in(const struct context *context, int
 }
 
 /* Waits until this node has applied all that the cluster has committed by now. Waits for at most
- * `ms` milliseconds, and not beyond the request's deadline. Returns the result of
+ * `ms` milliseconds, and no longer than contact_begin_wait allows. Returns the result of
  * consensus_barrier, and sets no fault. */
-static inline enum err context_catch_up(const struct context *context, int64_t ms)
-{
-	uint64_t index;
-	return consensus_barrier(context->node->consensus, context_deadline_in(context, ms),
-	                         &index);
-}
+enum err context_catch_up(struct context *context, int64_t ms);
 
 /* A function that handles one kind of request. It sets the reply's body and returns CKR_OK, or
  * returns the error for the application, or sets a fault with context_fail. */

@@ -41,6 +41,7 @@ unit_programs += { 'node-whole': { 'needs': node_house_dep, 'files': [
 ] } }
 unit_programs += { 'node-requests': { 'needs': node_helpers['asks'], 'files': [
   'admin_input', 'audit', 'contact', 'dispatch', 'domain_backup', 'members', 'objects', 'outcomes', 'policy', 'proofs', 'settings', 'slots', 'spare', 'verify',
+  'waits',
 ] } }
 unit_programs += { 'node-key-requests': { 'needs': [node_helpers['asks'], node_helpers['key_asks']], 'files': [
   'agreement', 'copying', 'credentials', 'gate_members', 'given_curve', 'key_export', 'kmip', 'kmip_closed', 'kmip_trail', 'object_end', 'padded', 'usage', 'wrapping',
