@@ -13,7 +13,7 @@ from check_rules import CHANGES, shown
 ACTIONS = {"object.generate": "create", "object.import": "create", "object.change": "write", "object.destroy": "destroy"}
 SETUP = [("slot.create", "craton"), ("cluster.set", "reads")]  # administrator's changes that a run makes once; faults set `minority` again
 WITHOUT_HISTORY = "craton:client:greedy"
-RESIDENT_PREFIX = "resident-"  # of the labels in owner.py, whose calls are in no history
+PREFIXES_WITHOUT_HISTORY = ("resident-", "held-")  # of the labels in owner.py and faults_changes.py
 
 
 def read_trails(folder):
@@ -102,7 +102,7 @@ def judge_trails(trails, calls):
     changes = sorted((record for record in next(iter(trails.values())) if record["chain"] == "changes"), key=lambda record: record["number"])
     is_pruned = bool(changes) and changes[0]["number"] > 1
     done = [record for record in changes if record["outcome"] == "ok" and record["client"] != WITHOUT_HISTORY]
-    of_objects = [record for record in done if record["action"] in ACTIONS and not record["label"].startswith(RESIDENT_PREFIX)]
+    of_objects = [record for record in done if record["action"] in ACTIONS and not record["label"].startswith(PREFIXES_WITHOUT_HISTORY)]
     counts = Counter((record["action"], record["label"]) for record in done)
     setup = [f"trail: {counts[key]} records of {key[0]} {key[1]}, not 1" for key in SETUP if counts[key] > 1 or not (counts[key] or is_pruned)]
     return compare_nodes(trails) + setup + compare_calls(of_objects, calls, is_pruned) + find_repeats(of_objects)

@@ -40,6 +40,8 @@ fault_kinds = ['token-hang', 'token-stuck', 'token-error', 'token-removed', 'tok
   'member-added', 'member-removed', 'member-replaced', 'member-moved', 'power-one', 'power-all', 'greedy-client']
 fault_application_kinds = ['start-burst', 'start-burst-kill', 'pause-client', 'cancel-threads', 'slow-generator']
 fault_kinds += fault_application_kinds
+fault_change_kinds = ['disk-hang', 'disk-hang-leader', 'partition-at-barrier', 'partition-leader-at-barrier', 'member-removed-at-barrier']
+fault_kinds += fault_change_kinds
 fault_witness_kinds = fault_kinds + ['witness-ahead']
 fault_resident_kinds = ['resident-key-lost', 'resident-key-replaced', 'resident-destroy', 'resident-init-token', 'resident-slot-remove']
 fault_second_kinds = ['second-token-hang', 'second-token-crash', 'second-token-error', 'second-token-removed', 'second-token-slow']
@@ -52,6 +54,7 @@ fault_runs = {
   'network, disks, clocks and members': [[], 0, 20261222, ['partition-leader', 'half-open', 'fsync-error', 'disk-full', 'clock', 'member-replaced'], []],
   'witness': [['integration'], 0, 20261228, ['witness-ahead'], ['--witness']],
   'all disks full': [['integration'], 0, 20261226, ['disk-full-all'], []],
+  'changes at the apply barrier': [['integration'], 0, 20270103, fault_change_kinds, []],
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
   'greedy client': [['integration'], 0, 20261227, ['greedy-client'], []],
   'applications': [['integration'], 0, 20270103, fault_application_kinds, []],
