@@ -72,6 +72,9 @@ CK_RV cipher_body(struct context *context, const CK_MECHANISM *used, struct buf 
  * and gives CKR_PIN_INCORRECT or CKR_PIN_LOCKED. */
 CK_RV key_may(struct context *context, const struct loaded_key *key, const Craton__Crypt *crypt);
 
+/* Returns true if `request` begins a multi-part operation. */
+bool crypt_is_first(const Craton__Request *request);
+
 /* Returns true if `request` continues the multi-part operation that is open on its connection,
  * which means that its stage is PART or LAST. */
 bool crypt_is_part(const Craton__Request *request);

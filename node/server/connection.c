@@ -67,9 +67,8 @@ static void interrupt_locked(struct connection *connection)
 	budget_cancel(&connection->claim);
 }
 
-void connection_end(struct connection *connection, bool now)
+static void end_locked(struct connection *connection, bool now)
 {
-	pthread_mutex_lock(&connection->lock);
 	connection->is_closing = true;
 	budget_cancel(&connection->claim);
 
@@ -77,6 +76,21 @@ void connection_end(struct connection *connection, bool now)
 		shutdown(connection->handshake_fd, SHUT_RDWR);
 	else if (connection->channel && (now || !connection->is_busy))
 		interrupt_locked(connection);
+}
+
+void connection_end(struct connection *connection, bool now)
+{
+	pthread_mutex_lock(&connection->lock);
+	end_locked(connection, now);
+	pthread_mutex_unlock(&connection->lock);
+}
+
+void connection_drain(struct connection *connection)
+{
+	pthread_mutex_lock(&connection->lock);
+	connection->is_draining = true;
+	if (!connection->has_operation)
+		end_locked(connection, false);
 	pthread_mutex_unlock(&connection->lock);
 }
 
@@ -206,13 +220,14 @@ int64_t connection_heartbeat(struct connection *connection, int64_t now_ms)
 }
 
 /* Marks the connection as busy, which starts its heartbeats. Returns false if it is closing. */
-static bool call_begin(struct connection *connection, int64_t patience_ms)
+static bool call_begin(struct connection *connection, int64_t patience_ms, bool opens_operation)
 {
 	int64_t now_ms = clock_ms();
 
 	pthread_mutex_lock(&connection->lock);
 	bool go_on = !connection->is_closing;
 	connection->is_busy = go_on;
+	connection->has_operation |= opens_operation;
 	connection->idle_since_ms = 0;
 	connection->thread = pthread_self();
 	connection->patience_ms = patience_ms;
@@ -227,6 +242,10 @@ static bool call_end(struct connection *connection)
 {
 	pthread_mutex_lock(&connection->lock);
 	connection->is_busy = false;
+	connection->has_operation = connection->client->multipart != NULL;
+	if (connection->is_draining && !connection->has_operation)
+		connection->is_closing = true;
+
 	bool go_on = !connection->is_closing;
 	pthread_mutex_unlock(&connection->lock);
 	return go_on;
@@ -278,7 +297,7 @@ static enum err await_memory(struct connection *connection, size_t size)
 	int64_t patience_ms = connection->node->config->command_ms;
 	int64_t idle_since_ms = connection->idle_since_ms;
 
-	bool go_on = call_begin(connection, patience_ms);
+	bool go_on = call_begin(connection, patience_ms, false);
 	/* Until the request is complete, the connection can be displaced like an idle one. */
 	connection->idle_since_ms = idle_since_ms;
 
@@ -369,7 +388,7 @@ static enum err serve_one(struct connection *connection, struct client *client)
 		return is_out_of_place ? ERR_MALFORMED : ERR_CLOSED;
 	}
 
-	if (!call_begin(connection, dispatch_patience_ms(node, request))) {
+	if (!call_begin(connection, dispatch_patience_ms(node, request), crypt_is_first(request))) {
 		request_free(request);
 		return ERR_CLOSED;
 	}

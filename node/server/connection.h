@@ -30,6 +30,8 @@ struct connection {
 	struct channel *channel;  /* NULL while the handshake lasts */
 	int handshake_fd;         /* a duplicate, to cut a handshake short; -1 otherwise */
 	bool is_busy;             /* a call is in progress */
+	bool has_operation;       /* a multi-part operation is open, or the call in progress may open one */
+	bool is_draining;         /* the connection ends with that operation */
 	_Atomic bool is_closing;  /* no further call; anybody may look */
 	const struct client *client; /* valid while it is busy */
 	pthread_t thread;         /* whose call it is, */
@@ -53,6 +55,8 @@ void connection_destroy(struct connection *connection);
 void connection_end(struct connection *connection, bool now);
 /* Brings `has_spoken` up to date, because the connection's thread may not have run since the bytes arrived. */
 bool connection_has_spoken(struct connection *connection);
+/* Like connection_end after the call in progress, but an open multi-part operation is served to its end first. */
+void connection_drain(struct connection *connection);
 /* Ends the connection if its certificate is no longer accepted (node/trust.h). From the watchdog; each request is checked by the connection's own thread. */
 void connection_review(struct connection *connection);
 /* Tells a client whose call takes long that it is being worked on: soon, that the node lives, then now and then, while the token

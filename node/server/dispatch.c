@@ -1,5 +1,6 @@
 #include "node/server/dispatch.h"
 #include "backend/key/transfer.h"
+#include "node/crypt/crypt.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"
 #include "store/members.h"
@@ -88,7 +89,11 @@ static bool check_witness(struct context *context, unsigned needs)
 
 static bool may_ask(struct context *context, unsigned needs)
 {
+	/* A stopping node finishes the multi-part operations that are open. */
 	enum node_state state = node_state(context->node);
+	if (state == NODE_STOPPING && context->client->multipart)
+		state = node_token_state(context->node);
+
 	if (!check_role(context, needs))
 		return false;
 	if (context->node->config->is_witness && !check_witness(context, needs))
@@ -158,9 +163,7 @@ static bool check_needs(struct context *context, const struct request_type *type
 
 static enum token_use classify_use(const Craton__Request *request)
 {
-	bool is_first_part = request->body_case == BODY(CRYPT) &&
-	                     request->crypt->stage == CRATON__CRYPT_STAGE__FIRST;
-	if (is_first_part || request->body_case == BODY(GENERATE_KEY_PAIR))
+	if (crypt_is_first(request) || request->body_case == BODY(GENERATE_KEY_PAIR))
 		return TOKEN_USE_LONG;
 	return TOKEN_USE_SHORT;
 }

@@ -14,7 +14,7 @@ struct server;
 enum err server_open(const struct node_config *config, bool is_patient, struct server **out, struct complaint *complaint);
 /* Lets clients in. */
 enum err server_start(struct server *server, struct node *node, struct complaint *complaint);
-/* Lets no more in, closes the idle, waits for calls in progress until the deadline and then cuts them off. false if
+/* Lets no more in, closes the idle, waits for calls in progress and open multi-part operations until the deadline and then cuts them off. false if
  * a call was still in the token's hands a little later: then nothing it may touch may be freed. */
 bool server_stop(struct server *server, deadline_ms deadline);
 /* The connection has said who it is: is there a place for one more client, or has the one that has asked nothing for longest given it up? Some
