@@ -42,6 +42,7 @@ static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJEC
 		rv = p11->C_SignInit(session, &mechanism, key);
 	if (rv == CKR_OK)
 		rv = p11->C_Sign(session, framed.data, framed.size, out, &size);
+	token_note_step();
 	if (rv == CKR_OK && size != SHA256_SIZE)
 		rv = CKR_DEVICE_ERROR;
 

@@ -25,6 +25,7 @@ CK_RV wrap_into(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_MECHANISM *
 	if (!wrapped)
 		return CKR_HOST_MEMORY;
 	CK_RV rv = p11->C_WrapKey(session, mechanism, wrapping, key, wrapped, size);
+	token_note_step();
 	if (rv == CKR_OK && *size > room)
 		rv = CKR_DEVICE_ERROR;
 	out->size = before + (rv == CKR_OK ? *size : 0);

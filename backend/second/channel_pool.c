@@ -1,10 +1,10 @@
 #include "backend/second/channel_pool.h"
-#include "common/base/wait.h"
+#include "backend/token/share.h"
 #include <string.h>
 #include <sys/socket.h>
 
 struct channel_waiter {
-	TAILQ_ENTRY(channel_waiter) link;
+	struct fair_entry entry;
 	pthread_cond_t woken;
 };
 
@@ -13,8 +13,6 @@ void channel_pool_init(struct channel_pool *pool, int64_t limit_ms)
 	*pool = (struct channel_pool){ .limit_ms = limit_ms };
 	pthread_mutex_init(&pool->lock, NULL);
 	pthread_cond_init(&pool->drained, NULL);
-	for (size_t i = 0; i < CHANNEL_PRIORITY_COUNT; i++)
-		TAILQ_INIT(&pool->waiters[i]);
 }
 
 void channel_pool_finish(struct channel_pool *pool)
@@ -23,11 +21,48 @@ void channel_pool_finish(struct channel_pool *pool)
 	pthread_mutex_destroy(&pool->lock);
 }
 
+static size_t count_operations_locked(const struct channel_pool *pool, uint64_t client)
+{
+	size_t count = 0;
+	for (const struct channel_loan *loan = LIST_FIRST(&pool->operations); loan;
+	     loan = LIST_NEXT(loan, link))
+		if (loan->client == client)
+			count++;
+	return count;
+}
+
+/* The client with the fewest channels is next, and clients with equally many take turns. */
+static struct fair_entry *find_next_operation_locked(const struct channel_pool *pool)
+{
+	struct fair_entry *entry = pool->waiters[CHANNEL_FOR_OPERATION].first;
+	struct fair_entry *next = NULL;
+	size_t limit = entry ? depth_get_limit(&pool->depth, clock_us()) : 0;
+	size_t next_rank = SIZE_MAX;
+
+	for (; entry; entry = entry->next) {
+		uint64_t client = entry->caller.client;
+		if (entry->previous && entry->previous->caller.client == client)
+			continue;
+
+		size_t count = count_operations_locked(pool, client);
+		size_t rank = 2 * count;
+		if (client == pool->last_client)
+			rank++;
+
+		if (count < limit && rank < next_rank) {
+			next = entry;
+			next_rank = rank;
+		}
+	}
+	return next;
+}
+
 static struct channel_waiter *find_first_locked(const struct channel_pool *pool)
 {
-	if (!TAILQ_EMPTY(&pool->waiters[CHANNEL_FOR_LOOKUP]))
-		return TAILQ_FIRST(&pool->waiters[CHANNEL_FOR_LOOKUP]);
-	return TAILQ_FIRST(&pool->waiters[CHANNEL_FOR_OPERATION]);
+	struct fair_entry *entry = pool->waiters[CHANNEL_FOR_LOOKUP].first;
+	if (!entry)
+		entry = find_next_operation_locked(pool);
+	return (struct channel_waiter *)entry;
 }
 
 static bool may_lend_locked(const struct channel_pool *pool)
@@ -37,8 +72,8 @@ static bool may_lend_locked(const struct channel_pool *pool)
 
 static void wake_first_locked(struct channel_pool *pool)
 {
-	struct channel_waiter *first = find_first_locked(pool);
-	if (first && may_lend_locked(pool))
+	struct channel_waiter *first = may_lend_locked(pool) ? find_first_locked(pool) : NULL;
+	if (first)
 		pthread_cond_signal(&first->woken);
 }
 
@@ -59,11 +94,9 @@ void channel_pool_close(struct channel_pool *pool)
 	for (size_t i = 0; i < pool->count; i++)
 		shutdown(pool->fds[i], SHUT_RDWR);
 
-	for (size_t i = 0; i < CHANNEL_PRIORITY_COUNT; i++) {
-		struct channel_waiter *waiter = TAILQ_FIRST(&pool->waiters[i]);
-		for (; waiter; waiter = TAILQ_NEXT(waiter, link))
-			pthread_cond_signal(&waiter->woken);
-	}
+	for (size_t i = 0; i < CHANNEL_PRIORITY_COUNT; i++)
+		for (struct fair_entry *entry = pool->waiters[i].first; entry; entry = entry->next)
+			pthread_cond_signal(&((struct channel_waiter *)entry)->woken);
 	pthread_mutex_unlock(&pool->lock);
 }
 
@@ -85,52 +118,72 @@ CK_RV channel_pool_check(struct channel_pool *pool, uint64_t generation)
 }
 
 static CK_RV await_turn_locked(struct channel_pool *pool, uint64_t generation,
-                               struct channel_waiter *waiter, deadline_ms deadline)
+                               struct channel_waiter *waiter)
 {
 	for (;;) {
 		CK_RV rv = channel_pool_check(pool, generation);
 		if (rv != CKR_OK)
 			return rv;
-		if (find_first_locked(pool) == waiter && may_lend_locked(pool))
+		if (may_lend_locked(pool) && find_first_locked(pool) == waiter)
 			return CKR_OK;
-		if (deadline_passed(deadline))
-			return CKR_SESSION_COUNT;
 
-		wait_until(&waiter->woken, &pool->lock, deadline);
+		/* The depth limit changes with time, so another waiter may have become the first.
+		 */
+		wake_first_locked(pool);
+		pthread_cond_wait(&waiter->woken, &pool->lock);
 	}
 }
 
 static CK_RV pass_queue_locked(struct channel_pool *pool, uint64_t generation,
                                enum channel_priority priority)
 {
-	if (pool->waiter_counts[priority] == CHANNEL_WAITERS_MAX)
-		return CKR_SESSION_COUNT;
-
-	deadline_ms deadline = DEADLINE_NEVER;
-	if (priority == CHANNEL_FOR_OPERATION)
-		deadline = deadline_in(pool->limit_ms);
-
-	struct channel_waiter waiter = { .woken = PTHREAD_COND_INITIALIZER };
-	TAILQ_INSERT_TAIL(&pool->waiters[priority], &waiter, link);
+	struct channel_waiter waiter = { .entry.caller = share_get_caller(),
+		                         .woken = PTHREAD_COND_INITIALIZER };
+	fair_queue_add(&pool->waiters[priority], &waiter.entry);
 	pool->waiter_counts[priority]++;
 
-	CK_RV rv = await_turn_locked(pool, generation, &waiter, deadline);
+	CK_RV rv = CKR_SESSION_COUNT;
+	if (pool->waiter_counts[priority] <= CHANNEL_WAITERS_MAX ||
+	    fair_entry_is_alone(&waiter.entry))
+		rv = await_turn_locked(pool, generation, &waiter);
 
 	pool->waiter_counts[priority]--;
-	TAILQ_REMOVE(&pool->waiters[priority], &waiter, link);
+	fair_queue_remove(&pool->waiters[priority], &waiter.entry);
 	pthread_cond_destroy(&waiter.woken);
 	return rv;
+}
+
+static void lend_locked(struct channel_pool *pool, enum channel_priority priority,
+                        struct channel_loan *out)
+{
+	*out = (struct channel_loan){ .pool = pool,
+		                      .fd = pool->idle_fds[--pool->idle_count],
+		                      .priority = priority,
+		                      .client = share_get_caller().client,
+		                      .begun_us = clock_us() };
+	if (priority != CHANNEL_FOR_OPERATION)
+		return;
+
+	LIST_INSERT_HEAD(&pool->operations, out, link);
+	pool->last_client = out->client;
+	depth_enter(&pool->depth, out->begun_us);
 }
 
 CK_RV channel_pool_borrow(struct channel_pool *pool, uint64_t generation,
                           enum channel_priority priority, struct channel_loan *out)
 {
+	uint64_t process = share_get_caller().process;
+	bool is_operation = priority == CHANNEL_FOR_OPERATION;
+
 	pthread_mutex_lock(&pool->lock);
+	if (is_operation && process)
+		depth_note_process(&pool->depth, process, clock_us());
+
 	CK_RV rv = pass_queue_locked(pool, generation, priority);
-	if (rv == CKR_OK) {
-		int fd = pool->idle_fds[--pool->idle_count];
-		*out = (struct channel_loan){ .pool = pool, .fd = fd, .begun_ms = clock_ms() };
-	}
+	if (rv == CKR_OK && is_operation && share_is_cancelled())
+		rv = CKR_SESSION_COUNT;
+	if (rv == CKR_OK)
+		lend_locked(pool, priority, out);
 
 	wake_first_locked(pool);
 	pthread_mutex_unlock(&pool->lock);
@@ -142,25 +195,40 @@ bool channel_pool_keep_waiting(void *context)
 	struct channel_loan *loan = context;
 	struct channel_pool *pool = loan->pool;
 	int64_t now_ms = clock_ms();
-	if (now_ms - loan->begun_ms <= pool->limit_ms)
+	if (now_ms - (loan->begun_us / 1000) <= pool->limit_ms)
 		return true;
 
 	pthread_mutex_lock(&pool->lock);
 	if (!loan->is_late)
 		pool->late_count++;
 	loan->is_late = true;
-	bool is_working = now_ms - pool->replied_ms <= pool->limit_ms;
+	bool is_working = now_ms - pool->progress.advanced_ms <= pool->limit_ms;
 	pthread_mutex_unlock(&pool->lock);
 	return is_working;
 }
 
-void channel_pool_return(const struct channel_loan *loan)
+static void end_operation_locked(struct channel_pool *pool, struct channel_loan *loan,
+                                 int64_t now_us)
+{
+	const struct depth_call call = {
+		.begun_us = loan->begun_us,
+		.ended_us = now_us,
+		.has_waiters = pool->waiter_counts[CHANNEL_FOR_OPERATION] > 0,
+	};
+	LIST_REMOVE(loan, link);
+	depth_leave(&pool->depth, &call);
+}
+
+void channel_pool_return(struct channel_loan *loan)
 {
 	struct channel_pool *pool = loan->pool;
 
 	pthread_mutex_lock(&pool->lock);
+	int64_t now_us = clock_us();
 	pool->idle_fds[pool->idle_count++] = loan->fd;
-	pool->replied_ms = clock_ms();
+	progress_advance(&pool->progress, loan->begun_us, now_us);
+	if (loan->priority == CHANNEL_FOR_OPERATION)
+		end_operation_locked(pool, loan, now_us);
 	if (loan->is_late)
 		pool->late_count--;
 

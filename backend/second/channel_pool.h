@@ -3,13 +3,19 @@
  *
  * A token may work on one call at a time, so a call can be late merely because of the others. Once
  * a call is older than the limit, the pool starts no further ones. The token counts as hanging if
- * it then finishes no call for the length of the limit. */
+ * it then finishes no call for the length of the limit. So a waiter needs no timeout of its own.
+ *
+ * Operations share the channels as they share the sessions of the node's own token
+ * (backend/token/share.h). */
 #pragma once
+#include "backend/queue/depth.h"
+#include "backend/queue/fair_queue.h"
+#include "backend/queue/progress.h"
 #include "backend/worker/worker.h"
 #include <stdatomic.h>
 #include <sys/queue.h>
 
-/* The maximum number of waiting callers of each priority. */
+/* The number of waiting callers of one priority from which a process gets only one place. */
 #define CHANNEL_WAITERS_MAX 256
 
 enum channel_priority {
@@ -17,7 +23,7 @@ enum channel_priority {
 	 * does not lose sight of its keys while the token is overloaded. */
 	CHANNEL_FOR_LOOKUP,
 
-	/* An operation with a key. It waits no longer than the limit. */
+	/* An operation with a key. */
 	CHANNEL_FOR_OPERATION,
 
 	CHANNEL_PRIORITY_COUNT,
@@ -36,20 +42,29 @@ struct channel_pool {
 	int fds[WORKER_FDS_MAX], idle_fds[WORKER_FDS_MAX];
 	size_t count, idle_count;
 
-	TAILQ_HEAD(, channel_waiter) waiters[CHANNEL_PRIORITY_COUNT];
+	struct fair_queue waiters[CHANNEL_PRIORITY_COUNT];
 	size_t waiter_counts[CHANNEL_PRIORITY_COUNT];
 
-	/* The number of calls that are older than the limit, and the time of the last reply. */
+	/* The loans for operations, and the client that has had the latest one. */
+	LIST_HEAD(, channel_loan) operations;
+	uint64_t last_client;
+
+	struct queue_progress progress;
+	struct call_depth depth;
+
+	/* The number of calls that are older than the limit. */
 	size_t late_count;
-	int64_t replied_ms;
 };
 
-/* A channel that one caller has borrowed. */
+/* A channel that one caller has borrowed. It must not be moved before it is returned. */
 struct channel_loan {
 	struct channel_pool *pool;
 	int fd;
-	int64_t begun_ms;
+	enum channel_priority priority;
+	uint64_t client;
+	int64_t begun_us;
 	bool is_late;
+	LIST_ENTRY(channel_loan) link;
 };
 
 /* Prepares a closed pool. */
@@ -70,7 +85,7 @@ void channel_pool_drain(struct channel_pool *pool);
 CK_RV channel_pool_check(struct channel_pool *pool, uint64_t generation);
 
 /* Waits for a channel. Returns the errors of channel_pool_check, or CKR_SESSION_COUNT if the queue
- * is full or the wait has taken too long. */
+ * is full or the caller's client has disconnected. */
 CK_RV channel_pool_borrow(struct channel_pool *pool, uint64_t generation,
                           enum channel_priority priority, struct channel_loan *out);
 
@@ -79,4 +94,4 @@ CK_RV channel_pool_borrow(struct channel_pool *pool, uint64_t generation,
 bool channel_pool_keep_waiting(void *context);
 
 /* Gives a channel back. If its call has failed, the pool must have been closed before. */
-void channel_pool_return(const struct channel_loan *loan);
+void channel_pool_return(struct channel_loan *loan);

@@ -7,7 +7,7 @@
  * return CKR_TOKEN_NOT_PRESENT, as they do if the token has lost its sessions or its login.
  *
  * Callers wait in a queue for the token's sessions (channel_pool.h). CKR_SESSION_COUNT means that
- * this queue is full or too slow. The token is then busy, but in good order.
+ * this queue is full. The token is then busy, but in good order.
  *
  * Each second token has a thread that starts the process, and starts it again when its recovery
  * (backend/token/recovery.h) says so. A new process disturbs nothing else and includes the milder

@@ -3,6 +3,7 @@
 #include "backend/second/protocol.h"
 #include "backend/second/second_private.h"
 #include "backend/token/answer.h"
+#include "backend/token/share.h"
 #include "common/messages/bytes.h"
 #include <assert.h>
 #include <stdlib.h>
@@ -77,11 +78,8 @@ static CK_RV read_status(struct child_call *call)
 	return abandon_child(call, second_describe_code(status.rv).text);
 }
 
-static CK_RV perform_call(struct child_call *call, enum channel_priority priority)
+static CK_RV call_child(struct child_call *call, enum channel_priority priority)
 {
-	if (call->request.failed)
-		return CKR_HOST_MEMORY;
-
 	struct channel_loan loan;
 	CK_RV rv = channel_pool_borrow(&call->token->pool, call->generation, priority, &loan);
 	if (rv != CKR_OK)
@@ -95,6 +93,18 @@ static CK_RV perform_call(struct child_call *call, enum channel_priority priorit
 		rv = abandon_child(call, second_describe_failure(err));
 
 	channel_pool_return(&loan);
+	return rv;
+}
+
+/* A call may queue inside the token too, so all of it counts as a wait. */
+static CK_RV perform_call(struct child_call *call, enum channel_priority priority)
+{
+	if (call->request.failed)
+		return CKR_HOST_MEMORY;
+
+	int64_t begun_ms = share_begin_wait(&call->token->pool.progress);
+	CK_RV rv = call_child(call, priority);
+	share_end_wait(begun_ms);
 	return rv;
 }
 

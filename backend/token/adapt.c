@@ -124,7 +124,11 @@ CK_RV module_generate_key(const struct module *module, CK_SESSION_HANDLE session
 {
 	struct adapted template_;
 	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, list, count);
-	return module->p11->C_GenerateKey(session, mechanism, template_.list, template_.count, out);
+
+	CK_RV rv = module->p11->C_GenerateKey(session, mechanism, template_.list, template_.count,
+	                                      out);
+	token_note_step();
+	return rv;
 }
 
 CK_RV module_generate_pair(const struct module *module, CK_SESSION_HANDLE session,
@@ -142,6 +146,7 @@ CK_RV module_generate_pair(const struct module *module, CK_SESSION_HANDLE sessio
 
 	CK_RV rv = generate(session, mechanism, public_half.list, public_half.count,
 	                    private_half.list, private_half.count, public_key, private_key);
+	token_note_step();
 	if (!flip_private(&public_half, &module->traits, rv))
 		return rv;
 
@@ -158,8 +163,11 @@ CK_RV module_derive_key(const struct module *module, CK_SESSION_HANDLE session,
 {
 	struct adapted template_;
 	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, list, count);
-	return module->p11->C_DeriveKey(session, mechanism, base, template_.list, template_.count,
-	                                out);
+
+	CK_RV rv = module->p11->C_DeriveKey(session, mechanism, base, template_.list,
+	                                    template_.count, out);
+	token_note_step();
+	return rv;
 }
 
 CK_RV module_copy_object(const struct module *module, CK_SESSION_HANDLE session,

@@ -1,5 +1,6 @@
 #include "backend/token/background.h"
 #include "backend/token/module.h"
+#include "backend/token/share.h"
 #include "common/base/thread_name.h"
 #include <assert.h>
 #include <stddef.h>
@@ -297,8 +298,12 @@ void overlap_cancel(struct overlap *overlap)
 		return;
 
 	pthread_mutex_lock(&overlap->background->lock);
-	while (overlap->state == OVERLAP_RUNNING)
+	while (overlap->state == OVERLAP_RUNNING) {
+		int64_t begun_ms = share_begin_wait(token_get_progress(overlap->background->token));
 		pthread_cond_wait(&overlap->thread->overlap_ended, &overlap->background->lock);
+		share_end_wait(begun_ms);
+		token_note_step();
+	}
 	pthread_mutex_unlock(&overlap->background->lock);
 
 	overlap->thread = NULL;

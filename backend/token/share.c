@@ -2,6 +2,7 @@
 #include "backend/token/token_private.h"
 
 static _Thread_local struct token_borrower *current;
+static _Thread_local deadline_ms *current_deadline;
 
 void token_set_borrower(struct token_borrower *borrower)
 {
@@ -11,6 +12,45 @@ void token_set_borrower(struct token_borrower *borrower)
 struct token_borrower *share_get_borrower(void)
 {
 	return current;
+}
+
+struct queue_caller share_get_caller(void)
+{
+	if (!current)
+		return (struct queue_caller){ 0, 0 };
+	return (struct queue_caller){ current->client, current->process };
+}
+
+bool share_is_cancelled(void)
+{
+	return current && current->is_cancelled;
+}
+
+/* ---- the time of a request */
+
+void share_set_deadline(deadline_ms *deadline)
+{
+	current_deadline = deadline;
+}
+
+void share_extend_deadline(int64_t ms)
+{
+	if (current_deadline)
+		*current_deadline += ms;
+}
+
+int64_t share_begin_wait(const struct queue_progress *queue)
+{
+	if (current)
+		current->queue = queue;
+	return clock_ms();
+}
+
+void share_end_wait(int64_t begun_ms)
+{
+	if (current)
+		current->queue = NULL;
+	share_extend_deadline(clock_ms() - begun_ms);
 }
 
 /* ---- shares */
@@ -99,13 +139,39 @@ struct share_priority {
 	size_t rank; /* the lowest is served first */
 };
 
+static size_t count_short_calls(const struct pool_entry *leases, size_t count, uint64_t client)
+{
+	size_t calls = 0;
+	for (size_t i = 0; i < count; i++)
+		if (leases[i].state == LEASE_OUT && leases[i].stay.is_counted &&
+		    leases[i].stay.client == client)
+			calls++;
+	return calls;
+}
+
+/* A thread that is in the token already must not wait for its own call to end. */
+static bool is_at_depth_locked(const struct token *token, const struct pool_waiter *waiter)
+{
+	if (!token->depth.limit || waiter->hold != TOKEN_HOLD_NONE || waiter->is_inside)
+		return false;
+
+	uint64_t client = waiter->entry.caller.client;
+	size_t calls = count_short_calls(token->leases, token->lease_count, client) +
+	               count_short_calls(token->keepers, TOKEN_KEEPERS_MAX, client);
+	return calls >= depth_get_limit(&token->depth, clock_us());
+}
+
 /* Clients with equally many sessions take turns. */
 static struct share_priority find_standing_locked(const struct token *token,
                                                   const struct pool_waiter *waiter)
 {
-	struct session_counts census = count_leases_locked(token, waiter->client);
+	if (is_at_depth_locked(token, waiter))
+		return (struct share_priority){ SHARE_YIELD, 0 };
+
+	uint64_t client = waiter->entry.caller.client;
+	struct session_counts census = count_leases_locked(token, client);
 	size_t rank = 2 * census.own.lent;
-	if (waiter->client == token->last_client)
+	if (client == token->last_client)
 		rank++;
 
 	return (struct share_priority){ judge_hold(&census, waiter->hold), rank };
@@ -113,7 +179,13 @@ static struct share_priority find_standing_locked(const struct token *token,
 
 static bool is_alike(const struct pool_waiter *waiter, const struct pool_waiter *other)
 {
-	return other && waiter->client == other->client && waiter->hold == other->hold;
+	return other && waiter->entry.caller.client == other->entry.caller.client &&
+	       waiter->hold == other->hold && waiter->is_inside == other->is_inside;
+}
+
+static struct pool_waiter *get_waiter(struct fair_entry *entry)
+{
+	return (struct pool_waiter *)entry;
 }
 
 /* The waiter that gets the next free session, or NULL. Wakes those that have nothing left to wait
@@ -124,7 +196,8 @@ static struct pool_waiter *find_next_locked(struct token *token, size_t *rank)
 	const struct pool_waiter *judged = NULL;
 	struct share_priority standing = { SHARE_WAIT, 0 };
 
-	for (struct pool_waiter *waiter = token->waiters; waiter; waiter = waiter->next) {
+	for (struct fair_entry *entry = token->waiters.first; entry; entry = entry->next) {
+		struct pool_waiter *waiter = get_waiter(entry);
 		if (is_alike(waiter, next))
 			continue;
 		if (!is_alike(waiter, judged))
@@ -168,24 +241,30 @@ void share_wake_next_locked(struct token *token)
 
 void share_wake_all_locked(struct token *token)
 {
-	for (struct pool_waiter *waiter = token->waiters; waiter; waiter = waiter->next)
-		pthread_cond_signal(&waiter->woken);
+	for (struct fair_entry *entry = token->waiters.first; entry; entry = entry->next)
+		pthread_cond_signal(&get_waiter(entry)->woken);
 }
 
-struct pool_waiter share_make_waiter(enum token_hold hold)
+struct pool_waiter share_make_waiter_locked(struct token *token, enum token_hold hold)
 {
-	return (struct pool_waiter){ .client = current ? current->client : 0,
-		                     .hold = hold,
-		                     .woken = PTHREAD_COND_INITIALIZER };
+	struct pool_waiter waiter = { .entry.caller = share_get_caller(),
+		                      .hold = hold,
+		                      .woken = PTHREAD_COND_INITIALIZER };
+	if (token->depth.limit)
+		waiter.is_inside = token_find_stay_locked(token, pthread_self()) != NULL;
+	if (current && current->process != token->depth.last_process)
+		depth_note_process(&token->depth, current->process, clock_us());
+	return waiter;
 }
 
-/* A borrower may pass the waiters of its own client: that saves a switch of threads. */
+/* A borrower may pass the waiters of its own client: that saves a switch of threads. A token with a
+ * depth limit is too slow to gain from that. */
 enum share_turn share_judge_locked(struct token *token, const struct pool_waiter *waiter)
 {
 	size_t rank = 0;
-	if (!token->waiters && waiter->hold == TOKEN_HOLD_NONE)
+	if (!token->waiters.first && waiter->hold == TOKEN_HOLD_NONE && !token->depth.limit)
 		return SHARE_TAKE;
-	if (is_generation(waiter->hold) && current && current->is_cancelled)
+	if (is_generation(waiter->hold) && share_is_cancelled())
 		return SHARE_CANCELLED;
 
 	struct share_priority standing = find_standing_locked(token, waiter);
@@ -195,40 +274,33 @@ enum share_turn share_judge_locked(struct token *token, const struct pool_waiter
 	const struct pool_waiter *next = find_next_locked(token, &rank);
 	if (next && rank < standing.rank)
 		return SHARE_YIELD;
+	if (token->depth.limit && next != waiter && is_alike(waiter, next))
+		return SHARE_YIELD;
 	return SHARE_TAKE;
 }
 
 static void add_waiter_locked(struct token *token, struct pool_waiter *waiter)
 {
-	struct pool_waiter *last = token->last_waiter;
-	waiter->previous = last;
-	token->has_unlike_waiters = last && (token->has_unlike_waiters || !is_alike(waiter, last));
+	/* A depth limit may begin during the wait. */
+	waiter->is_inside = token_find_stay_locked(token, pthread_self()) != NULL;
 
-	if (last)
-		last->next = waiter;
-	else
-		token->waiters = waiter;
-	token->last_waiter = waiter;
+	const struct pool_waiter *first = get_waiter(token->waiters.first);
+	token->has_unlike_waiters = first &&
+	                            (token->has_unlike_waiters || !is_alike(waiter, first));
+	fair_queue_add(&token->waiters, &waiter->entry);
 
 	if (waiter->hold == TOKEN_HOLD_NONE)
 		token->short_waiters++;
 	waiter->is_listed = true;
+	waiter->begun_ms = share_begin_wait(&token->progress);
 }
 
-static void remove_waiter_locked(struct token *token, const struct pool_waiter *waiter)
+static void remove_waiter_locked(struct token *token, struct pool_waiter *waiter)
 {
-	if (waiter->previous)
-		waiter->previous->next = waiter->next;
-	else
-		token->waiters = waiter->next;
-
-	if (waiter->next)
-		waiter->next->previous = waiter->previous;
-	else
-		token->last_waiter = waiter->previous;
-
+	fair_queue_remove(&token->waiters, &waiter->entry);
 	if (waiter->hold == TOKEN_HOLD_NONE)
 		token->short_waiters--;
+	share_end_wait(waiter->begun_ms);
 }
 
 void share_wait_locked(struct token *token, struct pool_waiter *waiter, enum share_turn turn)
@@ -254,6 +326,21 @@ void share_leave_locked(struct token *token, struct pool_waiter *waiter)
 	if (current)
 		current->is_queued = false;
 	share_wake_next_locked(token);
+}
+
+void share_await_depth_locked(struct token *token)
+{
+	if (!token->depth.limit)
+		return;
+
+	struct pool_waiter waiter = share_make_waiter_locked(token, TOKEN_HOLD_NONE);
+	while (!token_is_shut(token) && token->depth.limit && !waiter.is_inside) {
+		enum share_turn turn = share_judge_locked(token, &waiter);
+		if (turn == SHARE_TAKE)
+			break;
+		share_wait_locked(token, &waiter, turn);
+	}
+	share_leave_locked(token, &waiter);
 }
 
 /* ---- generations beyond the limit */

@@ -1,7 +1,9 @@
 /* Shares the session pool of a token fairly between the node's clients.
  *
  * A free session goes to the waiting client that holds the fewest. So a client may use all
- * sessions, but gets no more than half of them while another client waits.
+ * sessions, but gets no more than half of them while another client waits. A client's processes
+ * take turns (fair_queue.h). If the token works on few calls at once, a client also gets only a few
+ * sessions for short calls (depth.h).
  *
  * Some work holds a session for long (enum token_hold), and such a session cannot be taken back.
  * These sessions are limited even if no other client waits: to three quarters of the pool in total,
@@ -10,21 +12,29 @@
  *
  * In this file, a generation is a call that generates a key pair or domain parameters. */
 #pragma once
+#include "backend/queue/fair_queue.h"
+#include "backend/queue/progress.h"
 #include "backend/token/token.h"
 
-/* A thread that borrows token sessions on behalf of a client. The token's lock guards all fields
- * but `client`. */
+/* A thread that borrows token sessions on behalf of a client. The token's lock guards `is_queued`
+ * and `is_abandoned`. */
 struct token_borrower {
 	/* A number that identifies the client, and is the same in all threads that serve it. It is
 	 * never 0, which stands for the node itself. */
 	uint64_t client;
+
+	/* A number that identifies the client's process, as far as the node can tell. */
+	uint64_t process;
+
+	/* The queue in which the thread waits, or NULL. Any thread may read it. */
+	const struct queue_progress *_Atomic queue;
 
 	/* True while the thread waits for a running key generation to end before it may begin its
 	 * own. */
 	bool is_queued;
 
 	/* True if the client has disconnected (token_cancel_borrower). */
-	bool is_cancelled;
+	_Atomic bool is_cancelled;
 
 	/* True if the thread's key generation has exceeded its time limit
 	 * (token_watch_generation). */
@@ -34,6 +44,22 @@ struct token_borrower {
 /* Names the client for which the calling thread borrows token sessions from here on, so that they
  * count against that client's share of the pool. With NULL they count as the node's own. */
 void token_set_borrower(struct token_borrower *borrower);
+
+/* Returns the client and the process for which the calling thread works. */
+struct queue_caller share_get_caller(void);
+
+/* Returns true if the calling thread's client has disconnected. */
+bool share_is_cancelled(void);
+
+/* Names the deadline of the calling thread's request, or NULL. The time that the thread spends in
+ * queues and in tokens is added to it, so that a slow token leaves the request its time for the
+ * other nodes. */
+void share_set_deadline(deadline_ms *deadline);
+
+/* Marks the calling thread as waiting in `queue`, which must outlive the thread's request. The
+ * client gets heartbeats while that queue advances. The result goes to share_end_wait. */
+int64_t share_begin_wait(const struct queue_progress *queue);
+void share_end_wait(int64_t begun_ms);
 
 /* Notes that the client of `borrower` has disconnected. If the borrower's key generation still
  * waits for a session, it fails with CKR_FUNCTION_CANCELED. Any thread may call this. */

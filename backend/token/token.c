@@ -291,6 +291,7 @@ static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struc
 	token->module.traits = *traits;
 	token->keepers[0] = (struct pool_entry){ .state = LEASE_IDLE, .session = keeper };
 	token->is_single = !token->module.traits.shares_objects;
+	token->depth = (struct call_depth){ .inside = token->depth.inside };
 	pool_reset_locked(token);
 
 	if (token->is_single)

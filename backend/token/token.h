@@ -268,7 +268,7 @@ struct token_call {
 	/* The call's expected duration, which selects its time limit. */
 	enum token_work work;
 
-	/* The time for which the call has been running. */
+	/* The time for which the call has been running, without its wait for other calls. */
 	int64_t age_ms;
 };
 
@@ -276,16 +276,29 @@ struct token_call {
  * describes it in `*out`. Returns false if no call is overdue. One watching thread calls this
  * periodically to detect a hanging token.
  *
- * A short call may have to wait inside the token for a long one. So the time during which a long
- * call was running within its own limit is subtracted from the short call's age, up to twice the
- * short call's limit. A client's key generation is never reported while the token is in service and
- * has a session for other calls, because those calls would reveal a hang. */
+ * A short call may have to wait inside the token for others. So the turns of the calls that have
+ * ended meanwhile (progress.h) are subtracted from its age, for a few rounds of those calls. The
+ * time during which a long call was running within its own limit is subtracted instead if that is
+ * more, up to twice the short call's limit. A client's key generation is never reported while the
+ * token is in service and has a session for other calls, because those calls would reveal a hang.
+ */
 bool token_overdue(struct token *token, const int64_t limits_ms[TOKEN_WORK_COUNT],
                    struct token_call *out);
 
 /* Describes in `*out` the token call that `thread` is making. Returns false if `thread` is not
  * using the token. */
 bool token_call_of(struct token *token, pthread_t thread, struct token_call *out);
+
+/* Notes that a token call of the calling thread has returned, while the thread keeps its session
+ * for further calls. Hang detection then times the next call by itself. Does nothing if the thread
+ * has not borrowed the session. */
+void token_note_step(void);
+
+struct queue_progress;
+
+/* Returns the progress of the token's calls, for share_begin_wait. It lasts as long as the token.
+ */
+const struct queue_progress *token_get_progress(const struct token *token);
 
 /* Figures that show how busy the token is. */
 struct token_usage {

@@ -9,13 +9,29 @@
 
 static _Thread_local bool wants_fresh_sessions;
 
+/* The token that the calling thread is in, and the number of its sessions that the thread uses. */
+static _Thread_local struct {
+	struct token *token;
+	unsigned stays;
+} entered;
+
+void token_note_step(void)
+{
+	if (!entered.stays)
+		return;
+
+	pthread_mutex_lock(&entered.token->lock);
+	token_note_step_locked(entered.token);
+	pthread_mutex_unlock(&entered.token->lock);
+}
+
 void token_want_fresh_sessions(bool is_wanted)
 {
 	wants_fresh_sessions = is_wanted;
 }
 
 /* Lends the session to the calling thread, which counts as being in the token from now on. */
-static void lease_enter_locked(struct pool_entry *lease, enum token_work work)
+static void begin_stay_locked(struct token *token, struct pool_entry *lease, enum token_work work)
 {
 	struct token_borrower *borrower = share_get_borrower();
 	if (lease->state != LEASE_ASIDE)
@@ -23,10 +39,29 @@ static void lease_enter_locked(struct pool_entry *lease, enum token_work work)
 
 	lease->state = LEASE_OUT;
 	lease->stay = (struct stay){ .since_us = clock_us(),
+		                     .mark = progress_make_mark(&token->progress),
 		                     .work = work,
 		                     .thread = pthread_self(),
 		                     .borrower = borrower,
 		                     .client = borrower ? borrower->client : 0 };
+	if (lease == &token->service)
+		return;
+
+	entered.stays = entered.token == token ? entered.stays + 1 : 1;
+	entered.token = token;
+
+	if (!token->stays)
+		token->stays_peak = 0;
+	if (++token->stays > token->stays_peak)
+		token->stays_peak = token->stays;
+}
+
+/* Begins a stay for short work that a request needs. */
+static void lease_enter_locked(struct token *token, struct pool_entry *lease)
+{
+	begin_stay_locked(token, lease, TOKEN_WORK_SHORT);
+	lease->stay.is_counted = true;
+	depth_enter(&token->depth, lease->stay.since_us);
 }
 
 static void announce_free_locked(struct token *token)
@@ -38,8 +73,29 @@ static void announce_free_locked(struct token *token)
 
 static int64_t count_stay_locked(struct token *token, const struct pool_entry *lease)
 {
-	int64_t stay_us = clock_us() - lease->stay.since_us;
+	const struct stay *stay = &lease->stay;
+	int64_t now_us = clock_us();
+	int64_t stay_us = now_us - stay->since_us;
 	token->busy_us += (uint64_t)stay_us;
+	if (lease == &token->service)
+		return stay_us;
+
+	if (entered.token == token && entered.stays)
+		entered.stays--;
+
+	token->stays--;
+
+	/* Most calls are fast and have the token alone, so they have delayed nothing. */
+	if (stay_us < DEPTH_PACE_MIN_US && stay->is_counted && !token->waiters.first &&
+	    depth_leave_alone(&token->depth, stay_us))
+		return stay_us;
+
+	progress_advance(&token->progress, stay->since_us + stay->earlier_us, now_us);
+	share_extend_deadline(stay_us / 1000);
+
+	const struct depth_call call = { stay->since_us, now_us, token->short_waiters > 0 };
+	if (stay->is_counted)
+		depth_leave(&token->depth, &call);
 	return stay_us;
 }
 
@@ -74,9 +130,9 @@ static void adapt_size_locked(struct token *token, const struct pool_entry *leas
 	if (lease->stay.work != TOKEN_WORK_SHORT || lease->hold != TOKEN_HOLD_NONE)
 		return;
 
-	if (stay_us > POOL_STALL_US)
+	if (stay_us > POOL_STALL_US || depth_is_proved(&token->depth))
 		pool_size_reset(&token->size);
-	else if (token->short_waiters)
+	else if (token->short_waiters && !token->depth.limit)
 		pool_size_count(&token->size, stay_us);
 
 	if (token->lease_count < token->size.limit)
@@ -157,9 +213,12 @@ static struct pool_entry *lease_choose_locked(struct token *token, bool is_fresh
 }
 
 /* A token may do one thing at a time: during a long call there is no spare session, for a call on
- * it might have to wait. */
+ * it might have to wait. Nor does the node get one while clients wait at the depth limit. */
 static bool has_spare_locked(const struct token *token)
 {
+	if (token->depth.limit && token->short_waiters && !share_get_borrower())
+		return false;
+
 	size_t left = 0;
 	for (size_t i = 0; i < token->lease_count; i++) {
 		const struct pool_entry *lease = &token->leases[i];
@@ -222,7 +281,11 @@ static CK_RV lease_take_locked(struct token *token, const struct token_need *nee
 		/* Once the session is closed, the token may reuse its handle. */
 		lease->session = CK_INVALID_HANDLE;
 
-	lease_enter_locked(lease, need->work);
+	if (need->work == TOKEN_WORK_SHORT && !need->is_spare)
+		lease_enter_locked(token, lease);
+	else
+		begin_stay_locked(token, lease, need->work);
+
 	lease->hold = need->hold;
 	if (is_further(token, lease) && !need->is_fresh)
 		token->has_used_growth = true;
@@ -233,10 +296,10 @@ static CK_RV lease_take_locked(struct token *token, const struct token_need *nee
 static CK_RV take_lease(struct token *token, const struct token_need *need, bool tries_absent,
                         struct taken *out)
 {
-	struct pool_waiter waiter = share_make_waiter(need->hold);
 	struct pool_entry *lease = NULL;
 
 	pthread_mutex_lock(&token->lock);
+	struct pool_waiter waiter = share_make_waiter_locked(token, need->hold);
 	CK_RV rv = await_lease_locked(token, need, tries_absent, &waiter, &lease);
 	if (rv == CKR_OK)
 		rv = lease_take_locked(token, need, lease, out);
@@ -326,7 +389,7 @@ static bool open_further(struct token *token)
 	if (!token_is_shut(token))
 		lease = lease_find_locked(token, LEASE_CLOSED);
 	if (lease)
-		lease_enter_locked(lease, TOKEN_WORK_SHORT);
+		lease_enter_locked(token, lease);
 	pthread_mutex_unlock(&token->lock);
 	if (!lease)
 		return false;
@@ -436,7 +499,7 @@ static bool drop_last_lease_locked(struct token *token)
 		return true;
 	}
 
-	lease_enter_locked(lease, TOKEN_WORK_SHORT);
+	lease_enter_locked(token, lease);
 	close_returned_locked(token, lease);
 	lease_leave_locked(token, lease, LEASE_CLOSED);
 	return true;
@@ -489,7 +552,7 @@ static uint64_t lay_aside(struct token *token, CK_SESSION_HANDLE session, enum l
 	uint64_t ticket = ++token->last_ticket;
 	lease->ticket = ticket;
 	lease_leave_locked(token, lease, state);
-	if (state == LEASE_READY)
+	if (state == LEASE_READY || token->waiters.first)
 		announce_free_locked(token);
 	pthread_mutex_unlock(&token->lock);
 	return ticket;
@@ -509,10 +572,15 @@ CK_RV token_take_up(struct token *token, uint64_t ticket, CK_SESSION_HANDLE *ses
 {
 	pthread_mutex_lock(&token->lock);
 	struct pool_entry *lease = lease_aside_locked(token, ticket);
+	if (lease && lease->state == LEASE_ASIDE && token->depth.limit) {
+		share_await_depth_locked(token);
+		lease = lease_aside_locked(token, ticket);
+	}
+
 	CK_RV rv = lease ? may_enter_locked(token, 0) : CKR_SESSION_CLOSED;
 
 	if (rv == CKR_OK) {
-		lease_enter_locked(lease, TOKEN_WORK_SHORT);
+		lease_enter_locked(token, lease);
 		*session = lease->session;
 	} else if (lease) {
 		lease->state = LEASE_CLOSED;
@@ -538,6 +606,14 @@ static bool is_nested_locked(const struct token *token)
 	       pthread_equal(token->leases[0].stay.thread, pthread_self());
 }
 
+static void await_keeper_locked(struct token *token, pthread_cond_t *released)
+{
+	int64_t begun_ms = share_begin_wait(&token->progress);
+	pthread_cond_wait(released, &token->lock);
+	share_end_wait(begun_ms);
+	token_note_step_locked(token);
+}
+
 static CK_RV keeper_take_locked(struct token *token, size_t index, CK_SESSION_HANDLE *keeper)
 {
 	struct pool_entry *lease;
@@ -551,15 +627,15 @@ static CK_RV keeper_take_locked(struct token *token, size_t index, CK_SESSION_HA
 			break;
 
 		token->keeper_waiters[index]++;
-		pthread_cond_wait(token->is_single ? &token->returned : &token->keeper_left,
-		                  &token->lock);
+		await_keeper_locked(token,
+		                    token->is_single ? &token->returned : &token->keeper_left);
 		token->keeper_waiters[index]--;
 	}
 
 	if (lease->state != LEASE_IDLE)
 		return index ? CKR_SESSION_COUNT : CKR_OPERATION_ACTIVE;
 
-	lease_enter_locked(lease, TOKEN_WORK_SHORT);
+	lease_enter_locked(token, lease);
 	*keeper = lease->session;
 	return CKR_OK;
 }
@@ -616,6 +692,7 @@ static void leave_keeper_locked(struct token *token, struct pool_entry *lease,
                                 enum lease_state state)
 {
 	lease_leave_locked(token, lease, state);
+	share_wake_next_locked(token);
 
 	unsigned waiters = 0;
 	for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++)
@@ -632,7 +709,7 @@ static bool enter_keeper_locked(struct token *token, struct pool_entry *lease)
 {
 	CK_SESSION_HANDLE session;
 	bool is_open = lease->state == LEASE_IDLE;
-	lease_enter_locked(lease, TOKEN_WORK_SHORT);
+	lease_enter_locked(token, lease);
 	if (is_open)
 		return true;
 
@@ -654,6 +731,7 @@ CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper)
 	bool is_entered = false;
 
 	pthread_mutex_lock(&token->lock);
+	share_await_depth_locked(token);
 	while (!is_entered) {
 		rv = may_enter_locked(token, 0);
 		if (rv != CKR_OK || token->is_single)
@@ -661,7 +739,7 @@ CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper)
 
 		struct pool_entry *lease = choose_keeper_locked(token);
 		if (!lease) {
-			pthread_cond_wait(&token->keeper_left, &token->lock);
+			await_keeper_locked(token, &token->keeper_left);
 			continue;
 		}
 
@@ -704,7 +782,7 @@ void token_keeper_leave(struct token *token)
 void token_service_begin(struct token *token, enum token_work work)
 {
 	pthread_mutex_lock(&token->lock);
-	lease_enter_locked(&token->service, work);
+	begin_stay_locked(token, &token->service, work);
 	pthread_mutex_unlock(&token->lock);
 }
 

@@ -5,6 +5,7 @@
  * In these files a lease is one entry of the session pool. It has nothing to do with a node's Raft
  * lease. The caller of a function whose name ends in _locked holds the token's lock. */
 #pragma once
+#include "backend/queue/depth.h"
 #include "backend/token/module.h"
 #include "backend/token/pool_size.h"
 #include "backend/token/share.h"
@@ -39,6 +40,15 @@ enum lease_state {
 struct stay {
 	/* The value of clock_us when the thread took the session. */
 	int64_t since_us;
+
+	/* The time that the thread's earlier calls in this stay have taken (token_note_step), and
+	 * the token's progress at the beginning of its present call. */
+	int64_t earlier_us;
+	struct progress_mark mark;
+
+	/* True if token.depth counts the stay, which it does for short work that is not optional.
+	 */
+	bool is_counted;
 
 	/* The expected duration of the thread's work, which selects its time limit. */
 	enum token_work work;
@@ -78,8 +88,7 @@ struct pool_entry {
 
 /* A thread that wants a session of the pool. */
 struct pool_waiter {
-	/* The number of the client that the thread works for, or 0 for the node itself. */
-	uint64_t client;
+	struct fair_entry entry;
 
 	/* The reason why the thread will keep the session for long, if any. */
 	enum token_hold hold;
@@ -87,10 +96,13 @@ struct pool_waiter {
 	/* The condition variable on which the thread waits, with the token's lock. */
 	pthread_cond_t woken;
 
-	/* True once the waiter has been added to the token's queue of waiters. */
-	bool is_listed;
+	/* True if the thread is using another session. It is set only where it matters. */
+	bool is_inside;
 
-	struct pool_waiter *next, *previous;
+	/* True once the waiter has been added to the token's queue of waiters, and the time of
+	 * that. */
+	bool is_listed;
+	int64_t begun_ms;
 };
 
 struct token {
@@ -160,11 +172,15 @@ struct token {
 	 * state LEASE_READY until the token is restarted. */
 	bool is_single;
 
-	/* The queue of threads that wait for a session, with the oldest first. */
-	struct pool_waiter *waiters;
+	/* The queue of threads that wait for a session (struct pool_waiter). */
+	struct fair_queue waiters;
 
-	/* The newest thread in the queue of waiters. */
-	struct pool_waiter *last_waiter;
+	/* The progress of all calls on sessions, and the limit on each client's short calls. */
+	struct queue_progress progress;
+	struct call_depth depth;
+
+	/* The number of sessions that threads are using, and its peak since it was last 0. */
+	size_t stays, stays_peak;
 
 	/* The number of waiting threads that will not keep their session for long
 	 * (TOKEN_HOLD_NONE). */
@@ -214,8 +230,9 @@ void pool_reset_locked(struct token *token);
 
 /* ---- The queue for sessions (share.c)
  *
- * A borrowing thread calls share_make_waiter, and then share_judge_locked and share_wait_locked in
- * turn until it gets a session or fails. It always ends with share_leave_locked. */
+ * A borrowing thread calls share_make_waiter_locked, and then share_judge_locked and
+ * share_wait_locked in turn until it gets a session or fails. It always ends with
+ * share_leave_locked. */
 
 /* The decision on what a thread that wants a session does next. */
 enum share_turn {
@@ -223,7 +240,7 @@ enum share_turn {
 	SHARE_TAKE,
 
 	/* The thread waits, because another waiting client has fewer sessions or is next in
-	 * turn. */
+	 * turn, or because its own client has reached the depth limit. */
 	SHARE_YIELD,
 
 	/* The thread waits until a running key generation has ended. */
@@ -240,7 +257,7 @@ enum share_turn {
 struct token_borrower *share_get_borrower(void);
 
 /* Returns a waiter for the calling thread and its client. The waiter is not in the queue yet. */
-struct pool_waiter share_make_waiter(enum token_hold hold);
+struct pool_waiter share_make_waiter_locked(struct token *token, enum token_hold hold);
 
 /* Decides whether `waiter` may take a session, has to wait, or fails. */
 enum share_turn share_judge_locked(struct token *token, const struct pool_waiter *waiter);
@@ -251,6 +268,14 @@ void share_wait_locked(struct token *token, struct pool_waiter *waiter, enum sha
 
 /* Removes `waiter` from the queue if it is there, and wakes the next waiter. */
 void share_leave_locked(struct token *token, struct pool_waiter *waiter);
+
+/* Waits until the depth limit lets the calling thread's client make another short call, or the
+ * token is suspended. It is for threads that take no free session of the pool. The token's lock is
+ * released during the wait. */
+void share_await_depth_locked(struct token *token);
+
+/* Adds `ms` to the deadline that the calling thread has named with share_set_deadline. */
+void share_extend_deadline(int64_t ms);
 
 /* Returns how many more sessions the pool may lend at this moment. */
 size_t share_count_free_locked(const struct token *token);
@@ -276,6 +301,12 @@ void token_service_end(struct token *token);
 
 /* Restarts the hang detection's timer for the calling thread, between two of many short calls. */
 void token_note_progress(struct token *token);
+
+/* Begins the next call of the calling thread's stays, as token_note_step does. */
+void token_note_step_locked(struct token *token);
+
+/* Returns the stay of `thread` in the token, or NULL. */
+const struct stay *token_find_stay_locked(const struct token *token, pthread_t thread);
 
 /* Returns the first keeper session, the permanent session that holds the login, without reserving
  * it. Only the thread that opens the token may use it, between token_service_begin and

@@ -23,58 +23,122 @@ static void note_long_work_locked(struct token *token, int64_t limit_ms, int64_t
 	}
 }
 
+/* A call may wait for this many rounds of the others. Some calls are not followed by
+ * token_note_step, such as Init functions, and a token need not keep their order. */
+#define WAITS_ROUNDS 4
+
+/* Returns the time of the stay's present call, without its wait for calls that have ended. */
+static int64_t find_own_age_locked(const struct token *token, const struct stay *stay,
+                                   int64_t now_ms)
+{
+	if (stay->work == TOKEN_WORK_LONG)
+		return now_ms - (stay->since_us / 1000);
+
+	int64_t begun_us = stay->since_us + stay->earlier_us;
+	begun_us += progress_get_waited_us(&token->progress, stay->mark,
+	                                   WAITS_ROUNDS * token->stays_peak);
+	return now_ms - (begun_us / 1000);
+}
+
 /* How long it is at work, for all that can be known: it may have waited, but not for ever, or a
  * token that hangs in a long call would be found out late. */
 static int64_t age_locked(const struct token *token, const struct stay *stay, int64_t limit_ms,
                           int64_t now_ms)
 {
-	int64_t waited_ms = stay->work == TOKEN_WORK_LONG
-	                            ? 0
-	                            : token->long_work_ms - stay->since_us / 1000;
-	int64_t most_ms = WAITS_LIMITS * limit_ms;
-	return now_ms - stay->since_us / 1000 -
-	       (waited_ms < 0         ? 0
-	        : waited_ms < most_ms ? waited_ms
-	                              : most_ms);
+	int64_t own_ms = find_own_age_locked(token, stay, now_ms);
+	int64_t begun_ms = (stay->since_us + stay->earlier_us) / 1000;
+	int64_t waited_ms = token->long_work_ms - begun_ms;
+	if (stay->work == TOKEN_WORK_LONG || waited_ms <= 0)
+		return own_ms;
+
+	if (waited_ms > WAITS_LIMITS * limit_ms)
+		waited_ms = WAITS_LIMITS * limit_ms;
+	int64_t age_ms = now_ms - begun_ms - waited_ms;
+	return age_ms < own_ms ? age_ms : own_ms;
+}
+
+/* A thread may keep its session while it waits for another thread's call, which is timed itself. */
+static bool is_waiting_in_node(const struct stay *stay)
+{
+	return stay->work == TOKEN_WORK_SHORT && stay->borrower && stay->borrower->queue;
 }
 
 bool token_overdue(struct token *token, const int64_t limits_ms[TOKEN_WORK_COUNT],
                    struct token_call *out)
 {
-	int64_t now_ms = clock_ms(), worst_ms = 0;
+	int64_t now_ms = clock_ms(), worst_ms = 0, oldest_ms = 0;
 	pthread_mutex_lock(&token->lock);
 	note_long_work_locked(token, limits_ms[TOKEN_WORK_LONG], now_ms);
+
 	for (size_t i = 0; i <= token->lease_count + TOKEN_KEEPERS_MAX; i++) {
 		const struct pool_entry *lease = lease_at_locked(token, i);
-		int64_t age_ms = lease->state == LEASE_OUT
-		                         ? age_locked(token, &lease->stay,
-		                                      limits_ms[lease->stay.work], now_ms)
-		                         : 0;
-		int64_t beyond_ms = age_ms - limits_ms[lease->stay.work];
-		if (lease->state != LEASE_OUT || beyond_ms <= worst_ms ||
-		    share_may_overrun_locked(token, lease))
+		if (lease->state != LEASE_OUT || is_waiting_in_node(&lease->stay))
 			continue;
-		worst_ms = beyond_ms;
+
+		int64_t limit_ms = limits_ms[lease->stay.work];
+		int64_t age_ms = age_locked(token, &lease->stay, limit_ms, now_ms);
+		if (lease->stay.is_counted && age_ms > oldest_ms)
+			oldest_ms = age_ms;
+		if (age_ms - limit_ms <= worst_ms || share_may_overrun_locked(token, lease))
+			continue;
+
+		worst_ms = age_ms - limit_ms;
 		*out = (struct token_call){ lease->stay.work, age_ms };
 	}
+
+	token->progress.oldest_ms = oldest_ms;
 	pthread_mutex_unlock(&token->lock);
 	return worst_ms > 0;
 }
 
+const struct stay *token_find_stay_locked(const struct token *token, pthread_t thread)
+{
+	for (size_t i = 0; i <= token->lease_count + TOKEN_KEEPERS_MAX; i++) {
+		const struct pool_entry *lease = lease_at_locked(token, i);
+		if (lease->state == LEASE_OUT && pthread_equal(lease->stay.thread, thread))
+			return &lease->stay;
+	}
+	return NULL;
+}
+
 bool token_call_of(struct token *token, pthread_t thread, struct token_call *out)
 {
-	bool is_in = false;
 	int64_t now_ms = clock_ms();
 	pthread_mutex_lock(&token->lock);
-	for (size_t i = 0; !is_in && i <= token->lease_count + TOKEN_KEEPERS_MAX; i++) {
-		const struct pool_entry *lease = lease_at_locked(token, i);
-		is_in = lease->state == LEASE_OUT && pthread_equal(lease->stay.thread, thread);
-		if (is_in)
-			*out = (struct token_call){ lease->stay.work,
-				                    now_ms - lease->stay.since_us / 1000 };
-	}
+	const struct stay *stay = token_find_stay_locked(token, thread);
+	if (stay)
+		*out = (struct token_call){ stay->work, find_own_age_locked(token, stay, now_ms) };
 	pthread_mutex_unlock(&token->lock);
-	return is_in;
+	return stay != NULL;
+}
+
+const struct queue_progress *token_get_progress(const struct token *token)
+{
+	return &token->progress;
+}
+
+/* A thread may use a session and a keeper at once. The end of its call counts only once. */
+static void note_steps_locked(struct token *token, struct pool_entry *leases, size_t count,
+                              int64_t now_us)
+{
+	for (size_t i = 0; i < count; i++) {
+		struct stay *stay = &leases[i].stay;
+		if (leases[i].state != LEASE_OUT || !pthread_equal(stay->thread, pthread_self()))
+			continue;
+
+		if (token->progress.last_turn_us != now_us)
+			progress_advance(&token->progress, stay->since_us + stay->earlier_us,
+			                 now_us);
+		stay->earlier_us = now_us - stay->since_us;
+		stay->mark = progress_make_mark(&token->progress);
+	}
+}
+
+void token_note_step_locked(struct token *token)
+{
+	int64_t now_us = clock_us();
+	note_steps_locked(token, token->leases, token->lease_count, now_us);
+	note_steps_locked(token, token->keepers, TOKEN_KEEPERS_MAX, now_us);
 }
 
 static void restart_stay_locked(struct token *token, struct pool_entry *lease)
@@ -85,6 +149,8 @@ static void restart_stay_locked(struct token *token, struct pool_entry *lease)
 	int64_t now_us = clock_us();
 	token->busy_us += (uint64_t)(now_us - lease->stay.since_us);
 	lease->stay.since_us = now_us;
+	lease->stay.earlier_us = 0;
+	lease->stay.mark = progress_make_mark(&token->progress);
 }
 
 void token_note_progress(struct token *token)

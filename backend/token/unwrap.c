@@ -39,9 +39,11 @@ static CK_RV call_unwrap(struct unwrapping *it, CK_ULONG length)
 		template_.list[template_.count++] = (CK_ATTRIBUTE){ CKA_VALUE_LEN, &length,
 			                                            sizeof length };
 
-	return it->module->p11->C_UnwrapKey(it->session, it->from->mechanism, it->from->key,
-	                                    wrapped, it->from->wrapped.size, template_.list,
-	                                    template_.count, &it->key);
+	CK_RV rv = it->module->p11->C_UnwrapKey(it->session, it->from->mechanism, it->from->key,
+	                                        wrapped, it->from->wrapped.size, template_.list,
+	                                        template_.count, &it->key);
+	token_note_step();
+	return rv;
 }
 
 static bool is_template_refused(CK_RV rv)

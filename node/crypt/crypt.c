@@ -463,12 +463,6 @@ void crypt_give_up(struct node *node, struct client *client)
 	client->multipart = NULL;
 }
 
-bool crypt_is_first(const Craton__Request *request)
-{
-	return request->body_case == CRATON__REQUEST__BODY_CRYPT &&
-	       request->crypt->stage == CRATON__CRYPT_STAGE__FIRST;
-}
-
 bool crypt_is_part(const Craton__Request *request)
 {
 	return request->body_case == CRATON__REQUEST__BODY_CRYPT &&

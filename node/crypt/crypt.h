@@ -73,7 +73,11 @@ CK_RV cipher_body(struct context *context, const CK_MECHANISM *used, struct buf 
 CK_RV key_may(struct context *context, const struct loaded_key *key, const Craton__Crypt *crypt);
 
 /* Returns true if `request` begins a multi-part operation. */
-bool crypt_is_first(const Craton__Request *request);
+static inline bool crypt_is_first(const Craton__Request *request)
+{
+	return request->body_case == CRATON__REQUEST__BODY_CRYPT &&
+	       request->crypt->stage == CRATON__CRYPT_STAGE__FIRST;
+}
 
 /* Returns true if `request` continues the multi-part operation that is open on its connection,
  * which means that its stage is PART or LAST. */

@@ -1,4 +1,5 @@
 #include "node/login/attempts.h"
+#include "backend/token/share.h"
 #include "common/base/array.h"
 #include "common/base/wait.h"
 #include <assert.h>
@@ -13,16 +14,23 @@ struct role_attempts {
 	size_t pending_count;
 };
 
+struct login_waiter {
+	struct fair_entry entry;
+	pthread_cond_t woken;
+};
+
 struct slot_attempts {
 	uint32_t slot;
 	bool taken;
+	int64_t taken_us;
+	struct fair_queue waiters;
+	struct queue_progress progress;
 	struct role_attempts user, so;
 	struct slot_attempts *next;
 };
 
 struct attempts {
 	pthread_mutex_t lock;
-	pthread_cond_t left;
 	struct slot_attempts *slots; /* never removed: one per slot that ever saw a PIN */
 };
 
@@ -32,7 +40,6 @@ struct attempts *attempts_create(void)
 	if (!attempts)
 		return NULL;
 	pthread_mutex_init(&attempts->lock, NULL);
-	pthread_cond_init(&attempts->left, NULL);
 	return attempts;
 }
 
@@ -46,7 +53,6 @@ void attempts_destroy(struct attempts *attempts)
 		free(slot->so.pending);
 		free(slot);
 	}
-	pthread_cond_destroy(&attempts->left);
 	pthread_mutex_destroy(&attempts->lock);
 	free(attempts);
 }
@@ -64,20 +70,62 @@ static struct slot_attempts *find_locked(struct attempts *attempts, uint32_t slo
 	return item;
 }
 
+static void wake_first_locked(struct slot_attempts *item)
+{
+	if (!item->taken && item->waiters.first)
+		pthread_cond_signal(&((struct login_waiter *)item->waiters.first)->woken);
+}
+
+static bool is_turn_locked(const struct slot_attempts *item, const struct login_waiter *waiter)
+{
+	return !item->taken && item->waiters.first == &waiter->entry;
+}
+
+static enum err take_slot_locked(struct attempts *attempts, struct slot_attempts *item, deadline_ms deadline)
+{
+	struct login_waiter waiter = { .entry.caller = share_get_caller(), .woken = PTHREAD_COND_INITIALIZER };
+	int64_t begun_ms = share_begin_wait(&item->progress);
+	int64_t patience_ms = deadline - begun_ms;
+	fair_queue_add(&item->waiters, &waiter.entry);
+
+	while (!is_turn_locked(item, &waiter) && !deadline_passed(deadline) && !share_is_cancelled()) {
+		wait_until(&waiter.woken, &attempts->lock, deadline);
+		deadline = progress_extend_deadline(&item->progress, deadline, patience_ms);
+	}
+
+	bool is_taken = is_turn_locked(item, &waiter);
+	if (is_taken) {
+		item->taken = true;
+		item->taken_us = clock_us();
+	}
+
+	fair_queue_remove(&item->waiters, &waiter.entry);
+	wake_first_locked(item);
+	pthread_cond_destroy(&waiter.woken);
+	share_end_wait(begun_ms);
+	return is_taken ? ERR_OK : ERR_TIMEOUT;
+}
+
 enum err attempts_enter(struct attempts *attempts, uint32_t slot, deadline_ms deadline)
 {
-	enum err err = ERR_OK;
 	pthread_mutex_lock(&attempts->lock);
 	struct slot_attempts *item = find_locked(attempts, slot);
-	while (item && item->taken && err == ERR_OK)
-		if (!wait_until(&attempts->left, &attempts->lock, deadline))
-			err = ERR_TIMEOUT;
-	if (!item)
-		err = ERR_NO_MEMORY;
-	else if (err == ERR_OK)
-		item->taken = true;
+	enum err err = item ? take_slot_locked(attempts, item, deadline) : ERR_NO_MEMORY;
 	pthread_mutex_unlock(&attempts->lock);
 	return err;
+}
+
+void attempts_note_wait(struct attempts *attempts, uint32_t slot, const struct queue_progress *queue)
+{
+	pthread_mutex_lock(&attempts->lock);
+	struct slot_attempts *item = find_locked(attempts, slot);
+	assert(item && item->taken);
+	if (!queue) {
+		int64_t now_us = clock_us();
+		progress_advance(&item->progress, now_us, now_us);
+	}
+	item->progress.behind = queue;
+	pthread_mutex_unlock(&attempts->lock);
 }
 
 void attempts_leave(struct attempts *attempts, uint32_t slot)
@@ -86,7 +134,8 @@ void attempts_leave(struct attempts *attempts, uint32_t slot)
 	struct slot_attempts *item = find_locked(attempts, slot);
 	assert(item && item->taken);
 	item->taken = false;
-	pthread_cond_broadcast(&attempts->left);
+	progress_advance(&item->progress, item->taken_us, clock_us());
+	wake_first_locked(item);
 	pthread_mutex_unlock(&attempts->lock);
 }
 

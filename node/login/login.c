@@ -38,6 +38,20 @@ CK_RV login_guess_key(struct context *context, const struct shown_pin *shown,
 	return rv;
 }
 
+/* The logins that wait behind this one depend on the token's queue meanwhile. */
+static CK_RV check_in_token(struct context *context, const struct shown_pin *shown,
+                            const struct slot_record *slot)
+{
+	struct node *node = context->node;
+	struct pin_about about = { .serial = slot->serial, .role = shown->role };
+
+	attempts_note_wait(node->attempts, slot->slot, token_get_progress(node->token));
+	CK_RV rv = pin_check(node->domain, &about, record_of(slot, shown->role), shown->pin->data,
+	                     shown->pin->len);
+	attempts_note_wait(node->attempts, slot->slot, NULL);
+	return rv;
+}
+
 /* ---- below LOGINS_LEVEL: all clients share one count, and its lock does not expire. guess.h
  * describes the counts from that level on. */
 
@@ -97,13 +111,12 @@ static CK_RV check_with_count_of_all(struct context *context, const struct shown
 {
 	struct node *node = context->node;
 	const struct pin_record *record = record_of(slot, shown->role);
-	struct pin_about about = { .serial = slot->serial, .role = shown->role };
 	unsigned uncounted = attempts_uncounted(node->attempts, node->directory, slot->slot,
 	                                        shown->role);
 	if (record->failures + uncounted >= LOGIN_FAILURES_MAX)
 		return CKR_PIN_LOCKED;
 
-	CK_RV rv = pin_check(node->domain, &about, record, shown->pin->data, shown->pin->len);
+	CK_RV rv = check_in_token(context, shown, slot);
 	if (rv == CKR_PIN_INCORRECT)
 		return count_failure(context, shown, slot);
 	if (rv == CKR_OK)
@@ -116,13 +129,11 @@ static CK_RV check_with_count_of_all(struct context *context, const struct shown
 static CK_RV check_with_count_of_client(struct context *context, const struct shown_pin *shown,
                                         const struct slot_record *slot, struct guess *guess)
 {
-	struct pin_about about = { .serial = slot->serial, .role = shown->role };
 	CK_RV rv = guess_begin(guess, context, slot->slot, shown->role);
 	if (rv != CKR_OK)
 		return rv;
 
-	rv = pin_check(context->node->domain, &about, record_of(slot, shown->role),
-	               shown->pin->data, shown->pin->len);
+	rv = check_in_token(context, shown, slot);
 	if (rv == CKR_PIN_INCORRECT)
 		return guess_failed(guess, shown, slot);
 	return context_check_rv(context, rv);

@@ -1,4 +1,5 @@
 #include "node/request/budget.h"
+#include "backend/token/share.h"
 #include "common/base/wait.h"
 
 #define MEDIUM_SIZE_MAX (2u << 20) /* a part of a stream, or a page of a search */
@@ -19,6 +20,11 @@ void budget_finish(struct frame_budget *budget)
 static bool is_large(size_t size)
 {
 	return size > MEDIUM_SIZE_MAX;
+}
+
+static struct queue_progress *get_progress(struct frame_budget *budget, size_t size)
+{
+	return is_large(size) ? &budget->large : &budget->medium;
 }
 
 static bool is_within(size_t used, size_t size, size_t limit)
@@ -78,6 +84,10 @@ bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
 	if (size <= CLAIM_FREE_SIZE)
 		return true;
 
+	const struct queue_progress *progress = get_progress(budget, size);
+	int64_t begun_ms = share_begin_wait(progress);
+	int64_t patience_ms = deadline - begun_ms;
+
 	pthread_mutex_lock(&budget->lock);
 	set_size_locked(claim, size);
 	claim->is_waiting = true;
@@ -88,6 +98,7 @@ bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
 		wait_until(&budget->changed, &budget->lock, deadline);
 		is_granted = has_room_locked(claim, size);
 		has_waited = true;
+		deadline = progress_extend_deadline(progress, deadline, patience_ms);
 	}
 
 	claim->is_waiting = false;
@@ -96,6 +107,8 @@ bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
 	if (has_waited) /* the client's next claim may have waited behind this one */
 		pthread_cond_broadcast(&budget->changed);
 	pthread_mutex_unlock(&budget->lock);
+
+	share_end_wait(begun_ms);
 	return is_granted;
 }
 
@@ -118,6 +131,8 @@ void budget_release(struct budget_claim *claim)
 		return;
 
 	pthread_mutex_lock(&claim->budget->lock);
+	int64_t now_us = clock_us();
+	progress_advance(get_progress(claim->budget, claim->size), now_us, now_us);
 	set_size_locked(claim, 0);
 	pthread_cond_broadcast(&claim->budget->changed);
 	pthread_mutex_unlock(&claim->budget->lock);

@@ -11,6 +11,7 @@
  *
  * A connection waits only while it holds no memory of the budget, so there is no deadlock. */
 #pragma once
+#include "backend/queue/progress.h"
 #include "common/base/clock.h"
 #include <pthread.h>
 #include <stdbool.h>
@@ -49,13 +50,17 @@ struct frame_budget {
 
 	/* The list of all claims that hold memory or wait for it, the oldest first. */
 	struct budget_claim *claims;
+
+	/* The progress of the claims of up to 2 MiB, and of the larger ones. */
+	struct queue_progress medium, large;
 };
 
 void budget_init(struct frame_budget *budget, size_t size);
 void budget_finish(struct frame_budget *budget);
 
 /* Claims `size` bytes for a new request, and waits until the budget has room. `claim` must be
- * empty. The waiting claims of one client are granted in order. Returns false if the deadline or
+ * empty. The waiting claims of one client are granted in order. Each release of a claim from the
+ * same part of the budget begins the time until `deadline` anew. Returns false if the deadline or
  * budget_cancel ends the wait. */
 bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline);
 

@@ -112,11 +112,14 @@ struct context {
 	 * craton__reply__free_unpacked frees it. */
 	Craton__Reply *reply;
 
+	/* The time of the request's arrival. */
+	int64_t begun_ms;
+
 	/* The time within which the client expects either the reply or a heartbeat. */
 	int64_t patience_ms;
 
 	/* The deadline for the handler's waits. At first it is `patience_ms` after the request's
-	 * arrival. A handler may renew it after slow work in the token. */
+	 * arrival. The time in queues and in tokens is added to it (share_set_deadline). */
 	deadline_ms deadline;
 
 	/* Two election timeouts after the request began to wait for the majority. 0 once such a

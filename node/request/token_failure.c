@@ -310,7 +310,7 @@ static CK_RV admit_to_failing_token(struct context *context)
 CK_RV token_failure_run(struct context *context, request_handler *handler)
 {
 	struct token_failure *failure = &context->failure;
-	int64_t begun_ms = context->deadline - context->patience_ms;
+	int64_t begun_ms = context->begun_ms;
 
 	failure->fails_self_test = health_get_failing(context->node->health) != 0;
 	if (failure->fails_self_test && admit_to_failing_token(context) != CKR_OK)

@@ -1,4 +1,5 @@
 #include "node/server/connection.h"
+#include "common/base/array.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/log/log.h"
 #include "common/base/log/reminder.h"
@@ -87,9 +88,11 @@ void connection_end(struct connection *connection, bool now)
 
 void connection_drain(struct connection *connection)
 {
+	bool can_finish = node_token_state(connection->node) == NODE_SERVING;
+
 	pthread_mutex_lock(&connection->lock);
 	connection->is_draining = true;
-	if (!connection->has_operation)
+	if (!connection->has_operation || !can_finish)
 		end_locked(connection, false);
 	pthread_mutex_unlock(&connection->lock);
 }
@@ -125,12 +128,29 @@ void connection_review(struct connection *connection)
 		connection_end(connection, false);
 }
 
-/* Whether the request still earns heartbeats. A token call may last as long as the limit for its
- * kind. Outside the token, where the thread waits for a session or for the other nodes, the limit
- * is the time that the client would wait without heartbeats. */
+static bool is_queue_advancing_locked(struct connection *connection, int64_t now_ms)
+{
+	const struct queue_progress *queue = connection->borrower.queue;
+	return queue && now_ms <= progress_get_deadline(queue, connection->patience_ms);
+}
+
+/* Whether the request still earns heartbeats. It may wait in a queue as long as that advances, and
+ * a token call may last as long as the limit for its kind. Otherwise the limit is the time that the
+ * client would wait without heartbeats. */
 static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 {
 	const struct node *node = connection->node;
+	if (is_queue_advancing_locked(connection, now_ms)) {
+		connection->has_queued = true;
+		return true;
+	}
+
+	/* The time in a queue does not count against the waits that follow it. */
+	if (connection->has_queued && !connection->borrower.queue) {
+		connection->has_queued = false;
+		connection->at_work_ms = now_ms;
+	}
+
 	struct token_call call;
 	if (!node->token || !token_call_of(node->token, connection->thread, &call))
 		return now_ms - connection->at_work_ms <= connection->patience_ms;
@@ -232,6 +252,7 @@ static bool call_begin(struct connection *connection, int64_t patience_ms, bool 
 	connection->thread = pthread_self();
 	connection->patience_ms = patience_ms;
 	connection->at_work_ms = now_ms;
+	connection->has_queued = false;
 	connection->beat_ms = now_ms + HEARTBEAT_FIRST_MS;
 	pthread_mutex_unlock(&connection->lock);
 
@@ -557,6 +578,35 @@ static enum err greet(struct connection *connection, struct client *client,
 	return err == ERR_OK ? sent : err;
 }
 
+static uint64_t hash_parts(const struct bytes *parts, size_t count)
+{
+	uint8_t digest[SHA256_SIZE];
+	uint64_t number;
+	sha256(parts, count, digest);
+	memcpy(&number, digest, sizeof number);
+	return number | 1u;
+}
+
+/* Connections with the same certificate name, or of the same local user, are one client. */
+static uint64_t number_client(const struct client *client)
+{
+	return hash_parts(&(struct bytes){ client->name, strlen(client->name) }, 1);
+}
+
+/* On the Unix socket, the origin is the process. Over TLS, libraries up to 0.5.0 name none, so all
+ * of one program on one host count as one. */
+static uint64_t number_process(const struct client *client, const Craton__Hello *hello)
+{
+	const struct bytes parts[] = {
+		{ client->name, strlen(client->name) + 1 },
+		{ client->program, strlen(client->program) + 1 },
+		{ client->origin, client->certificate ? 0 : strlen(client->origin) },
+		{ &hello->installation, sizeof hello->installation },
+		{ &hello->process, sizeof hello->process },
+	};
+	return hash_parts(parts, COUNT(parts));
+}
+
 /* The first message must be a short Hello, and must arrive before the deadline. */
 static enum err be_greeted(struct connection *connection, struct client *client,
                            deadline_ms deadline)
@@ -574,6 +624,7 @@ static enum err be_greeted(struct connection *connection, struct client *client,
 
 	if (err == ERR_OK) {
 		snprintf(client->program, sizeof client->program, "%s", request->hello->program);
+		connection->borrower.process = number_process(client, request->hello);
 		log_debug("node", "client connected client=%s origin=%s program=\"%s\"",
 		          client->name, client->origin, client->program);
 	}
@@ -625,16 +676,6 @@ static void read_origin(int fd, struct client *client)
 	                     sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0)
 		snprintf(client->origin, sizeof client->origin,
 		         peer.name.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
-}
-
-/* Connections with the same certificate name, or of the same local user, are one client. */
-static uint64_t number_client(const struct client *client)
-{
-	uint8_t digest[SHA256_SIZE];
-	uint64_t number;
-	sha256(&(struct bytes){ client->name, strlen(client->name) }, 1, digest);
-	memcpy(&number, digest, sizeof number);
-	return number | 1u;
 }
 
 static enum err take_certificate(struct connection *connection, struct client *client)

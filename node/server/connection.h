@@ -38,6 +38,7 @@ struct connection {
 	int64_t patience_ms;      /* how long its asker waits for a sign of life, */
 	int64_t at_work_ms;       /* when it began, or was last seen in the token, */
 	int64_t beat_ms;          /* and when the next heartbeat is due */
+	bool has_queued;          /* the call was last seen in a queue that advanced */
 	/* under the server's lock */
 	unsigned pins;            /* the watchdog is looking at it */
 	uint64_t source;          /* wire/eviction.h */

@@ -1,5 +1,6 @@
 #include "node/server/dispatch.h"
 #include "backend/key/transfer.h"
+#include "backend/token/share.h"
 #include "node/crypt/crypt.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"
@@ -267,15 +268,18 @@ Craton__Reply *dispatch_request(struct node *node, struct client *client,
 		.patience_ms = dispatch_patience_ms(node, request),
 	};
 	int64_t begun_us = clock_us();
-	context.deadline = begun_us / 1000 + context.patience_ms;
+	context.begun_ms = begun_us / 1000;
+	context.deadline = context.begun_ms + context.patience_ms;
 
 	count_one(&node->counters, COUNTER_CALLS);
 	count_begin_request(client);
 	directory_take_failed_read();
+	share_set_deadline(&context.deadline);
 	if (request->body_case == BODY(WRAP_KEY) || request->body_case == BODY(UNWRAP_KEY))
 		run_transport_handler(&context);
 	else
 		run_handler(&context);
+	share_set_deadline(NULL);
 	if (directory_take_failed_read())
 		withhold_reply(&context);
 	count_end_request(&context);

@@ -271,11 +271,12 @@ enum err server_start(struct server *server, struct node *node, struct complaint
 
 static void end_all_locked(struct server *server, bool now)
 {
-	for (struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link))
+	for (struct connection *connection = LIST_FIRST(&server->connections); connection; connection = LIST_NEXT(connection, link)) {
 		if (now)
 			connection_end(connection, true);
 		else
 			connection_drain(connection);
+	}
 }
 
 static void close_door(struct listener *listener)

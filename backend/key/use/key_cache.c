@@ -6,6 +6,7 @@
 #include "backend/key/use/key_table.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
+#include "backend/token/share.h"
 #include "common/base/log/log.h"
 #include <assert.h>
 #include <pthread.h>
@@ -379,8 +380,11 @@ static CK_RV await_loading_locked(struct key_cache *cache, struct entry *entry)
 {
 	struct token *token = domain_token(cache->domain);
 	entry->borrowers++;
-	while (entry->state == ENTRY_LOADING && !token_is_shut(token))
+	while (entry->state == ENTRY_LOADING && !token_is_shut(token)) {
+		int64_t begun_ms = share_begin_wait(token_get_progress(token));
 		pthread_cond_wait(&cache->loaded, &cache->lock);
+		share_end_wait(begun_ms);
+	}
 
 	if (entry->state == ENTRY_READY) {
 		cache->counts.hits++;

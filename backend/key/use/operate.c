@@ -90,8 +90,8 @@ static CK_RV decrypt_begun(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, con
 	return CKR_ENCRYPTED_DATA_INVALID;
 }
 
-CK_RV operate_on(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, Craton__CryptKind kind, CK_MECHANISM *mechanism,
-                 CK_OBJECT_HANDLE key, const struct bytes *data, const struct bytes *signature, struct buf *out)
+static CK_RV call_token(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, Craton__CryptKind kind, CK_MECHANISM *mechanism,
+                        CK_OBJECT_HANDLE key, const struct bytes *data, const struct bytes *signature, struct buf *out)
 {
 	CK_RV rv;
 	switch (kind) {
@@ -118,6 +118,14 @@ CK_RV operate_on(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, Craton__Crypt
 	}
 }
 
+CK_RV operate_on(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, Craton__CryptKind kind, CK_MECHANISM *mechanism,
+                 CK_OBJECT_HANDLE key, const struct bytes *data, const struct bytes *signature, struct buf *out)
+{
+	CK_RV rv = call_token(p11, session, kind, mechanism, key, data, signature, out);
+	token_note_step();
+	return rv;
+}
+
 CK_RV operate(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism, const struct loaded_key *key,
               const void *data, size_t size, const void *signature, size_t signature_size, struct buf *out)
 {
@@ -129,7 +137,7 @@ CK_RV operate(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechani
 	CK_RV rv = token_borrow_for(token, &(struct token_need){ .generation = key->generation }, &session);
 	if (rv != CKR_OK)
 		return rv;
-	rv = operate_on(token_functions(token), session, kind, mechanism, key->handle, &input, &signed_, out);
+	rv = call_token(token_functions(token), session, kind, mechanism, key->handle, &input, &signed_, out);
 	token_return(token, session, rv);
 	return rv;
 }

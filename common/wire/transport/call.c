@@ -2,6 +2,7 @@
 #include "common/wire/transport/revoked_keys.h"
 #include <poll.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #define PROTOCOL 1
 
@@ -138,6 +139,7 @@ static Craton__Request make_greeting(const struct channel *channel, Craton__Hell
 	hello->program = (char *)(uintptr_t)program;
 	hello->version = (char *)(uintptr_t)CRATON_VERSION;
 	hello->installation = channel_get_installation(channel);
+	hello->process = (uint32_t)getpid();
 	hello->era = era;
 	hello->wants_health = wants_health;
 

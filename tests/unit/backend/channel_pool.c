@@ -1,5 +1,6 @@
 /* The queue for a second token's sessions, and its detection of a hang, on a stepped clock. */
 #include "backend/second/channel_pool.h"
+#include "backend/token/share.h"
 #include "common/base/array.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"
@@ -11,6 +12,7 @@ static _Atomic int served;
 
 struct queued_caller {
 	pthread_t thread;
+	struct token_borrower borrower;
 	CK_RV rv;
 	enum channel_priority priority;
 	int place;
@@ -34,6 +36,7 @@ static void *borrow_once(void *argument)
 	struct queued_caller *caller = argument;
 	struct channel_loan loan;
 
+	token_set_borrower(&caller->borrower);
 	caller->rv = channel_pool_borrow(&pool, 1, caller->priority, &loan);
 	if (caller->rv == CKR_OK) {
 		caller->place = ++served;
@@ -50,13 +53,17 @@ static size_t count_waiters(enum channel_priority priority)
 	return count;
 }
 
+static void start_caller(struct queued_caller *caller)
+{
+	size_t before = count_waiters(caller->priority);
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&caller->thread, NULL, borrow_once, caller), 0);
+	AWAIT("the caller to wait", count_waiters(caller->priority) > before);
+}
+
 static void join_queue(struct queued_caller *caller, enum channel_priority priority)
 {
-	size_t before = count_waiters(priority);
 	*caller = (struct queued_caller){ .priority = priority };
-
-	CU_ASSERT_EQUAL_FATAL(pthread_create(&caller->thread, NULL, borrow_once, caller), 0);
-	AWAIT("the caller to wait", count_waiters(priority) > before);
+	start_caller(caller);
 }
 
 static CK_RV await_caller(struct queued_caller *caller)
@@ -83,19 +90,50 @@ static void lookups_go_first_and_operations_keep_their_order(void)
 	channel_pool_finish(&pool);
 }
 
-static void only_operations_give_up_waiting_at_the_limit(void)
+static void operation_waits_beyond_the_limit(void)
 {
 	struct channel_loan loan;
-	struct queued_caller operation, lookup;
+	struct queued_caller operation;
 	occupy_pool(&loan, 1);
 	join_queue(&operation, CHANNEL_FOR_OPERATION);
-	join_queue(&lookup, CHANNEL_FOR_LOOKUP);
 
 	stepped_clock_advance(LIMIT_MS + 1);
-	CHECK_EQUAL(await_caller(&operation), CKR_SESSION_COUNT);
+	stepped_clock_settle();
+	CHECK_EQUAL(count_waiters(CHANNEL_FOR_OPERATION), 1);
 
 	channel_pool_return(&loan);
-	CHECK_EQUAL(await_caller(&lookup), CKR_OK);
+	CHECK_EQUAL(await_caller(&operation), CKR_OK);
+	channel_pool_finish(&pool);
+}
+
+static void other_process_passes_a_full_queue(void)
+{
+	static struct queued_caller busy[CHANNEL_WAITERS_MAX];
+	struct queued_caller quiet = { .priority = CHANNEL_FOR_OPERATION, .borrower.process = 1 };
+	struct channel_loan loan;
+	occupy_pool(&loan, 1);
+	for (size_t i = 0; i < COUNT(busy); i++)
+		join_queue(&busy[i], CHANNEL_FOR_OPERATION);
+	start_caller(&quiet);
+
+	channel_pool_return(&loan);
+	for (size_t i = 0; i < COUNT(busy); i++)
+		CHECK_EQUAL(await_caller(&busy[i]), CKR_OK);
+	CHECK_EQUAL(await_caller(&quiet), CKR_OK);
+	CHECK_EQUAL(quiet.place, 2);
+	channel_pool_finish(&pool);
+}
+
+static void operation_of_a_disconnected_client_is_not_started(void)
+{
+	struct channel_loan loan;
+	struct queued_caller operation;
+	occupy_pool(&loan, 1);
+	join_queue(&operation, CHANNEL_FOR_OPERATION);
+
+	operation.borrower.is_cancelled = true;
+	channel_pool_return(&loan);
+	CHECK_EQUAL(await_caller(&operation), CKR_SESSION_COUNT);
 	channel_pool_finish(&pool);
 }
 
@@ -137,6 +175,7 @@ static void late_call_hangs_only_once_it_has_had_the_token_alone(void)
 }
 
 TESTS("channel_pool", SAY(lookups_go_first_and_operations_keep_their_order),
-      SAY(only_operations_give_up_waiting_at_the_limit),
+      SAY(operation_waits_beyond_the_limit), SAY(other_process_passes_a_full_queue),
+      SAY(operation_of_a_disconnected_client_is_not_started),
       SAY(full_queue_refuses_callers_and_closing_empties_it),
       SAY(late_call_hangs_only_once_it_has_had_the_token_alone))

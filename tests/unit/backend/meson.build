@@ -4,7 +4,7 @@ backend_needs = [declare_dependency(link_with: backend_house), backend_dep, soft
 backend_env = ['TSAN_OPTIONS=intercept_tls_get_addr=0:suppressions=' + meson.project_source_root() / 'tests/support/tsan.supp']
 # One program has the files that run on SoftHSM or need no token, and those that run on the stand-in for other makers' tokens.
 on_softhsm = [
-  'afresh', 'answer', 'attack', 'derive', 'domain', 'domain_list', 'domain_pair', 'held', 'import', 'import_keys', 'key_cache', 'key_source', 'learn', 'operate', 'peer_value',
+  'afresh', 'answer', 'attack', 'depth', 'derive', 'domain', 'domain_list', 'domain_pair', 'held', 'import', 'import_keys', 'key_cache', 'key_source', 'learn', 'operate', 'peer_value',
   'plain_points', 'plan', 'pool', 'pool_size', 'question', 'recovery', 'reseal', 'rsa_signature', 'run_count', 'sample', 'seal', 'survey', 'token', 'traits',
   'signature_check', 'unwrap', 'wrap',
 ]
@@ -20,7 +20,7 @@ foreach name : on_softhsm + on_standin
     env: backend_env + (name in on_standin ? ['SOFTHSM_MODULE=' + standin_token.full_path()] : []))
 endforeach
 unit_programs += { 'backend-clock': { 'needs': [backend_needs, stepped_clock_dep], 'env': backend_env, 'files': [
-  'channel_pool', 'pool_growth', 'preinit', 'sessions',
+  'channel_pool', 'pool_growth', 'pool_queue', 'preinit', 'sessions',
 ] } }
 foreach name, wrapped : {
   'survey_cache': declare_dependency(link_args: '-Wl,--wrap=file_read,--wrap=p11_kit_module_load'),

@@ -112,6 +112,8 @@ test('node: server', executable('test-node-server', 'server.c', include_director
   link_args: '-Wl,--wrap=pthread_mutex_timedlock'), suite: ['unit', 'node'], timeout: 300)
 test('node: greedy', executable('test-node-greedy', 'greedy.c', include_directories: top, dependencies: node_helpers['doors'],
   link_args: patches_token), suite: ['unit', 'node'], timeout: 300)
+test('node: queues', executable('test-node-queues', 'queues.c', include_directories: top, dependencies: node_helpers['doors']),
+  suite: ['unit', 'node'], timeout: 300)
 unit_programs += { 'node-login': { 'needs': node_helpers['pin_asks'], 'files': [
   'approvals', 'credentials_closed', 'login', 'login_closed', 'lost_access', 'pin', 'pins_file', 'slot_pin', 'so_pin_reset',
 ] } }

@@ -235,6 +235,9 @@ static void keys_are_generated_in_parallel_and_the_loss_of_any_keeper_is_noticed
 	struct token *token = house.node->token;
 	pthread_t threads[3];
 	CK_SESSION_HANDLE keeper;
+
+	/* By the stepped clock the token has done one call at a time. A restart forgets that. */
+	restart_token();
 	expect_only_cached_keys();
 	token_sessions(token, 8);
 	holds_generations = true;
