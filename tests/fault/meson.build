@@ -27,6 +27,9 @@ fault_greedy = executable('fault-greedy', 'greedy.c', link_with: bench_module_li
 # Applications that start in a burst, are paused, or cancel their threads.
 fault_application = executable('fault-application', 'application.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [base_dep, p11kit_header, threads, cc.find_library('dl')])
+# Applications that meet in a node's queues, or with its stop.
+fault_queue = executable('fault-queue', 'queue_client.c', link_with: bench_module_lib, include_directories: top,
+  dependencies: [p11kit_header, threads, cc.find_library('dl')])
 test('fault: history', executable('test-fault-history', 'history_test.c', 'history.c', 'client_board.c', '../conformance/names.c',
   include_directories: top, dependencies: [p11kit_header, cunit]), suite: ['soak', 'fault'])
 # Real clusters under load, and what is done to them (run). They take long and wait mostly, at this pace: so they begin first, and the
@@ -42,6 +45,8 @@ fault_application_kinds = ['start-burst', 'start-burst-kill', 'pause-client', 'c
 fault_kinds += fault_application_kinds
 fault_change_kinds = ['disk-hang', 'disk-hang-leader', 'partition-at-barrier', 'partition-leader-at-barrier', 'member-removed-at-barrier']
 fault_kinds += fault_change_kinds
+fault_queue_kinds = ['token-queue', 'busy-neighbour', 'restart-in-stream']
+fault_kinds += fault_queue_kinds
 fault_witness_kinds = fault_kinds + ['witness-ahead']
 fault_resident_kinds = ['resident-key-lost', 'resident-key-replaced', 'resident-destroy', 'resident-init-token', 'resident-slot-remove']
 fault_second_kinds = ['second-token-hang', 'second-token-crash', 'second-token-error', 'second-token-removed', 'second-token-slow']
@@ -58,6 +63,8 @@ fault_runs = {
   'members': [['soak'], 0, 20261222, ['member-added', 'member-removed', 'member-moved'], []],
   'greedy client': [['integration'], 0, 20261227, ['greedy-client'], []],
   'applications': [['integration'], 0, 20270103, fault_application_kinds, []],
+  'queues': [['integration'], 0, 20270103, fault_queue_kinds, []],
+  'queues of second tokens': [['resident', 'integration'], 0, 5, ['token-queue', 'busy-neighbour'], ['--resident', 'second']],
   'resident keys in own tokens': [['resident', 'integration'], 0, 1, fault_resident_kinds + ['kill-leader', 'token-restart', 'member-removed'],
     ['--resident', 'own']],
   'resident keys in second tokens': [['resident', 'integration'], 0, 2, fault_second_kinds + ['resident-key-replaced', 'kill-all', 'member-replaced'],
@@ -76,7 +83,7 @@ fault_runs = {
 foreach name, run : fault_runs
   test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800, is_parallel: name not in ['greedy client', 'applications'],
     args: ['--seconds', run[1].to_string(), '--seed', run[2].to_string(), '--only', ','.join(run[3]), '--each', '--complete', '--pace-us', '100000'] + run[4],
-    depends: [fault_relay, fault_client, fault_greedy, fault_application, fault_token, fault_disk, fault_power, craton, cratond, craton_pkcs11],
+    depends: [fault_relay, fault_client, fault_greedy, fault_application, fault_queue, fault_token, fault_disk, fault_power, craton, cratond, craton_pkcs11],
     env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 # What judges the histories (check) and tells of them (report).

@@ -11,7 +11,7 @@ import unittest
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import faults_client, faults_device, faults_members, faults_network, faults_power, faults_process, faults_witness  # noqa: E401,E402,F401: they fill KINDS
-import faults_application, faults_changes, faults_resident  # noqa: E401,E402,F401
+import faults_application, faults_changes, faults_queues, faults_resident  # noqa: E401,E402,F401
 from cluster import Unable  # noqa: E402
 from equipment import lacking_programs, why_not  # noqa: E402
 from plan import kills, mix, possible  # noqa: E402
