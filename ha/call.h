@@ -333,7 +333,7 @@ void call_begin(struct call *call, struct group *group, const struct request *re
 uint64_t call_take_census_index(struct call *call);
 
 /* Moves all time limits of the call by `delay_ms`, which the calling thread has lost by itself
- * (ha/own_delay.h). The caller need not hold the group's lock. */
+ * (ha/timing/own_delay.h). The caller need not hold the group's lock. */
 void call_postpone(struct call *call, int64_t delay_ms);
 
 /* Decides on the call's next step and returns it. The function may modify `call`, but it does not
@@ -413,7 +413,7 @@ void leader_route_learn(struct member *member, uint64_t creation, const Craton__
 /* Chooses the member for a request that creates objects. Returns the leader if it has recently been
  * quick at this kind of `creation`, has no backlog, and ranks no worse than the other members.
  * Otherwise it returns the choice of members_pick, given the members' times for such creations
- * (ha/creation_time.h). That is NULL if no member is available. The
+ * (ha/timing/creation_time.h). That is NULL if no member is available. The
  * choice ignores picking->index_min. */
 struct member *leader_route_pick(struct member *const *members, size_t count,
                                  const struct picking *picking, uint64_t creation);

@@ -1,4 +1,5 @@
 #include "ha/connection_private.h"
+#include "ha/timing/host_load.h"
 #include "common/base/log/report.h"
 #include "common/wire/transport/revoked_keys.h"
 #include <errno.h>
@@ -446,6 +447,28 @@ static enum err receive_hello(struct node_member *node, struct member_connection
 	return err;
 }
 
+/* Returns true if the node's host has accepted the connection, and the node has yet to greet. */
+static bool is_authenticating(const struct member_connection *connection)
+{
+	return connection->stage == STAGE_GREETING ||
+	       (connection->stage == STAGE_CONNECTING && channel_place(connection->channel));
+}
+
+/* A new connection would only go to the end of a busy node's queue, and add to its work. */
+static void extend_deadline_for_load(const struct node_member *node,
+                                     struct member_connection *connection, int64_t now_ms)
+{
+	bool is_queued = connection->stage == STAGE_AWAITING_ROOM || is_authenticating(connection);
+	bool has_patience = connection->extended_ms < (HOST_LOAD_PATIENCE - 1) * node->connect_ms;
+	if (now_ms < connection->deadline || !is_queued || !has_patience)
+		return;
+	if (!host_load_is_excessive())
+		return;
+
+	connection->deadline = now_ms + OWN_DELAY_SLICE_MS;
+	connection->extended_ms += OWN_DELAY_SLICE_MS;
+}
+
 /* Returns the time at which the connection must be polled again, even without an event. */
 static deadline_ms plan_poll(struct member_connection *connection, int64_t now_ms)
 {
@@ -478,8 +501,11 @@ static enum err poll_connecting(struct node_member *node, struct member_connecti
 		err = receive_hello(node, connection, out);
 
 	int64_t now_ms = read_clock(connection);
-	if (err == ERR_OK && out->event == CONNECTION_SILENT && now_ms >= connection->deadline)
-		err = ERR_TIMEOUT;
+	if (err == ERR_OK && out->event == CONNECTION_SILENT) {
+		extend_deadline_for_load(node, connection, now_ms);
+		if (now_ms >= connection->deadline)
+			err = ERR_TIMEOUT;
+	}
 	out->until = plan_poll(connection, now_ms);
 
 	if (err != ERR_OK || out->event != CONNECTION_SILENT)
@@ -570,10 +596,8 @@ static bool is_stale(const struct member_connection *connection)
 	    (connection->channel && !channel_has_socket(connection->channel)))
 		return true;
 
-	bool is_authenticating = connection->stage == STAGE_GREETING ||
-	                         (connection->stage == STAGE_CONNECTING &&
-	                          channel_place(connection->channel));
-	return is_authenticating && connection->delay.total_ms;
+	bool is_late = connection->delay.total_ms || connection->extended_ms;
+	return is_late && is_authenticating(connection);
 }
 
 static enum err node_poll(struct member *member, struct member_connection **at, int64_t wait_ms,

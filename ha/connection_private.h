@@ -4,7 +4,7 @@
 #pragma once
 #include "ha/connection.h"
 #include "ha/endpoints.h"
-#include "ha/own_delay.h"
+#include "ha/timing/own_delay.h"
 #include "common/wire/transport/call.h"
 #include <pthread.h>
 #include <stdatomic.h>
@@ -72,6 +72,9 @@ struct member_connection {
 
 	/* The time that this process has lost by itself while connecting. It extends `deadline`. */
 	struct own_delay delay;
+
+	/* The time that was added to `deadline` because this host is overloaded. */
+	int64_t extended_ms;
 
 	/* The links in one of the pool's lists. `place` is the address of the pointer that points
 	 * to this connection. */

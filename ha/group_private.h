@@ -8,7 +8,7 @@
  * The caller holds the group's lock for every function here, unless the comment says otherwise. */
 #pragma once
 #include "ha/membership.h"
-#include "ha/own_delay.h"
+#include "ha/timing/own_delay.h"
 #include "ha/wake.h"
 #include <pthread.h>
 

@@ -11,7 +11,7 @@
 #pragma once
 #include "common/base/clock.h"
 #include "common/base/err.h"
-#include "ha/creation_time.h"
+#include "ha/timing/creation_time.h"
 #include "ha/distance.h"
 #include "ha/resident_load.h"
 #include "ha/window.h"

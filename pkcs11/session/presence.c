@@ -1,5 +1,6 @@
 #include "pkcs11/session/presence.h"
 #include "common/base/log/report.h"
+#include "ha/timing/host_load.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/slot_set.h"
 
@@ -46,6 +47,13 @@ static bool is_known_absent(struct library *library)
 	       group_changes(library->group) / 2 == atomic_load(&library->presence.recoveries);
 }
 
+/* Returns the longest time that a connection may take at present. */
+static int64_t choose_connect_ms(const struct library *library)
+{
+	int64_t connect_ms = library->config.connect_ms;
+	return host_load_is_excessive() ? HOST_LOAD_PATIENCE * connect_ms : connect_ms;
+}
+
 CK_RV presence_probe(struct library *library, Craton__Reply **reply)
 {
 	if (library->slots->count == 1)
@@ -57,7 +65,7 @@ CK_RV presence_probe(struct library *library, Craton__Reply **reply)
 
 	int64_t begun_ms = clock_ms();
 	uint64_t recoveries = group_changes(library->group) / 2;
-	int64_t most_ms = library->config.connect_ms + PROBE_MARGIN_MS;
+	int64_t most_ms = choose_connect_ms(library) + PROBE_MARGIN_MS;
 	CK_RV rv = treat_failure_as_absence(request_within(library, most_ms, true, reply));
 	if (rv == CKR_DEVICE_REMOVED) {
 		/* Any time beyond the limit was a pause of this process. */

@@ -28,6 +28,7 @@ int __wrap_pthread_cond_clockwait(pthread_cond_t *changed, pthread_mutex_t *lock
                                   const struct timespec *until);
 int __wrap_pthread_cond_signal(pthread_cond_t *changed);
 int __wrap_pthread_cond_broadcast(pthread_cond_t *changed);
+bool __wrap_host_load_is_excessive(void);
 
 /* A thread in a wait with a timeout. */
 struct waiter {
@@ -42,6 +43,7 @@ static int64_t monotonic_start_ms, wall_start_ms;
 static _Atomic int64_t advanced_ms;
 static atomic_flag waiters_lock = ATOMIC_FLAG_INIT;
 static struct waiter *waiters;
+static atomic_bool is_host_overloaded;
 static _Thread_local bool expires_waits;
 /* A timeout of poll counts from the reading that it was computed from, even if the clock has
  * advanced since. -1: no reading since the last poll. */
@@ -194,6 +196,11 @@ void stepped_clock_expire_waits(bool is_on)
 	expires_waits = is_on;
 }
 
+void stepped_clock_overload_host(bool is_on)
+{
+	is_host_overloaded = is_on;
+}
+
 /* For a thread that expires its waits. */
 static bool look_at_others(struct timespec *pause)
 {
@@ -206,6 +213,11 @@ static bool look_at_others(struct timespec *pause)
 }
 
 /* ---- the replaced functions */
+
+bool __wrap_host_load_is_excessive(void)
+{
+	return is_host_overloaded;
+}
 
 int __wrap_clock_gettime(clockid_t clock, struct timespec *time)
 {

@@ -31,6 +31,10 @@ void stepped_clock_expire_next(void);
  * in time, and a timeout that has to expire costs no real time. Off in a forked child. */
 void stepped_clock_expire_waits(bool is_on);
 
+/* The real load of the host has no effect on timeouts either (ha/timing/host_load.h). The host
+ * counts as overloaded only while this is on. */
+void stepped_clock_overload_host(bool is_on);
+
 /* AWAIT for a condition that other threads bring about after their timeouts. These expire in order,
  * and none after the condition holds. */
 #define AWAIT_EXPIRING(what, condition) \

@@ -1,5 +1,6 @@
 /* A new connection to a socket whose node is slow to accept it, or never answers. */
 #include "ha/connection_private.h"
+#include "ha/timing/host_load.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"
 #include <stdio.h>
@@ -113,6 +114,45 @@ static void pause_does_not_use_up_the_time_to_connect(void)
 	close_all();
 }
 
+static void overloaded_host_waits_longer_for_a_greeting(void)
+{
+	open_listener();
+	begin_connecting();
+	stepped_clock_overload_host(true);
+	CHECK_EQUAL(await_timeout(), HOST_LOAD_PATIENCE * CONNECT_MS);
+	stepped_clock_overload_host(false);
+	close_all();
+}
+
+/* Leaves a connection that is open only because the host was overloaded. */
+static void outlast_the_timeout(void)
+{
+	open_listener();
+	begin_connecting();
+	stepped_clock_overload_host(true);
+	for (deadline_ms end = deadline_in(2 * CONNECT_MS); !deadline_passed(end);) {
+		stepped_clock_advance(last.until - clock_ms());
+		CU_ASSERT_EQUAL_FATAL(poll_connection(), ERR_OK);
+	}
+	stepped_clock_overload_host(false);
+}
+
+static void longer_wait_ends_with_the_overload(void)
+{
+	outlast_the_timeout();
+	CHECK_EQUAL(await_timeout(), OWN_DELAY_SLICE_MS);
+	close_all();
+}
+
+static void close_after_a_longer_wait_does_not_count_against_the_node(void)
+{
+	outlast_the_timeout();
+	CU_ASSERT_TRUE(accept_and_close());
+	CHECK_EQUAL(poll_connection(), ERR_CLOSED);
+	CU_ASSERT_TRUE(last.is_stale);
+	close_all();
+}
+
 static bool is_stale_when_closed_after(int64_t ms)
 {
 	open_listener();
@@ -143,4 +183,7 @@ static void remove_folder(void)
 
 TESTS_WITH("ha: connecting", make_folder, remove_folder, SAY(full_queue_is_dialled_again),
            SAY(queue_that_stays_full_is_a_timeout), SAY(pause_does_not_use_up_the_time_to_connect),
+           SAY(overloaded_host_waits_longer_for_a_greeting),
+           SAY(longer_wait_ends_with_the_overload),
+           SAY(close_after_a_longer_wait_does_not_count_against_the_node),
            SAY(close_during_hello_counts_against_the_node_only_without_a_pause))

@@ -1,4 +1,4 @@
-#include "ha/creation_time.h"
+#include "ha/timing/creation_time.h"
 #include "ha/member.h"
 
 /* A member is slow if it takes more than this multiple of the fastest member's time, plus the
