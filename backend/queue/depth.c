@@ -17,8 +17,8 @@
 #define BACKOFF_FIRST 32
 #define BACKOFF_MAX 4096
 
-/* The least limit resets the backoff after this many calls. One that costs a few percent fails only
- * long after its trial. */
+/* The backoff is reset after this many calls at the least limit. A limit that costs only a few
+ * percent of the rate needs that long to use up its slack. */
 #define BACKOFF_RESET_CALLS 512
 
 /* The weight of one call in the recent pace is one part in this many. */

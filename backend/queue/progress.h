@@ -28,7 +28,7 @@ struct queue_progress {
 	 * depend on this one call, however many others end. */
 	_Atomic int64_t oldest_ms;
 
-	/* The queue in which the admitted call waits in its turn, or NULL. */
+	/* A further queue in which the admitted call is now waiting, or NULL. */
 	const struct queue_progress *_Atomic behind;
 
 	/* The number of all turns, the sum of their lengths, and the end of the last one. */

@@ -15,7 +15,7 @@
 #include <stdatomic.h>
 #include <sys/queue.h>
 
-/* The number of waiting callers of one priority from which a process gets only one place. */
+/* Beyond this many waiters of one priority, only a process that has no waiter yet may join. */
 #define CHANNEL_WAITERS_MAX 256
 
 enum channel_priority {

@@ -35,10 +35,21 @@ static int64_t find_own_age_locked(const struct token *token, const struct stay 
 		return now_ms - (stay->since_us / 1000);
 
 	int64_t begun_us = stay->since_us + stay->earlier_us;
-	begun_us += progress_get_waited_us(&token->progress, stay->mark,
-	                                   WAITS_ROUNDS * token->stays_peak);
-	return now_ms - (begun_us / 1000);
+	int64_t waited_us = progress_get_waited_us(&token->progress, stay->mark,
+	                                           WAITS_ROUNDS * token->stays_peak);
+	if (!waited_us)
+		return now_ms - (begun_us / 1000);
+
+	/* The first of those calls may have begun long before this one. */
+	int64_t served_from_us = begun_us + waited_us;
+	if (served_from_us > token->progress.last_turn_us)
+		served_from_us = token->progress.last_turn_us;
+	return now_ms - (served_from_us / 1000);
 }
+
+/* A call's wait for calls that have ended is excused for at most this multiple of its limit. They
+ * may have run beside it, while it hangs. */
+#define QUEUED_LIMITS 10
 
 /* How long it is at work, for all that can be known: it may have waited, but not for ever, or a
  * token that hangs in a long call would be found out late. */
@@ -47,8 +58,15 @@ static int64_t age_locked(const struct token *token, const struct stay *stay, in
 {
 	int64_t own_ms = find_own_age_locked(token, stay, now_ms);
 	int64_t begun_ms = (stay->since_us + stay->earlier_us) / 1000;
+	if (stay->work == TOKEN_WORK_LONG)
+		return own_ms;
+
+	int64_t least_ms = now_ms - begun_ms - (QUEUED_LIMITS * limit_ms);
+	if (own_ms < least_ms)
+		own_ms = least_ms;
+
 	int64_t waited_ms = token->long_work_ms - begun_ms;
-	if (stay->work == TOKEN_WORK_LONG || waited_ms <= 0)
+	if (waited_ms <= 0)
 		return own_ms;
 
 	if (waited_ms > WAITS_LIMITS * limit_ms)

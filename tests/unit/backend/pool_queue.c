@@ -138,6 +138,46 @@ static void call_that_others_keep_overtaking_is_a_hang(void)
 	close_token();
 }
 
+static void earlier_burst_excuses_a_hang_for_ten_limits_at_most(void)
+{
+	struct caller burst[TOKEN_SESSIONS_DEFAULT - 1], other;
+	CK_SESSION_HANDLE session;
+	open_token();
+	CHECK_EQUAL(token_borrow(token, &session), CKR_OK);
+	start_callers(burst, COUNT(burst), (struct queue_caller){ 1, 1 }, false);
+	serve_calls(COUNT(burst));
+	for (size_t i = 0; i < COUNT(burst); i++)
+		AWAIT_THREAD(burst[i].thread, NULL);
+
+	start_callers(&other, 1, (struct queue_caller){ 1, 1 }, true);
+	for (int i = 0; i < 11 * LIMIT_MS / CALL_MS; i++)
+		CHECK_EQUAL(serve_next_call(), false);
+	CHECK_EQUAL(serve_next_call(), true);
+
+	token_return(token, session, CKR_OK);
+	end_callers(&other, 1);
+	close_token();
+}
+
+static void call_is_not_excused_for_the_time_before_it_began(void)
+{
+	struct caller other;
+	struct token_call call;
+	CK_SESSION_HANDLE session;
+	open_token();
+	start_callers(&other, 1, (struct queue_caller){ 1, 1 }, false);
+	stepped_clock_advance(2 * LIMIT_MS);
+	CHECK_EQUAL(token_borrow(token, &session), CKR_OK);
+	serve_next_call();
+
+	stepped_clock_advance(LIMIT_MS + 1);
+	CHECK_EQUAL(token_overdue(token, limits_ms, &call), true);
+
+	token_return(token, session, CKR_OK);
+	end_callers(&other, 1);
+	close_token();
+}
+
 static void each_call_on_one_session_has_its_own_limit(void)
 {
 	struct token_call call;
@@ -197,6 +237,8 @@ static void quiet_process_waits_for_two_calls_of_its_busy_client(void)
 
 TESTS("backend: pool queue", SAY(calls_that_queue_in_the_token_are_no_hang_until_it_stops),
       SAY(call_that_others_keep_overtaking_is_a_hang),
+      SAY(earlier_burst_excuses_a_hang_for_ten_limits_at_most),
+      SAY(call_is_not_excused_for_the_time_before_it_began),
       SAY(each_call_on_one_session_has_its_own_limit),
       SAY(quiet_client_waits_for_two_calls_of_a_busy_one),
       SAY(quiet_process_waits_for_two_calls_of_its_busy_client))
