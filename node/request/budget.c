@@ -32,8 +32,9 @@ static bool is_within(size_t used, size_t size, size_t limit)
 	return !used || used + size <= limit;
 }
 
-/* The waiting claims of one client are granted in order. */
-static bool has_room_locked(const struct budget_claim *claim, size_t size)
+/* Waiting claims are granted in order, or smaller ones would overtake a large one for ever. A claim
+ * that exceeds its client's share holds up only that client. Updates `exceeds_share`. */
+static bool check_room_locked(struct budget_claim *claim, size_t size)
 {
 	const struct frame_budget *budget = claim->budget;
 	size_t part = is_large(size) ? budget->size / 4 * 3 : budget->size / 4;
@@ -41,12 +42,16 @@ static bool has_room_locked(const struct budget_claim *claim, size_t size)
 	size_t own = 0;
 
 	bool is_earlier = claim->is_waiting;
+	bool is_behind_other_client = false;
+	claim->exceeds_share = true;
 	for (const struct budget_claim *other = budget->claims; other; other = other->next) {
 		is_earlier = is_earlier && other != claim;
 		if (other == claim || is_large(other->size) != is_large(size))
 			continue;
 		if (other->is_waiting && is_earlier && other->client == claim->client)
 			return false;
+		if (other->is_waiting && is_earlier && !other->exceeds_share)
+			is_behind_other_client = true;
 		if (other->is_waiting)
 			continue;
 
@@ -55,7 +60,8 @@ static bool has_room_locked(const struct budget_claim *claim, size_t size)
 			own += other->size;
 	}
 
-	return is_within(own, size, part / 2) && is_within(all, size, part);
+	claim->exceeds_share = !is_within(own, size, part / 2);
+	return !claim->exceeds_share && !is_behind_other_client && is_within(all, size, part);
 }
 
 static struct budget_claim **find_link_locked(struct frame_budget *budget,
@@ -92,11 +98,11 @@ bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
 	set_size_locked(claim, size);
 	claim->is_waiting = true;
 
-	bool is_granted = has_room_locked(claim, size);
+	bool is_granted = check_room_locked(claim, size);
 	bool has_waited = false;
 	while (!is_granted && !claim->is_cancelled && !deadline_passed(deadline)) {
 		wait_until(&budget->changed, &budget->lock, deadline);
-		is_granted = has_room_locked(claim, size);
+		is_granted = check_room_locked(claim, size);
 		has_waited = true;
 		deadline = progress_extend_deadline(progress, deadline, patience_ms);
 	}
@@ -104,7 +110,7 @@ bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
 	claim->is_waiting = false;
 	if (!is_granted)
 		set_size_locked(claim, 0);
-	if (has_waited) /* the client's next claim may have waited behind this one */
+	if (has_waited) /* the next claim may have waited behind this one */
 		pthread_cond_broadcast(&budget->changed);
 	pthread_mutex_unlock(&budget->lock);
 
@@ -118,7 +124,7 @@ bool budget_extend(struct budget_claim *claim, size_t size)
 		return true;
 
 	pthread_mutex_lock(&claim->budget->lock);
-	bool is_granted = has_room_locked(claim, size);
+	bool is_granted = check_room_locked(claim, size);
 	if (is_granted)
 		set_size_locked(claim, size);
 	pthread_mutex_unlock(&claim->budget->lock);

@@ -35,6 +35,9 @@ struct budget_claim {
 	/* True while the connection waits for `size` bytes and does not hold them yet. */
 	bool is_waiting;
 
+	/* True if it waits for the other claims of its own client. The budget's lock guards it. */
+	bool exceeds_share;
+
 	struct budget_claim *next;
 
 	/* True after budget_cancel. Every thread needs the budget's lock to read or write it. */

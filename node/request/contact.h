@@ -46,7 +46,7 @@ bool contact_reach(struct context *context, uint64_t index);
  *   client's whole timeout if that is shorter. The token may have used it up while heartbeats kept
  *   the client waiting.
  * - Without one, the request's waits that fail in a row share two election timeouts. A library's
- *   request gets only a heartbeat after any wait has failed (contact_is_lost), because a library
+ *   request waits only heartbeat_ms after any wait has failed (contact_is_lost), because a library
  *   retries until its own deadline. A command tries each member once.
  *
  * Consensus ends the wait sooner if the node loses its majority meanwhile (raft/consensus.h). */

@@ -141,6 +141,28 @@ static void *claim_all_memory(void *claim)
 	return NULL;
 }
 
+static void smaller_requests_do_not_overtake_a_large_one(void)
+{
+	struct frame_budget budget;
+	struct budget_claim claims[3];
+	pthread_t thread;
+	budget_init(&budget, BUDGET_SIZE);
+	for (size_t i = 0; i < COUNT(claims); i++)
+		claims[i] = (struct budget_claim){ .budget = &budget, .client = i + 1 };
+
+	CU_ASSERT_TRUE(budget_await(&claims[0], BUDGET_SIZE / 4, deadline_in(0)));
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, claim_all_memory, &claims[1]), 0);
+	stepped_clock_settle();
+	CU_ASSERT_FALSE(budget_await(&claims[2], BUDGET_SIZE / 4, deadline_in(0)));
+
+	budget_release(&claims[0]);
+	budget_release(&claims[2]);
+	AWAIT_THREAD(thread, NULL);
+	CU_ASSERT_PTR_EQUAL(granted, &claims[1]);
+	budget_release(&claims[1]);
+	budget_finish(&budget);
+}
+
 static void large_requests_wait_only_while_memory_is_released(void)
 {
 	pthread_t threads[TURNS + 3];
@@ -265,6 +287,7 @@ static void stop_serves_open_operations_until_its_limit(void)
 }
 
 TESTS_WITH("node queues", NULL, the_end, SAY(logins_wait_only_while_their_queue_advances),
+           SAY(smaller_requests_do_not_overtake_a_large_one),
            SAY(large_requests_wait_only_while_memory_is_released),
            SAY(waiting_request_gets_heartbeats_only_while_the_token_ends_calls),
            SAY(stop_serves_open_operations_until_its_limit))
