@@ -32,6 +32,7 @@
 #define LOOK_MS 250 /* for signals, while the token is tried */
 /* the service's manager waits so much longer: more than a pause and an attempt take */
 #define EXTENSION_US 30000000
+#define STOP_MARGIN_US 10000000
 #define REQUEST_MARK 0x43524c44 /* of a SIGHUP from `cratond reload` */
 #define REPLY_WAIT_S 5
 
@@ -217,7 +218,10 @@ static bool stop(struct server *server, struct monitor *monitor, struct node *no
                  const struct node_config *config)
 {
 	node_set_state(node, NODE_STOPPING);
-	sd_notify(0, "STOPPING=1");
+	/* Each of the two steps may take [limits] stop, which can exceed the unit's own timeout. */
+	long long most_us = (2000LL * config->stop_ms) + STOP_MARGIN_US;
+	sd_notifyf(0, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%lld", most_us);
+
 	bool gone = !server || server_stop(server, deadline_in(config->stop_ms));
 	monitor_stop(monitor);
 	if (gone)
