@@ -13,8 +13,8 @@
 #include "common/base/log/log.h"
 #include "raft/driver/driver_private.h"
 
-/* A node is overdue after twice the time of its last step and this part of a heartbeat, or after
- * half a lease. */
+/* A node is overdue after twice the time of its last step plus heartbeat_ms / SLACKS_PER_HEARTBEAT,
+ * and at the latest after half a lease. */
 #define SLACKS_PER_HEARTBEAT 4
 
 /* ------------------------------------------------------------------ the other nodes */
