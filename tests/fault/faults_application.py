@@ -17,7 +17,7 @@ from world import fault
 
 BURST = 500
 COMMAND_SECONDS = 3     # of the application that is paused
-CANCEL_ROUNDS = 20
+CANCEL_ROUNDS = 5     # each takes a second, in which C_WaitForSlotEvent notices its cancellation
 GENERATIONS = 100
 
 
