@@ -67,6 +67,25 @@ static void pause_is_not_held_against_the_member(void)
 	group_destroy(group);
 }
 
+static void working_member_keeps_a_paused_call_beyond_its_deadline(void)
+{
+	struct group_settings settings = make_settings();
+	settings.may_hedge = false;
+	start_quick(SAYS(LATE), SAYS(GOOD));
+	struct group *group = group_of_two(&settings);
+	pthread_t thread = read_begin(group);
+	for (deadline_ms end = deadline_in(2 * (int64_t)COMMAND_MS); !deadline_passed(end);) {
+		stepped_clock_expire_next();
+		fake_beat(&a);
+	}
+	pause_process();
+
+	fake_speak(&a);
+	CHECK_EQUAL(read_end(thread), ERR_OK);
+	CHECK_EQUAL(b.calls, 0);
+	group_destroy(group);
+}
+
 static void silent_member_fails_a_paused_call_after_the_rest_of_its_time(void)
 {
 	struct group_settings settings = make_settings();
@@ -158,6 +177,7 @@ static void member_that_answers_calls_is_not_lost_when_its_probe_times_out(void)
 
 TESTS("ha: own_delay", SAY(only_the_time_after_a_planned_wait_is_a_delay),
       SAY(pause_is_not_held_against_the_member),
+      SAY(working_member_keeps_a_paused_call_beyond_its_deadline),
       SAY(silent_member_fails_a_paused_call_after_the_rest_of_its_time),
       SAY(pause_does_not_use_up_the_wait_for_recovery),
       SAY(foreign_member_does_not_win_a_paused_census),
