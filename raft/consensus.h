@@ -127,7 +127,7 @@ bool consensus_has_majority(struct consensus *consensus);
 /* True if a leader with a majority has just refused this node a lease, because it is overdue with committed entries (driver/lag.c). Once its
  * last lease has ended, changes do not wait for it, and it may hear of one only after that has returned. Cheap, too. */
 bool consensus_is_behind(struct consensus *consensus);
-/* What such a learner, or a node that is behind, asks: an index such that everything settled before this call is at or below it, applied here. Where
+/* Such a learner, or a node that is behind, asks for an index such that everything settled before this call is at or below it, applied here. Where
  * the leader is in contact that takes one round trip to it, and costs it one message. */
 enum err consensus_read_settled(struct consensus *consensus, deadline_ms deadline, uint64_t *index);
 /* On any node, after `index` was committed: waits until every node has applied it or can no longer be in contact without having

@@ -180,7 +180,7 @@ void consensus_calls_finish(struct consensus *consensus);
 void waiter_init(struct waiter *waiter, struct complaint *complaint);
 /* Puts it on the list; false (and it is finished with) when consensus is closed. */
 bool waiter_enter(struct consensus *consensus, struct waiter **list, struct waiter *waiter);
-/* Until it is told, the deadline passes, or it needs a majority in vain; then it is off the list and finished with. */
+/* Waits for the result, the deadline, or the loss of the majority that the waiter needs. The waiter is then off the list and destroyed. */
 enum err waiter_wait(struct consensus *consensus, struct waiter **list, struct waiter *waiter, deadline_ms deadline);
 void waiter_leave(struct consensus *consensus); /* after this `consensus` may be gone */
 void waiter_leave_locked(struct consensus *consensus);

@@ -31,7 +31,7 @@ deadline_ms stall_plan_look(const struct consensus *c)
 	return deadline_in(c->config.election_ms / LOOKS_PER_ELECTION + 1);
 }
 
-/* The looks are counted, not the time. A process that was paused has lost its lease meanwhile, but
+/* The looks are counted, not the time. A process that was paused has lost its lease by now, but
  * has not waited for the next one. */
 bool stall_is_hopeless(struct consensus *c, unsigned looks)
 {

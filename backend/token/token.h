@@ -277,7 +277,7 @@ struct token_call {
  * periodically to detect a hanging token.
  *
  * A short call may have to wait inside the token for others. So the turns of the calls that have
- * ended meanwhile (progress.h) are subtracted from its age, for a few rounds of those calls. The
+ * ended since (progress.h) are subtracted from its age, for a few rounds of those calls. The
  * time during which a long call was running within its own limit is subtracted instead if that is
  * more, up to twice the short call's limit. A client's key generation is never reported while the
  * token is in service and has a session for other calls, because those calls would reveal a hang.

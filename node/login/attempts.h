@@ -12,7 +12,7 @@ struct attempts *attempts_create(void); /* NULL without memory */
 void attempts_destroy(struct attempts *attempts); /* accepts NULL */
 
 /* Waits until nobody else on this node tries a PIN of the slot. ERR_TIMEOUT; ERR_NO_MEMORY. The slot is ours until attempts_leave:
- * a turn taken, not a lock held. Processes take turns, and the time until `deadline` begins anew whenever the queue advances. */
+ * a turn taken, not a lock held. Processes take turns, and the time until `deadline` starts again whenever the queue advances. */
 enum err attempts_enter(struct attempts *attempts, uint32_t slot, deadline_ms deadline);
 void attempts_leave(struct attempts *attempts, uint32_t slot);
 /* Between the two: names the queue in which the slot's holder waits from now on, or NULL. Its progress counts for the waiting logins too. */

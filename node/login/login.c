@@ -38,7 +38,7 @@ CK_RV login_guess_key(struct context *context, const struct shown_pin *shown,
 	return rv;
 }
 
-/* The logins that wait behind this one depend on the token's queue meanwhile. */
+/* The logins that wait behind this one now depend on the token's queue. */
 static CK_RV check_in_token(struct context *context, const struct shown_pin *shown,
                             const struct slot_record *slot)
 {

@@ -63,7 +63,7 @@ void budget_finish(struct frame_budget *budget);
 
 /* Claims `size` bytes for a new request, and waits until the budget has room. `claim` must be
  * empty. The waiting claims of one client are granted in order. Each release of a claim from the
- * same part of the budget begins the time until `deadline` anew. Returns false if the deadline or
+ * same part of the budget restarts the time until `deadline`. Returns false if the deadline or
  * budget_cancel ends the wait. */
 bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline);
 

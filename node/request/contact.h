@@ -49,7 +49,7 @@ bool contact_reach(struct context *context, uint64_t index);
  *   request waits only heartbeat_ms after any wait has failed (contact_is_lost), because a library
  *   retries until its own deadline. A command tries each member once.
  *
- * Consensus ends the wait sooner if the node loses its majority meanwhile (raft/consensus.h). */
+ * Consensus ends the wait sooner if the node loses its majority during it (raft/consensus.h). */
 deadline_ms contact_begin_wait(struct context *context, deadline_ms deadline);
 
 /* Records the result of a wait for the majority, for the waits that follow. */

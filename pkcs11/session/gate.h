@@ -43,7 +43,7 @@ void gate_unlock_mutex(void);
 
 /* Continues a call after gate_unlock_mutex. The thread leaves the gate for a moment, and ends there
  * if it has been cancelled, so the caller must hold nothing else. Then it enters again, and locks
- * the application's mutex. Returns CKR_CRYPTOKI_NOT_INITIALIZED if C_Finalize has begun meanwhile,
+ * the application's mutex. Returns CKR_CRYPTOKI_NOT_INITIALIZED if C_Finalize has begun by then,
  * and CKR_GENERAL_ERROR if locking fails. After an error, the caller must not call gate_leave. */
 CK_RV gate_resume(void);
 

@@ -96,7 +96,7 @@ struct change {
 	uint64_t index;
 };
 
-#define TICKET_OWN UINT64_MAX /* of a transfer that the driver began itself; the world is not told of its end */
+#define TICKET_OWN UINT64_MAX /* The ticket of a transfer that the driver began itself. world->finished is not called for it. */
 struct transfer {
 	uint64_t ticket;         /* 0: none */
 	int64_t deadline;

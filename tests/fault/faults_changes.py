@@ -1,7 +1,7 @@
 """Faults that meet a change at its apply barrier: a disk that hangs, and the loss of the member that serves the change.
 
 No time is judged. Instead each fault lasts until the changes are done, and they are so many, or so patient, that a cluster which
-waits in vain exceeds the run's patience."""
+keeps waiting exceeds the run's patience."""
 import contextlib
 import os
 import re
@@ -115,7 +115,7 @@ class HeldChange:
 
     @contextlib.contextmanager
     def at_barrier(self):
-        """The change is applied on the node, and waits for the lease of another member whose disk hangs meanwhile."""
+        """The change is applied on the node, and waits for the lease of another member whose disk hangs."""
         cluster, label = self.world.cluster, self.label
         leader = cluster.leader()
         others = [other for other in cluster.with_tokens() if other is not self.node]
