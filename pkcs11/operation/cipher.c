@@ -15,6 +15,13 @@ static bool start_stream(struct operation *operation)
 	return operation->stream.mode != NULL;
 }
 
+/* Returns true if the whole result is in `buffer`, and has `size` bytes. */
+static bool fills_exactly(const struct operation *operation, const struct output_buffer *buffer,
+                          size_t size)
+{
+	return !operation->parts.pending.size && buffer->filled == size;
+}
+
 /* ---- modes that are cut into complete operations */
 
 /* The data of a piece: the overlap, the bytes held from earlier parts, and the new ones. They are
@@ -223,7 +230,7 @@ static CK_RV process_whole_stream(struct session *session, struct operation *ope
 		rv = process_pieces(session, operation, data, &buffer);
 	if (rv == CKR_OK)
 		rv = finish_pieces(session, operation, &buffer);
-	if (rv == CKR_OK && (operation->parts.pending.size || buffer.filled != needed))
+	if (rv == CKR_OK && !fills_exactly(operation, &buffer, needed))
 		rv = failure_reject_length();
 	*size = needed;
 	return operation_end_with(operation, rv);
@@ -245,8 +252,8 @@ static CK_RV process_long(struct session *session, struct operation *operation, 
 		return rv;
 	struct output_buffer buffer = { out, *size, 0 };
 	rv = parts_whole(session, operation, data, no_bytes, &buffer);
-	if (rv == CKR_OK && operation->parts.pending.size)
-		rv = failure_reject_length(); /* longer than the mechanism allows */
+	if (rv == CKR_OK && !fills_exactly(operation, &buffer, needed))
+		rv = failure_reject_length();
 	*size = buffer.filled;
 	return operation_end_with(operation, rv);
 }
@@ -363,13 +370,14 @@ static CK_RV finish_parts(struct session *session, struct operation *operation, 
 	/* the result goes directly to the output buffer */
 	bool is_direct = needed != SIZE_MAX && exact;
 	rv = parts_last(session, operation, no_bytes, is_direct ? &buffer : NULL);
-	if (rv == CKR_OK && is_direct && parts->pending.size)
-		rv = failure_reject_length(); /* longer than the mechanism allows */
 	if (rv != CKR_OK)
 		return operation_end_with(operation, rv);
 	if (!is_direct && report_length(parts->pending.size, out, size, &rv))
 		return rv;
+
 	parts_move_pending(parts, &buffer, buffer.size);
+	if (is_direct && !fills_exactly(operation, &buffer, needed))
+		return operation_end_with(operation, failure_reject_length());
 	*size = buffer.filled;
 	return operation_end_with(operation, CKR_OK);
 }

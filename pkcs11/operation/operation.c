@@ -1,4 +1,5 @@
 #include "pkcs11/operation/operations.h"
+#include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
 #include "common/base/secret.h"
 #include <stdlib.h>
@@ -215,6 +216,17 @@ void operation_wipe_pin(struct operation *operation)
 	operation->pin = NULL;
 }
 
+/* A result of RSA or ECDSA is a number, and some tokens drop its leading zeros. Any other result
+ * below its exact `size` has lost data. */
+static bool is_cut_short(const struct operation *operation, size_t size)
+{
+	if (size == SIZE_MAX || operation->result.size >= size)
+		return false;
+
+	enum result_rule rule = operation->facts->result;
+	return rule != RESULT_MODULUS && rule != RESULT_ORDER_TWICE;
+}
+
 CK_RV operation_finish(struct session *session, struct operation *operation, struct bytes data,
                        CK_BYTE_PTR out, CK_ULONG_PTR out_size)
 {
@@ -241,6 +253,8 @@ CK_RV operation_finish(struct session *session, struct operation *operation, str
 		operation_wipe_pin(operation);
 	}
 
+	if (rv == CKR_OK && exact && is_cut_short(operation, size))
+		rv = failure_reject_length();
 	if (rv == CKR_OK)
 		return deliver_result(operation, data, out, out_size);
 	operation_end(operation);

@@ -94,7 +94,7 @@ static ProtobufCBinaryData signature_of(struct fake_call *call, const Craton__Cr
 {
 	struct attribute_list view = toy_view(key);
 	struct bytes parts[] = { { &asked->mechanism->type, 8 }, { asked->data.data, asked->data.len } };
-	uint8_t hash[SHA256_SIZE], out[1024];
+	uint8_t hash[SHA256_SIZE], out[4096];
 	bool exact;
 	size_t size = mechanism_result_size(asked->mechanism, CKF_SIGN, &view, asked->data.len, &exact);
 	if (size > sizeof out)

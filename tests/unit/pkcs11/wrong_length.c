@@ -140,11 +140,42 @@ static CK_RV encrypt_gcm_in_parts(CK_ULONG size)
 	return C_EncryptFinal(session, out + first, &(CK_ULONG){ size - first });
 }
 
-static void surplus_output_of_a_multipart_operation_is_refused(void)
+static void multipart_result_of_another_length_is_refused(void)
 {
 	start();
-	expect_longer_refused(encrypt_gcm, LONG_SIZE);
-	expect_longer_refused(encrypt_gcm_in_parts, SHORT_SIZE + TAG_SIZE);
+	expect_other_lengths_refused(encrypt_gcm, LONG_SIZE);
+	expect_other_lengths_refused(encrypt_gcm_in_parts, SHORT_SIZE + TAG_SIZE);
+	module_stop();
+}
+
+static CK_RV encrypt_cbc(CK_ULONG size)
+{
+	EXPECT(C_EncryptInit(session, &cbc, key), CKR_OK);
+	return C_Encrypt(session, in, size, out, &size);
+}
+
+static CK_RV sign_hmac(CK_ULONG size)
+{
+	EXPECT(C_SignInit(session, &(CK_MECHANISM){ CKM_SHA256_HMAC, NULL, 0 }, key), CKR_OK);
+	return C_Sign(session, in, SHORT_SIZE, out, &size);
+}
+
+static void expect_shorter_refused(CK_RV (*function)(CK_ULONG size), CK_ULONG size)
+{
+	EXPECT(call_with_excess(function, size, -1), CKR_DEVICE_ERROR);
+	EXPECT(call_with_excess(function, size, 0), CKR_OK);
+}
+
+static void truncated_ciphertext_or_mac_is_refused(void)
+{
+	start();
+	expect_shorter_refused(encrypt_cbc, SHORT_SIZE);
+	expect_shorter_refused(encrypt_cbc_pad, SHORT_SIZE);
+	expect_shorter_refused(encrypt_gcm, SHORT_SIZE + TAG_SIZE);
+
+	CK_MECHANISM generation = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
+	EXPECT(C_GenerateKey(session, &generation, NULL, 0, &key), CKR_OK);
+	expect_shorter_refused(sign_hmac, 32);
 	module_stop();
 }
 
@@ -210,7 +241,6 @@ static void empty_or_oversized_ticket_is_refused(void)
 }
 
 TESTS("pkcs11 wrong_length", SAY(random_bytes_of_another_length_are_refused),
-      SAY(piece_of_another_length_is_refused),
-      SAY(surplus_output_of_a_multipart_operation_is_refused),
-      SAY(message_of_another_length_is_refused), SAY(wrapped_key_must_contain_its_tag),
-      SAY(empty_or_oversized_ticket_is_refused))
+      SAY(piece_of_another_length_is_refused), SAY(multipart_result_of_another_length_is_refused),
+      SAY(truncated_ciphertext_or_mac_is_refused), SAY(message_of_another_length_is_refused),
+      SAY(wrapped_key_must_contain_its_tag), SAY(empty_or_oversized_ticket_is_refused))
