@@ -223,11 +223,30 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 
 typedef enum err apply_barrier(struct consensus *consensus, uint64_t index, deadline_ms deadline);
 
+/* Consensus ends a barrier after two election timeouts without a majority, so that the client can
+ * finish on another member. A client that has none is better served by waiting up to its own
+ * deadline. A barrier that ends much sooner is not repeated: the node was removed, or its disk has
+ * failed. */
+static bool should_wait_again(const struct context *context, int64_t waited_ms)
+{
+	return contact_is_last_resort(context) && !deadline_passed(context->deadline) &&
+	       waited_ms >= context->node->config->election_ms;
+}
+
 static CK_RV await_barrier(struct context *context, apply_barrier *barrier, uint64_t index,
                            const char *failure)
 {
 	deadline_ms deadline = contact_begin_wait(context, context->deadline);
-	enum err err = barrier(context->node->consensus, index, deadline);
+	if (contact_is_last_resort(context) && deadline < context->deadline)
+		deadline = context->deadline;
+
+	enum err err;
+	int64_t begun_ms;
+	do {
+		begun_ms = clock_ms();
+		err = barrier(context->node->consensus, index, deadline);
+	} while (err == ERR_TIMEOUT && should_wait_again(context, clock_ms() - begun_ms));
+
 	contact_end_wait(context, err);
 	return context_fail_err(context, err, failure);
 }

@@ -32,6 +32,11 @@ static bool is_retried_by_library(const struct context *context)
 	return (needs & NEEDS_SLOT) && !(needs & NEEDS_ADMIN);
 }
 
+bool contact_is_last_resort(const struct context *context)
+{
+	return !is_retried_by_library(context) && !context->request->has_other_member;
+}
+
 static deadline_ms extend_spent_deadline(const struct context *context, deadline_ms deadline)
 {
 	if (deadline < context->deadline)

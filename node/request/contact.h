@@ -52,6 +52,9 @@ bool contact_reach(struct context *context, uint64_t index);
  * Consensus ends the wait sooner if the node loses its majority during it (raft/consensus.h). */
 deadline_ms contact_begin_wait(struct context *context, deadline_ms deadline);
 
+/* Returns true if the client will not send this request to another member when it fails here. */
+bool contact_is_last_resort(const struct context *context);
+
 /* Records the result of a wait for the majority, for the waits that follow. */
 void contact_end_wait(struct context *context, enum err err);
 

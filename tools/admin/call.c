@@ -57,6 +57,15 @@ static size_t choose_member(const struct admin_call *call)
 	return best;
 }
 
+/* Returns true if this round has a further member to try that may answer. */
+static bool has_other_member(const struct admin_call *call)
+{
+	const struct admin *admin = call->admin;
+	size_t next = choose_member(call);
+	return !admin->only && next < admin->config.member_count &&
+	       admin->standings[next].standing != STANDING_LOST;
+}
+
 static enum err connect_member(struct admin *admin, const struct client_member *member,
                                struct admin_connection *out, struct complaint *complaint)
 {
@@ -372,6 +381,7 @@ static struct retry_result attempt_request(void *data, size_t position, struct c
 		return judge_unconnected(call->admin, err);
 
 	call->doubts_index = false;
+	call->request.has_other_member = has_other_member(call);
 	struct retry_result result = send_request(call, &connection, complaint);
 	bool may_repeat = result.err != ERR_REFUSED ||
 	                  doubt_applies_to_refusal(&call->request, &connection);

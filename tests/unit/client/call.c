@@ -7,6 +7,7 @@
 struct refusal {
 	const char *text; /* NULL: the node accepts the request */
 	bool sends_code;
+	bool heard_of_other_member; /* in the last request */
 };
 
 static char folder[] = "/tmp/craton-test-XXXXXX", conf[64], sockets[2][64];
@@ -18,8 +19,8 @@ static struct complaint complaint;
 static void answer_request(void *context, struct fake_call *call, const Craton__Request *request,
                            Craton__Reply *reply)
 {
-	const struct refusal *refusal = context;
-	(void)request;
+	struct refusal *refusal = context;
+	refusal->heard_of_other_member = request->has_other_member;
 	if (!refusal->text)
 		return;
 	reply->fault = CRATON__FAULT__FAULT_MALFORMED;
@@ -65,9 +66,10 @@ static enum err send_unlock(struct refusal first, struct refusal second)
 static void unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade(void)
 {
 	static const struct refusal releases[] = {
-		{ "no such request is known to this node", false },
-		{ "this node does not know the request; upgrade it if the client is newer", false },
-		{ "any text", true },
+		{ .text = "no such request is known to this node" },
+		{ .text = "this node does not know the request; upgrade it if the client is "
+		          "newer" },
+		{ .text = "any text", .sends_code = true },
 	};
 	for (size_t i = 0; i < sizeof releases / sizeof *releases; i++) {
 		CHECK_EQUAL(send_unlock(releases[i], (struct refusal){ .text = NULL }), ERR_OK);
@@ -84,6 +86,15 @@ static void other_refusal_is_final(void)
 	CU_ASSERT_STRING_EQUAL(complaint.text, "a: no such setting");
 }
 
+static void only_the_last_member_is_asked_to_wait_for_a_majority(void)
+{
+	CHECK_EQUAL(send_unlock((struct refusal){ .text = "any text", .sends_code = true },
+	                        (struct refusal){ .text = NULL }),
+	            ERR_OK);
+	CU_ASSERT_TRUE(refusals[0].heard_of_other_member);
+	CU_ASSERT_FALSE(refusals[1].heard_of_other_member);
+}
+
 TESTS_WITH("client call", set_up, tear_down,
            SAY(unknown_request_goes_to_a_newer_node_or_asks_for_an_upgrade),
-           SAY(other_refusal_is_final))
+           SAY(other_refusal_is_final), SAY(only_the_last_member_is_asked_to_wait_for_a_majority))

@@ -39,6 +39,7 @@ static struct {
 	size_t lost_count;
 	void (*before)(void *context), (*with_barrier)(void *context);
 	void *context, *barrier_context;
+	bool (*settle_hook)(void);
 	deadline_ms deadline;
 	unsigned proposals;
 } fake = { .lock = PTHREAD_MUTEX_INITIALIZER };
@@ -56,6 +57,11 @@ void fake_before_next(void (*deed)(void *context), void *context)
 	fake.before = deed;
 	fake.context = context;
 	pthread_mutex_unlock(&fake.lock);
+}
+
+void fake_with_settle(bool (*hook)(void))
+{
+	fake.settle_hook = hook;
 }
 
 void fake_with_barrier(void (*deed)(void *context), void *context)
@@ -396,6 +402,9 @@ uint64_t consensus_heard(struct consensus *consensus)
 enum err consensus_settle(struct consensus *consensus, uint64_t index, deadline_ms deadline)
 {
 	(void)consensus, (void)deadline;
+	if (fake.settle_hook && !fake.settle_hook())
+		return ERR_TIMEOUT;
+
 	pthread_mutex_lock(&fake.lock);
 	enum err err = fake.no_majority || fake.never_settles ? ERR_TIMEOUT : ERR_OK;
 	if (err == ERR_OK)

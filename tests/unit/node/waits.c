@@ -12,6 +12,8 @@ static Craton__Fault try_creation(void)
 	return fault;
 }
 
+static bool has_other_member;
+
 static Craton__Fault try_access_edit(void)
 {
 	Craton__Fault fault;
@@ -19,6 +21,7 @@ static Craton__Fault try_access_edit(void)
 	body.slot = talk.slot;
 	body.name = "client:web";
 	REQUEST(SLOT_ACCESS_EDIT, slot_access_edit, body);
+	request.has_other_member = has_other_member;
 	talk_rv(&talk, &request, &fault);
 	return fault;
 }
@@ -97,6 +100,49 @@ static void commit_gets_time_after_the_request_has_used_up_its_timeout(void)
 	CHECK_EQUAL(get_last_wait_ms(), 2 * house.node->config->election_ms);
 }
 
+static unsigned failing_barriers;
+static int64_t barrier_ms;
+
+static bool pass_barrier(void)
+{
+	if (!failing_barriers)
+		return true;
+
+	failing_barriers--;
+	stepped_clock_advance(barrier_ms);
+	return false;
+}
+
+/* The first `count` apply barriers of the change time out, each after `ms`. */
+static Craton__Fault try_with_failing_barriers(Craton__Fault (*attempt)(void), unsigned count,
+                                               int64_t ms)
+{
+	failing_barriers = count;
+	barrier_ms = ms;
+	fake_with_settle(pass_barrier);
+	Craton__Fault fault = attempt();
+	fake_with_settle(NULL);
+	return fault;
+}
+
+static void barrier_is_repeated_only_for_a_command_without_another_member(void)
+{
+	begin();
+	const Craton__Fault failure = CRATON__FAULT__FAULT_NO_MAJORITY;
+	int64_t elections_ms = 2 * house.node->config->election_ms;
+	CHECK_EQUAL(try_with_failing_barriers(try_access_edit, 2, elections_ms),
+	            CRATON__FAULT__FAULT_NONE);
+
+	int64_t command_ms = house.node->config->command_ms;
+	CHECK_EQUAL(try_with_failing_barriers(try_access_edit, 1, command_ms), failure);
+	CHECK_EQUAL(try_with_failing_barriers(try_access_edit, 1, 0), failure);
+	CHECK_EQUAL(try_with_failing_barriers(try_creation, 1, elections_ms), failure);
+
+	has_other_member = true;
+	CHECK_EQUAL(try_with_failing_barriers(try_access_edit, 1, elections_ms), failure);
+	has_other_member = false;
+}
+
 static void node_with_a_hung_disk_defers_without_waiting(void)
 {
 	begin();
@@ -140,5 +186,6 @@ TESTS_WITH("node waits", NULL, tear_down,
            SAY(each_change_of_an_administrator_waits_for_a_lost_majority),
            SAY(failing_waits_of_one_request_share_two_election_timeouts),
            SAY(commit_gets_time_after_the_request_has_used_up_its_timeout),
+           SAY(barrier_is_repeated_only_for_a_command_without_another_member),
            SAY(node_with_a_hung_disk_defers_without_waiting),
            SAY(node_that_is_behind_asks_the_leader_before_it_uses_a_key))
