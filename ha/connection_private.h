@@ -1,6 +1,5 @@
-/* The internal structures of ha/connection.c: a connection to a node, the pool of these
- * connections, and the member that owns the pool. They are in a header so that tests can inspect
- * them. */
+/* The structures that connection.c and connecting.c share: a connection to a node, the pool of
+ * these connections, and the member that owns the pool. */
 #pragma once
 #include "ha/connection.h"
 #include "ha/endpoints.h"
@@ -123,3 +122,31 @@ struct node_member {
 	 * a connection succeeds. */
 	atomic_bool has_obstacle;
 };
+
+/* ---- the pool (connection.c) */
+
+/* Adds a new connection. It counts as busy from the start, so that an interruption of the member
+ * finds it. Returns ERR_CLOSED if the member is already interrupted; the pool has the connection
+ * even then. */
+enum err pool_add(struct pool *pool, struct member_connection *connection);
+
+/* Gives a connection of the pool its channel. Returns ERR_CLOSED as pool_add does. */
+enum err pool_add_channel(struct pool *pool, struct member_connection *connection,
+                          struct channel *channel);
+
+/* Takes a busy connection back, and keeps it for later use or closes it. */
+void pool_return(struct pool *pool, struct member_connection *connection,
+                 enum connection_release how);
+
+/* ---- making a connection (connecting.c) */
+
+/* Begins a new connection to the node. On success, `*out` is busy in the node's pool. */
+enum err connecting_begin(struct node_member *node, struct member_connection **out);
+
+/* Advances a connection that is not ready yet as far as is possible without waiting. `out` says
+ * what has happened, or what to wait for. Returns ERR_TIMEOUT after the connection's deadline. */
+enum err connecting_poll(struct node_member *node, struct member_connection *connection,
+                         struct connection_poll *out);
+
+/* Returns true if the node's host has accepted the connection, and the node has yet to greet. */
+bool connecting_is_authenticating(const struct member_connection *connection);

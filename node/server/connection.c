@@ -1,14 +1,11 @@
 #include "node/server/connection.h"
-#include "common/base/array.h"
-#include "common/base/crypto/digest.h"
 #include "common/base/log/log.h"
 #include "common/base/log/reminder.h"
-#include "node/admin/status.h"
 #include "node/client_table.h"
 #include "node/crypt/crypt.h"
-#include "node/left_behind.h"
 #include "node/access.h"
 #include "node/server/dispatch.h"
+#include "node/server/greeting.h"
 #include "node/tls/client_chains.h"
 #include "node/server/server.h"
 #include "store/members.h"
@@ -26,7 +23,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PROTOCOL 1
 #define HEARTBEAT_FIRST_MS 200
 #define HEARTBEAT_MS 2000
 
@@ -107,10 +103,7 @@ bool connection_has_spoken(struct connection *connection)
 	return connection->has_spoken;
 }
 
-/* Records a rejection, and returns whether the certificate is accepted. A rejected connection
- * closes without a message: a library whose files were renewed connects again and goes on, and any
- * other learns the reason when it reconnects. */
-static bool heed_verdict(struct connection *connection, struct trust_verdict verdict)
+bool connection_heed_verdict(struct connection *connection, struct trust_verdict verdict)
 {
 	if (verdict.rejection)
 		connection->rejection = verdict.rejection;
@@ -124,7 +117,7 @@ void connection_review(struct connection *connection)
 
 	struct trust_verdict verdict = trust_check_client(
 		connection->node, &connection->certificate, &connection->watched);
-	if (!heed_verdict(connection, verdict))
+	if (!connection_heed_verdict(connection, verdict))
 		connection_end(connection, false);
 }
 
@@ -387,7 +380,7 @@ static bool may_reply(struct connection *connection, struct client *client,
 
 	struct trust_verdict verdict = trust_check_revocations(connection->node,
 	                                                       client->certificate, &client->trust);
-	return heed_verdict(connection, verdict);
+	return connection_heed_verdict(connection, verdict);
 }
 
 /* One request, one reply. Work that the client need not wait for follows it: the next signature is
@@ -403,7 +396,7 @@ static enum err serve_one(struct connection *connection, struct client *client)
 	bool is_out_of_place = client->multipart && !crypt_is_part(request);
 	struct trust_verdict verdict = trust_check_client(node, client->certificate,
 	                                                  &client->trust);
-	bool is_trusted = heed_verdict(connection, verdict);
+	bool is_trusted = connection_heed_verdict(connection, verdict);
 	if (is_out_of_place || !is_trusted) {
 		request_free(request);
 		return is_out_of_place ? ERR_MALFORMED : ERR_CLOSED;
@@ -446,198 +439,6 @@ static enum err serve_one(struct connection *connection, struct client *client)
 	if (err == ERR_OK)
 		preinit_next(node->preinit, &client->last_signature);
 	key_cache_tidy(node->key_cache);
-	return err;
-}
-
-static bool hello_body(struct node *node, Craton__Reply *reply)
-{
-	struct id cluster;
-	Craton__HelloReply *body = REPLY_BODY(reply, HELLO, hello);
-	if (!body)
-		return false;
-
-	body->protocol = PROTOCOL;
-	body->node = strdup(node->config->name);
-	body->era = directory_era(node->directory);
-	body->knows_pkcs11_3_2 = true;
-	if (directory_cluster_id(node->directory, &cluster))
-		wire_set_bytes(&body->cluster, cluster.bytes, ID_SIZE);
-	return body->node != NULL;
-}
-
-static void set_fault(Craton__Reply *reply, Craton__Fault fault, const char *complaint)
-{
-	char *copy = strdup(complaint);
-	reply->fault = fault;
-	if (copy)
-		reply->complaint = copy;
-}
-
-static enum err refuse_as_damaged(Craton__Reply *reply)
-{
-	set_fault(reply, CRATON__FAULT__FAULT_NOT_SERVING, "this node's directory is damaged");
-	return ERR_DAMAGED;
-}
-
-/* After a failed read, the greeting may lack the cluster's id or the revoked nodes. Only an
- * administrator's command gets it then, to see the node's status. */
-static enum err welcome_client(struct node *node, const struct client *client,
-                               const Craton__Hello *hello, Craton__Reply *reply)
-{
-	if (!hello_body(node, reply))
-		return ERR_NO_MEMORY;
-
-	bool has_revoked_keys = reply_add_revoked_keys(node, reply);
-	if (!directory_take_failed_read())
-		return has_revoked_keys ? ERR_OK : ERR_NO_MEMORY;
-	return client->may_administer && hello->wants_health ? ERR_OK : refuse_as_damaged(reply);
-}
-
-/* A revocation code in the reply tells the client that other members refuse it too. A node that is
- * out of contact may lack the record of a new key, so it sends the code only for a revoked key. */
-static void refuse_certificate(struct node *node, const struct client *client,
-                               struct trust_verdict verdict, Craton__Reply *reply)
-{
-	char text[IDENTITY_TEXT_SIZE + 256];
-	if (verdict.revocation == CRATON__REVOCATION__REVOKED_KEY)
-		snprintf(text, sizeof text,
-		         "the certificate of %s is revoked; get one with a new key from an "
-		         "administrator",
-		         client->name);
-	else if (verdict.revocation == CRATON__REVOCATION__REVOKED_IDENTITY)
-		snprintf(text, sizeof text,
-		         "%s is revoked; get a certificate with a new key from an administrator "
-		         "(one issued elsewhere needs `craton certificate record`)",
-		         client->name);
-	else
-		snprintf(text, sizeof text, "the certificate of %s is not accepted: %s",
-		         client->name, verdict.rejection);
-
-	set_fault(reply, CRATON__FAULT__FAULT_REFUSED, text);
-	if (verdict.revocation == CRATON__REVOCATION__REVOKED_KEY ||
-	    consensus_in_contact(node->consensus))
-		reply->revocation = verdict.revocation;
-}
-
-/* Decides whether the client may connect, and replies to its Hello. ERR_OK: the client is accepted,
- * and has been told so. */
-static enum err greet(struct connection *connection, struct client *client,
-                      const Craton__Request *request)
-{
-	struct node *node = connection->node;
-	Craton__Reply *reply = malloc(sizeof *reply);
-	if (!reply)
-		return ERR_NO_MEMORY;
-
-	craton__reply__init(reply);
-	reply->index = consensus_applied(node->consensus);
-	reply->duty = (Craton__Duty)atomic_load(&node->settings.duty);
-
-	directory_take_failed_read();
-	enum err err = ERR_REFUSED;
-	struct trust_verdict verdict = trust_check_client(node, client->certificate,
-	                                                  &client->trust);
-	if (request->hello->protocol != PROTOCOL)
-		set_fault(reply, CRATON__FAULT__FAULT_MALFORMED,
-		          "unsupported protocol version: this node speaks protocol 1");
-	else if (directory_take_failed_read())
-		refuse_as_damaged(reply);
-	else if (!heed_verdict(connection, verdict))
-		refuse_certificate(node, client, verdict, reply);
-	else if (!access_allowed(node->config, &client->identity))
-		set_fault(reply, CRATON__FAULT__FAULT_REFUSED,
-		          "this client may not connect: use a client certificate, or add the local "
-		          "user to "
-		          "[listen] users in cratond.conf");
-	else if (directory_applied(node->directory) &&
-	         left_behind_is_known_to(node, request->hello->era))
-		set_fault(reply, CRATON__FAULT__FAULT_REFUSED,
-		          "this node was left behind when the cluster was restored or recovered");
-	else
-		err = ERR_OK;
-
-	if (err == ERR_OK) {
-		connection->is_busy_here = !server_accept_client(connection->server, connection,
-		                                                 client->may_administer);
-		if (connection->is_busy_here) {
-			set_fault(reply, CRATON__FAULT__FAULT_BUSY,
-			          "the node's connection limit is reached; raise [limits] "
-			          "connections in cratond.conf");
-			err = ERR_REFUSED;
-		}
-	}
-
-	if (err == ERR_OK)
-		err = welcome_client(node, client, request->hello, reply);
-	if (err == ERR_OK && !diagnosis_add_health(node, client, request->hello, reply->hello))
-		err = ERR_NO_MEMORY;
-
-	enum err sent = call_answer(connection->channel, reply,
-	                            deadline_in(node->config->hello_ms));
-	reply_free(reply);
-	return err == ERR_OK ? sent : err;
-}
-
-static uint64_t hash_parts(const struct bytes *parts, size_t count)
-{
-	uint8_t digest[SHA256_SIZE];
-	uint64_t number;
-	sha256(parts, count, digest);
-	memcpy(&number, digest, sizeof number);
-	return number | 1u;
-}
-
-/* Connections with the same certificate name, or of the same local user, are one client. */
-static uint64_t number_client(const struct client *client)
-{
-	return hash_parts(&(struct bytes){ client->name, strlen(client->name) }, 1);
-}
-
-/* On the Unix socket, the origin is the process. Over TLS, libraries up to 0.5.0 name none, so all
- * of one program on one host count as one. */
-static uint64_t number_process(const struct client *client, const Craton__Hello *hello)
-{
-	const struct bytes parts[] = {
-		{ client->name, strlen(client->name) + 1 },
-		{ client->program, strlen(client->program) + 1 },
-		{ client->origin, client->certificate ? 0 : strlen(client->origin) },
-		{ &hello->installation, sizeof hello->installation },
-		{ &hello->process, sizeof hello->process },
-	};
-	return hash_parts(parts, COUNT(parts));
-}
-
-/* The first message must be a short Hello, and must arrive before the deadline. */
-static enum err be_greeted(struct connection *connection, struct client *client,
-                           deadline_ms deadline)
-{
-	Craton__Request *request = NULL;
-	enum err err = call_receive(connection->channel, FRAME_SIZE_MAX_EARLY, deadline,
-	                            deadline_left(deadline), &request);
-	if (err != ERR_OK)
-		return err;
-
-	if (request->body_case == CRATON__REQUEST__BODY_HELLO)
-		err = greet(connection, client, request);
-	else
-		err = ERR_MALFORMED;
-
-	if (err == ERR_OK) {
-		snprintf(client->program, sizeof client->program, "%s", request->hello->program);
-		connection->borrower.process = number_process(client, request->hello);
-		log_debug("node", "client connected client=%s origin=%s program=\"%s\"",
-		          client->name, client->origin, client->program);
-	}
-	if (err == ERR_OK && client->certificate) {
-		struct client_table *table = connection->node->clients;
-		client->entry = client_table_connect(table, &client->certificate->summary,
-		                                     request->hello, client->origin);
-		client->sighting = sightings_connect(client_table_get_sightings(table),
-		                                     client->certificate,
-		                                     request->hello->installation, client->origin);
-	}
-
-	request_free(request);
 	return err;
 }
 
@@ -715,13 +516,13 @@ static enum err serve(struct connection *connection, struct client *client)
 	identity_text(&client->identity, client->name);
 	client->may_administer = access_administers(&client->identity);
 	connection->client = client;
-	connection->borrower.client = number_client(client);
+	connection->borrower.client = greeting_number_client(client);
 	connection->claim.client = connection->borrower.client;
 	client->claim = &connection->claim;
 	connection->pace = pace_make(!connection->tls);
 	token_set_borrower(&connection->borrower);
 
-	err = be_greeted(connection, client, deadline);
+	err = greeting_await(connection, client, deadline);
 	if (err == ERR_OK && client->certificate)
 		watch_certificate(connection, client);
 	connection->idle_since_ms = clock_ms();

@@ -64,3 +64,8 @@ void connection_review(struct connection *connection);
  * is believed to be at work. Returns when the next is due; INT64_MAX where none is. A generation that exceeds [token] generate_limit
  * gets its reply here, and its connection ends. */
 int64_t connection_heartbeat(struct connection *connection, int64_t now_ms);
+
+/* Records a rejection, and returns whether the certificate is accepted. A rejected connection
+ * closes without a message: a library whose files were renewed connects again and goes on, and any
+ * other learns the reason when it reconnects. */
+bool connection_heed_verdict(struct connection *connection, struct trust_verdict verdict);

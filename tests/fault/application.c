@@ -3,8 +3,8 @@
  *
  *   burst PROCESSES   starts that many processes at one moment; each logs in and signs once
  *   sign              signs from several threads until the end of its standard input; prints a line
- *                     when all have signed, and answers each line of input when all have signed
- * again cancel ROUNDS     cancels threads that are inside the library, and signs after each round
+ *                     when all have signed, and again after each line of input
+ *   cancel ROUNDS     cancels threads that are inside the library, and signs after each round
  *   generate KEYS     generates that many AES keys, one after another; prints how many of them took
  *                     a second or more
  *
