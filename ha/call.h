@@ -85,6 +85,12 @@ struct attempt {
 	 * of whether the member is reachable again. */
 	bool is_probe;
 
+	/* A copy of call_step.is_hedge. */
+	bool is_hedge;
+
+	/* A copy of connection_poll.is_queued. */
+	bool is_queued;
+
 	/* True if the member's round-trip time was unknown when it was chosen. */
 	bool is_unmeasured;
 
@@ -357,7 +363,8 @@ void call_heartbeat(struct attempt *attempt, int64_t now_ms);
  *
  * Returns false, and ends the attempt, if the handshake has shown that another member is the better
  * choice. This member may have turned out to be on standby or draining, too old for the request,
- * or far away. */
+ * or far away. The same happens if the attempt is no hedge, and another member already has the
+ * request. */
 bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms);
 
 /* Ends `attempt` with the member's reply. The call takes ownership of `reply`. `is_refused` is true

@@ -34,6 +34,12 @@ static struct alive find_alive(const struct call *call, int64_t now_ms)
 	return alive;
 }
 
+void call_restart_deadline(struct call *call, int64_t now_ms)
+{
+	int64_t renewed_ms = now_ms + call->group->settings.command_ms;
+	call->deadline_ms = min_of(max_of(call->deadline_ms, renewed_ms), call->end_ms);
+}
+
 void call_renew_deadline(struct call *call, const struct attempt *attempt, int64_t now_ms)
 {
 	uint32_t bit = attempt->member->bit;
@@ -42,8 +48,7 @@ void call_renew_deadline(struct call *call, const struct attempt *attempt, int64
 		return;
 
 	call->renewed |= bit;
-	int64_t renewed_ms = now_ms + call->group->settings.command_ms;
-	call->deadline_ms = min_of(max_of(call->deadline_ms, renewed_ms), call->end_ms);
+	call_restart_deadline(call, now_ms);
 }
 
 static void renew_deadline_for_silent(struct call *call, int64_t now_ms)
@@ -363,7 +368,10 @@ static struct call_step wait_for_member(struct call *call, const struct alive *a
 	const struct group *group = call->group;
 	if (!call->count && group->lost_count == group->count)
 		return (struct call_step){ .action = CALL_RECOVER, .until = call->deadline_ms };
-	if (!alive->until_ms || (alive->is_working && call->reply))
+
+	/* A request that one member works on does not also join the full queue of another. */
+	bool may_serve_soon = call->reply && call->reply->fault != CRATON__FAULT__FAULT_BUSY;
+	if (!alive->until_ms || (alive->is_working && may_serve_soon))
 		return pause_before_round(call, alive, now_ms);
 
 	call->next_at_ms = alive->until_ms;
@@ -495,8 +503,39 @@ static bool has_proved_far(const struct call *call, const struct attempt *attemp
 	return elsewhere & attempt->member->bit;
 }
 
+/* Returns an attempt whose member has the request and is not silent, or NULL. */
+static const struct attempt *find_sent_and_alive(const struct call *call, int64_t now_ms)
+{
+	for (size_t i = 0; i < call->count; i++) {
+		const struct attempt *attempt = &call->attempts[i];
+		if (attempt->is_sent && now_ms < attempt->heard_ms + silence_ms(call, attempt))
+			return attempt;
+	}
+	return NULL;
+}
+
+/* When connections are slow to make, a call has begun several. If each of them carried the request,
+ * every token would do the work, and the limit on hedges would be void. */
+static bool end_if_needless(struct call *call, struct attempt *attempt, int64_t now_ms)
+{
+	const struct attempt *other = find_sent_and_alive(call, now_ms);
+	if (!other || attempt->is_hedge)
+		return false;
+
+	if (!call->is_replacement)
+		call->next_at_ms = other->slow_at_ms;
+
+	struct member *member = end_attempt(call, attempt).member;
+	call->tried &= ~member->bit;
+	member_probe_again(call->group, member, now_ms);
+	return true;
+}
+
 bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms)
 {
+	if (end_if_needless(call, attempt, now_ms))
+		return false;
+
 	const struct group *group = call->group;
 	struct member *member = attempt->member;
 	unsigned rank = member_rank(member, call->index_min, now_ms);

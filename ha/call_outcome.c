@@ -207,6 +207,8 @@ struct member_change call_replied(struct call *call, struct attempt *attempt, Cr
 	                call_is_beyond_all(call);
 	if (!call->is_done && !was_only_waiting(&ended, reply, now_us))
 		call_renew_deadline(call, &ended, now_us / 1000);
+	if (reply->fault == CRATON__FAULT__FAULT_BUSY && reply->is_advancing)
+		call_restart_deadline(call, now_us / 1000);
 	plan_replacement(call, now_us / 1000);
 
 	return learn_from_reply(call, &ended, reply, is_refused, now_us);

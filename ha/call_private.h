@@ -149,3 +149,6 @@ void call_forget_refusals(struct call *call);
 
 /* Settles the call's result in call->reply, call->rv or call->err. Returns the CALL_END step. */
 struct call_step call_finish(struct call *call, int64_t now_ms);
+
+/* Gives the call another [timeouts] command from now on, but no time beyond call->end_ms. */
+void call_restart_deadline(struct call *call, int64_t now_ms);

@@ -16,6 +16,7 @@ struct run {
 	struct call call;
 	struct own_delay delay;
 	int64_t postponed_ms; /* the part of the delay by which the call is postponed already */
+	bool is_early;        /* cluster_choice_is_early, when the call began */
 	struct id released[RELEASED_MAX];
 };
 
@@ -201,6 +202,7 @@ static void send_request(struct run *run, struct attempt *attempt, enum connecti
 	attempt->is_whole = fill_object(request, attempt->member, attempt->is_whole);
 	request->message.timeout_ms = attempt->timeout_ms;
 	request->message.doubts_index = run->call.doubts_index;
+	request->message.has_other_member = run->call.bound && run->call.is_repeatable;
 
 	size_t released = 0;
 	if (request->objects)
@@ -316,6 +318,7 @@ static void receive_event(struct run *run, struct attempt *attempt, int64_t wait
 		attempt->fd = poll.fd;
 		attempt->events = poll.events;
 		attempt->poll_at = poll.until;
+		attempt->is_queued = poll.is_queued;
 		break;
 	case CONNECTION_HEARTBEAT:
 		pthread_mutex_lock(&run->group->lock);
@@ -364,8 +367,21 @@ static void poll_all(struct run *run, deadline_ms until)
 	}
 }
 
+static bool has_reached_node(const struct call *call)
+{
+	for (size_t i = 0; i < call->count; i++)
+		if (call->attempts[i].is_sent || call->attempts[i].is_queued)
+			return true;
+	return false;
+}
+
 static void wait_for_event(struct run *run, deadline_ms until)
 {
+	if (run->is_early && has_reached_node(&run->call))
+		until = cluster_choice_plan_early_wait(run->group, &run->delay, until);
+	else
+		until = own_delay_plan_wait(&run->delay, until);
+
 	struct attempt *first = &run->call.attempts[0];
 	/* If only part of the request was sent, or only part of the reply has arrived,
 	 * receive_event would not wait for the rest. */
@@ -467,7 +483,7 @@ static void run_step(struct run *run, const struct call_step *step, int64_t now_
 	else if (step->action == CALL_ABANDON)
 		abandon_all(run);
 	else if (!is_pause)
-		wait_for_event(run, own_delay_plan_wait(&run->delay, step->until));
+		wait_for_event(run, step->until);
 }
 
 /* Abandons the remaining attempts and releases the members. The caller holds the group's lock, and
@@ -557,6 +573,7 @@ enum err group_call(struct group *group, struct request *request, Craton__Reply 
 	call_begin(&run.call, group, request, now_us / 1000);
 	run.delay = own_delay_begin(now_us / 1000);
 	run.postponed_ms = 0;
+	run.is_early = cluster_choice_is_early(group);
 	request->message.index_min = run.call.index_min;
 
 	struct call_step step = call_next(&run.call, now_us);

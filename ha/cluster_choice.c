@@ -4,6 +4,7 @@
  * The connections are made in parallel and go into the pools, where the first calls find them.
  * Those calls would have made them one after the other. */
 #include "ha/group_private.h"
+#include "ha/timing/host_load.h"
 #include "common/wire/transport/call.h"
 #include "common/wire/transport/census.h"
 #include <poll.h>
@@ -85,16 +86,23 @@ static void wait_for_attempts(struct cluster_choice *choice, deadline_ms until)
 {
 	const struct census *census = &choice->census;
 	struct pollfd wanted[MEMBERS_MAX];
+	deadline_ms poll_at = DEADLINE_NEVER;
+	bool is_queued = false;
 	for (size_t i = 0; i < census->count; i++) {
 		const struct connection_poll *last = &choice->attempts[i].poll;
 		bool is_pending = census->votes[i].state == CENSUS_PENDING;
 		wanted[i] = (struct pollfd){ .fd = is_pending ? last->fd : -1,
 			                     .events = last->events };
-		if (is_pending && last->until < until)
-			until = last->until;
+		if (is_pending && last->until < poll_at)
+			poll_at = last->until;
+		is_queued |= is_pending && last->is_queued;
 	}
 
-	poll(wanted, census->count, deadline_left(own_delay_plan_wait(choice->delay, until)));
+	if (is_queued)
+		until = cluster_choice_plan_early_wait(choice->group, choice->delay, until);
+	else
+		until = own_delay_plan_wait(choice->delay, until);
+	poll(wanted, census->count, deadline_left(poll_at < until ? poll_at : until));
 
 	for (size_t i = 0; i < census->count; i++)
 		if (census->votes[i].state == CENSUS_PENDING)
@@ -244,13 +252,26 @@ bool cluster_choice_claim(struct group *group, const Craton__Reply *welcome)
 	return true;
 }
 
+bool cluster_choice_is_early(const struct group *group)
+{
+	return group->takes_census && group->turn < EARLY_REQUESTS;
+}
+
+deadline_ms cluster_choice_plan_early_wait(const struct group *group, struct own_delay *delay,
+                                           deadline_ms until)
+{
+	if (delay->stretched_ms >= group->settings.command_ms)
+		return own_delay_plan_wait(delay, until);
+	return own_delay_plan_stretched_wait(delay, until, host_load_get_slowdown());
+}
+
 /* A process's first requests prefer an idle member that is already connected. Key generation is
  * exempt, because many short processes together may need all tokens for it. */
 struct member *cluster_choice_pick_member(const struct group *group, const struct picking *picking,
                                           enum request_kind kind)
 {
 	struct member *best = members_pick(group->members, group->count, picking);
-	if (!best || best->heard_at_ms || !group->takes_census || group->turn >= EARLY_REQUESTS ||
+	if (!best || best->heard_at_ms || !cluster_choice_is_early(group) ||
 	    kind == REQUEST_LONG_MUTATION)
 		return best;
 

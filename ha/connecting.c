@@ -223,10 +223,8 @@ bool connecting_is_authenticating(const struct member_connection *connection)
 static void extend_deadline_for_load(const struct node_member *node,
                                      struct member_connection *connection, int64_t now_ms)
 {
-	bool is_queued = connection->stage == STAGE_AWAITING_ROOM ||
-	                 connecting_is_authenticating(connection);
 	bool has_patience = connection->extended_ms < (HOST_LOAD_PATIENCE - 1) * node->connect_ms;
-	if (now_ms < connection->deadline || !is_queued || !has_patience)
+	if (now_ms < connection->deadline || !has_patience)
 		return;
 	if (!host_load_is_excessive())
 		return;
@@ -268,7 +266,10 @@ enum err connecting_poll(struct node_member *node, struct member_connection *con
 
 	int64_t now_ms = read_clock(connection);
 	if (err == ERR_OK && out->event == CONNECTION_SILENT) {
-		extend_deadline_for_load(node, connection, now_ms);
+		out->is_queued = connection->stage == STAGE_AWAITING_ROOM ||
+		                 connecting_is_authenticating(connection);
+		if (out->is_queued)
+			extend_deadline_for_load(node, connection, now_ms);
 		if (now_ms >= connection->deadline)
 			err = ERR_TIMEOUT;
 	}

@@ -313,6 +313,16 @@ bool cluster_choice_claim(struct group *group, const Craton__Reply *welcome);
 struct member *cluster_choice_pick_member(const struct group *group, const struct picking *picking,
                                           enum request_kind kind);
 
+/* Returns true during the first few requests of a process. The caller holds the lock. */
+bool cluster_choice_is_early(const struct group *group);
+
+/* Plans a new process's wait for a node that it has reached (ha/timing/own_delay.h). On an
+ * overloaded host, the wait is stretched by the host's slowdown, up to [timeouts] command in all.
+ * Otherwise each of hundreds of new processes would take every node for silent, and its further
+ * connections and probes would multiply the load. */
+deadline_ms cluster_choice_plan_early_wait(const struct group *group, struct own_delay *delay,
+                                           deadline_ms until);
+
 /* ---- Changes to the set of members (ha/membership.c) */
 
 /* Tries to make the calling thread responsible for updating the group from the cluster's member

@@ -69,6 +69,10 @@ struct connection_poll {
 	 * event. */
 	deadline_ms until;
 
+	/* True after CONNECTION_SILENT if a new connection has reached the node's host, and waits
+	 * for the node to accept or greet it. */
+	bool is_queued;
+
 	/* True after an error if the request had not been sent completely, so that the node cannot
 	 * have performed it. */
 	bool is_unsent;

@@ -2,6 +2,7 @@
 #include "common/base/routine.h"
 #include "common/base/thread_name.h"
 #include "ha/group_private.h"
+#include "ha/timing/host_load.h"
 #include "common/wire/transport/call.h"
 #include <limits.h>
 #include <poll.h>
@@ -102,6 +103,12 @@ static void probe_begin(struct probes *probes, struct probe probe)
 
 /* ---- all that are due */
 
+/* In a burst of starts most processes end before they could use the result, and their handshakes only add to the load. */
+static bool can_wait(const struct group *group, const struct member *member)
+{
+	return !member->is_lost && cluster_choice_is_early(group) && host_load_is_excessive();
+}
+
 static size_t take_due(struct group *group, struct probe *due)
 {
 	size_t count = 0;
@@ -111,6 +118,10 @@ static size_t take_due(struct group *group, struct probe *due)
 		struct member *member = group->members[i];
 		if (!needs_probe(member) || member->probe_at_ms > now_ms)
 			continue;
+		if (can_wait(group, member)) {
+			member->probe_at_ms = now_ms + group->settings.recovery_interval_ms;
+			continue;
+		}
 		member->is_probed = true;
 		due[count++] = (struct probe){ .member = member, .losses = group->losses, .phase = members_hold(group), .begun_ms = now_ms };
 	}

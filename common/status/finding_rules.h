@@ -119,7 +119,7 @@ RULE(FINDING_NO_MAJORITY, "no_majority", CRITICAL, OUT,
 	"see `cratond recover` in recovery.md")
 RULE(FINDING_NO_MAJORITY_OF_DISKS, "no_majority", CRITICAL, OUT,
 	"waits for a majority: $1 of $2 voters cannot write to disk",
-	"free space on these nodes, or repair their disks")
+	"repair these nodes' disks, or free space on those that are full")
 RULE(FINDING_ISOLATED, "member_isolated", WARNING, OUT,
 	"is out of contact with the leader, and does not learn of new or destroyed keys",
 	"check its clock and that it reaches the other nodes' `[raft] listen`, and " SEE_LOG)

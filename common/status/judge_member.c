@@ -177,10 +177,14 @@ static void judge_contact(const struct judging *judging, const struct view_membe
 	const struct cluster_view *view = judging->view;
 	const char *name = member->answer.name;
 	size_t suspended = 0;
-	if (!member->is_isolated)
+	if (!member->is_isolated && !(view->is_stalled && member->has_answered))
 		return;
+
 	for (size_t i = 0; i < view->count; i++)
 		suspended += view->members[i].is_voter && cannot_write(&view->members[i]);
+	if (suspended < view->voters_stalled) /* a client does not learn which members vote */
+		suspended = view->voters_stalled;
+
 	if (member->vitals.numbers[VITAL_IS_OUTSIDE] > 0 && member->has_answered)
 		judge_report(judging, FINDING_NOT_A_MEMBER, name, NO_DETAILS);
 	else if (!view->has_majority && member->has_answered && suspended)

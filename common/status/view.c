@@ -52,6 +52,11 @@ bool view_has_hung_disk(const struct view_member *member)
 	return member->vitals.numbers[VITAL_DISK_STALL_MS] > 0 && !member->is_suspended;
 }
 
+bool view_is_stalled(size_t voters, size_t working, size_t stalled)
+{
+	return stalled && working <= voters / 2;
+}
+
 bool view_may_serve(const struct view_member *member)
 {
 	return view_belongs(member) && !member->is_witness && member->is_running &&
@@ -105,7 +110,8 @@ static void read_health(const Craton__NodeHealth *health, struct view_member *me
 	begin_vitals(&member->vitals, health->state, health->in_contact);
 	member->vitals.numbers[VITAL_CERTIFICATE_S] = member->answer.certificate_s;
 	member->is_witness = health->is_witness;
-	member->is_suspended = health->is_suspended;
+	member->vitals.numbers[VITAL_DISK_STALL_MS] = health->disk_stall_ms;
+	member->is_suspended = health->is_suspended && !health->disk_stall_ms;
 	member->is_isolated = !health->in_contact;
 	member->version = health->version;
 	member->voters_reached = health->voters_connected;
@@ -214,6 +220,17 @@ static bool is_working(const struct view_member *member)
 	       member->vitals.numbers[VITAL_ABSTAINS] <= 0;
 }
 
+static void count_voter(struct cluster_view *view, const struct view_member *member)
+{
+	if (!member->is_voter)
+		return;
+
+	view->voters++;
+	view->voters_working += is_working(member);
+	view->voters_stalled += view_has_hung_disk(member) &&
+	                        member->vitals.numbers[VITAL_DISK_STALL_MS] >= VIEW_DISK_STALLED_MS;
+}
+
 static void add_peer(struct cluster_view *view, const Craton__PeerStatus *peer)
 {
 	struct view_member *member = find_member(view, peer->name);
@@ -229,14 +246,12 @@ static void add_peer(struct cluster_view *view, const Craton__PeerStatus *peer)
 	member->is_voter = peer->voter;
 	if (!member->has_answered)
 		read_peer(view->facts, peer, member);
-	view->voters += member->is_voter;
-	view->voters_working += peer->voter && is_working(member);
+	count_voter(view, member);
 }
 
 static void add_configuration(struct cluster_view *view)
 {
-	view->voters = view->informed->is_voter;
-	view->voters_working = view->informed->is_voter && is_working(view->informed);
+	count_voter(view, view->informed);
 	for (size_t i = 0; i < view->facts->n_peers; i++)
 		add_peer(view, view->facts->peers[i]);
 }
@@ -249,7 +264,8 @@ static void count_voters_for_client(struct cluster_view *view, const Craton__Nod
 	view->tokens_working = health->tokens_working;
 	view->voters = health->voters;
 	view->voters_working = health->voters_working;
-	if (!health->voters_working) /* release 0.2.0 */
+	view->voters_stalled = health->voters_stalled;
+	if (!health->voters_working && !health->voters_stalled) /* release 0.2.0 */
 		view->voters_working = health->voters_connected;
 }
 
@@ -306,6 +322,10 @@ bool view_init(struct cluster_view *view, const struct view_answer *answers, siz
 		                      member->vitals.numbers[VITAL_HAS_MAJORITY] &&
 		                      !member->is_isolated;
 	}
+
+	view->is_stalled = view_is_stalled(view->voters, view->voters_working,
+	                                   view->voters_stalled);
+	view->has_majority &= !view->is_stalled;
 
 	if (view->facts && view->facts->is_partial)
 		view->facts = NULL;

@@ -127,6 +127,9 @@ struct cluster_view {
 	 * that currently count towards the majority. Both are 0 if they are not known. */
 	size_t voters, voters_working;
 
+	/* The number of voters on whose disk a write has hung for VIEW_DISK_STALLED_MS. */
+	size_t voters_stalled;
+
 	/* `tokens` is the number of members that have a token, whether they vote or not.
 	 * `tokens_working` is how many of them serve applications. Both are 0 if they are not
 	 * known. */
@@ -135,8 +138,12 @@ struct cluster_view {
 	/* The number of witnesses, which are members that vote but have no token. */
 	size_t witnesses;
 
-	/* True if at least one member is in contact with a majority of the voters. */
+	/* True if at least one member is in contact with a majority of the voters, and the cluster
+	 * is not stalled. */
 	bool has_majority;
+
+	/* The result of view_is_stalled for this cluster. */
+	bool is_stalled;
 
 	/* The path of the craton.conf that named the members to ask. NULL if a node built the
 	 * view. */
@@ -188,6 +195,13 @@ bool view_is_removed(const struct view_member *member);
 
 /* Returns true if a write to the disk of `member` hangs, without having failed. */
 bool view_has_hung_disk(const struct view_member *member);
+
+/* A disk on which a write has hung for this long is no longer taken for merely slow. */
+#define VIEW_DISK_STALLED_MS 5000
+
+/* Returns true if hung disks leave too few working voters to commit a change. The nodes still
+ * answer each other then, and so stay in contact. */
+bool view_is_stalled(size_t voters, size_t working, size_t stalled);
 
 /* Returns true if `member` serves applications, as far as the view knows. A running member with a
  * token counts as serving if it has reported no state. */

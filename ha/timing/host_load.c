@@ -28,8 +28,14 @@ static long count_runnable_threads(void)
 	return space ? strtol(space, NULL, 10) : 0;
 }
 
-bool host_load_is_excessive(void)
+int64_t host_load_get_slowdown(void)
 {
+	long threads = count_runnable_threads();
+	if (threads <= THREADS_MARGIN)
+		return 1;
+
 	long processors = sysconf(_SC_NPROCESSORS_ONLN);
-	return count_runnable_threads() > THREADS_PER_PROCESSOR * processors + THREADS_MARGIN;
+	if (processors < 1 || threads <= THREADS_PER_PROCESSOR * processors + THREADS_MARGIN)
+		return 1;
+	return threads / processors;
 }

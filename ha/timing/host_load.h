@@ -3,10 +3,17 @@
  * handshakes to answer. So a node that is slow to greet is probably busy, and not lost. */
 #pragma once
 #include <stdbool.h>
+#include <stdint.h>
 
 /* On an overloaded host, a node gets up to this multiple of [timeouts] connect to greet. */
 #define HOST_LOAD_PATIENCE 10
 
-/* Returns true if far more threads are ready to run at this moment than there are processors.
- * Returns false if the kernel does not tell, as in a chroot without /proc. */
-bool host_load_is_excessive(void);
+/* Returns the number of threads for each processor that are ready to run at this moment, if that is
+ * excessive. Otherwise it returns 1, as it does if the kernel does not tell (in a chroot without
+ * /proc). */
+int64_t host_load_get_slowdown(void);
+
+static inline bool host_load_is_excessive(void)
+{
+	return host_load_get_slowdown() > 1;
+}

@@ -20,6 +20,13 @@ struct own_delay {
 
 	/* The sum of the delays so far. */
 	int64_t total_ms;
+
+	/* The factor by which the current wait is stretched, or 0, and the time at which it began.
+	 */
+	int64_t slowdown, begun_ms;
+
+	/* The part of `total_ms` that comes from stretched waits. */
+	int64_t stretched_ms;
 };
 
 static inline struct own_delay own_delay_begin(int64_t now_ms)
@@ -32,10 +39,18 @@ static inline struct own_delay own_delay_begin(int64_t now_ms)
 static inline int64_t own_delay_note(struct own_delay *delay, int64_t now_ms)
 {
 	int64_t late_ms = now_ms - delay->due_ms;
-	delay->due_ms = now_ms;
 	if (late_ms < OWN_DELAY_LEAST_MS)
-		return 0;
+		late_ms = 0;
 
+	if (delay->slowdown) {
+		int64_t waited_ms = now_ms - late_ms - delay->begun_ms;
+		int64_t stretched_ms = waited_ms - waited_ms / delay->slowdown;
+		delay->stretched_ms += stretched_ms;
+		delay->slowdown = 0;
+		late_ms += stretched_ms;
+	}
+
+	delay->due_ms = now_ms;
 	delay->total_ms += late_ms;
 	return late_ms;
 }
@@ -49,4 +64,19 @@ static inline deadline_ms own_delay_plan_wait(struct own_delay *delay, deadline_
 	if (until > delay->due_ms)
 		delay->due_ms = until;
 	return until;
+}
+
+/* Plans a wait like own_delay_plan_wait, but lets the time pass `slowdown` times more slowly: the
+ * wait is that much longer, and the added time counts as the thread's delay. */
+static inline deadline_ms own_delay_plan_stretched_wait(struct own_delay *delay, deadline_ms until,
+                                                        int64_t slowdown)
+{
+	if (slowdown <= 1 || until <= delay->due_ms)
+		return own_delay_plan_wait(delay, until);
+
+	delay->slowdown = slowdown < OWN_DELAY_SLICE_MS ? slowdown : OWN_DELAY_SLICE_MS;
+	delay->begun_ms = delay->due_ms;
+	if (until - delay->due_ms < OWN_DELAY_SLICE_MS)
+		until = delay->due_ms + (until - delay->due_ms) * delay->slowdown;
+	return own_delay_plan_wait(delay, until);
 }

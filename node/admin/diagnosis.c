@@ -7,27 +7,58 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void count_voters(const struct consensus_status *status, Craton__NodeHealth *health)
+static bool read_peer_vitals(struct node *node, const struct consensus_peer *peer,
+                             struct vitals *out)
 {
-	health->voters = health->voters_connected = status->self.voter;
-	health->voters_working = status->self.voter && !health->is_suspended;
+	struct peer_report report;
+	return consensus_get_report(node->consensus, peer->node.id, &report) &&
+	       vitals_unpack(report.data, report.size, out);
+}
+
+static void count_voter(Craton__NodeHealth *health, bool is_suspended, int64_t stall_ms)
+{
+	bool is_stalled = stall_ms >= VIEW_DISK_STALLED_MS;
+	health->voters_connected++;
+	health->voters_stalled += is_stalled;
+	health->voters_working += !is_suspended && !is_stalled;
+}
+
+static void count_voters(struct node *node, const struct consensus_status *status,
+                         Craton__NodeHealth *health)
+{
+	health->voters = status->self.voter;
+	if (status->self.voter)
+		count_voter(health, node_is_held_by_disk(node),
+		            consensus_get_disk_stall_ms(node->consensus));
+
 	for (size_t i = 0; i < status->peer_count; i++) {
 		const struct consensus_peer *peer = &status->peers[i];
-		bool is_heard = peer->node.voter &&
-		                view_is_heard(peer->connected, peer->heard_ms_ago);
 		health->voters += peer->node.voter;
-		health->voters_connected += is_heard;
-		health->voters_working += is_heard && !peer->is_suspended;
+		if (!peer->node.voter || !view_is_heard(peer->connected, peer->heard_ms_ago))
+			continue;
+
+		struct vitals vitals;
+		int64_t stall_ms = 0;
+		if (read_peer_vitals(node, peer, &vitals))
+			stall_ms = vitals.numbers[VITAL_DISK_STALL_MS];
+		count_voter(health, peer->is_suspended, stall_ms);
 	}
+}
+
+bool diagnosis_is_stalled(struct node *node)
+{
+	struct consensus_status status;
+	Craton__NodeHealth health = CRATON__NODE_HEALTH__INIT;
+	consensus_status(node->consensus, &status);
+	count_voters(node, &status, &health);
+	return view_is_stalled(health.voters, health.voters_working, health.voters_stalled);
 }
 
 /* As view_may_serve: a peer that runs and has not reported yet counts as serving. */
 static bool may_serve(struct node *node, const struct consensus_peer *peer)
 {
-	struct peer_report report;
 	struct vitals vitals;
-	bool has_vitals = consensus_get_report(node->consensus, peer->node.id, &report) &&
-	                  vitals_unpack(report.data, report.size, &vitals);
+	bool has_vitals = read_peer_vitals(node, peer, &vitals);
 	return view_is_heard(peer->connected, peer->heard_ms_ago) &&
 	       (!has_vitals || vitals.numbers[VITAL_STATE] == NODE_SERVING);
 }
@@ -71,10 +102,12 @@ bool diagnosis_add_health(struct node *node, const struct client *client,
 	health->state = strdup(node_state_name(node_state(node)));
 	health->in_contact = consensus_has_majority(node->consensus);
 	health->is_suspended = node_is_held_by_disk(node);
+	if (!consensus_is_suspended(node->consensus, NULL))
+		health->disk_stall_ms = consensus_get_disk_stall_ms(node->consensus);
 	health->wall_ms = clock_wall_ms();
 	health->is_witness = node->config->is_witness;
 	consensus_status(node->consensus, &status);
-	count_voters(&status, health);
+	count_voters(node, &status, health);
 	count_tokens(node, &status, health);
 	return health->client && health->version && health->state &&
 	       tokens_add_own_kinds(node, health);

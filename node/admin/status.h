@@ -26,3 +26,7 @@ bool diagnosis_add_health(struct node *node, const struct client *client,
  * these lines, because they name clients, slots and keys. Returns false if memory runs out. The
  * caller can still free `status` as usual. */
 bool diagnosis_add_events(Craton__Status *status);
+
+/* Returns true if so many voters' disks hang that no change can be committed, as far as this node
+ * hears (view_is_stalled). The node may still be in contact. */
+bool diagnosis_is_stalled(struct node *node);

@@ -6,6 +6,8 @@
 #include "node/crypt/result.h"
 #include "node/crypt/routing.h"
 #include "node/object/object.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
 #include "common/messages/bytes.h"
 #include "common/cryptoki/parameter_set.h"
 #include <openssl/evp.h>
@@ -51,6 +53,7 @@ struct multiparts {
 	pthread_mutex_t lock;
 	LIST_HEAD(, multipart) list; /* those with a session */
 	size_t count;                /* of them, and of those about to have one */
+	_Atomic int64_t advanced_ms; /* when one of them has last finished a request */
 };
 
 struct multiparts *multiparts_create(struct key_cache *key_cache, size_t count_max,
@@ -137,6 +140,15 @@ static bool has_reserve_locked(const struct multiparts *multiparts, const char *
 	       multiparts->count < multiparts->count_max + multiparts->count_max / 2;
 }
 
+static void report_eviction(const char *client)
+{
+	static struct seldom seldom;
+	unsigned untold;
+	if (seldom_may_tell(&seldom, &untold))
+		log_warn("node", "idle multi-part operation ended client=%s suppressed=%u", client,
+		         untold);
+}
+
 /* A place for one more. The one that was ended for it belongs to its connection still: only what it
  * held is taken, and off the list and marked as ended nobody else touches that. */
 static bool take_place(struct multiparts *multiparts, const char *client)
@@ -147,6 +159,7 @@ static bool take_place(struct multiparts *multiparts, const char *client)
 	struct multipart *silent = has_room ? NULL : find_silent_locked(multiparts);
 	has_room = has_room || (!silent && has_reserve_locked(multiparts, client));
 	if (silent) {
+		report_eviction(silent->client);
 		LIST_REMOVE(silent, link);
 		silent->state = MULTIPART_ENDED;
 		ended.parts = silent->parts;
@@ -218,8 +231,14 @@ static bool has_own_iv(const struct multipart *multipart)
 	return mechanism_new_iv(multipart->mechanism, &iv);
 }
 
+/* An operation that is silent for long gives way, so the places stand still only if the token
+ * does. */
 static CK_RV refuse_as_busy(struct context *context)
 {
+	struct multiparts *multiparts = context->node->multiparts;
+	int64_t advanced_ms = multiparts->advanced_ms;
+	context->reply->is_advancing = advanced_ms &&
+	                               clock_ms() - advanced_ms <= multiparts->silence_ms;
 	return context_fail(
 		context, CRATON__FAULT__FAULT_BUSY,
 		"too many multi-part operations are open on this node; raise [token] sessions");
@@ -493,6 +512,8 @@ CK_RV multipart_go_on(struct context *context, struct multipart *multipart, stru
 		             : take_part(context, multipart, out);
 	if (rv == CKR_OK && !multipart->is_done)
 		multipart->rv = CKR_OPERATION_ACTIVE;
+	if (rv == CKR_OK)
+		multiparts->advanced_ms = clock_ms();
 	if (rv == CKR_OK && (!is_last || *more))
 		end_work(multiparts, multipart);
 	return rv;

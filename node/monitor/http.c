@@ -1,5 +1,6 @@
 /* The HTTP server: libmicrohttpd parses, this file routes. Read-only, and without a login. */
 #include "common/base/array.h"
+#include "node/admin/status.h"
 #include "node/monitor/monitor_private.h"
 #include "common/wire/eviction.h"
 #include <arpa/inet.h>
@@ -81,6 +82,9 @@ static unsigned serve_ready(struct http_exchange *exchange)
 		                  "witness: serves no applications");
 	if (node->settings.duty == CRATON__DUTY__DUTY_DRAINING)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "draining");
+	if (needs_majority && diagnosis_is_stalled(node))
+		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
+		                  "no majority: too many disks hang");
 	if (consensus_has_majority(node->consensus))
 		return reply_line(exchange, MHD_HTTP_OK, "ready");
 	uint64_t committed = consensus_heard(node->consensus),

@@ -176,6 +176,25 @@ static bool defer_to_peer(struct context *context, const char *reason)
 	return false;
 }
 
+static bool lags_by_its_disk(struct consensus *consensus)
+{
+	if (consensus_has_majority(consensus) || consensus_is_suspended(consensus, NULL))
+		return false;
+	return consensus_is_behind(consensus) ||
+	       (consensus_get_disk_stall_ms(consensus) && consensus_defers(consensus));
+}
+
+void contact_await_disk(struct context *context)
+{
+	struct node *node = context->node;
+	while (lags_by_its_disk(node->consensus) && !deadline_passed(context->deadline)) {
+		deadline_ms until = context_deadline_in(context, node->config->heartbeat_ms);
+		uint64_t next = consensus_applied(node->consensus) + 1;
+		if (consensus_wait(node->consensus, next, until) == ERR_CLOSED)
+			return;
+	}
+}
+
 bool contact_may_answer(struct context *context)
 {
 	struct node *node = context->node;

@@ -13,6 +13,10 @@
  * returns false. */
 bool contact_may_answer(struct context *context);
 
+/* Waits, up to the request's deadline, while a slow or hung disk keeps this node out of contact.
+ * Call this before contact_may_answer if no other member can serve the request. */
+void contact_await_disk(struct context *context);
+
 /* Waits until a majority has confirmed its leader, and this node has applied all entries that were
  * committed by then. If that fails within two election timeouts, sets FAULT_NO_MAJORITY and returns
  * false. */

@@ -142,6 +142,8 @@ static bool check_needs(struct context *context, const struct request_type *type
 		return false;
 
 	if (needs & CATCHES_UP) {
+		if (crypt_is_part(context->request) && !context->request->has_other_member)
+			contact_await_disk(context);
 		if (!contact_may_answer(context))
 			return false;
 		if (!catch_up(context))

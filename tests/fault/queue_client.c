@@ -3,11 +3,12 @@
  * line of input. Any failed call ends the program with status 1.
  *
  *   burst THREADS      Each thread makes one signature, all at once.
- *   quiet THREADS N    One process signs in THREADS threads, while a second one makes N signatures
- * one by one. It prints the median number of the first one's calls that have ended during one of
- * those, their median microseconds, and the first one's rate. stream KIND        An operation over
- * 6 MiB, which pauses in the middle. Its result must equal that of a single part. KIND is gcm,
- * gcm-decrypt, hmac, hmac-verify or cmac.
+ *   quiet THREADS N    One process signs in THREADS threads, while a second one makes N
+ *                      signatures one by one. It prints the median number of the first one's calls
+ *                      that have ended during one of those, their median microseconds, and the
+ *                      first one's rate.
+ *   stream KIND        An operation over 6 MiB, which pauses in the middle. Its result must equal
+ *                      that of a single part. KIND is gcm, gcm-decrypt, hmac, hmac-verify or cmac.
  *
  * Signatures use the EC key with the label $QUEUE_KEY, or else a session key. */
 #include "common/base/array.h"

@@ -28,7 +28,7 @@ prime_pool = shared_library('prime-pool', 'prime_pool.c', dependencies: crypto, 
 stepped_clock_lib = static_library('stepped-clock', 'stepped_clock.c', 'thread_rest.c', include_directories: top,
   override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')
 stepped_clock_dep = declare_dependency(link_whole: stepped_clock_lib, dependencies: threads,
-  link_args: '-Wl,--wrap=clock_gettime,--wrap=poll,--wrap=__poll_chk,--wrap=pthread_cond_clockwait,--wrap=pthread_cond_signal,--wrap=pthread_cond_broadcast,--wrap=host_load_is_excessive')
+  link_args: '-Wl,--wrap=clock_gettime,--wrap=poll,--wrap=__poll_chk,--wrap=pthread_cond_clockwait,--wrap=pthread_cond_signal,--wrap=pthread_cond_broadcast,--wrap=host_load_get_slowdown')
 # A running clock that the test moves forward (skipping_clock.h).
 skipping_clock_lib = static_library('skipping-clock', 'skipping_clock.c', 'thread_rest.c', include_directories: top,
   override_options: ['b_sanitize=none'], c_args: '-fno-sanitize=all')

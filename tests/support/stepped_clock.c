@@ -28,7 +28,7 @@ int __wrap_pthread_cond_clockwait(pthread_cond_t *changed, pthread_mutex_t *lock
                                   const struct timespec *until);
 int __wrap_pthread_cond_signal(pthread_cond_t *changed);
 int __wrap_pthread_cond_broadcast(pthread_cond_t *changed);
-bool __wrap_host_load_is_excessive(void);
+int64_t __wrap_host_load_get_slowdown(void);
 
 /* A thread in a wait with a timeout. */
 struct waiter {
@@ -214,9 +214,9 @@ static bool look_at_others(struct timespec *pause)
 
 /* ---- the replaced functions */
 
-bool __wrap_host_load_is_excessive(void)
+int64_t __wrap_host_load_get_slowdown(void)
 {
-	return is_host_overloaded;
+	return is_host_overloaded ? STEPPED_CLOCK_SLOWDOWN : 1;
 }
 
 int __wrap_clock_gettime(clockid_t clock, struct timespec *time)

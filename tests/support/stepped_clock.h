@@ -32,7 +32,8 @@ void stepped_clock_expire_next(void);
 void stepped_clock_expire_waits(bool is_on);
 
 /* The real load of the host has no effect on timeouts either (ha/timing/host_load.h). The host
- * counts as overloaded only while this is on. */
+ * counts as overloaded, by the factor STEPPED_CLOCK_SLOWDOWN, only while this is on. */
+#define STEPPED_CLOCK_SLOWDOWN 10
 void stepped_clock_overload_host(bool is_on);
 
 /* AWAIT for a condition that other threads bring about after their timeouts. These expire in order,

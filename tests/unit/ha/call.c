@@ -127,6 +127,71 @@ static void each_kind_of_request_has_its_time(void)
 	}
 }
 
+static void only_the_first_of_two_slow_connections_carries_the_request(void)
+{
+	start(2);
+	group.hedge_credit = 0;
+	begin(a_read());
+	sends_to(&members[0], CONNECTION_CONNECTING);
+	waits();
+	sends_to(&members[1], CONNECTION_CONNECTING);
+
+	CU_ASSERT_TRUE(call_connected(&one, &one.attempts[0], now_ms));
+	call_sent(&one, &one.attempts[0], CONNECTION_FRESH, now_ms * 1000);
+	CU_ASSERT_FALSE(call_connected(&one, &one.attempts[1], now_ms));
+	CHECK_EQUAL(one.count, 1);
+
+	/* The second member still takes over when the first is silent. */
+	CHECK_EQUAL(waits(), HEARTBEAT_DUE_MS + 1);
+	sends_to(&members[1], CONNECTION_FRESH);
+	finish();
+}
+
+static void hedge_is_sent_on_its_new_connection(void)
+{
+	start(2);
+	begin(a_read());
+	sends_to(&members[0], CONNECTION_FRESH);
+	waits();
+	CU_ASSERT_TRUE(call_connected(&one, sends_to(&members[1], CONNECTION_CONNECTING), now_ms));
+	finish();
+}
+
+static void busy_member_is_not_retried_while_another_works(void)
+{
+	start(2);
+	begin(a_short_mutation());
+	replies(sends_to(&members[0], CONNECTION_FRESH), CRATON__FAULT__FAULT_BUSY);
+	call_heartbeat(sends_to(&members[1], CONNECTION_FRESH), now_ms);
+	CU_ASSERT(waits() >= HEARTBEAT_MISSED_MS);
+	finish();
+}
+
+/* Returns the time for which the call retries. */
+static int64_t retry_at_busy_member(bool is_advancing)
+{
+	start(1);
+	begin(a_read());
+	int64_t begun_ms = now_ms;
+	while (next().action == CALL_SEND) {
+		Craton__Reply *reply = malloc(sizeof *reply);
+		craton__reply__init(reply);
+		reply->fault = CRATON__FAULT__FAULT_BUSY;
+		reply->is_advancing = is_advancing;
+		call_replied(&one, sends_to(&members[0], CONNECTION_FRESH), reply, false,
+		             now_ms * 1000);
+		waits();
+	}
+	finish();
+	return now_ms - begun_ms;
+}
+
+static void busy_member_that_advances_is_retried_for_thirty_times_as_long(void)
+{
+	CHECK_EQUAL(retry_at_busy_member(false), COMMAND_MS);
+	CHECK_EQUAL(retry_at_busy_member(true), 30 * COMMAND_MS);
+}
+
 /* Where many requests wait for one token, a second request only makes the queue longer. */
 static void recent_slow_replies_delay_a_hedge(void)
 {
@@ -830,6 +895,9 @@ TESTS("ha call", SAY(era_above_the_index_of_its_member_is_not_adopted),
       SAY(member_is_given_up_after_connecting_only_for_what_is_new),
       SAY(lost_member_that_is_due_replaces_one_that_failed_where_there_is_no_thread),
       SAY(stale_connection_is_no_probe_of_a_lost_member),
+      SAY(only_the_first_of_two_slow_connections_carries_the_request),
+      SAY(hedge_is_sent_on_its_new_connection), SAY(busy_member_is_not_retried_while_another_works),
+      SAY(busy_member_that_advances_is_retried_for_thirty_times_as_long),
       SAY(member_of_an_earlier_era_or_with_another_cluster_id_is_refused),
       SAY(reply_before_the_request_does_not_excuse_a_timeout),
       SAY(outdated_member_gets_a_read_as_soon_as_the_current_one_has_failed))

@@ -47,7 +47,50 @@ static void only_the_time_after_a_planned_wait_is_a_delay(void)
 	CHECK_EQUAL(delay.total_ms, OWN_DELAY_LEAST_MS + 1000);
 }
 
+static void most_of_a_stretched_wait_is_a_delay(void)
+{
+	struct own_delay delay = own_delay_begin(1000);
+	CHECK_EQUAL(own_delay_plan_stretched_wait(&delay, 1015, 10), 1150);
+	CHECK_EQUAL(own_delay_note(&delay, 1150), 135);
+
+	CHECK_EQUAL(own_delay_plan_stretched_wait(&delay, DEADLINE_NEVER, 10),
+	            1150 + OWN_DELAY_SLICE_MS);
+	CHECK_EQUAL(own_delay_note(&delay, 1250), 90);
+
+	CHECK_EQUAL(own_delay_plan_stretched_wait(&delay, 1265, 1), 1265);
+	CHECK_EQUAL(own_delay_note(&delay, 1265), 0);
+	CHECK_EQUAL(delay.stretched_ms, 135 + 90);
+}
+
 /* ---- calls */
+
+static int64_t time_silent_call(bool is_new_process, bool is_overloaded)
+{
+	struct group_settings settings = make_settings();
+	start_quick(SAYS(LATE), SAYS(LATE));
+	a.swallows_probes = true;
+	struct group *group = group_of_one(&settings);
+	if (is_new_process)
+		group_take_census(group);
+
+	stepped_clock_overload_host(is_overloaded);
+	int64_t begun_ms = clock_ms();
+	CHECK_EQUAL(read_end(read_begin(group)), ERR_TIMEOUT);
+	int64_t took_ms = clock_ms() - begun_ms;
+	stepped_clock_overload_host(false);
+
+	group_destroy(group);
+	return took_ms;
+}
+
+static void only_a_new_process_on_an_overloaded_host_stretches_its_waits(void)
+{
+	CHECK_EQUAL(time_silent_call(true, false), COMMAND_MS);
+	CHECK_EQUAL(time_silent_call(false, true), COMMAND_MS);
+
+	int64_t stretched_ms = time_silent_call(true, true) - COMMAND_MS;
+	CU_ASSERT(stretched_ms >= COMMAND_MS && stretched_ms < COMMAND_MS + OWN_DELAY_SLICE_MS);
+}
 
 static void pause_is_not_held_against_the_member(void)
 {
@@ -150,6 +193,26 @@ static void foreign_member_does_not_win_a_paused_census(void)
 
 /* ---- probes */
 
+static void new_process_probes_a_suspect_member_only_after_the_overload(void)
+{
+	struct group_settings settings = make_settings();
+	settings.may_start_threads = true;
+	start_quick(SAYS(LATE), SAYS(GOOD));
+	struct group *group = group_of_two(&settings);
+	group->takes_census = true;
+
+	stepped_clock_overload_host(true);
+	CHECK_EQUAL(read_end(read_begin(group)), ERR_OK);
+	for (int i = 0; i < 3; i++)
+		stepped_clock_expire_next();
+	CU_ASSERT_TRUE(a.member.is_suspect);
+	CHECK_EQUAL(a.probes, 0);
+
+	stepped_clock_overload_host(false);
+	AWAIT_EXPIRING("a probe at a", a.probes >= 1);
+	group_destroy(group);
+}
+
 static void set_heard_at(struct group *group, int64_t heard_at_ms)
 {
 	pthread_mutex_lock(&group->lock);
@@ -176,6 +239,9 @@ static void member_that_answers_calls_is_not_lost_when_its_probe_times_out(void)
 }
 
 TESTS("ha: own_delay", SAY(only_the_time_after_a_planned_wait_is_a_delay),
+      SAY(most_of_a_stretched_wait_is_a_delay),
+      SAY(new_process_probes_a_suspect_member_only_after_the_overload),
+      SAY(only_a_new_process_on_an_overloaded_host_stretches_its_waits),
       SAY(pause_is_not_held_against_the_member),
       SAY(working_member_keeps_a_paused_call_beyond_its_deadline),
       SAY(silent_member_fails_a_paused_call_after_the_rest_of_its_time),

@@ -40,6 +40,7 @@ static struct {
 	void (*before)(void *context), (*with_barrier)(void *context);
 	void *context, *barrier_context;
 	bool (*settle_hook)(void);
+	void (*wait_hook)(void);
 	deadline_ms deadline;
 	unsigned proposals;
 } fake = { .lock = PTHREAD_MUTEX_INITIALIZER };
@@ -62,6 +63,11 @@ void fake_before_next(void (*deed)(void *context), void *context)
 void fake_with_settle(bool (*hook)(void))
 {
 	fake.settle_hook = hook;
+}
+
+void fake_with_wait(void (*hook)(void))
+{
+	fake.wait_hook = hook;
 }
 
 void fake_with_barrier(void (*deed)(void *context), void *context)
@@ -297,6 +303,8 @@ enum err consensus_wait(struct consensus *consensus, uint64_t index, deadline_ms
 	pthread_mutex_lock(&fake.lock);
 	fake.waits++;
 	pthread_mutex_unlock(&fake.lock);
+	if (fake.wait_hook)
+		fake.wait_hook();
 	return index <= atomic_load(&consensus->applied) ? ERR_OK : ERR_TIMEOUT;
 }
 

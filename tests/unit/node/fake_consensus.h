@@ -15,6 +15,8 @@ void fake_before_next(void (*deed)(void *context), void *context);
 void fake_with_barrier(void (*deed)(void *context), void *context);
 /* Each apply barrier calls `hook`, and times out if it returns false. NULL removes the hook. */
 void fake_with_settle(bool (*hook)(void));
+/* Each wait for an index calls `hook`. NULL removes the hook. */
+void fake_with_wait(void (*hook)(void));
 /* Until when the last proposal was to be waited for. */
 deadline_ms fake_deadline(void);
 /* As of when: the Event.since of what was proposed last. */

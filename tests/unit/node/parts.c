@@ -197,6 +197,77 @@ static void no_more_are_open_than_may_be(void)
 	limits_end(before);
 }
 
+static void refusal_tells_that_the_open_operations_advance(void)
+{
+	begin();
+	struct multiparts *before = limits(1, 3600000);
+	struct id id = generate_token_key("advancing");
+	struct talk a = another(), b = another();
+	EXPECT_RV(&a, &id, FIRST, "data", CKR_OK);
+
+	Craton__Reply *reply = ask(&b, &id, FIRST, "data");
+	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_BUSY);
+	CU_ASSERT_TRUE(reply->is_advancing);
+	reply_free(reply);
+	end(&a);
+	limits_end(before);
+}
+
+static void heal_disk(void)
+{
+	fake_hang_disk(0, false);
+	fake_majority(true);
+}
+
+static void pass_a_second(void)
+{
+	stepped_clock_advance(1000);
+}
+
+static void hang_disk_until(void (*wait_hook)(void))
+{
+	fake_majority(false);
+	fake_hang_disk(1000, true);
+	fake_with_wait(wait_hook);
+}
+
+static void open_operation_waits_for_a_disk_that_hangs(void)
+{
+	begin();
+	struct id id = generate_token_key("stalled");
+	struct talk a = another();
+	EXPECT_RV(&a, &id, FIRST, "data", CKR_OK);
+	hang_disk_until(heal_disk);
+	EXPECT_RV(&a, &id, PART, "data", CKR_OK);
+
+	hang_disk_until(pass_a_second);
+	EXPECT_FAULT(&a, &id, PART, "data", CRATON__FAULT__FAULT_BEHIND);
+	fake_with_wait(NULL);
+	heal_disk();
+	end(&a);
+}
+
+static void repeatable_operation_does_not_wait_for_a_disk(void)
+{
+	begin();
+	struct id id = generate_token_key("repeatable");
+	struct talk a = another();
+	EXPECT_RV(&a, &id, FIRST, "data", CKR_OK);
+
+	struct stage stage;
+	stage_init(&stage, &id, PART, "data");
+	REQUEST(CRYPT, crypt, stage.body);
+	request.has_other_member = true;
+	hang_disk_until(heal_disk);
+	Craton__Reply *reply = talk_ask(&a, &request);
+	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_BEHIND);
+
+	reply_free(reply);
+	fake_with_wait(NULL);
+	heal_disk();
+	end(&a);
+}
+
 static void client_without_an_operation_gets_a_reserved_place(void)
 {
 	begin();
@@ -333,4 +404,6 @@ TESTS_WITH("node parts", NULL, tear_down, SAY(in_parts_is_the_same_as_whole), SA
 	SAY(who_is_logged_out_does_not_go_on), SAY(no_more_are_open_than_may_be), SAY(the_one_silent_longest_makes_room),
 	SAY(a_refusal_before_the_operation_is_looked_at_ends_it_too),
 	SAY(a_connection_serves_nothing_else_meanwhile_and_its_end_is_the_operations),
-	SAY(last_part_needs_the_login_and_the_key), SAY(client_without_an_operation_gets_a_reserved_place))
+	SAY(last_part_needs_the_login_and_the_key), SAY(client_without_an_operation_gets_a_reserved_place),
+	SAY(refusal_tells_that_the_open_operations_advance), SAY(open_operation_waits_for_a_disk_that_hangs),
+	SAY(repeatable_operation_does_not_wait_for_a_disk))

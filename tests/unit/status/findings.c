@@ -364,6 +364,38 @@ static void hung_disk_is_reported_in_place_of_isolation_and_lag(void)
 	CHECK_BOTH("c:disk_write_failed! no_redundancy");
 }
 
+static void majority_of_hung_disks_is_no_majority(void)
+{
+	cluster_reset(3);
+	b->vitals.numbers[VITAL_DISK_STALL_MS] = VIEW_DISK_STALLED_MS - 1;
+	c->vitals.numbers[VITAL_DISK_STALL_MS] = VIEW_DISK_STALLED_MS - 1;
+	CHECK_BOTH("b:disk_slow c:disk_slow no_redundancy");
+
+	c->vitals.numbers[VITAL_DISK_STALL_MS] = VIEW_DISK_STALLED_MS;
+	CHECK_PAGE("a:no_majority! b:disk_slow c:disk_slow");
+}
+
+static void client_learns_of_a_majority_of_hung_disks(void)
+{
+	Craton__NodeHealth health = { .version = TEXT("0.6.0"),
+		                      .state = TEXT("serving"),
+		                      .in_contact = true,
+		                      .disk_stall_ms = VIEW_DISK_STALLED_MS,
+		                      .voters = 3,
+		                      .voters_connected = 3,
+		                      .voters_stalled = 3 };
+	struct view_answer answer = { .name = "a", .is_listed = true, .health = &health };
+	struct cluster_view view;
+	size_t counts[FINDING_ID_COUNT];
+	CU_ASSERT_FATAL(view_init(&view, &answer, 1, NULL, "craton.conf", NOW_MS));
+
+	status_count_findings(&view, counts);
+	CU_ASSERT_FALSE(view.has_majority);
+	CHECK_EQUAL(counts[FINDING_NO_MAJORITY_OF_DISKS], 1);
+	CHECK_EQUAL(counts[FINDING_DISK_SLOW], 1);
+	view_finish(&view);
+}
+
 static void isolated_member_that_hears_the_leader_is_not_sent_to_its_clock(void)
 {
 	size_t counts[FINDING_ID_COUNT];
@@ -725,6 +757,7 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(node_under_another_name_is_recognised), SAY(lost_contact_is_isolation_or_a_lost_majority),
       SAY(distant_learner_is_not_isolated), SAY(failed_write_is_reported_in_place_of_isolation),
       SAY(hung_disk_is_reported_in_place_of_isolation_and_lag),
+      SAY(majority_of_hung_disks_is_no_majority), SAY(client_learns_of_a_majority_of_hung_disks),
       SAY(isolated_member_that_hears_the_leader_is_not_sent_to_its_clock),
       SAY(last_failing_token_is_critical), SAY(outsiders_do_not_speak_for_the_cluster),
       SAY(records_show_invited_and_removed_members), SAY(released_nodes_are_judged_without_vitals),

@@ -102,7 +102,12 @@ static void take_member_finding(void *context, const struct cluster_finding *fin
 	case FINDING_REMOVED:
 		copy_finding(finding, FINDING_WARNING, check->line);
 		break;
+	case FINDING_DISK_SLOW:
+		copy_finding(finding, FINDING_WARNING,
+		             findings_add(findings, "majority", check->exam->member.name));
+		break;
 	case FINDING_WRITE_FAILED:
+	case FINDING_DISK_HANGS:
 	case FINDING_ISOLATED:
 		copy_finding(finding, FINDING_ERROR,
 		             findings_add(findings, "majority", check->exam->member.name));
@@ -149,6 +154,13 @@ static void take_majority_finding(void *context, const struct cluster_finding *f
 		copy_remedy(finding, line);
 }
 
+static const char *explain_lost_majority(const struct cluster_view *view)
+{
+	if (view->is_stalled)
+		return "too many disks hang: ";
+	return view->has_majority ? "" : "no reachable node is in contact with a leader: ";
+}
+
 static void check_majority(struct doctor *doctor, const struct cluster_view *view)
 {
 	struct doctor_finding *line = findings_add(&doctor->findings, "majority", "");
@@ -156,8 +168,7 @@ static void check_majority(struct doctor *doctor, const struct cluster_view *vie
 	status_count_findings(view, counts);
 	doctor->lacks_majority = !view->has_majority;
 	finding_set(line, view->has_majority ? FINDING_OK : FINDING_ERROR,
-	            "%s%zu of %zu voters connected, %zu needed%s",
-	            view->has_majority ? "" : "no reachable node is in contact with a leader: ",
+	            "%s%zu of %zu voters connected, %zu needed%s", explain_lost_majority(view),
 	            connected, view->voters, view->voters / 2 + 1,
 	            counts[FINDING_FEW_VOTERS] ? "; the next failure stops all changes" : "");
 	if (view->has_majority && connected < view->voters &&
