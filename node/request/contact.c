@@ -176,21 +176,31 @@ static bool defer_to_peer(struct context *context, const char *reason)
 	return false;
 }
 
-static bool lags_by_its_disk(struct consensus *consensus)
+static bool may_regain_contact(struct consensus *consensus)
 {
-	if (consensus_has_majority(consensus) || consensus_is_suspended(consensus, NULL))
-		return false;
+	return !consensus_has_majority(consensus) && !consensus_is_suspended(consensus, NULL);
+}
+
+static bool lags_behind_others(struct consensus *consensus)
+{
+	if (consensus_get_disk_stall_ms(consensus) && consensus_defers(consensus))
+		return true;
 	return consensus_is_behind(consensus) ||
-	       (consensus_get_disk_stall_ms(consensus) && consensus_defers(consensus));
+	       consensus_heard(consensus) > consensus_applied(consensus);
 }
 
 void contact_await_disk(struct context *context)
 {
-	struct node *node = context->node;
-	while (lags_by_its_disk(node->consensus) && !deadline_passed(context->deadline)) {
-		deadline_ms until = context_deadline_in(context, node->config->heartbeat_ms);
-		uint64_t next = consensus_applied(node->consensus) + 1;
-		if (consensus_wait(node->consensus, next, until) == ERR_CLOSED)
+	struct consensus *consensus = context->node->consensus;
+	if (!may_regain_contact(consensus) || !lags_behind_others(consensus))
+		return;
+
+	/* When the write has returned, the node still has to catch up. */
+	while (may_regain_contact(consensus) && !deadline_passed(context->deadline)) {
+		deadline_ms until = context_deadline_in(context,
+		                                        context->node->config->heartbeat_ms);
+		if (consensus_wait(consensus, consensus_applied(consensus) + 1, until) ==
+		    ERR_CLOSED)
 			return;
 	}
 }

@@ -13,7 +13,8 @@
  * returns false. */
 bool contact_may_answer(struct context *context);
 
-/* Waits, up to the request's deadline, while a slow or hung disk keeps this node out of contact.
+/* If a slow or hung disk has put this node out of contact, waits up to the request's deadline until
+ * the node has caught up and is in contact again.
  * Call this before contact_may_answer if no other member can serve the request. */
 void contact_await_disk(struct context *context);
 

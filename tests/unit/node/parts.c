@@ -219,6 +219,13 @@ static void heal_disk(void)
 	fake_majority(true);
 }
 
+/* The node is in contact only after a further wait. */
+static void end_write(void)
+{
+	fake_hang_disk(0, false);
+	fake_with_wait(heal_disk);
+}
+
 static void pass_a_second(void)
 {
 	stepped_clock_advance(1000);
@@ -237,8 +244,9 @@ static void open_operation_waits_for_a_disk_that_hangs(void)
 	struct id id = generate_token_key("stalled");
 	struct talk a = another();
 	EXPECT_RV(&a, &id, FIRST, "data", CKR_OK);
-	hang_disk_until(heal_disk);
+	hang_disk_until(end_write);
 	EXPECT_RV(&a, &id, PART, "data", CKR_OK);
+	CU_ASSERT_TRUE(consensus_has_majority(house.node->consensus));
 
 	hang_disk_until(pass_a_second);
 	EXPECT_FAULT(&a, &id, PART, "data", CRATON__FAULT__FAULT_BEHIND);
