@@ -85,8 +85,8 @@ struct attempt {
 	 * of whether the member is reachable again. */
 	bool is_probe;
 
-	/* A copy of call_step.is_hedge. */
-	bool is_hedge;
+	/* A copy of call_step.is_additional. */
+	bool is_additional;
 
 	/* A copy of connection_poll.is_queued. */
 	bool is_queued;
@@ -314,6 +314,9 @@ struct call_step {
 	/* True if the new attempt is a hedge: an earlier attempt is slow, but may still succeed. */
 	bool is_hedge;
 
+	/* True if the new attempt begins although an earlier one is not silent, as a hedge does. */
+	bool is_additional;
+
 	/* The pooled connections that a CALL_SEND step may use. */
 	enum connection_reuse reuse;
 
@@ -363,8 +366,8 @@ void call_heartbeat(struct attempt *attempt, int64_t now_ms);
  *
  * Returns false, and ends the attempt, if the handshake has shown that another member is the better
  * choice. This member may have turned out to be on standby or draining, too old for the request,
- * or far away. The same happens if the attempt is no hedge, and another member already has the
- * request. */
+ * or far away. It also returns false if the attempt began when all others were silent, and one of
+ * their members now has the request and is no longer silent. */
 bool call_connected(struct call *call, struct attempt *attempt, int64_t now_ms);
 
 /* Ends `attempt` with the member's reply. The call takes ownership of `reply`. `is_refused` is true
@@ -420,7 +423,7 @@ void leader_route_learn(struct member *member, uint64_t creation, const Craton__
 /* Chooses the member for a request that creates objects. Returns the leader if it has recently been
  * quick at this kind of `creation`, has no backlog, and ranks no worse than the other members.
  * Otherwise it returns the choice of members_pick, given the members' times for such creations
- * (ha/timing/creation_time.h). That is NULL if no member is available. The
- * choice ignores picking->index_min. */
+ * (ha/timing/creation_time.h). That is NULL if no member is available. The choice ignores
+ * picking->index_min. */
 struct member *leader_route_pick(struct member *const *members, size_t count,
                                  const struct picking *picking, uint64_t creation);

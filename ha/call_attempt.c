@@ -53,7 +53,7 @@ struct attempt *call_take(struct call *call, const struct call_step *step, int64
 		                     .timeout_ms = step->timeout_ms,
 		                     .duty = member->duty,
 		                     .is_probe = member->is_lost,
-		                     .is_hedge = step->is_hedge,
+		                     .is_additional = step->is_additional,
 		                     .is_new = step->reuse == REUSE_NONE,
 		                     .fd = -1 };
 

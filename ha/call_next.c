@@ -303,6 +303,7 @@ static struct call_step send_step(const struct call *call, struct member *member
 		.member = member,
 		.timeout_ms = share_ms(call, member, now_us),
 		.is_hedge = alive->until_ms && !call->is_replacement,
+		.is_additional = alive->until_ms != 0,
 		.reuse = reuse,
 	};
 }
@@ -369,7 +370,7 @@ static struct call_step wait_for_member(struct call *call, const struct alive *a
 	if (!call->count && group->lost_count == group->count)
 		return (struct call_step){ .action = CALL_RECOVER, .until = call->deadline_ms };
 
-	/* A request that one member works on does not also join the full queue of another. */
+	/* While one member works on the request, one that was busy is not tried again. */
 	bool may_serve_soon = call->reply && call->reply->fault != CRATON__FAULT__FAULT_BUSY;
 	if (!alive->until_ms || (alive->is_working && may_serve_soon))
 		return pause_before_round(call, alive, now_ms);
@@ -514,12 +515,12 @@ static const struct attempt *find_sent_and_alive(const struct call *call, int64_
 	return NULL;
 }
 
-/* When connections are slow to make, a call has begun several. If each of them carried the request,
- * every token would do the work, and the limit on hedges would be void. */
+/* Ends the attempt, and returns true, if another member already has the request. Otherwise each of
+ * several slow connections would send it, and bypass the limit on hedges. */
 static bool end_if_needless(struct call *call, struct attempt *attempt, int64_t now_ms)
 {
 	const struct attempt *other = find_sent_and_alive(call, now_ms);
-	if (!other || attempt->is_hedge)
+	if (!other || attempt->is_additional)
 		return false;
 
 	if (!call->is_replacement)

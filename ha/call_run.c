@@ -25,11 +25,17 @@ struct run {
 static int64_t read_clock(struct run *run)
 {
 	int64_t now_us = clock_us();
+	int64_t stretched_ms = run->delay.stretched_ms;
 	own_delay_note(&run->delay, now_us / 1000);
-	if (run->delay.total_ms > run->postponed_ms) {
-		call_postpone(&run->call, run->delay.total_ms - run->postponed_ms);
-		run->postponed_ms = run->delay.total_ms;
-	}
+	if (run->delay.total_ms == run->postponed_ms)
+		return now_us;
+
+	call_postpone(&run->call, run->delay.total_ms - run->postponed_ms);
+	run->postponed_ms = run->delay.total_ms;
+
+	/* The members were slow during a stretched wait, so it counts towards their latency. */
+	for (size_t i = 0; i < run->call.count; i++)
+		run->call.attempts[i].own_delay_ms -= run->delay.stretched_ms - stretched_ms;
 	return now_us;
 }
 

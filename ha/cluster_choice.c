@@ -39,11 +39,15 @@ struct cluster_choice {
 static int64_t read_clock(struct cluster_choice *choice)
 {
 	int64_t now_ms = clock_ms();
+	bool is_late = own_delay_is_late(choice->delay, now_ms);
 	int64_t delay_ms = own_delay_note(choice->delay, now_ms);
 	if (!delay_ms)
 		return now_ms;
 
-	census_postpone(&choice->census, delay_ms, now_ms);
+	/* A handshake makes no progress while this thread does not run, so after a pause the wait
+	 * for missing replies begins again. A stretched wait only lasts longer. */
+	int64_t asked_ms = is_late ? now_ms : choice->census.asked_ms + delay_ms;
+	census_postpone(&choice->census, delay_ms, asked_ms);
 	for (size_t i = 0; i < choice->census.count; i++)
 		choice->attempts[i].asked_ms += delay_ms;
 	return now_ms;

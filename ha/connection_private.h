@@ -125,9 +125,8 @@ struct node_member {
 
 /* ---- the pool (connection.c) */
 
-/* Adds a new connection. It counts as busy from the start, so that an interruption of the member
- * finds it. Returns ERR_CLOSED if the member is already interrupted; the pool has the connection
- * even then. */
+/* Adds a new connection. It counts as busy from the start, so that node_interrupt finds it. Returns
+ * ERR_CLOSED if the member is already interrupted; the pool has the connection even then. */
 enum err pool_add(struct pool *pool, struct member_connection *connection);
 
 /* Gives a connection of the pool its channel. Returns ERR_CLOSED as pool_add does. */

@@ -317,9 +317,9 @@ struct member *cluster_choice_pick_member(const struct group *group, const struc
 bool cluster_choice_is_early(const struct group *group);
 
 /* Plans a new process's wait for a node that it has reached (ha/timing/own_delay.h). On an
- * overloaded host, the wait is stretched by the host's slowdown, up to [timeouts] command in all.
- * Otherwise each of hundreds of new processes would take every node for silent, and its further
- * connections and probes would multiply the load. */
+ * overloaded host, the wait is multiplied by the host's slowdown. Otherwise each of hundreds of new
+ * processes would take every node for silent, and its further connections would add to the load.
+ * The added time is at most [timeouts] command for each call. */
 deadline_ms cluster_choice_plan_early_wait(const struct group *group, struct own_delay *delay,
                                            deadline_ms until);
 

@@ -118,8 +118,8 @@ static void note_outage(struct call *call, int64_t now_ms)
 	const struct group_settings *settings = &call->group->settings;
 	struct holder_hint *hint = call->hint;
 
-	/* Only calls observe an outage. After a pause in them, it may have ended and begun again.
-	 */
+	/* Only calls observe an outage. If no call has run for a while, the outage may have ended
+	 * and begun again. */
 	int64_t pause_max_ms = max_of(settings->recovery_wait_ms, settings->recovery_interval_ms);
 	bool is_observed = call->route.outage_since_ms ||
 	                   now_ms - hint->outage_seen_ms <= pause_max_ms;

@@ -69,8 +69,8 @@ struct connection_poll {
 	 * event. */
 	deadline_ms until;
 
-	/* True after CONNECTION_SILENT if a new connection has reached the node's host, and waits
-	 * for the node to accept or greet it. */
+	/* True after CONNECTION_SILENT if a new connection has reached the node's host, but the
+	 * node has not yet accepted it or replied to Hello. */
 	bool is_queued;
 
 	/* True after an error if the request had not been sent completely, so that the node cannot
@@ -266,9 +266,9 @@ struct member {
 	 * (ha/distance.h). */
 	struct distance distance;
 
-	/* The kind of request (as numbered by leader_route_classify) with
-	 * which this member, as the Raft leader, last created objects quickly. For a short time,
-	 * further requests of that kind go to this member first. */
+	/* The kind of request (as numbered by leader_route_classify) with which this member, as the
+	 * Raft leader, last created objects quickly. For a short time, further requests of that
+	 * kind go to this member first. */
 	uint64_t quick_creation;
 
 	/* The time until which this member is preferred for one kind of request that creates

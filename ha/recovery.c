@@ -103,7 +103,8 @@ static void probe_begin(struct probes *probes, struct probe probe)
 
 /* ---- all that are due */
 
-/* In a burst of starts most processes end before they could use the result, and their handshakes only add to the load. */
+/* Returns true if the probe can be deferred. In a burst of starts, most processes exit before a
+ * probe could help them, and its handshake adds to the load. */
 static bool can_wait(const struct group *group, const struct member *member)
 {
 	return !member->is_lost && cluster_choice_is_early(group) && host_load_is_excessive();

@@ -51,8 +51,7 @@ struct call_depth {
 	int64_t busy_us;
 	size_t inside_sum;
 
-	/* The results of the last measurement: the pace, and the mean number of calls in the token.
-	 */
+	/* The last measurement: the pace, and the mean number of calls in the token. */
 	int64_t usual_us;
 	size_t usual_inside;
 

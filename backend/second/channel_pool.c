@@ -127,8 +127,7 @@ static CK_RV await_turn_locked(struct channel_pool *pool, uint64_t generation,
 		if (may_lend_locked(pool) && find_first_locked(pool) == waiter)
 			return CKR_OK;
 
-		/* The depth limit changes with time, so another waiter may have become the first.
-		 */
+		/* The depth limit changes with time, so another waiter may be first now. */
 		wake_first_locked(pool);
 		pthread_cond_wait(&waiter->woken, &pool->lock);
 	}

@@ -31,8 +31,8 @@ struct second_token_config {
 	struct token_config token;
 
 	/* The file with the PIN, or NULL. Without any PIN, a token that needs no login gets none.
-	 * The file takes the place of `token.pin`, and is read before
-	 * each login. After a refusal, the next login waits until this file has changed. */
+	 * The file takes the place of `token.pin`, and is read before each login. After a refusal,
+	 * the next login waits until this file has changed. */
 	const char *pin_file;
 
 	/* The variables to set for the module, as "NAME=value", with NULL at the end. It may be

@@ -280,8 +280,7 @@ struct token_call {
  * ended since (progress.h) are subtracted from its age, for a few rounds of those calls. The
  * time during which a long call was running within its own limit is subtracted instead if that is
  * more, up to twice the short call's limit. A client's key generation is never reported while the
- * token is in service and has a session for other calls, because those calls would reveal a hang.
- */
+ * token is in service and has a session for other calls, because those would reveal a hang. */
 bool token_overdue(struct token *token, const int64_t limits_ms[TOKEN_WORK_COUNT],
                    struct token_call *out);
 
@@ -296,8 +295,7 @@ void token_note_step(void);
 
 struct queue_progress;
 
-/* Returns the progress of the token's calls, for share_begin_wait. It lasts as long as the token.
- */
+/* Returns the progress of the token's calls, for share_begin_wait. It lives in the token. */
 const struct queue_progress *token_get_progress(const struct token *token);
 
 /* Figures that show how busy the token is. */

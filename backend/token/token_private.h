@@ -46,8 +46,7 @@ struct stay {
 	int64_t earlier_us;
 	struct progress_mark mark;
 
-	/* True if token.depth counts the stay, which it does for short work that is not optional.
-	 */
+	/* True if token.depth counts the stay, as it does for short work that is required. */
 	bool is_counted;
 
 	/* The expected duration of the thread's work, which selects its time limit. */

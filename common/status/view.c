@@ -323,9 +323,11 @@ bool view_init(struct cluster_view *view, const struct view_answer *answers, siz
 		                      !member->is_isolated;
 	}
 
-	view->is_stalled = view_is_stalled(view->voters, view->voters_working,
-	                                   view->voters_stalled);
-	view->has_majority &= !view->is_stalled;
+	if (view->has_majority &&
+	    view_is_stalled(view->voters, view->voters_working, view->voters_stalled)) {
+		view->has_majority = false;
+		view->is_stalled = true;
+	}
 
 	if (view->facts && view->facts->is_partial)
 		view->facts = NULL;

@@ -142,7 +142,7 @@ struct cluster_view {
 	 * is not stalled. */
 	bool has_majority;
 
-	/* The result of view_is_stalled for this cluster. */
+	/* True if the nodes are in contact, but too few of their disks work for a change. */
 	bool is_stalled;
 
 	/* The path of the craton.conf that named the members to ask. NULL if a node built the
@@ -196,7 +196,7 @@ bool view_is_removed(const struct view_member *member);
 /* Returns true if a write to the disk of `member` hangs, without having failed. */
 bool view_has_hung_disk(const struct view_member *member);
 
-/* A disk on which a write has hung for this long is no longer taken for merely slow. */
+/* A disk counts as stalled when a write has hung for this long. */
 #define VIEW_DISK_STALLED_MS 5000
 
 /* Returns true if hung disks leave too few working voters to commit a change. The nodes still

@@ -8,9 +8,8 @@
 /* On an overloaded host, a node gets up to this multiple of [timeouts] connect to greet. */
 #define HOST_LOAD_PATIENCE 10
 
-/* Returns the number of threads for each processor that are ready to run at this moment, if that is
- * excessive. Otherwise it returns 1, as it does if the kernel does not tell (in a chroot without
- * /proc). */
+/* Returns the number of runnable threads for each processor if the host is overloaded at this
+ * moment, and otherwise 1. It also returns 1 in a chroot without /proc. */
 int64_t host_load_get_slowdown(void);
 
 static inline bool host_load_is_excessive(void)

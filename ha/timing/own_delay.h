@@ -21,9 +21,11 @@ struct own_delay {
 	/* The sum of the delays so far. */
 	int64_t total_ms;
 
-	/* The factor by which the current wait is stretched, or 0, and the time at which it began.
-	 */
-	int64_t slowdown, begun_ms;
+	/* The factor by which the current wait is stretched, or 0. */
+	int64_t slowdown;
+
+	/* The time at which a stretched wait began. */
+	int64_t begun_ms;
 
 	/* The part of `total_ms` that comes from stretched waits. */
 	int64_t stretched_ms;
@@ -34,14 +36,16 @@ static inline struct own_delay own_delay_begin(int64_t now_ms)
 	return (struct own_delay){ .due_ms = now_ms };
 }
 
+static inline bool own_delay_is_late(const struct own_delay *delay, int64_t now_ms)
+{
+	return now_ms - delay->due_ms >= OWN_DELAY_LEAST_MS;
+}
+
 /* Records that the thread runs at `now_ms`. Returns the delay since the last call of one of these
  * functions, which is usually 0. */
 static inline int64_t own_delay_note(struct own_delay *delay, int64_t now_ms)
 {
-	int64_t late_ms = now_ms - delay->due_ms;
-	if (late_ms < OWN_DELAY_LEAST_MS)
-		late_ms = 0;
-
+	int64_t late_ms = own_delay_is_late(delay, now_ms) ? now_ms - delay->due_ms : 0;
 	if (delay->slowdown) {
 		int64_t waited_ms = now_ms - late_ms - delay->begun_ms;
 		int64_t stretched_ms = waited_ms - waited_ms / delay->slowdown;

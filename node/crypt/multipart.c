@@ -12,6 +12,7 @@
 #include "common/cryptoki/parameter_set.h"
 #include <openssl/evp.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -53,7 +54,7 @@ struct multiparts {
 	pthread_mutex_t lock;
 	LIST_HEAD(, multipart) list; /* those with a session */
 	size_t count;                /* of them, and of those about to have one */
-	_Atomic int64_t advanced_ms; /* when one of them has last finished a request */
+	_Atomic int64_t advanced_ms; /* when an open operation last finished a request */
 };
 
 struct multiparts *multiparts_create(struct key_cache *key_cache, size_t count_max,
@@ -154,12 +155,13 @@ static void report_eviction(const char *client)
 static bool take_place(struct multiparts *multiparts, const char *client)
 {
 	struct multipart ended = { .state = MULTIPART_ENDED };
+	char owner[IDENTITY_TEXT_SIZE] = "";
 	pthread_mutex_lock(&multiparts->lock);
 	bool has_room = has_room_locked(multiparts);
 	struct multipart *silent = has_room ? NULL : find_silent_locked(multiparts);
 	has_room = has_room || (!silent && has_reserve_locked(multiparts, client));
 	if (silent) {
-		report_eviction(silent->client);
+		snprintf(owner, sizeof owner, "%s", silent->client);
 		LIST_REMOVE(silent, link);
 		silent->state = MULTIPART_ENDED;
 		ended.parts = silent->parts;
@@ -170,8 +172,10 @@ static bool take_place(struct multiparts *multiparts, const char *client)
 		multiparts->count++;
 	}
 	pthread_mutex_unlock(&multiparts->lock);
-	if (silent)
+	if (silent) {
+		report_eviction(owner);
 		release(multiparts, &ended, CKR_OPERATION_ACTIVE);
+	}
 	return has_room || silent;
 }
 
@@ -231,8 +235,8 @@ static bool has_own_iv(const struct multipart *multipart)
 	return mechanism_new_iv(multipart->mechanism, &iv);
 }
 
-/* An operation that is silent for long gives way, so the places stand still only if the token
- * does. */
+/* The reply says whether the open operations make progress. Idle ones give way, so a lack of
+ * progress means that the token hangs. */
 static CK_RV refuse_as_busy(struct context *context)
 {
 	struct multiparts *multiparts = context->node->multiparts;

@@ -82,10 +82,11 @@ static unsigned serve_ready(struct http_exchange *exchange)
 		                  "witness: serves no applications");
 	if (node->settings.duty == CRATON__DUTY__DUTY_DRAINING)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "draining");
-	if (needs_majority && diagnosis_is_stalled(node))
+	bool has_majority = consensus_has_majority(node->consensus);
+	if (has_majority && needs_majority && diagnosis_is_stalled(node))
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
 		                  "no majority: too many disks hang");
-	if (consensus_has_majority(node->consensus))
+	if (has_majority)
 		return reply_line(exchange, MHD_HTTP_OK, "ready");
 	uint64_t committed = consensus_heard(node->consensus),
 		 applied = consensus_applied(node->consensus);

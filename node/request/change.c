@@ -224,9 +224,9 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 typedef enum err apply_barrier(struct consensus *consensus, uint64_t index, deadline_ms deadline);
 
 /* Consensus ends a barrier after two election timeouts without a majority, so that the client can
- * finish on another member. A client that has none is better served by waiting up to its own
- * deadline. A barrier that ends much sooner is not repeated: the node was removed, or its disk has
- * failed. */
+ * finish on another member. A client without another member is better served by waiting up to its
+ * own deadline. A barrier that ends much sooner is not repeated: the node was removed, or its disk
+ * has failed. */
 static bool should_wait_again(const struct context *context, int64_t waited_ms)
 {
 	return contact_is_last_resort(context) && !deadline_passed(context->deadline) &&

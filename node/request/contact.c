@@ -195,8 +195,13 @@ void contact_await_disk(struct context *context)
 	if (!may_regain_contact(consensus) || !lags_behind_others(consensus))
 		return;
 
-	/* When the write has returned, the node still has to catch up. */
-	while (may_regain_contact(consensus) && !deadline_passed(context->deadline)) {
+	/* When a hung write returns, the node learns only a moment later that it lags. So the wait
+	 * outlasts the last sign of a lag by an election timeout. */
+	deadline_ms end = context_deadline_in(context, context->node->config->election_ms);
+	while (may_regain_contact(consensus) && !deadline_passed(end)) {
+		if (lags_behind_others(consensus))
+			end = context_deadline_in(context, context->node->config->election_ms);
+
 		deadline_ms until = context_deadline_in(context,
 		                                        context->node->config->heartbeat_ms);
 		if (consensus_wait(consensus, consensus_applied(consensus) + 1, until) ==

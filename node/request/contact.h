@@ -13,9 +13,9 @@
  * returns false. */
 bool contact_may_answer(struct context *context);
 
-/* If a slow or hung disk has put this node out of contact, waits up to the request's deadline until
- * the node has caught up and is in contact again.
- * Call this before contact_may_answer if no other member can serve the request. */
+/* If this node is out of contact and lags behind the others, as it does when its disk hangs, waits
+ * up to the request's deadline until it has caught up. Call this before contact_may_answer if no
+ * other member can serve the request. */
 void contact_await_disk(struct context *context);
 
 /* Waits until a majority has confirmed its leader, and this node has applied all entries that were

@@ -175,6 +175,8 @@ static CK_RV finish_stream(struct session *session, struct operation *operation,
 	if ((!out || exact) && report_length(needed, out, size, &rv))
 		return rv;
 	rv = send_last_piece(session, operation);
+	if (rv == CKR_OK && exact && operation->result.size < needed)
+		rv = failure_reject_length();
 	if (rv != CKR_OK)
 		return operation_end_with(operation, rv);
 	if (report_length(operation->result.size, out, size, &rv))

@@ -223,8 +223,9 @@ static bool is_cut_short(const struct operation *operation, size_t size)
 	if (size == SIZE_MAX || operation->result.size >= size)
 		return false;
 
-	enum result_rule rule = operation->facts->result;
-	return rule != RESULT_MODULUS && rule != RESULT_ORDER_TWICE;
+	const struct mechanism_facts *facts = operation->facts;
+	bool is_ecdsa = facts->result == RESULT_ORDER_TWICE && facts->key_type == CKK_EC;
+	return facts->result != RESULT_MODULUS && !is_ecdsa;
 }
 
 CK_RV operation_finish(struct session *session, struct operation *operation, struct bytes data,

@@ -249,6 +249,7 @@ CK_RV parts_add(struct session *session, struct operation *operation, struct byt
 		return CKR_OK;
 
 	CK_RV rv;
+	parts->multipart.is_repeatable &= !parts->has_made_iv;
 	if (is_kept)
 		rv = add_kept(session, operation, part, buffer);
 	else
@@ -303,6 +304,7 @@ CK_RV parts_last(struct session *session, struct operation *operation, struct by
 	if (parts->is_ended)
 		return CKR_OK;
 
+	parts->multipart.is_repeatable &= !parts->has_made_iv;
 	CK_RV rv = send_last(session, operation, signature, buffer);
 	for (int attempt = 1; may_restart(parts, rv, attempt); attempt++) {
 		rv = start_on_member(session, operation);

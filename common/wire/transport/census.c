@@ -122,10 +122,10 @@ void census_note_reply(struct census *census, size_t member, const Craton__Reply
 	}
 }
 
-void census_postpone(struct census *census, int64_t delay_ms, int64_t now_ms)
+void census_postpone(struct census *census, int64_t delay_ms, int64_t asked_ms)
 {
 	census->begun_ms += delay_ms;
-	census->asked_ms = now_ms;
+	census->asked_ms = asked_ms;
 	census->replied_ms += delay_ms;
 	if (census->deadline != DEADLINE_NEVER)
 		census->deadline += delay_ms;

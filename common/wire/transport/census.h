@@ -107,7 +107,6 @@ void census_note_asked(struct census *census, size_t member, int64_t now_ms);
 void census_note_reply(struct census *census, size_t member, const Craton__Reply *welcome,
                        int64_t now_ms);
 
-/* Moves the time limits of the census by `delay_ms`, during which the caller could not work on it.
- * The wait for missing replies begins again at `now_ms`, because a handshake makes no progress
- * without the caller. */
-void census_postpone(struct census *census, int64_t delay_ms, int64_t now_ms);
+/* Moves the time limits of the census by `delay_ms`. The wait for missing replies counts from
+ * `asked_ms` afterwards. */
+void census_postpone(struct census *census, int64_t delay_ms, int64_t asked_ms);

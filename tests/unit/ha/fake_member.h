@@ -44,6 +44,7 @@ struct fake {
 	atomic_uint polls;              /* how often it was polled for an event */
 	bool sends_parts;               /* part of each reply comes at once, and a poll does not wait for the rest */
 	atomic_int probe_err;
+	bool is_frozen;                 /* its host accepts the connections that it does not answer */
 	bool swallows_probes;           /* until interrupted */
 	bool greets;                    /* every connection is a new one */
 	bool forgets_idle;              /* a firewall has forgotten every connection that was idle */
@@ -245,6 +246,7 @@ static inline enum err fake_poll_locked(struct fake *fake, struct member_connect
 	eventfd_t ignored;
 	eventfd_read(connection->fd, &ignored);
 	*out = (struct connection_poll){ .event = CONNECTION_SILENT, .fd = connection->fd, .events = POLLIN };
+	out->is_queued = fake->is_frozen;
 	if (fake_beats(fake, connection)) {
 		out->event = CONNECTION_HEARTBEAT;
 		return ERR_OK;

@@ -1,4 +1,5 @@
 /* Calls in a process that is paused. For the library, a pause is a wait that ends far too late. */
+#include "common/wire/transport/census.h"
 #include "tests/unit/ha/two.h"
 
 #define COMMAND_MS 2000
@@ -191,6 +192,25 @@ static void foreign_member_does_not_win_a_paused_census(void)
 	group_destroy(group);
 }
 
+static void overload_stretches_the_census_for_a_frozen_member_but_ends_it(void)
+{
+	struct group_settings settings = make_settings();
+	settings.command_ms = PAUSE_MS;
+	start_quick(SAYS(GOOD), SAYS(GOOD));
+	a.cluster[0] = 7;
+	a.probe_err = ERR_OK;
+	b.swallows_probes = b.is_frozen = true;
+	struct group *group = group_of_two(&settings);
+	group_take_census(group);
+
+	stepped_clock_overload_host(true);
+	int64_t begun_ms = clock_ms();
+	CHECK_EQUAL(read_end(read_begin(group)), ERR_OK);
+	CHECK_EQUAL(clock_ms() - begun_ms, STEPPED_CLOCK_SLOWDOWN * CENSUS_GRACE_MS);
+	stepped_clock_overload_host(false);
+	group_destroy(group);
+}
+
 /* ---- probes */
 
 static void new_process_probes_a_suspect_member_only_after_the_overload(void)
@@ -240,6 +260,7 @@ static void member_that_answers_calls_is_not_lost_when_its_probe_times_out(void)
 
 TESTS("ha: own_delay", SAY(only_the_time_after_a_planned_wait_is_a_delay),
       SAY(most_of_a_stretched_wait_is_a_delay),
+      SAY(overload_stretches_the_census_for_a_frozen_member_but_ends_it),
       SAY(new_process_probes_a_suspect_member_only_after_the_overload),
       SAY(only_a_new_process_on_an_overloaded_host_stretches_its_waits),
       SAY(pause_is_not_held_against_the_member),

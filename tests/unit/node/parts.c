@@ -226,9 +226,9 @@ static void end_write(void)
 	fake_with_wait(heal_disk);
 }
 
-static void pass_a_second(void)
+static void pass_a_heartbeat(void)
 {
-	stepped_clock_advance(1000);
+	stepped_clock_advance(house.node->config->heartbeat_ms);
 }
 
 static void hang_disk_until(void (*wait_hook)(void))
@@ -248,7 +248,7 @@ static void open_operation_waits_for_a_disk_that_hangs(void)
 	EXPECT_RV(&a, &id, PART, "data", CKR_OK);
 	CU_ASSERT_TRUE(consensus_has_majority(house.node->consensus));
 
-	hang_disk_until(pass_a_second);
+	hang_disk_until(pass_a_heartbeat);
 	EXPECT_FAULT(&a, &id, PART, "data", CRATON__FAULT__FAULT_BEHIND);
 	fake_with_wait(NULL);
 	heal_disk();

@@ -154,6 +154,12 @@ static CK_RV encrypt_cbc(CK_ULONG size)
 	return C_Encrypt(session, in, size, out, &size);
 }
 
+static CK_RV encrypt_only_padding(CK_ULONG size)
+{
+	EXPECT(C_EncryptInit(session, &cbc_pad, key), CKR_OK);
+	return C_EncryptFinal(session, out, &size);
+}
+
 static CK_RV sign_hmac(CK_ULONG size)
 {
 	EXPECT(C_SignInit(session, &(CK_MECHANISM){ CKM_SHA256_HMAC, NULL, 0 }, key), CKR_OK);
@@ -171,6 +177,7 @@ static void truncated_ciphertext_or_mac_is_refused(void)
 	start();
 	expect_shorter_refused(encrypt_cbc, SHORT_SIZE);
 	expect_shorter_refused(encrypt_cbc_pad, SHORT_SIZE);
+	expect_shorter_refused(encrypt_only_padding, sizeof iv);
 	expect_shorter_refused(encrypt_gcm, SHORT_SIZE + TAG_SIZE);
 
 	CK_MECHANISM generation = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };

@@ -134,8 +134,9 @@ static enum err check_move(struct admin *admin, const struct cluster_view *view,
 			complaint, ERR_REFUSED,
 			"%s still runs, and %s may be the address of its clone; " ADVICE_STOP_CLONE,
 			name, address);
-	if (is_forced || !view->has_majority || !moved ||
-	    strcmp(moved->record->address, address) == 0)
+
+	bool is_in_contact = view->has_majority || view->is_stalled;
+	if (is_forced || !is_in_contact || !moved || strcmp(moved->record->address, address) == 0)
 		return ERR_OK;
 	if (moved->is_running)
 		return check_running(admin, view, moved, address, complaint);
