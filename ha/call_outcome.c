@@ -69,6 +69,8 @@ static struct member_change learn_from_reply(struct call *call, const struct att
 		distance_note_round_trip(&member->distance, now_us - attempt->taken_us);
 	if (now_us / 1000 >= group->measure_at_ms)
 		distance_plan_probes(group, now_us / 1000);
+	if (now_us / 1000 >= group->duty_check_at_ms)
+		members_check_duties(group, now_us / 1000);
 
 	/* A reply that was on its way before the member was lost is no sign of life. */
 	bool is_recovered = member->is_suspect ||

@@ -34,7 +34,7 @@ struct distance {
 	int64_t replied_at_us;
 
 	/* True if the library's background thread should probe the member to measure its round-trip
-	 * time again. */
+	 * time again, or to learn its duty. */
 	bool is_probe_due;
 };
 

@@ -172,6 +172,9 @@ struct group {
 	/* The current pause between two runs of distance_plan_probes. It grows with each run. */
 	int64_t measure_pause_ms;
 
+	/* The time from which the next reply triggers members_check_duties. */
+	int64_t duty_check_at_ms;
+
 	struct membership membership;
 
 	/* The state for rereading craton.conf and renewing certificates. It is NULL if the group
@@ -283,6 +286,13 @@ void member_probe_again(struct group *group, struct member *member, int64_t now_
  * applied, and the version of the cluster's member list. */
 void member_told(struct group *group, struct member *member, const Craton__Reply *reply,
                  int64_t now_ms);
+
+/* The time after which a member that is not active is asked for its duty again. */
+#define DUTY_CHECK_MS 5000
+
+/* Has the standby and draining members asked for their duties, if they have been quiet for
+ * DUTY_CHECK_MS. They get no calls, so the library would never hear that one is active again. */
+void members_check_duties(struct group *group, int64_t now_ms);
 
 /* Checks the member's reply to Hello, which is in `welcome`, and records the member's release,
  * status and round-trip time.

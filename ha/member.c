@@ -293,6 +293,34 @@ void member_told(struct group *group, struct member *member, const Craton__Reply
 		group->membership.told = reply->members;
 }
 
+/* Without a thread for probes, a call asks: it greets the member on a new connection, and turns to
+ * another member if the duty is unchanged (call_connected). */
+static void ask_for_duty(struct group *group, struct member *member)
+{
+	if (group->settings.may_start_threads) {
+		member->distance.is_probe_due = true;
+		member->probe_at_ms = 0;
+		recovery_start(group);
+	} else {
+		member->ops->close_free(member, INT64_MAX);
+		member->duty = CRATON__DUTY__DUTY_ACTIVE;
+	}
+}
+
+void members_check_duties(struct group *group, int64_t now_ms)
+{
+	group->duty_check_at_ms = now_ms + DUTY_CHECK_MS;
+	for (size_t i = 0; i < group->count; i++) {
+		struct member *member = group->members[i];
+		if (member->duty == CRATON__DUTY__DUTY_ACTIVE || member->is_lost ||
+		    member->is_suspect)
+			continue;
+
+		if (member->heard_at_ms && now_ms - member->heard_at_ms >= DUTY_CHECK_MS)
+			ask_for_duty(group, member);
+	}
+}
+
 void members_refute_index(struct group *group, uint64_t index)
 {
 	struct member *source = NULL;

@@ -160,6 +160,50 @@ static void member_that_greets_as_standby_is_left_for_an_active_one(void)
 	group_destroy(group);
 }
 
+static void read_after_a_pause(struct group *group, bool has_thread)
+{
+	unsigned probes = a.probes;
+	stepped_clock_advance(DUTY_CHECK_MS);
+	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+	if (has_thread) {
+		AWAIT_EXPIRING("a probe at a", a.probes > probes);
+		stepped_clock_settle();
+	}
+
+	/* Only its duty can keep the call from the quicker member. */
+	a.member.latency_us = 1000;
+	b.member.latency_us = 1000000;
+	a.member.latency_at_ms = b.member.latency_at_ms = clock_ms();
+	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+}
+
+static void reactivate_member(bool has_thread)
+{
+	struct group_settings settings = watchful;
+	settings.may_start_threads = has_thread;
+	start_quick(SAYS(GOOD), SAYS(GOOD));
+	a.greets = true;
+	a.probe_err = ERR_OK;
+	a.hello_index = a.script[0].index;
+	a.duty = CRATON__DUTY__DUTY_DRAINING;
+	struct group *group = group_of_two(&settings);
+	CU_ASSERT_EQUAL(read_once(group), ERR_OK);
+
+	read_after_a_pause(group, has_thread);
+	CU_ASSERT_EQUAL(atomic_load(&a.calls), 0);
+
+	a.duty = CRATON__DUTY__DUTY_ACTIVE;
+	read_after_a_pause(group, has_thread);
+	CU_ASSERT(atomic_load(&a.calls) > 0);
+	group_destroy(group);
+}
+
+static void drained_member_gets_calls_again_once_it_is_active(void)
+{
+	reactivate_member(true);
+	reactivate_member(false);
+}
+
 static void member_of_another_cluster_is_refused(void)
 {
 	start_quick(SAYS(GOOD), SAYS(GOOD));
@@ -202,4 +246,5 @@ TESTS_WITH("ha hedge", expire_waits, NULL, SAY(silent_member_has_a_second_one_as
 	SAY(call_continues_when_the_second_member_fails), SAY(without_hedging_only_silence_of_a_second_moves_a_call), SAY(hedges_have_a_budget),
 	SAY(standby_member_is_not_asked_because_another_is_slow), SAY(standby_member_is_not_asked_while_one_of_two_is_alive),
 	SAY(standby_member_is_asked_when_the_active_one_is_lost_or_silent), SAY(member_that_greets_as_standby_is_left_for_an_active_one),
+	SAY(drained_member_gets_calls_again_once_it_is_active),
 	SAY(member_of_another_cluster_is_refused), SAY(member_that_cannot_serve_is_tried_by_one_call_at_a_time))
