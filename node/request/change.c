@@ -152,7 +152,9 @@ CK_RV change_commit(struct context *context, const struct id *key, const Craton_
 		dated.level = dated.level > actor_level ? dated.level : actor_level;
 	}
 
-	enum err err = node_propose(node, key, &dated, contact_begin_wait(context, deadline));
+	enum err err = ERR_TIMEOUT;
+	if (!contact_refuses_proposal(context))
+		err = node_propose(node, key, &dated, contact_begin_wait(context, deadline));
 	contact_end_wait(context, err);
 	if (err == ERR_TOO_BIG)
 		return CKR_DEVICE_MEMORY;

@@ -7,11 +7,17 @@ static bool no_majority(struct context *context)
 	return false;
 }
 
+static void forget_outage(struct node *node)
+{
+	if (atomic_load(&node->is_cut_off))
+		atomic_store(&node->is_cut_off, false);
+}
+
 static bool reaches_majority(struct node *node)
 {
 	bool reaches = consensus_has_majority(node->consensus);
-	if (reaches && atomic_load(&node->is_cut_off))
-		atomic_store(&node->is_cut_off, false);
+	if (reaches)
+		forget_outage(node);
 	return reaches;
 }
 
@@ -30,6 +36,11 @@ static bool is_retried_by_library(const struct context *context)
 {
 	unsigned needs = request_type(context->request)->needs;
 	return (needs & NEEDS_SLOT) && !(needs & NEEDS_ADMIN);
+}
+
+bool contact_refuses_proposal(struct context *context)
+{
+	return is_retried_by_library(context) && contact_is_lost(context->node);
 }
 
 bool contact_is_last_resort(const struct context *context)
@@ -60,7 +71,7 @@ deadline_ms contact_begin_wait(struct context *context, deadline_ms deadline)
 	if (reaches_majority(node))
 		return extend_spent_deadline(context, deadline);
 
-	bool is_lost = is_retried_by_library(context) && contact_is_lost(node);
+	bool is_lost = contact_refuses_proposal(context);
 	if (!is_lost && !earlier_end)
 		return deadline;
 
@@ -218,8 +229,10 @@ bool contact_may_answer(struct context *context)
 	if (atomic_load(&node->settings.reads) == READS_LINEARIZABLE)
 		return contact_confirm(context);
 
-	if (consensus_in_contact(node->consensus))
+	if (consensus_in_contact(node->consensus)) {
+		forget_outage(node);
 		return true;
+	}
 	if (reaches_majority(node) && ask_leader(context))
 		return true;
 

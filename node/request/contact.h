@@ -57,6 +57,11 @@ bool contact_reach(struct context *context, uint64_t index);
  * Consensus ends the wait sooner if the node loses its majority during it (raft/consensus.h). */
 deadline_ms contact_begin_wait(struct context *context, deadline_ms deadline);
 
+/* Returns true if the request comes from a library, and contact_is_lost is true. Such a request
+ * must fail without being proposed. The node would wait only briefly, and the proposal could still
+ * be committed after another member has refused the request for lack of space. */
+bool contact_refuses_proposal(struct context *context);
+
 /* Returns true if the client will not send this request to another member when it fails here. */
 bool contact_is_last_resort(const struct context *context);
 

@@ -6,13 +6,19 @@
 
 #define BYTES(text) (ProtobufCBinaryData){ strlen(text), (uint8_t *)(uintptr_t)(text) }
 
-/* A deed, asked for once without a majority; committed later; then asked again. What it answers is the caller's. */
+static void lose_majority(void *context)
+{
+	(void)context;
+	fake_majority(false);
+}
+
+/* A deed whose proposal finds no majority; committed later; then asked again. What it answers is the caller's. */
 static Craton__Reply *ask_in_doubt(Craton__Request *request)
 {
 	struct id id = id_random();
 	talk.request = id;
 	talk.keep_request = true;
-	fake_majority(false);
+	fake_before_next(lose_majority, NULL);
 	Craton__Reply *reply = talk_ask(&talk, request);
 	CU_ASSERT_EQUAL(reply->fault, CRATON__FAULT__FAULT_NO_MAJORITY);
 	reply_free(reply);
@@ -136,6 +142,8 @@ static void a_token_is_begun_anew(void)
 	Craton__InitToken body = CRATON__INIT_TOKEN__INIT;
 	begin();
 	generate_token_key("doomed");
+	/* The first right PIN of a client is a proposal of its own. */
+	CU_ASSERT_EQUAL(talk_login(&talk, CRATON__ROLE__ROLE_SO, SO_PIN), CKR_OK);
 	body.so_pin = BYTES(SO_PIN);
 	body.label = (char *)(uintptr_t)"anew";
 	REQUEST(INIT_TOKEN, init_token, body);

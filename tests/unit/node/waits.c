@@ -46,12 +46,25 @@ static void only_the_first_change_of_a_library_waits_for_a_lost_majority(void)
 	CHECK_EQUAL(try_creation(), CRATON__FAULT__FAULT_NO_MAJORITY);
 	CU_ASSERT(get_last_wait_ms() > 2 * config->election_ms);
 
+	unsigned proposals = fake_proposals();
 	CHECK_EQUAL(try_creation(), CRATON__FAULT__FAULT_NO_MAJORITY);
-	CHECK_EQUAL(get_last_wait_ms(), config->heartbeat_ms);
+	CHECK_EQUAL(fake_proposals(), proposals);
 
 	fake_majority(true);
 	CHECK_EQUAL(try_creation(), CRATON__FAULT__FAULT_NONE);
 	CU_ASSERT(get_last_wait_ms() > 2 * config->election_ms);
+}
+
+static void use_of_a_key_in_contact_ends_the_outage(void)
+{
+	begin();
+	struct id key = generate_token_key("used");
+	fake_majority(false);
+	CHECK_EQUAL(try_creation(), CRATON__FAULT__FAULT_NO_MAJORITY);
+
+	fake_majority(true);
+	CHECK_EQUAL(try_use(&key), CRATON__FAULT__FAULT_NONE);
+	CU_ASSERT_FALSE(house.node->is_cut_off);
 }
 
 static void each_change_of_an_administrator_waits_for_a_lost_majority(void)
@@ -183,6 +196,7 @@ static void tear_down(void)
 
 TESTS_WITH("node waits", NULL, tear_down,
            SAY(only_the_first_change_of_a_library_waits_for_a_lost_majority),
+           SAY(use_of_a_key_in_contact_ends_the_outage),
            SAY(each_change_of_an_administrator_waits_for_a_lost_majority),
            SAY(failing_waits_of_one_request_share_two_election_timeouts),
            SAY(commit_gets_time_after_the_request_has_used_up_its_timeout),
