@@ -90,8 +90,8 @@ static void refuse_certificate(struct node *node, const struct client *client,
 
 /* Decides whether the client may connect, and replies to its Hello. ERR_OK: the client is accepted,
  * and has been told so. */
-static enum err greet(struct connection *connection, struct client *client,
-                      const Craton__Request *request)
+static enum err answer_hello(struct connection *connection, struct client *client,
+                             const Craton__Request *request)
 {
 	struct node *node = connection->node;
 	Craton__Reply *reply = malloc(sizeof *reply);
@@ -184,7 +184,7 @@ enum err greeting_await(struct connection *connection, struct client *client, de
 		return err;
 
 	if (request->body_case == CRATON__REQUEST__BODY_HELLO)
-		err = greet(connection, client, request);
+		err = answer_hello(connection, client, request);
 	else
 		err = ERR_MALFORMED;
 

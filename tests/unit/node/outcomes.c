@@ -12,7 +12,7 @@ static void lose_majority(void *context)
 	fake_majority(false);
 }
 
-/* A deed whose proposal finds no majority; committed later; then asked again. What it answers is the caller's. */
+/* Sends a change whose proposal times out and is committed later. Returns the reply to its retry. */
 static Craton__Reply *ask_in_doubt(Craton__Request *request)
 {
 	struct id id = id_random();
