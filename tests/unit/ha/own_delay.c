@@ -225,7 +225,7 @@ static void new_process_probes_a_suspect_member_only_after_the_overload(void)
 	CHECK_EQUAL(read_end(read_begin(group)), ERR_OK);
 	for (int i = 0; i < 3; i++)
 		stepped_clock_expire_next();
-	CU_ASSERT_TRUE(a.member.is_suspect);
+	CU_ASSERT_TRUE(read_flag(group, &a.member.is_suspect));
 	CHECK_EQUAL(a.probes, 0);
 
 	stepped_clock_overload_host(false);
