@@ -216,16 +216,28 @@ void operation_wipe_pin(struct operation *operation)
 	operation->pin = NULL;
 }
 
-/* A result of RSA or ECDSA is a number, and some tokens drop its leading zeros. Any other result
- * below its exact `size` has lost data. */
+/* The most leading zero bytes that chance gives an RSA ciphertext, or both halves of an ECDSA
+ * signature together. */
+#define DROPPED_ZEROS_MAX 16
+
+/* Returns true if the result is below its exact `size` because it has lost data. A result of RSA or
+ * ECDSA may be a little shorter, because some tokens drop a number's leading zeros. */
 static bool is_cut_short(const struct operation *operation, size_t size)
 {
 	if (size == SIZE_MAX || operation->result.size >= size)
 		return false;
 
 	const struct mechanism_facts *facts = operation->facts;
-	bool is_ecdsa = facts->result == RESULT_ORDER_TWICE && facts->key_type == CKK_EC;
-	return facts->result != RESULT_MODULUS && !is_ecdsa;
+	size_t missing = size - operation->result.size;
+	if (facts->result == RESULT_ORDER_TWICE && facts->key_type == CKK_EC)
+		return missing % 2 || missing > DROPPED_ZEROS_MAX;
+
+	if (facts->result != RESULT_MODULUS)
+		return true;
+
+	/* The node has verified an RSA signature. Raw RSA can give any number, however small. */
+	return operation->kind == CRATON__CRYPT_KIND__ENCRYPT && facts->type != CKM_RSA_X_509 &&
+	       missing > DROPPED_ZEROS_MAX;
 }
 
 CK_RV operation_finish(struct session *session, struct operation *operation, struct bytes data,

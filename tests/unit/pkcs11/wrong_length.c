@@ -22,6 +22,7 @@ static CK_OBJECT_HANDLE key;
 /* The bytes that the member adds to each result, or takes away. */
 static atomic_int excess;
 static atomic_ulong only_mechanism; /* if not 0, other results stay as they are */
+static atomic_ulong full_size;      /* if not 0, it replaces the size of the toy's result */
 
 static ProtobufCBinaryData *find_result(const Craton__Request *request, Craton__Reply *reply)
 {
@@ -51,7 +52,7 @@ static void resize_result(void *toy, struct fake_call *call, const Craton__Reque
 	if (!result)
 		return;
 
-	size_t size = (size_t)((long)result->len + excess);
+	size_t size = (size_t)((long)(full_size ? full_size : result->len) + excess);
 	uint8_t *data = memset(fake_alloc(call, size + 1), 0, size + 1);
 	if (result->len)
 		memcpy(data, result->data, size < result->len ? size : result->len);
@@ -63,7 +64,7 @@ static void start(void)
 	session = module_start();
 	key = make_aes(session, true, "key");
 	excess = 0;
-	only_mechanism = 0;
+	only_mechanism = full_size = 0;
 	module.amend_reply = resize_result;
 }
 
@@ -186,6 +187,44 @@ static void truncated_ciphertext_or_mac_is_refused(void)
 	module_stop();
 }
 
+/* ---- numbers */
+
+static CK_RV sign_ecdsa(CK_ULONG size)
+{
+	EXPECT(C_SignInit(session, &(CK_MECHANISM){ CKM_ECDSA, NULL, 0 }, key), CKR_OK);
+	return C_Sign(session, in, SHORT_SIZE, out, &size);
+}
+
+static CK_RV encrypt_rsa(CK_ULONG size)
+{
+	EXPECT(C_EncryptInit(session, &(CK_MECHANISM){ CKM_RSA_PKCS, NULL, 0 }, key), CKR_OK);
+	return C_Encrypt(session, in, SHORT_SIZE, out, &size);
+}
+
+static CK_RV encrypt_raw_rsa(CK_ULONG size)
+{
+	EXPECT(C_EncryptInit(session, &(CK_MECHANISM){ CKM_RSA_X_509, NULL, 0 }, key), CKR_OK);
+	return C_Encrypt(session, in, SHORT_SIZE, out, &size);
+}
+
+static void number_may_lack_only_leading_zeros(void)
+{
+	CK_OBJECT_HANDLE other_half;
+	start();
+	make_ec(session, true, &other_half, &key);
+	full_size = 64;
+	EXPECT(call_with_excess(sign_ecdsa, 64, -1), CKR_DEVICE_ERROR);
+	EXPECT(call_with_excess(sign_ecdsa, 64, -16), CKR_OK);
+	EXPECT(call_with_excess(sign_ecdsa, 64, -18), CKR_DEVICE_ERROR);
+
+	make_rsa(session, &key, &other_half);
+	full_size = 256;
+	EXPECT(call_with_excess(encrypt_rsa, 256, -16), CKR_OK);
+	EXPECT(call_with_excess(encrypt_rsa, 256, -17), CKR_DEVICE_ERROR);
+	EXPECT(call_with_excess(encrypt_raw_rsa, 256, -17), CKR_OK);
+	module_stop();
+}
+
 /* ---- messages */
 
 static CK_RV encrypt_message(CK_ULONG size)
@@ -249,5 +288,6 @@ static void empty_or_oversized_ticket_is_refused(void)
 
 TESTS("pkcs11 wrong_length", SAY(random_bytes_of_another_length_are_refused),
       SAY(piece_of_another_length_is_refused), SAY(multipart_result_of_another_length_is_refused),
-      SAY(truncated_ciphertext_or_mac_is_refused), SAY(message_of_another_length_is_refused),
-      SAY(wrapped_key_must_contain_its_tag), SAY(empty_or_oversized_ticket_is_refused))
+      SAY(truncated_ciphertext_or_mac_is_refused), SAY(number_may_lack_only_leading_zeros),
+      SAY(message_of_another_length_is_refused), SAY(wrapped_key_must_contain_its_tag),
+      SAY(empty_or_oversized_ticket_is_refused))
