@@ -21,6 +21,9 @@
  * percent of the rate needs that long to use up its slack. */
 #define BACKOFF_RESET_CALLS 512
 
+/* A pace that is this many times faster or slower shows that the token has other work. */
+#define OTHER_WORK_FACTOR 4
+
 /* The weight of one call in the recent pace is one part in this many. */
 #define RECENT_CALLS 32
 
@@ -47,6 +50,17 @@ static size_t estimate_limit(const struct call_depth *depth, int64_t call_us)
 
 /* ---- without a limit */
 
+/* Returns true if a new measurement shows that the last failure of a limit says nothing now. */
+static bool is_backoff_stale(const struct call_depth *depth, int64_t pace_us)
+{
+	/* If the token is slower without a limit too, the limit was not the reason. */
+	if (depth->age && pace_us > depth->usual_us + (depth->usual_us / TOLERANCE_SHARED))
+		return true;
+
+	return pace_us > OTHER_WORK_FACTOR * depth->backoff_pace_us ||
+	       OTHER_WORK_FACTOR * pace_us < depth->backoff_pace_us;
+}
+
 static void measure_call(struct call_depth *depth, size_t inside, int64_t busy_us)
 {
 	depth->busy_us += busy_us;
@@ -57,9 +71,8 @@ static void measure_call(struct call_depth *depth, size_t inside, int64_t busy_u
 	if (depth->busy_us < MEASURED_US_MIN)
 		return;
 
-	/* If the token is slower without a limit too, the limit was not the reason. */
 	int64_t pace_us = depth->busy_us / (int64_t)depth->calls;
-	if (depth->age && pace_us > depth->usual_us + (depth->usual_us / TOLERANCE_SHARED))
+	if (is_backoff_stale(depth, pace_us))
 		depth->backoff = depth->backoff_left = 0;
 
 	depth->usual_us = depth->recent_us = pace_us;
@@ -83,6 +96,7 @@ static void raise_limit(struct call_depth *depth, const struct depth_call *call)
 	if (depth->backoff > BACKOFF_MAX)
 		depth->backoff = BACKOFF_MAX;
 	depth->backoff_left = depth->backoff;
+	depth->backoff_pace_us = depth->usual_us;
 
 	set_limit(depth, limit < depth->usual_inside ? limit : 0);
 }

@@ -65,6 +65,9 @@ struct call_depth {
 	/* The number of calls between two trials of the least limit, and how many are left. */
 	size_t backoff, backoff_left;
 
+	/* The usual pace at the time when a limit last failed. */
+	int64_t backoff_pace_us;
+
 	/* The process that has last asked for the token, and the end of the competition. */
 	uint64_t last_process;
 	int64_t shared_until_us;

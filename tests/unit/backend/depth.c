@@ -175,8 +175,42 @@ static void limit_returns_each_time_that_the_token_has_become_slower(void)
 	}
 }
 
-TESTS("backend: depth", SAY(narrow_token_keeps_its_pace_with_few_calls),
-      SAY(parallel_or_fast_token_gets_no_limit), SAY(limit_is_one_while_processes_compete),
+/* A parallel token on which the least limit has failed many times. */
+static struct token_model make_model_in_backoff(void)
+{
+	struct token_model model = { .parallel = SESSIONS, .call_us = 1 };
+	begin_call(&model);
+	model.call_us = 10 * (int64_t)CALL_US;
+	for (int i = 0; i < 10000 && model.depth.backoff_left < 2000; i++)
+		run_calls(&model, 1);
+
+	run_calls(&model, 200);
+	CU_ASSERT(model.depth.backoff_left > 1500);
+	return model;
+}
+
+static void backoff_ends_only_with_a_very_different_pace(void)
+{
+	struct token_model similar = make_model_in_backoff();
+	similar.call_us *= 2;
+	CHECK_EQUAL(run_calls(&similar, 500), SESSIONS);
+	CU_ASSERT(similar.depth.backoff_left > 1000);
+
+	struct token_model slower = make_model_in_backoff();
+	slower.parallel = 1;
+	run_calls(&slower, DEPTH_TRIAL_CALLS);
+	CHECK_EQUAL(run_calls(&slower, DEPTH_TRIAL_CALLS), 2);
+
+	struct token_model faster = make_model_in_backoff();
+	faster.parallel = 1;
+	faster.call_us = CALL_US / 10;
+	run_calls(&faster, 500);
+	CHECK_EQUAL(run_calls(&faster, DEPTH_TRIAL_CALLS), 2);
+}
+
+TESTS("backend: depth", SAY(backoff_ends_only_with_a_very_different_pace),
+      SAY(narrow_token_keeps_its_pace_with_few_calls), SAY(parallel_or_fast_token_gets_no_limit),
+      SAY(limit_is_one_while_processes_compete),
       SAY(limit_is_lifted_when_the_work_becomes_parallel),
       SAY(one_very_short_call_costs_a_parallel_token_little),
       SAY(limit_returns_soon_after_a_pause_has_spoilt_its_trial),
