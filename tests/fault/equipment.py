@@ -22,8 +22,9 @@ class Equipment:
     def __init__(self, build, why_not_apart):
         self.token_module, self.disk_library = build + "/tests/fault/fault-token.so", build + "/tests/fault/libfault-disk.so"
         self.build, self.relay = build, build + "/tests/fault/relay"
+        self.clock_unshared = build + "/tests/fault/libfault-clock.so"
         self.clock_library = next(iter(glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")), None)
-        for path in (self.token_module, self.disk_library, self.relay, build + "/tests/fault/power"):
+        for path in (self.token_module, self.disk_library, self.clock_unshared, self.relay, build + "/tests/fault/power"):
             if not os.path.exists(path):
                 raise Unable("not built: " + path)
         self.why_not = why_not(why_not_apart, lacking_programs("ip", "nft", "ss"), self.clock_library, why_no_power(build))
@@ -55,7 +56,7 @@ class Equipment:
     def preload(self, node, needs):
         libraries = os.environ.get("LD_PRELOAD", "").split()     # what we run with ourselves stays
         if "clock" in needs:
-            libraries.append(self.clock_library)
+            libraries += [self.clock_library, self.clock_unshared]
             write(node.path("clock"), "+0\n")
             node.environment.update(FAKETIME_TIMESTAMP_FILE=node.path("clock"), FAKETIME_CACHE_DURATION="1", **MONOTONIC_IS_TRUE)
         if needs & {"disk", "power"}:

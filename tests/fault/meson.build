@@ -14,6 +14,7 @@ test('fault: wrong results', find_program('python3'), args: files('wrong_test.py
 fault_power_sources = files('disk/power_sync.c', 'disk/power_fail.c')
 fault_disk = shared_library('fault-disk', 'disk/disk.c', 'disk/power_sync.c', 'control.c', include_directories: top,
   dependencies: [inih, threads, cc.find_library('dl')], c_args: fault_apart, link_args: fault_apart)
+fault_clock = shared_library('fault-clock', 'clock_unshared.c', c_args: fault_apart, link_args: fault_apart)
 fault_power = executable('power', 'disk/power_program.c', fault_power_sources, include_directories: top)
 test('fault: disk', executable('test-fault-disk', 'disk_test.c', include_directories: top, dependencies: [cunit, threads]), suite: ['soak', 'fault'],
   depends: fault_disk, env: ['FAULT_DISK=' + fault_disk.full_path(), 'ASAN_OPTIONS=verify_asan_link_order=0'])
@@ -83,7 +84,7 @@ fault_runs = {
 foreach name, run : fault_runs
   test('fault: ' + name, find_program('run'), suite: ['fault'] + run[0], priority: 100, timeout: 1800, is_parallel: name not in ['greedy client', 'applications'],
     args: ['--seconds', run[1].to_string(), '--seed', run[2].to_string(), '--only', ','.join(run[3]), '--each', '--complete', '--pace-us', '100000'] + run[4],
-    depends: [fault_relay, fault_client, fault_greedy, fault_application, fault_queue, fault_token, fault_disk, fault_power, craton, cratond, craton_pkcs11],
+    depends: [fault_relay, fault_client, fault_greedy, fault_application, fault_queue, fault_token, fault_disk, fault_clock, fault_power, craton, cratond, craton_pkcs11],
     env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 # What judges the histories (check) and tells of them (report).
