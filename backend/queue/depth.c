@@ -21,7 +21,7 @@
  * percent of the rate needs that long to use up its slack. */
 #define BACKOFF_RESET_CALLS 512
 
-/* A pace that is this many times faster or slower shows that the token has other work. */
+/* A pace that is this many times faster or slower shows that the kind of work has changed. */
 #define OTHER_WORK_FACTOR 4
 
 /* The weight of one call in the recent pace is one part in this many. */
@@ -50,7 +50,7 @@ static size_t estimate_limit(const struct call_depth *depth, int64_t call_us)
 
 /* ---- without a limit */
 
-/* Returns true if a new measurement shows that the last failure of a limit says nothing now. */
+/* Returns true if a new measurement shows that the last failure of a limit no longer applies. */
 static bool is_backoff_stale(const struct call_depth *depth, int64_t pace_us)
 {
 	/* If the token is slower without a limit too, the limit was not the reason. */

@@ -216,12 +216,11 @@ void operation_wipe_pin(struct operation *operation)
 	operation->pin = NULL;
 }
 
-/* The most leading zero bytes that chance gives an RSA ciphertext, or both halves of an ECDSA
- * signature together. */
+/* Some tokens drop a number's leading zeros. A padded RSA ciphertext, or both halves of an ECDSA
+ * signature together, practically never have more zero bytes to drop than this. */
 #define DROPPED_ZEROS_MAX 16
 
-/* Returns true if the result is below its exact `size` because it has lost data. A result of RSA or
- * ECDSA may be a little shorter, because some tokens drop a number's leading zeros. */
+/* Returns true if the result is below its exact `size`, and dropped zeros cannot explain that. */
 static bool is_cut_short(const struct operation *operation, size_t size)
 {
 	if (size == SIZE_MAX || operation->result.size >= size)
@@ -229,13 +228,16 @@ static bool is_cut_short(const struct operation *operation, size_t size)
 
 	const struct mechanism_facts *facts = operation->facts;
 	size_t missing = size - operation->result.size;
+
+	/* The halves r and s must stay equally long. */
 	if (facts->result == RESULT_ORDER_TWICE && facts->key_type == CKK_EC)
 		return missing % 2 || missing > DROPPED_ZEROS_MAX;
 
 	if (facts->result != RESULT_MODULUS)
 		return true;
 
-	/* The node has verified an RSA signature. Raw RSA can give any number, however small. */
+	/* Signatures are exempt, because the node checks them. So is raw RSA, which can give any
+	 * number, however small. */
 	return operation->kind == CRATON__CRYPT_KIND__ENCRYPT && facts->type != CKM_RSA_X_509 &&
 	       missing > DROPPED_ZEROS_MAX;
 }

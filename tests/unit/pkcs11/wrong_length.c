@@ -207,7 +207,7 @@ static CK_RV encrypt_raw_rsa(CK_ULONG size)
 	return C_Encrypt(session, in, SHORT_SIZE, out, &size);
 }
 
-static void number_may_lack_only_leading_zeros(void)
+static void number_may_be_only_a_little_short(void)
 {
 	CK_OBJECT_HANDLE other_half;
 	start();
@@ -288,6 +288,6 @@ static void empty_or_oversized_ticket_is_refused(void)
 
 TESTS("pkcs11 wrong_length", SAY(random_bytes_of_another_length_are_refused),
       SAY(piece_of_another_length_is_refused), SAY(multipart_result_of_another_length_is_refused),
-      SAY(truncated_ciphertext_or_mac_is_refused), SAY(number_may_lack_only_leading_zeros),
+      SAY(truncated_ciphertext_or_mac_is_refused), SAY(number_may_be_only_a_little_short),
       SAY(message_of_another_length_is_refused), SAY(wrapped_key_must_contain_its_tag),
       SAY(empty_or_oversized_ticket_is_refused))
