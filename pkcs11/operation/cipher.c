@@ -15,11 +15,12 @@ static bool start_stream(struct operation *operation)
 	return operation->stream.mode != NULL;
 }
 
-/* Returns true if the whole result is in `buffer`, and has `size` bytes. */
-static bool fills_exactly(const struct operation *operation, const struct output_buffer *buffer,
-                          size_t size)
+/* Returns true if the whole result is in `buffer`, and fits its predicted `size`. */
+static bool is_complete(const struct operation *operation, const struct output_buffer *buffer,
+                        size_t size)
 {
-	return !operation->parts.pending.size && buffer->filled == size;
+	return !operation->parts.pending.size && buffer->filled <= size &&
+	       !operation_is_cut_short(operation, buffer->filled, size);
 }
 
 /* ---- modes that are cut into complete operations */
@@ -232,7 +233,7 @@ static CK_RV process_whole_stream(struct session *session, struct operation *ope
 		rv = process_pieces(session, operation, data, &buffer);
 	if (rv == CKR_OK)
 		rv = finish_pieces(session, operation, &buffer);
-	if (rv == CKR_OK && !fills_exactly(operation, &buffer, needed))
+	if (rv == CKR_OK && !is_complete(operation, &buffer, needed))
 		rv = failure_reject_length();
 	*size = needed;
 	return operation_end_with(operation, rv);
@@ -254,7 +255,7 @@ static CK_RV process_long(struct session *session, struct operation *operation, 
 		return rv;
 	struct output_buffer buffer = { out, *size, 0 };
 	rv = parts_whole(session, operation, data, no_bytes, &buffer);
-	if (rv == CKR_OK && !fills_exactly(operation, &buffer, needed))
+	if (rv == CKR_OK && !is_complete(operation, &buffer, needed))
 		rv = failure_reject_length();
 	*size = buffer.filled;
 	return operation_end_with(operation, rv);
@@ -378,7 +379,7 @@ static CK_RV finish_parts(struct session *session, struct operation *operation, 
 		return rv;
 
 	parts_move_pending(parts, &buffer, buffer.size);
-	if (is_direct && !fills_exactly(operation, &buffer, needed))
+	if (is_direct && !is_complete(operation, &buffer, needed))
 		return operation_end_with(operation, failure_reject_length());
 	*size = buffer.filled;
 	return operation_end_with(operation, CKR_OK);

@@ -220,14 +220,28 @@ void operation_wipe_pin(struct operation *operation)
  * signature together, practically never have more zero bytes to drop than this. */
 #define DROPPED_ZEROS_MAX 16
 
-/* Returns true if the result is below its exact `size`, and dropped zeros cannot explain that. */
-static bool is_cut_short(const struct operation *operation, size_t size)
+#define FULL_TAG_SIZE 16
+
+/* Releases up to 0.5.0 let a token ignore the tag length. Such a ciphertext has a full tag, so its
+ * plaintext is shorter than the parameter suggests. */
+static bool is_rest_of_full_tag(const struct operation *operation, size_t missing)
 {
-	if (size == SIZE_MAX || operation->result.size >= size)
+	bool exact;
+	size_t tag_size = mechanism_result_size(operation->mechanism, CKF_ENCRYPT,
+	                                        &operation->key->attributes, 0, &exact);
+	return operation->kind == CRATON__CRYPT_KIND__DECRYPT &&
+	       missing == FULL_TAG_SIZE - tag_size;
+}
+
+bool operation_is_cut_short(const struct operation *operation, size_t size, size_t exact_size)
+{
+	if (exact_size == SIZE_MAX || size >= exact_size)
 		return false;
 
 	const struct mechanism_facts *facts = operation->facts;
-	size_t missing = size - operation->result.size;
+	size_t missing = exact_size - size;
+	if (facts->result == RESULT_TAGGED)
+		return !is_rest_of_full_tag(operation, missing);
 
 	/* The halves r and s must stay equally long. */
 	if (facts->result == RESULT_ORDER_TWICE && facts->key_type == CKK_EC)
@@ -268,7 +282,8 @@ CK_RV operation_finish(struct session *session, struct operation *operation, str
 		operation_wipe_pin(operation);
 	}
 
-	if (rv == CKR_OK && exact && is_cut_short(operation, size))
+	if (rv == CKR_OK && exact &&
+	    operation_is_cut_short(operation, operation->result.size, size))
 		rv = failure_reject_length();
 	if (rv == CKR_OK)
 		return deliver_result(operation, data, out, out_size);

@@ -232,6 +232,10 @@ CK_RV operation_request(struct session *session, struct operation *operation,
  * false if it is an upper bound. */
 size_t operation_result_size(const struct operation *operation, size_t input_size, bool *exact);
 
+/* Returns true if a result of `size` bytes has lost data, where operation_result_size has predicted
+ * exactly `exact_size`. A few kinds of result may be shorter without any loss. */
+bool operation_is_cut_short(const struct operation *operation, size_t size, size_t exact_size);
+
 /* Returns true if `size` bytes of data have to be sent in several requests. That is so if they are
  * too long for one request, and tokens support multi-part operations with the mechanism. */
 bool operation_is_long(const struct operation *operation, size_t size);

@@ -187,6 +187,56 @@ static void truncated_ciphertext_or_mac_is_refused(void)
 	module_stop();
 }
 
+/* ---- a token that ignores the tag length */
+
+#define SHORT_TAG_SIZE 12
+
+static CK_GCM_PARAMS short_tag_parameter = { iv, 12, 96, NULL, 0, 8 * SHORT_TAG_SIZE };
+static CK_MECHANISM short_tag_gcm = { CKM_AES_GCM, &short_tag_parameter,
+	                              sizeof short_tag_parameter };
+static CK_BYTE sealed[LONG_SIZE + SHORT_TAG_SIZE];
+
+static CK_RV encrypt_with_short_tag(CK_ULONG size)
+{
+	EXPECT(C_EncryptInit(session, &short_tag_gcm, key), CKR_OK);
+	return C_Encrypt(session, in, size - SHORT_TAG_SIZE, sealed, &size);
+}
+
+static CK_RV decrypt_with_short_tag(CK_ULONG size)
+{
+	EXPECT(C_DecryptInit(session, &short_tag_gcm, key), CKR_OK);
+	return C_Decrypt(session, sealed, size + SHORT_TAG_SIZE, out, &size);
+}
+
+static CK_RV decrypt_with_short_tag_in_parts(CK_ULONG size)
+{
+	CK_ULONG first = size;
+	EXPECT(C_DecryptInit(session, &short_tag_gcm, key), CKR_OK);
+	EXPECT(C_DecryptUpdate(session, sealed, size + SHORT_TAG_SIZE, out, &first), CKR_OK);
+	return C_DecryptFinal(session, out + first, &(CK_ULONG){ size - first });
+}
+
+static void expect_only_full_tag_allowed(CK_RV (*decrypt)(CK_ULONG size), CK_ULONG size)
+{
+	const int missing = SHORT_TAG_SIZE - TAG_SIZE;
+	EXPECT(call_with_excess(encrypt_with_short_tag, size + SHORT_TAG_SIZE, missing),
+	       CKR_DEVICE_ERROR);
+	EXPECT(call_with_excess(encrypt_with_short_tag, size + SHORT_TAG_SIZE, 0), CKR_OK);
+
+	EXPECT(call_with_excess(decrypt, size, missing), CKR_OK);
+	EXPECT(call_with_excess(decrypt, size, missing + 1), CKR_DEVICE_ERROR);
+	EXPECT(call_with_excess(decrypt, size, missing - 1), CKR_DEVICE_ERROR);
+}
+
+static void old_ciphertext_with_a_full_tag_opens(void)
+{
+	start();
+	expect_only_full_tag_allowed(decrypt_with_short_tag, SHORT_SIZE);
+	expect_only_full_tag_allowed(decrypt_with_short_tag, LONG_SIZE);
+	expect_only_full_tag_allowed(decrypt_with_short_tag_in_parts, SHORT_SIZE);
+	module_stop();
+}
+
 /* ---- numbers */
 
 static CK_RV sign_ecdsa(CK_ULONG size)
@@ -286,8 +336,9 @@ static void empty_or_oversized_ticket_is_refused(void)
 	module_stop();
 }
 
-TESTS("pkcs11 wrong_length", SAY(random_bytes_of_another_length_are_refused),
-      SAY(piece_of_another_length_is_refused), SAY(multipart_result_of_another_length_is_refused),
+TESTS("pkcs11 wrong_length", SAY(old_ciphertext_with_a_full_tag_opens),
+      SAY(random_bytes_of_another_length_are_refused), SAY(piece_of_another_length_is_refused),
+      SAY(multipart_result_of_another_length_is_refused),
       SAY(truncated_ciphertext_or_mac_is_refused), SAY(number_may_be_only_a_little_short),
       SAY(message_of_another_length_is_refused), SAY(wrapped_key_must_contain_its_tag),
       SAY(empty_or_oversized_ticket_is_refused))
