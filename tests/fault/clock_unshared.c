@@ -6,10 +6,10 @@
 #include <errno.h>
 #include <semaphore.h>
 
-__attribute__((visibility("default"))) sem_t *sem_open(const char *name, int flags, ...)
+__attribute__((visibility("default"))) sem_t *sem_open(const char *name, int oflag, ...)
 {
 	(void)name;
-	(void)flags;
+	(void)oflag;
 	errno = ENOSYS;
 	return SEM_FAILED;
 }
