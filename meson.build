@@ -50,7 +50,7 @@ softhsm = run_command('sh', '-c',
 # link. A module comes after all that it calls. docs/architecture.md has the picture.
 foreach module : [
   'common/base', 'common/messages', 'common/cryptoki', 'common/token', 'common/wire',
-  'common/audit', 'common/pki', 'common/status', 'common/backup', 'common/naming',
+  'common/naming', 'common/audit', 'common/pki', 'common/status', 'common/backup',
   'raft', 'store', 'backend', 'node',
   'ha', 'pkcs11',
   'tools/keys', 'tools/loader', 'tools/admin', 'tools/exam',

@@ -1,5 +1,6 @@
 #include "pkcs11/c_vendor.h"
 #include "pkcs11/session/request.h"
+#include "common/audit/destroyed_names.h"
 #include "common/messages/bytes.h"
 #include "common/wire/further_clients.h"
 #include "common/wire/transport/tls.h"
@@ -239,8 +240,56 @@ static CK_RV vendor_get_exposure(CK_SESSION_HANDLE handle, CK_ULONG *exposure)
 	return session_leave(session, CKR_OK);
 }
 
+typedef void name_visitor(void *context, const CK_BYTE *hash);
+
+static CK_RV visit_destroyed(struct session *session, bool reads_trail, name_visitor *visit,
+                             void *context)
+{
+	Craton__DestroyedNamesRequest body = CRATON__DESTROYED_NAMES_REQUEST__INIT;
+	body.reads_trail = reads_trail;
+
+	for (bool has_more = true; has_more;) {
+		struct request request = REQUEST_INIT;
+		request.message.body_case = CRATON__REQUEST__BODY_DESTROYED_NAMES;
+		request.message.destroyed_names = &body;
+		request.unknown_rv = CKR_FUNCTION_NOT_SUPPORTED;
+
+		Craton__Reply *reply;
+		CK_RV rv = request_send(session->library, &request,
+		                        CRATON__REPLY__BODY_DESTROYED_NAMES, &reply);
+		if (rv != CKR_OK) {
+			reply_free(reply);
+			return rv;
+		}
+
+		const Craton__DestroyedNames *page = reply->destroyed_names;
+		for (size_t i = 0; i < page->hashes.len / DESTROYED_NAME_SIZE; i++)
+			visit(context, page->hashes.data + (i * DESTROYED_NAME_SIZE));
+
+		has_more = page->more && page->after > body.after;
+		body.after = page->after;
+		reply_free(reply);
+	}
+	return CKR_OK;
+}
+
+static CK_RV vendor_list_destroyed(CK_SESSION_HANDLE handle, name_visitor *visit, void *context)
+{
+	struct session *session;
+	CK_RV rv = session_enter(handle, &session);
+	if (rv != CKR_OK)
+		return rv;
+	if (!visit)
+		return session_leave(session, CKR_ARGUMENTS_BAD);
+
+	rv = visit_destroyed(session, false, visit, context);
+	if (rv == CKR_OK)
+		rv = visit_destroyed(session, true, visit, context);
+	return session_leave(session, rv);
+}
+
 struct craton_functions vendor_functions = {
-	{ 1, 2 },
+	{ 1, 3 },
 	vendor_synchronize,
 	vendor_get_backup_state,
 	vendor_get_pin_generation,
@@ -252,4 +301,5 @@ struct craton_functions vendor_functions = {
 	vendor_get_unique_id,
 	vendor_record_export,
 	vendor_get_exposure,
+	vendor_list_destroyed,
 };

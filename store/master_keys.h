@@ -52,6 +52,11 @@ struct master_predecessor {
 enum err directory_find_predecessor(struct directory *directory, const Craton__Object *version,
                                     struct master_predecessor *out);
 
+/* Sets *is_refused to true if `version` is a master key's version that has never been in use, and
+ * another version with its label is marked as never to be rotated. `version` need not be stored. */
+enum err directory_refuses_version(struct directory *directory, const Craton__Object *version,
+                                   bool *is_refused);
+
 /* ---- For the directory's own code, inside a transaction on `database` */
 
 struct database;

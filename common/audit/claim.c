@@ -90,11 +90,17 @@ void audit_detail_add_kmip_id(struct audit_detail *detail, const char *action, s
 		audit_detail_add_word(detail, "kmip-id", id);
 }
 
-bool audit_record_has_kmip_id(const Craton__AuditRecord *record, const char *id)
+const char *audit_record_find_kmip_id(const Craton__AuditRecord *record)
 {
 	const char *blank = strrchr(record->detail, ' ');
 	const char *last = blank ? blank + 1 : record->detail;
-	if (strncmp(last, "kmip-id=", strlen("kmip-id=")) != 0)
+	return strncmp(last, "kmip-id=", strlen("kmip-id=")) == 0 ? last : NULL;
+}
+
+bool audit_record_has_kmip_id(const Craton__AuditRecord *record, const char *id)
+{
+	const char *last = audit_record_find_kmip_id(record);
+	if (!last)
 		return false;
 
 	struct audit_detail wanted;

@@ -35,5 +35,9 @@ void audit_detail_add_word(struct audit_detail *detail, const char *key, struct 
  * nothing if `id` is empty, or for object.change, whose detail can end with any old label. */
 void audit_detail_add_kmip_id(struct audit_detail *detail, const char *action, struct bytes id);
 
+/* Returns the word "kmip-id=..." that audit_detail_add_kmip_id has written into `record`, or NULL.
+ */
+const char *audit_record_find_kmip_id(const Craton__AuditRecord *record);
+
 /* Returns true if audit_detail_add_kmip_id has written `id` into `record`. */
 bool audit_record_has_kmip_id(const Craton__AuditRecord *record, const char *id);

@@ -37,7 +37,7 @@ static bool parse_period(const struct attribute_list *key, uint64_t *period_s)
 
 	struct cursor in = cursor_over(value.data, value.size);
 	*period_s = cursor_u64(&in);
-	return *period_s <= KEY_PERIOD_S_MAX;
+	return *period_s <= KEY_PERIOD_S_MAX || *period_s == KEY_PERIOD_REFUSED;
 }
 
 bool key_period_is_stored(const struct attribute_list *key)
@@ -49,7 +49,13 @@ bool key_period_is_stored(const struct attribute_list *key)
 uint64_t key_period_get(const struct attribute_list *key)
 {
 	uint64_t period_s;
-	return parse_period(key, &period_s) ? period_s : 0;
+	return parse_period(key, &period_s) && period_s != KEY_PERIOD_REFUSED ? period_s : 0;
+}
+
+bool key_refuses_rotation(const struct attribute_list *key)
+{
+	uint64_t period_s;
+	return parse_period(key, &period_s) && period_s == KEY_PERIOD_REFUSED;
 }
 
 bool key_period_is_running(const struct attribute_list *key)

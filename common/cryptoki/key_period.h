@@ -28,6 +28,11 @@
 /* The longest period, which is 36,500 days. */
 #define KEY_PERIOD_S_MAX (UINT64_C(36500) * 86400)
 
+/* A value of CKA_CRATON_ROTATE_AFTER that marks the key as never to be rotated, from
+ * ROTATION_MARK_LEVEL on. Such a key has no period. While it has its plain label, the nodes refuse
+ * a further version with that label. */
+#define KEY_PERIOD_REFUSED UINT64_MAX
+
 struct key_schedule {
 	uint64_t period_s;
 
@@ -47,6 +52,9 @@ bool key_period_is_stored(const struct attribute_list *key);
 
 /* Returns the period that `key` stores, in seconds, or 0 if it has none. */
 uint64_t key_period_get(const struct attribute_list *key);
+
+/* Returns true if `key` stores KEY_PERIOD_REFUSED. */
+bool key_refuses_rotation(const struct attribute_list *key);
 
 /* Returns true for a master key that has a period and may encrypt. */
 bool key_period_is_running(const struct attribute_list *key);

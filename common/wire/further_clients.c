@@ -109,6 +109,26 @@ enum err further_clients_choose_id(const struct client_config *first, size_t ind
 	return ERR_OK;
 }
 
+enum err further_clients_list_ids(const struct client_config *config, struct listed_ids *out,
+                                  struct complaint *complaint)
+{
+	*out = (struct listed_ids){ .own = { (uint32_t)config->slot } };
+	enum err err = further_clients_choose_id(config, 0, config, out->seen, complaint);
+
+	for (size_t index = 1; err == ERR_OK && index <= config->client_count; index++) {
+		struct config_warnings warnings = { .count = 0 };
+		struct client_config own;
+		err = client_config_read(config->clients[index - 1].file, &own, &warnings,
+		                         complaint);
+		if (err == ERR_OK)
+			err = further_clients_choose_id(config, index, &own, out->seen, complaint);
+
+		out->own[index] = (uint32_t)own.slot;
+		client_config_release(&own);
+	}
+	return err;
+}
+
 /* ---- clients that cannot be used */
 
 bool further_clients_load_expired(const struct client_config *own, const struct tls_texts *texts,

@@ -19,6 +19,20 @@ enum err further_clients_choose_id(const struct client_config *first, size_t ind
                                    const struct client_config *own, uint32_t *ids,
                                    struct complaint *complaint);
 
+/* The ids of a process's slots, in the order of the slot list. */
+struct listed_ids {
+	/* The id under which the application sees each slot. */
+	uint32_t seen[CLIENT_SLOTS_MAX];
+
+	/* The id in each slot's own file, or 0 if that gives a label. Where a section has no `id`,
+	 * and `seen` differs from `own`, the removal of an earlier section changes `seen`. */
+	uint32_t own[CLIENT_SLOTS_MAX];
+};
+
+/* Reads the files that `config` lists, and chooses all ids. */
+enum err further_clients_list_ids(const struct client_config *config, struct listed_ids *out,
+                                  struct complaint *complaint);
+
 /* Creates the TLS context of a further client whose certificate is outside its dates. Its slot is
  * then empty until the certificate is replaced, and the other slots stay in use. Returns false if
  * the slot is required, or the files have another fault. `texts` may be NULL. */

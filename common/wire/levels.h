@@ -238,3 +238,11 @@
 /* From this cluster level (format version) on, the directory records the last result of `craton
  * cluster verify`. A program that knows this level also checks each backup that it writes. */
 #define VERIFY_LEVEL 6
+
+/* From this cluster level (format version) on, a master key can be marked as never to be rotated
+ * (common/cryptoki/key_period.h). */
+#define ROTATION_MARK_LEVEL 6
+
+/* From this cluster level (format version) on, removing a spare token succeeds if it is removed
+ * already. */
+#define SPARE_REMOVAL_LEVEL 6

@@ -54,6 +54,8 @@
 	  LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(KEY_EXPORT, answer_key_export, USES_OBJECTS | NEEDS_REQUEST, NOT_AUDITED, \
 	  LIBRARY(REQUEST_SHORT_MUTATION, STATS_INFO), .action = "key.export") \
+	X(DESTROYED_NAMES, answer_destroyed_names, USES_OBJECTS, NOT_AUDITED, \
+	  LIBRARY(REQUEST_READ, STATS_INFO)) \
 	X(SET_ATTRIBUTES, answer_set_attributes, CHANGES_OBJECTS, audit_set_attributes, \
 	  LIBRARY(REQUEST_SHORT_MUTATION, STATS_CHANGE), .action = "object.change", \
 	  .demand = DEMAND_BY_TEMPLATE, TEMPLATE_IN(set_attributes)) \

@@ -181,6 +181,8 @@ CK_RV creation_add(struct creation *creation, const struct id *id,
 
 	struct attribute_list view = object_list(object);
 	CK_RV rv = period_check_level(creation->context, &view);
+	if (rv == CKR_OK)
+		rv = period_check_new_version(creation->context, object);
 	if (rv == CKR_OK && creation->refuses_software_keys && is_stored_key(object))
 		rv = refuse_software_key(creation->context);
 	return rv == CKR_OK ? check_kind(creation->context, object) : rv;

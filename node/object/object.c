@@ -37,6 +37,8 @@ uint32_t object_get_level(const struct context *context, const Craton__Object *o
 	if (object_get(object, CKA_CRATON_GAINED_DERIVE) &&
 	    directory_level(context->node->directory) >= COPYING_LEVEL)
 		return COPYING_LEVEL;
+	if (key_refuses_rotation(&view))
+		return ROTATION_MARK_LEVEL;
 	if (key_period_is_stored(&view))
 		return PERIOD_LEVEL;
 	if (!object_get(object, CKA_CRATON_KMIP))

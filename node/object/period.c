@@ -3,9 +3,20 @@
 
 CK_RV period_check_level(struct context *context, const struct attribute_list *object)
 {
+	if (key_refuses_rotation(object))
+		return object_require_level(context, ROTATION_MARK_LEVEL);
 	if (!key_period_is_stored(object))
 		return CKR_OK;
 	return object_require_level(context, PERIOD_LEVEL);
+}
+
+CK_RV period_check_new_version(struct context *context, const Craton__Object *version)
+{
+	bool is_refused = false;
+	enum err err = directory_refuses_version(context->node->directory, version, &is_refused);
+	if (err != ERR_OK)
+		return context_fail_err(context, err, "reading the key's versions");
+	return is_refused ? CKR_ACTION_PROHIBITED : CKR_OK;
 }
 
 CK_RV period_inherit(struct context *context, const Craton__Object *before,
@@ -25,8 +36,9 @@ CK_RV period_inherit(struct context *context, const Craton__Object *before,
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the key's versions");
 
-	if (!predecessor.exists || predecessor.period_s == key_period_get(after))
-		return CKR_OK;
+	CK_RV rv = period_check_new_version(context, before);
+	if (rv != CKR_OK || !predecessor.exists || predecessor.period_s == key_period_get(after))
+		return rv;
 
 	uint8_t value[KEY_PERIOD_SIZE];
 	key_period_encode(predecessor.period_s, value);

@@ -6,8 +6,13 @@
 /* Returns CKR_ATTRIBUTE_TYPE_INVALID if `object` has a period before the version gate is open. */
 CK_RV period_check_level(struct context *context, const struct attribute_list *object);
 
+/* Returns CKR_ACTION_PROHIBITED if `version` is an unused version of a master key that is never to
+ * be rotated. The check stops a rotation by a program of any release. */
+CK_RV period_check_new_version(struct context *context, const Craton__Object *version);
+
 /* If `changes` put the stored version `before` into use, this sets the period in `after` to that of
- * the version which it replaces. So a period survives a rotation by a program of any release. */
+ * the version which it replaces. So a period survives a rotation by a program of any release.
+ * The function also calls period_check_new_version. */
 CK_RV period_inherit(struct context *context, const Craton__Object *before,
                      const struct attribute_list *changes, struct attribute_list *after);
 

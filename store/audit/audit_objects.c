@@ -168,6 +168,10 @@ static void add_period(struct audit_detail *detail, const Craton__Object *before
 {
 	struct attribute_list old = object_list(before);
 	struct attribute_list now = object_list(after);
+	if (key_refuses_rotation(&now) != key_refuses_rotation(&old))
+		audit_detail_add(detail, " rotation=%s",
+		                 key_refuses_rotation(&now) ? "refuse" : "allow");
+
 	uint64_t period_s = key_period_get(&now);
 	if (period_s == key_period_get(&old))
 		return;

@@ -92,6 +92,9 @@ struct master_versions {
 	/* The foremost of the versions that encrypt and store a period. */
 	struct stored_version with_period;
 
+	/* True if one of them is marked as never to be rotated. */
+	bool refuses_rotation;
+
 	/* As in struct schedule_memo. */
 	size_t cost;
 };
@@ -124,6 +127,7 @@ static void note_version(struct master_versions *versions, const Craton__Object 
 		                          .period_s = key_period_get(&key) };
 	id_from_bytes(&version.id, object->id.data, object->id.len);
 
+	versions->refuses_rotation |= key_refuses_rotation(&key);
 	if (takes_precedence(&version, &versions->current))
 		versions->current = version;
 	if (version.encrypts && version.stores_period &&
@@ -439,6 +443,26 @@ enum err directory_find_predecessor(struct directory *directory, const Craton__O
 	if (err == ERR_OK)
 		err = find_predecessor(reader, version, out);
 	readers_return(directory->readers, reader);
+	return err;
+}
+
+enum err directory_refuses_version(struct directory *directory, const Craton__Object *version,
+                                   bool *is_refused)
+{
+	struct attribute_list key = object_list(version);
+	*is_refused = false;
+	if (!key_is_master(&key) || !is_unused(&key))
+		return ERR_OK;
+
+	struct database *reader = NULL;
+	struct master_versions versions = { .refuses_rotation = false };
+	enum err err = readers_begin(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = note_label(reader, version->slot, attribute_list_bytes(&key, CKA_LABEL),
+		                 &versions);
+	readers_return(directory->readers, reader);
+
+	*is_refused = versions.refuses_rotation;
 	return err;
 }
 

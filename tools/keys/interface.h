@@ -57,7 +57,7 @@
 #define CK_CRATON_EXPOSURE_NODE 2UL
 
 struct craton_functions {
-	/* The version of this interface, which is 1.2. */
+	/* The version of this interface, which is 1.3. */
 	CK_VERSION version;
 
 	/* Brings this process up to date. After CKR_OK, all its calls see every change that any
@@ -132,4 +132,13 @@ struct craton_functions {
 	/* Stores a CK_CRATON_EXPOSURE_* value in *exposure, for the key of the session's latest
 	 * call, which must be C_WrapKey or C_UnwrapKey. The function sends no request. */
 	CK_RV (*get_exposure)(CK_SESSION_HANDLE session, CK_ULONG *exposure);
+
+	/* ---- from version 1.3 on */
+
+	/* Calls `visit` with a hash of 16 bytes for each name of an object that was destroyed in
+	 * the slot, as far as the cluster still knows (common/audit/destroyed_names.h). A hash may
+	 * come twice. `visit` must not call the library. The user must be logged in. The function
+	 * returns CKR_FUNCTION_NOT_SUPPORTED if all nodes are of release 0.5.0 or earlier. */
+	CK_RV (*list_destroyed)(CK_SESSION_HANDLE session,
+	                        void (*visit)(void *context, const CK_BYTE *hash), void *context);
 };

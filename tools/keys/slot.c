@@ -92,3 +92,13 @@ CK_RV key_slot_detect_kmip(const struct key_slot *slot, CK_OBJECT_HANDLE object,
 	           record.ulValueLen != CK_UNAVAILABLE_INFORMATION;
 	return rv;
 }
+
+CK_RV key_slot_list_destroyed(const struct key_slot *slot,
+                              void (*visit)(void *context, const CK_BYTE *hash), void *context)
+{
+	if (!slot->craton || slot->craton->version.minor < 3)
+		return CKR_FUNCTION_NOT_SUPPORTED;
+
+	CK_RV rv = key_slot_synchronize(slot, true);
+	return rv == CKR_OK ? slot->craton->list_destroyed(slot->session, visit, context) : rv;
+}

@@ -74,3 +74,8 @@ CK_RV key_slot_read(const struct key_slot *slot, CK_OBJECT_HANDLE object, CK_ATT
 /* Sets *is_kmip to true if the object belongs to KMIP clients, which means that it has a non-empty
  * CKA_CRATON_KMIP. */
 CK_RV key_slot_detect_kmip(const struct key_slot *slot, CK_OBJECT_HANDLE object, bool *is_kmip);
+
+/* Calls list_destroyed of Craton's vendor interface, after the slot's view has become current.
+ * Returns CKR_FUNCTION_NOT_SUPPORTED if the module lacks that function. */
+CK_RV key_slot_list_destroyed(const struct key_slot *slot,
+                              void (*visit)(void *context, const CK_BYTE *hash), void *context);

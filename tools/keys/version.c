@@ -48,6 +48,16 @@ const struct key_version *version_find_current(const struct key_versions *versio
 	return newest ? newest : find_highest(versions, SETTLED, true);
 }
 
+const struct key_version *version_find_labelled(const struct key_versions *versions)
+{
+	const struct key_version *current = version_find_current(versions);
+	if (!current || !current->is_renamed)
+		return current;
+
+	const struct key_version *reverted = find_highest(versions, STATE(ON), false);
+	return reverted ? reverted : current;
+}
+
 const struct key_version *version_find_superseded(const struct key_versions *versions)
 {
 	const struct key_version *kept = version_find_current(versions);

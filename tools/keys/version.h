@@ -161,6 +161,10 @@ const struct key_version *version_find_newest(const struct key_versions *version
  * neither. */
 const struct key_version *version_find_current(const struct key_versions *versions);
 
+/* Returns the version that programs find by the key's label. That is version_find_current, unless
+ * it is renamed and `craton key revert` has given the label to a key that was not generated. */
+const struct key_version *version_find_labelled(const struct key_versions *versions);
+
 /* Counts the keys in `versions` that may encrypt or sign and have the plain name as their label.
  * More than one makes the name ambiguous. Returns 0 once a numbered version that a token has
  * generated (`is_generated`) has been in use, because that version takes precedence. If

@@ -331,6 +331,25 @@ CK_RV version_switch_off(const struct key_slot *slot, const char *name,
 	return slot->p11->C_SetAttributeValue(slot->session, version->handle, template, count);
 }
 
+CK_RV version_bring_back(const struct key_slot *slot, const char *name,
+                         const struct key_version *version)
+{
+	CK_BBOOL unwraps = CK_FALSE, verifies = CK_FALSE;
+	CK_ATTRIBUTE uses[] = { KEY_ATTRIBUTE(CKA_UNWRAP, unwraps),
+		                KEY_ATTRIBUTE(CKA_VERIFY, verifies) };
+	CK_RV rv = key_slot_read(slot, version->handle, KEY_TEMPLATE(uses));
+	if (rv != CKR_OK)
+		return rv;
+
+	CK_ATTRIBUTE template[] = {
+		KEY_ATTRIBUTE_TEXT(CKA_LABEL, name), ON(CKA_ENCRYPT),
+		KEY_ATTRIBUTE(CKA_WRAP, unwraps),    KEY_ATTRIBUTE(CKA_SIGN, verifies),
+		{ CKA_END_DATE, NULL, 0 },
+	};
+	return slot->p11->C_SetAttributeValue(slot->session, version->handle,
+	                                      KEY_TEMPLATE(template));
+}
+
 CK_RV version_mark_renaming(const struct key_slot *slot, const struct key_version *version)
 {
 	return slot->p11->C_SetAttributeValue(slot->session, version->handle,

@@ -60,6 +60,11 @@ CK_RV version_abandon(const struct key_slot *slot, const struct key_version *ver
 CK_RV version_switch_off(const struct key_slot *slot, const char *name,
                          const struct key_versions *versions, const struct key_version *version);
 
+/* Undoes version_switch_off, and a retirement: the version gets the label `name`, and encrypts. Its
+ * former uses are not recorded, so it may wrap if it unwraps, and sign if it verifies. */
+CK_RV version_bring_back(const struct key_slot *slot, const char *name,
+                         const struct key_version *version);
+
 /* Marks a version so that the key's older versions are renamed to "NAME (version N)" when a
  * rotation replaces them. The mark is CKA_WRAP_WITH_TRUSTED, and cannot be removed. */
 CK_RV version_mark_renaming(const struct key_slot *slot, const struct key_version *version);
