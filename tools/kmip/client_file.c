@@ -240,8 +240,11 @@ static void pass_group_on(struct client_file *file, const struct service_client 
 {
 	for (size_t i = 0; i < file->count; i++) {
 		struct client_entry *entry = &file->entries[i];
-		if (!entry->is_annotated && strcmp(entry->client.name, client->name) == 0)
-			entry->client = *client;
+		if (entry->is_annotated || strcmp(entry->client.name, client->name) != 0)
+			continue;
+
+		entry->client = *client;
+		entry->has_default_group = false;
 	}
 }
 
@@ -272,6 +275,7 @@ static enum err apply_annotation(struct client_file *file, struct bytes words,
 		                "delete one of the two");
 	entry->client = parsed.client;
 	entry->is_annotated = true;
+	entry->has_default_group = false;
 	return ERR_OK;
 }
 
@@ -311,7 +315,8 @@ static enum err take_certificates(struct client_file *file, const struct key_fil
                                   struct complaint *complaint)
 {
 	for (size_t i = 0; i < source->certificate_count; i++) {
-		struct client_entry entry = { .certificate = source->certificates[i] };
+		struct client_entry entry = { .certificate = source->certificates[i],
+			                      .has_default_group = true };
 		bool is_named = derive_name(entry.certificate, entry.client.name);
 		memcpy(entry.client.group, entry.client.name, sizeof entry.client.group);
 		if (!is_named || !put_entry(file, entry))

@@ -27,7 +27,12 @@ struct client_entry {
 	/* The name and the group. Neither is empty. */
 	struct service_client client;
 
+	/* True if an annotation names this certificate. */
 	bool is_annotated;
+
+	/* True if the group comes from the Common Name alone, because the certificate was pasted
+	 * into the file. Saving the file keeps it so. */
+	bool has_default_group;
 };
 
 struct client_file {

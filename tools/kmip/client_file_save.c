@@ -34,6 +34,16 @@ static void write_name(struct buf *out, const char *key, const char *name)
 	}
 }
 
+static void write_annotation(struct buf *out, const struct client_entry *entry)
+{
+	buf_add_format(out, "# %s sha256=%s",
+	               entry->certificate ? CLIENT_FILE_LISTED : CLIENT_FILE_REMOVED,
+	               hex_format(entry->fingerprint, SHA256_SIZE).text);
+	write_name(out, "name", entry->client.name);
+	write_name(out, "group", entry->client.group);
+	buf_add_u8(out, '\n');
+}
+
 static void write_entry(struct client_writer *writer, const struct client_entry *entry)
 {
 	struct buf *out = writer->out;
@@ -42,12 +52,8 @@ static void write_entry(struct client_writer *writer, const struct client_entry 
 		return;
 
 	*is_written = true;
-	buf_add_format(out, "# %s sha256=%s",
-	               entry->certificate ? CLIENT_FILE_LISTED : CLIENT_FILE_REMOVED,
-	               hex_format(entry->fingerprint, SHA256_SIZE).text);
-	write_name(out, "name", entry->client.name);
-	write_name(out, "group", entry->client.group);
-	buf_add_u8(out, '\n');
+	if (!entry->certificate || !entry->has_default_group)
+		write_annotation(out, entry);
 	if (!entry->certificate)
 		return;
 

@@ -176,6 +176,8 @@ static const struct option option_rows[] = {
 	  .summary = "the number of objects that the other server must list" },
 	{ "dry-run", NULL, offsetof(struct options, import.dry_run),
 	  .summary = "fetch and examine the objects, but store nothing" },
+	{ "skip-destroyed", NULL, offsetof(struct options, import.skip_destroyed),
+	  .summary = "leave out the objects that were destroyed here" },
 	{ "json", NULL, offsetof(struct options, json), .summary = "print the result as JSON" },
 	{ .name = NULL },
 };
@@ -224,12 +226,14 @@ static const struct command command_rows[] = {
 	  .run = run_assign },
 	{ "import", "[ID...]",
 	  "conf from certificate key passphrase-file authority server-name fingerprint old-tls "
-	  "username password-file timeout count group force keys dry-run",
+	  "username password-file timeout count group force keys dry-run skip-destroyed yes",
 	  "copy the objects of another KMIP server, with their identifiers",
 	  "It needs --from, --certificate, --key, and --authority or --fingerprint. Without an ID, "
 	  "it copies all objects that this client can fetch there.\n"
 	  "It changes nothing there, overwrites nothing here, and can be repeated. It exits with 0 "
-	  "only if the slot has every object.",
+	  "only if the slot has every object.\n"
+	  "It names each object that was destroyed here, and on a terminal asks before it brings "
+	  "such objects back.",
 	  .run = run_import },
 	{ "address", NULL, "conf no-json", "print the address for the socket unit", .hidden = true,
 	  .run = run_address },

@@ -8,6 +8,7 @@ kmip_lib = static_library('kmip-program',
   'connection.c',
   'diagnosis.c',
   'import/command.c',
+  'import/revival.c',
   'import/source.c',
   'object_commands.c',
   'object_table.c',
@@ -26,5 +27,5 @@ kmip_lib = static_library('kmip-program',
   'setup/tls_pair.c',
   'trust.c',
   include_directories: top,
-  dependencies: [command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd], c_args: escaped_output)
-kmip_dep = declare_dependency(link_with: kmip_lib, dependencies: [kmip_import_dep, command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd])
+  dependencies: [audit_dep, command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd], c_args: escaped_output)
+kmip_dep = declare_dependency(link_with: kmip_lib, dependencies: [kmip_import_dep, audit_dep, command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd])

@@ -1,7 +1,25 @@
+#include "common/base/log/log.h"
 #include "common/base/path.h"
+#include "common/base/text/shell_word.h"
 #include "tools/kmip/cipher_suites.h"
 #include "tools/kmip/kmip_private.h"
 #include <openssl/ssl.h>
+
+/* A script for release 0.4.0 appends certificates to the file, and expects them to share keys. */
+static void warn_of_default_groups(const struct client_file *clients)
+{
+	for (size_t i = 0; i < clients->count; i++) {
+		const struct client_entry *entry = &clients->entries[i];
+		if (entry->certificate && entry->has_default_group)
+			log_warn("kmip",
+			         "client has no chosen group client=\"%s\" reason=\"it sees only "
+			         "the "
+			         "keys of the group of its own name; choose that or another group "
+			         "with "
+			         "`craton-kmip client add %s --group GROUP`\"",
+			         entry->client.name, shell_word_quote(entry->client.name).text);
+	}
+}
 
 static enum err refresh_clients_locked(struct trust *trust, struct complaint *complaint)
 {
@@ -13,6 +31,8 @@ static enum err refresh_clients_locked(struct trust *trust, struct complaint *co
 	trust->stamp = stamp;
 	enum err err = client_file_read(trust->clients_file, &trust->clients, complaint);
 	trust->is_loaded = err == ERR_OK;
+	if (trust->has_groups)
+		warn_of_default_groups(&trust->clients);
 	return err;
 }
 

@@ -7,6 +7,7 @@
 #include "tools/kmip/command_session.h"
 #include "tools/kmip/import/copy.h"
 #include "tools/kmip/import/inventory.h"
+#include "tools/kmip/import/revival.h"
 #include "tools/kmip/import/source.h"
 #include <inttypes.h>
 #include <string.h>
@@ -27,6 +28,7 @@ struct kmip_import {
 	struct command_session command;
 	struct service_client client;
 	struct kmip_inventory inventory;
+	struct kmip_revivals revivals;
 
 	/* The value of --count. */
 	uint64_t expected_count;
@@ -42,6 +44,7 @@ static const char *const outcome_names[COPY_OUTCOME_COUNT] = {
 	[COPY_CREATED] = "created",     [COPY_PRESENT] = "present",
 	[COPY_DESTROYED] = "destroyed", [COPY_INCOMPLETE] = "incomplete",
 	[COPY_CONFLICT] = "conflict",   [COPY_FAILED] = "failed",
+	[COPY_SKIPPED] = "skipped",
 };
 
 /* ---- options */
@@ -235,7 +238,7 @@ static json_t *make_text_or_null(const char *text)
 	return *text ? json_from_text(text) : json_null();
 }
 
-static void put_copy(const struct kmip_copy *copy)
+static void put_copy(const struct kmip_copy *copy, bool was_destroyed)
 {
 	json_t *entry = json_append(json_result_list("objects"), json_object());
 	json_put_text(entry, "unique_id", copy->id);
@@ -243,6 +246,7 @@ static void put_copy(const struct kmip_copy *copy)
 	json_put_text(entry, "outcome", outcome_names[copy->outcome]);
 	json_put(entry, "reason", make_text_or_null(copy->reason.text));
 	json_put(entry, "notes", json_incref(copy->notes));
+	json_put_bool(entry, "was_destroyed", was_destroyed);
 }
 
 static void show_progress(struct kmip_import *import)
@@ -341,22 +345,43 @@ static bool handle_object(struct kmip_import *import, struct kmip_copier *copier
 {
 	struct kmip_copy copy = { id, json_array(), .outcome = COPY_FAILED };
 	bool can_continue = true;
-	if (is_valid)
+	bool was_destroyed = json_object_get(import->revivals.ids, id);
+
+	if (was_destroyed && import->revivals.are_skipped) {
+		copy.outcome = COPY_SKIPPED;
+		complain(&copy.reason, ERR_OK, "it was destroyed in the slot");
+	} else if (is_valid) {
 		can_continue = kmip_copy_object(copier, &copy);
-	else
+	} else {
 		complain(&copy.reason, ERR_REFUSED,
 		         "an identifier has 1 to 255 bytes here, and no NUL");
+	}
 
 	import->handled++;
 	import->counts[copy.outcome]++;
 	print_copy(import, &copy);
 	if (json_result_is_wanted())
-		put_copy(&copy);
+		put_copy(&copy, was_destroyed);
 
 	json_decref(copy.notes);
 	show_progress(import);
 
 	return can_continue;
+}
+
+static void handle_objects(struct kmip_import *import, struct kmip_copier *copier)
+{
+	json_t *ids = import->inventory.ids;
+	copier->planned_names = json_object();
+	progress_begin(&import->progress);
+
+	for (void *each = json_object_iter(ids); each; each = json_object_iter_next(ids, each))
+		if (!handle_object(import, copier, json_object_iter_key(each),
+		                   json_is_true(json_object_iter_value(each))))
+			break;
+
+	progress_end(&import->progress);
+	json_decref(copier->planned_names);
 }
 
 static enum err copy_objects(struct kmip_import *import)
@@ -367,20 +392,16 @@ static enum err copy_objects(struct kmip_import *import)
 		.before_request = renew_deadline,
 		.context = &import->command,
 		.is_dry_run = import->options->import.dry_run,
-		.planned_names = json_object(),
 	};
 	service_session_set_client(copier.session, &import->client);
 
-	json_t *ids = import->inventory.ids;
-	progress_begin(&import->progress);
-	for (void *each = json_object_iter(ids); each; each = json_object_iter_next(ids, each))
-		if (!handle_object(import, &copier, json_object_iter_key(each),
-		                   json_is_true(json_object_iter_value(each))))
-			break;
-	progress_end(&import->progress);
-	json_decref(copier.planned_names);
+	enum err err = kmip_revivals_find(&copier, import->options, import->inventory.ids,
+	                                  &import->revivals, import->complaint);
+	if (err != ERR_OK)
+		return err;
 
-	enum err err = judge_import(import);
+	handle_objects(import, &copier);
+	err = judge_import(import);
 	print_summary(import);
 	put_summary(import, err == ERR_OK);
 
@@ -418,10 +439,12 @@ static enum err run_import(struct kmip_import *import, struct kmip_settings *set
 enum err kmip_import_run(const struct options *options, struct kmip_settings *settings,
                          struct complaint *complaint)
 {
-	struct kmip_import import = { options, complaint, .inventory.ids = json_object() };
+	struct kmip_import import = { options, complaint, .inventory.ids = json_object(),
+		                      .revivals.ids = json_object() };
 	enum err err = run_import(&import, settings);
 
 	json_decref(import.inventory.ids);
+	json_decref(import.revivals.ids);
 	remote_finish(&import.remote);
 	kmip_source_finish(&import.source);
 	secret_destroy(import.password);

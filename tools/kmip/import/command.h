@@ -10,7 +10,7 @@ struct options;
 struct kmip_import_options {
 	const char *from, *key, *passphrase_file, *authority, *server_name;
 	const char *username, *password_file, *timeout, *count;
-	bool old_tls, dry_run;
+	bool old_tls, dry_run, skip_destroyed;
 };
 
 /* Performs the command, and prints its report. It loads kmip.conf into `settings`, which the caller

@@ -246,8 +246,8 @@ static enum err store_original(struct copy_work *work)
 	return ERR_OK;
 }
 
-/* An earlier run may have copied the object before it was destroyed. */
-static enum err examine_destroyed(struct copy_work *work)
+/* Returns ERR_OK if the slot has an object with the original's identifier. */
+static enum err look_up_copy(struct copy_work *work)
 {
 	struct buf name = { .size_max = REMOTE_REQUEST_SIZE_MAX };
 	ttlv_add_text(&name, TAG_ATTRIBUTE_NAME, "State");
@@ -255,6 +255,19 @@ static enum err examine_destroyed(struct copy_work *work)
 	enum err err = remote_call_on(&work->target, OPERATION_GET_ATTRIBUTES, work->copy->id,
 	                              &name);
 	buf_finish(&name);
+	return err;
+}
+
+static bool is_destroyed(const struct kmip_original *original)
+{
+	int64_t state = attribute_get_number(&original->attributes, ATTRIBUTE_STATE, 0);
+	return state == STATE_DESTROYED || state == STATE_DESTROYED_COMPROMISED;
+}
+
+/* An earlier run may have copied the object before it was destroyed. */
+static enum err examine_destroyed(struct copy_work *work)
+{
+	enum err err = look_up_copy(work);
 	if (work->target.reason == REASON_ITEM_NOT_FOUND) {
 		work->copy->outcome = COPY_DESTROYED;
 		return complain(&work->copy->reason, ERR_OK, "the source no longer has its value");
@@ -279,10 +292,10 @@ static enum err run_steps(struct copy_work *work)
 		return fail_step(work, err, "its attributes cannot be fetched", source);
 
 	work->copy->name = remote_escape_text(kmip_adaptation_find_name(original));
-	int64_t state = attribute_get_number(&original->attributes, ATTRIBUTE_STATE, 0);
-	if (state == STATE_DESTROYED || state == STATE_DESTROYED_COMPROMISED)
+	if (is_destroyed(original))
 		return examine_destroyed(work);
 
+	int64_t state = attribute_get_number(&original->attributes, ATTRIBUTE_STATE, 0);
 	err = kmip_original_fetch_object(source, work->copy, original);
 	if (err != ERR_OK)
 		return fail_step(work, err, "it cannot be fetched", source);
@@ -298,9 +311,9 @@ static enum err run_steps(struct copy_work *work)
 	return err == ERR_OK ? store_original(work) : err;
 }
 
-bool kmip_copy_object(struct kmip_copier *copier, struct kmip_copy *copy)
+static struct copy_work begin_work(struct kmip_copier *copier, struct kmip_copy *copy)
 {
-	struct copy_work work = {
+	return (struct copy_work){
 		.copier = copier,
 		.copy = copy,
 		.target = { exchange_with_service, copier, .minor = VERSION_MINOR_MAX },
@@ -308,16 +321,43 @@ bool kmip_copy_object(struct kmip_copier *copier, struct kmip_copy *copy)
 		.original.object.size_max = REMOTE_REQUEST_SIZE_MAX / 2,
 		.fields.size_max = REMOTE_REQUEST_SIZE_MAX,
 	};
+}
+
+static void finish_work(struct copy_work *work)
+{
+	buf_finish(&work->original.attributes);
+	buf_finish(&work->original.object);
+	buf_finish(&work->fields);
+	remote_finish(&work->target);
+}
+
+bool kmip_copy_object(struct kmip_copier *copier, struct kmip_copy *copy)
+{
+	struct copy_work work = begin_work(copier, copy);
 	enum err err = run_steps(&work);
 
 	/* The notes describe a copy, so they do not apply without one. */
 	if (*copy->reason.text)
 		json_array_clear(copy->notes);
 
-	buf_finish(&work.original.attributes);
-	buf_finish(&work.original.object);
-	buf_finish(&work.fields);
-	remote_finish(&work.target);
+	finish_work(&work);
 
 	return !remote_is_lost(err);
+}
+
+/* A failure counts as true, so that it cannot let an object come back unnamed. */
+bool kmip_copy_is_missing(struct kmip_copier *copier, struct kmip_copy *copy)
+{
+	struct copy_work work = begin_work(copier, copy);
+	bool is_missing = look_up_copy(&work) != ERR_OK;
+
+	if (is_missing &&
+	    kmip_original_fetch_attributes(copier->source, copy, &work.original) == ERR_OK) {
+		copy->name = remote_escape_text(kmip_adaptation_find_name(&work.original));
+		is_missing = !is_destroyed(&work.original);
+	}
+
+	finish_work(&work);
+
+	return is_missing;
 }

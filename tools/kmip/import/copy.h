@@ -16,6 +16,9 @@ enum kmip_copy_outcome {
 	/* The source has only the attributes of a destroyed object. */
 	COPY_DESTROYED,
 
+	/* The operator has left the object out, because it was destroyed in the slot. */
+	COPY_SKIPPED,
+
 	/* The slot has the object, but not all of its attributes. */
 	COPY_INCOMPLETE,
 
@@ -64,3 +67,7 @@ struct kmip_copy {
 /* Copies the object copy->id, compares the copy with the original, and fills in the report. Returns
  * false if the source or the cluster is lost, so that no further object can be copied. */
 bool kmip_copy_object(struct kmip_copier *copier, struct kmip_copy *copy);
+
+/* Returns true if the slot lacks the object copy->id, and the source may still have its value. Sets
+ * copy->name if the source tells it. */
+bool kmip_copy_is_missing(struct kmip_copier *copier, struct kmip_copy *copy);

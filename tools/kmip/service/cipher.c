@@ -17,7 +17,11 @@
 #define GCM_COUNTER_START 1
 
 struct cipher {
-	bool encrypts, is_padded, has_own_iv;
+	bool encrypts, is_padded;
+
+	/* True if the reply carries the IV. */
+	bool returns_iv;
+
 	int64_t mode;
 	CK_MECHANISM_TYPE mechanism;
 	size_t block_size, tag_size, iv_size; /* bytes */
@@ -120,25 +124,23 @@ static enum reason generate_iv(struct batch_item *call, struct ttlv parameters,
 	return reason;
 }
 
-/* Encrypt makes an IV also without Random IV, which EDB leaves out. The key's own Random IV is only
- * a default, so it never contradicts a request. */
+/* The request's IV decides, and Random IV does not: Encrypt uses a given IV, and otherwise makes
+ * one. EDB leaves Random IV out, and release 0.4.0 ignored it. A client that has asked for a random
+ * IV beside its own gets the IV back, so it learns which one was used. */
 static enum reason choose_iv(struct batch_item *call, struct ttlv parameters, struct cipher *cipher)
 {
 	if (cipher->mode == CIPHER_ECB)
 		return REASON_NONE;
 
 	struct ttlv given = ttlv_find(call->payload, TAG_IV);
-	cipher->has_own_iv = !given.type;
-	if (cipher->has_own_iv && !cipher->encrypts)
+	if (!given.type && !cipher->encrypts)
 		return call_fail(call, REASON_INVALID_MESSAGE, "Decrypt needs the IV");
 
 	struct ttlv requested = ttlv_find(call->payload, TAG_PARAMETERS);
-	bool is_random = ttlv_find_number(requested, TAG_RANDOM_IV, cipher->has_own_iv);
-	if (cipher->encrypts && is_random != cipher->has_own_iv)
-		return call_fail(call, REASON_INVALID_FIELD,
-		                 "Random IV must be false with an IV, and true without one");
+	bool wants_random = ttlv_find_number(requested, TAG_RANDOM_IV, false);
+	cipher->returns_iv = cipher->encrypts && (!given.type || wants_random);
 
-	if (cipher->has_own_iv)
+	if (!given.type)
 		return generate_iv(call, parameters, cipher);
 	return take_iv(call, given.value, cipher);
 }
@@ -221,7 +223,7 @@ static void write_result(struct batch_item *call, const struct kmip_object *key,
 	object_write_id(call, &key->id);
 	ttlv_add_bytes(call->reply, TAG_DATA, TTLV_BYTES,
 	               (struct bytes){ cipher->output.data, size });
-	if (cipher->has_own_iv)
+	if (cipher->returns_iv)
 		ttlv_add_bytes(call->reply, TAG_IV, TTLV_BYTES,
 		               (struct bytes){ cipher->iv, cipher->iv_size });
 	if (tag_size)

@@ -1,6 +1,8 @@
 /* Locate (KMIP 1.4, 4.9). The directory's index narrows the search by name, identifier and type;
  * the other filters cost a request for each object. */
 #include "common/base/array.h"
+#include "common/base/log/log.h"
+#include "common/base/log/reminder.h"
 #include "tools/kmip/service/memory.h"
 #include "tools/kmip/service/object.h"
 #include <stdlib.h>
@@ -41,6 +43,9 @@ struct locate_search {
 
 	bool has_several_owners;
 	struct kmip_id last_match;
+
+	/* True if the search would have found an object of another group. */
+	bool has_foreign_match;
 };
 
 /* ---- matching */
@@ -278,6 +283,19 @@ static enum reason examine_object(struct batch_item *call, struct locate_search 
 	return slot_check_read(call, located->ids.failed ? CKR_HOST_MEMORY : CKR_OK);
 }
 
+/* The Digest of another group's object is not fetched, so a search by Digest never matches it. */
+static enum reason examine_foreign(struct batch_item *call, struct locate_search *search,
+                                   struct kmip_object *object)
+{
+	if (search->has_foreign_match || search->needs_digest)
+		return REASON_NONE;
+
+	enum reason reason = search->needs_computed ? object_add_computed(call, object)
+	                                            : REASON_NONE;
+	search->has_foreign_match = !reason && is_object_matching(object, search);
+	return reason;
+}
+
 static enum reason examine_candidate(struct batch_item *call, struct locate_search *search,
                                      CK_OBJECT_HANDLE handle, struct kmip_object *object)
 {
@@ -286,8 +304,11 @@ static enum reason examine_candidate(struct batch_item *call, struct locate_sear
 	if (is_check_due && !session->peer.wait(session->peer.context, 0))
 		return REASON_RETRY;
 
-	enum reason reason = object_read(call, handle, false, object);
-	if (!reason)
+	bool is_foreign = false;
+	enum reason reason = object_read_any(call, handle, object, &is_foreign);
+	if (!reason && is_foreign)
+		reason = examine_foreign(call, search, object);
+	else if (!reason)
 		reason = examine_object(call, search, object);
 	return reason == REASON_ITEM_NOT_FOUND ? REASON_NONE : reason;
 }
@@ -299,6 +320,7 @@ static enum reason search_by_id(struct batch_item *call, struct locate_search *s
 	if (!reason)
 		reason = examine_object(call, search, object);
 
+	search->has_foreign_match = reason == REASON_ITEM_NOT_FOUND && call->is_object_foreign;
 	return reason == REASON_ITEM_NOT_FOUND ? REASON_NONE : reason;
 }
 
@@ -345,6 +367,21 @@ static bool is_exhaustive(const struct batch_item *call, const struct locate_sea
 	return search->name.size && !may_miss_group && !may_miss_half;
 }
 
+/* An empty result tells a client that there are no keys, and it may then create new ones. */
+static void log_hidden_match(const struct batch_item *call, const struct locate_search *search)
+{
+	static struct seldom seldom;
+	const struct service_client *client = &call->session->client;
+	unsigned suppressed;
+
+	if (search->has_foreign_match && !call->session->located.count &&
+	    seldom_may_tell(&seldom, &suppressed))
+		log_warn(
+			"kmip",
+			"search matches only other groups client=\"%s\" group=\"%s\" suppressed=%u",
+			client->name, client->group, suppressed);
+}
+
 static enum reason run_search(struct batch_item *call, struct locate_search *search,
                               struct kmip_object *object)
 {
@@ -357,7 +394,10 @@ static enum reason run_search(struct batch_item *call, struct locate_search *sea
 	if (reason || is_exhaustive(call, search))
 		return reason;
 
-	return slot_require_complete(call);
+	reason = slot_require_complete(call);
+	if (!reason)
+		log_hidden_match(call, search);
+	return reason;
 }
 
 /* ---- pages */

@@ -147,6 +147,11 @@ enum reason object_search(struct batch_item *call, const CK_ATTRIBUTE *filter, s
 enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
                         struct kmip_object *out);
 
+/* Works like object_read without the value, but also reads an object of another group, and then
+ * sets *is_foreign. Nothing of such an object may reach the client. */
+enum reason object_read_any(struct batch_item *call, CK_OBJECT_HANDLE handle,
+                            struct kmip_object *out, bool *is_foreign);
+
 /* Reads the first KMIP object of `class` that has the PKCS#11 attribute `filter` into `out`,
  * without its value. This function and the next three return REASON_ITEM_NOT_FOUND only if it is
  * certain that the client has no such object, and REASON_RETRY while that is uncertain. */

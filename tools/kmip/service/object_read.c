@@ -211,16 +211,10 @@ static bool is_certificate(const struct kmip_object *object)
 	return object_get_type(object) == OBJECT_CERTIFICATE;
 }
 
-/* A closed server requests a value only after the record has shown that it is a certificate. */
-enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
-                        struct kmip_object *out)
+/* Ends the reading of an object, which has had the result `reason`. */
+static enum reason accept_object(struct batch_item *call, CK_OBJECT_HANDLE handle,
+                                 enum reason reason, struct kmip_object *out)
 {
-	bool reads_at_once = wants_value && !call->session->service->settings->closes_keys;
-	enum reason reason = fetch_object(call, handle, reads_at_once, out);
-	if (!reason && wants_value && !reads_at_once && is_certificate(out) &&
-	    is_visible(call, out))
-		reason = fetch_object(call, handle, true, out);
-
 	if (!reason)
 		trail_note_object(call, handle, !is_visible(call, out));
 	if (!reason && !is_visible(call, out))
@@ -231,6 +225,27 @@ enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool w
 	else
 		kmip_handles_put(&call->session->service->handles, out->id.text, handle);
 	return reason;
+}
+
+/* A closed server requests a value only after the record has shown that it is a certificate. */
+enum reason object_read(struct batch_item *call, CK_OBJECT_HANDLE handle, bool wants_value,
+                        struct kmip_object *out)
+{
+	bool reads_at_once = wants_value && !call->session->service->settings->closes_keys;
+	enum reason reason = fetch_object(call, handle, reads_at_once, out);
+	if (!reason && wants_value && !reads_at_once && is_certificate(out) &&
+	    is_visible(call, out))
+		reason = fetch_object(call, handle, true, out);
+
+	return accept_object(call, handle, reason, out);
+}
+
+enum reason object_read_any(struct batch_item *call, CK_OBJECT_HANDLE handle,
+                            struct kmip_object *out, bool *is_foreign)
+{
+	enum reason reason = fetch_object(call, handle, false, out);
+	*is_foreign = !reason && !is_visible(call, out);
+	return *is_foreign ? REASON_NONE : accept_object(call, handle, reason, out);
 }
 
 /* ---- finding one object */

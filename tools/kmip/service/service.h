@@ -133,6 +133,11 @@ struct service_client {
 void service_session_set_client(struct service_session *session,
                                 const struct service_client *client);
 
+/* Calls key_slot_list_destroyed for the service's slot. */
+CK_RV service_session_list_destroyed(struct service_session *session,
+                                     void (*visit)(void *context, const CK_BYTE *hash),
+                                     void *context);
+
 /* Closes the connection's PKCS#11 session and frees `session`. Accepts NULL. */
 void service_session_destroy(struct service_session *session);
 

@@ -208,6 +208,19 @@ void service_session_set_client(struct service_session *session,
 	session->client = *client;
 }
 
+CK_RV service_session_list_destroyed(struct service_session *session,
+                                     void (*visit)(void *context, const CK_BYTE *hash),
+                                     void *context)
+{
+	CK_RV rv = open_session(session);
+	if (rv != CKR_OK)
+		return rv;
+
+	if (!is_logged_in(&session->slot))
+		restore_login(session);
+	return key_slot_list_destroyed(&session->slot, visit, context);
+}
+
 void service_session_destroy(struct service_session *session)
 {
 	if (!session)

@@ -56,6 +56,7 @@ static void move_certificates(struct client_file *file, const struct service_cli
 
 		*former = entry->client;
 		entry->client = *client;
+		entry->has_default_group = false;
 	}
 }
 
@@ -77,6 +78,33 @@ static void warn_of_changes(const struct kmip_setup *setup, const struct service
 		        shell_word_quote(former->group).text);
 }
 
+/* Returns another client of the group, preferably one that is not removed, or NULL. */
+static const struct client_entry *find_fellow(const struct kmip_setup *setup)
+{
+	const struct service_client *client = &setup->entry->client;
+	const struct client_entry *fellow = NULL;
+
+	for (size_t i = 0; i < setup->clients.count; i++) {
+		const struct client_entry *entry = &setup->clients.entries[i];
+		if (strcmp(entry->client.group, client->group) == 0 &&
+		    strcmp(entry->client.name, client->name) != 0 &&
+		    (!fellow || !fellow->certificate))
+			fellow = entry;
+	}
+	return fellow;
+}
+
+static void report_chosen_group(const struct kmip_setup *setup)
+{
+	const struct service_client *client = &setup->entry->client;
+	const struct client_entry *fellow = find_fellow(setup);
+	if (setup->options->group && setup->settings->has_groups && fellow)
+		fprintf(stderr,
+		        "craton-kmip: \"%s\" joins the existing group \"%s\", and sees the keys of "
+		        "\"%s\"\n",
+		        client->name, client->group, fellow->client.name);
+}
+
 /* Warns where a newly listed name may get an unexpected group. In release 0.4.0, `init --client`
  * made a client that saw all keys. */
 static void warn_of_default_group(const struct kmip_setup *setup)
@@ -90,6 +118,13 @@ static void warn_of_default_group(const struct kmip_setup *setup)
 		        "craton-kmip: warning: \"%s\" is back in its former group \"%s\", "
 		        "and sees that group's keys; --group chooses another\n",
 		        client->name, client->group);
+	else if (find_fellow(setup))
+		fprintf(stderr,
+		        "craton-kmip: warning: a group with the name \"%s\" exists already, so the "
+		        "new "
+		        "client joins it, and sees the keys of \"%s\". If it must not, repeat this "
+		        "command with another --group\n",
+		        client->group, find_fellow(setup)->client.name);
 	else if (setup->options->client && setup->clients.count > 1)
 		fprintf(stderr,
 		        "craton-kmip: warning: \"%s\" does not see the keys of other groups. "
@@ -113,6 +148,7 @@ static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, co
 
 	bool is_unknown = !listed && !client_file_find_name(&setup->clients, name);
 	bool is_new = !listed || strcmp(former.name, client.name) != 0;
+	bool is_chosen = listed && listed->has_default_group && setup->options->group;
 	if (setup->options->group)
 		move_certificates(&setup->clients, &client, &former);
 	if (!client_file_put(&setup->clients, certificate, &client))
@@ -120,7 +156,7 @@ static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, co
 
 	setup->entry = client_file_find(&setup->clients, certificate);
 	bool has_moved = strcmp(former.group, client.group) != 0;
-	if (!is_new && !has_moved)
+	if (!is_new && !has_moved && !is_chosen)
 		return ERR_OK;
 
 	enum err err = kmip_setup_save_clients(setup);
@@ -129,6 +165,8 @@ static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, co
 
 	if (is_unknown)
 		warn_of_default_group(setup);
+	if (is_unknown || has_moved)
+		report_chosen_group(setup);
 	warn_of_changes(setup, &former);
 	return ERR_OK;
 }
