@@ -26,11 +26,16 @@ const struct option_text command_option_texts[] = {
 	{ "key rotate", "require", "all",
 	  "refuse unless every member is in contact and can open such keys; the default with "
 	  "--due, which also takes majority" },
+	{ "key revert", "id", "HEX", "the version's CKA_ID; if several have its number" },
+	{ "key revert", "version", "N",
+	  "the version that gets the label; 0 is another program's key" },
 	{ "key wrap", "force", NULL,
 	  "wrap without a majority, perhaps under a version that was replaced or destroyed" },
 	{ "key import", "all", NULL, "all keys, certificates and data of the other token" },
 	{ "key export", "force", NULL,
 	  "replace the output file, or store the key beside another of the same name" },
+	{ "key export", "format", "rsa-aes|rsa-oaep",
+	  "CKM_RSA_AES_KEY_WRAP, or plain RSA-OAEP for an AES or HMAC key; default: rsa-aes" },
 	{ "key export", "output", "FILE", "the file for the encrypted key; default: stdout" },
 	{ "key export", "version", "N", "this version of a master key" },
 	{ "key import", "certificate", "FILE", "the key's certificate, its authorities, or both" },
@@ -179,7 +184,8 @@ const struct option_text command_option_texts[] = {
 	    "Also a removed SLOT itself. Only for root on a node. Asks for confirmation on the " \
 	    "terminal.") \
 	ROW(key_create_run, PLAIN, "key create", "LABEL", \
-	    KEY_OPTIONS " escrow extractable folder mechanisms require rotate-after type", \
+	    KEY_OPTIONS \
+	    " escrow extractable folder mechanisms require rotate-after rotation type", \
 	    "create a master key, or a key of another type", \
 	    "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, " \
 	    "rsa-3072, rsa-4096;\n" \
@@ -190,16 +196,28 @@ const struct option_text command_option_texts[] = {
 	    "Without --extractable, the key can never be exported. A label that is in use is " \
 	    "refused.") \
 	ROW(key_rotate_run, PLAIN, "key rotate", "[LABEL]", \
-	    KEY_OPTIONS " due escrow folder mechanisms require rotate-after strict", \
-	    "give a master key a new version; the old ones go on decrypting", \
+	    KEY_OPTIONS " due escrow folder mechanisms require rotate-after strict yes", \
+	    "give a master key a new version; the old ones still unwrap their files", \
+	    "A program that decrypts by the key's label, such as OpenBao's seal, then cannot " \
+	    "open " \
+	    "its earlier data.\n" \
+	    "On a terminal, a key's first rotation asks. `craton key revert` gives the label " \
+	    "back.\n" \
 	    "If the command is interrupted, run it again. A key in escrow needs --escrow.\n" \
 	    "With --due, a key waits until a backup has its present version, and only keys in " \
 	    "escrow get an escrow file.\n" \
 	    "The exit status is then 0 if keys only wait, and 1 if one cannot be rotated.") \
-	ROW(key_set_run, PLAIN, "key set", "LABEL", KEY_OPTIONS " rotate-after", \
-	    "set or remove the period after which a master key is due for rotation", \
+	ROW(key_set_run, PLAIN, "key set", "LABEL", KEY_OPTIONS " rotate-after rotation", \
+	    "set a master key's period, or mark it as never to be rotated", \
 	    "The period counts from the creation of the present version. A key that is due works " \
-	    "as before.") \
+	    "as before.\n" \
+	    "Give --rotation refuse to the key of a program that decrypts by the label, such as " \
+	    "OpenBao's seal.") \
+	ROW(key_revert_run, PLAIN, "key revert", "LABEL", KEY_OPTIONS " id version", \
+	    "give an earlier version of a master key its label and its uses back", \
+	    "Needs --version. The other versions are renamed, and still unwrap their files. The " \
+	    "key is marked as never to be rotated.\n" \
+	    "If the command is interrupted, run it again.") \
 	ROW(key_convert_run, PLAIN, "key convert", "LABEL", KEY_OPTIONS, \
 	    "leave a master key's label to its newest version, as Java needs it", \
 	    "Earlier versions get the label \"LABEL (version N)\", now and at each rotation. " \
@@ -224,20 +242,23 @@ const struct option_text command_option_texts[] = {
 	    KEY_OPTIONS " all certificate dry-run extractable force format from-config " \
 	                "from-init-arguments " \
 	                "from-module from-pin-file from-token id label mechanisms " \
-	                "not-extractable passphrase-file type", \
+	                "not-extractable passphrase-file skip-destroyed type yes", \
 	    "import a key with its certificates, or move keys from another token", \
 	    "FILE is PEM, DER, PKCS#12 or a key of OpenSSH; - is stdin. A certificate alone " \
 	    "joins its key in the slot, and replaces an earlier one.\n" \
 	    "With --type, FILE is an AES or HMAC key. The key is sensitive and not extractable.\n" \
 	    "With --all and --from-module, each object of the token is copied as it is; exits " \
 	    "with 1 unless the slot then has them all.\n" \
+	    "It names each key that was destroyed in the slot, and on a terminal asks before it " \
+	    "brings such keys back.\n" \
 	    "If the command is interrupted, run it again.") \
 	ROW(key_export_run, PLAIN, "key export", "KEY", \
-	    KEY_OPTIONS " for force oaep-hash oaep-on-host output to-config to-module " \
+	    KEY_OPTIONS " for force format oaep-hash oaep-on-host output to-config to-module " \
 	                "to-init-arguments to-pin-file to-token version", \
 	    "encrypt an extractable key for an RSA key, or copy it into another token", \
 	    KEY_NAMES " The key stays in the slot.\nWith --for, the result has the form of " \
-	              "CKM_RSA_AES_KEY_WRAP, which cloud key services import.") \
+	              "CKM_RSA_AES_KEY_WRAP, which cloud key services import.\n" \
+	              "AWS KMS takes AES and HMAC keys only with --format rsa-oaep.") \
 	ROW(key_offered_run, PLAIN, "key offered", NULL, "conf slot", \
 	    "list the keys that the members offer from their tokens", \
 	    "Root offers a key with `cratond offer`, on each node that holds it. For " \
@@ -518,7 +539,7 @@ const struct option_text command_option_texts[] = {
 	ROW(spare_add_run, CURRENT_VIEW, "spare add", "NAME", "conf label serial", \
 	    "register a spare token that already holds the domain keys", \
 	    "Needed only if `cratond -c FILE domain enroll` says so.") \
-	ROW(spare_passed_run, CURRENT_VIEW, "spare passed", "NAME", "conf date serial", \
+	ROW(spare_passed_run, CURRENT_VIEW, "spare passed", "NAME", "conf date domain serial", \
 	    "record that a spare token passed its check", \
 	    "Needs --serial. `cratond -c FILE domain show BACKUP` prints this command if the " \
 	    "token opens the backup.") \

@@ -47,6 +47,7 @@
 	VALUE(csr, "csr", "FILE", \
 	      "issue for the key of this certificate request; the key stays on its host") \
 	VALUE(date, "date", "TIME", "the day of the check; such as 2026-03-02; default: today") \
+	VALUE(domain, "domain", "ID", "the domain of the backup that the token has opened") \
 	VALUE(days, "days", "N", "how long the certificate is valid; default: 825") \
 	VALUE(dir, "dir", "DIR", \
 	      "the folder of the cluster; default: $XDG_DATA_HOME/craton-dev or " \
@@ -167,6 +168,9 @@
 	      "and verifies; default: as before, or all") \
 	VALUE(rotate_after, "rotate-after", "DURATION", \
 	      "the period after which a master key is due for rotation; such as 365d, or never") \
+	VALUE(rotation, "rotation", "allow|refuse", \
+	      "whether the master key may be rotated; refuse protects programs that decrypt by " \
+	      "its label") \
 	VALUE(serial, "serial", "TEXT", "the serial number of the spare token") \
 	FLAG(server, "server", "let the application wait up to 5 minutes for the cluster") \
 	VALUE(sign_command, "sign-command", "COMMAND", \
@@ -176,6 +180,8 @@
 	VALUE(since, "since", "TIME", \
 	      "only records from this time on; such as 7d or 2026-03-02, or as date, journalctl " \
 	      "or PostgreSQL print it") \
+	FLAG(skip_destroyed, "skip-destroyed", \
+	     "with --all, leave out the keys and certificates that were destroyed in the slot") \
 	VALUE(slot, "slot", "SLOT[,SLOT...]", \
 	      "the slots that the client may use, by id or label; its craton.conf names the " \
 	      "first") \

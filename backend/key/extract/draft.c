@@ -250,8 +250,13 @@ CK_RV draft_make(const struct placement *placement, const Craton__Object *object
 	struct physical whole = out->accepted;
 	add_wanted(out, NEED_OPTIONAL, &whole);
 	rv = try_template(out, whole);
-	if (answer_is_refusal(rv))
-		return try_each_attribute(out);
+	if (answer_is_refusal(rv)) {
+		rv = try_each_attribute(out);
+		out->is_untried = answer_is_refusal(rv) && object_class(object) == CKO_CERTIFICATE;
+		if (!out->is_untried)
+			return rv;
+		rv = CKR_OK;
+	}
 
 	out->accepted = whole;
 	return rv;
@@ -339,7 +344,7 @@ CK_RV draft_store(struct object_draft *draft, CK_OBJECT_HANDLE *out)
 	for (CK_ULONG i = 0; answer_is_refusal(rv) && i <= whole.count; i++) {
 		draft->accepted = shorten_template(draft, &whole, i);
 		if (draft->accepted.count < whole.count &&
-		    try_template(draft, draft->accepted) == CKR_OK)
+		    (draft->is_untried || try_template(draft, draft->accepted) == CKR_OK))
 			rv = store_with_most_locks(draft, out);
 	}
 	return rv;

@@ -20,7 +20,7 @@ static CK_RV read_object(const struct placement *placement, CK_OBJECT_HANDLE han
 
 /* ---- Proofs */
 
-static void digest_content(const struct attribute_list *object, struct value_proof *out)
+void inspection_digest_content(const struct attribute_list *object, struct value_proof *out)
 {
 	static const CK_ATTRIBUTE_TYPE types[] = {
 		CKA_VALUE,           CKA_APPLICATION, CKA_OBJECT_ID, CKA_URL,  CKA_MODULUS,
@@ -106,7 +106,7 @@ CK_RV inspection_prove(struct placement *placement, const Craton__Object *object
 	if (rv == CKR_OK && portable_is_wrapped(&found.attributes))
 		rv = prove_key(placement, &found, object, out);
 	else if (rv == CKR_OK)
-		digest_content(&found.attributes, out);
+		inspection_digest_content(&found.attributes, out);
 
 	if (rv == CKR_OK && !out->is_known && object_class(object) == CKO_SECRET_KEY)
 		rv = digest_untested(placement, handle, out);

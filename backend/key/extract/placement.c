@@ -131,6 +131,12 @@ static CK_RV prepare_draft(struct placement_job *job)
 	if (rv != CKR_OK)
 		return explain_failure(job, "the token refuses it", rv);
 
+	job->result->is_untried = job->draft.is_untried;
+	if (job->draft.is_untried) {
+		inspection_digest_content(&job->attributes, &job->proof);
+		return CKR_OK;
+	}
+
 	job->result->is_padded = job->draft.is_padded;
 	if (job->draft.is_padded && object_flag(job->object, CKA_DERIVE, false))
 		return refuse_object(

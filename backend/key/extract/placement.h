@@ -48,6 +48,10 @@ struct placement_result {
 	 */
 	bool was_in_memory;
 
+	/* True for a certificate that the token has refused as a session object. A dry run then
+	 * cannot tell whether it could be stored. */
+	bool is_untried;
+
 	/* True if the token had a different object with the same class, label and id. */
 	bool has_namesake;
 };

@@ -107,6 +107,10 @@ struct object_draft {
 	bool is_guarded_late;
 
 	bool is_padded;
+
+	/* True for a certificate if the token has no session certificates, as CloudHSM. The draft
+	 * is then only a template, and `handle` is 0. */
+	bool is_untried;
 };
 
 /* Returns true for an attribute that only the stored object gets. These are CKA_ID, which some
@@ -122,3 +126,6 @@ CK_RV draft_make(const struct placement *placement, const Craton__Object *object
 CK_RV draft_store(struct object_draft *draft, CK_OBJECT_HANDLE *out);
 
 void draft_finish(struct object_draft *draft);
+
+/* Computes the proof of an object that is no private or secret key from its attributes. */
+void inspection_digest_content(const struct attribute_list *object, struct value_proof *out);

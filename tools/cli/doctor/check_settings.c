@@ -163,11 +163,41 @@ static void check_certificate(struct doctor *doctor, struct doctor_finding *find
 	}
 }
 
+/* The first section has no section before it. */
+static void warn_of_shifting_ids(struct doctor *doctor)
+{
+	const struct client_config *config = &doctor->config;
+	struct complaint ignored;
+	struct listed_ids ids;
+	if (further_clients_list_ids(config, &ids, &ignored) != ERR_OK)
+		return;
+
+	for (size_t index = 2; index <= config->client_count; index++) {
+		const struct further_client *client = &config->clients[index - 1];
+		if (client->slot || ids.seen[index] == ids.own[index])
+			continue;
+
+		struct doctor_finding *finding = findings_add(&doctor->findings, "settings", "");
+		finding_set(
+			finding, FINDING_WARNING,
+			"[client %s] has no id, so it would take another slot's id if an earlier "
+			"section were deleted",
+			client->name);
+		finding_advise(finding, "Write `id = %" PRIu32 "` into that section of %s.",
+		               ids.seen[index], config->file);
+	}
+}
+
 static bool check_further_clients(struct doctor *doctor)
 {
 	struct complaint why = { "" };
-	if (doctor->is_further || further_clients_check(&doctor->config, &why) == ERR_OK)
+	if (doctor->is_further)
 		return true;
+
+	if (further_clients_check(&doctor->config, &why) == ERR_OK) {
+		warn_of_shifting_ids(doctor);
+		return true;
+	}
 
 	finding_set(findings_add(&doctor->findings, "settings", ""), FINDING_ERROR, "%s", why.text);
 	return false;

@@ -100,3 +100,9 @@ struct path install_find_settings(void);
 /* Gives the client in job->folder the archive's certificates and key. An interruption leaves files
  * that fit together. */
 enum err install_replace_files(struct client_install *job);
+
+/* ---- slot_ids.c */
+
+/* Chooses and records the id under which the new client is listed in job->listing_file. It also
+ * writes the ids of that file's sections that have none. The caller holds the file's lock. */
+enum err install_give_slot_id(const struct client_install *job, uint32_t *id);

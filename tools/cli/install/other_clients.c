@@ -186,6 +186,17 @@ enum err install_prepare_listing(struct client_install *job)
 	return err == ERR_OK ? install_run_as_user(job, check_reachable) : err;
 }
 
+static enum err append_section(struct client_install *job)
+{
+	uint32_t id = 0;
+	enum err err = install_give_slot_id(job, &id);
+	if (err != ERR_OK)
+		return err;
+
+	struct path text = path_format("%sid = %u\n", job->listing_text.text, id);
+	return config_append(job->listing_file.text, text.text, job->complaint);
+}
+
 enum err install_write_listing(struct client_install *job)
 {
 	const char *file = job->listing_file.text;
@@ -196,8 +207,8 @@ enum err install_write_listing(struct client_install *job)
 	job->listing_text = (struct path){ "" };
 	if (err == ERR_OK)
 		err = install_prepare_listing(job);
-	if (err == ERR_OK)
-		err = config_append(file, job->listing_text.text, job->complaint);
+	if (err == ERR_OK && *job->listing_text.text)
+		err = append_section(job);
 	close(lock);
 
 	if (err != ERR_OK)

@@ -144,7 +144,8 @@ static CK_RV read_object(const struct key_session *session, struct key_object *o
 {
 	static const CK_ATTRIBUTE_TYPE types[] = { KEY_INVENTORY_ATTRIBUTES, CKA_TOKEN,
 		                                   CKA_CRATON_KMIP,          CKA_CRATON_KMIP_ID,
-		                                   CKA_CRATON_RESIDENT,      CKA_CRATON_SCHEDULE };
+		                                   CKA_CRATON_RESIDENT,      CKA_CRATON_SCHEDULE,
+		                                   CKA_CRATON_ROTATE_AFTER };
 	char text[ID_TEXT_SIZE] = "";
 	CK_RV rv = CKR_BUFFER_TOO_SMALL;
 	/* A rotation may lengthen the label, or remove the schedule, after the sizes were read. */

@@ -3,6 +3,7 @@
 #include "common/base/text/json_output.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/key/master_name.h"
+#include "tools/cli/key/period/by_label.h"
 #include "tools/cli/key/period/period.h"
 #include "tools/cli/key/require.h"
 #include <inttypes.h>
@@ -27,9 +28,10 @@ static enum err make_escrowed(struct key_create_task *creation, struct complaint
 		rv = key_kind_store(session, order, key, &creation->own);
 		err = key_explain(rv, complaint, "the key cannot be stored");
 	}
-	if (rv == CKR_ATTRIBUTE_TYPE_INVALID && order->period_s)
-		err = period_explain_old_cluster(complaint);
-	if (rv == CKR_TOKEN_WRITE_PROTECTED || rv == CKR_ATTRIBUTE_TYPE_INVALID)
+	if (period_is_too_new(order->period_s, rv))
+		err = period_explain_old_cluster(order->period_s, complaint);
+	if (rv == CKR_TOKEN_WRITE_PROTECTED || rv == CKR_ATTRIBUTE_TYPE_INVALID ||
+	    rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_ACTION_PROHIBITED)
 		escrow_remove_file(&creation->escrow, order->label, &order->id);
 	session->p11->C_DestroyObject(session->handle, key);
 	return err;
@@ -43,8 +45,8 @@ static enum err make_version(struct key_create_task *creation, uint32_t number,
 	if (creation->run.escrow == ESCROW_WANTED)
 		return make_escrowed(creation, complaint);
 	CK_RV rv = key_kind_generate(&creation->session, &creation->order, false, &creation->own);
-	if (rv == CKR_ATTRIBUTE_TYPE_INVALID && creation->order.period_s)
-		return period_explain_old_cluster(complaint);
+	if (period_is_too_new(creation->order.period_s, rv))
+		return period_explain_old_cluster(creation->order.period_s, complaint);
 	if (key_kind_is_post_quantum(kind) &&
 	    (rv == CKR_MECHANISM_INVALID || rv == CKR_PARAMETER_SET_NOT_SUPPORTED))
 		return complain(
@@ -111,12 +113,29 @@ enum err key_create_perform(struct key_create_task *creation, const struct key_v
 	return change_version(creation, versions, step, complaint);
 }
 
+static enum err permit_rotation(struct key_create_task *creation,
+                                const struct key_versions *versions, struct complaint *complaint)
+{
+	const char *label = creation->order.label;
+	if (!creation->run.is_rotation || creation->is_permitted)
+		return ERR_OK;
+
+	creation->is_permitted = true;
+	enum err err = by_label_check_rotation(&creation->session, label, versions, complaint);
+	if (err != ERR_OK)
+		return err;
+	return by_label_confirm_rotation(creation->options, label, versions, complaint);
+}
+
 static enum err perform_step(struct key_create_task *creation, const struct key_versions *versions,
                              struct version_step step, struct complaint *complaint)
 {
-	enum err err = step.action == VERSION_DESTROY ? ERR_OK : check_members(creation, complaint);
+	enum err err = permit_rotation(creation, versions, complaint);
+	if (err == ERR_OK && step.action != VERSION_DESTROY)
+		err = check_members(creation, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	creation->has_switched_on |= step.action == VERSION_SWITCH_ON;
 	return key_create_perform(creation, versions, step, complaint);
 }
@@ -159,6 +178,7 @@ static void print_json(const struct key_create_task *creation, const struct key_
 
 	struct key_schedule schedule = read_schedule(creation, version);
 	period_put_json(document, &schedule);
+	json_put_bool(document, "rotation_refused", creation->order.period_s == KEY_PERIOD_REFUSED);
 	json_print(document);
 }
 
@@ -168,8 +188,8 @@ static void print_text(const struct key_create_task *creation, const struct key_
 	const char *label = creation->order.label;
 	if (creation->run.is_rotation)
 		printf("\"%s\" has the new version %" PRIu32
-		       ", id %s\nEarlier versions go on decrypting. `craton key rewrap %s FILE...` "
-		       "moves files to the new one.\n",
+		       ", id %s\nEarlier versions still unwrap their files. `craton key rewrap %s "
+		       "FILE...` moves files to the new one.\n",
 		       label, version->number, key_id_format(&version->id).text,
 		       shell_word_quote(label).text);
 	else
@@ -193,6 +213,8 @@ static void print_advice(const struct key_create_task *creation,
 		printf("Rotation: %s. `craton key rotate --due` or its timer does it.\n",
 		       period_describe(&schedule).text);
 
+	if (creation->order.period_s == KEY_PERIOD_REFUSED)
+		printf("The key is marked as never to be rotated.\n");
 	if (creation->order.is_extractable)
 		printf("The key is extractable: every client with the PIN and all rights can "
 		       "export it.\n");
@@ -204,6 +226,29 @@ static void print_advice(const struct key_create_task *creation,
 	if (creation->run.is_rotation && !versions->renames && version_is_label_shared(versions))
 		printf("The versions share one label, so Java cannot open this slot. `craton key "
 		       "convert --help` tells what to do.\n");
+}
+
+static void warn_of_label_programs(const struct key_create_task *creation,
+                                   const struct key_version *result)
+{
+	uint64_t period_s = creation->order.period_s;
+	if (!creation->run.is_rotation && (!period_s || period_s == KEY_PERIOD_REFUSED))
+		return;
+
+	fflush(stdout);
+	by_label_print_risk(stderr);
+	if (!creation->run.is_rotation || !creation->first.list)
+		return;
+
+	/* An interrupted run may have switched the result on, and left its predecessor on too. */
+	const struct key_version *previous = version_find_labelled(&creation->first);
+	if (previous && previous->handle == result->handle)
+		previous = version_find_superseded(&creation->first);
+	if (previous)
+		fprintf(stderr,
+		        "If one uses this key, run `craton key revert %s --version %" PRIu32
+		        "` now.\n",
+		        shell_word_quote(creation->order.label).text, previous->number);
 }
 
 static void warn_of_doubtful_keys(const struct key_versions *versions)
@@ -272,8 +317,9 @@ static enum err print_result(struct key_create_task *creation, const struct key_
 	free(uri);
 	if (!creation->options->json)
 		print_advice(creation, versions, version);
+	warn_of_label_programs(creation, version);
 	warn_of_doubtful_keys(versions);
-	if (order->period_s)
+	if (order->period_s && order->period_s != KEY_PERIOD_REFUSED)
 		period_warn_of_obstacle(order->label, versions);
 	warn_of_resident_version(creation, versions);
 	if (creation->run.is_rotation && creation->first.list && !has_file)
@@ -458,14 +504,25 @@ static enum err run_steps(struct key_create_task *creation, struct complaint *co
 	return err;
 }
 
-static enum err read_period(const char *text, struct key_order *order, struct complaint *complaint)
+static enum err read_period(const struct options *options, struct key_order *order,
+                            struct complaint *complaint)
 {
-	enum err err = text ? period_parse(text, &order->period_s, complaint) : ERR_OK;
+	bool refuses_rotation = false;
+	enum err err = ERR_OK;
+	if (options->rotate_after)
+		err = period_parse(options->rotate_after, &order->period_s, complaint);
+	if (err == ERR_OK)
+		err = by_label_parse_option(options->rotation, order->period_s, &refuses_rotation,
+		                            complaint);
+	if (refuses_rotation)
+		order->period_s = KEY_PERIOD_REFUSED;
+
 	if (err == ERR_OK && order->period_s && order->kind.type != CKK_AES)
-		return complain(complaint, ERR_CONFIG,
-		                "--rotate-after is for master keys, which are AES keys; a key of "
-		                "the type %s has no versions",
-		                order->kind.name);
+		return complain(
+			complaint, ERR_CONFIG,
+			"%s is for master keys, which are AES keys; a key of the type %s has "
+			"no versions",
+			refuses_rotation ? "--rotation" : "--rotate-after", order->kind.name);
 	return err;
 }
 
@@ -481,7 +538,7 @@ static enum err read_options(struct key_create_task *creation, struct complaint 
 	if (key_kind_parse_mechanisms(&creation->order.kind, options->mechanisms, &creation->asked,
 	                              complaint) != ERR_OK)
 		return ERR_CONFIG;
-	if (read_period(options->rotate_after, &creation->order, complaint) != ERR_OK)
+	if (read_period(options, &creation->order, complaint) != ERR_OK)
 		return ERR_CONFIG;
 	creation->order.mechanisms = creation->asked;
 	creation->order.is_extractable = options->extractable;

@@ -29,6 +29,9 @@ struct key_create_task {
 	struct key_versions first;
 
 	bool are_members_checked, has_switched_on;
+
+	/* True once the rotation has passed the checks of tools/cli/key/period/by_label.h. */
+	bool is_permitted;
 };
 
 /* Gives the task's order the size, mechanisms and naming of `versions`, and reads their

@@ -313,6 +313,9 @@ static struct key_schedule find_schedule(const struct found_key *key)
 
 static void add_period_cells(struct table *table, const struct found_key *key)
 {
+	if (key_object_refuses_rotation(&key->parts[0].object))
+		table_add_rare(table, "ROTATION", "refused");
+
 	struct key_schedule schedule = find_schedule(key);
 	if (!schedule.period_s)
 		return;
@@ -468,6 +471,7 @@ json_t *key_describe_json(const struct catalog *catalog, const struct found_key 
 
 	struct key_schedule schedule = find_schedule(key);
 	period_put_json(object, &schedule);
+	json_put_bool(object, "rotation_refused", key_object_refuses_rotation(owner));
 	return object;
 }
 

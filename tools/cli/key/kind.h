@@ -73,7 +73,7 @@ struct key_order {
 	/* True if the stored key may be wrapped. `marks_renaming` would prevent that. */
 	bool is_extractable;
 
-	/* The period of a master key, or 0 for none. */
+	/* The period of a master key, 0 for none, or KEY_PERIOD_REFUSED. */
 	uint64_t period_s;
 };
 

@@ -28,6 +28,8 @@ enum err master_name_explain_missing(const struct key_session *session, const ch
 	if (err == ERR_OK)
 		err = master_name_search(session, name, VERSIONS_OF_ANY_TYPE, &all, complaint);
 	size_t rivals = version_count_rivals(&masters, true);
+	bool is_reverted = err == ERR_OK &&
+	                   version_find_labelled(&masters) != version_find_current(&masters);
 	free(masters.list);
 	free(all.list);
 	if (err != ERR_OK)
@@ -39,6 +41,13 @@ enum err master_name_explain_missing(const struct key_session *session, const ch
 		                "`craton key create` makes one, or retire all but one by their ids "
 		                "(`craton key list`)",
 		                rivals, name);
+	if (is_reverted)
+		return complain(
+			complaint, ERR_NOT_FOUND,
+			"no version of \"%s\" wraps: the label leads to an imported key or "
+			"another program's, and generated versions exist. Leave this key to its "
+			"program, and make another with `craton key create LABEL`",
+			name);
 	if (masters.count)
 		return complain(complaint, ERR_NOT_FOUND,
 		                "no version of \"%s\" encrypts: it is retired or unfinished; "

@@ -1,4 +1,5 @@
 #include "tools/cli/key/object.h"
+#include "common/cryptoki/key_period.h"
 #include "common/base/clock.h"
 #include "tools/keys/version_store.h"
 #include "common/cryptoki/attribute_match.h"
@@ -210,4 +211,9 @@ bool key_object_has_ended(const struct key_object *object)
 		return false;
 	CK_DATE today = version_format_today();
 	return memcmp(end.data, &today, sizeof today) <= 0;
+}
+
+bool key_object_refuses_rotation(const struct key_object *object)
+{
+	return key_refuses_rotation(&object->attributes) && !key_object_is_renamed(object);
 }

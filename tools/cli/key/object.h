@@ -135,3 +135,6 @@ bool key_object_is_pending(const struct key_object *object);
  * date.
  */
 bool key_object_has_ended(const struct key_object *object);
+
+/* Returns true if `object` has its key's plain label, and is marked as never to be rotated. */
+bool key_object_refuses_rotation(const struct key_object *object);

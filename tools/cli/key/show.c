@@ -217,6 +217,8 @@ static void print_key(const struct catalog *catalog, const struct found_key *key
 	struct key_schedule schedule = key_schedule_get(&owner->attributes);
 	if (schedule.period_s)
 		printf("%-12s%s\n", "rotation:", period_describe(&schedule).text);
+	if (key_object_refuses_rotation(owner))
+		printf("%-12srefused\n", "rotation:");
 
 	print_history(key);
 	for (size_t i = 0; i < key->count; i++)

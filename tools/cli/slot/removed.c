@@ -1,5 +1,6 @@
 /* The list of removed slots, and craton slot undelete. */
 #include "common/base/array.h"
+#include "common/cryptoki/attributes.h"
 #include "tools/cli/print.h"
 #include "tools/cli/slot/slots.h"
 #include "common/status/render.h"
@@ -150,17 +151,44 @@ static enum err refuse_used_id(const Craton__Destroyed *slot, const Craton__Slot
 	                slot->slot, slot->number);
 }
 
+/* `cratond domain replace` leaves the PINs of a removed slot pending. */
+static void print_pins(uint32_t id, const Craton__SlotInfo *info)
+{
+	if (!info) {
+		printf("Its PINs could not be checked; `craton slot list` shows them.\n");
+		return;
+	}
+
+	bool is_so_pending = info->token_flags & CKF_SO_PIN_TO_BE_CHANGED;
+	bool is_user_pending = info->token_flags & CKF_USER_PIN_TO_BE_CHANGED;
+	if (is_so_pending)
+		printf("Its SO PIN is pending, because the domain keys were replaced. As root on a "
+		       "node with a token, run `craton slot reset-so-pin %" PRIu32 "`.\n",
+		       id);
+
+	if (is_user_pending)
+		printf("Its user PIN is pending, so no application can log in. Set it with `craton "
+		       "slot pin %" PRIu32 " --reset`, which needs the SO PIN.\n",
+		       id);
+	else if (!(info->token_flags & CKF_USER_PIN_INITIALIZED))
+		printf("It has no user PIN. Set one with `craton slot pin %" PRIu32 " --reset`.\n",
+		       id);
+	else
+		printf("It has its %s. Applications must log in again.\n",
+		       is_so_pending ? "user PIN" : "PINs");
+}
+
 static void print_result(const Craton__Destroyed *slot, struct admin *admin)
 {
 	Craton__Reply *reply = NULL;
 	char who[4096];
-	printf("Slot %" PRIu32 " is back with %" PRIu64
-	       " object%s and its PINs. Applications must log in again.\n",
-	       slot->slot, slot->objects, slot->objects == 1 ? "" : "s");
+	printf("Slot %" PRIu32 " is back with %" PRIu64 " object%s.\n", slot->slot, slot->objects,
+	       slot->objects == 1 ? "" : "s");
 	slot_put_result(admin, slot->slot);
 	const Craton__SlotInfo *info = slots_fetch(admin, &reply, NULL) == ERR_OK
 	                                       ? slot_with_id(reply->slot_list, slot->slot)
 	                                       : NULL;
+	print_pins(slot->slot, info);
 	if (info) {
 		who_print(info, who, sizeof who);
 		printf("Label: %s\nAccess: %s\n", info->label, who);

@@ -112,7 +112,7 @@ void export_report_exposure(enum node_exposure exposure, FILE *out)
 	json_put_bool(json_result(), "in_node_memory", exposure == NODE_EXPOSURE_CERTAIN);
 }
 
-void export_report_key(const struct exported_key *key, enum record_state record, FILE *out)
+void export_put_key(const struct exported_key *key, enum record_state record)
 {
 	struct bytes id = key_object_bytes(key->object, CKA_ID);
 	json_t *result = json_result();
@@ -122,7 +122,10 @@ void export_report_key(const struct exported_key *key, enum record_state record,
 	json_put(result, "id", json_from_bytes(id.data, id.size));
 	json_put_text(result, "type", key_describe_type(key->found).text);
 	json_put_text(result, "audit_record", export_record_name_state(record));
+}
 
+void export_advise_destruction(const struct exported_key *key, FILE *out)
+{
 	fprintf(out,
 	        "The key is still in slot %lu. When the copy is in use, `craton key destroy` "
 	        "removes it there.\n",
@@ -141,9 +144,10 @@ COMMAND(key_export_run)(const struct options *options, struct complaint *complai
 		return complain(complaint, ERR_USAGE,
 		                "--to-init-arguments, --to-token, --to-pin-file and --to-config "
 		                "need --to-module");
-	if (options->to_module && (options->output || options->oaep_hash || options->oaep_on_host))
+	if (options->to_module &&
+	    (options->output || options->format || options->oaep_hash || options->oaep_on_host))
 		return complain(complaint, ERR_USAGE,
-		                "--output, --oaep-hash and --oaep-on-host need --for");
+		                "--output, --format, --oaep-hash and --oaep-on-host need --for");
 
 	if (options->to_module)
 		return key_lookup_run(options, CATALOG_MODULE, URI_KEEPS_KEY, export_copy_to_token,

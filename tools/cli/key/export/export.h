@@ -26,9 +26,11 @@ enum err export_find_key(const struct options *options, struct catalog *catalog,
                          struct key_search *search, struct found_keys *keys,
                          struct exported_key *out, struct complaint *complaint);
 
-/* Adds the key and its `record` to the JSON result, and tells on `out` that the slot still has it.
- */
-void export_report_key(const struct exported_key *key, enum record_state record, FILE *out);
+/* Adds the key and its `record` to the JSON result. */
+void export_put_key(const struct exported_key *key, enum record_state record);
+
+/* Tells on `out` how to remove the key from the slot. Call it only after a complete export. */
+void export_advise_destruction(const struct exported_key *key, FILE *out);
 
 /* Tells on `out` and in the JSON result whether a node has had the value of the key. */
 void export_report_exposure(enum node_exposure exposure, FILE *out);

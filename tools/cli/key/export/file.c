@@ -4,7 +4,7 @@
 #include "common/base/terminal/output.h"
 #include "common/base/text/json_result.h"
 #include "tools/cli/key/export/export.h"
-#include "tools/cli/key/export/rsa_aes.h"
+#include "tools/cli/key/export/rsa_wrap.h"
 #include <errno.h>
 #include <libgen.h>
 #include <openssl/evp.h>
@@ -26,6 +26,11 @@ static const struct oaep_hash *find_hash(const char *name)
 		if (strcasecmp(name, oaep_hashes[i].name) == 0)
 			return &oaep_hashes[i];
 	return NULL;
+}
+
+static bool is_plain_oaep(const struct options *options)
+{
+	return options->format && strcasecmp(options->format, "rsa-oaep") == 0;
 }
 
 static bool has_file(const struct options *options)
@@ -64,6 +69,10 @@ static enum err check_file(const char *path, bool may_replace, struct complaint 
 
 enum err export_check_file_options(const struct options *options, struct complaint *complaint)
 {
+	if (options->format && !is_plain_oaep(options) &&
+	    strcasecmp(options->format, "rsa-aes") != 0)
+		return complain(complaint, ERR_USAGE, "--format %s: give rsa-aes or rsa-oaep",
+		                options->format);
 	if (!find_hash(options->oaep_hash))
 		return complain(complaint, ERR_USAGE,
 		                "--oaep-hash %s: give sha1, sha256, sha384 or sha512",
@@ -117,7 +126,7 @@ static enum err write_content(const struct options *options, const struct buf *c
 	return ERR_OK;
 }
 
-static void report_file(const struct exported_key *key, const struct rsa_aes_request *request,
+static void report_file(const struct exported_key *key, const struct rsa_wrap_request *request,
                         enum node_exposure exposure, enum record_state record)
 {
 	const char *path = has_file(key->options) ? key->options->output : NULL;
@@ -126,26 +135,34 @@ static void report_file(const struct exported_key *key, const struct rsa_aes_req
 	fprintf(out, "exported the %s key %s to %s\n", key_describe_type(key->found).text,
 	        key_describe_label(key->object).text, path ? path : "stdout");
 	fprintf(out, "  for:    %s\n", request->recipient->description);
-	fprintf(out, "  format: CKM_RSA_AES_KEY_WRAP with AES-256, and %s for OAEP and MGF1\n",
+	fprintf(out, "  format: %s %s for OAEP and MGF1\n",
+	        request->is_plain ? "CKM_RSA_PKCS_OAEP with"
+	                          : "CKM_RSA_AES_KEY_WRAP with AES-256, and",
 	        request->hash->name);
-	if (request->is_on_host)
+	if (request->is_on_host && request->is_plain)
+		fprintf(out,
+		        "Because of --oaep-on-host, the key was exposed to this host's memory, and "
+		        "an AES key that has wrapped it also to a node's.\n");
+	else if (request->is_on_host)
 		fprintf(out, "Because of --oaep-on-host, the key was exposed to this host's "
 		             "memory, and the AES key that opens the file also to a node's.\n");
 	else if (request->is_private_key)
 		fprintf(out, "SoftHSM appends up to 7 zeros to a private key. If the recipient "
 		             "refuses them, add --oaep-on-host.\n");
 	export_report_exposure(exposure, out);
-	export_report_key(key, record, out);
+	export_advise_destruction(key, out);
+	export_put_key(key, record);
 
 	json_t *result = json_result();
 	json_put(result, "output", path ? json_from_text(path) : json_null());
 	json_put_text(result, "recipient", request->recipient->description);
+	json_put_text(result, "format", request->is_plain ? "rsa-oaep" : "rsa-aes");
 	json_put_text(result, "oaep_hash", request->hash->name);
 	json_put_bool(result, "in_host_memory", request->is_on_host);
 }
 
 /* The session's latest call must be the one that has wrapped the key into `content`. */
-static enum err deliver_key(const struct exported_key *key, const struct rsa_aes_request *request,
+static enum err deliver_key(const struct exported_key *key, const struct rsa_wrap_request *request,
                             const struct buf *content, struct complaint *complaint)
 {
 	enum node_exposure exposure = exposure_judge_call(key->session, &key->object->attributes);
@@ -176,16 +193,18 @@ enum err export_write_file(const struct options *options, struct catalog *catalo
 	if (err != ERR_OK)
 		return err;
 
-	const struct rsa_aes_request request = {
+	const struct rsa_wrap_request request = {
 		.session = key.session,
 		.key = key.object->handle,
 		.is_private_key = key_object_class(key.object) == CKO_PRIVATE_KEY,
 		.recipient = &recipient,
 		.hash = find_hash(options->oaep_hash),
 		.is_on_host = options->oaep_on_host,
+		.is_plain = is_plain_oaep(options),
+		.secret_size = attribute_list_ulong(&key.object->attributes, CKA_VALUE_LEN, 0),
 	};
 	struct buf content = { .data = NULL };
-	err = rsa_aes_wrap_key(&request, &content, complaint);
+	err = rsa_wrap_key(&request, &content, complaint);
 	if (err == ERR_OK)
 		err = deliver_key(&key, &request, &content, complaint);
 

@@ -198,7 +198,7 @@ static void report_move(const struct move *move, const struct exported_key *key)
 		printf("The copy could not be proved, because the key permits no test. Try it with "
 		       "its application.\n");
 	report_exposure(move->key, stdout);
-	export_report_key(key, move->record, stdout);
+	export_put_key(key, move->record);
 
 	json_put_text(json_result(), "token", move->target->slot_label);
 	json_put_bool(json_result(), "proved", is_proved);
@@ -220,6 +220,12 @@ static enum err run_move(struct move *move, const struct exported_key *key,
 	report_move(move, key);
 	for (size_t i = 0; err == ERR_OK && i < move->objects.count; i++)
 		err = check_arrival(&move->objects.list[i], complaint);
+
+	if (err == ERR_OK)
+		export_advise_destruction(key, stdout);
+	else
+		printf("The copy is incomplete, so keep the key in slot %lu.\n",
+		       key->session->slot);
 	return err;
 }
 

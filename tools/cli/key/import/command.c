@@ -355,6 +355,8 @@ static const char *find_misuse(const struct options *options)
 	    (options->operand || options->label || options->id || options->certificate))
 		return "--all keeps each object as it is, and takes no key, --label, --id or "
 		       "--certificate";
+	if (options->skip_destroyed && !options->all)
+		return "--skip-destroyed needs --all";
 	if (options->extractable && options->not_extractable)
 		return "give either --extractable or --not-extractable";
 	return NULL;

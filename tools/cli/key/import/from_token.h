@@ -40,7 +40,21 @@ enum err import_whole_token(const struct options *options, struct complaint *com
 enum err import_run_move(struct move *move, const struct options *options,
                          struct complaint *complaint);
 
+/* ---- Objects that were destroyed in the slot (revival.c) */
+
+/* Names the missing objects of the planned `move` that the slot has had and destroyed. They are
+ * skipped if the options or the operator say so. */
+enum err import_check_revivals(struct move *move, const struct options *options,
+                               struct complaint *complaint);
+
 /* ---- The report (move_report.c) */
+
+struct object_name {
+	char text[320];
+};
+
+/* Returns the object's label in quotes, and its id. */
+struct object_name move_report_format_name(const struct move_object *object);
 
 /* Appends a sentence to `notes` for each of the `remarks` that an arrived object has. */
 void move_report_add_remarks(const struct move *move, unsigned remarks, json_t *notes);
@@ -48,7 +62,7 @@ void move_report_add_remarks(const struct move *move, unsigned remarks, json_t *
 /* Returns a new array with the words for the object's remarks. */
 json_t *move_report_list_remarks(const struct move_object *object);
 
-/* Returns the number of selected objects that have not arrived. */
+/* Returns the number of selected objects that have neither arrived nor been skipped. */
 size_t move_report_count_missing(const struct move *move);
 
 /* Prints the outcomes, the remarks and the next steps. `has_stopped` is true after an error. */

@@ -28,6 +28,7 @@ static const struct {
 	[MOVE_CONFLICT] = { "conflict", "in conflict" },
 	[MOVE_UNSUPPORTED] = { "unsupported", "unsupported" },
 	[MOVE_FAILED] = { "failed", "failed" },
+	[MOVE_SKIPPED] = { "skipped", "skipped" },
 };
 
 static const struct remark_text {
@@ -66,6 +67,9 @@ static const struct remark_text {
 	{ REMARK_NOT_PRIVATE, "not-private", "usable without the PIN, as in the token" },
 	{ REMARK_EXTRACTABLE, "extractable",
 	  "still extractable in the slot; --not-extractable closes keys as they arrive" },
+	{ REMARK_WAS_DESTROYED, "was-destroyed",
+	  "an object with this label and id had been destroyed in the slot; if it must stay so, "
+	  "destroy it again, and add --skip-destroyed from now on" },
 };
 
 struct move_report {
@@ -78,11 +82,7 @@ struct move_report {
 	json_t *notes, *commands;
 };
 
-struct object_name {
-	char text[320];
-};
-
-static struct object_name format_name(const struct move_object *object)
+struct object_name move_report_format_name(const struct move_object *object)
 {
 	struct bytes label = attribute_list_bytes(&object->attributes, CKA_LABEL);
 	struct bytes id = attribute_list_bytes(&object->attributes, CKA_ID);
@@ -106,7 +106,8 @@ size_t move_report_count_missing(const struct move *move)
 
 	for (size_t i = 0; i < move->objects.count; i++) {
 		const struct move_object *object = &move->objects.list[i];
-		count += object->outcome != MOVE_UNSELECTED && !move_object_has_arrived(object);
+		count += object->outcome != MOVE_UNSELECTED && object->outcome != MOVE_SKIPPED &&
+		         !move_object_has_arrived(object);
 	}
 	return count;
 }
@@ -133,7 +134,7 @@ static void add_remark(const struct move *move, const struct remark_text *remark
 			continue;
 		if (remark->remark & REMARKS_OF_EXPOSURE) {
 			import_say(notes, "%s %s: %s", move_object_name_class(object),
-			           format_name(object).text, remark->text);
+			           move_report_format_name(object).text, remark->text);
 			continue;
 		}
 
@@ -146,8 +147,8 @@ static void add_remark(const struct move *move, const struct remark_text *remark
 
 	if (count > 1)
 		snprintf(others, sizeof others, ", and %zu more", count - 1);
-	import_say(notes, "%s %s%s: %s%s", move_object_name_class(first), format_name(first).text,
-	           others, remark->text,
+	import_say(notes, "%s %s%s: %s%s", move_object_name_class(first),
+	           move_report_format_name(first).text, others, remark->text,
 	           remark->remark == REMARK_DIFFERS ? portable_name_attribute(first->difference)
 	                                            : "");
 }
@@ -174,10 +175,12 @@ static void add_advice(const struct move_report *report)
 		           "a key that is not extractable, such as a master key, leaves a slot "
 		           "only with `cratond extract` (see migrating.md)");
 	if (counts[MOVE_CONFLICT] && !move->key)
-		import_say(report->notes,
-		           "if an object in conflict has changed since an earlier move, destroy "
-		           "its old copy in the slot and repeat the command; otherwise use "
-		           "another slot, or --force to have both");
+		import_say(
+			report->notes,
+			"if a data object in conflict has changed since an earlier move, destroy "
+			"its old copy in the slot and repeat the command. A key in conflict may be "
+			"another key than the slot's, so use another slot, or --force to have "
+			"both");
 	if (move->is_dry_run)
 		return;
 
@@ -274,7 +277,7 @@ static void print_objects(const struct move *move, enum move_outcome outcome, si
 			continue;
 
 		printf("%-11s  %-11s  %s", name_outcome(move, outcome),
-		       move_object_name_class(object), format_name(object).text);
+		       move_object_name_class(object), move_report_format_name(object).text);
 		if (object->reason)
 			printf(": %s", object->reason);
 		printf("\n");

@@ -59,7 +59,15 @@ static enum err move_token(struct move *move, const struct options *options,
 		return err;
 
 	int lock = move->is_dry_run ? -1 : lock_settings(move->target);
-	err = import_run_move(move, options, complaint);
+	err = move_plan(move, complaint);
+	if (err == ERR_OK)
+		err = import_check_revivals(move, options, complaint);
+
+	if (err == ERR_OK)
+		err = import_run_move(move, options, complaint);
+	else
+		move_report_print(move, true, options->json);
+
 	if (lock >= 0)
 		close(lock);
 	return err;

@@ -286,7 +286,7 @@ static enum err find_among_listed(const char *label, struct module_settings *out
                                   struct complaint *complaint)
 {
 	struct slot_search search = { .label = label };
-	enum err err = slot_search_add_listed(&search, &out->client.config, complaint);
+	enum err err = slot_search_add_clients(&search, &out->client.config, true, complaint);
 	if (err != ERR_OK)
 		return err;
 	if (search.is_ambiguous)
@@ -304,13 +304,30 @@ static enum err find_among_listed(const char *label, struct module_settings *out
 	return find_in_file(search.file, search.id, true, out, complaint);
 }
 
+static bool is_number(const char *text)
+{
+	return strspn(text, "0123456789") == strlen(text);
+}
+
+/* Opens `client`, and returns true if it is an application's that lists further clients. */
+static bool open_listing_client(const char *file, struct admin *client)
+{
+	return open_application(file, client) && client->config.client_count;
+}
+
 enum err module_settings_find(const struct options *options, const char *slot_name,
                               struct module_settings *out, struct complaint *complaint)
 {
 	char path[PATH_MAX];
 	bool needs_serial = options->from_module || options->to_module;
-	enum err err = find_in_file(admin_conf_find(options->conf, path), slot_name, needs_serial,
-	                            out, complaint);
+	const char *file = admin_conf_find(options->conf, path);
+
+	*out = (struct module_settings){ .slot = 0 };
+	if (slot_name && !is_number(slot_name) && open_listing_client(file, &out->client))
+		return find_among_listed(slot_name, out, complaint);
+
+	module_settings_close(out);
+	enum err err = find_in_file(file, slot_name, needs_serial, out, complaint);
 	if (err == ERR_NOT_FOUND && slot_name && out->client.config.client_count)
 		return find_among_listed(slot_name, out, complaint);
 	return err;

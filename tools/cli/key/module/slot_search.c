@@ -1,7 +1,11 @@
 #include "tools/cli/key/module/slot_search.h"
+#include "common/base/file.h"
+#include "common/base/path.h"
 #include "tools/cli/key/module/module_settings.h"
 #include <inttypes.h>
 #include <string.h>
+
+#define SETTINGS_SIZE_MAX (1 << 20)
 
 static bool matches_slot(const struct slot_search *search, const Craton__SlotInfo *slot)
 {
@@ -39,6 +43,13 @@ static void add_slot(struct slot_search *search, const char *file, const Craton_
 	snprintf(search->file, sizeof search->file, "%s", file);
 }
 
+static void add_slots(struct slot_search *search, const struct admin *client,
+                      const Craton__SlotListReply *slots)
+{
+	for (size_t i = 0; i < slots->n_list; i++)
+		add_slot(search, client->config.file, slots->list[i]);
+}
+
 enum err slot_search_add_file(struct slot_search *search, const char *file,
                               struct complaint *complaint)
 {
@@ -47,24 +58,117 @@ enum err slot_search_add_file(struct slot_search *search, const char *file,
 	enum err err = module_settings_open_client(file, &client, complaint);
 	if (err == ERR_OK)
 		err = admin_read_retrying(&client, REQUEST_FOR(slot_list, NULL), &reply, complaint);
-
-	for (size_t i = 0; err == ERR_OK && i < reply->slot_list->n_list; i++)
-		add_slot(search, client.config.file, reply->slot_list->list[i]);
+	if (err == ERR_OK)
+		add_slots(search, &client, reply->slot_list);
 
 	reply_free(reply);
 	admin_close(&client);
 	return err;
 }
 
-enum err slot_search_add_listed(struct slot_search *search, const struct client_config *config,
-                                struct complaint *complaint)
+/* ---- Several clients */
+
+/* `craton client add` writes the slot's id, and its label as a comment. */
+static bool names_label(const struct client_config *config, const char *label)
 {
-	for (size_t i = 0; i < config->client_count; i++) {
-		enum err err = slot_search_add_file(search, config->clients[i].file, complaint);
-		if (err != ERR_OK)
-			return complain(complaint, err,
-			                "the slots of [client %s] cannot be read: %s",
-			                config->clients[i].name, complaint->text);
+	if (config->slot_label)
+		return strcmp(config->slot_label, label) == 0;
+
+	struct path comment = path_format("\n# %s", label);
+	size_t size = strlen(comment.text);
+	struct buf text;
+	buf_init(&text, SETTINGS_SIZE_MAX);
+
+	bool is_named = false;
+	if (config->file && file_read(config->file, &text) == ERR_OK)
+		for (size_t at = 0; !is_named && at + size < text.size; at++)
+			is_named = memcmp(text.data + at, comment.text, size) == 0 &&
+			           (text.data[at + size] == '\n' || text.data[at + size] == '\r');
+
+	buf_finish(&text);
+	return is_named;
+}
+
+static const char *get_wanted_label(const struct slot_search *search)
+{
+	if (!search->uri)
+		return search->label;
+
+	const struct uri_value *token = &search->uri->values[URI_TOKEN];
+	return token->is_set && !search->uri->values[URI_SERIAL].is_set ? token->data : NULL;
+}
+
+/* Asks each member of the client once. A hasty search does not wait for a leader. */
+static void ask_client(struct slot_search *search, const char *file, bool is_hasty)
+{
+	struct admin client;
+	struct complaint why = { "" };
+	Craton__Reply *reply = NULL;
+
+	enum err err = module_settings_open_client(file, &client, &why);
+	client.is_hasty = is_hasty;
+	if (err == ERR_OK)
+		err = admin_read(&client, REQUEST_FOR(slot_list, NULL), &reply, &why);
+
+	if (err == ERR_OK) {
+		add_slots(search, &client, reply->slot_list);
+	} else {
+		const char *label = get_wanted_label(search);
+		search->may_miss_slot |= label && names_label(&client.config, label);
+		if (!retry_is_transient(search->unasked_err))
+			search->unasked_err = complain(&search->unasked, err,
+			                               "the slots of %s cannot be read: %s", file,
+			                               why.text);
 	}
-	return ERR_OK;
+
+	reply_free(reply);
+	admin_close(&client);
+}
+
+struct client_search {
+	/* The search before the first round, and the result of the last round. */
+	struct slot_search before, *result;
+
+	const struct client_config *config;
+	bool prefers_first;
+};
+
+static void ask_clients(const struct client_search *task, bool is_hasty)
+{
+	struct slot_search *search = task->result;
+	*search = task->before;
+
+	ask_client(search, task->config->file, is_hasty);
+	if (task->prefers_first && *search->id)
+		return;
+
+	for (size_t i = 0; i < task->config->client_count; i++)
+		ask_client(search, task->config->clients[i].file, is_hasty);
+}
+
+/* A member that is out of date may lack the slot, so a miss is repeated without haste. */
+static struct retry_result attempt_search(void *data, size_t unused, struct complaint *complaint)
+{
+	const struct client_search *task = data;
+	const struct slot_search *search = task->result;
+	(void)unused;
+
+	ask_clients(task, true);
+	if (!*search->id)
+		ask_clients(task, false);
+	if (search->unasked_err == ERR_OK || (*search->id && !search->may_miss_slot))
+		return (struct retry_result){ ERR_OK, true };
+
+	complain(complaint, search->unasked_err, "%s", search->unasked.text);
+	return (struct retry_result){ search->unasked_err,
+		                      !retry_is_transient(search->unasked_err) };
+}
+
+enum err slot_search_add_clients(struct slot_search *search, const struct client_config *config,
+                                 bool prefers_first, struct complaint *complaint)
+{
+	struct client_search task = { *search, search, config, prefers_first };
+	struct retry retry = { .count = 1, .deadline = deadline_in(config->command_ms) };
+
+	return retry_run(&retry, attempt_search, &task, complaint);
 }

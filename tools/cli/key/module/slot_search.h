@@ -21,13 +21,27 @@ struct slot_search {
 
 	/* The labels of all slots but the excluded one, as a list for a message. */
 	char labels[256];
+
+	/* The failure of the last client that could not be asked, or ERR_OK, and its message. */
+	enum err unasked_err;
+	struct complaint unasked;
+
+	/* True if the settings of a client that could not be asked name the wanted label. */
+	bool may_miss_slot;
 };
 
 /* Searches the slots that the settings in `file` see. NULL means the application's settings. */
 enum err slot_search_add_file(struct slot_search *search, const char *file,
                               struct complaint *complaint);
 
-/* Searches the slots of the further clients that `config` lists. A client whose cluster does not
- * answer is an error, because it may have a slot with the same label. */
-enum err slot_search_add_listed(struct slot_search *search, const struct client_config *config,
-                                struct complaint *complaint);
+/*
+ * Searches the slots of the client `config` and of the further clients that it lists. With
+ * `prefers_first`, a slot of the first client ends the search.
+ *
+ * A cluster that is down must not stop the slots of another. So the search succeeds
+ * if it has found a slot, although some client could not be asked. It fails if that client's
+ * settings name the same label, because the PIN would go to the wrong slot. While it has found
+ * nothing, it waits for the missing clusters as long as `[timeouts] command` allows.
+ */
+enum err slot_search_add_clients(struct slot_search *search, const struct client_config *config,
+                                 bool prefers_first, struct complaint *complaint);

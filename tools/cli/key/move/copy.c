@@ -458,12 +458,38 @@ static enum err store_object(struct object_copy *copy)
 	return err;
 }
 
+/* Returns true if the target refuses even a session certificate with only the attributes that
+ * PKCS#11 requires. CloudHSM keeps certificates only as token objects. */
+static bool lacks_session_certificates(struct object_copy *copy)
+{
+	const struct key_session *target = copy->thread->session;
+	const struct attribute_list *original = &copy->object->attributes;
+	struct bytes subject = attribute_list_bytes(original, CKA_SUBJECT);
+	struct bytes value = attribute_list_bytes(original, CKA_VALUE);
+	CK_ATTRIBUTE template[] = {
+		KEY_ATTRIBUTE_NUMBER(CKA_CLASS, CKO_CERTIFICATE),
+		KEY_ATTRIBUTE_NUMBER(CKA_CERTIFICATE_TYPE, CKC_X_509),
+		KEY_ATTRIBUTE_BOOL(CKA_TOKEN, false),
+		{ CKA_SUBJECT, (void *)subject.data, subject.size },
+		{ CKA_VALUE, (void *)value.data, value.size },
+	};
+
+	CK_OBJECT_HANDLE handle = 0;
+	CK_RV rv = target->p11->C_CreateObject(target->handle, KEY_TEMPLATE(template), &handle);
+	if (rv == CKR_OK)
+		target->p11->C_DestroyObject(target->handle, handle);
+	return rv != CKR_OK && !other_token_is_failure(rv);
+}
+
 /* SoftHSM keeps a broken object after it has refused a template, so a trial comes first. */
 static enum err try_object(struct object_copy *copy)
 {
 	if (portable_is_wrapped(&copy->object->attributes))
 		return try_key(copy);
 	if (copy->move->target->craton && !copy->move->is_dry_run)
+		return ERR_OK;
+	if (!copy->move->target->craton && move_object_get_class(copy->object) == CKO_CERTIFICATE &&
+	    lacks_session_certificates(copy))
 		return ERR_OK;
 
 	enum err err = create_copy(copy, COPY_TRIAL);

@@ -45,6 +45,11 @@ enum move_outcome {
 	MOVE_UNSUPPORTED,
 
 	MOVE_FAILED,
+
+	/* The operator has left the object out, because one of its name was destroyed in the
+	   target. */
+	MOVE_SKIPPED,
+
 	MOVE_OUTCOME_COUNT,
 };
 
@@ -65,6 +70,7 @@ enum move_remark {
 	REMARK_NODE_MEMORY = 1 << 12,
 	REMARK_MAYBE_NODE_MEMORY = 1 << 13,
 	REMARK_SOFTWARE_TOKEN = 1 << 14,
+	REMARK_WAS_DESTROYED = 1 << 15,
 };
 
 /* The remarks that say where a key's value has been. They hold even if the key has not arrived. */

@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "tools/cli/key/create.h"
 #include "tools/cli/key/master_name.h"
+#include "tools/cli/key/period/by_label.h"
 #include "tools/cli/key/period/period.h"
 #include "tools/cli/key/require.h"
 #include <inttypes.h>
@@ -133,6 +134,13 @@ static enum err perform_step(struct due_command *command, const struct key_versi
 			         command->unready_members.text);
 			return ERR_OK;
 		}
+	}
+
+	if (step.action == VERSION_MAKE && !command->task.own) {
+		enum err err = by_label_confirm_rotation(command->task.options, key->name, versions,
+		                                         &key->reason);
+		if (err != ERR_OK)
+			return err;
 	}
 
 	key->has_switched |= step.action == VERSION_SWITCH_ON || step.action == VERSION_SWITCH_OFF;
@@ -480,9 +488,13 @@ static enum err process_keys(struct due_command *command, const char *name,
 	json_t *entries = json_result_list("keys");
 	enum err err = name ? process_key(command, name, NULL, complaint)
 	                    : process_slot(command, complaint);
-	if (command->rotated_count)
+	if (command->rotated_count) {
 		printf("Back up the cluster next, and then move files to the new version with "
 		       "`craton key rewrap`.\n");
+		by_label_print_risk(stdout);
+		printf("`craton key revert LABEL --version N` gives an earlier version the label "
+		       "back.\n");
+	}
 	fflush(stdout);
 
 	if (err == ERR_OK && command->failed_count)

@@ -30,11 +30,23 @@ enum err period_parse(const char *text, uint64_t *period_s, struct complaint *co
 
 /* ---- the attributes */
 
-enum err period_explain_old_cluster(struct complaint *complaint)
+/* Release 0.5.0 knows the attribute, but not the value KEY_PERIOD_REFUSED. */
+bool period_is_too_new(uint64_t period_s, CK_RV rv)
 {
+	if (period_s == KEY_PERIOD_REFUSED && rv == CKR_ATTRIBUTE_VALUE_INVALID)
+		return true;
+	return period_s && rv == CKR_ATTRIBUTE_TYPE_INVALID;
+}
+
+enum err period_explain_old_cluster(uint64_t period_s, struct complaint *complaint)
+{
+	const char *what = "store a key's period";
+	if (period_s == KEY_PERIOD_REFUSED)
+		what = "mark a key as never to be rotated";
 	return complain(complaint, ERR_REFUSED,
-	                "the cluster cannot store a key's period yet, so nothing was changed; "
-	                "upgrade all nodes, and run `craton cluster upgrade`");
+	                "the cluster cannot %s yet, so nothing was changed; upgrade all nodes, and "
+	                "run `craton cluster upgrade`",
+	                what);
 }
 
 CK_RV period_read_schedule(const struct key_session *session, CK_OBJECT_HANDLE version,
@@ -50,8 +62,7 @@ CK_RV period_read_schedule(const struct key_session *session, CK_OBJECT_HANDLE v
 }
 
 /* An equal period is not written again, because any change makes the latest backup outdated. */
-static CK_RV write_period(const struct key_session *session, CK_OBJECT_HANDLE version,
-                          uint64_t period_s)
+CK_RV period_write(const struct key_session *session, CK_OBJECT_HANDLE version, uint64_t period_s)
 {
 	uint8_t stored[KEY_PERIOD_SIZE] = { 0 };
 	uint8_t wanted[KEY_PERIOD_SIZE];
@@ -70,6 +81,12 @@ static enum err write_current(const struct key_session *session, const char *nam
                               const struct key_version *current, uint64_t period_s,
                               struct complaint *complaint)
 {
+	if (current->is_fixed && period_s == KEY_PERIOD_REFUSED)
+		return complain(
+			complaint, ERR_REFUSED,
+			"\"%s\" is not modifiable (CKA_MODIFIABLE is false), so it cannot be "
+			"marked as never to be rotated",
+			name);
 	if (current->is_fixed && period_s)
 		return complain(
 			complaint, ERR_REFUSED,
@@ -77,9 +94,9 @@ static enum err write_current(const struct key_session *session, const char *nam
 			"a period; `craton key rotate %s` makes a version that can",
 			name, shell_word_quote(name).text);
 
-	CK_RV rv = write_period(session, current->handle, period_s);
-	if (rv == CKR_ATTRIBUTE_TYPE_INVALID)
-		return period_explain_old_cluster(complaint);
+	CK_RV rv = period_write(session, current->handle, period_s);
+	if (period_is_too_new(period_s, rv))
+		return period_explain_old_cluster(period_s, complaint);
 	return key_explain(rv, complaint, "the period of \"%s\" cannot be set", name);
 }
 
@@ -115,7 +132,7 @@ enum err period_store(const struct key_session *session, const char *name, uint6
 			return err;
 		}
 
-		const struct key_version *current = version_find_current(&versions);
+		const struct key_version *current = version_find_labelled(&versions);
 		if (!current) {
 			err = master_name_explain_missing(session, name, complaint);
 		} else if (current->handle != written) {

@@ -8,8 +8,15 @@
 /* Parses the value of --rotate-after. "never" gives 0. Returns ERR_CONFIG for a wrong text. */
 enum err period_parse(const char *text, uint64_t *period_s, struct complaint *complaint);
 
-/* Explains the CKR_ATTRIBUTE_TYPE_INVALID with which older nodes refuse a period. */
-enum err period_explain_old_cluster(struct complaint *complaint);
+/* Returns true if `rv` is the code with which older nodes refuse the value `period_s`, which may be
+ * KEY_PERIOD_REFUSED. */
+bool period_is_too_new(uint64_t period_s, CK_RV rv);
+
+/* Explains that refusal. */
+enum err period_explain_old_cluster(uint64_t period_s, struct complaint *complaint);
+
+/* Stores `period_s` in one version, unless it has that value already. */
+CK_RV period_write(const struct key_session *session, CK_OBJECT_HANDLE version, uint64_t period_s);
 
 /* Reads a node's judgement of a version. All fields are 0 unless the version wraps and has a
  * period, and after an error. */
@@ -17,7 +24,7 @@ CK_RV period_read_schedule(const struct key_session *session, CK_OBJECT_HANDLE v
                            struct key_schedule *out);
 
 /* Gives the master key `name` this period, also while another command rotates it. A key that has
- * the period already stays unchanged. */
+ * the period already stays unchanged. `period_s` may be KEY_PERIOD_REFUSED. */
 enum err period_store(const struct key_session *session, const char *name, uint64_t period_s,
                       struct complaint *complaint);
 

@@ -1,4 +1,4 @@
-#include "tools/cli/key/export/rsa_aes.h"
+#include "tools/cli/key/export/rsa_wrap.h"
 #include "common/base/crypto/rsa_encrypt.h"
 #include "common/cryptoki/openssl_key.h"
 #include "common/base/id.h"
@@ -11,7 +11,7 @@
 #define WRAPPINGS_MAX 6
 
 struct rsa_aes_wrap {
-	const struct rsa_aes_request *request;
+	const struct rsa_wrap_request *request;
 	CK_OBJECT_HANDLE aes_key;
 
 	/* The AES key's value if this process has created it, and otherwise NULL. */
@@ -21,18 +21,13 @@ struct rsa_aes_wrap {
 	struct buf wrapped_aes, wrapped_key;
 };
 
-/* ---- The AES key */
+/* ---- RSA-OAEP */
 
-static enum err make_aes_in_slot(struct rsa_aes_wrap *wrap, struct complaint *complaint)
+static enum err encrypt_in_slot(const struct rsa_wrap_request *request, CK_OBJECT_HANDLE key,
+                                struct buf *out, struct complaint *complaint)
 {
-	const struct rsa_aes_request *request = wrap->request;
-	CK_RV rv = wrapping_generate_aes(request->session, &wrap->aes_key);
-	if (rv != CKR_OK)
-		return key_explain(rv, complaint,
-		                   "the slot cannot generate an AES key for the export");
-
-	rv = recipient_wrap_key(request->recipient, request->session, request->hash, wrap->aes_key,
-	                        &wrap->wrapped_aes);
+	CK_RV rv = recipient_wrap_key(request->recipient, request->session, request->hash, key,
+	                              out);
 	if (rv == CKR_OK || other_token_is_failure(rv))
 		return key_explain(rv, complaint, "the slot cannot wrap with RSA-OAEP");
 
@@ -44,14 +39,14 @@ static enum err make_aes_in_slot(struct rsa_aes_wrap *wrap, struct complaint *co
 		request->hash->name, 8 * request->recipient->modulus_size, rv);
 }
 
-static bool encrypt_aes_value(struct rsa_aes_wrap *wrap)
+static enum err encrypt_on_host(const struct rsa_wrap_request *request, struct bytes value,
+                                struct buf *result, struct complaint *complaint)
 {
-	const struct key_recipient *recipient = wrap->request->recipient;
-	struct bytes value = { wrap->aes_value->data, wrap->aes_value->size };
+	const struct key_recipient *recipient = request->recipient;
 	struct attribute_list key = { 0 };
 
-	buf_init(&wrap->wrapped_aes, recipient->modulus_size);
-	uint8_t *out = buf_extend(&wrap->wrapped_aes, recipient->modulus_size);
+	buf_init(result, recipient->modulus_size);
+	uint8_t *out = buf_extend(result, recipient->modulus_size);
 	bool is_done = out && attribute_list_set_ulong(&key, CKA_CLASS, CKO_PUBLIC_KEY) == ERR_OK &&
 	               attribute_list_set_ulong(&key, CKA_KEY_TYPE, CKK_RSA) == ERR_OK &&
 	               attribute_list_set(&key, CKA_MODULUS, recipient->modulus,
@@ -60,12 +55,28 @@ static bool encrypt_aes_value(struct rsa_aes_wrap *wrap)
 	                                  recipient->exponent_size) == ERR_OK;
 
 	EVP_PKEY *public_key = is_done ? openssl_key_from_parts(&key) : NULL;
-	is_done = rsa_encrypt_text(public_key, wrap->request->hash->name, value, out,
-	                           &wrap->wrapped_aes.size);
+	is_done = rsa_encrypt_text(public_key, request->hash->name, value, out, &result->size);
 
 	EVP_PKEY_free(public_key);
 	attribute_list_finish(&key);
-	return is_done;
+	if (is_done)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED,
+	                "this host's OpenSSL refuses RSA-OAEP with %s for this key; choose another "
+	                "--oaep-hash",
+	                request->hash->name);
+}
+
+/* ---- The AES key */
+
+static enum err make_aes_in_slot(struct rsa_aes_wrap *wrap, struct complaint *complaint)
+{
+	CK_RV rv = wrapping_generate_aes(wrap->request->session, &wrap->aes_key);
+	if (rv != CKR_OK)
+		return key_explain(rv, complaint,
+		                   "the slot cannot generate an AES key for the export");
+
+	return encrypt_in_slot(wrap->request, wrap->aes_key, &wrap->wrapped_aes, complaint);
 }
 
 static enum err make_aes_on_host(struct rsa_aes_wrap *wrap, struct complaint *complaint)
@@ -75,11 +86,10 @@ static enum err make_aes_on_host(struct rsa_aes_wrap *wrap, struct complaint *co
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 
 	random_bytes(wrap->aes_value->data, WRAPPING_KEY_SIZE);
-	if (!encrypt_aes_value(wrap))
-		return complain(complaint, ERR_REFUSED,
-		                "this host's OpenSSL refuses RSA-OAEP with %s for this key; choose "
-		                "another --oaep-hash",
-		                wrap->request->hash->name);
+	struct bytes value = { wrap->aes_value->data, wrap->aes_value->size };
+	enum err err = encrypt_on_host(wrap->request, value, &wrap->wrapped_aes, complaint);
+	if (err != ERR_OK)
+		return err;
 
 	CK_RV rv = wrapping_import_aes(wrap->request->session, wrap->aes_value->data,
 	                               &wrap->aes_key);
@@ -161,7 +171,7 @@ static CK_RV check_sample(const struct secret *aes_value, const struct buf *samp
 
 static enum err wrap_under_aes(struct rsa_aes_wrap *wrap, struct complaint *complaint)
 {
-	const struct rsa_aes_request *request = wrap->request;
+	const struct rsa_wrap_request *request = wrap->request;
 	CK_MECHANISM mechanism = { 0, NULL, 0 };
 	CK_RV rv = wrapping_find_mechanism(request->session, wrap->aes_key, WRAP_RFC5649,
 	                                   &mechanism.mechanism, &wrap->wrapped_key);
@@ -182,12 +192,72 @@ static enum err wrap_under_aes(struct rsa_aes_wrap *wrap, struct complaint *comp
 	return key_explain(rv, complaint, "the key cannot be wrapped");
 }
 
-/* The key is wrapped last, so that the audit trail has no export that another step prevented. */
-enum err rsa_aes_wrap_key(const struct rsa_aes_request *request, struct buf *out,
-                          struct complaint *complaint)
+/* ---- The two forms */
+
+static enum err join_halves(const struct rsa_aes_wrap *wrap, struct buf *out,
+                            struct complaint *complaint)
 {
-	struct rsa_aes_wrap wrap = { .request = request };
+	buf_init(out, wrap->wrapped_aes.size + wrap->wrapped_key.size);
+	buf_add(out, wrap->wrapped_aes.data, wrap->wrapped_aes.size);
+	buf_add(out, wrap->wrapped_key.data, wrap->wrapped_key.size);
+	return out->failed ? complain(complaint, ERR_NO_MEMORY, "out of memory") : ERR_OK;
+}
+
+/* Opens the wrapped key with this host's AES key, and encrypts its value with RSA-OAEP. */
+static enum err reencrypt_on_host(const struct rsa_aes_wrap *wrap, struct buf *out,
+                                  struct complaint *complaint)
+{
+	const struct buf *wrapped = &wrap->wrapped_key;
+	struct secret *value = secret_create(NULL, wrapped->size);
+	if (!value)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	size_t size = run_cipher(wrap->aes_value, false,
+	                         (struct bytes){ wrapped->data, wrapped->size }, value->data);
+	size_t expected = wrap->request->secret_size;
+
 	enum err err;
+	if (size && (size == expected || !expected))
+		err = encrypt_on_host(wrap->request, (struct bytes){ value->data, size }, out,
+		                      complaint);
+	else
+		err = key_explain(CKR_WRAPPED_KEY_INVALID, complaint, "the key cannot be wrapped");
+
+	secret_destroy(value);
+	return err;
+}
+
+/* RFC 8017, section 7.1.1, limits the length. */
+static enum err check_plain_form(const struct rsa_wrap_request *request,
+                                 struct complaint *complaint)
+{
+	if (request->is_private_key)
+		return complain(complaint, ERR_REFUSED,
+		                "--format rsa-oaep is for AES and HMAC keys; export a private key "
+		                "without it");
+
+	size_t hash_size = (size_t)EVP_MD_get_size(EVP_get_digestbyname(request->hash->name));
+	size_t size_max = request->recipient->modulus_size - (2 * hash_size) - 2;
+	if (request->secret_size > size_max)
+		return complain(
+			complaint, ERR_REFUSED,
+			"the key has %zu bytes, and RSA-OAEP with %s takes at most %zu for this "
+			"recipient; use a longer RSA key, or leave out --format rsa-oaep",
+			request->secret_size, request->hash->name, size_max);
+	return ERR_OK;
+}
+
+/* The key is wrapped last, so that the audit trail has no export that another step prevented. */
+enum err rsa_wrap_key(const struct rsa_wrap_request *request, struct buf *out,
+                      struct complaint *complaint)
+{
+	enum err err = request->is_plain ? check_plain_form(request, complaint) : ERR_OK;
+	if (err != ERR_OK)
+		return err;
+	if (request->is_plain && !request->is_on_host)
+		return encrypt_in_slot(request, request->key, out, complaint);
+
+	struct rsa_aes_wrap wrap = { .request = request };
 	if (request->is_on_host)
 		err = make_aes_on_host(&wrap, complaint);
 	else
@@ -195,13 +265,10 @@ enum err rsa_aes_wrap_key(const struct rsa_aes_request *request, struct buf *out
 	if (err == ERR_OK)
 		err = wrap_under_aes(&wrap, complaint);
 
-	if (err == ERR_OK) {
-		buf_init(out, wrap.wrapped_aes.size + wrap.wrapped_key.size);
-		buf_add(out, wrap.wrapped_aes.data, wrap.wrapped_aes.size);
-		buf_add(out, wrap.wrapped_key.data, wrap.wrapped_key.size);
-		if (out->failed)
-			err = complain(complaint, ERR_NO_MEMORY, "out of memory");
-	}
+	if (err == ERR_OK && request->is_plain)
+		err = reencrypt_on_host(&wrap, out, complaint);
+	else if (err == ERR_OK)
+		err = join_halves(&wrap, out, complaint);
 
 	secret_destroy(wrap.aes_value);
 	buf_finish(&wrap.wrapped_aes);
