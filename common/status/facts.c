@@ -8,7 +8,6 @@
 
 #define HOUR_MS (INT64_C(3600) * 1000)
 #define DAY_MS (24 * HOUR_MS)
-#define CHECK_AGE_MS_MAX (400 * DAY_MS) /* yearly checks of a spare token stay below it */
 #define LAG_MS_MAX (2 * DAY_MS) /* for a change in no backup: nightly backups stay below it */
 #define FOLLOW_LAG_MS_MAX (HOUR_MS / 6) /* the same with `craton backup follow` */
 /* after its last audit record; it has one at least each day */
@@ -122,11 +121,6 @@ bool status_is_nearly_full(const Craton__Status *facts)
 	return *facts->least_space &&
 	       facts->directory_bytes >=
 	               facts->directory_bytes_max - facts->directory_bytes_max / 5;
-}
-
-bool status_is_check_due(const Craton__SpareToken *spare, int64_t wall_ms)
-{
-	return spare->passed_ms < wall_ms - CHECK_AGE_MS_MAX;
 }
 
 static bool uses_token(const struct view_member *member, const Craton__SpareToken *spare)

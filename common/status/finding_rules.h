@@ -253,6 +253,11 @@ RULE(FINDING_SECOND_DOMAIN, "second_domain", WARNING, TRAIT_CLAUSE,
 	"keys for any token of that domain",
 	"once the present domain has a backup, run `cratond -c FILE domain retire` on its host; "
 	"see domain.md")
+RULE(FINDING_UNCONVERTED_STATE, "unconverted_state", WARNING, TRAIT_CLAUSE,
+	"its host has an old state that `cratond domain replace` did not convert, so the cluster "
+	"may lack keys",
+	"the file `unconverted` in its state folder names that state. If you need its keys, see "
+	"\"Going back\" in domain.md; otherwise erase it")
 RULE(FINDING_TOKEN_UNTESTED, "token_untested", NOTE, 0,
 	"runs a release that cannot tell whether root on its host can export the domain keys",
 	"upgrade it. Root can do that if release 0.2.0 to 0.4.0 set up its token, unless `cratond "
@@ -392,4 +397,7 @@ RULE(FINDING_SPARE_NEVER_CHECKED, "spare_check_due", NOTE, TRAIT_NOT_DEV | TRAIT
 	CHECK_SPARE)
 RULE(FINDING_SPARE_CHECK_OLD, "spare_check_due", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"$1 last passed its check on $2",
+	CHECK_SPARE)
+RULE(FINDING_SPARE_CHECK_OUTDATED, "spare_check_outdated", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"$1 has passed no check since the cluster was restored or recovered",
 	CHECK_SPARE)

@@ -23,8 +23,8 @@
 #define SEE_LOG "$L"
 #define LIST_CALLS "`craton status --json` lists the calls"
 #define CHECK_SPARE \
-	"run `cratond -c FILE domain show BACKUP` with it, then the `craton spare passed` that " \
-	"it prints"
+	"run `cratond -c FILE domain show BACKUP` with it and the latest backup, then the " \
+	"`craton spare passed` that it prints"
 #define SAVE_BACKUP "`craton backup save FILE` takes one"
 
 static const struct finding_rule rules[FINDING_ID_COUNT] = {

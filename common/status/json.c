@@ -359,7 +359,7 @@ json_t *status_spares_to_json(const Craton__Status *facts, int64_t wall_ms)
 		if (facts->level < SPARE_PASSED_LEVEL)
 			continue;
 		json_put_signed(object, "passed_ms", spare->passed_ms);
-		json_put_bool(object, "is_check_due", status_is_check_due(spare, wall_ms));
+		json_put_bool(object, "is_check_due", spare_judge(spare, wall_ms) != SPARE_GOOD);
 		if (facts->domain_replaced_ms)
 			json_put_bool(object, "needs_enrolment", spare->needs_enrolment);
 	}

@@ -148,6 +148,23 @@ static void judge_backups(const struct judging *judging, const Craton__Status *f
 		                             .text));
 }
 
+static void judge_spare(const struct judging *judging, const Craton__Status *facts,
+                        const Craton__SpareToken *spare)
+{
+	static const enum finding_id findings[] = {
+		[SPARE_OLD_DOMAIN] = FINDING_SPARE_OLD_DOMAIN,
+		[SPARE_NEVER_CHECKED] = FINDING_SPARE_NEVER_CHECKED,
+		[SPARE_CHECK_OLD] = FINDING_SPARE_CHECK_OLD,
+		[SPARE_CHECK_OUTDATED] = FINDING_SPARE_CHECK_OUTDATED,
+	};
+
+	enum spare_standing standing = spare_judge(spare, judging->view->wall_ms);
+	bool records_checks = facts->level >= SPARE_PASSED_LEVEL;
+	if (standing == SPARE_OLD_DOMAIN || (standing != SPARE_GOOD && records_checks))
+		judge_report(judging, findings[standing], CLUSTER,
+		             DETAILS(spare->name, status_format_date(spare->passed_ms).text));
+}
+
 static void judge_spares(const struct judging *judging, const Craton__Status *facts)
 {
 	size_t spare_count = 0;
@@ -158,17 +175,8 @@ static void judge_spares(const struct judging *judging, const Craton__Status *fa
 		if (user)
 			judge_report(judging, FINDING_SPARE_IN_USE, CLUSTER,
 			             DETAILS(spare->name, user->answer.name));
-		else if (spare->needs_enrolment)
-			judge_report(judging, FINDING_SPARE_OLD_DOMAIN, CLUSTER,
-			             DETAILS(spare->name));
-		else if (facts->level >= SPARE_PASSED_LEVEL &&
-		         status_is_check_due(spare, judging->view->wall_ms))
-			judge_report(
-				judging,
-				spare->passed_ms ? FINDING_SPARE_CHECK_OLD
-						 : FINDING_SPARE_NEVER_CHECKED,
-				CLUSTER,
-				DETAILS(spare->name, status_format_date(spare->passed_ms).text));
+		else
+			judge_spare(judging, facts, spare);
 	}
 	if (!spare_count)
 		judge_report(judging, FINDING_SPARE_MISSING, CLUSTER, NO_DETAILS);

@@ -382,6 +382,8 @@ static void judge_disk_history(const struct judging *judging, const struct view_
 	if (numbers[VITAL_REPAIRS] > REPAIRS_TOLERATED)
 		judge_report(judging, FINDING_DISK_UNRELIABLE, name,
 		             DETAILS(NUMBER(numbers[VITAL_REPAIRS])));
+	if (numbers[VITAL_UNCONVERTED_STATES] > 0)
+		judge_report(judging, FINDING_UNCONVERTED_STATE, name, NO_DETAILS);
 
 	/* The time before the node's start does not count. */
 	int64_t unchecked_s = numbers[VITAL_CHECKED_AGO_S];

@@ -2,6 +2,7 @@
  * the status reports about the cluster or a member. The findings, the status text and the JSON
  * output all use these functions, so they apply the same thresholds to the same facts. */
 #pragma once
+#include "common/status/spare.h"
 #include "common/status/render.h"
 
 /* ---- facts.c: formatting and thresholds */
@@ -20,9 +21,6 @@ bool status_is_backup_due(const struct cluster_view *view);
 /* Returns true if the directory (the replicated database) has reached 80 % of the size at which new
  * objects are refused. Returns false if that limit is not known. */
 bool status_is_nearly_full(const Craton__Status *facts);
-
-/* Returns true if the spare token has not passed a check in the 400 days before `wall_ms`. */
-bool status_is_check_due(const Craton__SpareToken *spare, int64_t wall_ms);
 
 /* Returns the member whose token has the label and serial number of `spare`. That happens when a
  * spare token has been put into service, for example after a disaster. Returns NULL if no member

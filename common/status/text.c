@@ -131,11 +131,12 @@ static void print_tokens(FILE *out, const struct cluster_view *view)
 
 static void print_spare(FILE *out, const struct cluster_view *view, const Craton__SpareToken *spare)
 {
-	if (spare->needs_enrolment || status_find_spare_user(view, spare))
+	enum spare_standing standing = spare_judge(spare, view->wall_ms);
+	if (standing == SPARE_OLD_DOMAIN || status_find_spare_user(view, spare))
 		return;
 	fprintf(out, "cluster: spare token %s, label %s, serial %s, since %s\n", spare->name,
 	        spare->label, spare->serial, status_format_date(spare->enrolled_ms).text);
-	if (!status_is_check_due(spare, view->wall_ms))
+	if (standing == SPARE_GOOD)
 		fprintf(out, "cluster: %s last passed its check on %s\n", spare->name,
 		        status_format_date(spare->passed_ms).text);
 }

@@ -402,3 +402,20 @@ const char *view_find_protection(const struct cluster_view *view, const struct v
 			return view->facts->tokens[i]->level;
 	return "";
 }
+
+const ProtobufCBinaryData *view_find_domain(const struct cluster_view *view)
+{
+	for (size_t i = 0; i < view->count; i++) {
+		const Craton__Status *status = view->members[i].answer.status;
+		if (status && view_belongs(&view->members[i]) && view_names_domain(status))
+			return &status->domain;
+	}
+	return NULL;
+}
+
+bool view_names_domain(const Craton__Status *status)
+{
+	static const uint8_t unknown[32];
+	return status->domain.len == sizeof unknown &&
+	       memcmp(status->domain.data, unknown, sizeof unknown) != 0;
+}

@@ -233,3 +233,10 @@ const char *view_name_member_duty(const struct view_member *member);
  * the token protects the domain keys (the keys that all tokens share to protect stored keys)
  * against export. Returns an empty string if it is not known. */
 const char *view_find_protection(const struct cluster_view *view, const struct view_member *member);
+
+/* Returns the id of the cluster's domain, or NULL if no member that has answered names it. */
+const ProtobufCBinaryData *view_find_domain(const struct cluster_view *view);
+
+/* Returns true if status->domain is set. It is not for a witness, or for a node that has not opened
+ * its token yet. */
+bool view_names_domain(const Craton__Status *status);

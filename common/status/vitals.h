@@ -167,6 +167,10 @@ enum vital {
 	 * an election timeout or more. */
 	VITAL_DISK_STALL_MS,
 
+	/* The number of old states on the node's host that may have keys which the replacement of
+	 * the domain keys did not convert (common/base/state/unconverted.h). */
+	VITAL_UNCONVERTED_STATES,
+
 	VITAL_COUNT
 };
 

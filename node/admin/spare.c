@@ -47,7 +47,8 @@ static CK_RV check_token(struct context *context, const Craton__SpareToken *toke
 	return CKR_OK;
 }
 
-/* A repeated request finds nothing to remove any more, but was right. */
+/* A repeated request finds nothing to remove any more, but was right. So is a new request for a
+ * spare that `cratond extract` has unregistered, which leaves an empty value. */
 static CK_RV check_removal(struct context *context, const char *name, const char *setting)
 {
 	struct id key = change_key(0, &context->request->request_id, 0);
@@ -57,7 +58,7 @@ static CK_RV check_removal(struct context *context, const char *name, const char
 		return CKR_OK;
 	buf_init(&value, SPARE_SIZE_MAX);
 	enum err err = directory_setting(context->node->directory, setting, &value);
-	bool is_there = err == ERR_OK && value.size;
+	bool is_there = err == ERR_OK;
 	buf_finish(&value);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return context_fail_err(context, err, "reading the spare tokens");

@@ -1,3 +1,4 @@
+#include "common/base/state/unconverted.h"
 #include "common/base/state/disk_budget.h"
 #include "common/base/terminal/advice.h"
 #include "node/admin/certificate.h"
@@ -119,5 +120,7 @@ void node_measure_vitals(struct node *node, const struct consensus_status *conse
 	describe_consensus(node, consensus, out);
 	describe_credentials(node, out);
 	describe_damage(node, out);
+	out->numbers[VITAL_UNCONVERTED_STATES] =
+		(int64_t)unconverted_visit(node->config->state_folder, NULL, NULL);
 	measure_resources(node, out->numbers);
 }

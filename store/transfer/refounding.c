@@ -1,6 +1,7 @@
 #include "store/transfer/refounding.h"
 #include "common/base/log/log.h"
 #include "store/backup_mark.h"
+#include "store/cluster_setting.h"
 #include "store/destroyed_private.h"
 #include "store/members.h"
 #include "store/old_tickets.h"
@@ -149,6 +150,45 @@ static enum err write_times(struct directory *directory, const struct refounding
 	               : err;
 }
 
+static enum err outdate_check(void *directory, const char *name, const struct bytes *value)
+{
+	/* An empty value stands for a spare that was removed. */
+	if (!value->size)
+		return ERR_OK;
+
+	Craton__SpareToken *spare = craton__spare_token__unpack(NULL, value->size, value->data);
+	if (!spare)
+		return ERR_DAMAGED;
+
+	spare->is_check_outdated = spare->passed_ms != 0;
+	enum err err = table_setting_write_message(directory, name, &spare->base);
+	craton__spare_token__free_unpacked(spare, NULL);
+	return err;
+}
+
+/* A spare token may have lost its domain keys after the last entry of this state. A reader lists
+ * the settings, because it does not see the rows that are written here. */
+static enum err outdate_spare_checks(struct directory *directory)
+{
+	struct database *reader = NULL;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = settings_visit(reader, SETTING_SPARE, outdate_check, directory);
+	readers_return(directory->readers, reader);
+	return err;
+}
+
+/* A copy usually has its own certificate authority, under which no approver can vote. */
+static enum err write_copy(struct directory *directory, const struct id *cluster)
+{
+	enum err err = write_setting(directory, SETTING_CLUSTER, cluster->bytes, ID_SIZE);
+	if (err == ERR_OK)
+		err = write_setting(directory, SETTING_COPY, cluster->bytes, ID_SIZE);
+	if (err == ERR_OK)
+		err = table_setting_remove(directory, cluster_settings[SETTING_APPROVALS].name);
+	return err;
+}
+
 static enum err write_all(struct directory *directory, const struct members *members,
                           const struct refounding *refounding, uint64_t *id,
                           struct complaint *reason)
@@ -170,10 +210,9 @@ static enum err write_all(struct directory *directory, const struct members *mem
 	if (err == ERR_OK && (refounding->ends_logins || refounding->conversion))
 		err = end_logins(directory, refounding->era);
 	if (err == ERR_OK && refounding->cluster)
-		err = write_setting(directory, SETTING_CLUSTER, refounding->cluster->bytes,
-		                    ID_SIZE);
-	if (err == ERR_OK && refounding->cluster)
-		err = write_setting(directory, SETTING_COPY, refounding->cluster->bytes, ID_SIZE);
+		err = write_copy(directory, refounding->cluster);
+	if (err == ERR_OK && !refounding->conversion)
+		err = outdate_spare_checks(directory);
 	if (err == ERR_OK)
 		err = write_members(directory, members, refounding, id);
 	if (err == ERR_OK)

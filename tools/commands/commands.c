@@ -52,11 +52,27 @@ static int run_node(const struct options *options)
 	return daemon_run(config, NULL);
 }
 
+static void check_joined_host(const char *file)
+{
+	struct node_config config;
+	struct complaint why = { "" };
+	if (node_config_reread(file, &config, &why) != ERR_OK) {
+		fprintf(stderr, "cratond: warning: this host's old states were not checked: %s\n",
+		        why.text);
+		return;
+	}
+
+	join_check_former_states(&config);
+	node_config_release(&config);
+}
+
 static int run_setup(const struct options *options, setup_enrol *enrol)
 {
 	char *file = NULL;
 	int status = setup_run(&options->setup, options->so_pin, options->domain.level, enrol,
 	                       &file);
+	if (file && enrol && status == EX_OK)
+		check_joined_host(file);
 	if (file)
 		command_audit_log(options->line.words, options->line.word_count, file, getuid(),
 		                  status);
@@ -80,14 +96,16 @@ static int run_join(const struct options *options)
 		                          .is_new_domain = options->setup.is_new_domain,
 		                          .is_again = options->setup.is_again };
 	int status = join_run(config, options->so_pin, &terms);
-	if (status == EX_OK)
-		fprintf(stderr,
-		        "%s %s, as process %ld in the background, which logs to %s/cratond.log. "
-		        "Start its service now: it takes over from that "
-		        "process.\n",
-		        config->name, config->is_witness ? "runs" : "serves",
-		        (long)takeover_find(config), config->state_folder);
-	return status;
+	if (status != EX_OK)
+		return status;
+
+	fprintf(stderr,
+	        "%s %s, as process %ld in the background, which logs to %s/cratond.log. "
+	        "Start its service now: it takes over from that process.\n",
+	        config->name, config->is_witness ? "runs" : "serves", (long)takeover_find(config),
+	        config->state_folder);
+	join_check_former_states(config);
+	return EX_OK;
 }
 
 static int enrol_spare(const struct options *options, struct node_config *config,
@@ -106,6 +124,7 @@ static int run_create_spare(const struct options *options)
 	struct setup_options setup = options->setup;
 	struct path folder = path_parent(options->domain.from);
 	setup.authority = folder.text;
+	setup.spare_admin = options->domain.from;
 	if (!setup.name || !setup.dir || !setup.spare_domain || !options->domain.from)
 		return EX_USAGE;
 	return setup_run_spare(&setup, options->so_pin, options->domain.level, enrol_spare,

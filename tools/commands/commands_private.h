@@ -42,6 +42,11 @@ int extract_run(const struct options *options);
 int join_run(struct node_config *config, struct so_pin_source *so_pin,
              const struct join_terms *terms);
 
+/* Warns of each old state of this node that may have keys which the cluster lacks. Lists those
+ * states in json_result(), and in the state folder, from where `craton status` learns of them. Call
+ * it at the end of `cratond join`, so that no other output hides the warning. */
+void join_check_former_states(struct node_config *config);
+
 /* Runs `cratond reload`. Asks the running node, whose process id is the operand, to reload its TLS
  * files, and waits for its confirmation. A missing confirmation only causes a warning. */
 int tls_reload_run(const struct options *options);

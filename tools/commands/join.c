@@ -5,6 +5,7 @@
 #include "common/base/child.h"
 #include "common/base/crypto/join_code.h"
 #include "common/base/log/log.h"
+#include "common/base/state/unconverted.h"
 #include "common/base/text/format.h"
 #include "tools/commands/detach.h"
 #include "tools/commands/replace/old_states.h"
@@ -282,27 +283,50 @@ static int run_child(void *context, struct detach_link *link)
 
 /* ---- the command */
 
-static int compare_former_state(void *config)
+static int compare_former_states(void *context)
 {
+	struct node_config *config = context;
 	struct so_pin_source no_pin = { .fd = -1 };
 	struct complaint why = { "" };
 	enum err err = service_user_become(config, &no_pin, &why);
-	if (err == ERR_OK)
-		old_states_warn(config);
+	if (err != ERR_OK)
+		return exit_report(err, &why);
+
+	struct buf lines;
+	buf_init(&lines, UNCONVERTED_SIZE_MAX);
+	old_states_warn(config, &lines);
+
+	if (unconverted_write(config->state_folder, &lines) != ERR_OK)
+		err = complain(&why, ERR_IO, "%s cannot be written: %s", config->state_folder,
+		               strerror(errno));
+	buf_finish(&lines);
 	return exit_report(err, &why);
+}
+
+static void list_state(void *list, const char *folder)
+{
+	json_append(list, json_from_text(folder));
 }
 
 /* The comparison writes files as the node's user. It runs in a child, because this process still
  * needs its own rights. */
-static void warn_of_former_state(struct node_config *config)
+void join_check_former_states(struct node_config *config)
 {
-	if (!*former_state_find(config).text)
+	json_t *list = json_result_list("unconverted_states");
+	struct path last = former_state_find(config);
+	if (!*last.text)
 		return;
 
-	if (child_run(&(struct child){ .run = compare_former_state, .context = config }) != 0)
-		fprintf(stderr,
-		        "cratond: warning: %s was not checked for changes that the cluster lacks\n",
-		        former_state_find(config).text);
+	if (child_run(&(struct child){ .run = compare_former_states, .context = config }) == 0) {
+		unconverted_visit(config->state_folder, list_state, list);
+		return;
+	}
+
+	list_state(list, last.text);
+	fprintf(stderr,
+	        "cratond: warning: %s was not checked for changes that the cluster lacks; repeat "
+	        "this command\n",
+	        last.text);
 }
 
 static int join_and_detach(struct join *join)
@@ -336,6 +360,5 @@ int join_run(struct node_config *config, struct so_pin_source *so_pin,
 		return status;
 
 	former_state_end_rejoin(config);
-	warn_of_former_state(config);
 	return 0;
 }

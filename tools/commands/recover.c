@@ -1,6 +1,7 @@
 #include "tools/commands/commands_private.h"
 #include "node/config/config_private.h"
 #include "tools/commands/recovery_source.h"
+#include "tools/setup/former_state.h"
 #include "store/resident.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -111,7 +112,11 @@ static enum err go_on(struct recovery *recovery, const struct restore_options *o
 int recover_run(const struct options *options)
 {
 	struct recovery recovery = { .self = NULL };
-	enum err err = refound_begin(&recovery.refound, options->config, options->so_pin);
+	enum err err = former_state_undo_join(options->config, &recovery.refound.complaint);
+	if (err != ERR_OK)
+		return exit_report(err, &recovery.refound.complaint);
+
+	err = refound_begin(&recovery.refound, options->config, options->so_pin);
 	if (err == ERR_OK)
 		err = recovery_read_folder(&recovery);
 	if (err == ERR_OK)

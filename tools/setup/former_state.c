@@ -4,6 +4,7 @@
 #include "common/base/state/state_folder.h"
 #include "common/base/text/shell_word.h"
 #include "node/daemon/node_id.h"
+#include "node/enrol/applicant.h"
 #include "node/tls/tls_files.h"
 #include <dirent.h>
 #include <errno.h>
@@ -106,6 +107,79 @@ enum err former_state_set_aside(const struct node_config *config, struct complai
 {
 	struct path aside = choose_aside(config);
 	return rename_state(config, &aside, complaint);
+}
+
+/* ---- the former member's credentials */
+
+#define CREDENTIAL_COUNT 4
+
+static struct path locate_credential(const struct node_config *config, size_t index)
+{
+	const struct path names[CREDENTIAL_COUNT] = {
+		path_format("cluster.secret"),
+		path_format("authority.pem"),
+		path_format("node-%s.pem", config->name),
+		path_format("node-%s.key", config->name),
+	};
+	return path_join(path_parent(config->file).text, names[index].text);
+}
+
+/* A missing file is no error. */
+static enum err rename_credential(const struct path *from, const struct path *to,
+                                  struct complaint *complaint)
+{
+	if (path_is_absent(from->text))
+		return ERR_OK;
+	if (file_rename(from->text, to->text) != ERR_OK)
+		return complain(complaint, ERR_IO, "%s: cannot be renamed to %s: %s", from->text,
+		                to->text, strerror(errno));
+
+	fprintf(stderr, "Moved %s to %s.\n", from->text, basename(to->text));
+	return ERR_OK;
+}
+
+enum err former_state_set_credentials_aside(const struct node_config *config,
+                                            struct complaint *complaint)
+{
+	enum err err = ERR_OK;
+	for (size_t i = 0; err == ERR_OK && i < CREDENTIAL_COUNT; i++) {
+		struct path file = locate_credential(config, i);
+		struct path aside = path_format("%s.old", file.text);
+		err = rename_credential(&file, &aside, complaint);
+	}
+	return err;
+}
+
+/* The unfinished command may have made a new key, so its files are overwritten. The cluster secret
+ * comes last, so that a repeated call still finds a file missing. */
+static enum err put_credentials_back(const struct node_config *config, bool overwrites,
+                                     struct complaint *complaint)
+{
+	enum err err = ERR_OK;
+	for (size_t i = CREDENTIAL_COUNT; err == ERR_OK && i-- > 0;) {
+		struct path file = locate_credential(config, i);
+		struct path aside = path_format("%s.old", file.text);
+		if (overwrites || path_is_absent(file.text))
+			err = rename_credential(&aside, &file, complaint);
+	}
+	return err;
+}
+
+enum err former_state_undo_join(const struct node_config *config, struct complaint *complaint)
+{
+	struct path marker = path_join(path_parent(config->file).text, "join.unfinished");
+	if (!state_folder_is_claimed(config->state_folder))
+		return ERR_OK;
+
+	enum err err = ERR_OK;
+	if (host_files_are_missing(config))
+		err = put_credentials_back(config, path_exists(marker), complaint);
+
+	/* With the marker, a later `join --again` would take this state for the new member's. */
+	if (err == ERR_OK && path_exists(marker) && file_unlink(marker.text) != ERR_OK)
+		return complain(complaint, ERR_IO, "%s: cannot be removed: %s", marker.text,
+		                strerror(errno));
+	return err;
 }
 
 /* ---- with settings that were written by hand */

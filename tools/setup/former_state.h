@@ -15,6 +15,15 @@ enum err former_state_set_aside(const struct node_config *config, struct complai
 /* Returns the folder that was set aside last, or an empty path if there is none. */
 struct path former_state_find(const struct node_config *config);
 
+/* Appends ".old" to the names of the cluster secret and the three TLS files that `cratond init` or
+ * `join` has written beside the settings, and tells the operator. Returns ERR_IO on failure. */
+enum err former_state_set_credentials_aside(const struct node_config *config,
+                                            struct complaint *complaint);
+
+/* Puts those files back, if a `cratond join --again` has not replaced them and the operator has put
+ * the former state back. Otherwise it does nothing. Returns ERR_IO on failure. */
+enum err former_state_undo_join(const struct node_config *config, struct complaint *complaint);
+
 /* ---- `cratond -c FILE join --again`
  *
  * The file STATE.rejoining exists until the host has joined. It keeps a repeated command from

@@ -62,12 +62,8 @@ static bool has_joined_again(const struct setup *setup)
  * because it permits the removal of keys with which the node may have served since. */
 static enum err retire_node(struct setup *setup)
 {
-	const struct path stem = path_format("%s/node-%s", setup->folder.text, setup->name);
-	const struct path files[] = {
-		setup_file(setup, "cluster.secret"), setup_file(setup, "authority.pem"),
-		path_format("%s.pem", stem.text),    path_format("%s.key", stem.text),
-		setup_marker(setup, "address"),      setup_marker(setup, "domain"),
-	};
+	const struct path files[] = { setup_marker(setup, "address"),
+		                      setup_marker(setup, "domain") };
 	static setup_step *const steps[] = { setup_remove_founder, set_state_aside,     setup_begin,
 		                             note_again,           setup_read_settings, NULL };
 
@@ -76,6 +72,7 @@ static enum err retire_node(struct setup *setup)
 		return err;
 
 	setup_stop_node(setup);
+	err = former_state_set_credentials_aside(&setup->config, &setup->complaint);
 	for (size_t i = 0; err == ERR_OK && i < COUNT(files); i++)
 		err = setup_rename(setup, files[i], path_format("%s.old", files[i].text));
 	return err == ERR_OK ? run_steps(setup, steps) : err;

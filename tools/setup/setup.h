@@ -4,6 +4,7 @@
  * Both commands check all that they can before they write anything. They never replace the files of
  * another node or cluster, and they can be run again after being killed at any step. */
 #pragma once
+#include "common/base/path.h"
 #include "backend/domain/level.h"
 #include "common/base/command/command.h"
 #include "node/config/so_pin.h"
@@ -38,6 +39,9 @@ struct setup_options {
 	/* The serial number that the cluster has recorded for the spare token (a reserve token that
 	 * belongs to no node) called `name`, or NULL if it has no such record. */
 	const char *spare_serial;
+
+	/* The administrator's settings with which `craton spare create` reaches the cluster. */
+	const char *spare_admin;
 
 	/* True if that record is from before the domain keys were replaced. */
 	bool is_record_outdated;
@@ -93,3 +97,7 @@ typedef int setup_enrol_spare(const struct options *context, struct node_config 
 int setup_run_spare(const struct setup_options *options, struct so_pin_source *so_pin,
                     enum domain_level level, setup_enrol_spare *enrol,
                     const struct options *context);
+
+/* Returns the path of the administrator's settings with which `craton spare create` last enrolled
+ * the spare token of `config`, or an empty path. */
+struct path setup_find_spare_admin(const struct node_config *config);

@@ -12,6 +12,15 @@
 
 #define NAME_SIZE_MAX 56 /* the limit in the cluster's record (node/admin/spare.c) */
 
+/* The file beside a spare token's settings that has the path of the administrator's settings. */
+#define NOTE_ADMIN "spare.admin"
+
+struct path setup_find_spare_admin(const struct node_config *config)
+{
+	const struct setup setup = { .folder = path_parent(config->file) };
+	return setup_read_note(&setup, NOTE_ADMIN);
+}
+
 static enum err check_name(struct setup *setup)
 {
 	const char *name = setup->options->name;
@@ -123,6 +132,9 @@ static enum err prepare_token(struct setup *setup)
 		err = setup_begin(setup);
 	if (err == ERR_OK && !keeps_settings)
 		err = setup_write_settings(setup);
+	if (err == ERR_OK)
+		err = setup_write_note(setup, NOTE_ADMIN,
+		                       path_absolute(setup->options->spare_admin).text);
 	return err == ERR_OK ? setup_note_empty_token(setup) : err;
 }
 

@@ -73,6 +73,7 @@ static const struct finding_place finding_places[] = {
 	{ "spare_old_domain", "spare", CHECKUP_ERROR },
 	{ "spare_missing", "spare", CHECKUP_ERROR },
 	{ "spare_check_due", "spare", CHECKUP_ERROR },
+	{ "spare_check_outdated", "spare", CHECKUP_WARNING },
 	{ "spare_in_use", "spare", CHECKUP_WARNING },
 	{ "approvals_ending", "approvers", CHECKUP_ERROR },
 	{ "token_exposes_keys", "protection", CHECKUP_ERROR },

@@ -80,6 +80,10 @@ struct member_task {
 	/* The lower protection level that the operator has accepted already, or an empty string. */
 	char accepted_level[16];
 
+	/* The member whose token gets a PIN that was given by a file or a variable, once it is
+	 * chosen. */
+	struct member_mark sponsor;
+
 	/* True while member_replace runs. Its event records the host's certificate. */
 	bool is_replacing;
 };
@@ -201,7 +205,8 @@ struct sponsor_token {
  *
  * The PIN comes from the first of a file that an option names, $CRATON_TOKEN_SO_PIN,
  * token-NODE.so-pin beside the settings, and the terminal. The stored file is skipped if
- * token-NODE.serial names another token. The caller destroys `*pin`.
+ * token-NODE.serial names another token. Without --through, a given PIN is refused if it is the
+ * stored PIN of another node. The caller destroys `*pin`.
  */
 enum err sponsor_token_prepare(struct admin *admin, const struct options *options,
                                struct sponsor_token *token, struct secret **pin,

@@ -6,6 +6,7 @@
 #include "common/base/pin/pin_input.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/file.h"
+#include "tools/admin/member_status.h"
 #include "tools/cli/member/member.h"
 #include "common/messages/bytes.h"
 #include <stdio.h>
@@ -86,6 +87,62 @@ static bool needs_so_pin(const struct sponsor_token *token)
 	return !*token->level || strcmp(token->level, "trusted") == 0;
 }
 
+static bool is_pin_given(const struct options *options)
+{
+	return options->so_pin_file || options->pin_file || getenv(SO_PIN_VARIABLE);
+}
+
+static bool equals_stored_pin(const struct admin *admin, const char *node, const struct secret *pin)
+{
+	struct path file;
+	struct secret *stored = NULL;
+	struct complaint ignored;
+	if (!find_stored_pin(admin, node, &file))
+		return false;
+
+	struct pin_input input = { .file = file.text, .form = PIN_FORM_EXACT };
+	bool is_equal = pin_input_read(&input, &stored, &ignored) == ERR_OK &&
+	                secret_equal(stored->data, stored->size, pin->data, pin->size);
+	secret_destroy(stored);
+	return is_equal;
+}
+
+/* The sponsor's host would learn the PIN, and its token would count a wrong one. */
+static enum err refuse_other_pin(const struct admin *admin, const struct sponsor_token *token,
+                                 const struct secret *pin, struct complaint *complaint)
+{
+	if (equals_stored_pin(admin, token->node, pin))
+		return ERR_OK;
+
+	for (size_t i = 0; i < admin->config.member_count; i++) {
+		const char *other = admin->config.members[i].name;
+		if (equals_stored_pin(admin, other, pin))
+			return complain(
+				complaint, ERR_CONFIG,
+				"the given PIN is that of the token of %s, but node %s would "
+				"hand over the keys; it was not sent. Name the node whose "
+				"token has this PIN with --through",
+				other, token->node);
+	}
+	return ERR_OK;
+}
+
+static enum err read_given_pin(const struct admin *admin, const struct options *options,
+                               const struct sponsor_token *token, const struct pin_input *input,
+                               struct secret **pin, struct complaint *complaint)
+{
+	enum err err = pin_input_read(input, pin, complaint);
+	if (err != ERR_OK || options->through)
+		return err;
+
+	err = refuse_other_pin(admin, token, *pin, complaint);
+	if (err != ERR_OK) {
+		secret_destroy(*pin);
+		*pin = NULL;
+	}
+	return err;
+}
+
 static enum err ask_pin(const struct sponsor_token *token, struct secret **pin,
                         struct complaint *complaint)
 {
@@ -133,7 +190,7 @@ enum err sponsor_token_prepare(struct admin *admin, const struct options *option
 		                   .variable = SO_PIN_VARIABLE,
 		                   .form = PIN_FORM_EXACT };
 	if (file || getenv(SO_PIN_VARIABLE))
-		return pin_input_read(&input, pin, complaint);
+		return read_given_pin(admin, options, token, &input, pin, complaint);
 
 	token->is_pin_stored = needs_so_pin(token) &&
 	                       find_stored_pin(admin, token->node, &stored) &&
@@ -171,7 +228,7 @@ bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token,
 struct admission_task {
 	struct member_task *task;
 	const char *name;
-	const struct client_member *through; /* --through; NULL: any member */
+	const struct client_member *through; /* the only sponsor; NULL: any member */
 	size_t preferred;                    /* the member that is asked first */
 	bool needs_code;
 	bool is_sponsor_old; /* it knows no codes */
@@ -332,12 +389,53 @@ static enum err admit_host(struct admission_task *admission, const Craton__Membe
 	return err;
 }
 
+static const struct client_member *find_serving_sponsor(struct admin *admin)
+{
+	static struct member_status answers[MEMBERS_MAX];
+	const struct client_member *sponsor = NULL;
+	size_t count = admin->config.member_count;
+	member_status_fetch(admin, answers);
+
+	for (size_t i = 0; i < count && !sponsor; i++)
+		if (member_is_serving(&answers[i]) && !member_status(&answers[i])->is_witness)
+			sponsor = &admin->config.members[i];
+	member_status_release(answers, count);
+	return sponsor;
+}
+
+/* A PIN from a file is meant for one token. So the sponsor is chosen once for the whole command,
+ * and no other member takes over if it fails. */
+static enum err bind_sponsor(struct admission_task *admission, struct complaint *complaint)
+{
+	struct member_task *task = admission->task;
+	if (admission->through || !is_pin_given(task->options))
+		return ERR_OK;
+
+	if (*task->sponsor.name) {
+		admission->through = admin_member(task->admin, task->sponsor.name, complaint);
+		return admission->through ? ERR_OK : ERR_NOT_FOUND;
+	}
+
+	admission->through = find_serving_sponsor(task->admin);
+	if (!admission->through)
+		return complain(complaint, ERR_BUSY, "no member with a token serves");
+
+	snprintf(task->sponsor.name, sizeof task->sponsor.name, "%s", admission->through->name);
+	if (task->admin->config.member_count > 1)
+		fprintf(stderr,
+		        "The given PIN is for the token of %s; --through names another node.\n",
+		        task->sponsor.name);
+	return ERR_OK;
+}
+
 static struct retry_result attempt_admission(void *data, size_t unused, struct complaint *complaint)
 {
 	struct admission_task *admission = data;
 	Craton__Reply *reply = NULL;
 	(void)unused;
-	enum err err = meet_host(admission, &reply, complaint);
+	enum err err = bind_sponsor(admission, complaint);
+	if (err == ERR_OK)
+		err = meet_host(admission, &reply, complaint);
 	if (err == ERR_OK)
 		err = admit_host(admission, reply->member_meet, complaint);
 	reply_free(reply);
@@ -351,7 +449,7 @@ static size_t choose_sponsor(const struct member_task *task)
 {
 	const struct client_config *config = &task->admin->config;
 	struct path path;
-	if (task->options->so_pin_file || task->options->pin_file || getenv(SO_PIN_VARIABLE))
+	if (is_pin_given(task->options))
 		return 0;
 	for (size_t i = 0; i < config->member_count; i++)
 		if (find_stored_pin(task->admin, config->members[i].name, &path))

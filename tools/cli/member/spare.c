@@ -6,6 +6,8 @@
 #include "tools/cli/member/member.h"
 #include "tools/cli/status.h"
 #include "common/messages/bytes.h"
+#include "common/base/text/format.h"
+#include "common/status/spare.h"
 #include "common/wire/levels.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,7 +25,7 @@ static void print_table(const Craton__Status *body)
 		table_add(&table, "%s", body->spares[i]->name);
 		table_add(&table, "%s", body->spares[i]->label);
 		table_add(&table, "%s", body->spares[i]->serial);
-		if (body->spares[i]->needs_enrolment)
+		if (spare_judge(body->spares[i], clock_wall_ms()) == SPARE_OLD_DOMAIN)
 			table_add(&table, "old-domain");
 		else
 			table_add(&table, "%s",
@@ -124,11 +126,46 @@ static enum err record_check(struct admin *admin, const Craton__Status *body,
 	return err == ERR_OK ? spare_set(admin, &token, false, complaint) : err;
 }
 
+static enum err compare_domain(const struct cluster_view *view, const char *checked,
+                               struct complaint *complaint)
+{
+	const ProtobufCBinaryData *domain = view_find_domain(view);
+	if (!domain)
+		return complain(
+			complaint, ERR_CLOSED,
+			"no reachable member names the cluster's domain; see `craton status`");
+
+	struct hex_text present = hex_format(domain->data, domain->len);
+	if (*checked && strncasecmp(present.text, checked, strlen(checked)) == 0)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED,
+	                "the token was checked with a backup of domain %.64s, but the cluster has "
+	                "domain %.16s; check it with the cluster's latest backup",
+	                checked, present.text);
+}
+
+/* A token that opens only an old or abandoned domain's backups must not count as checked. */
+static enum err require_present_domain(struct admin *admin, const char *checked,
+                                       struct complaint *complaint)
+{
+	static struct cluster_status cluster;
+	enum err err = cluster_status_fetch(admin, &cluster, complaint);
+	if (err == ERR_OK)
+		err = compare_domain(&cluster.view, checked, complaint);
+	cluster_status_release(&cluster);
+	return err;
+}
+
 ADMIN_COMMAND(spare_passed_run)(struct admin *admin, const struct options *options,
                                 struct complaint *complaint)
 {
+	enum err err = options->domain ? require_present_domain(admin, options->domain, complaint)
+	                               : ERR_OK;
+	if (err != ERR_OK)
+		return err;
+
 	Craton__Reply *reply = NULL;
-	enum err err = cluster_facts_fetch(admin, &reply, complaint);
+	err = cluster_facts_fetch(admin, &reply, complaint);
 	if (err != ERR_BUSY)
 		err = record_check(admin, reply ? reply->status : NULL, options, complaint);
 	reply_free(reply);

@@ -77,24 +77,10 @@ static enum err become_cratond(const struct options *options, const char *conf, 
 	                strerror(errno));
 }
 
-/* A witness, and a node that has not opened its token yet, name no domain. */
-static const ProtobufCBinaryData *find_domain(const struct cluster_view *view)
-{
-	static const uint8_t unknown[32];
-	for (size_t i = 0; i < view->count; i++) {
-		const Craton__Status *status = view->members[i].answer.status;
-		if (status && view_belongs(&view->members[i]) &&
-		    status->domain.len == sizeof unknown &&
-		    memcmp(status->domain.data, unknown, sizeof unknown) != 0)
-			return &status->domain;
-	}
-	return NULL;
-}
-
 static enum err create_spare(struct admin *admin, const struct options *options,
                              const struct cluster_view *view, struct complaint *complaint)
 {
-	const ProtobufCBinaryData *domain = find_domain(view);
+	const ProtobufCBinaryData *domain = view_find_domain(view);
 	const Craton__SpareToken *record = NULL;
 	if (!domain || view->facts->level < SPARE_LEVEL)
 		return complain(complaint, ERR_CLOSED,

@@ -19,11 +19,13 @@ static void show_backup(const char *name, const Craton__BackupHead *head)
 }
 
 /* A spare token is checked offline, so its administrator carries the result to the cluster. */
-static void show_record_command(const char *name, const CK_TOKEN_INFO *token)
+static void show_record_command(const char *name, const CK_TOKEN_INFO *token,
+                                const Craton__BackupHead *head)
 {
 	struct date_text day = date_format(clock_wall_ms(), "%Y-%m-%d", "");
-	printf("record: craton spare passed %s --serial %s --date %s\n", name,
-	       shell_word_quote(TOKEN_TEXT(token->serialNumber)).text, day.text);
+	printf("record: craton spare passed %s --serial %s --date %s --domain %.16s\n", name,
+	       shell_word_quote(TOKEN_TEXT(token->serialNumber)).text, day.text,
+	       hex_format(head->domain.data, head->domain.len).text);
 }
 
 enum err domain_try_backup(struct domain_invocation *task, const CK_TOKEN_INFO *token)
@@ -41,8 +43,8 @@ enum err domain_try_backup(struct domain_invocation *task, const CK_TOKEN_INFO *
 	if (err != ERR_OK)
 		return err;
 	show_backup(name, backup_reader_head(reader));
-	backup_reader_close(reader);
 	if (task->config->is_spare)
-		show_record_command(task->config->name, token);
+		show_record_command(task->config->name, token, backup_reader_head(reader));
+	backup_reader_close(reader);
 	return ERR_OK;
 }

@@ -227,9 +227,29 @@ static enum err check_repetition(struct extraction *task)
 	return refuse_emptied_token(task);
 }
 
+static void review_removal(struct extraction *task)
+{
+	const Craton__BackupHead *head = backup_reader_head(task->slot.reader);
+	struct domain_history history = { .backup_index = 0 };
+	id_from_bytes(&history.cluster, head->cluster.data, head->cluster.len);
+	if (head->domain.len == sizeof history.present)
+		memcpy(history.present, head->domain.data, sizeof history.present);
+
+	const struct removal removal = {
+		task->config,
+		task->token_label.text,
+		task->token_serial.text,
+		&history,
+		.recorded = { head->members, head->n_members, task->slot.spares,
+		              task->slot.spare_count },
+	};
+	removal_review(&removal, &task->review);
+}
+
 static enum err confirm_extraction(struct extraction *task)
 {
 	enum err err = ERR_OK;
+	review_removal(task);
 	extract_print_plan(task);
 	if (task->options->is_dry_run)
 		return ERR_OK;
@@ -327,6 +347,24 @@ static enum err complete_placement(struct extraction *task)
 	return journal_add(&task->journal, slot, true, &task->complaint);
 }
 
+/* This comes before the removal, so that a kill cannot leave an empty token on record as a good
+ * spare. An extraction must also work without the cluster, so a failure is only a warning. */
+static enum err unregister_spare(struct extraction *task)
+{
+	struct live_cluster *live = &task->review.live;
+	struct complaint why = { "" };
+	if (!live->status || task->options->is_dry_run)
+		return ERR_OK;
+
+	Craton__SpareToken *spare = live_cluster_find_spare(live, task->token_label.text,
+	                                                    task->token_serial.text);
+	task->is_unregistered = !spare || live_cluster_remove_spare(live, spare, &why) == ERR_OK;
+	if (!task->is_unregistered)
+		fprintf(stderr, "cratond: warning: the cluster still lists spare token %s: %s\n",
+		        spare->name, why.text);
+	return ERR_OK;
+}
+
 /* Tries to open the domain, as every command that reads a backup must. */
 static enum err verify_removal(struct extraction *task)
 {
@@ -405,14 +443,23 @@ static int report_ending(struct extraction *task, enum err err)
 int extract_run(const struct options *options)
 {
 	static enum err (*const steps[])(struct extraction *) = {
-		refuse_node_settings,  open_log,
-		open_backup,           open_token,
-		check_token,           open_journal,
-		open_domain,           extract_load_slot,
-		extract_check_members, check_repetition,
-		confirm_extraction,    place_objects,
-		complete_placement,    remove_other_domains,
-		remove_domain,         NULL,
+		refuse_node_settings,
+		open_log,
+		open_backup,
+		open_token,
+		check_token,
+		open_journal,
+		open_domain,
+		extract_load_slot,
+		extract_check_members,
+		check_repetition,
+		confirm_extraction,
+		place_objects,
+		complete_placement,
+		unregister_spare,
+		remove_other_domains,
+		remove_domain,
+		NULL,
 	};
 	struct extraction task = {
 		.options = options,
@@ -427,6 +474,7 @@ int extract_run(const struct options *options)
 		err = steps[i](&task);
 	int status = report_ending(&task, err);
 
+	removal_finish_review(&task.review);
 	extract_free_slot(&task.slot);
 	domain_close(task.domain);
 	token_close(task.token);

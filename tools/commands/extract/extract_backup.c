@@ -154,8 +154,3 @@ const Craton__SpareToken *extract_find_spare(const struct extraction *task)
 	}
 	return NULL;
 }
-
-bool extract_has_token(const Craton__Member *member)
-{
-	return member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !member->is_witness;
-}

@@ -5,7 +5,7 @@
 #include "common/cryptoki/uri/uri.h"
 #include "backend/token/records.h"
 #include "tools/commands/extract/extract_private.h"
-#include <glob.h>
+#include "tools/commands/removal/host_states.h"
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -56,13 +56,12 @@ static bool names_token(const struct extraction *task, const struct node_config 
 	return !node->is_witness && (selects_token(task, &first) || selects_token(task, &second));
 }
 
-static enum err check_settings(struct extraction *task, const char *file)
+static enum err check_settings(void *context, const char *file)
 {
+	struct extraction *task = context;
 	struct node_config node;
 	struct complaint ignored;
-	struct stat status;
-	if (stat(file, &status) != 0 || !S_ISREG(status.st_mode) ||
-	    node_config_reread(file, &node, &ignored) != ERR_OK)
+	if (node_config_reread(file, &node, &ignored) != ERR_OK)
 		return ERR_OK;
 
 	enum err err = ERR_OK;
@@ -72,21 +71,6 @@ static enum err check_settings(struct extraction *task, const char *file)
 			"\"%s\" is a node's token: %s gives it to node %s; " EXTRACT_ADVICE_SPARE,
 			task->token_label.text, file, node.name);
 	node_config_release(&node);
-	return err;
-}
-
-static enum err check_host(struct extraction *task)
-{
-	struct path folder = path_parent(task->config->file);
-	glob_t found = { 0 };
-	enum err err = ERR_OK;
-
-	glob("/etc/craton/*/cratond.conf", 0, NULL, &found);
-	glob(path_join(folder.text, "../*/cratond.conf").text, GLOB_APPEND, NULL, &found);
-	for (size_t i = 0; err == ERR_OK && i < found.gl_pathc; i++)
-		err = check_settings(task, found.gl_pathv[i]);
-
-	globfree(&found);
 	return err;
 }
 
@@ -105,7 +89,7 @@ enum err extract_check_token(struct extraction *task, CK_SESSION_HANDLE session)
 		                ". If that node is gone for good, you can enrol this token again; "
 		                "see \"Clearing a token\" in tokens.md",
 		                task->token_label.text);
-	return check_host(task);
+	return host_visit_settings(task->config, check_settings, task);
 }
 
 enum err extract_check_members(struct extraction *task)
@@ -115,7 +99,7 @@ enum err extract_check_members(struct extraction *task)
 		return ERR_OK;
 
 	for (size_t i = 0; i < head->n_members; i++)
-		if (extract_has_token(head->members[i]) &&
+		if (removal_has_token(head->members[i]) &&
 		    strcmp(head->members[i]->name, task->config->name) == 0)
 			return complain(&task->complaint, ERR_REFUSED,
 			                "\"%s\" seems to be a node's token: the backup lists %s as "

@@ -5,6 +5,7 @@
 #include "common/base/path.h"
 #include "tools/commands/backup_check.h"
 #include "tools/commands/commands_private.h"
+#include "tools/commands/removal/removal.h"
 
 #define EXTRACT_ADVICE_SPARE "enrol a token for the application with `craton spare create`"
 
@@ -55,6 +56,11 @@ struct extraction {
 	} dropped[DROPPED_MAX];
 	size_t dropped_count;
 
+	struct removal_review review;
+
+	/* True if the cluster is known not to list the token as a spare any more. */
+	bool is_unregistered;
+
 	bool is_confirmed, is_domain_removed;
 	struct complaint complaint;
 };
@@ -69,9 +75,6 @@ void extract_free_slot(struct backup_slot *slot);
 
 /* Returns the backup's record of this token as a spare, or NULL. */
 const Craton__SpareToken *extract_find_spare(const struct extraction *task);
-
-/* Returns true if `member` had a token of the domain when the backup was taken. */
-bool extract_has_token(const Craton__Member *member);
 
 /* ---- The refusal of a node's token (extract_guard.c). Both functions return ERR_REFUSED. */
 

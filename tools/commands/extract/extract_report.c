@@ -29,24 +29,6 @@ static void print_backup(const struct extraction *task)
 	json_put_signed(json_result(), "taken_ms", head->taken_ms);
 }
 
-static void print_other_tokens(const struct extraction *task)
-{
-	const Craton__BackupHead *head = backup_reader_head(task->slot.reader);
-	const Craton__SpareToken *own = extract_find_spare(task);
-	size_t count = 0;
-
-	printf("Other tokens at the time of the backup:");
-	for (size_t i = 0; i < head->n_members; i++)
-		if (extract_has_token(head->members[i]))
-			printf("%s node %s", count++ ? "," : "", head->members[i]->name);
-	for (size_t i = 0; i < task->slot.spare_count; i++)
-		if (task->slot.spares[i] != own)
-			printf("%s spare %s", count++ ? "," : "", task->slot.spares[i]->name);
-	printf("%s.\n", count ? "" : " none");
-	printf("Make sure that another token still has the domain keys. A spare that was used for "
-	       "an extraction does not.\n\n");
-}
-
 void extract_print_plan(const struct extraction *task)
 {
 	const struct backup_slot *slot = &task->slot;
@@ -70,7 +52,9 @@ void extract_print_plan(const struct extraction *task)
 		       domain_count_others(task->domain) + 1);
 		backup_warn_of_later_domain(task->domain);
 	}
-	print_other_tokens(task);
+	removal_print_review(&task->review, "Other tokens at the time of the backup");
+	printf("Make sure that another token still has the domain keys. A spare that was used for "
+	       "an extraction does not.\n\n");
 	fflush(stdout);
 
 	json_put_text(json_result(), "slot", slot->label);
@@ -193,6 +177,9 @@ void extract_report_object(struct extraction *task, const Craton__Object *object
 	if (result->has_namesake)
 		list_object("warnings", "warning", object,
 		            "the token also has a different object with this label and id");
+	if (result->is_untried && task->options->is_dry_run && result->outcome == PLACEMENT_DONE)
+		list_object("warnings", "warning", object,
+		            "it cannot be tried, because the token refuses it as a session object");
 	if (result->is_padded)
 		list_object("warnings", "warning", object,
 		            "the token appends zeros to it, which changes no HMAC");
@@ -234,12 +221,17 @@ void extract_print_ending(const struct extraction *task)
 	const Craton__SpareToken *spare = extract_find_spare(task);
 	json_put_bool(json_result(), "domain_keys_removed", task->is_domain_removed);
 
+	json_put_bool(json_result(), "unregistered", task->is_unregistered);
+
 	if (task->is_domain_removed)
 		printf("The domain keys are removed, and token %s opens no backup any more. The "
-		       "application can now use it with the module %s.\n"
-		       "If the cluster still lists it as a spare, run: "
-		       "craton spare remove %s\n",
-		       task->token_label.text, task->config->module,
+		       "application can now use it with the module %s.\n",
+		       task->token_label.text, task->config->module);
+
+	if (task->is_domain_removed && task->is_unregistered)
+		printf("The cluster no longer lists it as a spare.\n");
+	else if (task->is_domain_removed)
+		printf("If the cluster still lists it as a spare, run: craton spare remove %s\n",
 		       shell_word_quote(spare ? spare->name : task->config->name).text);
 	else if (task->is_confirmed)
 		fprintf(stderr,

@@ -35,6 +35,9 @@ struct state_search {
 
 	/* The number of states that `visit` has printed. */
 	size_t count;
+
+	/* If it is not NULL, it receives the path of each state that is warned of, as a line. */
+	struct buf *lines;
 };
 
 /* ---- Finding */
@@ -147,10 +150,31 @@ static enum err read_last_change(const struct node_config *config, const char *f
 	return err;
 }
 
+enum err old_states_compare(const struct node_config *config, const char *folder,
+                            const struct former_domain *converted, bool *is_ahead,
+                            struct complaint *complaint)
+{
+	struct last_change change = { 0 };
+	enum err err = read_last_change(config, folder, &change, complaint);
+	*is_ahead = err == ERR_OK && old_states_is_ahead(&change, converted);
+
+	/* The original message advises how to repair a node's present state. */
+	if (err == ERR_DAMAGED || err == ERR_CONFIG)
+		return complain(complaint, err, "it has an earlier cluster secret, or is damaged");
+	return err;
+}
+
+static void count_warning(struct state_search *search, const char *folder)
+{
+	search->count++;
+	if (search->lines)
+		buf_add_format(search->lines, "%s\n", folder);
+}
+
 static void warn_of_later_changes(struct state_search *search, const char *folder,
                                   const char *reason)
 {
-	search->count++;
+	count_warning(search, folder);
 	fprintf(stderr,
 	        "cratond: warning: %s %s, so the cluster may lack keys. Keep that folder and all "
 	        "domain keys; see \"Going back\" in domain.md\n",
@@ -166,32 +190,33 @@ static void compare_state(struct state_search *search, const struct old_state *s
 	}
 
 	struct complaint why = { "its directory cannot be read" };
-	struct last_change change = { 0 };
+	bool is_ahead = false;
 	enum err err = ERR_IO;
 	if (state->former)
-		err = read_last_change(search->config, state->folder, &change, &why);
-	if (err == ERR_OK) {
-		if (old_states_is_ahead(&change, state->former))
-			warn_of_later_changes(
-				search, state->folder,
-				"has changes that `cratond domain replace` did not convert");
+		err = old_states_compare(search->config, state->folder, state->former, &is_ahead,
+		                         &why);
+	if (is_ahead)
+		warn_of_later_changes(search, state->folder,
+		                      "has changes that `cratond domain replace` did not convert");
+	if (err == ERR_OK)
 		return;
-	}
 
-	/* The original message advises how to repair a node's present state. */
-	if (err == ERR_DAMAGED || err == ERR_CONFIG)
-		complain(&why, err, "it has an earlier cluster secret, or is damaged");
-
-	search->count++;
+	count_warning(search, state->folder);
 	fprintf(stderr,
 	        "cratond: warning: the old state %s cannot be compared with the cluster's: %s. "
 	        "Erase it if you miss no keys\n",
 	        state->folder, why.text);
 }
 
-size_t old_states_warn(const struct node_config *config)
+bool old_states_is_own(const struct node_config *config, const char *folder)
 {
-	struct state_search search = { .config = config, .visit = compare_state };
+	struct path prefix = path_format("%s.old-", path_absolute(config->state_folder).text);
+	return text_has_prefix(folder, strlen(folder), prefix.text);
+}
+
+size_t old_states_warn(const struct node_config *config, struct buf *lines)
+{
+	struct state_search search = { .config = config, .visit = compare_state, .lines = lines };
 	if (begin_search(&search))
 		search_states(&search, ".old-");
 

@@ -2,12 +2,14 @@
  * which domains those are. A spare token has no state, so a backup tells it. */
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/format.h"
+#include "common/base/text/shell_word.h"
 #include "node/config/service_user.h"
 #include "node/left_behind.h"
 #include "store/domain_history.h"
 #include "tools/commands/backup_check.h"
 #include "tools/commands/command_audit.h"
 #include "tools/commands/domain/domain_private.h"
+#include "tools/commands/removal/removal.h"
 #include "tools/commands/replace/old_states.h"
 #include "tools/commands/replace/replace_private.h"
 #include <string.h>
@@ -32,20 +34,32 @@ struct retire_task {
 	struct domain_list chosen;
 	bool has_former;
 
+	struct removal_review review;
+
 	struct complaint complaint;
 };
 
 /* ---- The cluster's domains */
 
+/* The advice keeps --domain. Without it, a backup of an abandoned domain would have the cluster's
+ * present keys removed. */
+static enum err require_backup(struct retire_task *task)
+{
+	const char *domain = task->options->domain.domain;
+	return complain(
+		&task->complaint, ERR_CONFIG,
+		"%s is a spare token, which does not know the cluster's present domain. Take "
+		"a backup now, or use the cluster's latest, and run `cratond -c %s domain "
+		"retire BACKUP%s%s`",
+		task->config->name, shell_word_quote(task->config->file).text,
+		domain ? " --domain " : "", domain ? shell_word_quote(domain).text : "");
+}
+
 /* A backup begins with its settings. prove_present verifies the file. */
 static enum err read_backup(struct retire_task *task)
 {
 	if (task->backup < 0)
-		return complain(
-			&task->complaint, ERR_CONFIG,
-			"%s is a spare token, which has no record of the cluster's domains. Name a "
-			"backup from after the replacement: domain retire BACKUP",
-			task->config->name);
+		return require_backup(task);
 
 	const char *name = task->options->domain.backup;
 	struct backup_reader *reader = NULL;
@@ -185,8 +199,8 @@ static enum err choose_named(struct retire_task *task, const struct domain_list 
 		return err;
 	if (is_present(task, entry))
 		return complain(&task->complaint, ERR_REFUSED,
-		                "%s is the cluster's present domain, which is never retired",
-		                prefix);
+		                "%s is the cluster's present domain%s, which is never retired",
+		                prefix, task->config->is_spare ? " according to this backup" : "");
 
 	choose_domain(task, entry);
 	return ERR_OK;
@@ -245,18 +259,25 @@ static enum err try_backup(struct retire_task *task)
 	                     : err;
 }
 
+static void review_removal(struct retire_task *task)
+{
+	CK_TOKEN_INFO info = token_info(task->token);
+	struct path label = path_format("%s", TOKEN_TEXT(info.label));
+	struct path serial = path_format("%s", TOKEN_TEXT(info.serialNumber));
+	const struct removal removal = { task->config, label.text, serial.text, &task->history,
+		                         .retired = &task->chosen };
+
+	removal_review(&removal, &task->review);
+}
+
 static enum err check_dispensable(struct retire_task *task)
 {
-	fflush(stdout);
-	bool may_lack_keys = !task->config->is_spare && old_states_warn(task->config);
-	if (task->options->is_force)
+	review_removal(task);
+	if (task->options->is_force && !task->review.is_final)
 		return ERR_OK;
 
-	if (may_lack_keys)
-		return complain(
-			&task->complaint, ERR_REFUSED,
-			"an old state on this host may have keys that only these domain keys open. "
-			"If you do not need them, erase that state or add --force");
+	if (*task->review.objection.text)
+		return complain(&task->complaint, ERR_REFUSED, "%s", task->review.objection.text);
 	if (!task->has_former)
 		return ERR_OK;
 	if (task->backup >= 0)
@@ -280,9 +301,9 @@ static enum err confirm_removal(struct retire_task *task)
 	       "that is sealed under these keys.\n"
 	       "If you may need those, let one offline token keep the keys. Make sure that a "
 	       "second token has the present domain.\n");
-	if (task->has_former)
-		printf("The old states of other hosts were not checked. Go on only if each of them "
-		       "has joined again without a warning.\n");
+	bool knows_holders = live_cluster_uses_domain(&task->review.live, task->history.present);
+	removal_print_review(&task->review,
+	                     knows_holders ? "Other tokens with the present domain" : NULL);
 	fflush(stdout);
 
 	if (task->options->restore.is_yes)
@@ -379,6 +400,7 @@ int retire_run(const struct options *options)
 	if (err == ERR_OK)
 		err = retire_domains(&task);
 
+	removal_finish_review(&task.review);
 	token_close(task.token);
 	secret_destroy(task.pin);
 	former_domains_finish(&task.history.formers);

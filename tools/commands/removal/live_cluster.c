@@ -1,0 +1,138 @@
+#include "tools/commands/removal/live_cluster.h"
+#include "backend/domain/domain.h"
+#include "common/base/path.h"
+#include "common/pki/authority.h"
+#include "common/status/view.h"
+#include "tools/admin/member_status.h"
+#include "tools/setup/setup.h"
+#include <stdlib.h>
+#include <string.h>
+
+#define NODE_MS 3000 /* for each step of asking the node */
+
+static void ask_node(const struct node_config *config, const struct id *cluster,
+                     struct live_cluster *live)
+{
+	struct local_call local = { .socket = &config->unix_listen,
+		                    .program = "cratond domain retire",
+		                    .connect_ms = NODE_MS,
+		                    .reply_ms = NODE_MS };
+	bool has_replied = config->listens_unix && local_call_run(&local, REQUEST_FOR(status, NULL),
+	                                                          &live->reply) == ERR_OK;
+
+	if (!has_replied || !live->reply->status || !id_equal(&local.cluster, cluster))
+		complain(&live->why, ERR_CLOSED, "node %s does not answer on a Unix socket",
+		         config->name);
+	else if (!live->reply->status->in_contact)
+		complain(&live->why, ERR_CLOSED, "node %s has no contact with a majority",
+		         config->name);
+	else
+		live->status = live->reply->status;
+}
+
+static void ask_members(const struct id *cluster, struct live_cluster *live)
+{
+	static struct member_status answers[MEMBERS_MAX];
+	size_t count = live->admin.config.member_count;
+	member_status_fetch(&live->admin, answers);
+
+	for (size_t i = 0; i < count && !live->status; i++) {
+		const Craton__Status *status = member_status(&answers[i]);
+		if (!member_is_serving(&answers[i]) || !id_equal(&answers[i].cluster, cluster) ||
+		    !view_names_domain(status))
+			continue;
+
+		live->status = status;
+		live->reply = answers[i].reply;
+		answers[i].reply = NULL;
+	}
+	member_status_release(answers, count);
+}
+
+static void try_settings(const char *file, const struct id *cluster, struct live_cluster *live)
+{
+	if (admin_open(file, IDENTITY_ADMIN, &live->admin, &live->why) != ERR_OK)
+		return;
+
+	ask_members(cluster, live);
+	live->is_admin_open = live->status != NULL;
+	if (live->status)
+		return;
+
+	complain(&live->why, ERR_CLOSED, "no member of this cluster serves at the addresses in %s",
+	         file);
+	admin_close(&live->admin);
+}
+
+static struct path find_usual_settings(void)
+{
+	const char *file = getenv("CRATON_ADMIN_CONF"), *folder = getenv("CRATON_AUTHORITY");
+	char usual[PATH_MAX];
+
+	if (file && *file)
+		return path_format("%s", file);
+	if (folder && *folder)
+		return path_join(folder, "admin.conf");
+	if (authority_default_folder(usual, NULL) == ERR_OK)
+		return path_join(usual, "admin.conf");
+	return (struct path){ "" };
+}
+
+static void ask_as_administrator(const struct node_config *config, const struct id *cluster,
+                                 struct live_cluster *live)
+{
+	struct path noted = setup_find_spare_admin(config), usual = find_usual_settings();
+	complain(&live->why, ERR_NOT_FOUND,
+	         "no admin.conf was found (CRATON_ADMIN_CONF can name one)");
+
+	if (path_exists(noted))
+		try_settings(noted.text, cluster, live);
+	if (!live->status && path_exists(usual) && strcmp(noted.text, usual.text) != 0)
+		try_settings(usual.text, cluster, live);
+}
+
+void live_cluster_open(const struct node_config *config, const struct id *cluster,
+                       struct live_cluster *out)
+{
+	*out = (struct live_cluster){ .status = NULL };
+	if (config->is_spare)
+		ask_as_administrator(config, cluster, out);
+	else
+		ask_node(config, cluster, out);
+}
+
+void live_cluster_close(struct live_cluster *live)
+{
+	reply_free(live->reply);
+	if (live->is_admin_open)
+		admin_close(&live->admin);
+}
+
+bool live_cluster_uses_domain(const struct live_cluster *live, const uint8_t *id)
+{
+	return live->status && live->status->domain.len == DOMAIN_ID_SIZE &&
+	       memcmp(live->status->domain.data, id, DOMAIN_ID_SIZE) == 0;
+}
+
+Craton__SpareToken *live_cluster_find_spare(const struct live_cluster *live, const char *label,
+                                            const char *serial)
+{
+	for (size_t i = 0; live->status && i < live->status->n_spares; i++) {
+		Craton__SpareToken *spare = live->status->spares[i];
+		if (strcmp(spare->label, label) == 0 && strcmp(spare->serial, serial) == 0)
+			return spare;
+	}
+	return NULL;
+}
+
+enum err live_cluster_remove_spare(struct live_cluster *live, Craton__SpareToken *spare,
+                                   struct complaint *complaint)
+{
+	if (live->status->level < SPARE_REMOVAL_LEVEL)
+		return complain(complaint, ERR_REFUSED, "its nodes are of an earlier release");
+
+	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
+	body.token = spare;
+	body.is_removed = true;
+	return admin_mutate_retrying(&live->admin, REQUEST_FOR(spare_set, &body), NULL, complaint);
+}

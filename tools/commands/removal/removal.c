@@ -1,0 +1,338 @@
+#include "tools/commands/removal/removal.h"
+#include "common/base/file.h"
+#include "common/base/text/format.h"
+#include "common/status/spare.h"
+#include "common/status/vitals.h"
+#include "store/members.h"
+#include "tools/commands/domain/domain_private.h"
+#include "tools/commands/removal/host_states.h"
+#include "tools/commands/replace/old_states.h"
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define EXTRACT_LOG_SIZE_MAX (16 << 20)
+
+struct review_task {
+	const struct removal *removal;
+	struct removal_review *review;
+};
+
+static void note_unchecked(const struct review_task *task, struct path what)
+{
+	json_append(task->review->unchecked, json_from_text(what.text));
+}
+
+/* The first objection is reported. */
+static void raise_objection(const struct review_task *task, struct path text)
+{
+	if (!*task->review->objection.text)
+		complain(&task->review->objection, ERR_REFUSED, "%s", text.text);
+}
+
+static bool is_retired(const struct removal *removal, const uint8_t *id)
+{
+	for (size_t i = 0; i < removal->retired->count; i++) {
+		const struct domain_entry *entry = &removal->retired->entries[i];
+		if (entry->has_id && memcmp(entry->id, id, DOMAIN_ID_SIZE) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool retires_former(const struct removal *removal)
+{
+	const struct former_domains *formers = &removal->history->formers;
+	for (size_t i = 0; i < formers->count; i++)
+		if (is_retired(removal, formers->list[i].id))
+			return true;
+	return false;
+}
+
+/* ---- The states on this host */
+
+static void object_to_state(const struct review_task *task, const char *folder, const char *reason)
+{
+	fprintf(stderr, "cratond: warning: %s %s\n", folder, reason);
+	raise_objection(task,
+	                path_format("the state %s needs these domain keys. If you do not need "
+	                            "that state, erase it or add --force",
+	                            folder));
+}
+
+static void note_unreadable(void *task, const char *path)
+{
+	note_unchecked(task, path_format("%s, which cannot be read", path));
+}
+
+/* The lock keeps the state's node from starting while the comparison writes to the folder. */
+static void compare_state(const struct review_task *task, const struct host_state *state,
+                          const struct former_domain *former)
+{
+	struct complaint why = { "" };
+	bool is_ahead = false;
+	int lock = open(path_join(state->folder, "node.lock").text,
+	                O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+
+	if (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) != 0)
+		object_to_state(task, state->folder, "is in use under the old domain keys");
+	else if (old_states_compare(task->removal->config, state->folder, former, &is_ahead,
+	                            &why) != ERR_OK)
+		note_unchecked(task, path_format("the state %s: %s", state->folder, why.text));
+	else if (is_ahead)
+		object_to_state(task, state->folder,
+		                "has changes that `cratond domain replace` did not convert");
+
+	if (lock >= 0)
+		close(lock);
+}
+
+/* A state under retired keys is dispensable only if the cluster has all its changes. */
+static void judge_state(const struct review_task *task, const struct host_state *state,
+                        const struct domain_history *found)
+{
+	const struct removal *removal = task->removal;
+	const struct former_domain *former = NULL;
+	if (!is_retired(removal, found->present))
+		return;
+
+	if (id_equal(&found->cluster, &removal->history->cluster))
+		former = former_domains_find(&removal->history->formers, found->present);
+
+	if (!former || removal->config->is_spare)
+		object_to_state(task, state->folder, "is sealed under the keys to be removed");
+	else if (!old_states_is_own(removal->config, state->folder))
+		compare_state(task, state, former);
+}
+
+/* A spare token opens no state on its host. A node's present state only shows which domain is in
+ * use. */
+static void examine_state(void *context, const struct host_state *state)
+{
+	const struct review_task *task = context;
+	struct domain_history found = { .backup_index = 0 };
+	struct complaint ignored;
+	if (task->removal->config->is_spare && !state->node)
+		return;
+
+	if (domain_history_read(state->folder, &found, &ignored) == ERR_OK)
+		judge_state(task, state, &found);
+	else
+		note_unreadable(context, state->folder);
+	former_domains_finish(&found.formers);
+}
+
+static void check_host(struct review_task *task)
+{
+	const struct node_config *config = task->removal->config;
+	if (!config->is_spare && old_states_warn(config, NULL))
+		raise_objection(
+			task, path_format("an old state on this host may have keys that only these "
+		                          "domain keys open. If you do not need them, erase that "
+		                          "state or add --force"));
+
+	host_visit_states(config, &(struct host_visitor){ examine_state, note_unreadable, task });
+}
+
+/* ---- The running cluster */
+
+static void check_peer(const struct review_task *task, const Craton__PeerStatus *peer)
+{
+	static struct vitals vitals;
+	int64_t count = -1;
+	if (vitals_unpack(peer->vitals.data, peer->vitals.len, &vitals))
+		count = vitals.numbers[VITAL_UNCONVERTED_STATES];
+
+	if (count < 0)
+		note_unchecked(task, path_format("the old states on the host of %s, which does not "
+		                                 "report them",
+		                                 peer->name));
+	if (count > 0)
+		raise_objection(
+			task, path_format("an old state on the host of %s may have keys that only "
+		                          "these domain keys open; see `craton status`. If you do "
+		                          "not need them, erase that state or add --force",
+		                          peer->name));
+}
+
+static void check_other_hosts(const struct review_task *task)
+{
+	const struct live_cluster *live = &task->review->live;
+	if (!live->status || !retires_former(task->removal)) {
+		note_unchecked(task, path_format("the states on other hosts"));
+		return;
+	}
+
+	for (size_t i = 0; i < live->status->n_peers; i++)
+		check_peer(task, live->status->peers[i]);
+	note_unchecked(task, path_format("the states on hosts that have not joined again"));
+}
+
+/* A backup cannot show that the cluster has gone back to an earlier domain since. */
+static void check_live_domain(const struct review_task *task)
+{
+	const struct removal *removal = task->removal;
+	const struct live_cluster *live = &task->review->live;
+	if (!live->status) {
+		note_unchecked(
+			task,
+			path_format("that the cluster still uses the backup's domain, because "
+		                    "%s. After going back from `cratond domain replace`, only "
+		                    "a later backup is right",
+		                    live->why.text));
+		return;
+	}
+	if (!is_retired(removal, live->status->domain.data))
+		return;
+
+	task->review->is_final = true;
+	raise_objection(
+		task, path_format("the cluster uses domain %.16s now, so this backup is not its "
+	                          "latest; nothing was removed. Run `craton backup save FILE`, and "
+	                          "name that file",
+	                          hex_format(live->status->domain.data, DOMAIN_ID_SIZE).text));
+}
+
+static void check_retirement(struct review_task *task)
+{
+	bool is_spare = task->removal->config->is_spare;
+	if (is_spare)
+		check_live_domain(task);
+	if (!is_spare || !task->review->live.status)
+		check_host(task);
+	if (!is_spare)
+		check_other_hosts(task);
+}
+
+/* ---- The other tokens */
+
+bool removal_has_token(const Craton__Member *member)
+{
+	return member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !member->is_witness;
+}
+
+static bool has_left(const struct live_cluster *live, const Craton__Member *member)
+{
+	for (size_t i = 0; live->status && i < live->status->n_members; i++)
+		if (live->status->members[i]->id == member->id)
+			return member_is_removed(live->status->members[i]);
+	return false;
+}
+
+/* `craton spare create` puts the folders of spare tokens beside each other. */
+static bool has_extraction_record(const struct removal *removal, const Craton__SpareToken *spare)
+{
+	struct path file = path_format("%s/../%s/" EXTRACT_LOG_FILE,
+	                               path_parent(removal->config->file).text, spare->name);
+	struct path record = path_format("domain_keys=removed token=\"%s\" serial=\"%s\"",
+	                                 spare->label, spare->serial);
+	struct buf text;
+	buf_init(&text, EXTRACT_LOG_SIZE_MAX);
+
+	bool has_record = file_read(file.text, &text) == ERR_OK && text.size &&
+	                  memmem(text.data, text.size, record.text, strlen(record.text));
+	buf_finish(&text);
+	return has_record;
+}
+
+static void add_spare(const struct review_task *task, const Craton__SpareToken *spare)
+{
+	const struct removal *removal = task->removal;
+	const struct live_cluster *live = &task->review->live;
+	if (strcmp(spare->label, removal->label) == 0 &&
+	    strcmp(spare->serial, removal->serial) == 0)
+		return;
+	if (has_extraction_record(removal, spare))
+		return;
+
+	if (live_cluster_uses_domain(live, removal->history->present))
+		spare = live_cluster_find_spare(live, spare->label, spare->serial);
+	if (!spare)
+		return;
+
+	enum spare_standing standing = spare_judge(spare, clock_wall_ms());
+	if (standing == SPARE_OLD_DOMAIN)
+		return;
+
+	json_append(task->review->holders,
+	            json_from_text(path_format("spare %s", spare->name).text));
+	if (standing != SPARE_GOOD)
+		note_unchecked(task, path_format("that spare %s opens a backup; its check is due",
+		                                 spare->name));
+}
+
+static void list_holders(const struct review_task *task, const struct token_roster *roster)
+{
+	const struct node_config *config = task->removal->config;
+	for (size_t i = 0; i < roster->member_count; i++) {
+		const Craton__Member *member = roster->members[i];
+		bool is_own = !config->is_spare && strcmp(member->name, config->name) == 0;
+		if (removal_has_token(member) && !is_own && !has_left(&task->review->live, member))
+			json_append(task->review->holders,
+			            json_from_text(path_format("node %s", member->name).text));
+	}
+
+	for (size_t i = 0; i < roster->spare_count; i++)
+		add_spare(task, roster->spares[i]);
+}
+
+static void find_holders(const struct review_task *task)
+{
+	const struct live_cluster *live = &task->review->live;
+	const Craton__Status *status = live->status;
+	bool is_current = live_cluster_uses_domain(live, task->removal->history->present);
+
+	if (!task->removal->retired)
+		list_holders(task, &task->removal->recorded);
+	else if (is_current)
+		list_holders(task, &(struct token_roster){ status->members, status->n_members,
+		                                           status->spares, status->n_spares });
+
+	if (!is_current)
+		note_unchecked(
+			task,
+			path_format("which other tokens have this domain today, because %s",
+		                    status ? "the cluster names another domain" : live->why.text));
+}
+
+/* ---- The review */
+
+void removal_review(const struct removal *removal, struct removal_review *out)
+{
+	struct review_task task = { removal, out };
+	*out = (struct removal_review){ .holders = json_array(), .unchecked = json_array() };
+	fflush(stdout);
+
+	live_cluster_open(removal->config, &removal->history->cluster, &out->live);
+	if (removal->retired)
+		check_retirement(&task);
+	find_holders(&task);
+}
+
+void removal_print_review(const struct removal_review *review, const char *title)
+{
+	size_t count = json_array_size(review->holders);
+	if (title) {
+		printf("%s:", title);
+		for (size_t i = 0; i < count; i++)
+			printf("%s %s", i ? "," : "",
+			       json_string_value(json_array_get(review->holders, i)));
+		printf("%s.\n", count ? "" : " none");
+	}
+
+	for (size_t i = 0; i < json_array_size(review->unchecked); i++)
+		printf("Not checked: %s.\n",
+		       json_string_value(json_array_get(review->unchecked, i)));
+
+	json_put(json_result(), "other_tokens", json_incref(review->holders));
+	json_put(json_result(), "not_checked", json_incref(review->unchecked));
+}
+
+void removal_finish_review(struct removal_review *review)
+{
+	json_decref(review->holders);
+	json_decref(review->unchecked);
+	live_cluster_close(&review->live);
+}
