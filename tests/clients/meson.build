@@ -21,7 +21,8 @@ test('clients: key import', find_program('with-slot'), args: ['1', files('key-im
 test('clients: key create', find_program('with-slot'), args: ['1', files('key-create')], suite: ['clients', 'integration', 'servers'],
   timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 # These take their settings and commands from docs/clients.md, and need scripts/fetch-servers.
-foreach name : ['barbican', 'cryptenroll', 'openvpn', 'osslsigncode', 'sssd', 'strongswan', 'stunnel', 'tomcat']
+# Kubernetes and step-ca also need recipes/programs/build, and Kubernetes scripts/fetch-kubernetes.
+foreach name : ['barbican', 'cryptenroll', 'kubernetes', 'openbao', 'openvpn', 'osslsigncode', 'sssd', 'step-ca', 'strongswan', 'stunnel', 'tomcat']
   test('clients: recipe for ' + name, find_program('recipes' / name), suite: ['clients', 'integration', 'servers'],
     timeout: 600, depends: [craton, cratond, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach

@@ -52,6 +52,21 @@ install_client() {
 	run_as "$1" craton doctor | grep -F "with the rights \`$(read_rights)\`"
 }
 
+# install_program NAME: a program that programs/build has built.
+install_program() {
+	install -t /usr/bin "$CRATON_BUILD/programs/bin/$1" || fail "run tests/clients/recipes/programs/build $CRATON_BUILD/programs"
+}
+
+# run_with_all_rights COMMANDS: the page's commands that create a key, on a client with the rights `all`.
+run_with_all_rights() { CRATON_CONF=$CRATON_CLUSTER/craton.conf CRATON_PIN=$PIN bash -ec "${1:?}"; }
+
+# create_marked_key LABEL: the page's key for a program that knows only the label. It refuses a rotation.
+create_marked_key() {
+	run_with_all_rights "$(read_block "key create $1")"
+	refused run_key rotate "$1" --yes 2>refusal
+	grep -e '--rotation allow' refusal
+}
+
 # issue_certificate NAME [PURPOSE]: NAME.pem for the key NAME.pub, from the authority ca.pem.
 issue_certificate() {
 	[ -e ca.pem ] || openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -subj /CN=CA -keyout ca.key -out ca.pem
