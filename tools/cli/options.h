@@ -89,7 +89,8 @@
 	VALUE(from_token, "from-token", "LABEL", \
 	      "the label or URI of the token that has the key; default: the module's only one") \
 	VALUE(head, "head", "FILE", \
-	      "the head that was kept, from `craton audit head` or `craton audit export --head`") \
+	      "the head that was kept, from `craton audit head` or `craton audit export " \
+	      "--head FILE`") \
 	FLAG(help, "help", "show the help for this command") \
 	VALUE(id, "id", "HEX", \
 	      "the CKA_ID of the key and its certificate; default: a hash of the public key, or " \

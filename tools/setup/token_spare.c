@@ -181,8 +181,8 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 		       "changed.\n",
 		       setup.name, setup.has_changed_softhsm ? "else " : "");
 	else if (status == EX_OK)
-		printf("Spare token %s holds the domain keys. Its settings, for `cratond domain "
-		       "enroll --from`, are in %s.\nIts PINs are stored nowhere: keep "
+		printf("Spare token %s holds the domain keys. Its settings, for --from of `cratond "
+		       "domain enroll`, are in %s.\nIts PINs are stored nowhere: keep "
 		       "them, apart from the token and the backups.\n",
 		       setup.name, setup.file.text);
 	json_put_text(json_result(), "name", setup.name);

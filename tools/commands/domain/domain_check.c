@@ -291,7 +291,7 @@ static void show_resident_advice(const struct requirements_report *report)
 	else if (!can_be_member(report) && is_unfit)
 		show_line(
 			"resident: The keys that are in it can still be served, if it is a node's "
-			"second token: see `cratond init --resident-module` and resident.md.");
+			"second token: see `cratond init --resident-module FILE` and resident.md.");
 }
 
 static void show_result(const struct requirements_report *report, const Craton__Status *calls)
