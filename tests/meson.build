@@ -11,7 +11,7 @@ cunit = declare_dependency(dependencies: cunit_deps,
 inih = dependency('inih')
 
 # One folder for each kind of test; CONTRIBUTING.md says what each is for.
-foreach kind : ['support', 'fault', 'standin', 'layers', 'unit', 'sim', 'conformance', 'differential', 'system', 'fault/master_keys', 'fault/approvals', 'exposure', 'power', 'files', 'released', 'interfaces', 'fuzz', 'clients', 'resident', 'devices', 'seals', 'parameters', 'damage/runs', 'damage/state', 'damage/tokens', 'damage/verify', 'post-quantum', 'log', 'docs', 'doctor', 'monitoring', 'databases', 'kmip', 'routine', 'moving', 'logins', 'package', 'musl', 'container', 'arm64', 'mistakes', 'toolchain', 'soak']
+foreach kind : ['support', 'fault', 'standin', 'layers', 'unit', 'sim', 'conformance', 'differential', 'system', 'fault/master_keys', 'fault/approvals', 'exposure', 'power', 'files', 'released', 'interfaces', 'fuzz', 'clients', 'resident', 'devices', 'seals', 'parameters', 'damage/runs', 'damage/state', 'damage/tokens', 'damage/verify', 'post-quantum', 'log', 'docs', 'advice', 'doctor', 'monitoring', 'databases', 'kmip', 'routine', 'moving', 'logins', 'package', 'musl', 'container', 'arm64', 'mistakes', 'toolchain', 'soak']
   if fs.exists(kind / 'meson.build')
     subdir(kind)
   endif
