@@ -74,6 +74,7 @@ class Backups:
         self.saved, self.followed, self.kept = (f"{folder}/{name}" for name in ("saved", "followed", "kept"))
         self.history, self.lock = history, threading.Lock()
         self.seen, self.last, self.index_min = set(), None, 0
+        self.newest = None  # Unlike `last`, it may be of a cluster that was lost or abandoned.
         for path in self.saved, self.followed, self.kept:
             os.mkdir(path, 0o700)
 
@@ -92,6 +93,7 @@ class Backups:
         written_us = now_us() - (time.time_ns() - os.stat(link).st_mtime_ns) // 1000
         self.history.add(op="backup", began=written_us, ended=written_us, file=path, domain=backup.domain, index=backup.index,
                          versions=backup.versions, pending=backup.pending)
+        self.newest = backup
         if backup.index >= self.index_min and (not self.last or backup.index > self.last.index):
             self.last = backup
 

@@ -3,12 +3,14 @@ import concurrent.futures
 import contextlib
 import os
 import random
+import shutil
 import signal
 import threading
 
 from cluster import read
 from commands import KEYS, PATIENT, Route
 from promises import number_of
+from tokens import Tokens
 
 OPERATORS = 3
 PAUSE_SECONDS_MAX = 0.4
@@ -27,6 +29,7 @@ class Operators:
 
     def __init__(self, cluster, commands):
         self.cluster, self.commands, self.history = cluster, commands, commands.history
+        self.tokens = Tokens(cluster, commands)
 
     def sizes(self):
         return self.history.count
@@ -95,20 +98,28 @@ class Operators:
         self.await_backup(key)
         return [row["version"] for row in listing["versions"] if row["key"] == key and row["state"] == "old" and number_of(row["version"]) < newest]
 
-    def open_secret(self, secret, follows_restore, members):
+    def copy_files(self):
+        """Going back leaves out the later versions, so a file that was rewrapped since needs a copy from before the replacement."""
+        for path in map(self.commands.find_file, self.commands.secrets):
+            shutil.copy(path, path + ".copy")
+
+    def open_secret(self, secret, fallbacks, members):
         path = self.commands.find_file(secret)
         if all(self.commands.unwrap(secret, read(path), Route(member, is_patient=True)) for member in members):
             return "file"
-        if not (follows_restore and os.path.exists(path + ".earlier") and self.commands.unwrap(secret, read(path + ".earlier"))):
-            return None
-        os.replace(path + ".earlier", path)
-        return "earlier"
 
-    def audit(self, follows_restore=False, members=(None,)):
+        for suffix in fallbacks:
+            if os.path.exists(f"{path}.{suffix}") and self.commands.unwrap(secret, read(f"{path}.{suffix}")):
+                os.replace(f"{path}.{suffix}", path)
+                return suffix
+        return None
+
+    def audit(self, follows_restore=False, members=(None,), follows_going_back=False):
         """Tries every secret, on each of `members`. Then it forgets the lost ones and most others, so that the next audit takes no longer."""
         secrets = list(self.commands.secrets)
-        opened = dict(zip(secrets, run_together(*((self.open_secret, secret, follows_restore, members) for secret in secrets))))
-        self.history.add(op="audit", opened=opened, follows_restore=follows_restore)
+        fallbacks = ["earlier", "copy"] if follows_going_back else ["earlier"] * follows_restore
+        opened = dict(zip(secrets, run_together(*((self.open_secret, secret, fallbacks, members) for secret in secrets))))
+        self.history.add(op="audit", opened=opened, follows_restore=follows_restore, follows_going_back=follows_going_back)
         forgotten = [secret for secret in secrets if not opened[secret]]
         for key in KEYS:
             forgotten += [secret for secret in self.commands.list_secrets(key) if opened[secret]][SECRETS_KEPT:-SECRETS_KEPT]

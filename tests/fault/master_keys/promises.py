@@ -16,8 +16,13 @@ A command also has `key`, `status`, `warned` (it said that it has no current vie
     restore          versions: those that decrypt in the restored file
     replace          domain: the id of the new domain keys. It excuses no loss
     replace-kill     stage: how far `domain replace` had come, one of "checks", "keys", "converted" and "committed"
-    retire           node: its token has lost the former domain keys
-    audit            opened: "file", "earlier" or null for each secret. follows_restore
+    go-back          node: the cluster goes on from its state before the last replacement
+    retire           node: the node or spare whose token has lost former or abandoned domain keys
+    extract          node: the spare; versions: those in the backup; placed: those in its token afterwards
+    advice           code: the finding whose remedy the operator follows
+    token-command    verb, host, exit, said: a command on a token, or an advised one; so too `token-kill`, which was killed
+    spares           good: the spares that checkup calls good; opens: whether each opened the backup; backup_domain: that backup's domain
+    audit            opened: "file", "earlier", "copy" (from before the replacement) or null for each secret. follows_restore, follows_going_back
     forget           secrets: those that the run no longer keeps
 """
 import collections
@@ -27,7 +32,7 @@ import sys
 Violation = collections.namedtuple("Violation", "rule text event")
 LOST, BACKUP_CLAIM, SILENT_ROTATION = "lost-secret", "false-backup-claim", "silent-rotation"
 OUTDATED, NEEDS_MAJORITY, NUMBER_REUSED, SHARED_LABEL = "outdated-view", "unwrap-needs-majority", "number-reused", "shared-label"
-OLD_DOMAIN = "old-domain"
+OLD_DOMAIN, FALSE_SPARE = "old-domain", "false-spare"
 
 
 def number_of(version):
@@ -45,11 +50,11 @@ def list_reports(event):
     return event["versions"] if event["op"] in ("list", "show") else [event] if event["op"] in ("create", "rotate", "wrap") else []
 
 
-def split_eras(events, op="restore"):
-    """The events between restores, or between the events of another kind."""
+def split_eras(events, ops=("restore", "go-back")):
+    """The events between those that undo changes, or between the events of other kinds."""
     eras = [[]]
     for event in events:
-        if event["op"] == op:
+        if event["op"] in ops:
             eras.append([])
         eras[-1].append(event)
     return eras
@@ -63,8 +68,23 @@ class Secrets:
     def __init__(self):
         self.versions = {}  # secret: the versions that its file has had, in order
         self.announced, self.lacking, self.restored = set(), set(), set()
+        self.existing = set()  # the versions that the cluster is known to have
+        self.old_versions, self.old_secrets = set(), set()  # as of the last replacement
+
+    def note_existing(self, event):
+        if select_successes([event], "create", "rotate", "wrap"):
+            self.existing.add(event["version"])
+        elif event["op"] == "rewrap":
+            self.existing |= set(event["files"].values())
+        elif event["op"] == "restore":
+            self.existing = set(event["versions"])
+        elif event["op"] == "replace":
+            self.old_versions, self.old_secrets = set(self.existing), set(self.versions)
+        elif event["op"] == "go-back":
+            self.existing = set(self.old_versions)
 
     def note(self, event):
+        self.note_existing(event)
         self.lacking |= {report["version"] for report in list_reports(event) if report.get("in_backup") is False}
         if select_successes([event], "create", "rotate"):
             self.announced.add(event["version"])
@@ -79,9 +99,19 @@ class Secrets:
             for secret in event["secrets"]:
                 del self.versions[secret]
 
+    def explain_loss_by_going_back(self, secret, opened):
+        """Going back leaves out only the versions that were made after the replacement."""
+        if opened != "file" and self.versions[secret][-1] in self.old_versions:
+            return "does not open after going back, although its version is older than the replacement"
+        if not opened and secret in self.old_secrets:
+            return "does not open after going back, not even from a copy that is older than the replacement"
+        return None
+
     def explain_loss(self, secret, audit):
         """None if the secret opens, or may be lost. An interrupted rotation has promised nothing about its version."""
         opened, versions = audit["opened"][secret], self.versions[secret]
+        if audit.get("follows_going_back"):
+            return self.explain_loss_by_going_back(secret, opened)
         if not audit["follows_restore"]:
             return None if opened == "file" else "does not open, although no backup was restored"
         if opened:
@@ -97,7 +127,7 @@ def check_secrets(events):
     secrets, unchecked = Secrets(), None
     for event in events:
         secrets.note(event)
-        if event["op"] in ("wrap", "rewrap", "destroy", "restore", "replace", "replace-kill", "retire"):
+        if event["op"] in ("wrap", "rewrap", "destroy", "restore", "replace", "replace-kill", "go-back", "retire"):
             unchecked = event
         if event["op"] != "audit":
             continue
@@ -108,6 +138,12 @@ def check_secrets(events):
                 yield Violation(LOST, f"{secret} {reason}", event)
     if unchecked:
         yield Violation(LOST, "the secrets were not tried after this", unchecked)
+
+
+def check_extractions(events):
+    for event in (event for event in events if event["op"] == "extract"):
+        for version in sorted(set(event["versions"]) - set(event["placed"])):
+            yield Violation(LOST, f"the extraction into {event['node']} has left out version {version}", event)
 
 
 def check_backup_claims(events):
@@ -130,16 +166,52 @@ def check_backup_claims(events):
                 yield Violation(SILENT_ROTATION, f"it does not say that version {report['version']} is in no backup", event)
 
 
+def split_domains(events):
+    """The events under each domain. Going back continues the span before the last replacement."""
+    spans, present = [], []
+    for part in split_eras(events, ("replace", "go-back")):
+        if part and part[0]["op"] == "go-back":
+            present.pop()
+        else:
+            spans.append([])
+            present.append(spans[-1])
+        present[-1] += part
+    return spans
+
+
 def check_domains(events):
     """Each replacement brings a domain that no earlier event has. From then on all backups have that domain, and only they count."""
     former = set()
-    for span in split_eras(events, "replace"):
+    for span in split_domains(events):
         named = [event for event in span if "domain" in event]
         for event in named:
             if event["domain"] in former or event["domain"] != named[0]["domain"]:
                 yield Violation(OLD_DOMAIN, f"domain {event['domain']} is not the new one", event)
         former |= {event["domain"] for event in named}
         yield from check_backup_claims(span)
+
+
+# ---- spare tokens
+
+def check_spares(events):
+    """The latest backup opens with every spare that checkup calls good. That is tried after each removal of domain keys and each change of era."""
+    unchecked, domain = None, None
+    for event in events:
+        if event["op"] in ("retire", "extract", "go-back", "restore", "advice"):
+            unchecked = event
+        if event["op"] == "backup":
+            domain = event.get("domain")
+        if event["op"] != "spares":
+            continue
+
+        unchecked = None
+        if event["backup_domain"] != domain:
+            yield Violation(FALSE_SPARE, "the spares were not tried with the latest backup", event)
+        for name in event["good"]:
+            if not event["opens"].get(name):
+                yield Violation(FALSE_SPARE, f"checkup calls spare {name} good, but it does not open the latest backup", event)
+    if unchecked:
+        yield Violation(FALSE_SPARE, "the spares were not tried after this", unchecked)
 
 
 # ---- views, within one era
@@ -237,13 +309,28 @@ def check_history(events):
     """The violations."""
     events = sorted(events, key=lambda event: event["ended"])
     new_keys = {event["key"] for event in select_successes(events, "create") if event["renames"]}
-    violations = [*check_secrets(events), *check_domains(events)]
+    violations = [*check_secrets(events), *check_extractions(events), *check_domains(events), *check_spares(events)]
     for era in split_eras(events):
         violations += [*check_views(era), *check_unwrapping(era), *check_numbers(era), *check_labels(era, new_keys)]
     return violations
 
 
 # ---- the report
+
+def format_counts(words):
+    return ", ".join(f"{word} {count}" for word, count in sorted(collections.Counter(words).items())) or "none"
+
+
+def summarize_tokens(events):
+    def select(op):
+        return [event for event in events if event["op"] == op]
+    outcomes = [opened or "left out" for event in select("audit") if event.get("follows_going_back") for opened in event["opened"].values()]
+    return (f"secrets after going back: {format_counts(outcomes)}\n"
+            f"findings followed: {format_counts(event['code'] for event in select('advice'))}\n"
+            f"commands on tokens, killed: {format_counts(event['verb'] for event in select('token-kill'))}\n"
+            f"commands on tokens, refused: {format_counts(event['verb'] for event in select('token-command') if event['exit'])}\n"
+            f"good spares tried: {sum(len(event['good']) for event in select('spares'))}")
+
 
 def summarize(events):
     commands = [event for event in events if "status" in event]
@@ -263,6 +350,7 @@ def report_history(path):
     with open(path) as file:
         events = [json.loads(line) for line in file]
     print(summarize(events))
+    print(summarize_tokens(events))
     broken = collections.Counter()
     for violation in check_history(events):
         broken[violation.rule] += 1

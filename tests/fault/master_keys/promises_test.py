@@ -2,7 +2,7 @@
 import unittest
 
 import promises
-from promises import BACKUP_CLAIM, LOST, NEEDS_MAJORITY, NUMBER_REUSED, OLD_DOMAIN, OUTDATED, SHARED_LABEL, SILENT_ROTATION
+from promises import BACKUP_CLAIM, FALSE_SPARE, LOST, NEEDS_MAJORITY, NUMBER_REUSED, OLD_DOMAIN, OUTDATED, SHARED_LABEL, SILENT_ROTATION
 
 V1, V2, V3, OTHER_V2 = ("636b%08x%020x" % (number, tail) for number, tail in ((1, 1), (2, 1), (3, 1), (2, 2)))
 KILLED = -9
@@ -46,11 +46,13 @@ class History(unittest.TestCase):
         self.add("audit", opened=opened, follows_restore=True)
         self.add("forget", secrets=[secret for secret in opened if not opened[secret]])
 
-    def expect(self, *rules, ends_with_audit=True):
+    def expect(self, *rules, ends_with_audit=True, ends_with_spares=True):
         forgotten = {secret for event in self.events if event["op"] == "forget" for secret in event["secrets"]}
         opened = {event["secret"]: "file" for event in self.events if event["op"] == "wrap" and event["secret"] not in forgotten}
         audit = {"op": "audit", "began": 10 ** 6, "ended": 10 ** 6, "opened": opened, "follows_restore": False}
-        violations = promises.check_history(self.events + [audit] * ends_with_audit)
+        domain = [event.get("domain") for event in self.events if event["op"] == "backup"][-1]
+        spares = {"op": "spares", "began": 10 ** 6, "ended": 10 ** 6, "good": [], "opens": {}, "backup_domain": domain}
+        violations = promises.check_history(self.events + [audit] * ends_with_audit + [spares] * ends_with_spares)
         self.assertEqual({violation.rule for violation in violations}, set(rules))
 
 
@@ -322,6 +324,103 @@ class Replacements(History):
         self.list({V1: "active"}, in_backup=True)
         self.rotate(V2, due_version=V1)
         self.expect()
+
+
+class GoingBack(History):
+    """Version 2 and the secret t are made under the new domain."""
+
+    def setUp(self):
+        super().setUp()
+        self.add("backup", versions=[V1], pending=[], domain="old")
+        self.add("replace", domain="new")
+        self.rotate(V2)
+        self.wrap("t", V2)
+
+    def go_back(self, **opened):
+        self.add("go-back")
+        self.add("audit", opened=opened, follows_restore=False, follows_going_back=True)
+        self.add("forget", secrets=[secret for secret in opened if not opened[secret]])
+
+    def test_secret_under_a_later_version_may_be_left_out(self):
+        self.go_back(s="file", t=None)
+        self.expect()
+
+    def test_later_secret_under_an_old_version_must_open(self):
+        self.wrap("u", V1, warned=True)
+        self.go_back(s="file", t=None, u=None)
+        self.expect(LOST)
+
+    def test_unchanged_file_must_open_itself(self):
+        self.go_back(s="copy", t=None)
+        self.expect(LOST)
+
+    def test_rewrapped_secret_may_open_from_a_copy(self):
+        self.rewrap(V2)
+        self.go_back(s="copy", t=None)
+        self.expect()
+
+    def test_rewrapped_secret_may_not_be_lost(self):
+        self.rewrap(V2)
+        self.go_back(s=None, t=None)
+        self.expect(LOST)
+
+    def test_later_backup_must_have_the_old_domain(self):
+        self.go_back(s="file", t=None)
+        self.add("backup", versions=[V1], pending=[], domain="old")
+        self.expect()
+        self.add("backup", versions=[V1], pending=[], domain="new")
+        self.expect(OLD_DOMAIN)
+
+    def test_only_backups_of_the_old_domain_count_again(self):
+        self.add("backup", versions=[V1, V2], pending=[], domain="new")
+        self.go_back(s="file", t=None)
+        self.list({V1: "active"}, in_backup=True)
+        self.expect()
+        self.list({V1: "old", V2: "active"}, in_backup=True)
+        self.expect(BACKUP_CLAIM)
+
+    def test_number_may_be_given_again_after_going_back(self):
+        self.go_back(s="file", t=None)
+        self.rotate(OTHER_V2)
+        self.expect()
+
+
+class Spares(History):
+    def setUp(self):
+        super().setUp()
+        self.add("backup", versions=[V1], pending=[], domain="present")
+
+    def try_spares(self, good, opens, backup_domain="present"):
+        self.add("spares", good=good, opens=opens, backup_domain=backup_domain)
+
+    def test_good_spare_must_open_the_latest_backup(self):
+        self.try_spares(["safe"], {"safe": True})
+        self.expect()
+        self.try_spares(["safe"], {"safe": False})
+        self.expect(FALSE_SPARE)
+
+    def test_spare_that_checkup_objects_to_may_fail(self):
+        self.try_spares([], {"safe": False})
+        self.expect()
+
+    def test_each_good_spare_must_be_tried(self):
+        self.try_spares(["safe", "other"], {"safe": True})
+        self.expect(FALSE_SPARE)
+
+    def test_backup_of_an_abandoned_domain_proves_nothing(self):
+        self.try_spares(["safe"], {"safe": True}, backup_domain="abandoned")
+        self.expect(FALSE_SPARE)
+
+    def test_spares_must_be_tried_after_a_removal_of_domain_keys(self):
+        self.expect(ends_with_spares=False)
+        self.add("retire")
+        self.expect(FALSE_SPARE, ends_with_spares=False)
+
+    def test_extraction_must_place_every_version(self):
+        self.add("extract", node="safe", versions=[V1], placed=[V1])
+        self.expect()
+        self.add("extract", node="safe", versions=[V1, V2], placed=[V1])
+        self.expect(LOST)
 
 
 if __name__ == "__main__":

@@ -1,14 +1,17 @@
-"""The replacement of the domain keys in a run, by the procedure of docs/domain.md."""
+"""The replacement of the domain keys in a run, and the way back, by the procedures of docs/domain.md."""
 import glob
 import json
 import os
+import re
+import shlex
+import shutil
 import signal
 import subprocess
 import time
 
 from cluster import Trouble, read_json, run, write
 from commands import POLL_SECONDS
-from joining import FINGERPRINT, Joining
+from joining import FINGERPRINT, Command, Joining
 
 FIRST_KILL_AT_MAX = 60  # The command makes more changes to files than this.
 COMMIT_AT_MIN = 350  # It makes more changes than this before its commit.
@@ -30,17 +33,48 @@ def retire_domains(node, history):
     history.add(op="retire", node=node.name)
 
 
+def put_back_converted(node, kept):
+    """Step 2 of "Going back" on the converted host. `kept` is the folder that `domain replace` has printed."""
+    shutil.copytree(node.path("state"), node.path("state.new"), symlinks=True)
+    os.rename(kept, node.path("state/adopted"))
+
+
+def put_back_rejoined(node, kept):
+    """Step 2 of "Going back" on a host that has begun to join again. `kept` is the folder that `join` has printed."""
+    os.rename(node.path("state"), node.path("state.new"))
+    os.rename(kept, node.path("state"))
+
+
+class JoinCommand(Command):
+    """On the converted host, `join` may first ask the operator to move the state aside."""
+
+    def has_answered(self):
+        return FINGERPRINT.search(self.said()) or "was enrolled before" in self.said() or self.has_ended()
+
+    def start(self):
+        super().start()
+        self.cluster.until("`cratond join` waits for the cluster, or has ended", self.has_answered)
+        if advice := re.search(r"first run: (mv .+)", self.said()):
+            self.process.wait()
+            run(shlex.split(advice[1]))
+            super().start()
+
+
 class Rejoining(Joining):
     """The host still has its old state, so the id in that state does not show that it has joined."""
 
     def __init__(self, hosts, node, through):
         super().__init__(hosts, node, through, "--again", "--new-domain")
+        self.join = JoinCommand(hosts.cluster, self.join.words, self.join.log)
 
     def can_be_called(self):
-        return FINGERPRINT.search(self.join.said()) or "was enrolled before" in self.join.said() or self.join.has_ended()
+        return self.join.has_answered()
 
-    def interrupt(self, key_count):
-        """Kills both commands when the token has stored so many new objects, and repeats them."""
+    def find_old_state(self):
+        return re.search(r"Moved the state of the former node to (\S+)\. ", self.join.said())[1]
+
+    def kill_at_key(self, key_count):
+        """Kills both commands when the token has stored so many new objects."""
         def list_objects():
             return set(glob.glob(self.node.path("tokens/*/*.object")))
         before = list_objects()
@@ -52,6 +86,23 @@ class Rejoining(Joining):
         self.hosts.cluster.until("nothing is left of `cratond join`, or it had done its work", self.is_free_or_done)
         if self.join.have_all_ended():
             self.node.repair_token()
+
+    def abandon(self, key_count):
+        """Leaves the join unfinished. With None, the administrator never runs `member add`."""
+        if key_count is None:
+            self.join.start()
+            self.join.kill()
+            self.hosts.cluster.until("nothing is left of `cratond join`", self.join.have_all_ended)
+            return
+
+        self.start()
+        self.kill_at_key(key_count)
+        if not self.join.have_all_ended():
+            self.hosts.serve(self.node)  # The kill came too late. The service takes over from the process that the command has left.
+
+    def interrupt(self, key_count):
+        """Kills both commands as kill_at_key does, and repeats them."""
+        self.kill_at_key(key_count)
         if not os.path.exists(self.node.path("state.rejoining")):
             self.join.words.remove("--again")  # The kill came after the command's last step.
         self.start()
@@ -80,10 +131,11 @@ class Replacement:
         return "keys" if added else "checks"
 
     def run_until(self, change, stages=()):
-        """Kills the command before this change to a file, or when it is seen in one of these stages. Returns its result if it ends first."""
+        """Kills the command before this change to a file (0: none), or when it is seen in one of these stages. Returns its result if it ends first."""
         words = self.node.command("domain", "replace", "--yes", "--json", "--pins", self.node.path("pins"), "--so-pin-file", self.node.path("token.so-pin"))
         at = words.index(self.node.cratond)
-        words[at:at] = [self.cluster.build + "/tests/support/kill-at", str(change)]
+        if change:
+            words[at:at] = [self.cluster.build + "/tests/support/kill-at", str(change)]
 
         with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
             while process.poll() is None and self.find_stage() not in stages:
@@ -112,6 +164,10 @@ class Replacement:
             result = self.run_until(change, stages)
             stages.discard(self.find_stage())
         return result
+
+    def run_to_end(self):
+        """Returns the command's result."""
+        return self.run_until(0)
 
     def abandon(self, dice):
         """Kills the command before its commit."""

@@ -1,14 +1,17 @@
 """The events of a run on master keys: its own scenes, and the faults of processes and of the network with operators at work."""
+import json
 import re
 import signal
 
 import faults_network
 import faults_process  # noqa: F401 (it fills KINDS)
-from cluster import read, run
+from advice import ENROL, SAVE, Adviser
+from cluster import Trouble, read, run
 from commands import EXISTING_KEY, KEYS, NEW_KEY, Route
 from joining import Joining
 from operators import KILL_AT_MAX, run_together
-from replacement import Rejoining, Replacement, find_most_advanced, retire_domains
+from replacement import Rejoining, Replacement, find_most_advanced, put_back_converted, put_back_rejoined, retire_domains
+from tokens import count_domains, list_keys
 from world import KINDS, Kind
 
 SCENES = {}  # name: Kind
@@ -183,6 +186,7 @@ def restore_last_backup(world, first):
     operators.audit(follows_restore=True)
     join_others(world, first, others)
     operators.provide_secrets()
+    operators.tokens.check_spares()
 
 
 @scene
@@ -229,23 +233,35 @@ def save_and_rotate_due(world, key):
     world.cluster.until(f"key rotate --due has rotated {key}", rotate_due)
 
 
+def start_alone(world, first):
+    for node in world.others(first):
+        world.cluster.exclude(node)
+    first.start()
+    world.cluster.settle()
+
+
+def start_converted(world, first, result):
+    """`result` is that of `domain replace`."""
+    world.clients.commands.backups.note_restore(None, result["era"])
+    world.clients.history.add(op="replace", node=first.name, domain=result["domain"])
+    start_alone(world, first)
+
+
+def draw_join_kills(world, nodes, dice):
+    kills = {node: dice.randint(0, DOMAIN_OBJECTS) for node in nodes if dice.random() < 0.5}
+    world.detail += f" killed_joins={len(kills)}"
+    return kills
+
+
 def replace_and_rejoin(world, dice):
     """The nodes have ended. The audit at the end tries every secret on each member alone."""
-    operators, backups = world.clients, world.clients.commands.backups
+    operators = world.clients
     first = find_most_advanced(world.cluster.nodes, dice)
     others = world.others(first)
     world.node = first.name
 
-    kills = {node: dice.randint(0, DOMAIN_OBJECTS) for node in others if dice.random() < 0.5}
-    world.detail += f" killed_joins={len(kills)}"
-    result = Replacement(world.cluster, first, operators.history).run_with_kills(dice)
-    backups.note_restore(None, result["era"])
-    operators.history.add(op="replace", node=first.name, domain=result["domain"])
-
-    for node in others:
-        world.cluster.exclude(node)
-    first.start()
-    world.cluster.settle()
+    kills = draw_join_kills(world, others, dice)
+    start_converted(world, first, Replacement(world.cluster, first, operators.history).run_with_kills(dice))
     join_others(world, first, others, Rejoining, kills)
 
     operators.list_settled()
@@ -259,6 +275,7 @@ def retire_everywhere(world):
     kill_nodes(world)
     start_nodes(world)
     world.clients.audit(members=world.cluster.names)
+    world.clients.tokens.check_spares()
 
 
 def start_nodes(world):
@@ -313,6 +330,267 @@ def replace_abandoned(world, dice):
     Replacement(world.cluster, node, world.clients.history).abandon(dice)
     start_nodes(world)
     world.clients.audit(members=world.cluster.names)
+
+
+# ---- spare tokens, and the advice in messages
+
+def make_adviser(world, dice):
+    return Adviser(world.cluster, world.clients.commands, world.clients.tokens, dice)
+
+
+def provide_spare(world, adviser):
+    """Returns a spare that checkup calls good. The cluster then has no finding about its backups, spares and domains."""
+    world.clients.commands.set_follower(False)
+    adviser.follow_findings()
+    world.clients.tokens.check_spares()
+    return adviser.dice.choice(world.clients.tokens.list_registered())
+
+
+def finish_advice(world, adviser):
+    """The spares are checked before the operator follows the findings too, because their remedies would repair a false record."""
+    tokens = world.clients.tokens
+    if tokens.backups.last:
+        tokens.check_spares()
+    adviser.follow_findings()
+    if not tokens.backups.last:
+        adviser.obey(SAVE)
+    tokens.check_spares()
+
+
+def retire_on_spare(world, adviser, spare, stale_backup):
+    """The operator names a stale backup, or at first none. In the end the spare has only the cluster's domain."""
+    adviser.stale_backup = stale_backup
+    adviser.obey("cratond -c FILE domain retire" + adviser.dice.choice(["", " BACKUP"]), spare)
+    world.clients.tokens.check_spares()
+
+    adviser.stale_backup = None
+    adviser.obey("cratond -c FILE domain retire BACKUP", spare)
+    world.clients.tokens.check_spares()
+    if (count := count_domains(spare)) != 1:
+        raise Trouble(f"spare {spare.name} has {count} domains after `domain retire`, not 1")
+
+
+def extract_slot(world, adviser, spare, is_offline):
+    """The extraction of the newest backup, with the commands that it advises."""
+    backup = adviser.find_backup()
+    adviser.is_offline = is_offline
+    adviser.obey("cratond -c FILE extract BACKUP --slot craton", spare)
+    adviser.is_offline = False
+
+    ids, labels = list_keys(spare)
+    world.clients.history.add(op="extract", node=spare.name, versions=backup.versions + backup.pending, placed=ids)
+    if left := [label for label in labels if label.startswith("craton domain")]:
+        raise Trouble(f"spare {spare.name} still has {left} after the extraction")
+    world.clients.tokens.check_spares()
+
+
+@scene
+def extract_spare(world, dice):
+    """The slot is extracted into a good spare, with or without a connection to the cluster."""
+    adviser, is_offline = make_adviser(world, dice), dice.random() < 0.5
+    world.begins("-", f"offline={is_offline}")
+    spare = provide_spare(world, adviser)
+    adviser.obey(SAVE)
+    extract_slot(world, adviser, spare, is_offline)
+    world.clients.audit()
+
+
+@scene
+def extract_and_restore(world, dice):
+    """All disks are lost after an extraction, so the restored cluster lists the emptied token as a spare again."""
+    adviser, node = make_adviser(world, dice), dice.choice(world.cluster.nodes)
+    world.begins(node)
+    spare = provide_spare(world, adviser)
+    adviser.obey(SAVE)
+    extract_slot(world, adviser, spare, is_offline=False)
+
+    kill_nodes(world)
+    restore_last_backup(world, node)
+    finish_advice(world, adviser)
+
+
+@scene
+def replace_by_advice(world, dice):
+    """After a replacement the operator follows the findings, and retires the old keys on a spare, at first with a backup of the old domain."""
+    adviser = make_adviser(world, dice)
+    world.begins("-")
+    spare = provide_spare(world, adviser)
+    old_backup = adviser.find_backup()
+    kill_nodes(world)
+    replace_and_rejoin(world, dice)
+
+    finish_advice(world, adviser)
+    retire_on_spare(world, adviser, spare, old_backup)
+    kill_nodes(world)
+    start_nodes(world)
+    world.clients.audit(members=world.cluster.names)
+
+
+# ---- going back from a replacement
+
+def convert_alone(world, first):
+    """The nodes have ended. The replacement is not killed, because the scenes above do that. Returns the folder with the old state."""
+    world.clients.copy_files()
+    first.repair_token()
+    result = Replacement(world.cluster, first, world.clients.history).run_to_end()
+    start_converted(world, first, result)
+    return result["old_state"]
+
+
+def kill_after_missed_rotation(world, node, key):
+    """The other nodes have acknowledged a version and a secret that this node lacks. Returns one of them that has both."""
+    commands, route = world.clients.commands, reach_majority(world, node)
+    with cut_off(world, node):
+        commands.rotate(key, route)
+        commands.wrap(key, route)
+        kill_nodes(world)
+    return world.others(node)[0]
+
+
+def change_spare(world, adviser, spare):
+    """Under the new domain the spare stays as it is, gets the new keys, also loses the old ones, or is extracted into."""
+    fate = adviser.dice.choice(["unchanged", "enrolled", "retired", "extracted"])
+    world.detail += " spare=" + fate
+    if fate == "unchanged":
+        return
+
+    adviser.obey(ENROL.format(spare.name), spare)
+    adviser.obey(SAVE)
+    adviser.obey("cratond -c FILE domain show BACKUP", spare)
+    if fate == "retired":
+        adviser.obey("cratond -c FILE domain retire BACKUP", spare)
+    if fate == "extracted":
+        extract_slot(world, adviser, spare, is_offline=False)
+
+
+def recover_and_rejoin(world, dice, first, nodes):
+    """Steps 3 and 4 of "Going back" in docs/domain.md, without the backup. The old state of `first` is back in its place."""
+    operators, others = world.clients, [node for node in nodes if node is not first]
+    done = operators.tokens.run_with_kills("recover", first.command("recover", "--yes", "--json"), first, dice)
+    if done.returncode:
+        raise Trouble(f"recover on node {first.name}: status {done.returncode}: {done.stdout}")
+
+    result = json.loads(re.search(r"(?m)^\{.*", done.stdout)[0])
+    operators.commands.backups.note_restore(None, result["era"])
+    operators.history.add(op="go-back", node=first.name)
+
+    world.cluster.nodes[:] = [first]
+    world.cluster.write_members([first.name])
+    start_alone(world, first)
+    operators.audit(follows_going_back=True)
+    join_others(world, first, others, Rejoining, draw_join_kills(world, others, dice))
+    operators.provide_secrets()
+
+
+def clean_up_abandoned(world, adviser, spare):
+    """The rest of step 4, and step 5. A careless operator takes the backup, and erases the new states, only when a message says so."""
+    abandoned_backup, is_careful = adviser.find_backup(), adviser.dice.random() < 0.5
+    world.detail += f" careful={is_careful}"
+    if is_careful:
+        adviser.obey(SAVE)
+        adviser.erase_states("state.new", "state.old-*")
+
+    finish_advice(world, adviser)
+    if spare in world.clients.tokens.list_registered():
+        retire_on_spare(world, adviser, spare, abandoned_backup)
+    adviser.erase_states("state.new")
+
+    kill_nodes(world)
+    start_nodes(world)
+    world.clients.audit(members=world.cluster.names)
+
+
+@scene
+def go_back_converted(world, dice):
+    """The cluster works under new domain keys, with none, one or both of the other hosts. Then it goes back from the converted host."""
+    adviser, commands, nodes = make_adviser(world, dice), world.clients.commands, list(world.cluster.nodes)
+    joined_count, key = dice.randint(0, 2), dice.choice(KEYS)
+    world.begins("-", f"joined={joined_count}")
+    spare = provide_spare(world, adviser)
+    kill_nodes(world)
+
+    first = find_most_advanced(nodes, dice)
+    world.node = first.name
+    joining = world.others(first)[:joined_count]
+    kept = convert_alone(world, first)
+    for node in joining:
+        join_again(world, first, node)
+
+    for _ in range(dice.randint(1, 2)):
+        commands.rotate(key)
+        commands.rewrap(key)
+        commands.wrap(key)
+        commands.save()
+    change_spare(world, adviser, spare)
+
+    kill_nodes(world)
+    put_back_converted(first, kept)
+    recover_and_rejoin(world, dice, first, nodes)
+    clean_up_abandoned(world, adviser, spare)
+
+
+def join_again(world, first, node):
+    """Returns the finished join."""
+    node.repair_token()
+    joining = Rejoining(world.hosts, node, first)
+    joining.start()
+    joining.must_succeed()
+    world.hosts.serve(node)
+    world.cluster.settle()
+    return joining
+
+
+def refuse_retirement(world, adviser, ahead):
+    """Only the old domain keys open the later changes in the old state of `ahead`, so no node may give them up."""
+    world.cluster.until(f"status reports the old state of {ahead.name}", lambda: ahead.name in adviser.list_members_with("unconverted_state"))
+    for node in world.cluster.nodes:
+        done = adviser.run_text("cratond -c FILE domain retire", node)
+        if done.returncode == 0 or "erase" not in done.stdout:
+            raise Trouble(f"domain retire on node {node.name} does not protect the old state of {ahead.name}: {done.stdout}")
+
+
+@scene
+def go_back_rejoined(world, dice):
+    """The domain keys are replaced on a node that has missed a rotation. Another host's `join` warns, and the cluster goes back from that host."""
+    adviser, nodes, first = make_adviser(world, dice), list(world.cluster.nodes), dice.choice(world.cluster.nodes)
+    world.begins(first)
+    spare = provide_spare(world, adviser)
+    ahead = kill_after_missed_rotation(world, first, dice.choice(KEYS))
+    convert_alone(world, first)
+
+    joining = join_again(world, first, ahead)
+    if "the cluster may lack keys" not in joining.join.said():
+        raise Trouble(f"join on node {ahead.name} does not warn of the missed rotation: {joining.join.said()}")
+    adviser.obey(SAVE)
+    refuse_retirement(world, adviser, ahead)
+    change_spare(world, adviser, spare)
+
+    kill_nodes(world)
+    put_back_rejoined(ahead, joining.find_old_state())
+    recover_and_rejoin(world, dice, ahead, nodes)
+    clean_up_abandoned(world, adviser, spare)
+
+
+@scene
+def go_back_unfinished(world, dice):
+    """The domain keys are replaced on a node that has missed a rotation. Another host's `join` is killed, and the cluster goes back from that host."""
+    adviser, nodes, first = make_adviser(world, dice), list(world.cluster.nodes), dice.choice(world.cluster.nodes)
+    key_count = dice.choice([None, dice.randint(0, DOMAIN_OBJECTS)])
+    world.begins(first, f"stored_keys={key_count}")
+    spare = provide_spare(world, adviser)
+    ahead = kill_after_missed_rotation(world, first, dice.choice(KEYS))
+    convert_alone(world, first)
+    adviser.obey(SAVE)
+    change_spare(world, adviser, spare)
+
+    ahead.repair_token()
+    joining = Rejoining(world.hosts, ahead, first)
+    joining.abandon(key_count)
+
+    kill_nodes(world)
+    put_back_rejoined(ahead, joining.find_old_state())
+    recover_and_rejoin(world, dice, ahead, nodes)
+    clean_up_abandoned(world, adviser, spare)
 
 
 for borrowed in BORROWED:
