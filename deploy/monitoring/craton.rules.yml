@@ -142,6 +142,14 @@ groups:
           summary: "A slot of {{ $labels.job }} has lacked a PIN since the domain keys were replaced"
           description: "If it is the user PIN, no application can log in. `craton status` names the slot and the remedy."
 
+      - alert: CratonUnconvertedState
+        expr: max by (job) (craton_findings{code="unconverted_state"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} may lack keys since its domain keys were replaced"
+          description: "A host has an old state with changes that were not converted. `craton status` names the node; go back, or erase that state."
+
       - alert: CratonSecondDomain
         expr: max by (job) (craton_findings{code="second_domain"}) > 0
         for: 1h
