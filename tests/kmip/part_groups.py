@@ -3,7 +3,7 @@ import os
 import re
 
 import ttlv
-from clusters import must, read_json, run
+from clusters import must, read, read_json, run, write
 from part_slot import FIRST_KMIP_RELEASE, build_release, open_gate, replace_node
 from ttlv import (INVALID_FIELD, ITEM_NOT_FOUND, PASSWORD, TEXT, act, attribute, must_equal, must_refuse, named, register_key,
                   register_secret)
@@ -100,6 +100,28 @@ def check_assignment(world, operator, db, web):
     passed("assign asks before it takes an object from the clients of another server")
 
 
+def check_unchosen_groups(operator):
+    """A script of release 0.4.0 appends a replica's certificate to the file."""
+    server = operator.server
+    run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=pasted",
+         "-keyout", server.path("clients/pasted.key"), "-out", server.path("clients/pasted.pem")])
+    write(server.path("clients.pem"), read(server.path("clients.pem")) + read(server.path("clients/pasted.pem")))
+    operator.run("client", "add", "reader", "--group", "shared")
+    operator.run("client", "add", "shared", expected="exists already")
+
+    server.stop()
+    server.start()
+    with operator.connect("pasted") as pasted:
+        must_equal(pasted.locate(named("first")), [], "the keys of other groups")
+    for line in ('client has no chosen group client="pasted"', 'search matches only other groups client="pasted"'):
+        must(line in server.log(), f"the log lacks {line!r}: {server.log()}")
+
+    operator.run("client", "add", "pasted", "--group", "db", expected='joins the existing group "db"')
+    with operator.connect("pasted") as pasted:
+        must_equal(len(pasted.locate(named("first"))), 1, "the keys of its chosen group")
+    passed("a client whose group was not chosen is reported, and so is its empty search")
+
+
 def groups(world):
     world.found()
     operator = Operator(world.add_server())
@@ -109,6 +131,7 @@ def groups(world):
     with operator.connect("db") as db, operator.connect("web") as web:
         check_states(operator, db, *check_separation(operator, db, web))
         check_assignment(world, operator, db, web)
+    check_unchosen_groups(operator)
 
 
 def groups_upgrade(world):

@@ -118,6 +118,20 @@ def check_names(source, importer, kmip):
     passed("a name that no longer finds its object fails the command")
 
 
+def check_destroyed(source, importer, kmip):
+    source.objects.clear()
+    for uid in ("gone", "kept"):
+        source.add(uid, encode_key(VALUE), state=ttlv.PRE_ACTIVE)
+    importer.run()
+    kmip.call(ttlv.act("Destroy", "gone"))
+
+    must_equal(importer.outcomes("--skip-destroyed"), {"gone": "skipped", "kept": "present"}, "the outcomes")
+    ttlv.must_refuse([ttlv.ITEM_NOT_FOUND], kmip.get, "gone")
+    must_equal(importer.outcomes(says="still at the source: gone"), {"gone": "created", "kept": "present"}, "the outcomes")
+    must_equal([each["was_destroyed"] for each in importer.report["objects"]], [True, False], "the marks")
+    passed("an object that was destroyed here is named, and can be left out")
+
+
 def check_short_list(source, importer):
     source.objects.clear()
     for number in range(4):
@@ -185,6 +199,7 @@ def imports(world):
         check_odd_objects(source, importer, kmip)
         check_losses(source, importer, kmip)
         check_names(source, importer, kmip)
+        check_destroyed(source, importer, kmip)
     check_short_list(source, importer)
     check_trust(source, importer)
     check_closed(world)

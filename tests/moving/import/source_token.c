@@ -3,7 +3,8 @@
  * new one, and the key "halt" raises the signal $HALT_SIGNAL. The object "vendor" has a vendor's
  * class. The module allows one session, and aborts if it wraps or reads in two threads at once.
  * With $KEEP_KEYS it aborts if a key with a label is wrapped, and with $HARDWARE it has
- * CKF_HW_SLOT.
+ * CKF_HW_SLOT. With $CERTIFICATES it allows several sessions, and creates certificates only as
+ * token objects, or, if that is "none", not at all.
  */
 #include <dlfcn.h>
 #include <p11-kit/pkcs11.h>
@@ -31,7 +32,7 @@ static CK_RV end_call(CK_RV rv)
 static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, void *application, CK_NOTIFY notify,
                           CK_SESSION_HANDLE *out)
 {
-	if (atomic_exchange(&has_session, true))
+	if (atomic_exchange(&has_session, true) && !getenv("CERTIFICATES"))
 		return CKR_SESSION_COUNT;
 	return softhsm->C_OpenSession(slot, flags, application, notify, out);
 }
@@ -89,6 +90,24 @@ static CK_RV wrap_key(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
 	return end_call(softhsm->C_WrapKey(session, mechanism, wrapping_key, key, out, size));
 }
 
+static CK_RV create_object(CK_SESSION_HANDLE session, CK_ATTRIBUTE *template, CK_ULONG count,
+                           CK_OBJECT_HANDLE *out)
+{
+	const char *rule = getenv("CERTIFICATES");
+	bool is_certificate = false, is_stored = false;
+
+	for (size_t i = 0; i < count; i++) {
+		if (template[i].type == CKA_CLASS)
+			is_certificate = *(CK_OBJECT_CLASS *)template[i].pValue == CKO_CERTIFICATE;
+		if (template[i].type == CKA_TOKEN)
+			is_stored = *(CK_BBOOL *)template[i].pValue;
+	}
+
+	if (rule && is_certificate && (!is_stored || strcmp(rule, "none") == 0))
+		return CKR_ATTRIBUTE_VALUE_INVALID;
+	return softhsm->C_CreateObject(session, template, count, out);
+}
+
 static CK_RV get_slot_info(CK_SLOT_ID slot, CK_SLOT_INFO *info)
 {
 	CK_RV rv = softhsm->C_GetSlotInfo(slot, info);
@@ -107,6 +126,7 @@ __attribute__((visibility("default"))) CK_RV C_GetFunctionList(CK_FUNCTION_LIST 
 		return CKR_GENERAL_ERROR;
 
 	functions = *softhsm;
+	functions.C_CreateObject = create_object;
 	functions.C_GetAttributeValue = get_values;
 	functions.C_GetSlotInfo = get_slot_info;
 	functions.C_OpenSession = open_session;

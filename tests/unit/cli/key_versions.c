@@ -257,6 +257,50 @@ static void version_that_is_renamed_while_it_is_read_is_still_found(void)
 	CU_ASSERT_PTR_NULL(fake_slot->next_label);
 }
 
+static void marked_key_is_not_rotated(void)
+{
+	begin_with_backup();
+	runner_check("key set master --rotation refuse", 0, "never");
+	runner_check("key rotate master", 1, "marked as never to be rotated");
+	CHECK_EQUAL(fake_slot->count, 1);
+
+	runner_check("key set master --rotation sometimes", 2, "allow or refuse");
+	runner_check("key set master --rotation refuse --rotate-after 1d", 2, "no period");
+	runner_check("key set master --rotation allow", 0, "");
+	runner_check("key rotate master", 0, "OpenBao");
+}
+
+static void reverted_version_wraps_and_later_ones_still_unwrap(void)
+{
+	begin_with_backup();
+	runner_check("key rotate master", 0, "version 2");
+	runner_check("key wrap master <plain >later", 0, "");
+
+	runner_check("key revert master", 2, "--version N");
+	runner_check("key revert master --version 7", 1, "no such version");
+	runner_check("key revert master --version 1", 0, "now leads to version 1");
+	runner_check("key revert master --version 1", 0, "already leads to version 1");
+	CHECK_FLAGS(1, CK_TRUE, CKA_ENCRYPT, CKA_DECRYPT);
+	CHECK_EQUAL(fake_slot_get(1, CKA_LABEL)->size, strlen("master"));
+
+	runner_check("key wrap master <plain >again", 0, "");
+	CHECK_EQUAL(read_version("again"), 1);
+	runner_check("key unwrap master <later", 0, SECRET);
+	runner_check("key rotate master", 1, "marked as never to be rotated");
+}
+
+static void decline_first_rotation(void)
+{
+	runner_check("key rotate master </dev/tty", 1, "first rotation");
+	CHECK_EQUAL(fake_slot->count, 1);
+}
+
+static void first_rotation_asks_on_a_terminal(void)
+{
+	begin_with_backup();
+	CU_ASSERT_TRUE(runner_call_on_terminal(decline_first_rotation, "no"));
+}
+
 TESTS_WITH("cli key versions", NULL, end_case,
            SAY(last_backup_opens_the_earlier_envelope_after_several_rotations),
            SAY(earlier_envelope_follows_the_backups),
@@ -269,5 +313,7 @@ TESTS_WITH("cli key versions", NULL, end_case,
            SAY(pair_gets_the_hash_of_its_public_value_as_its_id),
            SAY(rotation_adopts_only_a_pending_version_of_proven_origin),
            SAY(imported_key_with_a_higher_id_never_wraps),
-           SAY(later_versions_inherit_the_mechanisms),
+           SAY(later_versions_inherit_the_mechanisms), SAY(marked_key_is_not_rotated),
+           SAY(reverted_version_wraps_and_later_ones_still_unwrap),
+           SAY(first_rotation_asks_on_a_terminal),
            SAY(version_that_is_renamed_while_it_is_read_is_still_found))

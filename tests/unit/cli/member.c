@@ -25,7 +25,7 @@ static struct {
 	char address[64];
 	unsigned away_for; /* meetings in vain until the new host waits */
 	unsigned busy_for; /* requests of any kind without a majority */
-	unsigned admissions, removals;
+	unsigned admissions, removals, meetings_of_b;
 	bool is_enrolled, admits_spare;
 	bool is_classical, is_weaker;
 	bool loses_admission; /* the reply to it; the host runs its node from then on */
@@ -77,6 +77,7 @@ static void fail(struct fake_call *call, Craton__Reply *reply, Craton__Fault fau
 
 static void meet(struct fake_call *call, const char *node, Craton__Reply *reply)
 {
+	cluster.meetings_of_b += strcmp(node, "b") == 0;
 	if (cluster.away_for) {
 		cluster.away_for--;
 		fail(call, reply, CRATON__FAULT__FAULT_NOT_SERVING, "nothing waits there yet");
@@ -134,12 +135,23 @@ static void meet_spare(struct fake_call *call, const Craton__SpareAdmit *request
 	reply->spare_admit->transport_key = fake_bytes(call, transport_key, sizeof transport_key);
 }
 
+static void reply_status(struct fake_call *call, Craton__Reply *reply)
+{
+	reply->body_case = CRATON__REPLY__BODY_STATUS;
+	craton__status__init(reply->status = fake_alloc(call, sizeof *reply->status));
+	reply->status->state = text(call, "serving");
+	reply->status->leader = text(call, "a");
+	reply->status->in_contact = true;
+}
+
 static void answer(void *context, struct fake_call *call, const Craton__Request *request,
                    Craton__Reply *reply)
 {
 	static _Atomic uint64_t applied;
 	reply->index = ++applied;
-	if (cluster.busy_for) {
+	if (request->body_case == CRATON__REQUEST__BODY_STATUS) {
+		reply_status(call, reply);
+	} else if (cluster.busy_for) {
 		cluster.busy_for--;
 		fail(call, reply, CRATON__FAULT__FAULT_NO_MAJORITY, "no leader");
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
@@ -303,6 +315,31 @@ static void a_wrong_so_pin_is_tried_once(void)
 	CU_ASSERT_EQUAL(cluster.admissions, 1);
 	CU_ASSERT_PTR_NOT_NULL(
 		strstr(said, "wrong (PIN from environment variable CRATON_TOKEN_SO_PIN)"));
+}
+
+static void given_pin_goes_to_no_second_member(void)
+{
+	reset();
+	cluster.away_for = 5;
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT),
+	                COMMAND_OK);
+	CU_ASSERT_EQUAL(cluster.meetings_of_b, 0);
+	CU_ASSERT_EQUAL(cluster.admissions, 1);
+}
+
+static void given_pin_of_another_member_is_not_sent(void)
+{
+	reset();
+	CU_ASSERT_EQUAL(file_write(in_folder("token-b.so-pin"), "87654321", 8, 0600), ERR_OK);
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT),
+	                COMMAND_FAILED);
+	CU_ASSERT_PTR_NOT_NULL(strstr(said, "that of the token of b"));
+	CU_ASSERT_EQUAL(cluster.admissions, 0);
+
+	CU_ASSERT_EQUAL(RUN("add", "d", "--address", "hsm-d:7410", "--fingerprint", FINGERPRINT,
+	                    "--through", "b"),
+	                COMMAND_OK);
+	unlink(in_folder("token-b.so-pin"));
 }
 
 /* Meson runs each test in a session of its own, without a terminal to ask on. */
@@ -550,6 +587,7 @@ TESTS_WITH("cli member", start_nodes, stop_nodes,
            SAY(add_returns_when_the_node_is_a_member),
            SAY(add_goes_on_when_the_reply_to_the_admission_is_lost),
            SAY(no_key_is_given_for_another_fingerprint), SAY(a_wrong_so_pin_is_tried_once),
+           SAY(given_pin_goes_to_no_second_member), SAY(given_pin_of_another_member_is_not_sent),
            SAY(stored_pin_of_another_token_uses_up_no_try),
            SAY(wrong_stored_pin_is_named_and_never_tried_again),
            SAY(invited_member_leaves_without_advice_about_its_token),

@@ -90,6 +90,9 @@ static void answer_request(void *context, struct fake_call *call, const Craton__
 	(void)context;
 	if (request->body_case == CRATON__REQUEST__BODY_STATUS) {
 		SET_BODY(STATUS, status, status);
+		reply->status->state = copy_text(call, "serving");
+		reply->status->leader = copy_text(call, "a");
+		reply->status->in_contact = true;
 	} else if (request->body_case == CRATON__REQUEST__BODY_MEMBER_LIST) {
 		SET_BODY(MEMBER_LIST, member_list, member_list_reply);
 		reply->member_list->members = fake_alloc(call, sizeof(Craton__Member *));

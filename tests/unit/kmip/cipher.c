@@ -102,13 +102,23 @@ static void usage_is_charged_once_for_each_request(void)
 #define SURPLUS " TAG_LENGTH=12 IV_LENGTH=12 FIXED_FIELD_LENGTH=32 HASHING_ALGORITHM=4 P_SOURCE=a"
 #define CONTRARY " RANDOM_IV=1 COUNTER_LENGTH=64 INITIAL_COUNTER_VALUE=5"
 
+static void contradictory_random_iv_gets_the_iv_that_was_used(void)
+{
+	client_start();
+	CREATE_KEY(ACTIVE, 1);
+
+	CHECK_REPLY(ENCRYPT, MODE("1 RANDOM_IV=1") " IV=" VALUE_A,
+	            ID(1) " DATA=" VALUE_B " IV=" VALUE_A);
+	CHECK_REPLY(ENCRYPT, MODE("1 RANDOM_IV=0") " IV=" VALUE_A, ID(1) " DATA=" VALUE_B);
+	CU_ASSERT_PTR_NOT_NULL(strstr(client_send(OPERATION_ENCRYPT, MODE("1 RANDOM_IV=0")),
+	                              " DATA=" VALUE_B " IV="));
+}
+
 static void parameter_that_cannot_be_obeyed_is_refused(void)
 {
 	client_start();
 	CREATE_KEY(ACTIVE, 1);
 
-	CHECK_FAILURE(ENCRYPT, MODE("1 RANDOM_IV=1") " IV=" VALUE_A, INVALID_FIELD);
-	CHECK_FAILURE(ENCRYPT, MODE("1 RANDOM_IV=0"), INVALID_FIELD);
 	CHECK_FAILURE(ENCRYPT, MODE("1") " ADDITIONAL_DATA=a", INVALID_FIELD);
 	CHECK_FAILURE(DECRYPT, MODE("2") " AUTHENTICATION_TAG=" TAG, INVALID_FIELD);
 
@@ -146,8 +156,8 @@ static void decrypt_accepts_the_parameters_that_0_4_0_accepted(void)
 	CHECK_REPLY(DECRYPT, OLD_MODE("9 PADDING_METHOD=3") " DATA=b" TAG, ID(1) " DATA=a");
 }
 
-TESTS_WITH("cipher", NULL, client_stop, SAY(parameter_that_cannot_be_obeyed_is_refused),
-           SAY(harmless_parameter_is_accepted),
+TESTS_WITH("cipher", NULL, client_stop, SAY(contradictory_random_iv_gets_the_iv_that_was_used),
+           SAY(parameter_that_cannot_be_obeyed_is_refused), SAY(harmless_parameter_is_accepted),
            SAY(decrypt_accepts_the_parameters_that_0_4_0_accepted),
            SAY(padding_is_added_and_checked), SAY(encrypt_makes_a_new_iv_each_time),
            SAY(gcm_tag_has_its_own_field_from_1_4_on),

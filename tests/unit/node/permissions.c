@@ -37,6 +37,7 @@ static const struct permission {
 	{ "set_pin", READS_OBJECTS | ID | AUDIT },
 	{ "get_attributes", READS_OBJECTS },
 	{ "find", READS_OBJECTS },
+	{ "destroyed_names", READS_OBJECTS },
 	{ "object_size", READS_OBJECTS },
 	{ "kmip_report", SLOT | CURRENT | TICKET },
 	{ "key_export", READS_OBJECTS | ID },

@@ -210,6 +210,7 @@ static const struct request_case request_cases[] = {
 	{ BODY(MECHANISM_LIST), BOTH(OK), .object = NO_OBJECT },
 	{ BODY(RANDOM), BOTH(OK), .object = NO_OBJECT },
 	{ BODY(FIND), BOTH(OK), .object = NO_OBJECT },
+	{ BODY(DESTROYED_NAMES), BOTH(OK), .object = NO_OBJECT },
 	{ BODY(KMIP_REPORT), BOTH(OK), .object = NO_OBJECT },
 	{ BODY(KEY_EXPORT), BOTH(READ_ONLY), .object = AES },
 	{ BODY(KEY_EXPORT), BOTH(READ_ONLY), .object = AES_SESSION },
@@ -380,6 +381,8 @@ static Craton__Reply *send_case(const struct request_case *test)
 		return SEND(&officer, InitPin, init_pin, .pin = TEXT("another-pin"));
 	case BODY(INIT_TOKEN):
 		return SEND(&talk, InitToken, init_token, .so_pin = TEXT(SO_PIN), .label = "anew");
+	case BODY(DESTROYED_NAMES):
+		return SEND(&talk, DestroyedNamesRequest, destroyed_names, .reads_trail = true);
 	case BODY(KMIP_REPORT):
 		return SEND(&talk, KmipReport, kmip_report, .operation = "get", .refusal = "",
 		            .detail = "");
@@ -567,6 +570,17 @@ static void stored_key_in_a_parameter_is_not_joined_to_a_session_key(void)
 	free_objects();
 }
 
+static void destroyed_names_need_the_users_login(void)
+{
+	const struct request_case test = { .request = BODY(DESTROYED_NAMES) };
+	begin_with_objects();
+	CHECK_EQUAL(run_case(&test), CKR_OK);
+
+	CU_ASSERT_EQUAL_FATAL(talk_login(&talk, CRATON__ROLE__ROLE_SO, SO_PIN), CKR_OK);
+	CHECK_EQUAL(run_case(&test), CKR_USER_NOT_LOGGED_IN);
+	free_objects();
+}
+
 static void derive_template_of_a_session_key_stores_nothing(void)
 {
 	/* a packed list of attributes */
@@ -692,6 +706,7 @@ TESTS_WITH("node: rights", start_node, stop_node,
            SAY(each_request_has_the_result_of_its_case_with_each_right),
            SAY(manual_has_each_request_with_the_roles_and_rights_that_may_send_it),
            SAY(stored_key_in_a_parameter_is_not_joined_to_a_session_key),
+           SAY(destroyed_names_need_the_users_login),
            SAY(derive_template_of_a_session_key_stores_nothing),
            SAY(lowered_rights_end_a_running_decryption),
            SAY(preinitialised_session_does_not_outlast_the_rights),

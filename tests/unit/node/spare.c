@@ -77,8 +77,9 @@ static void removed_spare_token_is_forgotten(void)
 	CU_ASSERT_EQUAL(set("safe-1", "", true), CKR_OK);
 	talk.keep_request = false;
 	CU_ASSERT_STRING_EQUAL(spares(), "safe-2 22");
-	CU_ASSERT_NOT_EQUAL(set("safe-1", "", true), CKR_OK);
-	CU_ASSERT_PTR_NOT_NULL(strstr(refusal, "no spare token safe-1"));
+	CU_ASSERT_EQUAL(set("safe-1", "", true), CKR_OK);
+	CU_ASSERT_NOT_EQUAL(set("safe-3", "", true), CKR_OK);
+	CU_ASSERT_PTR_NOT_NULL(strstr(refusal, "no spare token safe-3"));
 	CU_ASSERT_EQUAL(set("safe-1", "13", false), CKR_OK);
 	CU_ASSERT_STRING_EQUAL(spares(), "safe-1 13, safe-2 22");
 }

@@ -90,6 +90,8 @@ static void each_bad_vital_has_the_same_finding_in_status_and_page(void)
 		{ VITAL_MISADDRESSED, -1, "" },
 		{ VITAL_REPAIRED_AGO_S, 1, "c:state_repaired" },
 		{ VITAL_REPAIRED_AGO_S, STATUS_DAY_S, "" },
+		{ VITAL_UNCONVERTED_STATES, -1, "" },
+		{ VITAL_UNCONVERTED_STATES, 1, "c:unconverted_state" },
 		{ VITAL_REPAIRS, 2, "" },
 		{ VITAL_REPAIRS, 3, "c:disk_unreliable" },
 		{ VITAL_WRONG_RESULT_AGO_S, 1, "c:results_discarded" },
@@ -553,6 +555,14 @@ static void remains_of_a_former_domain_are_warnings(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(list_codes(cluster_view_page()), "c:second_domain"));
 }
 
+static void check_of_a_spare_ends_with_a_recovery(void)
+{
+	cluster_reset(3);
+	CHECK_BOTH("");
+	cluster.spare.is_check_outdated = true;
+	CHECK_BOTH("spare_check_outdated");
+}
+
 static void unfinished_upgrade_is_noted_without_reminders(void)
 {
 	cluster_reset(3);
@@ -765,6 +775,7 @@ TESTS("status findings", SAY(each_bad_vital_has_the_same_finding_in_status_and_p
       SAY(clone_and_draining_member_do_not_fail),
       SAY(only_disagreeing_tokens_and_disputed_calls_fail),
       SAY(directory_is_nearly_full_at_four_fifths), SAY(remains_of_a_former_domain_are_warnings),
+      SAY(check_of_a_spare_ends_with_a_recovery),
       SAY(unfinished_upgrade_is_noted_without_reminders),
       SAY(waiting_acts_and_roots_wait_are_announced),
       SAY(backup_is_due_after_eight_days_if_there_are_objects),
