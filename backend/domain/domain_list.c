@@ -2,6 +2,7 @@
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain_search.h"
 #include "backend/domain/own_objects.h"
+#include "common/base/path.h"
 #include "common/base/text/format.h"
 #include <string.h>
 #include <strings.h>
@@ -94,10 +95,14 @@ enum err domain_list_match(const struct domain_list *list, const char *prefix,
 
 	if (*out)
 		return ERR_OK;
-	return complain(
-		complaint, ERR_CONFIG,
-		"the token holds no domain %.80s; `cratond -c FILE domain show` lists its domains",
-		prefix);
+
+	struct path ids = { "" };
+	for (size_t i = 0; i < list->count; i++)
+		if (list->entries[i].has_id)
+			ids = path_format("%s %.16s", ids.text,
+			                  hex_format(list->entries[i].id, DOMAIN_ID_SIZE).text);
+	return complain(complaint, ERR_CONFIG, "the token holds no domain %.80s; its domains:%s",
+	                prefix, *ids.text ? ids.text : " none");
 }
 
 unsigned domain_list_choose_number(const struct domain_list *list,

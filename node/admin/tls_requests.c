@@ -121,7 +121,8 @@ static CK_RV check_key_known(struct context *context, const struct certificate_s
 	return REFUSE(
 		context,
 		"out of contact with the majority, so this node cannot tell whether its new key is "
-		"revoked; start the other nodes, or run `cratond certificate install` on its host");
+		"revoked; start the other nodes, or run `cratond -c FILE certificate install "
+		"CERTIFICATE` on its host");
 }
 
 static CK_RV check_not_revoked(struct context *context, const struct certificate_summary *offered)

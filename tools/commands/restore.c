@@ -348,7 +348,8 @@ static enum err refuse_running(struct restoration *restoration)
 		&restoration->refound.complaint, ERR_REFUSED,
 		"node %s of this cluster runs at %s. If a majority of the nodes can be started, "
 		"nothing is lost. If not, run "
-		"`cratond recover` on one that is left: it keeps what was changed after the "
+		"`cratond -c FILE recover` on one that is left: it keeps what was changed after "
+		"the "
 		"backup, too. To restore all the same, stop %s for good. For a rehearsal say "
 		"--copy",
 		running->name, running->address, running->name);

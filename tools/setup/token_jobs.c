@@ -382,7 +382,7 @@ static enum err inspect_token(struct token_job *job)
 	                "the token %s has served in a cluster (id %s), and founds no second one. "
 	                "If that cluster runs, "
 	                "use `cratond join`. To restore it from a backup, add --settings-only and "
-	                "then run `cratond restore`. For a new cluster, take "
+	                "then run `cratond -c FILE restore BACKUP`. For a new cluster, take "
 	                "another token",
 	                uri_redact(job->token.uri).text, text);
 }

@@ -421,9 +421,10 @@ static enum err bind_sponsor(struct admission_task *admission, struct complaint 
 		return complain(complaint, ERR_BUSY, "no member with a token serves");
 
 	snprintf(task->sponsor.name, sizeof task->sponsor.name, "%s", admission->through->name);
-	if (task->admin->config.member_count > 1)
+	if (admission->through != task->admin->config.members)
 		fprintf(stderr,
-		        "The given PIN is for the token of %s; --through names another node.\n",
+		        "%s is the first member that serves, so its token gets the given PIN; "
+		        "--through names another node.\n",
 		        task->sponsor.name);
 	return ERR_OK;
 }

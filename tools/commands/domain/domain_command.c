@@ -210,14 +210,18 @@ static enum err take_place(struct node_config *config, const struct domain_optio
 	               : err;
 }
 
-static void mention_extraction(const struct node_config *config)
+/* The usual advice for a token without domain keys is to enrol it. The application's PIN would then
+ * open every slot. */
+static void explain_extraction(const struct node_config *config, struct complaint *complaint)
 {
 	struct path record = path_join(path_parent(config->file).text, EXTRACT_LOG_FILE);
-	if (config->is_spare && path_exists(record))
-		fprintf(stderr,
-		        "cratond: `cratond extract` was run on token %s; see %s. A token that an "
-		        "application uses is no spare any more, and must not be enrolled again\n",
-		        config->name, record.text);
+	if (config->is_spare && path_exists(record) && strstr(complaint->text, "not in a domain"))
+		complain(complaint, ERR_NOT_FOUND,
+		         "the token is not in a domain, and `cratond extract` was run on it; see "
+		         "%s. A "
+		         "token that an application uses is no spare any more, and must not be "
+		         "enrolled again. Run `craton spare remove %s`, and enrol another token",
+		         record.text, config->name);
 }
 
 /* The report is a stream and has no draft: it may be a pipe, and by the time that it is complete,
@@ -267,7 +271,7 @@ int domain_command(struct node_config *config, const char *verb,
 			err = verbs[i].act(&task);
 		finish(&task);
 		if (err == ERR_NOT_FOUND)
-			mention_extraction(config);
+			explain_extraction(config, &task.complaint);
 		/* by the other process */
 		bool is_reported = options->is_paired && err == ERR_CLOSED;
 		return is_reported ? exit_status(err) : exit_report(err, &task.complaint);

@@ -176,11 +176,26 @@ static enum err test_disclosure(struct domain_invocation *task, struct disclosur
 	return job.err;
 }
 
+static enum err verify_backup(struct domain_invocation *task, struct domain *domain)
+{
+	uint8_t hash[SHA256_SIZE];
+	enum err err = backup_verify(domain, task->backup, task->options->backup, hash,
+	                             &task->complaint);
+	if (err == ERR_OK)
+		backup_warn_of_later_domain(domain);
+	if (err != ERR_CONFIG || !task->config->is_spare)
+		return err;
+
+	return complain(&task->complaint, err,
+	                "%s. If that is the cluster's latest backup, run `craton spare create %s "
+	                "--dir DIR --new-domain`",
+	                task->complaint.text, task->config->name);
+}
+
 enum err domain_show(struct domain_invocation *task, const char *lack)
 {
 	struct token *token = NULL;
 	struct domain *domain = NULL;
-	uint8_t hash[SHA256_SIZE];
 	struct disclosure disclosure;
 
 	enum err err = test_disclosure(task, &disclosure);
@@ -200,10 +215,7 @@ enum err domain_show(struct domain_invocation *task, const char *lack)
 		if (err == ERR_OK)
 			err = show_all_domains(task, domain);
 		if (err == ERR_OK && task->options->backup)
-			err = backup_verify(domain, task->backup, task->options->backup, hash,
-			                    &task->complaint);
-		if (err == ERR_OK && task->options->backup)
-			backup_warn_of_later_domain(domain);
+			err = verify_backup(task, domain);
 		domain_close(domain);
 	}
 	token_close(token);

@@ -7,8 +7,13 @@
 #include "tools/setup/setup.h"
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define NODE_MS 3000 /* for each step of asking the node */
+
+/* The longest wait for the next report of every peer, and the pause between two requests. */
+#define REPORTS_WAIT_MS 5000
+#define REPORTS_PAUSE_MS 100
 
 static void ask_node(const struct node_config *config, const struct id *cluster,
                      struct live_cluster *live)
@@ -28,6 +33,47 @@ static void ask_node(const struct node_config *config, const struct id *cluster,
 		         config->name);
 	else
 		live->status = live->reply->status;
+}
+
+static bool has_same_report(const Craton__PeerStatus *peer, const Craton__Status *earlier)
+{
+	for (size_t i = 0; i < earlier->n_peers; i++) {
+		const ProtobufCBinaryData *report = &earlier->peers[i]->vitals;
+		if (report->len && report->len == peer->vitals.len &&
+		    memcmp(report->data, peer->vitals.data, report->len) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool are_reports_newer(const Craton__Status *status, const Craton__Status *earlier)
+{
+	for (size_t i = 0; i < status->n_peers; i++)
+		if (status->peers[i]->connected && has_same_report(status->peers[i], earlier))
+			return false;
+	return true;
+}
+
+/* A peer reports only every few seconds. Its last report may be from before a `cratond join` that
+ * has just ended on its host, so the next one counts. */
+static void ask_node_for_new_reports(const struct node_config *config, const struct id *cluster,
+                                     struct live_cluster *live)
+{
+	deadline_ms deadline = deadline_in(REPORTS_WAIT_MS);
+	struct live_cluster first = { .status = NULL };
+	ask_node(config, cluster, &first);
+
+	for (;;) {
+		ask_node(config, cluster, live);
+		if (!first.status || !live->status || deadline_passed(deadline) ||
+		    are_reports_newer(live->status, first.status))
+			break;
+
+		reply_free(live->reply);
+		*live = (struct live_cluster){ .status = NULL };
+		usleep(REPORTS_PAUSE_MS * 1000);
+	}
+	reply_free(first.reply);
 }
 
 static void ask_members(const struct id *cluster, struct live_cluster *live)
@@ -98,7 +144,7 @@ void live_cluster_open(const struct node_config *config, const struct id *cluste
 	if (config->is_spare)
 		ask_as_administrator(config, cluster, out);
 	else
-		ask_node(config, cluster, out);
+		ask_node_for_new_reports(config, cluster, out);
 }
 
 void live_cluster_close(struct live_cluster *live)

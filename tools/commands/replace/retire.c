@@ -15,6 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define UNKNOWN_ID "unknown"
+
 struct retire_task {
 	const struct options *options;
 	const struct node_config *config;
@@ -163,7 +165,7 @@ static enum err open_token(struct retire_task *task)
 static struct hex_text format_id(const struct domain_entry *entry)
 {
 	return entry->has_id ? hex_format(entry->id, DOMAIN_ID_SIZE)
-	                     : (struct hex_text){ "unknown" };
+	                     : (struct hex_text){ UNKNOWN_ID };
 }
 
 static bool is_present(const struct retire_task *task, const struct domain_entry *entry)
@@ -354,6 +356,19 @@ static enum err remove_chosen(struct retire_task *task)
 	return err;
 }
 
+/* A spare gets no such advice, because with an old backup it would name the cluster's domain. */
+static void advise_on_kept(const struct retire_task *task)
+{
+	json_t *kept = json_result_list("kept");
+	for (size_t i = 0; i < json_array_size(kept) && !task->config->is_spare; i++) {
+		const char *id = json_string_value(json_array_get(kept, i));
+		if (strcmp(id, UNKNOWN_ID) != 0)
+			printf("The token keeps domain %.16s. If you need none of its states and "
+			       "backups, run `cratond -c %s domain retire --domain %.16s`.\n",
+			       id, shell_word_quote(task->config->file).text, id);
+	}
+}
+
 static enum err retire_domains(struct retire_task *task)
 {
 	struct hex_text present = hex_format(task->history.present, DOMAIN_ID_SIZE);
@@ -377,6 +392,8 @@ static enum err retire_domains(struct retire_task *task)
 	bool are_formers_gone = err == ERR_OK && !task->options->domain.domain;
 	if (are_formers_gone && !task->config->is_spare)
 		old_states_show(task->config);
+	if (err == ERR_OK)
+		advise_on_kept(task);
 	return err;
 }
 
