@@ -254,8 +254,8 @@ RULE(FINDING_SECOND_DOMAIN, "second_domain", WARNING, TRAIT_CLAUSE,
 	"once the present domain has a backup, run `cratond -c FILE domain retire` on its host; "
 	"see domain.md")
 RULE(FINDING_UNCONVERTED_STATE, "unconverted_state", WARNING, TRAIT_CLAUSE,
-	"its host has an old state that `cratond domain replace` did not convert, so the cluster "
-	"may lack keys",
+	"its host has an old state whose last changes `cratond domain replace` may not have "
+	"converted, so the cluster may lack keys",
 	"the file `unconverted` in its state folder names that state. If you need its keys, see "
 	"\"Going back\" in domain.md; otherwise erase it")
 RULE(FINDING_TOKEN_UNTESTED, "token_untested", NOTE, 0,

@@ -47,8 +47,8 @@ static CK_RV check_token(struct context *context, const Craton__SpareToken *toke
 	return CKR_OK;
 }
 
-/* A repeated request finds nothing to remove any more, but was right. So is a new request for a
- * spare that `cratond extract` has unregistered, which leaves an empty value. */
+/* Removing a spare succeeds if it is removed already, which leaves an empty value. The request may
+ * be a retry, or `cratond extract` may have unregistered the spare. */
 static CK_RV check_removal(struct context *context, const char *name, const char *setting)
 {
 	struct id key = change_key(0, &context->request->request_id, 0);

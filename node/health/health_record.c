@@ -25,11 +25,10 @@ enum err health_refuse_founding(const struct health *health, struct complaint *c
 	return complain(
 		complaint, ERR_REFUSED,
 		"%s holds no cluster, but this node's token has served in one (id %s), so "
-		"[founder] does not found another. "
-		"If the folder is not mounted, mount it. If it is lost and other nodes "
-		"run, " ADVICE_REPLACE_NODE ". If no majority is left, use "
-		"`cratond recover` on a surviving node, or `cratond -c FILE restore BACKUP`. For a "
-		"new, empty cluster run: cratond -c %s found",
+		"[founder] does not found another. If the folder is not mounted, mount it. If it "
+		"is lost and other nodes run, " ADVICE_REPLACE_NODE
+		". If no majority is left, use `cratond recover` on a surviving node, or `cratond "
+		"-c FILE restore BACKUP`. For a new, empty cluster run: cratond -c %s found",
 		config->state_folder, cluster, shell_word_quote(config->file).text);
 }
 

@@ -28,7 +28,7 @@ const struct option_text command_option_texts[] = {
 	  "--due, which also takes majority" },
 	{ "key revert", "id", "HEX", "the version's CKA_ID; if several have its number" },
 	{ "key revert", "version", "N",
-	  "the version that gets the label; 0 is another program's key" },
+	  "the version that gets the label; 0 for a key that another program created" },
 	{ "key wrap", "force", NULL,
 	  "wrap without a majority, perhaps under a version that was replaced or destroyed" },
 	{ "key import", "all", NULL, "all keys, certificates and data of the other token" },
@@ -199,10 +199,9 @@ const struct option_text command_option_texts[] = {
 	    KEY_OPTIONS " due escrow folder mechanisms require rotate-after strict yes", \
 	    "give a master key a new version; the old ones still unwrap their files", \
 	    "A program that decrypts by the key's label, such as OpenBao's seal, then cannot " \
-	    "open " \
-	    "its earlier data.\n" \
-	    "On a terminal, a key's first rotation asks. `craton key revert` gives the label " \
-	    "back.\n" \
+	    "open its earlier data.\n" \
+	    "On a terminal, a key's first rotation asks for confirmation. `craton key revert` " \
+	    "gives the label back.\n" \
 	    "If the command is interrupted, run it again. A key in escrow needs --escrow.\n" \
 	    "With --due, a key waits until a backup has its present version, and only keys in " \
 	    "escrow get an escrow file.\n" \
@@ -215,8 +214,8 @@ const struct option_text command_option_texts[] = {
 	    "OpenBao's seal.") \
 	ROW(key_revert_run, PLAIN, "key revert", "LABEL", KEY_OPTIONS " id version", \
 	    "give an earlier version of a master key its label and its uses back", \
-	    "Needs --version. The other versions are renamed, and still unwrap their files. The " \
-	    "key is marked as never to be rotated.\n" \
+	    "Needs --version or --id. The other versions are renamed, and still unwrap their " \
+	    "files. The key is marked as never to be rotated.\n" \
 	    "If the command is interrupted, run it again.") \
 	ROW(key_convert_run, PLAIN, "key convert", "LABEL", KEY_OPTIONS, \
 	    "leave a master key's label to its newest version, as Java needs it", \
@@ -248,7 +247,7 @@ const struct option_text command_option_texts[] = {
 	    "joins its key in the slot, and replaces an earlier one.\n" \
 	    "With --type, FILE is an AES or HMAC key. The key is sensitive and not extractable.\n" \
 	    "With --all and --from-module, each object of the token is copied as it is; exits " \
-	    "with 1 unless the slot then has them all.\n" \
+	    "with 1 unless the slot then has all that were not skipped.\n" \
 	    "It names each key that was destroyed in the slot, and on a terminal asks before it " \
 	    "brings such keys back.\n" \
 	    "If the command is interrupted, run it again.") \

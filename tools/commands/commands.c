@@ -100,8 +100,8 @@ static int run_join(const struct options *options)
 		return status;
 
 	fprintf(stderr,
-	        "%s %s, as process %ld in the background, which logs to %s/cratond.log. "
-	        "Start its service now: it takes over from that process.\n",
+	        "%s %s, as process %ld in the background, which logs to %s/cratond.log. Start its "
+	        "service now: it takes over from that process.\n",
 	        config->name, config->is_witness ? "runs" : "serves", (long)takeover_find(config),
 	        config->state_folder);
 	join_check_former_states(config);
@@ -263,9 +263,9 @@ static const struct option option_rows[] = {
 	ROW(line.wants_help, "help", NULL, "show the help for this command"),
 	ROW(new_pin_file, "new-pin-file", "FILE",
 	    "read the token's new user PIN from this file; mode 0600; default: ask twice"),
+	ROW(setup.spare_domain, "domain", "ID", "the domain whose id begins with these digits"),
 	/* For processes that start this one: `domain enroll --from`, the node that admits a token,
 	 * init, join and `craton spare create`. */
-	ROW(setup.spare_domain, "domain", "ID", NULL),
 	ROW(setup.spare_serial, "recorded-serial", "TEXT", NULL),
 	ROW(setup.is_record_outdated, "outdated", NULL, NULL),
 	ROW(domain.through, "through", "NODE", NULL),
@@ -353,8 +353,7 @@ static const struct command command_rows[] = {
 	  false, replace_run },
 	{ "domain retire", "[BACKUP]", "config domain force pin-file yes",
 	  "remove the former domain keys from the token, after domain replace",
-	  "The node may run. A spare token needs a backup from after the replacement.", false,
-	  retire_run },
+	  "The node may run. A spare token needs the cluster's latest backup.", false, retire_run },
 	{ "domain show", "[BACKUP]", "config domain pin-fd",
 	  "show which domain the token is in, and whether it opens a backup", NULL, false,
 	  run_domain },

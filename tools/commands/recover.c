@@ -123,5 +123,7 @@ int recover_run(const struct options *options)
 		err = choose_address(&recovery, options->restore.address);
 	if (err == ERR_OK)
 		err = go_on(&recovery, &options->restore);
+	if (err == ERR_OK)
+		former_state_forget_join(options->config);
 	return recovery_end(&recovery, err);
 }

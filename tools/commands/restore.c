@@ -295,9 +295,8 @@ static void show_backup(struct restoration *restoration)
 		printf("\nThe real cluster may run at the same time. Its running applications "
 		       "refuse the copy: start others, with a craton.conf that names only nodes of "
 		       "the copy.\n"
-		       "Approvals are off in the copy, because its approvers may not be able to "
-		       "reach "
-		       "it.\n");
+		       "Approvals are off in the copy, because a new authority accepts no "
+		       "approver's certificate.\n");
 	else
 		refound_show_members(head->members, head->n_members, 0);
 	refound_show_revocations(restoration->options->ends_logins);

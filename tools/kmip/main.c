@@ -231,7 +231,7 @@ static const struct command command_rows[] = {
 	  "It needs --from, --certificate, --key, and --authority or --fingerprint. Without an ID, "
 	  "it copies all objects that this client can fetch there.\n"
 	  "It changes nothing there, overwrites nothing here, and can be repeated. It exits with 0 "
-	  "only if the slot has every object.\n"
+	  "only if the slot has every object that was not skipped.\n"
 	  "It names each object that was destroyed here, and on a terminal asks before it brings "
 	  "such objects back.",
 	  .run = run_import },

@@ -13,10 +13,8 @@ static void warn_of_default_groups(const struct client_file *clients)
 		if (entry->certificate && entry->has_default_group)
 			log_warn("kmip",
 			         "client has no chosen group client=\"%s\" reason=\"it sees only "
-			         "the "
-			         "keys of the group of its own name; choose that or another group "
-			         "with "
-			         "`craton-kmip client add %s --group GROUP`\"",
+			         "the keys of the group of its own name; choose that or another "
+			         "group with `craton-kmip client add %s --group GROUP`\"",
 			         entry->client.name, shell_word_quote(entry->client.name).text);
 	}
 }

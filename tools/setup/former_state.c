@@ -150,8 +150,8 @@ enum err former_state_set_credentials_aside(const struct node_config *config,
 	return err;
 }
 
-/* The unfinished command may have made a new key, so its files are overwritten. The cluster secret
- * comes last, so that a repeated call still finds a file missing. */
+/* An unfinished `join --again` may have written a new TLS key, which `overwrites` replaces. The
+ * cluster secret comes last, so that a repeated call still finds a file missing. */
 static enum err put_credentials_back(const struct node_config *config, bool overwrites,
                                      struct complaint *complaint)
 {
@@ -165,20 +165,30 @@ static enum err put_credentials_back(const struct node_config *config, bool over
 	return err;
 }
 
+static struct path locate_join_marker(const struct node_config *config)
+{
+	return path_join(path_parent(config->file).text, "join.unfinished");
+}
+
+void former_state_forget_join(const struct node_config *config)
+{
+	struct path marker = locate_join_marker(config);
+	if (path_exists(marker) && file_unlink(marker.text) != ERR_OK)
+		fprintf(stderr,
+		        "cratond: warning: %s is left from an unfinished `cratond join`; delete it "
+		        "before this host joins again\n",
+		        marker.text);
+}
+
 enum err former_state_undo_join(const struct node_config *config, struct complaint *complaint)
 {
-	struct path marker = path_join(path_parent(config->file).text, "join.unfinished");
-	if (!state_folder_is_claimed(config->state_folder))
+	if (!state_folder_is_claimed(config->state_folder) || !host_files_are_missing(config))
 		return ERR_OK;
 
-	enum err err = ERR_OK;
-	if (host_files_are_missing(config))
-		err = put_credentials_back(config, path_exists(marker), complaint);
-
-	/* With the marker, a later `join --again` would take this state for the new member's. */
-	if (err == ERR_OK && path_exists(marker) && file_unlink(marker.text) != ERR_OK)
-		return complain(complaint, ERR_IO, "%s: cannot be removed: %s", marker.text,
-		                strerror(errno));
+	enum err err = put_credentials_back(config, path_exists(locate_join_marker(config)),
+	                                    complaint);
+	if (err == ERR_OK)
+		former_state_forget_join(config);
 	return err;
 }
 

@@ -24,6 +24,10 @@ enum err former_state_set_credentials_aside(const struct node_config *config,
  * the former state back. Otherwise it does nothing. Returns ERR_IO on failure. */
 enum err former_state_undo_join(const struct node_config *config, struct complaint *complaint);
 
+/* Removes the marker of an unfinished `cratond join`. With it, a later `join --again` would take
+ * the present state for the new member's, and not set it aside. A failure gives a warning. */
+void former_state_forget_join(const struct node_config *config);
+
 /* ---- `cratond -c FILE join --again`
  *
  * The file STATE.rejoining exists until the host has joined. It keeps a repeated command from

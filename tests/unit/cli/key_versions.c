@@ -289,6 +289,16 @@ static void reverted_version_wraps_and_later_ones_still_unwrap(void)
 	runner_check("key rotate master", 1, "marked as never to be rotated");
 }
 
+static void fixed_namesake_stops_a_revert_before_any_change(void)
+{
+	begin_with_backup();
+	runner_check("key rotate master", 0, "version 2");
+	set_flag(2, CKA_MODIFIABLE, CK_FALSE);
+
+	runner_check("key revert master --version 1", 1, "nothing was changed");
+	CHECK_FLAGS(1, CK_FALSE, CKA_ENCRYPT);
+}
+
 static void decline_first_rotation(void)
 {
 	runner_check("key rotate master </dev/tty", 1, "first rotation");
@@ -314,6 +324,7 @@ TESTS_WITH("cli key versions", NULL, end_case,
            SAY(rotation_adopts_only_a_pending_version_of_proven_origin),
            SAY(imported_key_with_a_higher_id_never_wraps),
            SAY(later_versions_inherit_the_mechanisms), SAY(marked_key_is_not_rotated),
+           SAY(fixed_namesake_stops_a_revert_before_any_change),
            SAY(reverted_version_wraps_and_later_ones_still_unwrap),
            SAY(first_rotation_asks_on_a_terminal),
            SAY(version_that_is_renamed_while_it_is_read_is_still_found))

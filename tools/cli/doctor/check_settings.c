@@ -178,11 +178,10 @@ static void warn_of_shifting_ids(struct doctor *doctor)
 			continue;
 
 		struct doctor_finding *finding = findings_add(&doctor->findings, "settings", "");
-		finding_set(
-			finding, FINDING_WARNING,
-			"[client %s] has no id, so it would take another slot's id if an earlier "
-			"section were deleted",
-			client->name);
+		finding_set(finding, FINDING_WARNING,
+		            "[client %s] has no id, so it would take another slot's id if an "
+		            "earlier section were deleted",
+		            client->name);
 		finding_advise(finding, "Write `id = %" PRIu32 "` into that section of %s.",
 		               ids.seen[index], config->file);
 	}

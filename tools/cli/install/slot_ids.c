@@ -36,9 +36,8 @@ static enum err read_record(struct id_record *record, struct complaint *complain
 {
 	enum err err = file_read(record->file.text, &record->text);
 	if (err == ERR_NOT_FOUND || (err == ERR_OK && !record->text.size)) {
-		buf_add_format(&record->text,
-		               "# The slot ids that `craton client install` has given. It "
-		               "gives none of them to another client.\n");
+		buf_add_format(&record->text, "# The slot ids that `craton client install` has "
+		                              "given. It gives none of them to another client.\n");
 		return ERR_OK;
 	}
 	if (err != ERR_OK)

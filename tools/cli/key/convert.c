@@ -39,12 +39,11 @@ static enum err convert_step(const struct key_session *session, const char *name
 	if (!versions->count || version_count_rivals(versions, true) > 1)
 		return master_name_explain_missing(session, name, complaint);
 	if (bearer != version_find_labelled(versions))
-		return complain(
-			complaint, ERR_REFUSED,
-			"the label \"%s\" leads to an imported key or another program's, as "
-			"after `craton key revert`, and a conversion would take it away; "
-			"nothing was changed",
-			name);
+		return complain(complaint, ERR_REFUSED,
+		                "the label \"%s\" leads to an imported key or another program's, "
+		                "as after `craton key revert`, and a conversion would take it "
+		                "away; nothing was changed",
+		                name);
 	if (!bearer || !bearer->number || bearer->is_fixed)
 		return complain(complaint, ERR_REFUSED,
 		                "the newest version of \"%s\" is another program's, or cannot be "

@@ -246,8 +246,8 @@ static void warn_of_label_programs(const struct key_create_task *creation,
 		previous = version_find_superseded(&creation->first);
 	if (previous)
 		fprintf(stderr,
-		        "If one uses this key, run `craton key revert %s --version %" PRIu32
-		        "` now.\n",
+		        "If such a program uses this key, run `craton key revert %s --version "
+		        "%" PRIu32 "` now.\n",
 		        shell_word_quote(creation->order.label).text, previous->number);
 }
 
@@ -518,11 +518,11 @@ static enum err read_period(const struct options *options, struct key_order *ord
 		order->period_s = KEY_PERIOD_REFUSED;
 
 	if (err == ERR_OK && order->period_s && order->kind.type != CKK_AES)
-		return complain(
-			complaint, ERR_CONFIG,
-			"%s is for master keys, which are AES keys; a key of the type %s has "
-			"no versions",
-			refuses_rotation ? "--rotation" : "--rotate-after", order->kind.name);
+		return complain(complaint, ERR_CONFIG,
+		                "%s is for master keys, which are AES keys; a key of the type %s "
+		                "has no versions",
+		                refuses_rotation ? "--rotation" : "--rotate-after",
+		                order->kind.name);
 	return err;
 }
 

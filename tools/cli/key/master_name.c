@@ -42,13 +42,12 @@ enum err master_name_explain_missing(const struct key_session *session, const ch
 		                "(`craton key list`)",
 		                rivals, name);
 	if (is_reverted)
-		return complain(
-			complaint, ERR_NOT_FOUND,
-			"no version of \"%s\" encrypts files: the label leads to an imported key "
-			"or "
-			"another program's. If a program knows that key by its label, make another "
-			"with `craton key create LABEL`. Otherwise run `craton key rotate %s`",
-			name, shell_word_quote(name).text);
+		return complain(complaint, ERR_NOT_FOUND,
+		                "no version of \"%s\" encrypts files: the label leads to an "
+		                "imported key or another program's. If a program needs that key, "
+		                "leave it, and create a separate key for your files with `craton "
+		                "key create LABEL`. Otherwise run `craton key rotate %s`",
+		                name, shell_word_quote(name).text);
 	if (masters.count)
 		return complain(complaint, ERR_NOT_FOUND,
 		                "no version of \"%s\" encrypts: it is retired or unfinished; "

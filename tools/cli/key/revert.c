@@ -28,6 +28,9 @@ struct key_revert {
 
 	bool is_marked, has_changed;
 
+	/* True if this run has changed a label or a use. */
+	bool has_moved;
+
 	/* The version that this run has taken the label from while it encrypted. Its handle is 0 if
 	 * there is none. */
 	struct key_version displaced;
@@ -67,17 +70,39 @@ static enum err choose_version(struct key_revert *task)
 		}
 	}
 	if (count > 1)
-		return complain(
-			task->complaint, ERR_CONFIG,
-			"%zu versions of \"%s\" fit; choose one with --id, from `craton key "
-			"show %s`",
-			count, name, shell_word_quote(name).text);
+		return complain(task->complaint, ERR_CONFIG,
+		                "%zu versions of \"%s\" fit; choose one with --id, from `craton "
+		                "key show %s`",
+		                count, name, shell_word_quote(name).text);
 	if (!count)
 		return complain(
 			task->complaint, ERR_NOT_FOUND,
-			"\"%s\" has no such version; `craton key show %s` lists its versions. "
-			"If that one was destroyed, an administrator may still undelete it",
+			"\"%s\" has no such version; `craton key show %s` lists its versions. If "
+			"that one was destroyed, an administrator may still undelete it",
 			name, shell_word_quote(name).text);
+	return ERR_OK;
+}
+
+static bool is_back(const struct key_version *version)
+{
+	return version->state == VERSION_ON && !version->is_renamed;
+}
+
+/* This comes before any change, because two versions with the plain label are worse than one. */
+static enum err refuse_fixed_versions(const struct key_revert *task)
+{
+	for (size_t i = 0; i < task->versions.count; i++) {
+		const struct key_version *version = &task->versions.list[i];
+		bool must_change = version == task->chosen ? !is_back(version)
+		                                           : !version->is_renamed;
+		if (must_change && version->is_fixed)
+			return complain(
+				task->complaint, ERR_REFUSED,
+				"version %" PRIu32
+				" of \"%s\" (id %s) is not modifiable (CKA_MODIFIABLE is false), "
+				"so it keeps its label and its uses; nothing was changed",
+				version->number, task->name.data, key_id_format(&version->id).text);
+	}
 	return ERR_OK;
 }
 
@@ -96,8 +121,10 @@ static enum err mark_version(struct key_revert *task)
 		task->is_marked = rv == CKR_OK;
 		task->has_changed = task->is_marked;
 	}
-	if (period_is_too_new(KEY_PERIOD_REFUSED, rv))
+	if (period_is_too_new(KEY_PERIOD_REFUSED, rv)) {
 		rv = period_write(session, task->chosen->handle, 0);
+		task->has_changed = rv == CKR_OK;
+	}
 	return key_explain(rv, task->complaint, "version %" PRIu32 " of \"%s\" cannot be changed",
 	                   task->chosen->number, task->name.data);
 }
@@ -127,25 +154,20 @@ static CK_RV rename_namesake(struct key_revert *task, const struct key_version *
 static enum err perform_step(struct key_revert *task, bool *is_complete)
 {
 	const struct key_version *changed = task->chosen;
-	bool is_back = changed->state == VERSION_ON && !changed->is_renamed;
-	if (is_back)
+	bool renames = is_back(changed);
+	if (renames)
 		changed = find_namesake(task);
 
 	*is_complete = !changed;
 	if (*is_complete)
 		return ERR_OK;
-	if (changed->is_fixed)
-		return complain(task->complaint, ERR_REFUSED,
-		                "version %" PRIu32 " of \"%s\" (id %s) is not modifiable "
-		                "(CKA_MODIFIABLE is false), so it keeps its label and its uses",
-		                changed->number, task->name.data, key_id_format(&changed->id).text);
 
-	CK_RV rv = is_back ? rename_namesake(task, changed)
+	CK_RV rv = renames ? rename_namesake(task, changed)
 	                   : version_bring_back(KEY_SLOT(&task->session), task->name.data, changed);
-	task->has_changed = true;
+	task->has_changed = task->has_moved = true;
 	return key_explain(rv, task->complaint,
-	                   "version %" PRIu32
-	                   " of \"%s\" cannot be changed, and the same command completes the work",
+	                   "changing version %" PRIu32
+	                   " of \"%s\" has failed, so run this command again",
 	                   changed->number, task->name.data);
 }
 
@@ -157,23 +179,19 @@ static void print_warnings(const struct key_revert *task)
 	fflush(stdout);
 
 	if (!task->is_marked && task->chosen->is_fixed)
-		fprintf(stderr,
-		        "craton: warning: this version is not modifiable, so it is not marked "
-		        "as never to be rotated\n");
+		fprintf(stderr, "craton: warning: this version is not modifiable, so it is not "
+		                "marked as never to be rotated\n");
 	else if (!task->is_marked)
 		fprintf(stderr,
 		        "craton: warning: the key has no period now, but the cluster cannot mark "
-		        "it as "
-		        "never to be rotated yet. After `craton cluster upgrade`, run `craton key "
-		        "set %s "
-		        "--rotation refuse`\n",
+		        "it as never to be rotated yet. After `craton cluster upgrade`, run "
+		        "`craton key set %s --rotation refuse`\n",
 		        shell_word_quote(name).text);
 
 	if (version_find_newest(&task->versions) != task->chosen)
 		fprintf(stderr,
-		        "craton: warning: this version was imported or made by another "
-		        "program, so `craton key wrap` and the MariaDB plugin do not encrypt "
-		        "with it\n");
+		        "craton: warning: this version was imported or made by another program, so "
+		        "`craton key wrap` and the MariaDB plugin do not encrypt with it\n");
 }
 
 static void report_result(const struct key_revert *task)
@@ -182,7 +200,7 @@ static void report_result(const struct key_revert *task)
 	const char *name = task->name.data;
 
 	printf("The label \"%s\" %s to version %" PRIu32 " alone, id %s, which encrypts.\n", name,
-	       task->has_changed ? "now leads" : "already leads", chosen->number,
+	       task->has_moved ? "now leads" : "already leads", chosen->number,
 	       key_id_format(&chosen->id).text);
 	if (task->versions.count > 1)
 		printf("The other versions are labelled \"%s (version N)\", and still unwrap their "
@@ -191,13 +209,14 @@ static void report_result(const struct key_revert *task)
 	if (task->displaced.handle)
 		printf("If a program has encrypted with version %" PRIu32
 		       ", it cannot decrypt that data by the label now. `craton key revert %s "
-		       "--version "
-		       "%" PRIu32 "` gives that version the label again.\n",
+		       "--version %" PRIu32 "` gives that version the label again.\n",
 		       task->displaced.number, shell_word_quote(name).text, task->displaced.number);
 	if (task->is_marked)
 		printf("The key is marked as never to be rotated, and has no period.\n");
-	if (task->has_changed)
+	if (task->has_moved)
 		printf("Restart the key's programs, and run `craton backup save FILE`.\n");
+	else if (task->has_changed)
+		printf("Run `craton backup save FILE`.\n");
 	print_warnings(task);
 
 	json_put_unsigned(json_result(), "slot", task->session.slot);
@@ -213,6 +232,8 @@ static void report_result(const struct key_revert *task)
 static enum err revert_key(struct key_revert *task)
 {
 	enum err err = choose_version(task);
+	if (err == ERR_OK)
+		err = refuse_fixed_versions(task);
 	if (err == ERR_OK)
 		err = mark_version(task);
 
@@ -232,11 +253,10 @@ COMMAND(key_revert_run)(const struct options *options, struct complaint *complai
 {
 	struct key_revert task = { .options = options, .complaint = complaint };
 	if (!options->version && !options->id)
-		return complain(
-			complaint, ERR_USAGE,
-			"name the version that gets the label with --version N; `craton key "
-			"show %s` lists the versions",
-			shell_word_quote(options->operand).text);
+		return complain(complaint, ERR_USAGE,
+		                "name the version that gets the label with --version N; `craton "
+		                "key show %s` lists the versions",
+		                shell_word_quote(options->operand).text);
 	if (options->version && !quantity_parse(QUANTITY_COUNT, options->version, &task.number))
 		return complain(complaint, ERR_USAGE, "--version takes a number, not \"%.40s\"",
 		                options->version);

@@ -117,12 +117,11 @@ static enum err refuse_other_pin(const struct admin *admin, const struct sponsor
 	for (size_t i = 0; i < admin->config.member_count; i++) {
 		const char *other = admin->config.members[i].name;
 		if (equals_stored_pin(admin, other, pin))
-			return complain(
-				complaint, ERR_CONFIG,
-				"the given PIN is that of the token of %s, but node %s would "
-				"hand over the keys; it was not sent. Name the node whose "
-				"token has this PIN with --through",
-				other, token->node);
+			return complain(complaint, ERR_CONFIG,
+			                "the given PIN is that of the token of %s, but node %s "
+			                "would hand over the keys; it was not sent. Name the node "
+			                "whose token has this PIN with --through",
+			                other, token->node);
 	}
 	return ERR_OK;
 }
@@ -139,6 +138,11 @@ static enum err read_given_pin(const struct admin *admin, const struct options *
 	if (err != ERR_OK) {
 		secret_destroy(*pin);
 		*pin = NULL;
+	} else if (strcmp(token->node, admin->config.members[0].name) != 0) {
+		fprintf(stderr,
+		        "%s is the first member that serves, so its token gets the given PIN; "
+		        "--through names another node.\n",
+		        token->node);
 	}
 	return err;
 }
@@ -209,6 +213,9 @@ bool sponsor_token_replace_pin(struct admin *admin, struct sponsor_token *token,
 	    !strstr(complaint->text, needs_so_pin(token) ? "SO PIN is wrong" : "user PIN is wrong"))
 		return false;
 	complain(complaint, *err, "%s%s", complaint->text, secret_name_origin(*pin).text);
+	if (!token->is_pin_stored && admin->config.member_count > 1)
+		complain(complaint, *err, "%s. It was sent to node %s; --through names another",
+		         complaint->text, token->node);
 	if (!token->is_pin_stored)
 		return false;
 	token->is_pin_stored = false;
@@ -421,11 +428,6 @@ static enum err bind_sponsor(struct admission_task *admission, struct complaint 
 		return complain(complaint, ERR_BUSY, "no member with a token serves");
 
 	snprintf(task->sponsor.name, sizeof task->sponsor.name, "%s", admission->through->name);
-	if (admission->through != task->admin->config.members)
-		fprintf(stderr,
-		        "%s is the first member that serves, so its token gets the given PIN; "
-		        "--through names another node.\n",
-		        task->sponsor.name);
 	return ERR_OK;
 }
 

@@ -218,9 +218,8 @@ static void explain_extraction(const struct node_config *config, struct complain
 	if (config->is_spare && path_exists(record) && strstr(complaint->text, "not in a domain"))
 		complain(complaint, ERR_NOT_FOUND,
 		         "the token is not in a domain, and `cratond extract` was run on it; see "
-		         "%s. A "
-		         "token that an application uses is no spare any more, and must not be "
-		         "enrolled again. Run `craton spare remove %s`, and enrol another token",
+		         "%s. A token that an application uses is no spare any more, and must not "
+		         "be enrolled again. Run `craton spare remove %s`, and enrol another token",
 		         record.text, config->name);
 }
 

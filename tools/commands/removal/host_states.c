@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <glob.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 struct file_identity {
@@ -24,6 +25,15 @@ struct host_search {
 	size_t parent_count;
 };
 
+/* A folder that this user may not search counts, unless it is the file system's own. */
+static bool may_have_settings(const char *folder)
+{
+	struct stat status;
+	if (stat(path_join(folder, "cratond.conf").text, &status) == 0)
+		return S_ISREG(status.st_mode);
+	return errno == EACCES && !strstr(folder, "/lost+found/");
+}
+
 enum err host_visit_settings(const struct node_config *own,
                              enum err (*visit)(void *context, const char *file), void *context)
 {
@@ -31,13 +41,11 @@ enum err host_visit_settings(const struct node_config *own,
 	glob_t found = { 0 };
 	enum err err = ERR_OK;
 
-	glob("/etc/craton/*/cratond.conf", 0, NULL, &found);
-	glob(path_join(folder.text, "../*/cratond.conf").text, GLOB_APPEND, NULL, &found);
-	for (size_t i = 0; err == ERR_OK && i < found.gl_pathc; i++) {
-		struct stat status;
-		if (stat(found.gl_pathv[i], &status) == 0 && S_ISREG(status.st_mode))
-			err = visit(context, found.gl_pathv[i]);
-	}
+	glob("/etc/craton/*/", 0, NULL, &found);
+	glob(path_join(folder.text, "../*/").text, GLOB_APPEND, NULL, &found);
+	for (size_t i = 0; err == ERR_OK && i < found.gl_pathc; i++)
+		if (may_have_settings(found.gl_pathv[i]))
+			err = visit(context, path_join(found.gl_pathv[i], "cratond.conf").text);
 
 	globfree(&found);
 	return err;

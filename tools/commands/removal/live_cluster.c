@@ -175,7 +175,7 @@ enum err live_cluster_remove_spare(struct live_cluster *live, Craton__SpareToken
                                    struct complaint *complaint)
 {
 	if (live->status->level < SPARE_REMOVAL_LEVEL)
-		return complain(complaint, ERR_REFUSED, "its nodes are of an earlier release");
+		return complain(complaint, ERR_REFUSED, "its version gate is not open yet");
 
 	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
 	body.token = spare;

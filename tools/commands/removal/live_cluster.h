@@ -36,6 +36,6 @@ Craton__SpareToken *live_cluster_find_spare(const struct live_cluster *live, con
                                             const char *serial);
 
 /* Does the same as `craton spare remove`. `live` must have been opened for a spare token. Returns
- * ERR_REFUSED if the cluster is so old that this command would fail when it is run afterwards. */
+ * ERR_REFUSED below SPARE_REMOVAL_LEVEL, where a later `craton spare remove` would then fail. */
 enum err live_cluster_remove_spare(struct live_cluster *live, Craton__SpareToken *spare,
                                    struct complaint *complaint);

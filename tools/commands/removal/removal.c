@@ -56,10 +56,9 @@ static bool retires_former(const struct removal *removal)
 static void object_to_state(const struct review_task *task, const char *folder, const char *reason)
 {
 	fprintf(stderr, "cratond: warning: %s %s\n", folder, reason);
-	raise_objection(task,
-	                path_format("the state %s needs these domain keys. If you do not need "
-	                            "that state, erase it or add --force",
-	                            folder));
+	raise_objection(task, path_format("the state %s needs these domain keys. If you do not "
+	                                  "need that state, erase it or add --force",
+	                                  folder));
 }
 
 static void note_unreadable(void *task, const char *path)
@@ -107,8 +106,8 @@ static void judge_state(const struct review_task *task, const struct host_state 
 		compare_state(task, state, former);
 }
 
-/* A spare token opens no state on its host. A node's present state only shows which domain is in
- * use. */
+/* For a spare token, the states that were set aside do not count, because the nodes have their own
+ * tokens. A node's present state only shows that its domain is still in use. */
 static void examine_state(void *context, const struct host_state *state)
 {
 	const struct review_task *task = context;
@@ -128,33 +127,39 @@ static void check_host(struct review_task *task)
 {
 	const struct node_config *config = task->removal->config;
 	if (!config->is_spare && old_states_warn(config, NULL))
-		raise_objection(
-			task, path_format("an old state on this host may have keys that only these "
-		                          "domain keys open. If you do not need them, erase that "
-		                          "state or add --force"));
+		raise_objection(task, path_format("an old state on this host may have keys that "
+		                                  "only these domain keys open. If you do not need "
+		                                  "them, erase that state or add --force"));
 
 	host_visit_states(config, &(struct host_visitor){ examine_state, note_unreadable, task });
 }
 
 /* ---- The running cluster */
 
-static void check_peer(const struct review_task *task, const Craton__PeerStatus *peer)
+static void check_member(const struct review_task *task, const char *name,
+                         const ProtobufCBinaryData *report)
 {
 	static struct vitals vitals;
 	int64_t count = -1;
-	if (vitals_unpack(peer->vitals.data, peer->vitals.len, &vitals))
+	if (vitals_unpack(report->data, report->len, &vitals))
 		count = vitals.numbers[VITAL_UNCONVERTED_STATES];
 
 	if (count < 0)
-		note_unchecked(task, path_format("the old states on the host of %s, which does not "
-		                                 "report them",
-		                                 peer->name));
-	if (count > 0)
-		raise_objection(
-			task, path_format("an old state on the host of %s may have keys that only "
-		                          "these domain keys open; see `craton status`. If you do "
-		                          "not need them, erase that state or add --force",
-		                          peer->name));
+		note_unchecked(
+			task,
+			path_format("the old states on the host of %s, which does not report them",
+		                    name));
+	if (count <= 0)
+		return;
+
+	fprintf(stderr,
+	        "cratond: warning: the host of %s has an old state with keys that the cluster may "
+	        "lack\n",
+	        name);
+	raise_objection(task, path_format("an old state on the host of %s may have keys that only "
+	                                  "these domain keys open; see `craton status`. If you do "
+	                                  "not need them, erase that state or add --force",
+	                                  name));
 }
 
 static void check_other_hosts(const struct review_task *task)
@@ -165,8 +170,10 @@ static void check_other_hosts(const struct review_task *task)
 		return;
 	}
 
+	if (task->removal->config->is_spare)
+		check_member(task, live->status->node, &live->status->vitals);
 	for (size_t i = 0; i < live->status->n_peers; i++)
-		check_peer(task, live->status->peers[i]);
+		check_member(task, live->status->peers[i]->name, &live->status->peers[i]->vitals);
 	note_unchecked(task, path_format("the states on hosts that have not joined again"));
 }
 
@@ -176,12 +183,11 @@ static void check_live_domain(const struct review_task *task)
 	const struct removal *removal = task->removal;
 	const struct live_cluster *live = &task->review->live;
 	if (!live->status) {
-		note_unchecked(
-			task,
-			path_format("that the cluster still uses the backup's domain, because "
-		                    "%s. After going back from `cratond domain replace`, only "
-		                    "a later backup is right",
-		                    live->why.text));
+		note_unchecked(task,
+		               path_format("whether the cluster still uses the backup's domain, "
+		                           "because %s. If you have gone back from `cratond domain "
+		                           "replace`, use a backup that was taken afterwards",
+		                           live->why.text));
 		return;
 	}
 	if (!is_retired(removal, live->status->domain.data))
@@ -189,10 +195,11 @@ static void check_live_domain(const struct review_task *task)
 
 	task->review->is_final = true;
 	raise_objection(
-		task, path_format("the cluster uses domain %.16s now, so this backup is not its "
-	                          "latest; nothing was removed. Run `craton backup save FILE`, and "
-	                          "name that file",
-	                          hex_format(live->status->domain.data, DOMAIN_ID_SIZE).text));
+		task,
+		path_format(
+			"the cluster uses domain %.16s now, so this backup is not its latest; "
+			"nothing was removed. Run `craton backup save FILE`, and name that file",
+			hex_format(live->status->domain.data, DOMAIN_ID_SIZE).text));
 }
 
 static void check_retirement(struct review_task *task)
@@ -202,8 +209,7 @@ static void check_retirement(struct review_task *task)
 		check_live_domain(task);
 	if (!is_spare || !task->review->live.status)
 		check_host(task);
-	if (!is_spare)
-		check_other_hosts(task);
+	check_other_hosts(task);
 }
 
 /* ---- The other tokens */

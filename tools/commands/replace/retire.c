@@ -43,18 +43,17 @@ struct retire_task {
 
 /* ---- The cluster's domains */
 
-/* The advice keeps --domain. Without it, a backup of an abandoned domain would have the cluster's
- * present keys removed. */
+/* The advice keeps --domain. Without it, a backup of an abandoned domain would make the command
+ * remove the cluster's present keys. */
 static enum err require_backup(struct retire_task *task)
 {
 	const char *domain = task->options->domain.domain;
-	return complain(
-		&task->complaint, ERR_CONFIG,
-		"%s is a spare token, which does not know the cluster's present domain. Take "
-		"a backup now, or use the cluster's latest, and run `cratond -c %s domain "
-		"retire BACKUP%s%s`",
-		task->config->name, shell_word_quote(task->config->file).text,
-		domain ? " --domain " : "", domain ? shell_word_quote(domain).text : "");
+	return complain(&task->complaint, ERR_CONFIG,
+	                "%s is a spare token, which does not know the cluster's present domain. "
+	                "Take a backup now, or use the cluster's latest, and run `cratond -c %s "
+	                "domain retire BACKUP%s%s`",
+	                task->config->name, shell_word_quote(task->config->file).text,
+	                domain ? " --domain " : "", domain ? shell_word_quote(domain).text : "");
 }
 
 /* A backup begins with its settings. prove_present verifies the file. */
@@ -356,6 +355,21 @@ static enum err remove_chosen(struct retire_task *task)
 	return err;
 }
 
+static void report_no_change(struct retire_task *task)
+{
+	const struct live_cluster *live = &task->review.live;
+	printf("The token holds no predecessor of this domain. Nothing was changed.\n");
+	if (!task->config->is_spare)
+		return;
+
+	review_removal(task);
+	if (live->status && !live_cluster_uses_domain(live, task->history.present))
+		fprintf(stderr,
+		        "cratond: warning: the cluster uses domain %.16s now, so this backup is "
+		        "not its latest. Run `craton backup save FILE`, and name that file\n",
+		        hex_format(live->status->domain.data, DOMAIN_ID_SIZE).text);
+}
+
 /* A spare gets no such advice, because with an old backup it would name the cluster's domain. */
 static void advise_on_kept(const struct retire_task *task)
 {
@@ -386,7 +400,7 @@ static enum err retire_domains(struct retire_task *task)
 	if (task->chosen.count)
 		err = remove_chosen(task);
 	else
-		printf("The token holds no predecessor of this domain. Nothing was changed.\n");
+		report_no_change(task);
 
 	/* The old states are the way back as long as the token may have their keys. */
 	bool are_formers_gone = err == ERR_OK && !task->options->domain.domain;

@@ -14,21 +14,18 @@ static enum err fetch_names(const struct kmip_copier *copier, const struct optio
 	if (rv == CKR_OK)
 		return ERR_OK;
 	if (rv != CKR_FUNCTION_NOT_SUPPORTED)
-		return complain(
-			complaint, ERR_CLOSED,
-			"the slot's destroyed objects cannot be listed (PKCS#11 code 0x%lx), "
-			"so nothing was copied; see `craton doctor`",
-			rv);
+		return complain(complaint, ERR_CLOSED,
+		                "the slot's destroyed objects cannot be listed (PKCS#11 code "
+		                "0x%lx), so nothing was copied; see `craton doctor`",
+		                rv);
 
 	if (options->import.skip_destroyed)
-		return complain(
-			complaint, ERR_REFUSED,
-			"--skip-destroyed needs a library and a node that can list destroyed "
-			"objects, so nothing was copied; upgrade them");
+		return complain(complaint, ERR_REFUSED,
+		                "--skip-destroyed needs a library and a node that can list "
+		                "destroyed objects, so nothing was copied; upgrade them");
 
-	fprintf(stderr,
-	        "warning: the library or the nodes are too old to list destroyed objects, so "
-	        "this command would bring such an object back\n");
+	fprintf(stderr, "warning: the library or the nodes are too old to list destroyed objects, "
+	                "so this command would bring such an object back\n");
 	return ERR_OK;
 }
 

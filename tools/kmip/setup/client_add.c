@@ -121,9 +121,8 @@ static void warn_of_default_group(const struct kmip_setup *setup)
 	else if (find_fellow(setup))
 		fprintf(stderr,
 		        "craton-kmip: warning: a group with the name \"%s\" exists already, so the "
-		        "new "
-		        "client joins it, and sees the keys of \"%s\". If it must not, repeat this "
-		        "command with another --group\n",
+		        "new client joins it, and sees the keys of \"%s\". If it must not, repeat "
+		        "this command with another --group\n",
 		        client->group, find_fellow(setup)->client.name);
 	else if (setup->options->client && setup->clients.count > 1)
 		fprintf(stderr,

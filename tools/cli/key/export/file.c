@@ -140,9 +140,8 @@ static void report_file(const struct exported_key *key, const struct rsa_wrap_re
 	                          : "CKM_RSA_AES_KEY_WRAP with AES-256, and",
 	        request->hash->name);
 	if (request->is_on_host && request->is_plain)
-		fprintf(out,
-		        "Because of --oaep-on-host, the key was exposed to this host's memory, and "
-		        "an AES key that has wrapped it also to a node's.\n");
+		fprintf(out, "Because of --oaep-on-host, the key was exposed to this host's "
+		             "memory, and an AES key that has wrapped it also to a node's.\n");
 	else if (request->is_on_host)
 		fprintf(out, "Because of --oaep-on-host, the key was exposed to this host's "
 		             "memory, and the AES key that opens the file also to a node's.\n");

@@ -175,12 +175,11 @@ static void add_advice(const struct move_report *report)
 		           "a key that is not extractable, such as a master key, leaves a slot "
 		           "only with `cratond extract` (see migrating.md)");
 	if (counts[MOVE_CONFLICT] && !move->key)
-		import_say(
-			report->notes,
-			"if a data object in conflict has changed since an earlier move, destroy "
-			"its old copy in the slot and repeat the command. A key in conflict may be "
-			"another key than the slot's, so use another slot, or --force to have "
-			"both");
+		import_say(report->notes,
+		           "if a data object in conflict has changed since an earlier move, "
+		           "destroy its old copy in the slot and repeat the command. A key in "
+		           "conflict may be another key than the slot's, so use another slot, or "
+		           "--force to have both");
 	if (move->is_dry_run)
 		return;
 

@@ -37,10 +37,9 @@ static enum err fetch_names(const struct move *move, const struct options *optio
 		return key_explain(rv, complaint, "the slot's destroyed keys cannot be listed");
 
 	if (options->skip_destroyed)
-		return complain(
-			complaint, ERR_REFUSED,
-			"--skip-destroyed needs a library and a node that can list destroyed "
-			"keys, so nothing was moved; upgrade them");
+		return complain(complaint, ERR_REFUSED,
+		                "--skip-destroyed needs a library and a node that can list "
+		                "destroyed keys, so nothing was moved; upgrade them");
 
 	fprintf(stderr, "craton: warning: the library or the nodes are too old to list destroyed "
 	                "keys, so this command would bring such a key back\n");

@@ -22,7 +22,8 @@ struct slot_search {
 	/* The labels of all slots but the excluded one, as a list for a message. */
 	char labels[256];
 
-	/* The failure of the last client that could not be asked, or ERR_OK, and its message. */
+	/* The failure of a client that could not be asked, or ERR_OK, and its message. A transient
+	 * failure takes precedence. */
 	enum err unasked_err;
 	struct complaint unasked;
 

@@ -13,10 +13,9 @@ enum err by_label_parse_option(const char *text, uint64_t period_s, bool *refuse
 		return complain(complaint, ERR_USAGE, "--rotation %.40s: give allow or refuse",
 		                text);
 	if (*refuses && period_s)
-		return complain(
-			complaint, ERR_USAGE,
-			"a key that is never rotated has no period; leave out --rotate-after "
-			"or --rotation refuse");
+		return complain(complaint, ERR_USAGE,
+		                "a key that is never rotated has no period; leave out "
+		                "--rotate-after or --rotation refuse");
 	return ERR_OK;
 }
 

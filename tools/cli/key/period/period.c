@@ -82,11 +82,10 @@ static enum err write_current(const struct key_session *session, const char *nam
                               struct complaint *complaint)
 {
 	if (current->is_fixed && period_s == KEY_PERIOD_REFUSED)
-		return complain(
-			complaint, ERR_REFUSED,
-			"\"%s\" is not modifiable (CKA_MODIFIABLE is false), so it cannot be "
-			"marked as never to be rotated",
-			name);
+		return complain(complaint, ERR_REFUSED,
+		                "\"%s\" is not modifiable (CKA_MODIFIABLE is false), so it cannot "
+		                "be marked as never to be rotated",
+		                name);
 	if (current->is_fixed && period_s)
 		return complain(
 			complaint, ERR_REFUSED,
