@@ -114,7 +114,7 @@ WRITE_ONLY_STATE = {
 WRITE_NOTHING = {
     "craton": """status, checkup, doctor, snapshot, transfer, completion, dev status,
         slot create, slot list, slot access, slot set, slot pin, slot reset-so-pin, slot unlock, slot logout, slot remove, slot undelete, slot purge,
-        key set, key convert, key wrap, key unwrap, key import, key offered, key attach, key detach, key list, key show, key retire,
+        key set, key revert, key convert, key wrap, key unwrap, key import, key offered, key attach, key detach, key list, key show, key retire,
         key destroy, key undelete, key purge,
         client list, client remove, certificate list, certificate revoke, certificate forget, certificate record,
         approve, approver add, approver list, approver remove, approver renew,
