@@ -97,8 +97,8 @@ static enum err rename_state(const struct node_config *config, const struct path
 		return refuse_rename(config, complaint);
 
 	fprintf(stderr,
-	        "Moved the state of the former node to %s. It holds encrypted keys; delete it when "
-	        "you no longer need it.\n",
+	        "Moved the state of the former node to %s. It holds encrypted keys. Keep it until "
+	        "this host has joined without a warning, and your applications work.\n",
 	        aside->text);
 	return ERR_OK;
 }

@@ -447,6 +447,19 @@ def kill_after_missed_rotation(world, node, key):
     return world.others(node)[0]
 
 
+def retire_despite_old_state(adviser, spare):
+    """While an old state has later changes, only a spare that cannot ask the cluster gives up the old keys."""
+    text = "cratond -c FILE domain retire BACKUP"
+    if adviser.list_members_with("unconverted_state"):
+        done = adviser.run_text(text, spare)
+        if done.returncode == 0 or "erase" not in done.stdout:
+            raise Trouble(f"domain retire on spare {spare.name} does not protect the old state: {done.stdout}")
+        adviser.is_offline = True
+
+    adviser.obey(text, spare)
+    adviser.is_offline = False
+
+
 def change_spare(world, adviser, spare):
     """Under the new domain the spare stays as it is, gets the new keys, also loses the old ones, or is extracted into."""
     fate = adviser.dice.choice(["unchanged", "enrolled", "retired", "extracted"])
@@ -458,7 +471,7 @@ def change_spare(world, adviser, spare):
     adviser.obey(SAVE)
     adviser.obey("cratond -c FILE domain show BACKUP", spare)
     if fate == "retired":
-        adviser.obey("cratond -c FILE domain retire BACKUP", spare)
+        retire_despite_old_state(adviser, spare)
     if fate == "extracted":
         extract_slot(world, adviser, spare, is_offline=False)
 

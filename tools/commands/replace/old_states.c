@@ -171,21 +171,32 @@ static void count_warning(struct state_search *search, const char *folder)
 		buf_add_format(search->lines, "%s\n", folder);
 }
 
-static void warn_of_later_changes(struct state_search *search, const char *folder,
-                                  const char *reason)
+static void warn_of_later_changes(struct state_search *search, const char *folder)
 {
 	count_warning(search, folder);
 	fprintf(stderr,
-	        "cratond: warning: %s %s, so the cluster may lack keys. Keep that folder and all "
+	        "cratond: warning: %s has changes that `cratond domain replace` did not convert, "
+	        "so "
+	        "the cluster may lack keys. Keep that folder and all "
 	        "domain keys; see \"Going back\" in domain.md\n",
-	        folder, reason);
+	        folder);
+}
+
+/* Such a state may be much older than the cluster's, so the warning does not advise going back. */
+static void warn_of_fork(struct state_search *search, const char *folder)
+{
+	count_warning(search, folder);
+	fprintf(stderr,
+	        "cratond: warning: %s comes from another run of `cratond domain replace`, so the "
+	        "cluster may lack keys. Keep that folder and all domain keys until you have read "
+	        "\"The cluster may lack keys\" in domain.md\n",
+	        folder);
 }
 
 static void compare_state(struct state_search *search, const struct old_state *state)
 {
 	if (state->is_forked) {
-		warn_of_later_changes(search, state->folder,
-		                      "comes from another run of `cratond domain replace`");
+		warn_of_fork(search, state->folder);
 		return;
 	}
 
@@ -196,8 +207,7 @@ static void compare_state(struct state_search *search, const struct old_state *s
 		err = old_states_compare(search->config, state->folder, state->former, &is_ahead,
 		                         &why);
 	if (is_ahead)
-		warn_of_later_changes(search, state->folder,
-		                      "has changes that `cratond domain replace` did not convert");
+		warn_of_later_changes(search, state->folder);
 	if (err == ERR_OK)
 		return;
 

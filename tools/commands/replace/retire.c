@@ -339,6 +339,15 @@ static enum err remove_domain(struct retire_task *task, const struct domain_entr
 	return ERR_OK;
 }
 
+/* The cluster has not learned of this removal, and the backup may have been out of date. */
+static void advise_spare_check(const struct retire_task *task)
+{
+	if (task->config->is_spare && !task->review.live.status)
+		printf("`craton checkup` still trusts this spare's earlier check. So take a new "
+		       "backup, and run `cratond -c %s domain show BACKUP` with it.\n",
+		       shell_word_quote(task->config->file).text);
+}
+
 static enum err remove_chosen(struct retire_task *task)
 {
 	enum err err = check_dispensable(task);
@@ -352,6 +361,7 @@ static enum err remove_chosen(struct retire_task *task)
 
 	/* SoftHSM does not sync its files, so a power failure could bring the keys back. */
 	sync();
+	advise_spare_check(task);
 	return err;
 }
 
