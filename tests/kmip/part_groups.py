@@ -100,12 +100,17 @@ def check_assignment(world, operator, db, web):
     passed("assign asks before it takes an object from the clients of another server")
 
 
+def paste_certificate(server, file_name, common_name):
+    certificate = server.path(f"clients/{file_name}.pem")
+    run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", f"/CN={common_name}",
+         "-keyout", server.path(f"clients/{file_name}.key"), "-out", certificate])
+    write(server.path("clients.pem"), read(server.path("clients.pem")) + read(certificate))
+
+
 def check_unchosen_groups(operator):
     """A script of release 0.4.0 appends a replica's certificate to the file."""
     server = operator.server
-    run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=pasted",
-         "-keyout", server.path("clients/pasted.key"), "-out", server.path("clients/pasted.pem")])
-    write(server.path("clients.pem"), read(server.path("clients.pem")) + read(server.path("clients/pasted.pem")))
+    paste_certificate(server, "pasted", "pasted")
     operator.run("client", "add", "reader", "--group", "shared")
     operator.run("client", "add", "shared", expected="exists already")
 
@@ -122,6 +127,20 @@ def check_unchosen_groups(operator):
     passed("a client whose group was not chosen is reported, and so is its empty search")
 
 
+def check_pasted_namesake(operator):
+    """A second appliance has the Common Name of the first."""
+    server = operator.server
+    paste_certificate(server, "twin", "pasted")
+    with operator.connect("twin") as twin:
+        must_equal(len(twin.locate(named("first"))), 1, "the keys of its namesake")
+    must('pasted certificate shares keys client="pasted"' in server.log(), f"the log lacks the warning: {server.log()}")
+
+    operator.run("client", "add", "twin", "--certificate", server.path("clients/twin.pem"), "--group", "twin")
+    with operator.connect("twin") as twin:
+        must_equal(twin.locate(named("first")), [], "the keys after the advised separation")
+    passed("a pasted certificate that shares keys by its name is reported, and can be separated")
+
+
 def groups(world):
     world.found()
     operator = Operator(world.add_server())
@@ -132,6 +151,7 @@ def groups(world):
         check_states(operator, db, *check_separation(operator, db, web))
         check_assignment(world, operator, db, web)
     check_unchosen_groups(operator)
+    check_pasted_namesake(operator)
 
 
 def groups_upgrade(world):

@@ -1,22 +1,47 @@
 #include "common/base/log/log.h"
 #include "common/base/path.h"
+#include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
 #include "tools/kmip/cipher_suites.h"
 #include "tools/kmip/kmip_private.h"
+#include "tools/kmip/setup/advice.h"
 #include <openssl/ssl.h>
+#include <string.h>
 
-/* A script for release 0.4.0 appends certificates to the file, and expects them to share keys. */
-static void warn_of_default_groups(const struct client_file *clients)
+static bool has_namesake(const struct client_file *clients, const struct client_entry *entry)
 {
 	for (size_t i = 0; i < clients->count; i++) {
-		const struct client_entry *entry = &clients->entries[i];
-		if (entry->certificate && entry->has_default_group)
-			log_warn("kmip",
-			         "client has no chosen group client=\"%s\" reason=\"it sees only "
-			         "the keys of the group of its own name; choose that or another "
-			         "group with `craton-kmip client add %s --group GROUP`\"",
-			         entry->client.name, shell_word_quote(entry->client.name).text);
+		const struct client_entry *other = &clients->entries[i];
+		if (other != entry && other->certificate &&
+		    strcmp(other->client.name, entry->client.name) == 0)
+			return true;
 	}
+	return false;
+}
+
+/* A script for release 0.4.0 appends certificates to the file, and expects them to share keys.
+ * Two appliances with one Common Name do share them, which their owner may not expect. */
+static void warn_of_pasted(const struct client_file *clients, const struct client_entry *entry)
+{
+	struct shell_word name = shell_word_quote(entry->client.name);
+	if (has_namesake(clients, entry))
+		log_warn("kmip",
+		         "pasted certificate shares keys client=\"%s\" fingerprint=%s "
+		         "reason=\"another "
+		         "certificate has its name; confirm that with `craton-kmip client add %s "
+		         "--group "
+		         "%s`, or separate it with `craton-kmip client add NAME --certificate FILE "
+		         "--group GROUP`\"",
+		         entry->client.name,
+		         hex_format(entry->fingerprint, FINGERPRINT_SHOWN_SIZE).text, name.text,
+		         shell_word_quote(entry->client.group).text);
+
+	if (entry->has_default_group)
+		log_warn("kmip",
+		         "client has no chosen group client=\"%s\" reason=\"it sees only "
+		         "the keys of the group of its own name; choose that or another "
+		         "group with `craton-kmip client add %s --group GROUP`\"",
+		         entry->client.name, name.text);
 }
 
 static enum err refresh_clients_locked(struct trust *trust, struct complaint *complaint)
@@ -29,8 +54,11 @@ static enum err refresh_clients_locked(struct trust *trust, struct complaint *co
 	trust->stamp = stamp;
 	enum err err = client_file_read(trust->clients_file, &trust->clients, complaint);
 	trust->is_loaded = err == ERR_OK;
-	if (trust->has_groups)
-		warn_of_default_groups(&trust->clients);
+	for (size_t i = 0; trust->has_groups && i < trust->clients.count; i++) {
+		const struct client_entry *entry = &trust->clients.entries[i];
+		if (entry->certificate && !entry->is_annotated)
+			warn_of_pasted(&trust->clients, entry);
+	}
 	return err;
 }
 

@@ -44,20 +44,24 @@ static struct service_client choose_identity(const struct kmip_setup *setup, con
 	return client;
 }
 
-/* Moves all certificates of the client to its group. Sets `former` if one was in another group. */
-static void move_certificates(struct client_file *file, const struct service_client *client,
+/* Moves all certificates of the client to its group. Sets `former` if one was in another group.
+ * Returns true if one was pasted into the file, and so still needs its annotation. */
+static bool move_certificates(struct client_file *file, const struct service_client *client,
                               struct service_client *former)
 {
+	bool has_pasted = false;
 	for (size_t i = 0; i < file->count; i++) {
 		struct client_entry *entry = &file->entries[i];
-		if (!entry->certificate || strcmp(entry->client.name, client->name) != 0 ||
-		    strcmp(entry->client.group, client->group) == 0)
+		if (!entry->certificate || strcmp(entry->client.name, client->name) != 0)
 			continue;
 
-		*former = entry->client;
+		if (strcmp(entry->client.group, client->group) != 0)
+			*former = entry->client;
+		has_pasted |= !entry->is_annotated;
 		entry->client = *client;
 		entry->has_default_group = false;
 	}
+	return has_pasted;
 }
 
 static void warn_of_changes(const struct kmip_setup *setup, const struct service_client *former)
@@ -147,9 +151,8 @@ static enum err list_certificate(struct kmip_setup *setup, X509 *certificate, co
 
 	bool is_unknown = !listed && !client_file_find_name(&setup->clients, name);
 	bool is_new = !listed || strcmp(former.name, client.name) != 0;
-	bool is_chosen = listed && listed->has_default_group && setup->options->group;
-	if (setup->options->group)
-		move_certificates(&setup->clients, &client, &former);
+	bool is_chosen = setup->options->group &&
+	                 move_certificates(&setup->clients, &client, &former);
 	if (!client_file_put(&setup->clients, certificate, &client))
 		return complain(setup->complaint, ERR_NO_MEMORY, "out of memory");
 
@@ -378,7 +381,8 @@ static enum err print_addition(struct kmip_setup *setup)
 		const struct client_entry *other = &setup->clients.entries[i];
 		if (other->certificate && other < setup->entry &&
 		    strcmp(other->client.name, setup->name) == 0)
-			printf("An earlier certificate stays accepted. "
+			printf("An earlier certificate of this name stays accepted, and reaches "
+			       "the same keys. "
 			       "Once it is out of use, run: %s\n",
 			       kmip_advise_removal(setup->file.text, other).text);
 	}
