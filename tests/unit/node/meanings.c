@@ -240,6 +240,14 @@ static void later_member_does_not_change_the_meaning(void)
 	CU_ASSERT_PTR_NULL(strstr(describe_cluster(), "refuses"));
 }
 
+static void restored_cluster_reports_no_refusal_before_its_first_results(void)
+{
+	begin_cluster(false, 1);
+	add_member(A, USUAL);
+	remove_member(A);
+	CU_ASSERT_STRING_EQUAL(describe_cluster(), "");
+}
+
 static void replaced_token_does_not_change_the_meaning(void)
 {
 	begin_cluster(false, 2);
@@ -543,6 +551,7 @@ TESTS_WITH("node: meanings", NULL, free_view,
            SAY(members_of_one_maker_serve_every_call_without_a_route),
            SAY(no_founder_serves_before_the_meaning_is_recorded),
            SAY(later_member_does_not_change_the_meaning),
+           SAY(restored_cluster_reports_no_refusal_before_its_first_results),
            SAY(replaced_token_does_not_change_the_meaning),
            SAY(refused_call_goes_to_the_member_that_answers),
            SAY(pkcs7_wrap_is_served_by_its_own_number_only),

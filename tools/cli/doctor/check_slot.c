@@ -83,9 +83,10 @@ static void describe_missing_slot(const struct doctor *doctor, const struct memb
 	finding_advise(finding,
 	               "Correct [slot] in %s. Or an administrator checks `craton slot list` and "
 	               "runs `craton slot create --label %s` or "
-	               "`craton slot access %s --add %s`.",
+	               "`craton slot access %s --add %s`. A removed slot comes back with `craton "
+	               "slot undelete %s`.",
 	               config->file, config->slot_label ? slot.text : "LABEL", slot.text,
-	               client.text);
+	               client.text, slot.text);
 }
 
 static void describe_login(const struct member_exam *exam, uint64_t rv, const struct secret *pin,
