@@ -289,6 +289,21 @@ static void reverted_version_wraps_and_later_ones_still_unwrap(void)
 	runner_check("key rotate master", 1, "marked as never to be rotated");
 }
 
+static void only_a_first_rotation_names_the_version_to_revert_to(void)
+{
+	begin_with_backup();
+	runner_check("key rotate master", 0, "key revert master --version 1`");
+	runner_check("key rotate master", 0, "key revert master --version N`");
+}
+
+static void destruction_of_a_reverted_version_names_its_mark(void)
+{
+	begin_with_backup();
+	runner_check("key rotate master", 0, "version 2");
+	runner_check("key revert master --version 1", 0, "now leads to version 1");
+	runner_check("key destroy master --version 1 --yes", 0, "marked as never to be rotated");
+}
+
 static void fixed_namesake_stops_a_revert_before_any_change(void)
 {
 	begin_with_backup();
@@ -324,6 +339,8 @@ TESTS_WITH("cli key versions", NULL, end_case,
            SAY(rotation_adopts_only_a_pending_version_of_proven_origin),
            SAY(imported_key_with_a_higher_id_never_wraps),
            SAY(later_versions_inherit_the_mechanisms), SAY(marked_key_is_not_rotated),
+           SAY(only_a_first_rotation_names_the_version_to_revert_to),
+           SAY(destruction_of_a_reverted_version_names_its_mark),
            SAY(fixed_namesake_stops_a_revert_before_any_change),
            SAY(reverted_version_wraps_and_later_ones_still_unwrap),
            SAY(first_rotation_asks_on_a_terminal),

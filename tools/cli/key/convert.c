@@ -2,6 +2,7 @@
  * and leaves its label to the newest. */
 #include "common/base/text/shell_word.h"
 #include "tools/cli/key/master_name.h"
+#include "tools/cli/key/period/by_label.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -29,6 +30,24 @@ static enum err report_result(const char *name, const struct key_versions *versi
 	return ERR_OK;
 }
 
+/* An undeleted version can be marked as never to be rotated although a later one exists. */
+static enum err check_mark(const struct key_session *session, const char *name,
+                           const struct key_versions *versions, struct complaint *complaint)
+{
+	const struct key_version *marked = NULL;
+	enum err err = by_label_find_mark(session, versions, &marked, complaint);
+	if (err != ERR_OK || !marked || marked == version_find_current(versions))
+		return err;
+
+	struct shell_word word = shell_word_quote(name);
+	return complain(complaint, ERR_REFUSED,
+	                "version %" PRIu32 " of \"%s\" is marked as never to be rotated, and would "
+	                "lose the label. To leave the label to it alone, run `craton key revert %s "
+	                "--version %" PRIu32 "`. Otherwise first run `craton key set %s --rotation "
+	                "allow`",
+	                marked->number, name, word.text, marked->number, word.text);
+}
+
 /* One change, or the result. */
 static enum err convert_step(const struct key_session *session, const char *name,
                              const struct key_versions *versions, bool *has_ended,
@@ -49,6 +68,11 @@ static enum err convert_step(const struct key_session *session, const char *name
 		                "the newest version of \"%s\" is another program's, or cannot be "
 		                "changed; run `craton key rotate %s` first",
 		                name, shell_word_quote(name).text);
+
+	enum err err = check_mark(session, name, versions, complaint);
+	if (err != ERR_OK)
+		return err;
+
 	*has_ended = bearer->marks_renaming && !superseded;
 	if (*has_ended)
 		return report_result(name, versions, complaint);

@@ -245,10 +245,7 @@ static void warn_of_label_programs(const struct key_create_task *creation,
 	if (previous && previous->handle == result->handle)
 		previous = version_find_superseded(&creation->first);
 	if (previous)
-		fprintf(stderr,
-		        "If such a program uses this key, run `craton key revert %s --version "
-		        "%" PRIu32 "` now.\n",
-		        shell_word_quote(creation->order.label).text, previous->number);
+		by_label_advise_revert(creation->order.label, &creation->first, previous, result);
 }
 
 static void warn_of_doubtful_keys(const struct key_versions *versions)

@@ -2,6 +2,7 @@
  * the module. */
 #include "common/base/terminal/prompt.h"
 #include "tools/cli/key/describe.h"
+#include "tools/cli/key/period/by_label.h"
 #include "tools/cli/slot/slots.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -41,6 +42,8 @@ struct version_survey {
 	bool has_others;
 	/* the generated version that stays with the highest number; 0: none */
 	struct key_version highest_other;
+	/* the key's current version, if it stays; otherwise its number is 0 */
+	struct key_version successor;
 };
 
 static bool has_handle(const struct found_keys *keys, CK_OBJECT_HANDLE handle)
@@ -76,6 +79,10 @@ static enum err survey_versions(const struct key_session *session, const struct 
 		if (!stays && number > out->highest_destroyed)
 			out->highest_destroyed = number;
 	}
+
+	const struct key_version *current = rv == CKR_OK ? version_find_current(&versions) : NULL;
+	if (current && current->is_generated && !has_handle(keys, current->handle))
+		out->successor = *current;
 	free(versions.list);
 	return key_explain(rv, complaint, "the versions of %s cannot be read", out->name.text);
 }
@@ -83,7 +90,7 @@ static enum err survey_versions(const struct key_session *session, const struct 
 static void warn_of_unsaved_successor(const struct key_session *session,
                                       const struct version_survey *survey, FILE *out)
 {
-	const struct key_version *successor = &survey->highest_other;
+	const struct key_version *successor = &survey->successor;
 	CK_ULONG state = CK_CRATON_BACKUP_UNKNOWN;
 	if (successor->number <= survey->highest_destroyed)
 		return;
@@ -94,6 +101,32 @@ static void warn_of_unsaved_successor(const struct key_session *session,
 		        ", which replaces it, %s in no backup. A restore would lose the files "
 		        "under that version; run `craton backup save` first.\n",
 		        successor->number, state == CK_CRATON_BACKUP_LACKS ? "is" : "may be");
+}
+
+static void warn_of_marked_versions(const struct key_session *session,
+                                    const struct found_keys *keys, FILE *out)
+{
+	for (size_t i = 0; i < keys->count; i++) {
+		const struct key_object *owner = &keys->list[i].parts[0].object;
+		bool is_marked = false;
+		if (key_object_is_master(owner) && !key_object_is_renamed(owner))
+			by_label_read_mark(session, owner->handle, &is_marked);
+		if (is_marked)
+			fprintf(out,
+			        "The key with the id %s is marked as never to be rotated. A "
+			        "program "
+			        "that decrypts by its label loses its data, because no other "
+			        "version "
+			        "can replace it.\n",
+			        key_describe_id(owner, false).text);
+	}
+}
+
+static void warn_of_losses(const struct key_session *session, const struct found_keys *keys,
+                           const struct version_survey *survey, FILE *out)
+{
+	warn_of_unsaved_successor(session, survey, out);
+	warn_of_marked_versions(session, keys, out);
 }
 
 /* Any client can fill the quota, which must not keep a key alive. */
@@ -196,7 +229,7 @@ static enum err confirm_destruction(const struct options *options,
 	char question[128], subject[48] = "this key";
 	for (size_t i = 0; i < keys->count; i++)
 		print_key(&keys->list[i]);
-	warn_of_unsaved_successor(session, survey, stdout);
+	warn_of_losses(session, keys, survey, stdout);
 	if (period_ms)
 		printf("An administrator can undo this with `craton key undelete` until %s.\n",
 		       key_describe_time(clock_wall_ms() + period_ms).text);
@@ -291,7 +324,7 @@ static enum err destroy_keys(const struct options *options, struct catalog *cata
 		return err;
 	read_histories(options, keys);
 	if (options->json)
-		warn_of_unsaved_successor(session, &survey, stderr);
+		warn_of_losses(session, keys, &survey, stderr);
 	err = options->json
 	              ? ERR_OK
 	              : confirm_destruction(options, session, keys, &survey, period_ms, complaint);

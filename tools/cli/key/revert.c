@@ -26,7 +26,7 @@ struct key_revert {
 	struct key_versions versions;
 	const struct key_version *chosen;
 
-	bool is_marked, has_changed;
+	bool was_retired, is_marked, has_changed;
 
 	/* True if this run has changed a label or a use. */
 	bool has_moved;
@@ -115,7 +115,7 @@ static enum err mark_version(struct key_revert *task)
 	if (task->chosen->is_fixed)
 		return ERR_OK;
 
-	CK_RV rv = by_label_read_mark(session, task->chosen, &task->is_marked);
+	CK_RV rv = by_label_read_mark(session, task->chosen->handle, &task->is_marked);
 	if (rv == CKR_OK && !task->is_marked) {
 		rv = period_write(session, task->chosen->handle, KEY_PERIOD_REFUSED);
 		task->is_marked = rv == CKR_OK;
@@ -211,6 +211,8 @@ static void report_result(const struct key_revert *task)
 		       ", it cannot decrypt that data by the label now. `craton key revert %s "
 		       "--version %" PRIu32 "` gives that version the label again.\n",
 		       task->displaced.number, shell_word_quote(name).text, task->displaced.number);
+	if (task->was_retired && task->has_moved)
+		printf("The version was retired, and is in use again.\n");
 	if (task->is_marked)
 		printf("The key is marked as never to be rotated, and has no period.\n");
 	if (task->has_moved)
@@ -232,8 +234,11 @@ static void report_result(const struct key_revert *task)
 static enum err revert_key(struct key_revert *task)
 {
 	enum err err = choose_version(task);
-	if (err == ERR_OK)
-		err = refuse_fixed_versions(task);
+	if (err != ERR_OK)
+		return err;
+
+	task->was_retired = task->chosen->is_retired;
+	err = refuse_fixed_versions(task);
 	if (err == ERR_OK)
 		err = mark_version(task);
 

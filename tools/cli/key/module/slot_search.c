@@ -18,7 +18,8 @@ static bool matches_slot(const struct slot_search *search, const Craton__SlotInf
 	       uri_matches_text(uri, URI_SERIAL, slot->serial);
 }
 
-static void add_slot(struct slot_search *search, const char *file, const Craton__SlotInfo *slot)
+static void add_slot(struct slot_search *search, const struct admin *client,
+                     const Craton__SlotInfo *slot)
 {
 	bool is_wanted = matches_slot(search, slot);
 	if (search->excluded_serial && strcmp(search->excluded_serial, slot->serial) == 0) {
@@ -32,22 +33,25 @@ static void add_slot(struct slot_search *search, const char *file, const Craton_
 	if (!is_wanted)
 		return;
 
-	/* Two clients may see the same slot. */
+	/* Two clients may see the same slot. But after `cratond restore --copy`, another cluster
+	 * has a slot with the same serial. */
 	if (*search->id) {
-		search->is_ambiguous |= strcmp(search->serial, slot->serial) != 0;
+		search->is_ambiguous |= strcmp(search->serial, slot->serial) != 0 ||
+		                        !id_equal(&search->cluster, &client->cluster);
 		return;
 	}
 
 	snprintf(search->id, sizeof search->id, "%" PRIu32, slot->slot);
 	snprintf(search->serial, sizeof search->serial, "%s", slot->serial);
-	snprintf(search->file, sizeof search->file, "%s", file);
+	snprintf(search->file, sizeof search->file, "%s", client->config.file);
+	search->cluster = client->cluster;
 }
 
 static void add_slots(struct slot_search *search, const struct admin *client,
                       const Craton__SlotListReply *slots)
 {
 	for (size_t i = 0; i < slots->n_list; i++)
-		add_slot(search, client->config.file, slots->list[i]);
+		add_slot(search, client, slots->list[i]);
 }
 
 enum err slot_search_add_file(struct slot_search *search, const char *file,

@@ -16,6 +16,7 @@ struct slot_search {
 
 	/* The first slot that was found, and the settings that reach it. `id` is empty before. */
 	char id[24], serial[17], file[PATH_MAX];
+	struct id cluster;
 
 	bool is_ambiguous, has_met_excluded;
 

@@ -2,6 +2,7 @@
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/shell_word.h"
 #include "common/cryptoki/key_period.h"
+#include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -28,12 +29,16 @@ void by_label_print_risk(FILE *out)
 	             "and they fail only at their next start.\n");
 }
 
+static bool has_been_used(const struct key_version *version)
+{
+	return version->state == VERSION_ON || version->state == VERSION_OFF;
+}
+
 static bool has_been_rotated(const struct key_versions *versions)
 {
 	size_t used = 0;
 	for (size_t i = 0; i < versions->count; i++)
-		used += versions->list[i].state == VERSION_ON ||
-		        versions->list[i].state == VERSION_OFF;
+		used += has_been_used(&versions->list[i]);
 
 	const struct key_version *top = version_find_top(versions);
 	return used > 1 || (top && top->number > 1);
@@ -54,9 +59,32 @@ enum err by_label_confirm_rotation(const struct options *options, const char *na
 	return prompt_yes("Rotate the key? (yes/no)", complaint);
 }
 
+/* A program runs on through several rotations, so its version need not be the previous one. */
+void by_label_advise_revert(const char *name, const struct key_versions *before,
+                            const struct key_version *previous, const struct key_version *result)
+{
+	struct shell_word word = shell_word_quote(name);
+	size_t earlier_count = 0;
+	for (size_t i = 0; i < before->count; i++)
+		earlier_count += has_been_used(&before->list[i]) &&
+		                 before->list[i].handle != result->handle;
+
+	if (earlier_count == 1 && previous->number <= 1)
+		fprintf(stderr,
+		        "If such a program uses this key, run `craton key revert %s --version "
+		        "%" PRIu32 "` now.\n",
+		        word.text, previous->number);
+	else
+		fprintf(stderr,
+		        "If such a program uses this key, run `craton key revert %s --version N` "
+		        "now. N is the version that had the label when the program encrypted its "
+		        "data; `craton key show %s` lists the versions with their dates.\n",
+		        word.text, word.text);
+}
+
 /* ---- The mark */
 
-CK_RV by_label_read_mark(const struct key_session *session, const struct key_version *version,
+CK_RV by_label_read_mark(const struct key_session *session, CK_OBJECT_HANDLE version,
                          bool *is_marked)
 {
 	uint8_t stored[KEY_PERIOD_SIZE] = { 0 };
@@ -64,7 +92,7 @@ CK_RV by_label_read_mark(const struct key_session *session, const struct key_ver
 	key_period_encode(KEY_PERIOD_REFUSED, mark);
 
 	CK_ATTRIBUTE attribute = KEY_ATTRIBUTE(CKA_CRATON_ROTATE_AFTER, stored);
-	CK_RV rv = key_slot_read(KEY_SLOT(session), version->handle, &attribute, 1);
+	CK_RV rv = key_slot_read(KEY_SLOT(session), version, &attribute, 1);
 	*is_marked = rv == CKR_OK && memcmp(stored, mark, sizeof mark) == 0;
 	return rv;
 }
@@ -75,13 +103,12 @@ enum err by_label_find_mark(const struct key_session *session, const struct key_
 	*out = NULL;
 	for (size_t i = 0; i < versions->count && !*out; i++) {
 		const struct key_version *version = &versions->list[i];
-		bool is_in_use = version->state == VERSION_ON || version->state == VERSION_OFF;
-		if (version->is_renamed || !is_in_use)
+		if (version->is_renamed || !has_been_used(version))
 			continue;
 
 		/* Another command may have destroyed the version since the search. */
 		bool is_marked = false;
-		CK_RV rv = by_label_read_mark(session, version, &is_marked);
+		CK_RV rv = by_label_read_mark(session, version->handle, &is_marked);
 		if (rv != CKR_OK && rv != CKR_OBJECT_HANDLE_INVALID)
 			return key_explain(rv, complaint, "the key's period cannot be read");
 		if (is_marked)

@@ -22,8 +22,13 @@ enum err by_label_confirm_rotation(const struct options *options, const char *na
                                    const struct key_versions *versions,
                                    struct complaint *complaint);
 
+/* Tells on stderr how to undo the rotation of `name` from `previous` to `result`. `before` has the
+ * versions from before the rotation. */
+void by_label_advise_revert(const char *name, const struct key_versions *before,
+                            const struct key_version *previous, const struct key_version *result);
+
 /* Sets *is_marked to true if `version` is marked as never to be rotated. */
-CK_RV by_label_read_mark(const struct key_session *session, const struct key_version *version,
+CK_RV by_label_read_mark(const struct key_session *session, CK_OBJECT_HANDLE version,
                          bool *is_marked);
 
 /* Sets *out to a marked version that has the key's plain label, or to NULL. */

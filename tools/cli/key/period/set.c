@@ -38,7 +38,7 @@ static enum err report_period(const struct key_session *session, const char *nam
 	if (marked) {
 		printf("\"%s\" is never to be rotated, and has no period.\n", name);
 	} else if (!period_s) {
-		printf("\"%s\" has no period.\n", name);
+		printf("\"%s\" has no period. It can be rotated by hand.\n", name);
 	} else if (present && schedule.period_s) {
 		print_schedule(session, name, present, &schedule);
 		fflush(stdout);
