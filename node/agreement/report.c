@@ -199,7 +199,8 @@ static void report_question(struct reporting *reporting, const struct rulings *r
 	if (ruling->is_pending || !(ruling->meaning_count || ruling_find_servers(ruling)))
 		return;
 	if (!ruling_find_servers(ruling)) {
-		/* After a restore, no member has results until it has tested its token. */
+		/* After a restore, the view is empty until a member has tested its token. No call
+		 * is refused for good then. */
 		if (reporting->view->count && is_worth_serving(ruling->id))
 			add_call(reporting, KIND(UNSERVED), 0,
 			         explain_unserved(reporting->view, ruling), ruling->id);

@@ -68,6 +68,7 @@ LOGINS = [
     on_key("rotate --due", remembers=True),
     on_key("set master --rotate-after 90d"),
     on_key("convert master"),
+    on_key("revert master --version 1"),
     on_key("wrap master <pin"),
     on_key("unwrap <wrapped"),
     on_key("rewrap master wrapped"),

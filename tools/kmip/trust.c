@@ -27,11 +27,9 @@ static void warn_of_pasted(const struct client_file *clients, const struct clien
 	if (has_namesake(clients, entry))
 		log_warn("kmip",
 		         "pasted certificate shares keys client=\"%s\" fingerprint=%s "
-		         "reason=\"another "
-		         "certificate has its name; confirm that with `craton-kmip client add %s "
-		         "--group "
-		         "%s`, or separate it with `craton-kmip client add NAME --certificate FILE "
-		         "--group GROUP`\"",
+		         "reason=\"another certificate has its name; if both are one client, run "
+		         "`craton-kmip client add %s --group %s`, and otherwise `craton-kmip "
+		         "client add NEW-NAME --certificate FILE --group GROUP`\"",
 		         entry->client.name,
 		         hex_format(entry->fingerprint, FINGERPRINT_SHOWN_SIZE).text, name.text,
 		         shell_word_quote(entry->client.group).text);

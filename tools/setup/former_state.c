@@ -98,7 +98,8 @@ static enum err rename_state(const struct node_config *config, const struct path
 
 	fprintf(stderr,
 	        "Moved the state of the former node to %s. It holds encrypted keys. Keep it until "
-	        "this host has joined without a warning, and your applications work.\n",
+	        "this host has joined and your applications work. If `join` warns of this folder, "
+	        "follow that warning first.\n",
 	        aside->text);
 	return ERR_OK;
 }

@@ -40,12 +40,13 @@ static enum err check_mark(const struct key_session *session, const char *name,
 		return err;
 
 	struct shell_word word = shell_word_quote(name);
-	return complain(complaint, ERR_REFUSED,
-	                "version %" PRIu32 " of \"%s\" is marked as never to be rotated, and would "
-	                "lose the label. To leave the label to it alone, run `craton key revert %s "
-	                "--version %" PRIu32 "`. Otherwise first run `craton key set %s --rotation "
-	                "allow`",
-	                marked->number, name, word.text, marked->number, word.text);
+	return complain(
+		complaint, ERR_REFUSED,
+		"version %" PRIu32
+		" of \"%s\" is marked as never to be rotated, and would lose the label. To make it "
+		"the only version with this label, run `craton key revert %s --version %" PRIu32
+		"`. To convert anyway, first run `craton key set %s --rotation allow`",
+		marked->number, name, word.text, marked->number, word.text);
 }
 
 /* One change, or the result. */

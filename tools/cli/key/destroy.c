@@ -42,7 +42,7 @@ struct version_survey {
 	bool has_others;
 	/* the generated version that stays with the highest number; 0: none */
 	struct key_version highest_other;
-	/* the key's current version, if it stays; otherwise its number is 0 */
+	/* the current version, if it is generated and stays; otherwise its number is 0 */
 	struct key_version successor;
 };
 
@@ -113,11 +113,9 @@ static void warn_of_marked_versions(const struct key_session *session,
 			by_label_read_mark(session, owner->handle, &is_marked);
 		if (is_marked)
 			fprintf(out,
-			        "The key with the id %s is marked as never to be rotated. A "
-			        "program "
-			        "that decrypts by its label loses its data, because no other "
-			        "version "
-			        "can replace it.\n",
+			        "The key with the id %s is marked as never to be rotated. Once it "
+			        "is destroyed, programs that find it by its label can no longer "
+			        "decrypt their data.\n",
 			        key_describe_id(owner, false).text);
 	}
 }

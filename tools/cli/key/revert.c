@@ -56,6 +56,7 @@ static enum err choose_version(struct key_revert *task)
 	size_t count = 0;
 
 	free(task->versions.list);
+	task->versions = (struct key_versions){ .list = NULL };
 	enum err err = master_name_search(&task->session, name, VERSIONS_OF_MASTER, &task->versions,
 	                                  task->complaint);
 	if (err != ERR_OK)
@@ -202,6 +203,8 @@ static void report_result(const struct key_revert *task)
 	printf("The label \"%s\" %s to version %" PRIu32 " alone, id %s, which encrypts.\n", name,
 	       task->has_moved ? "now leads" : "already leads", chosen->number,
 	       key_id_format(&chosen->id).text);
+	if (task->was_retired && task->has_moved)
+		printf("That version was retired, and is now in use again.\n");
 	if (task->versions.count > 1)
 		printf("The other versions are labelled \"%s (version N)\", and still unwrap their "
 		       "files.\n",
@@ -211,8 +214,6 @@ static void report_result(const struct key_revert *task)
 		       ", it cannot decrypt that data by the label now. `craton key revert %s "
 		       "--version %" PRIu32 "` gives that version the label again.\n",
 		       task->displaced.number, shell_word_quote(name).text, task->displaced.number);
-	if (task->was_retired && task->has_moved)
-		printf("The version was retired, and is in use again.\n");
 	if (task->is_marked)
 		printf("The key is marked as never to be rotated, and has no period.\n");
 	if (task->has_moved)

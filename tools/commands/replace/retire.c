@@ -343,8 +343,9 @@ static enum err remove_domain(struct retire_task *task, const struct domain_entr
 static void advise_spare_check(const struct retire_task *task)
 {
 	if (task->config->is_spare && !task->review.live.status)
-		printf("`craton checkup` still trusts this spare's earlier check. So take a new "
-		       "backup, and run `cratond -c %s domain show BACKUP` with it.\n",
+		printf("The cluster does not know of this removal, so `craton checkup` still "
+		       "counts this spare as checked. Take a new backup, and check the spare with "
+		       "`cratond -c %s domain show BACKUP`.\n",
 		       shell_word_quote(task->config->file).text);
 }
 
@@ -361,7 +362,8 @@ static enum err remove_chosen(struct retire_task *task)
 
 	/* SoftHSM does not sync its files, so a power failure could bring the keys back. */
 	sync();
-	advise_spare_check(task);
+	if (err == ERR_OK)
+		advise_spare_check(task);
 	return err;
 }
 

@@ -59,7 +59,8 @@ enum err by_label_confirm_rotation(const struct options *options, const char *na
 	return prompt_yes("Rotate the key? (yes/no)", complaint);
 }
 
-/* A program runs on through several rotations, so its version need not be the previous one. */
+/* A program may keep running through several rotations, so the version of its data may be older
+ * than `previous`. */
 void by_label_advise_revert(const char *name, const struct key_versions *before,
                             const struct key_version *previous, const struct key_version *result)
 {
