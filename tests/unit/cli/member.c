@@ -77,7 +77,7 @@ static void fail(struct fake_call *call, Craton__Reply *reply, Craton__Fault fau
 
 static void meet(struct fake_call *call, const char *node, Craton__Reply *reply)
 {
-	cluster.meetings_of_b += strcmp(node, "b") == 0;
+	cluster.meetings_of_b += strcmp(node, "hsm-b") == 0;
 	if (cluster.away_for) {
 		cluster.away_for--;
 		fail(call, reply, CRATON__FAULT__FAULT_NOT_SERVING, "nothing waits there yet");
