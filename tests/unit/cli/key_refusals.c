@@ -6,6 +6,7 @@
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
 #include "tools/cli/key/kind.h"
+#include <openssl/evp.h>
 
 #define EXPORT "key export open --for recipient --output file"
 
@@ -121,6 +122,29 @@ static CK_RV wrap_only_session_keys(CK_SESSION_HANDLE session, CK_MECHANISM *mec
 	return fake_slot_defaults.C_WrapKey(session, mechanism, wrapping_key, key, out, size);
 }
 
+/* Only the sample, which is a session key, is really wrapped by RFC 5649. */
+static CK_RV damage_stored_keys(CK_SESSION_HANDLE session, CK_MECHANISM *mechanism,
+                                CK_OBJECT_HANDLE wrapping_key, CK_OBJECT_HANDLE key, CK_BYTE *out,
+                                CK_ULONG *size)
+{
+	if (fake_slot_flag(key, CKA_TOKEN) == CK_TRUE)
+		return fake_slot_defaults.C_WrapKey(session, mechanism, wrapping_key, key, out,
+		                                    size);
+
+	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
+	int wrapped_size = 0;
+	CHECK_EQUAL(EVP_EncryptInit_ex2(context, EVP_aes_256_wrap_pad(),
+	                                fake_slot_get(wrapping_key, CKA_VALUE)->value, NULL, NULL),
+	            1);
+	CHECK_EQUAL(EVP_EncryptUpdate(context, out, &wrapped_size,
+	                              fake_slot_get(key, CKA_VALUE)->value, FAKE_KEY_SIZE),
+	            1);
+	EVP_CIPHER_CTX_free(context);
+
+	*size = (CK_ULONG)wrapped_size;
+	return CKR_OK;
+}
+
 static void export_writes_no_file_without_a_well_wrapped_key(void)
 {
 	begin_case();
@@ -135,6 +159,9 @@ static void export_writes_no_file_without_a_well_wrapped_key(void)
 	check_refusal(EXPORT " --oaep-on-host", "cannot wrap by RFC 5649");
 	fake_slot->shortens_wrapped_keys = false;
 
+	/* The sample has the right size, but this host cannot open it. */
+	check_refusal(EXPORT " --oaep-on-host", "CKR_WRAPPED_KEY_INVALID");
+
 	fake_slot_functions.C_WrapKey = wrap_only_session_keys;
 	check_refusal(EXPORT, "cannot wrap a key of this type");
 	fake_slot_functions = fake_slot_defaults;
@@ -142,7 +169,9 @@ static void export_writes_no_file_without_a_well_wrapped_key(void)
 	/* The host unwraps a private key, and this slot's result fails the integrity check. */
 	fake_slot_set(key, CKA_CLASS, &(CK_OBJECT_CLASS){ CKO_PRIVATE_KEY },
 	              sizeof(CK_OBJECT_CLASS));
-	check_refusal(EXPORT " --oaep-on-host", "CKR_WRAPPED_KEY_INVALID");
+	fake_slot_functions.C_WrapKey = damage_stored_keys;
+	check_refusal(EXPORT " --oaep-on-host", "the key cannot be wrapped");
+	fake_slot_functions = fake_slot_defaults;
 	runner_check(EXPORT, 0, "exported");
 }
 
