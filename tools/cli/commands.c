@@ -123,8 +123,8 @@ const struct option_text command_option_texts[] = {
 	    "The nodes' status and latest events need an administrator's rights. It lists what " \
 	    "it could not include.") \
 	ROW(slot_create_run, CURRENT_VIEW, "slot create", NULL, \
-	    "allow conf copying-mechanisms label max-bytes max-objects pin-file require-login " \
-	    "so-pin-file software-keys", \
+	    "allow conf copying-mechanisms if-missing label max-bytes max-objects pin-file " \
+	    "require-login so-pin-file software-keys", \
 	    "create a virtual slot", \
 	    "Prints the slot's id and serial number. Without --allow every client of the cluster " \
 	    "may use the slot.\n" \

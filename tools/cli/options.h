@@ -97,6 +97,7 @@
 	      "the id in the other token") \
 	VALUE(identity, "identity", "TEXT", \
 	      "only the key with this identity; as `craton key offered` shows it") \
+	FLAG(if_missing, "if-missing", "succeed without a change if it exists already") \
 	VALUE(install, "install", "DIR", \
 	      "install the certificates that a company's PKI has signed; DIR/node-NAME.pem") \
 	FLAG(json, "json", "print JSON; other text goes to stderr") \
@@ -199,6 +200,8 @@
 	FLAG(strict, "strict", "fail if a later renewal could not work, or a due key waits") \
 	VALUE(through, "through", "NODE", \
 	      "the node whose token hands over the domain keys; default: the first that answers") \
+	VALUE(timeout, "timeout", "DURATION", \
+	      "fail if the node is no member after this time; such as 90s or 5m, default: wait") \
 	VALUE(to_config, "to-config", "FILE", \
 	      "the craton.conf of the other slot's client, if the module is Craton's") \
 	VALUE(to_init_arguments, "to-init-arguments", "TEXT", \

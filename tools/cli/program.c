@@ -1,5 +1,6 @@
 /* Parses the command line of `craton`, and runs the command that it names. */
 #include "tools/cli/program.h"
+#include "common/base/terminal/last_error.h"
 #include <glob.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -86,8 +87,12 @@ int command_main(int argc, char **argv)
 	struct command_line line;
 	signal(SIGPIPE, SIG_IGN);
 	signal(SIGXFSZ, SIG_IGN); /* a limit for the size of files is reported as a full disk is */
-	if (!command_parse(&program, argc, argv, stderr, &options, &line))
+	last_error_watch(program.name);
+	if (!command_parse(&program, argc, argv, stderr, &options, &line)) {
+		json_result_begin(options.json);
+		json_result_fail(COMMAND_USAGE);
 		return COMMAND_USAGE;
+	}
 	if (command_answer(&program, &line))
 		return COMMAND_OK;
 	options.operand = line.operands[0];
@@ -99,6 +104,6 @@ int command_main(int argc, char **argv)
 	int status = command_takes(line.command, "socket") ? run_on_node(&options, line.command)
 	                                                   : line.command->run(&options);
 	if (status != COMMAND_OK)
-		json_result_drop();
+		json_result_fail(status);
 	return json_result_print() ? status : COMMAND_FAILED;
 }

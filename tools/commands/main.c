@@ -3,6 +3,7 @@
 #include "backend/survey/survey_worker.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/log/log.h"
+#include "common/base/terminal/last_error.h"
 #include "tools/commands/arguments.h"
 #include "tools/commands/command_audit.h"
 #include "node/daemon/daemon.h"
@@ -87,8 +88,12 @@ int main(int argc, char **argv)
 	if (second_token_is_worker(argc, argv))
 		return second_token_serve();
 	restart_prepare(argv);
-	if (!arguments_parse(argc, argv, stderr, &options))
+	last_error_watch(cratond_program.name);
+	if (!arguments_parse(argc, argv, stderr, &options)) {
+		json_result_begin(options.domain.is_json);
+		json_result_fail(EX_USAGE);
 		return EX_USAGE;
+	}
 	if (command_answer(&cratond_program, &options.line))
 		return EX_OK;
 	log_to_stderr(LOG_WARN_LINE);
@@ -102,6 +107,6 @@ int main(int argc, char **argv)
 	                                 : options.line.command->run(&options);
 	secret_destroy(so_pin.held);
 	if (status != EX_OK)
-		json_result_drop();
+		json_result_fail(status);
 	return json_result_print() ? status : EX_IOERR;
 }

@@ -1,6 +1,7 @@
 #include "common/base/terminal/output.h"
 #include "common/base/escape.h"
 #include "common/base/file.h"
+#include "common/base/terminal/last_error.h"
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -61,8 +62,11 @@ __attribute__((format(printf, 4, 0))) static void write_message(FILE *out, const
 	size_t message_size = 0;
 	FILE *memory = open_memstream(&message, &message_size);
 	write_escaped(memory ? memory : out, text, size, format, args);
-	if (memory && fclose(memory) == 0 && message)
+	if (memory && fclose(memory) == 0 && message) {
 		fwrite(message, 1, message_size, out);
+		if (out == stderr)
+			last_error_note(message);
+	}
 	free(message);
 }
 

@@ -1,16 +1,18 @@
 #include "common/base/text/json_result.h"
+#include "common/base/terminal/last_error.h"
 #include "common/base/terminal/output.h"
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_wanted;
+static bool is_wanted, has_printed;
 static FILE *saved_stdout; /* NULL: no result is to be printed */
 static json_t *facts;
 
 void json_result_begin(bool wants_json)
 {
 	is_wanted = wants_json;
+	has_printed = false;
 	saved_stdout = wants_json ? stdout : NULL;
 	stdout = wants_json ? stderr : stdout; /* glibc's streams are variables that may be set */
 }
@@ -42,6 +44,7 @@ void json_result_drop(void)
 bool json_result_print(void)
 {
 	FILE *out = saved_stdout;
+	has_printed |= out != NULL;
 	bool is_written = out && json_write(out, json_incref(json_result()), 0) &&
 	                  fflush(out) == 0 && !ferror(out);
 	bool is_done = !out ||
@@ -54,9 +57,24 @@ bool json_result_print(void)
 	return is_done;
 }
 
+void json_result_fail(int status)
+{
+	json_result_drop();
+	if (!is_wanted || has_printed)
+		return;
+
+	struct complaint error = last_error_get();
+	json_t *document = json_object();
+	json_put_text(document, "error",
+	              *error.text ? error.text : "the command has failed; stderr has the reason");
+	json_put_signed(document, "exit_status", status);
+	json_write(stdout, document, 0);
+}
+
 void json_print(json_t *document)
 {
 	json_result_drop();
+	has_printed = true;
 	if (json_write(stdout, document, 0))
 		return;
 	fputs("out of memory\n", stderr);

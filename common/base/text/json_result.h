@@ -25,9 +25,14 @@ json_t *json_result_list(const char *name);
  * returns false. */
 bool json_result_print(void);
 
-/* Frees the JSON result without printing it, and restores `stdout`. Call it after a failure, or
- * before a command writes its own JSON to stdout. */
+/* Frees the JSON result without printing it, and restores `stdout`. Call it before a command
+ * writes its own JSON to stdout. */
 void json_result_drop(void);
+
+/* Drops the result of a command that has failed with the exit status `status`. If --json was given,
+ * prints an object with that status and the last error (common/base/terminal/last_error.h), unless
+ * the command has printed a result already. */
+void json_result_fail(int status);
 
 /* Drops the collected result, and prints `document` instead, as one line on stdout. Releases
  * `document`. If memory runs out, the process exits with status 1. */

@@ -133,10 +133,13 @@ COMMAND(audit_export_run)(const struct options *options, struct complaint *compl
 	                                                                        : NULL;
 	if (choose_format(options, &format, complaint) != ERR_OK)
 		return ERR_CONFIG;
-	if (path)
+	if (path) {
 		json_put_text(json_result(), "file", path);
-	else
+	} else {
+		/* An export gets no line for a failure, which `audit verify` would refuse. */
 		json_result_drop();
+		json_result_begin(false);
+	}
 	enum err err = target_open(&target, path, options->head, format, complaint);
 	if (err == ERR_OK)
 		err = audit_session_run(options, path ? -1 : fileno(stdout), export_pass, &target,

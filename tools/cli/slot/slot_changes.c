@@ -100,6 +100,16 @@ bool slot_sets_limits(const Craton__SlotSet *limits)
 	       limits->sets_refuses_software_keys || limits->sets_refuses_copying;
 }
 
+bool slot_limits_differ(const Craton__SlotInfo *slot, const Craton__SlotSet *limits)
+{
+	return (limits->sets_objects_max && limits->objects_max != slot->objects_max) ||
+	       (limits->sets_bytes_max && limits->bytes_max != slot->bytes_max) ||
+	       (limits->sets_requires_login && limits->requires_login != slot->requires_login) ||
+	       (limits->sets_refuses_software_keys &&
+	        limits->refuses_software_keys != slot->refuses_software_keys) ||
+	       (limits->sets_refuses_copying && limits->refuses_copying != slot->refuses_copying);
+}
+
 enum err slot_require_limits_level(struct admin *admin, const Craton__SlotSet *limits,
                                    struct complaint *complaint)
 {
@@ -152,6 +162,7 @@ static enum err set_limits(struct admin *admin, const struct options *options,
 	if (err == ERR_OK)
 		warn_of_limits(slot, &body);
 	body.slot = slot->slot;
+	json_put_bool(json_result(), "changed", slot_limits_differ(slot, &body));
 	if (err == ERR_OK &&
 	    (err = admin_mutate(admin, REQUEST_FOR(slot_set, &body), NULL, complaint)) == ERR_OK)
 		slot_put_result(admin, slot->slot);

@@ -1,5 +1,5 @@
 /* craton slot create. A command that is repeated finds its slot again. Labels need not be unique,
- * so a script that runs it twice to its end gets two. */
+ * so a script that runs it twice to its end gets two, unless it gives --if-missing. */
 #include "common/base/crypto/digest.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/format.h"
@@ -18,6 +18,7 @@
 #define LABEL_SIZE_MAX 32 /* CK_TOKEN_INFO's label */
 #define OFFERED_OBJECTS 10000
 #define OFFERED_MIB 64
+#define SHARED_IDS_MAX 16 /* request ids that are derived from one label */
 
 static enum err check_label(const char *label, struct complaint *complaint)
 {
@@ -157,6 +158,19 @@ static bool admits_all(const Craton__SlotInfo *slot, const struct who *who)
 	return true;
 }
 
+static enum err report_slot(struct admin *admin, const char *label, uint32_t id, const char *serial,
+                            struct complaint *complaint)
+{
+	printf("slot %" PRIu32 " serial %s\n", id, serial);
+	fflush(stdout);
+	slot_put_result(admin, id);
+	json_put_text(json_result(), "label", label);
+	json_put_text(json_result(), "serial", serial);
+	return json_result_print() ? ERR_OK
+	                           : complain(complaint, ERR_IO,
+	                                      "run the command again; it makes no second slot");
+}
+
 static enum err complete_slot(struct admin *admin, const struct new_slot *slot, uint32_t id,
                               const char *serial, struct complaint *complaint)
 {
@@ -173,16 +187,10 @@ static enum err complete_slot(struct admin *admin, const struct new_slot *slot, 
 			"slot %" PRIu32
 			" exists, but its limits may not be set: %s; `craton slot set` sets them",
 			id, cause.text);
-	printf("slot %" PRIu32 " serial %s\n", id, serial);
-	fflush(stdout);
+
 	if (!body.sets_refuses_software_keys && slot_fetch_software_refusal(admin, id))
 		fprintf(stderr, "craton: %s\n", slot_explain_software_refusal(id).text);
-	slot_put_result(admin, id);
-	json_put_text(json_result(), "label", slot->label);
-	json_put_text(json_result(), "serial", serial);
-	return json_result_print() ? ERR_OK
-	                           : complain(complaint, ERR_IO,
-	                                      "run the command again; it makes no second slot");
+	return report_slot(admin, slot->label, id, serial, complaint);
 }
 
 static enum err confirm_existing(struct admin *admin, const Craton__SlotInfo *existing,
@@ -219,6 +227,106 @@ static enum err find_existing(struct admin *admin, const struct new_slot *slot,
 	                          "again",
 	                          slot->label);
 	reply_free(list);
+	return err;
+}
+
+/* ---- --if-missing */
+
+static enum err keep_slot(struct admin *admin, const Craton__SlotInfo *existing,
+                          const struct new_slot *slot, struct complaint *complaint)
+{
+	fprintf(stderr, "craton: this slot existed already, and was left as it is\n");
+	if (slot_limits_differ(existing, &slot->limits))
+		fprintf(stderr, "craton: warning: its limits differ from the options; `craton slot "
+		                "set` changes them\n");
+	if (!admits_all(existing, &slot->who) || (slot->who.count && !existing->n_allowed))
+		fprintf(stderr, "craton: warning: its access list differs from --allow; `craton "
+		                "slot access` changes it\n");
+
+	json_put_bool(json_result(), "changed", false);
+	return report_slot(admin, slot->label, existing->slot, existing->serial, complaint);
+}
+
+/* Sets *out to the slot with the label, or to NULL. The caller frees *list. */
+static enum err find_only(struct admin *admin, const char *label, Craton__Reply **list,
+                          const Craton__SlotInfo **out, struct complaint *complaint)
+{
+	enum err err = slots_fetch(admin, list, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	*out = find_newest((*list)->slot_list, label);
+	for (size_t i = 0; i < (*list)->slot_list->n_list; i++) {
+		const Craton__SlotInfo *other = (*list)->slot_list->list[i];
+		if (other != *out && strcmp(other->label, label) == 0)
+			return complain(complaint, ERR_REFUSED,
+			                "several slots have the label %s; `craton slot list` shows "
+			                "them, and `craton slot remove` takes an id",
+			                label);
+	}
+	return ERR_OK;
+}
+
+static struct id derive_request_id(const char *label, uint8_t number)
+{
+	uint8_t hash[SHA256_SIZE];
+	struct id id;
+	const struct bytes parts[] = { { "slot create", strlen("slot create") },
+		                       { &number, 1 },
+		                       { label, strlen(label) } };
+	sha256(parts, sizeof parts / sizeof *parts, hash);
+	memcpy(id.bytes, hash, ID_SIZE);
+	return id;
+}
+
+/* A concurrent command may have created the slot, with PINs of its own. */
+static enum err complete_if_own(struct admin *admin, const Craton__SlotInfo *created,
+                                const struct new_slot *slot, struct complaint *complaint)
+{
+	enum err err = slot_pin_verify(admin, created, CRATON__ROLE__ROLE_SO, slot->so_pin,
+	                               complaint);
+	if (err == ERR_OK)
+		err = slot_pin_verify(admin, created, CRATON__ROLE__ROLE_USER, slot->pin,
+		                      complaint);
+	if (err == ERR_REFUSED)
+		return keep_slot(admin, created, slot, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	return complete_slot(admin, slot, created->slot, created->serial, complaint);
+}
+
+/* Concurrent commands send the same request id, which the cluster applies once. It remembers an id
+ * for at least an hour, so one whose slot was removed or renamed is followed by the next. Any
+ * client could use up these ids, so the last one is random. */
+static enum err create_missing(struct admin *admin, const struct new_slot *slot,
+                               struct complaint *complaint)
+{
+	enum err err = ERR_OK;
+	bool is_decided = false;
+	for (uint8_t number = 0; number <= SHARED_IDS_MAX && !is_decided; number++) {
+		struct id id = number < SHARED_IDS_MAX ? derive_request_id(slot->label, number)
+		                                       : id_random();
+		Craton__Reply *reply = NULL, *list = NULL;
+		const Craton__SlotInfo *created = NULL;
+
+		err = send_creation(admin, slot, id, &reply, complaint);
+		if (err == ERR_OK)
+			err = find_only(admin, slot->label, &list, &created, complaint);
+		if (err == ERR_OK && created)
+			err = complete_if_own(admin, created, slot, complaint);
+		else if (err == ERR_OK)
+			err = complain(complaint, ERR_NOT_FOUND,
+			               "the slot %s was removed or renamed during this command; "
+			               "run it again",
+			               slot->label);
+
+		is_decided = created || retry_is_transient(err);
+		if (!reply && admin->codes.rv != CKR_SLOT_ID_INVALID && number < SHARED_IDS_MAX)
+			number = SHARED_IDS_MAX - 1;
+		reply_free(list);
+		reply_free(reply);
+	}
 	return err;
 }
 
@@ -295,12 +403,34 @@ static enum err read_pins_and_create(struct admin *admin, const struct options *
 		                        complaint);
 	slot->so_pin = so_pin;
 	slot->pin = pin;
-	if (err == ERR_OK)
+	if (err == ERR_OK && options->if_missing) {
+		json_put_bool(json_result(), "changed", true);
+		offer_limits(admin, &slot->limits);
+		err = create_missing(admin, slot, complaint);
+	} else if (err == ERR_OK) {
 		err = create_or_find(admin, slot,
 		                     !so_pin->origin || !pin->origin || isatty(STDOUT_FILENO),
 		                     complaint);
+	}
 	secret_destroy(pin);
 	secret_destroy(so_pin);
+	return err;
+}
+
+static enum err keep_or_create(struct admin *admin, const struct options *options,
+                               struct new_slot *slot, struct complaint *complaint)
+{
+	Craton__Reply *list = NULL;
+	const Craton__SlotInfo *existing = NULL;
+	enum err err = ERR_OK;
+	if (options->if_missing)
+		err = find_only(admin, slot->label, &list, &existing, complaint);
+
+	if (err == ERR_OK && existing)
+		err = keep_slot(admin, existing, slot, complaint);
+	else if (err == ERR_OK)
+		err = read_pins_and_create(admin, options, slot, complaint);
+	reply_free(list);
 	return err;
 }
 
@@ -334,7 +464,7 @@ ADMIN_COMMAND(slot_create_run)(struct admin *admin, const struct options *option
 	if (err == ERR_OK)
 		err = check_label(slot.label, complaint);
 	if (err == ERR_OK)
-		err = read_pins_and_create(admin, options, &slot, complaint);
+		err = keep_or_create(admin, options, &slot, complaint);
 	free(slot.who.copy);
 	return err;
 }

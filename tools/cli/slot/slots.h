@@ -82,6 +82,9 @@ enum err slot_parse_limits(const struct options *options, Craton__SlotSet *out,
 /* Returns true if `limits` changes at least one limit. */
 bool slot_sets_limits(const Craton__SlotSet *limits);
 
+/* Returns true if `limits` gives at least one limit of `slot` another value. */
+bool slot_limits_differ(const Craton__SlotInfo *slot, const Craton__SlotSet *limits);
+
 /*
  * Returns ERR_REFUSED if `limits` has a setting for which the cluster has not been upgraded. An
  * older node would ignore the setting.
