@@ -48,6 +48,11 @@ const struct cluster_setting cluster_settings[CLUSTER_SETTING_COUNT] = {
 	                             .kind = QUANTITY_DURATION,
 	                             .min = QUANTITY_SECOND_MS,
 	                             .max = QUANTITY_DAY_MS },
+	[SETTING_LAYOUT] = { .name = "layout",
+	                     .votes = VOTES_TO_CHANGE,
+	                     .level = LAYOUT_LEVEL,
+	                     .words = { [LAYOUT_CLUSTER] = "cluster",
+	                                [LAYOUT_STANDALONE] = "standalone" } },
 };
 
 bool cluster_setting_find(const char *name, enum cluster_setting_id *out)

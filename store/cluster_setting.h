@@ -19,6 +19,7 @@ enum cluster_setting_id {
 	SETTING_AUDIT_SIZE,
 	SETTING_APPROVALS,
 	SETTING_APPROVALS_WAIT,
+	SETTING_LAYOUT,
 	CLUSTER_SETTING_COUNT
 };
 
@@ -29,6 +30,10 @@ enum minority { MINORITY_SERVE, MINORITY_REFUSE };
 /* The values of SETTING_READS. A reply reflects either the changes that the calling process has
  * seen, or every change that the cluster has completed. */
 enum reads { READS_SESSION, READS_LINEARIZABLE };
+
+/* The values of SETTING_LAYOUT. A standalone server has all its nodes on one host on purpose. The
+ * value changes only how `craton status` and `craton checkup` judge the cluster. */
+enum cluster_layout { LAYOUT_CLUSTER, LAYOUT_STANDALONE };
 
 /* Says which changes of a setting need several administrators' votes, in a cluster that requires
  * such votes (approvals.h): every change, only a lower value, or none. A row of cluster_settings

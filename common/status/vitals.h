@@ -171,6 +171,20 @@ enum vital {
 	 * the domain keys did not convert (common/base/state/unconverted.h). */
 	VITAL_UNCONVERTED_STATES,
 
+	/* The following are marks (common/status/marks.h), which tell what fails together. Each is
+	 * 0 if the node has no such thing. First come those of its host and of its running
+	 * kernel. */
+	VITAL_MACHINE,
+	VITAL_KERNEL,
+
+	/* The mark of the node's second token, once that has been opened. */
+	VITAL_SECOND_TOKEN,
+
+	/* The marks of `[node] host`, `[token] device` and `[resident] device`. */
+	VITAL_DECLARED_HOST,
+	VITAL_DECLARED_TOKEN,
+	VITAL_DECLARED_SECOND_TOKEN,
+
 	VITAL_COUNT
 };
 

@@ -246,3 +246,7 @@
 /* From this cluster level (format version) on, removing a spare token succeeds if it is removed
  * already. */
 #define SPARE_REMOVAL_LEVEL 6
+
+/* From this cluster level (format version) on, the cluster stores the setting `layout`, and members
+ * publish their second tokens and offers, for the host that may replace them. */
+#define LAYOUT_LEVEL 6

@@ -48,6 +48,7 @@ struct node_offer {
 struct node_second_token {
 	/* As in [token]. `module` is NULL if the node has no second token. */
 	char *module, *entry_point, *uri, *init_arguments, *pin_file;
+	char *device;
 	int64_t sessions, answer_limit_ms;
 
 	/* The time between two checks for changed keys, or 0 for none. Without a second token, it
@@ -104,6 +105,10 @@ struct node_config {
 
 	/* True if the node votes but has no token. `module` and `uri` are then NULL. */
 	bool is_witness;
+
+	/* The owner's names for the node's host and for its token's device, which say what fails
+	 * together (common/status/marks.h). Each may be NULL. */
+	char *host, *device;
 
 	/* ---- The sections [raft] and [founder NAME]. */
 

@@ -390,7 +390,9 @@ const struct option_text command_option_texts[] = {
 	    "audit-size 256MiB     the most that the audit trail takes on each node\n" \
 	    "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long " \
 	    "(s, m, h, d, w), or off (default);\n" \
-	    "                      a shorter period takes effect only after the present one") \
+	    "                      a shorter period takes effect only after the present one\n" \
+	    "layout standalone     status and checkup judge one server with its HSMs, or a " \
+	    "cluster (default)") \
 	ROW(cluster_verify_run, ANY_VIEW, "cluster verify", NULL, "conf", \
 	    "check that every stored key still opens on every member", \
 	    "Each member checks its state folder, and opens each key from its seal. No key " \
@@ -643,9 +645,11 @@ const struct command_choice command_choices[] = {
 	            "slh-dsa-shake-128s|slh-dsa-shake-128f|slh-dsa-shake-192s|slh-dsa-shake-192f|"
 	            "slh-dsa-shake-256s|slh-dsa-shake-256f" },
 	{ "cluster set",
-	  "approvals|approvals-wait|audit-retention|audit-size|keep-destroyed|minority|reads" },
+	  "approvals|approvals-wait|audit-retention|audit-size|keep-destroyed|layout|minority|"
+	  "reads" },
 	{ "cluster set approvals", "2|off" },
 	{ "cluster set keep-destroyed", "7d|off" },
+	{ "cluster set layout", "cluster|standalone" },
 	{ "cluster set minority", "serve|refuse" },
 	{ "cluster set reads", "session|linearizable" },
 	{ "member set *", "active|standby|draining" },
