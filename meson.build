@@ -54,7 +54,7 @@ foreach module : [
   'raft', 'store', 'backend', 'node',
   'ha', 'pkcs11',
   'tools/keys', 'tools/loader', 'tools/admin', 'tools/exam',
-  'tools/setup', 'tools/commands', 'tools/cli', 'tools/kmip',
+  'tools/setup', 'tools/setup/standalone', 'tools/commands', 'tools/cli', 'tools/kmip',
 ]
   subdir(module)
 endforeach

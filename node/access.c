@@ -82,6 +82,9 @@ static bool is_in_group(uid_t uid, int64_t id)
 
 static bool is_listed(const struct node_config *config, uid_t uid)
 {
+	if (config->admits_all_users)
+		return true;
+
 	for (size_t i = 0; i < config->visitor_count; i++) {
 		struct node_visitor *visitor = &config->visitors[i];
 		int error;

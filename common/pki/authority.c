@@ -270,11 +270,10 @@ void authority_close(struct authority *authority)
 
 /* Creation */
 
-static enum err create_root(struct authority *authority, const char *path,
+static enum err create_root(struct authority *authority, const char *path, int64_t lifetime_s,
                             struct complaint *complaint)
 {
-	pki_certificates *root = authority->trusted = begin_chain(authority->key,
-	                                                          AUTHORITY_DAYS * DAY_S);
+	pki_certificates *root = authority->trusted = begin_chain(authority->key, lifetime_s);
 	enum err err = root && fill_root(sk_X509_value(root, 0))
 	                       ? authority_sign_certificate(authority, root, complaint)
 	                       : pki_report_openssl(complaint, "making the authority");
@@ -285,7 +284,8 @@ static enum err create_root(struct authority *authority, const char *path,
  * run and has issued nothing. */
 static enum err complete_folder(const struct authority *present,
                                 const struct authority_files *files, const char *passphrase_file,
-                                struct authority *out, struct complaint *complaint)
+                                int64_t lifetime_s, struct authority *out,
+                                struct complaint *complaint)
 {
 	bool is_new = path_is_absent(files->certificates);
 	enum err err = is_new ? ERR_OK
@@ -300,12 +300,15 @@ static enum err complete_folder(const struct authority *present,
 		                "%s: has no passphrase, unlike the present key; encrypt it too, "
 		                "and repeat the command",
 		                files->key);
-	return err == ERR_OK && is_new ? create_root(out, files->certificates, complaint) : err;
+	if (err != ERR_OK || !is_new)
+		return err;
+	return create_root(out, files->certificates, lifetime_s, complaint);
 }
 
-enum err authority_create_after(const struct authority *present,
-                                const struct authority_files *files, const char *passphrase_file,
-                                struct authority *out, struct complaint *complaint)
+static enum err create_authority(const struct authority *present,
+                                 const struct authority_files *files, const char *passphrase_file,
+                                 int64_t lifetime_s, struct authority *out,
+                                 struct complaint *complaint)
 {
 	*out = (struct authority){ .key = NULL };
 	int folder = file_make_folder(files->folder, 0700) == ERR_OK
@@ -316,13 +319,27 @@ enum err authority_create_after(const struct authority *present,
 		                files->folder, file_strerror(errno));
 	/* two commands at once must not mix their keys; NFS refuses this lock, and goes without */
 	flock(folder, LOCK_EX);
-	enum err err = complete_folder(present, files, passphrase_file, out, complaint);
+	enum err err = complete_folder(present, files, passphrase_file, lifetime_s, out, complaint);
 	close(folder);
 	if (err == ERR_OK)
 		err = choose_issuer(out, files, complaint);
 	if (err != ERR_OK)
 		authority_close(out);
 	return err;
+}
+
+enum err authority_create_after(const struct authority *present,
+                                const struct authority_files *files, const char *passphrase_file,
+                                struct authority *out, struct complaint *complaint)
+{
+	return create_authority(present, files, passphrase_file, AUTHORITY_DAYS * DAY_S, out,
+	                        complaint);
+}
+
+enum err authority_create_lasting(const struct authority_files *files, struct authority *out,
+                                  struct complaint *complaint)
+{
+	return create_authority(NULL, files, NULL, AUTHORITY_LIFETIME_MAX_S, out, complaint);
 }
 
 enum err authority_create(const struct authority_files *files, const char *passphrase_file,

@@ -80,6 +80,11 @@ enum err authority_open(const struct authority_files *files, const char *passphr
 enum err authority_create(const struct authority_files *files, const char *passphrase_file,
                           struct authority *out, struct complaint *complaint);
 
+/* Works like authority_create, but a new root certificate is valid for AUTHORITY_LIFETIME_MAX_S. A
+ * standalone server needs that, because no timer renews an authority. */
+enum err authority_create_lasting(const struct authority_files *files, struct authority *out,
+                                  struct complaint *complaint);
+
 /* Works like authority_create, for the authority that is to replace `present`. A newly created key
  * gets the passphrase of `present`. Returns ERR_CONFIG if the key of `present` is protected by a
  * passphrase or a token, but the new key would not be. */

@@ -212,6 +212,9 @@ struct node_config {
 	struct node_visitor *visitors;
 	size_t visitor_count;
 
+	/* True if [listen] users has "*", which admits every local user. */
+	bool admits_all_users;
+
 	/* A copy of `users_text`, split into the names to which `visitors` point. */
 	char *visitor_names;
 

@@ -139,6 +139,10 @@ static enum err check_users(struct node_config *config, struct complaint *compla
 	for (char *word; (word = strsep(&rest, ", \t"));) {
 		if (!*word)
 			continue;
+		if (strcmp(word, "*") == 0) {
+			config->admits_all_users = true;
+			continue;
+		}
 		if (config->visitor_count == LISTEN_USERS_MAX)
 			return WRONG(
 				complaint,

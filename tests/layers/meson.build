@@ -30,6 +30,7 @@ foreach name, part : {
   'node-config': [node_config_lib, node_state_dep],
   'node-daemon': [node_daemon_lib, node_daemon_deps],
   'setup': [setup_lib, setup_deps],
+  'standalone': [standalone_lib, standalone_deps],
   'cli-shared': [cli_shared_lib, cli_shared_deps],
   'cli-slot': [cli_slot_lib, cli_slot_deps],
   'cli-audit': [cli_audit_lib, cli_audit_deps],

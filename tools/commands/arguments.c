@@ -220,6 +220,22 @@ static bool parse_level(const char *name, FILE *messages, enum domain_level *out
 	return false;
 }
 
+static const char *get_last(const struct option_list *list)
+{
+	return list->count ? list->values[list->count - 1] : NULL;
+}
+
+static void take_last_values(struct options *options)
+{
+	const struct standalone_options *lists = &options->standalone;
+
+	options->setup.module = get_last(&lists->modules);
+	options->setup.token = get_last(&lists->tokens);
+	options->setup.pin_file = get_last(&lists->pin_files);
+	options->setup.init_arguments = get_last(&lists->init_arguments);
+	options->so_pin_file = get_last(&lists->so_pin_files);
+}
+
 bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out)
 {
 	const struct option *rows = cratond_program.options;
@@ -228,6 +244,7 @@ bool arguments_parse(int argc, char **argv, FILE *messages, struct options *out)
 		return false;
 	if (out->line.wants_help || out->line.wants_version)
 		return true;
+	take_last_values(out);
 	if (!out->config_file && may_omit_settings(out))
 		out->config_file = find_only_settings();
 	bool is_valid = check_command(out, messages) && check_offer(out, messages) &&

@@ -3,7 +3,7 @@
 #pragma once
 #include "common/base/command/command.h"
 #include "tools/commands/domain/domain_command.h"
-#include "tools/setup/setup.h"
+#include "tools/setup/standalone/standalone.h"
 
 /* The options of `init` and `join` for a second token and resident keys. */
 #define RESIDENT_OPTIONS \
@@ -53,7 +53,7 @@ struct options {
 	/* The file of `domain replace --pins`. */
 	const char *pins_file;
 
-	/* True for `domain retire --force`. */
+	/* True for --force of `domain retire` and `standalone`. */
 	bool is_force;
 
 	/* The options of the `domain` commands. `init` and `join` also take their protection level
@@ -66,6 +66,10 @@ struct options {
 
 	/* The options of the commands that set up a node or a spare token. */
 	struct setup_options setup;
+
+	/* The options of `standalone`. Its lists also collect --module, --token, --pin-file,
+	 * --so-pin-file and --init-arguments for the other commands, which take the last value. */
+	struct standalone_options standalone;
 
 	/* `is_check` is true for --check, which only checks the settings. `is_background` is true
 	 * for --background, with which `init` and `join` start the node. */

@@ -108,6 +108,16 @@ static int run_join(const struct options *options)
 	return EX_OK;
 }
 
+static int run_standalone(const struct options *options)
+{
+	struct standalone_options standalone = options->standalone;
+	standalone.slot = options->slot;
+	standalone.from_so_pin_file = options->domain.from_so_pin_file;
+	standalone.is_force = options->is_force;
+	standalone.level = options->domain.level;
+	return standalone_run(&standalone, &options->setup);
+}
+
 static int enrol_spare(const struct options *options, struct node_config *config,
                        enum domain_level level, const CK_TOKEN_INFO *enrolled)
 {
@@ -154,27 +164,27 @@ static const struct option option_rows[] = {
 	ROW(is_check, "check", NULL, "check the settings and exit"),
 	ROW(setup.name, "name", "NAME", "the node's name; default: the host's"),
 	ROW(restore.address, "address", "HOST[:PORT]", "where other hosts reach this node"),
-	ROW(setup.module, "module", "FILE",
-	    "the token's PKCS#11 module; default: choose from a list"),
-	ROW(setup.token, "token", "LABEL",
-	    "the token's label; or a pkcs11: URI; default: choose from a list"),
+	LIST(standalone.modules, "module", "FILE",
+	     "the token's PKCS#11 module; default: choose from a list"),
+	LIST(standalone.tokens, "token", "LABEL",
+	     "the token's label; or a pkcs11: URI; default: choose from a list"),
 	ROW(setup.is_softhsm, "softhsm", NULL,
 	    "create a SoftHSM token with random PINs; for evaluation, or beside a second token"),
 	ROW(setup.forbids_copying, "no-copying", NULL,
 	    "with --softhsm: switch off the mechanisms that copy bytes of a key"),
 	ROW(setup.is_witness, "witness", NULL,
 	    "join without a token; the node only votes and stores the log"),
-	ROW(setup.pin_file, "pin-file", "FILE",
-	    "read the token's user PIN from this file; default: $CRATON_TOKEN_PIN, then ask"),
-	ROW(so_pin_file, "so-pin-file", "FILE",
-	    "read the token's SO PIN from this file; default: $CRATON_TOKEN_SO_PIN, then ask"),
+	LIST(standalone.pin_files, "pin-file", "FILE",
+	     "read the token's user PIN from this file; default: $CRATON_TOKEN_PIN, then ask"),
+	LIST(standalone.so_pin_files, "so-pin-file", "FILE",
+	     "read the token's SO PIN from this file; default: $CRATON_TOKEN_SO_PIN, then ask"),
 	ROW(level, "level", "trusted|user",
 	    "the protection level of the domain keys; user needs no SO PIN, but holders of the "
 	    "user PIN can read keys"),
 	LIST(setup.environment, "environment", "NAME=VALUE",
 	     "a variable for the module; may be repeated"),
-	ROW(setup.init_arguments, "init-arguments", "TEXT",
-	    "a text for the module's C_Initialize; NSS needs one"),
+	LIST(standalone.init_arguments, "init-arguments", "TEXT",
+	     "a text for the module's C_Initialize; NSS needs one"),
 	LIST(setup.settings, "set", "KEY=VALUE",
 	     "a setting of [token] in cratond.conf; may be repeated; wrap_mechanism is found "
 	     "without it"),
@@ -264,8 +274,29 @@ static const struct option option_rows[] = {
 	ROW(new_pin_file, "new-pin-file", "FILE",
 	    "read the token's new user PIN from this file; mode 0600; default: ask twice"),
 	ROW(setup.spare_domain, "domain", "ID", "the domain whose id begins with these digits"),
+	LIST(standalone.users, "user", "USER",
+	     "a local user who may use the slot; may be repeated"),
+	LIST(standalone.keys, "keys", "URI",
+	     "the keys of the HSMs that the slot serves; such as 'pkcs11:object=root-ca'; may be "
+	     "repeated"),
+	ROW(standalone.slot_pin_file, "slot-pin-file", "FILE",
+	    "read the new slot's user PIN from this file; default: $CRATON_PIN, then ask"),
+	ROW(standalone.has_new_keys, "new-keys", NULL,
+	    "let applications create keys; the HSMs get domain keys; only at the first run"),
+	ROW(standalone.backup, "backup", "DIR",
+	    "with --new-keys, back up each change to this folder; on another disk or host"),
+	ROW(standalone.spare, "spare", "LABEL",
+	    "with --new-keys, a token that only gets the domain keys; in place of a second "
+	    "--token"),
+	ROW(standalone.is_restore, "restore", NULL,
+	    "bring a lost server back from the folder of --backup and one of its HSMs"),
+	ROW(standalone.replace, "replace", "NODE",
+	    "give this node the --token in place of its dead HSM"),
+	ROW(standalone.is_stop, "stop", NULL,
+	    "stop the server until the next run; it keeps all files"),
 	/* For processes that start this one: `domain enroll --from`, the node that admits a token,
-	 * init, join and `craton spare create`. */
+	 * init, join, standalone and `craton spare create`. */
+	ROW(setup.has_open_socket, "open-socket", NULL, NULL),
 	ROW(setup.spare_serial, "recorded-serial", "TEXT", NULL),
 	ROW(setup.is_record_outdated, "outdated", NULL, NULL),
 	ROW(domain.through, "through", "NODE", NULL),
@@ -279,7 +310,7 @@ static const struct option option_rows[] = {
 #define SETUP \
 	"name address module token softhsm pin-file so-pin-file level environment init-arguments " \
 	"no-copying set allow allow-usb listen port client-port http-port dir " \
-	"authority-file certificate key passphrase-file " RESIDENT_OPTIONS
+	"authority-file certificate key passphrase-file open-socket " RESIDENT_OPTIONS
 #define REPEATABLE \
 	"Asks on the terminal for what is missing. If the command is interrupted, run it again " \
 	"to continue."
@@ -300,6 +331,18 @@ static const struct command command_rows[] = {
 	  "With -c FILE it uses those settings, starts no service, and takes only --so-pin-file, "
 	  "--level, --again and --new-domain.",
 	  false, run_join },
+	{ "standalone", NULL,
+	  "module token slot user keys new-keys backup spare restore replace stop force softhsm "
+	  "dir pin-file so-pin-file from-so-pin-file slot-pin-file level environment "
+	  "init-arguments set allow allow-usb resident-no-pin resident-check-interval port "
+	  "client-port http-port",
+	  "set up one server with its HSMs, or add a token, key or user to it",
+	  "Asks for the HSMs' user PINs and for the slot's new PIN. Without --new-keys it writes "
+	  "nothing into the HSMs.\n"
+	  "Give an option of a token once for all tokens, or once for each, in the order of "
+	  "--token.\n"
+	  "A repeated run finishes an interrupted one, and otherwise only adds what is missing.",
+	  false, run_standalone },
 	{ "found", NULL, "config yes",
 	  "let [founder] found a new cluster, although the token has served in an earlier one",
 	  NULL, false, found_run },
@@ -381,6 +424,32 @@ static const struct command command_rows[] = {
 	{ NULL, NULL, NULL, NULL, NULL, false, NULL },
 };
 
+static const struct option_text option_texts[] = {
+	{ "standalone", "module", "FILE",
+	  "the HSMs' PKCS#11 module; default: that of the first token, or choose from a list" },
+	{ "standalone", "token", "LABEL",
+	  "an HSM's token; a label or a pkcs11: URI; once for each HSM" },
+	{ "standalone", "softhsm", NULL,
+	  "try it without an HSM; creates two SoftHSM tokens, and implies --new-keys" },
+	{ "standalone", "slot", "LABEL",
+	  "the label under which applications see the slot; default: craton" },
+	{ "standalone", "force", NULL,
+	  "accept a --backup folder on the same file system as the keys" },
+	{ "standalone", "dir", "DIR",
+	  "keep the whole server in DIR, and run it as you, without services" },
+	{ "standalone", "from-so-pin-file", "FILE",
+	  "the SO PIN of the working token that hands the domain keys to a further one; default: "
+	  "ask" },
+	{ "standalone", "resident-no-pin", NULL, "the HSMs have no PIN, and need no login" },
+	{ "standalone", "port", "PORT",
+	  "the first loopback port for the nodes' traffic; default: 7410" },
+	{ "standalone", "client-port", "PORT",
+	  "the first loopback port for craton; default: 7400" },
+	{ "standalone", "http-port", "PORT",
+	  "the first loopback port of the status pages; or off; default: 9740" },
+	{ NULL, NULL, NULL, NULL },
+};
+
 static const struct command_group groups[] = {
 	{ "domain", "check a token, and manage its domain keys" },
 	{ "token", "guard the node's token against wrong SO PINs" },
@@ -411,11 +480,12 @@ static const char *const getopt_releases[] = {
 const struct program cratond_program = {
 	.name = "cratond",
 	.version = CRATON_VERSION,
-	.synopsis = "init|join [OPTION]...  or  cratond -c FILE [COMMAND] [OPTION]...",
+	.synopsis = "init|join|standalone [OPTION]...  or  cratond -c FILE [COMMAND] [OPTION]...",
 	.settings_option = "config",
 	.commands = command_rows,
 	.options = option_rows,
 	.groups = groups,
 	.choices = choices,
+	.option_texts = option_texts,
 	.getopt_releases = getopt_releases,
 };

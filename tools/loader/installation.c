@@ -43,6 +43,11 @@ bool installation_find_cratond(char *path, size_t capacity)
 	return find_file("cratond", "/sbin", CRATON_SBINDIR, path, capacity);
 }
 
+bool installation_find_craton(char *path, size_t capacity)
+{
+	return find_file("craton", "/bin", CRATON_BINDIR, path, capacity);
+}
+
 bool installation_find_kmip(char *path, size_t capacity)
 {
 	return find_file("craton-kmip", "/sbin", CRATON_SBINDIR, path, capacity);

@@ -12,6 +12,9 @@
  * found. `path` then has the place that the build was configured with. */
 bool installation_find_cratond(char *path, size_t capacity);
 
+/* Works like installation_find_cratond, but finds the program craton. */
+bool installation_find_craton(char *path, size_t capacity);
+
 /* Works like installation_find_cratond, but finds the program craton-kmip. */
 bool installation_find_kmip(char *path, size_t capacity);
 

@@ -83,6 +83,8 @@ static void print_listeners(struct buf *out, const struct setup *setup)
 {
 	buf_add_format(out, "\n[listen]\nunix = %s\n",
 	               setup->is_system ? setup->socket.text : "socket");
+	if (setup->options->has_open_socket)
+		buf_add_format(out, "unix_mode = 0666\nusers = *\n");
 	print_address(out, "tls", setup->addresses.tls_listen, setup->addresses.tls_listen.port);
 	if (*setup->addresses.peer.host)
 		print_address(out, "advertise", setup->addresses.peer,

@@ -46,6 +46,10 @@ struct setup_options {
 	/* True if that record is from before the domain keys were replaced. */
 	bool is_record_outdated;
 
+	/* True if every local user may connect to the node's Unix socket. `cratond standalone` sets
+	 * it, and leaves it to the slots' access lists who may use a key. */
+	bool has_open_socket;
+
 	/* True if the option --level was given. */
 	bool has_level;
 

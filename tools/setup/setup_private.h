@@ -735,5 +735,9 @@ void setup_end_node(struct setup *setup);
  * The node's test of its token does not count towards that limit. */
 enum err setup_start_node(struct setup *setup);
 
+/* Starts a node that does not run, and enables its systemd service. It does not wait for the node,
+ * which may need other nodes for a majority. */
+enum err setup_launch_node(struct setup *setup);
+
 /* Returns the shell command with which the operator can start the node. */
 struct path setup_format_start(const struct setup *setup);

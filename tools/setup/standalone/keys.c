@@ -1,0 +1,250 @@
+/* Offers and attaches the keys that the HSMs have already (docs/resident.md). */
+#include "tools/setup/standalone/standalone_private.h"
+#include <string.h>
+
+/* ---- Offers */
+
+struct offer_result {
+	/* The identities of the keys that the offers of this run match, as the keys of an object.
+	 */
+	json_t *identities;
+
+	/* For the latest URI: whether it has matched a key, and whether some HSM could not be
+	 * searched. */
+	bool has_key, has_trouble;
+
+	/* The nodes on which the latest URI is a new offer. */
+	bool is_added[STANDALONE_TOKENS_MAX];
+};
+
+static void note_keys(const struct standalone *server, const struct standalone_node *node,
+                      const json_t *answer, struct offer_result *result)
+{
+	const json_t *offer = json_array_get(json_object_get(answer, "offers"), 0);
+	const json_t *keys = json_object_get(offer, "keys");
+
+	result->has_trouble |= *subcommand_get_text(answer, "trouble") != '\0';
+	result->has_key |= json_array_size(keys) > 0;
+
+	for (size_t i = 0; i < json_array_size(keys); i++) {
+		const json_t *key = json_array_get(keys, i);
+		const char *refusal = subcommand_get_text(key, "refusal");
+
+		if (*refusal)
+			fprintf(stderr,
+			        "cratond: warning: key \"%s\" of token %s is left out: %s\n",
+			        subcommand_get_text(key, "label"),
+			        standalone_name_hsm(server, node).text, refusal);
+		else
+			json_put_bool(result->identities, subcommand_get_text(key, "identity"),
+			              true);
+	}
+}
+
+static enum err offer_on_node(struct standalone *server, struct standalone_node *node,
+                              const char *uri, struct offer_result *result)
+{
+	struct subcommand offer;
+	standalone_init_local(node, &offer, "cratond offer --json --yes");
+	subcommand_add(&offer, uri);
+	subcommand_add_option(&offer, "--slot", server->slot_label.text);
+	subcommand_add_option(&offer, "--serial", server->slot_serial.text);
+	offer.is_quiet = true;
+
+	enum err err = subcommand_run(&offer, &server->complaint);
+	bool is_added = json_is_true(json_object_get(offer.result, "changed"));
+	server->is_changed |= is_added;
+
+	if (err == ERR_OK && result) {
+		result->is_added[node - server->nodes] = is_added;
+		note_keys(server, node, offer.result, result);
+	}
+	subcommand_release(&offer);
+	return err;
+}
+
+/* The offer would otherwise cover a key that gets this label later. */
+static enum err refuse_uri(struct standalone *server, const char *uri,
+                           const struct offer_result *result)
+{
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
+		if (!result->is_added[i])
+			continue;
+
+		struct subcommand withdraw;
+		standalone_init_local(&server->nodes[i], &withdraw, "cratond withdraw --yes");
+		subcommand_add(&withdraw, uri);
+		withdraw.is_quiet = true;
+
+		enum err err = subcommand_run(&withdraw, &server->complaint);
+		subcommand_release(&withdraw);
+		if (err != ERR_OK)
+			return err;
+	}
+
+	return complain(
+		&server->complaint, ERR_CONFIG,
+		"--keys %s matches no private or secret key in the HSMs. Compare it with the "
+		"labels and ids that `pkcs11-tool --module FILE --login --list-objects` "
+		"shows, and repeat this command",
+		shell_word_quote(uri).text);
+}
+
+static enum err offer_uri(struct standalone *server, const char *uri, struct offer_result *result)
+{
+	*result = (struct offer_result){ .identities = result->identities };
+
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
+		struct standalone_node *node = &server->nodes[i];
+		enum err err = node->is_complete ? offer_on_node(server, node, uri, result)
+		                                 : ERR_OK;
+		if (err != ERR_OK)
+			return err;
+	}
+
+	if (result->has_key)
+		return ERR_OK;
+	if (result->has_trouble)
+		return complain(&server->complaint, ERR_TOKEN,
+		                "--keys %s: no working HSM has such a key; see `craton status`",
+		                shell_word_quote(uri).text);
+	return refuse_uri(server, uri, result);
+}
+
+static enum err copy_offers(struct standalone *server, struct standalone_node *node)
+{
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
+		const struct node_config *config = &server->nodes[i].setup.config;
+		if (!server->nodes[i].is_complete || &server->nodes[i] == node)
+			continue;
+
+		for (size_t j = 0; j < config->offer_count; j++) {
+			const struct node_offer *offer = &config->offers[j];
+			if (strcmp(offer->slot, server->slot_serial.text) != 0)
+				continue;
+
+			enum err err = offer_on_node(server, node, offer->uri, NULL);
+			if (err != ERR_OK)
+				return err;
+		}
+	}
+	return ERR_OK;
+}
+
+/* ---- Attaching */
+
+/* Attaches the key with this identity, or all offered keys if that is NULL. */
+static enum err attach_key(struct standalone *server, const char *identity)
+{
+	struct subcommand attach;
+	standalone_init_admin(server, &attach, "craton key attach --all");
+	subcommand_add_option(&attach, "--slot",
+	                      path_format("%lld", (long long)server->record.slot).text);
+	subcommand_add_option(&attach, "--identity", identity);
+	server->is_changed = true;
+
+	enum err err = subcommand_run(&attach, &server->complaint);
+	subcommand_release(&attach);
+	return err;
+}
+
+/* Returns a node whose HSM does not offer `key`, or NULL. */
+static const struct standalone_node *find_node_without(const struct standalone *server,
+                                                       const json_t *key)
+{
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
+		const struct standalone_node *node = &server->nodes[i];
+		if (node->is_complete &&
+		    !subcommand_has_text(json_object_get(key, "members"), node->setup.name))
+			return node;
+	}
+	return NULL;
+}
+
+static bool is_unattached(const json_t *key)
+{
+	return strcmp(subcommand_get_text(key, "state"), "offered") == 0;
+}
+
+/* A key that one HSM lacks would fail with the other. And if the HSMs have different keys of one
+ * label, the application would get either. So such a key is not attached. */
+static enum err attach_common_keys(struct standalone *server, const json_t *keys,
+                                   const json_t *identities)
+{
+	json_t *wanted = json_array();
+	size_t unattached = 0, partial = 0;
+
+	for (size_t i = 0; i < json_array_size(keys); i++) {
+		const json_t *key = json_array_get(keys, i);
+		const char *identity = subcommand_get_text(key, "identity");
+		const struct standalone_node *lacking = find_node_without(server, key);
+
+		unattached += is_unattached(key);
+		if (!is_unattached(key) || !json_object_get(identities, identity))
+			continue;
+
+		if (lacking) {
+			fprintf(stderr,
+			        "Token %s of node %s lacks the key \"%s\" with identity %.16s.\n",
+			        standalone_name_hsm(server, lacking).text, lacking->setup.name,
+			        subcommand_get_text(key, "label"), identity);
+			partial++;
+		} else {
+			json_append(wanted, json_from_text(identity));
+		}
+	}
+
+	enum err err = ERR_OK;
+	if (unattached && json_array_size(wanted) == unattached)
+		err = attach_key(server, NULL);
+	else
+		for (size_t i = 0; err == ERR_OK && i < json_array_size(wanted); i++)
+			err = attach_key(server, json_string_value(json_array_get(wanted, i)));
+
+	json_decref(wanted);
+	if (err != ERR_OK || !partial)
+		return err;
+	return complain(&server->complaint, ERR_CONFIG,
+	                "a key that is not in every HSM does not survive a failure, and was not "
+	                "attached. Copy it with the maker's tools, or leave it out of --keys, and "
+	                "repeat this command. `craton key attach` attaches it as it is");
+}
+
+static enum err attach_offered_keys(struct standalone *server, const json_t *identities)
+{
+	struct subcommand offered;
+	standalone_init_admin(server, &offered, "craton key offered");
+	subcommand_add_option(&offered, "--slot",
+	                      path_format("%lld", (long long)server->record.slot).text);
+
+	enum err err = subcommand_query(&offered, "keys", &server->complaint);
+	if (err == ERR_OK)
+		err = attach_common_keys(server, json_object_get(offered.result, "keys"),
+		                         identities);
+
+	subcommand_release(&offered);
+	return err;
+}
+
+enum err standalone_attach_keys(struct standalone *server)
+{
+	const struct option_list *uris = &server->options->keys;
+	enum err err = ERR_OK;
+
+	for (size_t i = 0; err == ERR_OK && i < STANDALONE_TOKENS_MAX; i++) {
+		struct standalone_node *node = &server->nodes[i];
+		if (node->given && !node->setup.config.offer_count)
+			err = copy_offers(server, node);
+	}
+	if (err != ERR_OK || !uris->count)
+		return err;
+
+	struct offer_result result = { .identities = json_object() };
+	for (size_t i = 0; err == ERR_OK && i < uris->count; i++)
+		err = offer_uri(server, uris->values[i], &result);
+	if (err == ERR_OK)
+		err = attach_offered_keys(server, result.identities);
+
+	json_decref(result.identities);
+	return err;
+}

@@ -1,0 +1,289 @@
+/* Finds the new tokens, asks for their PINs, and tests them. This comes before any change, so that
+ * a mistake with the last token leaves nothing behind in the first. */
+#include "common/base/pin/pin_input.h"
+#include "common/base/text/format.h"
+#include "common/cryptoki/uri/uri.h"
+#include "tools/setup/standalone/standalone_private.h"
+#include "tools/setup/standalone/token_options.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- The module */
+
+/* The texts NAME=VALUE that a token inherits. They must live as long as its options. */
+static struct path inherited_pairs[STANDALONE_TOKENS_MAX + 1][VARIABLES_MAX];
+
+/* Returns the node whose module a token without --module gets, or NULL. */
+static const struct standalone_node *find_model(const struct standalone *server,
+                                                const struct given_token *token)
+{
+	if (token->node && standalone_get_hsm(server, token->node).module)
+		return token->node;
+
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
+		if (server->nodes[i].is_complete &&
+		    standalone_get_hsm(server, &server->nodes[i]).module)
+			return &server->nodes[i];
+	return NULL;
+}
+
+static void inherit_module(const struct standalone *server, struct given_token *token)
+{
+	struct setup_options *options = &token->options;
+	struct path *pairs = inherited_pairs[token - server->tokens];
+	const struct standalone_node *model = find_model(server, token);
+	if (options->module || options->is_softhsm || !model)
+		return;
+
+	const struct hsm_settings hsm = standalone_get_hsm(server, model);
+	options->module = hsm.module;
+
+	for (size_t i = 0; i < hsm.variable_count; i++) {
+		struct option_list *given = &options->environment;
+		pairs[i] = path_format("%s=%s", hsm.variables[i].name, hsm.variables[i].value);
+		if (given->count < OPTION_LIST_MAX &&
+		    !token_options_have_name(given, pairs[i].text))
+			given->values[given->count++] = pairs[i].text;
+	}
+}
+
+/* ---- Two names for one token */
+
+static void mark_token(struct given_token *token)
+{
+	static struct token_list list;
+	struct setup *probe = &token->probe;
+	const CK_TOKEN_INFO *info = NULL;
+	struct uri uri;
+
+	if (uri_parse(probe->uri, URI_SYNTAX_SETTING, &uri, NULL) != ERR_OK ||
+	    setup_list_tokens(probe, &list) != ERR_OK)
+		return;
+
+	for (size_t i = 0; i < list.count; i++) {
+		if (uri_compare(&uri, &(struct uri_target){ .token = &list.entries[i].info }))
+			continue;
+		if (info)
+			return;
+		info = &list.entries[i].info;
+	}
+	if (!info)
+		return;
+
+	const struct bytes parts[] = { { info->label, sizeof info->label },
+		                       { info->model, sizeof info->model },
+		                       { info->serialNumber, sizeof info->serialNumber } };
+	uint8_t hash[SHA256_SIZE];
+	sha256(parts, sizeof parts / sizeof *parts, hash);
+	snprintf(token->mark, sizeof token->mark, "%.32s", hex_format(hash, sizeof hash).text);
+}
+
+static struct hsm_settings describe_probe(const struct setup *probe)
+{
+	return (struct hsm_settings){ probe->module.text, probe->uri, probe->variables,
+		                      probe->variable_count };
+}
+
+/* Equal marks do not prove one device: all TPMs have the same serial number. So a module with other
+ * variables may show another device, and `craton checkup` reports the doubt. With new keys, the
+ * doubt is too dangerous. */
+static bool is_same_token(const struct standalone *server, const struct given_token *token,
+                          const char *mark, struct hsm_settings other)
+{
+	if (!*mark || strcmp(mark, token->mark) != 0)
+		return false;
+	if (server->record.has_new_keys)
+		return true;
+
+	if (!other.module || strcmp(other.module, token->probe.module.text) != 0 ||
+	    other.variable_count != token->probe.variable_count)
+		return false;
+
+	for (size_t i = 0; i < other.variable_count; i++) {
+		const char *value = setup_find_variable(&token->probe, other.variables[i].name);
+		if (!value || strcmp(value, other.variables[i].value) != 0)
+			return false;
+	}
+	return true;
+}
+
+static enum err check_distinct(struct standalone *server, struct given_token *token)
+{
+	bool is_repeated = false;
+
+	for (const struct given_token *other = server->tokens; other < token; other++)
+		is_repeated |= is_same_token(server, token, other->mark,
+		                             describe_probe(&other->probe));
+
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
+		const struct standalone_node *node = &server->nodes[i];
+		if (node->is_complete && node != token->node)
+			is_repeated |= is_same_token(server, token, node->mark,
+			                             standalone_get_hsm(server, node));
+	}
+
+	if (!is_repeated)
+		return ERR_OK;
+	return complain(
+		&token->probe.complaint, ERR_CONFIG,
+		"--token %s names the same token as another one, by its label and serial "
+		"number, so one failure would stop both. Name each HSM by its own label, or "
+		"by 'pkcs11:serial=NUMBER'",
+		uri_redact(token->options.token).text);
+}
+
+/* ---- The PINs and the tests */
+
+/* A node of an earlier run may have put domain keys into its token already. `init` and `join` know
+ * how to continue from there. */
+static bool is_begun(const struct standalone *server, const struct given_token *token)
+{
+	if (server->options->replace || !token->node)
+		return false;
+
+	const struct hsm_settings hsm = standalone_get_hsm(server, token->node);
+	return hsm.module && strcmp(hsm.module, token->probe.module.text) == 0 &&
+	       strcmp(hsm.uri, token->probe.uri) == 0;
+}
+
+static enum err check_user_pin(struct given_token *token)
+{
+	const struct pin_input input = { .variable = "CRATON_TOKEN_PIN" };
+	struct setup *probe = &token->probe;
+
+	if (token->options.resident_lacks_pin)
+		return setup_try_without_pin(probe);
+	if (!token->options.pin_file && getenv(input.variable) &&
+	    pin_input_read(&input, &probe->pin, &probe->complaint) != ERR_OK)
+		return ERR_CONFIG;
+
+	enum err err = setup_check_second_pin(probe);
+
+	/* The advice for a token without a PIN does not fit after a wrong PIN. */
+	char *advice = strstr(probe->complaint.text, "; a token without a PIN");
+	if (advice && (!probe->is_second || !strstr(probe->complaint.text, "is needed")))
+		*advice = '\0';
+	return err;
+}
+
+static enum err resume_token(struct standalone *server, struct given_token *token)
+{
+	struct setup *probe = &token->probe;
+	enum err err = check_user_pin(token);
+	if (err != ERR_OK || probe->level != DOMAIN_TRUSTED || server->record.is_restored)
+		return err;
+
+	err = setup_check_so_pin(probe);
+	return err == ERR_REFUSED ? ERR_OK : err;
+}
+
+static enum err check_domain(struct standalone *server, struct given_token *token)
+{
+	struct setup *probe = &token->probe;
+	struct path label = setup_describe_token(probe);
+	if (standalone_count_tokens(server))
+		return ERR_OK;
+
+	if (server->record.is_restored && token == server->tokens && !probe->has_domain)
+		return complain(&probe->complaint, ERR_CONFIG,
+		                "token %s has no domain keys, so it opens no backup; the first "
+		                "--token must name an HSM or the spare token of the lost server",
+		                label.text);
+	if (!server->record.is_restored && probe->has_domain)
+		return complain(
+			&probe->complaint, ERR_CONFIG,
+			"token %s has the domain keys of another installation, and nothing "
+			"was changed. To bring a lost server back from its backups, add "
+			"--restore. To use the token for a new one, see \"Clearing a token\" "
+			"in tokens.md",
+			label.text);
+	return ERR_OK;
+}
+
+static enum err test_own_token(struct standalone *server, struct given_token *token)
+{
+	struct setup *probe = &token->probe;
+	enum err err = check_user_pin(token);
+
+	if (err == ERR_OK)
+		err = setup_find_wrap_mechanism(probe);
+	if (err == ERR_OK)
+		err = setup_inspect_token(probe);
+	if (err == ERR_OK)
+		err = check_domain(server, token);
+	return err == ERR_OK ? setup_choose_level(probe) : err;
+}
+
+static enum err probe_token(struct standalone *server, struct given_token *token)
+{
+	const struct setup *host = &server->nodes[0].setup;
+	struct setup *probe = &token->probe;
+
+	inherit_module(server, token);
+	probe->options = &token->options;
+	probe->so_pin = &token->so_pin;
+	probe->level = server->options->level;
+	probe->is_second = !server->record.has_new_keys;
+	probe->is_system = host->is_system;
+	probe->has_systemd = host->has_systemd;
+	probe->uid = host->uid;
+	probe->gid = host->gid;
+
+	/* No file can lie below this path, so the probe takes no PIN that is stored for a node. */
+	probe->folder = path_format("/dev/null");
+
+	enum err err = setup_take_token_settings(probe);
+	if (err == ERR_OK)
+		err = setup_choose_token(probe);
+	if (err != ERR_OK)
+		return err;
+
+	mark_token(token);
+	err = check_distinct(server, token);
+	if (err != ERR_OK)
+		return err;
+
+	if (probe->is_second) {
+		err = check_user_pin(token);
+		return err == ERR_OK ? setup_try_second(probe) : err;
+	}
+	return is_begun(server, token) ? resume_token(server, token)
+	                               : test_own_token(server, token);
+}
+
+/* The node's user must be able to open a USB device before the module is loaded. */
+static enum err allow_usb(struct standalone *server, struct given_token *token)
+{
+	struct standalone_node *node = token->node;
+	if (!node || !token->options.allow_usb.count)
+		return ERR_OK;
+
+	node->options.allow_usb = token->options.allow_usb;
+	enum err err = setup_check_usb(&node->setup);
+	if (err == ERR_OK)
+		err = setup_allow_usb(&node->setup);
+	if (err != ERR_OK)
+		server->complaint = node->setup.complaint;
+	return err;
+}
+
+enum err standalone_probe_tokens(struct standalone *server)
+{
+	for (size_t i = 0; i < server->token_count; i++) {
+		struct given_token *token = &server->tokens[i];
+		if (!token->is_new || token->options.is_softhsm)
+			continue;
+
+		enum err err = allow_usb(server, token);
+		if (err != ERR_OK)
+			return err;
+
+		err = probe_token(server, token);
+		if (err != ERR_OK) {
+			server->complaint = token->probe.complaint;
+			subcommand_rename_options(server->complaint.text);
+			return err;
+		}
+	}
+	return ERR_OK;
+}

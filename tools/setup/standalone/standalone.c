@@ -1,0 +1,118 @@
+/* The order of the steps. All questions and checks come before the first change. */
+#include "common/base/array.h"
+#include "common/base/text/json_result.h"
+#include "node/daemon/daemon.h"
+#include "tools/setup/standalone/standalone_private.h"
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define RENEWAL_UNIT "craton-certificate-renew@root"
+
+/* Without systemd, each run of this command takes the timer's place. */
+static enum err renew_certificates(struct standalone *server)
+{
+	struct subcommand renew;
+	standalone_init_admin(server, &renew, "craton certificate renew --due");
+
+	enum err err = subcommand_run(&renew, &server->complaint);
+	subcommand_release(&renew);
+	return err;
+}
+
+static enum err start_renewal(struct standalone *server)
+{
+	if (!server->has_systemd)
+		return renew_certificates(server);
+	if (standalone_run_systemctl("is-enabled " RENEWAL_UNIT ".timer"))
+		return ERR_OK;
+
+	/* The timer is enabled last, so that a failed run is repeated. */
+	server->is_changed = true;
+	if (standalone_run_systemctl("start " RENEWAL_UNIT ".service") &&
+	    standalone_run_systemctl("enable --now " RENEWAL_UNIT ".timer"))
+		return ERR_OK;
+	return complain(
+		&server->complaint, ERR_CONFIG,
+		"the renewal of the nodes' certificates fails; see `journalctl -u " RENEWAL_UNIT
+		"`, and then repeat this command");
+}
+
+static enum err stop_server(struct standalone *server)
+{
+	if (!server->record.port)
+		return complain(&server->complaint, ERR_CONFIG,
+		                "%s has no standalone server; --dir names another folder",
+		                server->folder.text);
+
+	if (server->has_systemd &&
+	    !standalone_run_systemctl("disable --now " RENEWAL_UNIT ".timer"))
+		return complain(&server->complaint, ERR_IO,
+		                RENEWAL_UNIT ".timer cannot be stopped");
+
+	enum err err = standalone_stop_follower(server);
+	if (err == ERR_OK)
+		err = standalone_stop_nodes(server);
+	if (err == ERR_OK)
+		printf("The server is stopped, and keeps all its files. `%s` starts it again.\n",
+		       standalone_format_command(server).text);
+	return err;
+}
+
+static enum err set_up_server(struct standalone *server)
+{
+	static standalone_step *const steps[] = {
+		standalone_check_request,
+		standalone_assign_tokens,
+		standalone_check_backup,
+		standalone_start_nodes,
+		standalone_check_cluster,
+		standalone_probe_tokens,
+		standalone_ask_slot_pin,
+
+		standalone_save,
+		standalone_replace_token,
+		standalone_add_members,
+		standalone_set_up_slot,
+		standalone_write_client,
+
+		/* No user gets the slot before its backups work. */
+		standalone_start_follower,
+		standalone_admit_users,
+		start_renewal,
+		standalone_attach_keys,
+		standalone_try_and_report,
+	};
+	enum err err = ERR_OK;
+
+	for (size_t i = 0; err == ERR_OK && i < COUNT(steps); i++)
+		err = steps[i](server);
+	return err;
+}
+
+int standalone_run(const struct standalone_options *options, const struct setup_options *common)
+{
+	struct standalone *server = calloc(1, sizeof *server);
+	if (!server)
+		return exit_report(ERR_NO_MEMORY, &(struct complaint){ "out of memory" });
+
+	server->options = options;
+	server->common = common;
+	server->lock = -1;
+	for (size_t i = 0; i < COUNT(server->nodes); i++)
+		server->nodes[i].setup.lock = -1;
+	for (size_t i = 0; i < COUNT(server->tokens); i++)
+		server->tokens[i].probe.lock = -1;
+
+	/* Applications must be able to pass the folders. Each secret has a mode of its own. */
+	mode_t mask = umask(0022);
+	enum err err = standalone_open(server);
+	if (err == ERR_OK)
+		err = options->is_stop ? stop_server(server) : set_up_server(server);
+	umask(mask);
+
+	json_put_bool(json_result(), "changed", server->is_changed);
+	int status = exit_report(err, &server->complaint);
+	standalone_release(server);
+	free(server);
+	return status;
+}

@@ -1,0 +1,281 @@
+/* The state and the steps of one run of `cratond standalone` (standalone.h). A step that fails
+ * writes the reason to server->complaint.
+ *
+ * The comments use these terms:
+ *
+ *   server's folder  /etc/craton, or the folder of --dir. It has a folder for each node.
+ *   record           The file standalone.conf in that folder (struct standalone_record).
+ *   HSM              The owner's token that a node serves. With --new-keys it is the node's own
+ *                    token. Otherwise it is the node's second token, beside a SoftHSM token.
+ *   given token      A token that the command line names.
+ *   sponsor          The node whose token hands the domain keys to another token. */
+#pragma once
+#include "tools/setup/setup_private.h"
+#include "tools/setup/standalone/standalone.h"
+#include "tools/setup/standalone/subcommand.h"
+
+/* The most tokens of a server. With the witness, that is a cluster's limit of voters. */
+#define STANDALONE_TOKENS_MAX 6
+
+/* The most bytes in the text that identifies a token, with its NUL. */
+#define TOKEN_MARK_SIZE 33
+
+/* The file in the server's folder through which applications reach the nodes. */
+#define STANDALONE_CLIENT_FILE "craton.conf"
+
+/* The choices of earlier runs, and the steps that they have completed, as far as the nodes'
+ * settings and the cluster do not show them. */
+struct standalone_record {
+	bool has_new_keys, is_softhsm, is_restored;
+
+	/* The ports of the first node. The further nodes count up from them. 0 switches the status
+	 * page off. */
+	int64_t port, client_port, http_port;
+
+	/* The id of the applications' slot, or 0 until it exists. */
+	int64_t slot;
+
+	/* The folder of the backups, and the URI of the spare token. They may be empty. */
+	struct path backup, spare;
+};
+
+struct standalone_node;
+
+struct given_token {
+	/* The token's share of the command line. Its `token` is the label or URI. */
+	struct setup_options options;
+	struct so_pin_source so_pin;
+
+	/* The node that serves the token, or will. It is NULL for the spare token. */
+	struct standalone_node *node;
+
+	/* True if the token is neither a complete node's HSM nor the recorded spare yet. */
+	bool is_new;
+
+	/* The result of standalone_probe_tokens for a new token: its module, URI, variables, user
+	 * PIN and protection level. */
+	struct setup probe;
+
+	/* A hash of the token's label, model and serial number. It is empty if those are unknown.
+	 */
+	char mark[TOKEN_MARK_SIZE];
+
+	/* The text of options.token for a token that --softhsm names by itself. */
+	char label[16];
+};
+
+struct standalone_node {
+	struct setup_options options;
+
+	/* The node's folders, and its settings if it has any. */
+	struct setup setup;
+
+	/* The node's SO PIN for its work as a sponsor, unless `given` has it. */
+	struct so_pin_source so_pin;
+
+	/* True if the node has become a member. The record lists such nodes, with their marks. */
+	bool is_complete;
+	char mark[TOKEN_MARK_SIZE];
+
+	/* The given token that is the node's HSM, or NULL. */
+	struct given_token *given;
+};
+
+struct standalone {
+	const struct standalone_options *options;
+	const struct setup_options *common;
+
+	struct path folder, authority;
+	bool is_system, has_systemd;
+
+	/* The descriptor of the server's folder, whose lock keeps other runs waiting, or -1. */
+	int lock;
+
+	struct standalone_record record;
+
+	/* The nodes a, b, c and so on, whether they exist or not. The last one is the witness. */
+	struct standalone_node nodes[STANDALONE_TOKENS_MAX + 1];
+
+	/* The given tokens. A spare token is the last. */
+	struct given_token tokens[STANDALONE_TOKENS_MAX + 1];
+	size_t token_count;
+
+	/* True if --backup names another folder than the record did. */
+	bool is_backup_moved;
+
+	/* The backup that --restore restores. */
+	struct path restored_file;
+
+	/* The user PIN for a slot that is still to be created, or NULL. */
+	struct secret *slot_pin;
+
+	/* The slot's label and serial, once standalone_set_up_slot has run. */
+	struct path slot_label, slot_serial;
+
+	/* True once this run has changed or started anything. */
+	bool is_changed;
+
+	struct complaint complaint;
+};
+
+typedef enum err standalone_step(struct standalone *server);
+
+/* ---- state.c: the server's folder, its nodes, and its record */
+
+/* Finds and locks the server's folder, and reads the record and the nodes' settings. */
+enum err standalone_open(struct standalone *server);
+
+/* Frees all that the server owns, but not the struct itself. */
+void standalone_release(struct standalone *server);
+
+/* Writes the record, unless the file has that content already. */
+enum err standalone_save(struct standalone *server);
+
+/* Returns the path of the file `name` in the server's folder. */
+struct path standalone_file(const struct standalone *server, const char *name);
+
+/* Gives the file at `path` the content `text`. If that changes the file, sets server->is_changed
+ * and *is_written, which may be NULL. A new file can be read by all users. */
+enum err standalone_write(struct standalone *server, struct path path, const struct buf *text,
+                          bool *is_written);
+
+struct standalone_node *standalone_get_witness(struct standalone *server);
+
+/* Returns the number of complete nodes, without the witness. */
+size_t standalone_count_tokens(const struct standalone *server);
+
+/* Reads the node's cratond.conf into node->setup.config. */
+enum err standalone_read_node(struct standalone *server, struct standalone_node *node);
+
+/* The settings by which a node finds its HSM. `module` is NULL if the node has none. */
+struct hsm_settings {
+	const char *module, *uri;
+	const struct node_variable *variables;
+	size_t variable_count;
+};
+
+struct hsm_settings standalone_get_hsm(const struct standalone *server,
+                                       const struct standalone_node *node);
+
+/* Returns the label of the node's HSM for messages, or its URI if that is more than a label. */
+struct path standalone_name_hsm(const struct standalone *server,
+                                const struct standalone_node *node);
+
+/* Returns `cratond standalone`, with --dir if the server needs that, for advice. */
+struct path standalone_format_command(const struct standalone *server);
+
+/* Prepares a command of `craton` that runs as the cluster's administrator, and prints JSON. */
+void standalone_init_admin(const struct standalone *server, struct subcommand *command,
+                           const char *title);
+
+/* Prepares a command of `cratond` for the settings of `node`. */
+void standalone_init_local(const struct standalone_node *node, struct subcommand *command,
+                           const char *title);
+
+/* Runs `systemctl` with the arguments in `words`, which are separated by spaces. Returns true if it
+ * succeeds. */
+bool standalone_run_systemctl(const char *words);
+
+/* ---- request.c: the checks of the command line, before anything is changed */
+
+/* Checks the options against each other, the record and the host. Completes server->record with
+ * them, but does not save it. */
+enum err standalone_check_request(struct standalone *server);
+
+/* ---- tokens.c: the given tokens */
+
+/* Fills server->tokens from the command line, and finds each token's node. */
+enum err standalone_assign_tokens(struct standalone *server);
+
+/* ---- probe.c: the test of new tokens */
+
+/* Finds each new token, asks for its PINs, and tests that it can serve. It stores nothing in any
+ * token. Returns ERR_CONFIG if two of the server's tokens turn out to be one. */
+enum err standalone_probe_tokens(struct standalone *server);
+
+/* ---- nodes.c: starting and stopping nodes */
+
+/* Starts the complete nodes that do not run, and waits a limited time for them to serve. */
+enum err standalone_start_nodes(struct standalone *server);
+
+/* Starts one node, and waits until it serves. */
+enum err standalone_start_node(struct standalone *server, struct standalone_node *node);
+
+/* Stops all nodes, and keeps them from starting at boot. */
+enum err standalone_stop_nodes(struct standalone *server);
+
+/* Returns true if the node is complete, and serves now. */
+bool standalone_is_serving(const struct standalone_node *node);
+
+/* ---- members.c: new nodes, and the spare token */
+
+/* Gives each new token its node, or makes it the spare token. Adds the witness beside two tokens.
+ * The first node founds the cluster, or restores it. */
+enum err standalone_add_members(struct standalone *server);
+
+/* The PIN that lets a sponsor's token hand over the domain keys. */
+struct standalone_sponsor {
+	struct standalone_node *node;
+
+	/* The SO PIN, which is borrowed. If it is NULL, the PIN is in the file `pin_file`. */
+	const struct secret *so_pin;
+	struct path pin_file;
+
+	/* True if `pin_file` has the user PIN, because the token's level is not trusted. */
+	bool is_user_pin;
+};
+
+/* Chooses a serving node as the sponsor, but not `excluded`. Asks for its SO PIN if necessary. */
+enum err standalone_find_sponsor(struct standalone *server, const struct standalone_node *excluded,
+                                 struct standalone_sponsor *out);
+
+/* Adds the options that give the sponsor's PIN to `command`. Their names begin with `prefix`, which
+ * is "--" or "--from-". */
+void standalone_add_sponsor(struct subcommand *command, const struct standalone_sponsor *sponsor,
+                            const char *prefix);
+
+/* ---- replacement.c: --replace */
+
+/* Gives the node that --replace names the given token in place of its HSM. */
+enum err standalone_replace_token(struct standalone *server);
+
+/* ---- slot.c: the applications' slot and users */
+
+/* Returns ERR_CONFIG if the server has grown into a cluster, or if --slot names another slot. */
+enum err standalone_check_cluster(struct standalone *server);
+
+/* Gets server->slot_pin if the slot is still to be created. */
+enum err standalone_ask_slot_pin(struct standalone *server);
+
+/* Creates the slot, or finds it. */
+enum err standalone_set_up_slot(struct standalone *server);
+
+/* Writes STANDALONE_CLIENT_FILE for the present nodes. */
+enum err standalone_write_client(struct standalone *server);
+
+/* Returns true if STANDALONE_CLIENT_FILE was written by this command, or does not exist. */
+bool standalone_owns_client(const struct standalone *server);
+
+/* Puts the users of --user on the slot's access list. */
+enum err standalone_admit_users(struct standalone *server);
+
+/* ---- keys.c: resident keys */
+
+/* Offers the keys of --keys on all nodes, and attaches those that all HSMs have. A node without
+ * offers gets those of the others. */
+enum err standalone_attach_keys(struct standalone *server);
+
+/* ---- backup.c: the backups of a server with new keys */
+
+/* Checks the folder of --backup, and sets server->restored_file for --restore. */
+enum err standalone_check_backup(struct standalone *server);
+
+/* Starts `craton backup follow` unless it runs, and then waits for its first backup. */
+enum err standalone_start_follower(struct standalone *server);
+
+enum err standalone_stop_follower(struct standalone *server);
+
+/* ---- trial.c: the test at the end, and the summary */
+
+/* Tries each HSM and each user, and prints what applications need to know. */
+enum err standalone_try_and_report(struct standalone *server);

@@ -1,0 +1,392 @@
+/* The test of the finished server, and the summary for its owner. A problem of a token that the
+ * command line names is an error. A problem of another token is a warning, because the command has
+ * done what it was asked. */
+#include "common/base/clock.h"
+#include "common/base/text/format.h"
+#include "common/base/text/json_result.h"
+#include "common/cryptoki/uri/uri.h"
+#include "tools/loader/installation.h"
+#include "tools/setup/standalone/standalone_private.h"
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The time that a node gets to prove the keys that its HSM offers. */
+#define PROOF_MS 60000
+#define POLL_MS 100
+
+#define LISTED_KEYS_MAX 20
+#define KEY_ID_SIZE_MAX 256
+
+struct trial {
+	struct standalone *server;
+
+	/* The results of `craton key offered`, `craton key list` and `craton status`. */
+	struct subcommand offered, keys, status;
+
+	/* The first error, which becomes the command's. */
+	enum err err;
+	struct complaint complaint;
+};
+
+static const json_t *find_named(const json_t *list, const char *member, const char *name)
+{
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (strcmp(subcommand_get_text(json_array_get(list, i), member), name) == 0)
+			return json_array_get(list, i);
+	return NULL;
+}
+
+/* ---- Asking the cluster */
+
+static bool has_pending_proof(const json_t *keys)
+{
+	for (size_t i = 0; i < json_array_size(keys); i++) {
+		const json_t *key = json_array_get(keys, i);
+		const json_t *members = json_object_get(key, "members");
+		if (strcmp(subcommand_get_text(key, "state"), "attached") != 0)
+			continue;
+
+		for (size_t j = 0; j < json_array_size(members); j++)
+			if (!subcommand_has_text(json_object_get(key, "holders"),
+			                         json_string_value(json_array_get(members, j))))
+				return true;
+	}
+	return false;
+}
+
+/* `key offered` makes each node search its HSM now. */
+static enum err fetch_facts(struct trial *trial)
+{
+	struct standalone *server = trial->server;
+	struct path slot = path_format("%lld", (long long)server->record.slot);
+
+	standalone_init_admin(server, &trial->offered, "craton key offered");
+	standalone_init_admin(server, &trial->keys, "craton key list");
+	standalone_init_admin(server, &trial->status, "craton status");
+	subcommand_add_option(&trial->offered, "--slot", slot.text);
+	subcommand_add_option(&trial->keys, "--slot", slot.text);
+
+	enum err err;
+	for (deadline_ms deadline = deadline_in(PROOF_MS);; poll(NULL, 0, POLL_MS)) {
+		err = subcommand_query(&trial->offered, "keys", &server->complaint);
+		if (err != ERR_OK || deadline_passed(deadline) ||
+		    !has_pending_proof(json_object_get(trial->offered.result, "keys")))
+			break;
+	}
+
+	if (err == ERR_OK)
+		err = subcommand_query(&trial->keys, "keys", &server->complaint);
+	return err == ERR_OK ? subcommand_query(&trial->status, "members", &server->complaint)
+	                     : err;
+}
+
+/* Each member opens every stored key in its own token. A node that is down makes the command fail
+ * too, but try_token reports that. */
+static enum err verify_cluster(struct standalone *server)
+{
+	struct subcommand verify;
+	for (size_t i = 0; i <= STANDALONE_TOKENS_MAX; i++)
+		if (server->nodes[i].is_complete && !standalone_is_serving(&server->nodes[i]))
+			return ERR_OK;
+
+	standalone_init_admin(server, &verify, "craton cluster verify");
+	enum err err = subcommand_run(&verify, &server->complaint);
+	subcommand_release(&verify);
+	return err;
+}
+
+/* ---- Tokens */
+
+/* Returns the number of resident keys that the node holds, and sets `problem` if it lacks one. */
+static size_t count_held_keys(const struct trial *trial, const char *node,
+                              struct complaint *problem)
+{
+	const json_t *keys = json_object_get(trial->keys.result, "keys");
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(keys); i++) {
+		const json_t *key = json_array_get(keys, i);
+		if (!json_is_true(json_object_get(key, "resident")))
+			continue;
+
+		if (subcommand_has_text(json_object_get(key, "holders"), node))
+			count++;
+		else if (!*problem->text)
+			complain(problem, ERR_OK,
+			         "it lacks the key \"%s\". Copy the key into it with the maker's "
+			         "tools, and name the key with --keys",
+			         subcommand_get_text(key, "label"));
+	}
+	return count;
+}
+
+static struct complaint find_problem(const struct trial *trial, const char *node)
+{
+	const json_t *members = json_object_get(trial->status.result, "members");
+	const json_t *searched = json_object_get(trial->offered.result, "members");
+	const json_t *member = find_named(members, "name", node);
+	const char *state = subcommand_get_text(member, "state");
+	const char *trouble = subcommand_get_text(member, "trouble");
+	struct complaint problem = { "" };
+
+	if (!*trouble)
+		trouble = subcommand_get_text(find_named(searched, "name", node), "trouble");
+
+	if (!json_is_true(json_object_get(member, "reachable")))
+		complain(&problem, ERR_OK, "its node does not answer; see `craton status`");
+	else if (*trouble)
+		complain(&problem, ERR_OK, "%s", trouble);
+	else if (strcmp(state, "serving") != 0)
+		complain(&problem, ERR_OK, "its node's state is \"%s\"; see `craton status`",
+		         state);
+	return problem;
+}
+
+static void try_token(struct trial *trial, const struct standalone_node *node)
+{
+	const char *name = node->setup.name;
+	struct path label = standalone_name_hsm(trial->server, node);
+	struct complaint problem = find_problem(trial, name);
+	size_t count = count_held_keys(trial, name, &problem);
+
+	json_t *entry = json_append(json_result_list("tokens"), json_object());
+	json_put_text(entry, "node", name);
+	json_put_text(entry, "token", label.text);
+	json_put_bool(entry, "works", !*problem.text);
+	json_put_text(entry, "problem", problem.text);
+
+	if (*problem.text)
+		printf("Token:    %s (node %s) FAILS: %s\n", label.text, name, problem.text);
+	else if (count)
+		printf("Token:    %s (node %s) works, and has proved %zu key%s\n", label.text, name,
+		       count, count == 1 ? "" : "s");
+	else
+		printf("Token:    %s (node %s) works\n", label.text, name);
+
+	if (*problem.text && node->given && trial->err == ERR_OK)
+		trial->err = complain(&trial->complaint, ERR_TOKEN, "token %s of node %s fails: %s",
+		                      label.text, name, problem.text);
+}
+
+/* ---- Users */
+
+static struct complaint judge_doctor(const struct standalone *server, const json_t *result)
+{
+	const json_t *finding = find_named(json_object_get(result, "findings"), "level", "error");
+	const char *file = subcommand_get_text(result, "file");
+	struct complaint problem = { "" };
+
+	if (*file && strcmp(file, standalone_file(server, STANDALONE_CLIENT_FILE).text) != 0)
+		complain(&problem, ERR_OK, "that user's programs read %s instead; remove that file",
+		         file);
+	else if (!json_is_true(json_object_get(result, "usable")))
+		complain(&problem, ERR_OK, "%s: %s. %s", subcommand_get_text(finding, "check"),
+		         subcommand_get_text(finding, "text"),
+		         subcommand_get_text(finding, "remedy"));
+	return problem;
+}
+
+/* The doctor finds its settings and reaches each node as the user's programs will. */
+static enum err try_user(struct trial *trial, const struct passwd *user)
+{
+	struct standalone *server = trial->server;
+	struct subcommand doctor;
+
+	subcommand_init(&doctor, "craton doctor --json");
+	doctor.user = user;
+	if (!server->is_system)
+		subcommand_add_option(&doctor, "--conf",
+		                      standalone_file(server, STANDALONE_CLIENT_FILE).text);
+	if (server->slot_pin)
+		subcommand_add(&doctor, "--login");
+	subcommand_add_secret(&doctor, "--pin-file", server->slot_pin);
+
+	enum err err = subcommand_query(&doctor, "findings", &server->complaint);
+	struct complaint problem = judge_doctor(server, doctor.result);
+	subcommand_release(&doctor);
+	if (err != ERR_OK)
+		return err;
+
+	if (!*problem.text) {
+		printf("User:     %s reaches the slot%s\n", user->pw_name,
+		       server->slot_pin ? ", and has logged in" : "");
+		json_append(json_result_list("users"), json_from_text(user->pw_name));
+	} else if (trial->err == ERR_OK) {
+		trial->err = complain(&trial->complaint, ERR_CONFIG,
+		                      "user %s cannot use the slot: %s", user->pw_name,
+		                      problem.text);
+	}
+	return ERR_OK;
+}
+
+static enum err try_users(struct trial *trial)
+{
+	const struct option_list *names = &trial->server->options->users;
+	enum err err = ERR_OK;
+
+	json_result_list("users");
+	for (size_t i = 0; err == ERR_OK && i < (names->count ? names->count : 1); i++) {
+		const struct passwd *found = names->count ? getpwnam(names->values[i])
+		                                          : getpwuid(geteuid());
+		if (!found)
+			continue;
+
+		/* Later lookups overwrite the texts of `found`. */
+		struct path name = path_format("%s", found->pw_name);
+		struct path home = path_format("%s", found->pw_dir);
+		const struct passwd user = { .pw_name = name.text,
+			                     .pw_dir = home.text,
+			                     .pw_uid = found->pw_uid,
+			                     .pw_gid = found->pw_gid };
+		err = try_user(trial, &user);
+	}
+	return err;
+}
+
+/* ---- The summary */
+
+/* Returns the URI, which the caller frees, or NULL for an object that is no private or secret key.
+ */
+static char *format_uri(const struct standalone *server, const json_t *key)
+{
+	const char *label = subcommand_get_text(key, "label"), *id = subcommand_get_text(key, "id");
+	const char *class = subcommand_get_text(key, "class");
+	bool is_private = strcmp(class, "private key") == 0;
+	uint8_t id_bytes[KEY_ID_SIZE_MAX];
+	size_t id_size = strlen(id) / 2;
+
+	if (!is_private && strcmp(class, "secret key") != 0)
+		return NULL;
+	if (id_size > sizeof id_bytes || !hex_parse(id_bytes, id_size, id))
+		id_size = 0;
+
+	/* The JSON writes a byte that is not UTF-8 as \xNN, so such a label is left out. */
+	size_t label_size = strstr(label, "\\x") ? 0 : strlen(label);
+	return uri_format(server->slot_label.text, label, label_size, id_bytes, id_size,
+	                  is_private ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
+}
+
+static void print_keys(const struct trial *trial)
+{
+	const json_t *keys = json_object_get(trial->keys.result, "keys");
+	json_t *uris = json_result_list("keys");
+
+	for (size_t i = 0; i < json_array_size(keys); i++) {
+		char *uri = format_uri(trial->server, json_array_get(keys, i));
+		if (!uri)
+			continue;
+
+		json_append(uris, json_from_text(uri));
+		if (json_array_size(uris) <= LISTED_KEYS_MAX)
+			printf("Key:      %s\n", uri);
+		free(uri);
+	}
+
+	if (json_array_size(uris) > LISTED_KEYS_MAX)
+		printf("Key:      and %zu more, which --json lists\n",
+		       json_array_size(uris) - LISTED_KEYS_MAX);
+}
+
+static void print_slot(const struct standalone *server)
+{
+	struct path settings = standalone_file(server, STANDALONE_CLIENT_FILE);
+	char module[PATH_MAX];
+
+	installation_find_library(module, sizeof module);
+	json_put_text(json_result(), "module", module);
+	json_put_text(json_result(), "settings_file", settings.text);
+	json_put_text(json_result(), "slot", server->slot_label.text);
+	json_put_text(json_result(), "backup", server->record.backup.text);
+
+	printf("Module:   %s\nSlot:     %s\n", module, server->slot_label.text);
+	if (!server->is_system)
+		printf("Settings: export CRATON_CONF=%s\n", shell_word_quote(settings.text).text);
+}
+
+static void print_notes(const struct standalone *server)
+{
+	const struct standalone_record *record = &server->record;
+
+	if (record->has_new_keys && *record->backup.text)
+		printf("\nNew keys are not stored in the HSMs. They exist only on this host's disk "
+		       "and "
+		       "in %s,\nencrypted under a key of the HSMs. To get them back, you need that "
+		       "folder, one HSM and its PINs.\n",
+		       record->backup.text);
+	if (record->is_softhsm)
+		printf("\nThis is for evaluation: the tokens and all keys are files on this host's "
+		       "disk.\n");
+	if (!server->has_systemd)
+		printf("\nNo service starts the nodes at boot, or renews their certificates. `%s` "
+		       "does both, and --stop stops them.\n",
+		       standalone_format_command(server).text);
+}
+
+/* The checkup knows what this command does not look for, such as two tokens in one device. */
+static enum err print_findings(struct standalone *server)
+{
+	struct subcommand checkup;
+	standalone_init_admin(server, &checkup, "craton checkup");
+	enum err err = subcommand_query(&checkup, "checks", &server->complaint);
+
+	const json_t *checks = json_object_get(checkup.result, "checks");
+	const char *heading = "\n`craton checkup` has the remedies for these findings:\n";
+	for (size_t i = 0; i < json_array_size(checks); i++) {
+		const json_t *check = json_array_get(checks, i);
+		const char *level = subcommand_get_text(check, "level");
+		if (strcmp(level, "ok") == 0)
+			continue;
+
+		fputs(heading, stdout);
+		printf("  %s: %s\n", level, subcommand_get_text(check, "text"));
+		heading = "";
+	}
+
+	json_put_bool(json_result(), "ready",
+	              json_is_true(json_object_get(checkup.result, "ready")));
+	subcommand_release(&checkup);
+	return err;
+}
+
+static enum err run_trial(struct trial *trial)
+{
+	struct standalone *server = trial->server;
+	enum err err = fetch_facts(trial);
+	if (err == ERR_OK && server->is_changed)
+		err = verify_cluster(server);
+	if (err != ERR_OK)
+		return err;
+
+	printf(server->is_changed ? "\n" : "Nothing was changed.\n\n");
+	print_slot(server);
+	print_keys(trial);
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
+		if (server->nodes[i].is_complete)
+			try_token(trial, &server->nodes[i]);
+
+	err = try_users(trial);
+	if (err != ERR_OK)
+		return err;
+
+	print_notes(server);
+	err = print_findings(server);
+	fflush(stdout);
+	if (err != ERR_OK || trial->err == ERR_OK)
+		return err;
+
+	server->complaint = trial->complaint;
+	return trial->err;
+}
+
+enum err standalone_try_and_report(struct standalone *server)
+{
+	struct trial trial = { .server = server };
+	enum err err = run_trial(&trial);
+
+	subcommand_release(&trial.offered);
+	subcommand_release(&trial.keys);
+	subcommand_release(&trial.status);
+	return err;
+}
