@@ -455,13 +455,41 @@ enum err standalone_start_follower(struct standalone *server)
 	return err == ERR_OK ? await_backup(server, &before) : err;
 }
 
+/* The follower may be resting after its last backup, and the owner may be about to remove the
+ * server. */
+static void save_last_backup(struct standalone *server)
+{
+	const char *folder = server->record.backup.text;
+	struct backup_survey survey;
+	struct subcommand save;
+	struct complaint why = { "" };
+
+	standalone_init_admin(server, &save, "craton backup save");
+	subcommand_add_option(&save, "--folder", folder);
+	if (subcommand_run(&save, &why) != ERR_OK)
+		fprintf(stderr, "cratond: warning: the latest changes may be in no backup: %s\n",
+		        why.text);
+	subcommand_release(&save);
+
+	if (server->is_system)
+		survey_folder(folder, &survey, give_to_node_user, server);
+}
+
 enum err standalone_stop_follower(struct standalone *server)
 {
+	bool is_running = false;
+	if (!*server->record.backup.text)
+		return ERR_OK;
+
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
+		is_running |= server->nodes[i].is_complete &&
+		              setup_is_running(&server->nodes[i].setup);
+	if (is_running)
+		save_last_backup(server);
+
 	if (!server->has_systemd)
 		return stop_process(server);
-
-	if (*server->record.backup.text &&
-	    !standalone_run_systemctl("disable --now " FOLLOWER_UNIT))
+	if (!standalone_run_systemctl("disable --now " FOLLOWER_UNIT))
 		return complain(&server->complaint, ERR_IO, FOLLOWER_UNIT " cannot be stopped");
 	return ERR_OK;
 }

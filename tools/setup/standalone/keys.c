@@ -84,10 +84,10 @@ static enum err refuse_uri(struct standalone *server, const char *uri,
 
 	return complain(
 		&server->complaint, ERR_CONFIG,
-		"--keys %s matches no private or secret key in the HSMs. Compare it with the "
+		"--keys '%s' matches no private or secret key in the HSMs. Compare it with the "
 		"labels and ids that `pkcs11-tool --module FILE --login --list-objects` "
 		"shows, and repeat this command",
-		shell_word_quote(uri).text);
+		uri);
 }
 
 static enum err offer_uri(struct standalone *server, const char *uri, struct offer_result *result)
@@ -106,8 +106,8 @@ static enum err offer_uri(struct standalone *server, const char *uri, struct off
 		return ERR_OK;
 	if (result->has_trouble)
 		return complain(&server->complaint, ERR_TOKEN,
-		                "--keys %s: no working HSM has such a key; see `craton status`",
-		                shell_word_quote(uri).text);
+		                "--keys '%s': no working HSM has such a key; see `craton status`",
+		                uri);
 	return refuse_uri(server, uri, result);
 }
 

@@ -431,6 +431,33 @@ static enum err add_spare(struct standalone *server, struct given_token *token)
 		return err;
 
 	setup_format_uri(token->options.token, server->record.spare.text);
+	memcpy(server->record.spare_mark, token->mark, sizeof token->mark);
+	return standalone_save(server);
+}
+
+/* A spare token that has become a node's HSM would otherwise count twice. */
+static enum err unregister_used_spare(struct standalone *server)
+{
+	struct standalone_record *record = &server->record;
+	bool is_used = false;
+
+	for (size_t i = 0; *record->spare.text && i < STANDALONE_TOKENS_MAX; i++) {
+		const struct standalone_node *node = &server->nodes[i];
+		is_used |= node->is_complete && *node->mark &&
+		           strcmp(node->mark, record->spare_mark) == 0;
+	}
+	if (!is_used)
+		return ERR_OK;
+
+	struct subcommand remove;
+	standalone_init_admin(server, &remove, "craton spare remove " SPARE_NAME);
+	remove.is_quiet = true;
+	enum err err = subcommand_run(&remove, &server->complaint);
+	subcommand_release(&remove);
+	if (err != ERR_OK)
+		return err;
+
+	record->spare = (struct path){ "" };
 	return standalone_save(server);
 }
 
@@ -448,5 +475,5 @@ enum err standalone_add_members(struct standalone *server)
 	struct standalone_node *witness = standalone_get_witness(server);
 	if (err == ERR_OK && standalone_count_tokens(server) % 2 == 0 && !witness->is_complete)
 		err = add_node(server, witness);
-	return err;
+	return err == ERR_OK ? unregister_used_spare(server) : err;
 }

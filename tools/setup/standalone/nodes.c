@@ -14,20 +14,39 @@ bool standalone_is_serving(const struct standalone_node *node)
 	       setup_query_node(&node->setup, &(struct complaint){ "" }) == NODE_IS_SERVING;
 }
 
-/* Returns false, with the reason, if the node does not serve by `deadline`. */
-static bool await_node(const struct standalone_node *node, deadline_ms deadline,
-                       struct complaint *reason)
+static bool has_offered_key(const json_t *offers)
+{
+	for (size_t i = 0; i < json_array_size(offers); i++)
+		if (json_array_size(json_object_get(json_array_get(offers, i), "keys")))
+			return true;
+	return false;
+}
+
+bool standalone_is_working(const struct standalone *server, const struct standalone_node *node)
+{
+	bool is_serving = standalone_is_serving(node);
+	if (!is_serving || server->record.has_new_keys)
+		return is_serving;
+
+	struct subcommand offers;
+	standalone_init_local(node, &offers, "cratond offers --json");
+	bool is_working = subcommand_query(&offers, "offers", &(struct complaint){ "" }) ==
+	                          ERR_OK &&
+	                  !*subcommand_get_text(offers.result, "trouble") &&
+	                  has_offered_key(json_object_get(offers.result, "offers"));
+	subcommand_release(&offers);
+	return is_working;
+}
+
+static void await_node(const struct standalone_node *node, deadline_ms deadline)
 {
 	for (;; poll(NULL, 0, POLL_MS)) {
-		complain(reason, ERR_OK, "it does not run");
-		enum node_progress progress = setup_query_node(&node->setup, reason);
-		if (progress == NODE_IS_SERVING)
-			return true;
-
+		enum node_progress progress = setup_query_node(&node->setup,
+		                                               &(struct complaint){ "" });
 		if (progress == NODE_IS_SURVEYING)
 			deadline = deadline_in(START_MS);
-		if (deadline_passed(deadline))
-			return false;
+		if (progress == NODE_IS_SERVING || deadline_passed(deadline))
+			return;
 	}
 }
 
@@ -47,7 +66,6 @@ static enum err launch_node(struct standalone *server, struct standalone_node *n
 enum err standalone_start_nodes(struct standalone *server)
 {
 	bool is_launched[COUNT(server->nodes)] = { false };
-	bool needs_wait = false;
 
 	for (size_t i = 0; i < COUNT(server->nodes); i++) {
 		struct standalone_node *node = &server->nodes[i];
@@ -58,13 +76,13 @@ enum err standalone_start_nodes(struct standalone *server)
 		enum err err = launch_node(server, node);
 		if (err != ERR_OK)
 			return err;
-		is_launched[i] = needs_wait = true;
+		is_launched[i] = true;
 	}
 
 	deadline_ms deadline = deadline_in(START_MS);
-	for (size_t i = 0; needs_wait && i < COUNT(server->nodes); i++)
+	for (size_t i = 0; i < COUNT(server->nodes); i++)
 		if (is_launched[i])
-			await_node(&server->nodes[i], deadline, &(struct complaint){ "" });
+			await_node(&server->nodes[i], deadline);
 	return ERR_OK;
 }
 
@@ -77,21 +95,18 @@ enum err standalone_start_node(struct standalone *server, struct standalone_node
 	return err;
 }
 
-enum err standalone_stop_nodes(struct standalone *server)
+enum err standalone_stop_node(struct standalone *server, struct standalone_node *node)
 {
-	for (size_t i = 0; i < COUNT(server->nodes); i++) {
-		struct setup *setup = &server->nodes[i].setup;
-		if (!setup->config.file)
-			continue;
+	struct setup *setup = &node->setup;
+	if (!setup->config.file)
+		return ERR_OK;
 
-		server->is_changed |= setup_is_running(setup);
-		setup_end_node(setup);
-		if (setup_is_running(setup))
-			return complain(
-				&server->complaint, ERR_BUSY,
-				"node %s still runs, because this command did not start it; "
-				"end that process",
-				setup->name);
-	}
-	return ERR_OK;
+	server->is_changed |= setup_is_running(setup);
+	setup_end_node(setup);
+	if (!setup_is_running(setup))
+		return ERR_OK;
+	return complain(&server->complaint, ERR_BUSY,
+	                "node %s still runs, because it was started by hand; end that process, and "
+	                "repeat this command",
+	                setup->name);
 }

@@ -228,9 +228,9 @@ static enum err probe_token(struct standalone *server, struct given_token *token
 	probe->has_systemd = host->has_systemd;
 	probe->uid = host->uid;
 	probe->gid = host->gid;
-
-	/* No file can lie below this path, so the probe takes no PIN that is stored for a node. */
-	probe->folder = path_format("/dev/null");
+	probe->folder = token->node ? token->node->setup.folder : server->authority;
+	if (token->node)
+		memcpy(probe->name, token->node->setup.name, sizeof probe->name);
 
 	enum err err = setup_take_token_settings(probe);
 	if (err == ERR_OK)

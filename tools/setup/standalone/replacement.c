@@ -1,5 +1,259 @@
+/* Gives a node another HSM. The node keeps its state and its membership, so this works for a
+ * server's only node too. */
+#include "common/base/config/config_edit.h"
+#include "common/base/file.h"
+#include "common/base/write/draft.h"
 #include "tools/setup/standalone/standalone_private.h"
+#include <string.h>
+
+#define SETTINGS_SIZE_MAX (1 << 20)
+
+/* The names by which cratond.conf and the node's folder describe the HSM. */
+struct hsm_names {
+	const char *section, *variable_section, *pin_file;
+};
+
+static const struct hsm_names own_names = { "token", "environment", "token.pin" };
+static const struct hsm_names second_names = { "resident", "resident-environment",
+	                                       RESIDENT_PIN_FILE };
+
+static const struct hsm_names *get_names(const struct standalone *server)
+{
+	return server->record.has_new_keys ? &own_names : &second_names;
+}
+
+/* ---- The checks */
+
+enum err standalone_check_replacement(struct standalone *server)
+{
+	struct given_token *token = &server->tokens[0];
+	if (!server->options->replace)
+		return ERR_OK;
+	if (token->options.is_softhsm)
+		return complain(
+			&server->complaint, ERR_CONFIG,
+			"--replace creates no SoftHSM token; name the new one with --module "
+			"and --token");
+	if (!standalone_is_working(server, token->node))
+		return ERR_OK;
+
+	/* An earlier run has replaced it. */
+	if (standalone_is_hsm_of(server, token, token->node)) {
+		token->is_new = false;
+		return ERR_OK;
+	}
+
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
+		if (&server->nodes[i] != token->node &&
+		    standalone_is_working(server, &server->nodes[i]))
+			return ERR_OK;
+
+	return complain(&server->complaint, ERR_CONFIG,
+	                "token %s of node %s is the only one that works, and nothing was changed. "
+	                "Name a dead token's node, or leave out --replace to add the new token",
+	                standalone_name_hsm(server, token->node).text, token->node->setup.name);
+}
+
+/* The node's own check would come too late, when its settings name the token already. */
+static enum err check_domain(struct standalone *server, struct given_token *token)
+{
+	struct subcommand status;
+	standalone_init_admin(server, &status, "craton status");
+	enum err err = subcommand_query(&status, "members", &server->complaint);
+
+	token->options.spare_domain = subcommand_get_text(status.result, "domain");
+	if (err == ERR_OK && *token->options.spare_domain &&
+	    setup_verify_spare(&token->probe) != ERR_OK)
+		err = complain(
+			&server->complaint, ERR_CONFIG,
+			"token %s has domain keys, but not those of this server; nothing was "
+			"changed. Take another token, or see \"Clearing a token\" in tokens.md",
+			setup_describe_token(&token->probe).text);
+
+	token->options.spare_domain = NULL;
+	subcommand_release(&status);
+	return err;
+}
+
+/* ---- The node's files */
+
+static void format_sections(const struct standalone *server, const struct given_token *token,
+                            struct buf *out)
+{
+	const struct hsm_names *names = get_names(server);
+	const struct setup *probe = &token->probe, *node = &token->node->setup;
+	const char *interval = token->options.resident_check_interval;
+	struct path old_interval;
+
+	if (!interval && config_find(node->file.text, "resident", "check_interval",
+	                             old_interval.text, sizeof old_interval.text))
+		interval = old_interval.text;
+
+	buf_add_format(out, "\n[%s]\nmodule = %s\nuri = %s\n", names->section,
+	               setup_quote(probe->module.text).text, setup_quote(probe->uri).text);
+	if (probe->is_second ? probe->pin != NULL : node->config.pin_file != NULL)
+		buf_add_format(out, "pin_file = %s\n", names->pin_file);
+
+	if (!probe->is_second)
+		setup_print_token_settings(out, probe);
+	else if (interval)
+		buf_add_format(out, "check_interval = %s\n", interval);
+
+	for (size_t i = 0; i < probe->variable_count; i++)
+		buf_add_format(out, "\n[%s %s]\nvalue = %s\n", names->variable_section,
+		               probe->variables[i].name, probe->variables[i].value);
+	buf_add_u8(out, 0);
+}
+
+static enum err edit_settings(struct standalone *server, const struct given_token *token,
+                              const char *file)
+{
+	const struct hsm_names *names = get_names(server);
+	const struct hsm_settings old = standalone_get_hsm(server, token->node);
+	enum err err = config_remove_section(file, names->section, &server->complaint);
+
+	for (size_t i = 0; err == ERR_OK && i < old.variable_count; i++) {
+		struct path section = path_format("%s %s", names->variable_section,
+		                                  old.variables[i].name);
+		err = config_remove_section(file, section.text, &server->complaint);
+	}
+
+	struct buf text;
+	buf_init(&text, SETTINGS_SIZE_MAX);
+	format_sections(server, token, &text);
+	if (err == ERR_OK && text.failed)
+		err = complain(&server->complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK)
+		err = config_append(file, (const char *)text.data, &server->complaint);
+
+	buf_finish(&text);
+	return err;
+}
+
+/* Writes the new settings to `draft`. All other sections stay as the owner has left them. */
+static enum err draft_settings(struct standalone *server, const struct given_token *token,
+                               struct path draft)
+{
+	const char *file = token->node->setup.file.text;
+	struct node_config parsed;
+	struct buf text;
+
+	buf_init(&text, SETTINGS_SIZE_MAX);
+	enum err err = file_read(file, &text) == ERR_OK
+	                       ? standalone_write(server, draft, &text, NULL)
+	                       : complain(&server->complaint, ERR_IO, "%s: cannot be read", file);
+	buf_finish(&text);
+
+	if (err == ERR_OK)
+		err = edit_settings(server, token, draft.text);
+	if (err == ERR_OK)
+		err = node_config_load(draft.text, &parsed, &server->complaint);
+	if (err == ERR_OK)
+		node_config_release(&parsed);
+	return err;
+}
+
+/* The node has no PIN file while its settings change, so no kill can leave one token's PIN beside
+ * the other's settings. The old PIN is kept, because the old HSM may be repaired. */
+static enum err switch_files(const struct standalone *server, struct given_token *token,
+                             struct path draft)
+{
+	struct setup *probe = &token->probe;
+	const struct setup *node = &token->node->setup;
+	struct path pin_file = setup_file(node, get_names(server)->pin_file), aside;
+	bool is_read_by_node = probe->is_second || node->config.pin_file;
+
+	enum err err = setup_open_sandbox(probe);
+	if (err == ERR_OK && !probe->is_second)
+		err = setup_note_empty_token(probe);
+	if (err == ERR_OK)
+		err = setup_set_aside(probe, pin_file, &aside);
+	if (err == ERR_OK)
+		err = file_keep_old(node->file.text, &probe->complaint);
+	if (err == ERR_OK)
+		err = setup_rename(probe, draft, node->file);
+	if (err == ERR_OK && probe->pin)
+		err = setup_write(probe, pin_file, probe->pin->data, probe->pin->size, 0600,
+		                  is_read_by_node);
+	return err;
+}
+
+/* ---- The domain keys */
+
+static enum err enrol_token(struct standalone *server, struct given_token *token,
+                            const struct standalone_sponsor *sponsor)
+{
+	struct subcommand enrol;
+	standalone_init_local(token->node, &enrol, "cratond domain enroll");
+	subcommand_add_option(&enrol, "--from", sponsor->node->setup.file.text);
+	subcommand_add_secret(&enrol, "--so-pin-file", token->so_pin.held);
+	standalone_add_sponsor(&enrol, sponsor, "--from-");
+
+	if (token->probe.level == DOMAIN_USER) {
+		subcommand_add_option(&enrol, "--level", "user");
+		subcommand_add_option(&enrol, "--accept-level", "user");
+	}
+
+	enum err err = subcommand_run(&enrol, &server->complaint);
+	subcommand_release(&enrol);
+	return err;
+}
+
+/* ---- The replacement */
+
+static enum err switch_token(struct standalone *server, struct given_token *token)
+{
+	struct standalone_node *node = token->node;
+	struct path draft = path_format("%s.new", node->setup.file.text);
+
+	enum err err = draft_settings(server, token, draft);
+	if (err == ERR_OK)
+		err = standalone_stop_node(server, node);
+	if (err != ERR_OK)
+		return err;
+
+	err = switch_files(server, token, draft);
+	if (err != ERR_OK)
+		return complain(&server->complaint, err, "%s", token->probe.complaint.text);
+
+	snprintf(node->mark, sizeof node->mark, "%s", token->mark);
+	err = standalone_save(server);
+
+	/* The token's options may point into the settings that this replaces. */
+	token->options.module = NULL;
+	return err == ERR_OK ? standalone_read_node(server, node) : err;
+}
+
 enum err standalone_replace_token(struct standalone *server)
 {
-	return server->options->replace ? ERR_CONFIG : ERR_OK;
+	struct given_token *token = &server->tokens[0];
+	struct standalone_sponsor sponsor;
+	if (!server->options->replace || !token->is_new)
+		return ERR_OK;
+
+	struct standalone_node *node = token->node;
+	bool needs_keys = server->record.has_new_keys && !token->probe.has_domain;
+	enum err err = ERR_OK;
+
+	if (needs_keys)
+		err = standalone_find_sponsor(server, node, &sponsor);
+	else if (server->record.has_new_keys)
+		err = check_domain(server, token);
+	if (err != ERR_OK)
+		return err;
+
+	fprintf(stderr, "Giving node %s the token %s.\n", node->setup.name,
+	        setup_describe_token(&token->probe).text);
+	err = switch_token(server, token);
+	if (err == ERR_OK && needs_keys)
+		err = enrol_token(server, token, &sponsor);
+	if (err != ERR_OK)
+		return err;
+
+	file_unlink(setup_marker(&node->setup, "domain").text);
+	if (needs_keys)
+		fprintf(stderr,
+		        "The old token keeps the domain keys. Before it leaves your hands, see "
+		        "\"Clearing a token\" in tokens.md.\n");
+	return standalone_start_node(server, node);
 }

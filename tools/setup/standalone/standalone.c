@@ -50,8 +50,8 @@ static enum err stop_server(struct standalone *server)
 		                RENEWAL_UNIT ".timer cannot be stopped");
 
 	enum err err = standalone_stop_follower(server);
-	if (err == ERR_OK)
-		err = standalone_stop_nodes(server);
+	for (size_t i = 0; err == ERR_OK && i < COUNT(server->nodes); i++)
+		err = standalone_stop_node(server, &server->nodes[i]);
 	if (err == ERR_OK)
 		printf("The server is stopped, and keeps all its files. `%s` starts it again.\n",
 		       standalone_format_command(server).text);
@@ -66,6 +66,7 @@ static enum err set_up_server(struct standalone *server)
 		standalone_check_backup,
 		standalone_start_nodes,
 		standalone_check_cluster,
+		standalone_check_replacement,
 		standalone_probe_tokens,
 		standalone_ask_slot_pin,
 

@@ -37,6 +37,9 @@ struct standalone_record {
 
 	/* The folder of the backups, and the URI of the spare token. They may be empty. */
 	struct path backup, spare;
+
+	/* The spare token's mark (given_token.mark). */
+	char spare_mark[TOKEN_MARK_SIZE];
 };
 
 struct standalone_node;
@@ -187,6 +190,10 @@ enum err standalone_check_request(struct standalone *server);
 /* Fills server->tokens from the command line, and finds each token's node. */
 enum err standalone_assign_tokens(struct standalone *server);
 
+/* Returns true if no option of `token` contradicts the settings of the node's HSM. */
+bool standalone_is_hsm_of(const struct standalone *server, const struct given_token *token,
+                          const struct standalone_node *node);
+
 /* ---- probe.c: the test of new tokens */
 
 /* Finds each new token, asks for its PINs, and tests that it can serve. It stores nothing in any
@@ -201,11 +208,15 @@ enum err standalone_start_nodes(struct standalone *server);
 /* Starts one node, and waits until it serves. */
 enum err standalone_start_node(struct standalone *server, struct standalone_node *node);
 
-/* Stops all nodes, and keeps them from starting at boot. */
-enum err standalone_stop_nodes(struct standalone *server);
+/* Stops the node if it has settings, and keeps it from starting at boot. */
+enum err standalone_stop_node(struct standalone *server, struct standalone_node *node);
 
 /* Returns true if the node is complete, and serves now. */
 bool standalone_is_serving(const struct standalone_node *node);
+
+/* Returns true if the node serves, and its HSM works. A second token must show an offered key now.
+ */
+bool standalone_is_working(const struct standalone *server, const struct standalone_node *node);
 
 /* ---- members.c: new nodes, and the spare token */
 
@@ -235,6 +246,10 @@ void standalone_add_sponsor(struct subcommand *command, const struct standalone_
                             const char *prefix);
 
 /* ---- replacement.c: --replace */
+
+/* Refuses to replace the only HSM that works. Clears the given token's `is_new` if the node works
+ * with that token already. */
+enum err standalone_check_replacement(struct standalone *server);
 
 /* Gives the node that --replace names the given token in place of its HSM. */
 enum err standalone_replace_token(struct standalone *server);
@@ -273,6 +288,7 @@ enum err standalone_check_backup(struct standalone *server);
 /* Starts `craton backup follow` unless it runs, and then waits for its first backup. */
 enum err standalone_start_follower(struct standalone *server);
 
+/* Stops the follower, after a last backup. */
 enum err standalone_stop_follower(struct standalone *server);
 
 /* ---- trial.c: the test at the end, and the summary */

@@ -123,7 +123,7 @@ struct stored_node {
 struct stored_record {
 	bool has_new_keys, is_softhsm, is_restored;
 	int64_t port, client_port, http_port, slot;
-	char *backup, *spare;
+	char *backup, *spare, *spare_mark;
 	struct stored_node *nodes;
 	size_t node_count;
 };
@@ -142,6 +142,7 @@ static const struct config_key record_keys[] = {
 	RECORD_KEY("slot", CONFIG_NUMBER, slot, .preset = "0", .max = UINT32_MAX),
 	RECORD_KEY("backup", CONFIG_TEXT, backup, .hint = "the folder of the backups"),
 	RECORD_KEY("spare", CONFIG_TEXT, spare, .hint = "the URI of the spare token"),
+	RECORD_KEY("spare_mark", CONFIG_WORD, spare_mark, .preset = NO_MARK),
 	{ "node *", "mark", CONFIG_WORD, offsetof(struct stored_node, mark), .preset = NO_MARK },
 	{ .section = NULL },
 };
@@ -195,6 +196,8 @@ static enum err read_record(struct standalone *server)
 		.backup = path_format("%s", stored.backup ? stored.backup : ""),
 		.spare = path_format("%s", stored.spare ? stored.spare : ""),
 	};
+	snprintf(server->record.spare_mark, sizeof server->record.spare_mark, "%s",
+	         stored.spare_mark);
 	for (size_t i = 0; err == ERR_OK && i < stored.node_count; i++)
 		err = take_node(server, &stored.nodes[i]);
 
@@ -217,7 +220,8 @@ static void format_record(const struct standalone *server, struct buf *out)
 	if (*record->backup.text)
 		buf_add_format(out, "backup = %s\n", record->backup.text);
 	if (*record->spare.text)
-		buf_add_format(out, "spare = %s\n", record->spare.text);
+		buf_add_format(out, "spare = %s\nspare_mark = %s\n", record->spare.text,
+		               *record->spare_mark ? record->spare_mark : NO_MARK);
 
 	for (size_t i = 0; i < COUNT(server->nodes); i++) {
 		const struct standalone_node *node = &server->nodes[i];

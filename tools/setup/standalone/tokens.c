@@ -74,9 +74,8 @@ static bool has_variable(const struct hsm_settings *hsm, const char *pair)
 	return false;
 }
 
-/* An option that is left out contradicts no setting. */
-static bool is_hsm_of(const struct standalone *server, const struct given_token *token,
-                      const struct standalone_node *node)
+bool standalone_is_hsm_of(const struct standalone *server, const struct given_token *token,
+                          const struct standalone_node *node)
 {
 	const struct setup_options *options = &token->options;
 	const struct hsm_settings hsm = standalone_get_hsm(server, node);
@@ -101,7 +100,7 @@ static enum err find_node(struct standalone *server, struct given_token *token)
 
 	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
 		struct standalone_node *node = &server->nodes[i];
-		if (!is_hsm_of(server, token, node))
+		if (!standalone_is_hsm_of(server, token, node))
 			continue;
 		if (node->given) {
 			taken = node->is_complete ? node : taken;
