@@ -6,8 +6,10 @@
 #include "tools/admin/learned_members.h"
 #include "common/pki/authority_note.h"
 #include "common/pki/renewal_request.h"
+#include "common/wire/client_config_search.h"
 #include <glob.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -78,12 +80,74 @@ static enum err renew_found_file(const char *file, const struct options *options
 	                file);
 }
 
-/* Root may be an approver too. Returns ERR_NOT_FOUND if it is none. */
-static enum err renew_roots_own(const struct options *options, struct complaint *complaint)
+/* The files of one user: an administrator's, an auditor's, and a client's. */
+struct own_files {
+	struct path list[3];
+	size_t count;
+};
+
+static void find_own_files(struct own_files *out)
 {
 	char path[PATH_MAX];
 	const char *file = admin_conf_find(NULL, path);
-	return file ? renew_found_file(file, options, WITH_APPROVERS, complaint) : ERR_NOT_FOUND;
+	out->count = 0;
+	if (file) {
+		struct path auditor = path_join(path_parent(file).text, "auditor.conf");
+		out->list[out->count++] = path_format("%s", file);
+		if (strcmp(auditor.text, file) != 0 && path_exists(auditor))
+			out->list[out->count++] = auditor;
+	}
+
+	/* The last place is the system's. */
+	for (size_t i = 0; i < CONFIG_PLACES - 1; i++) {
+		struct config_candidate place;
+		struct complaint ignored = { "" };
+		if (config_place_look(i, &place, &ignored) == ERR_OK && !place.is_foreign) {
+			out->list[out->count++] = path_format("%s", place.path);
+			return;
+		}
+	}
+}
+
+/* Returns the last failure, and prints the earlier ones. Returns ERR_NOT_FOUND if no file has a
+ * certificate that is renewed this way, as that of an administrator who is no approver. */
+static enum err renew_own_files(const struct own_files *files, const struct options *options,
+                                struct complaint *complaint)
+{
+	enum err result = ERR_NOT_FOUND;
+	for (size_t i = 0; i < files->count; i++) {
+		const char *file = files->list[i].text;
+		struct complaint why = { "" };
+		enum err err = geteuid() == 0
+		                       ? renew_found_file(file, options, WITH_APPROVERS, &why)
+		                       : renew_file(file, options, WITH_APPROVERS, &why);
+
+		bool has_failed = result != ERR_OK && result != ERR_NOT_FOUND;
+		bool fails = err != ERR_OK && err != ERR_NOT_FOUND;
+		if (fails && has_failed)
+			command_failed(complaint);
+		if (fails || result == ERR_NOT_FOUND)
+			result = complain(complaint, err, "%s", why.text);
+	}
+	return result;
+}
+
+/* A user without files of their own gets those that the library would use. */
+static enum err renew_user(const struct options *options, struct complaint *complaint)
+{
+	struct own_files files;
+	find_own_files(&files);
+	if (!files.count)
+		return renew_file(NULL, options, WITH_APPROVERS, complaint);
+	return renew_own_files(&files, options, complaint);
+}
+
+static bool has_node(void)
+{
+	glob_t found = { .gl_pathc = 0 };
+	bool is_found = glob(SYSTEM_FOLDER "/{,*/}cratond.conf", GLOB_BRACE, NULL, &found) == 0;
+	globfree(&found);
+	return is_found;
 }
 
 static enum err renew_system(const struct options *options, struct complaint *complaint)
@@ -104,12 +168,20 @@ static enum err renew_system(const struct options *options, struct complaint *co
 	globfree(&found);
 
 	/* Beside applications' certificates, root's own does not decide the exit code. */
-	enum err of_root = renew_roots_own(options, complaint);
+	struct own_files own;
+	find_own_files(&own);
+	enum err of_root = renew_own_files(&own, options, complaint);
 	if (!renewable && of_root != ERR_NOT_FOUND)
 		return of_root;
 	if (of_root != ERR_OK && of_root != ERR_NOT_FOUND)
 		fprintf(stderr, "craton: warning: %s\n", complaint->text);
 
+	/* On a node's host the timer has done its job, by updating the notes. */
+	if (!renewable && has_node()) {
+		printf("This host has a node, and no certificate of a client to renew.\n");
+		json_result_list("certificates");
+		return ERR_OK;
+	}
 	if (!renewable)
 		return complain(complaint, ERR_NOT_FOUND,
 		                SYSTEM_FOLDER " has no certificate of a client, an auditor or a "
@@ -125,9 +197,11 @@ COMMAND(client_renew_run)(const struct options *options, struct complaint *compl
 	bool is_named = options->conf || getenv("CRATON_ADMIN_CONF") || getenv("CRATON_CONF");
 
 	enum err err;
-	if (is_named || geteuid() != 0)
+	if (is_named)
 		err = renew_file(admin_conf_find(options->conf, path), options, WITH_APPROVERS,
 		                 complaint);
+	else if (geteuid() != 0)
+		err = renew_user(options, complaint);
 	else
 		err = renew_system(options, complaint);
 
