@@ -19,7 +19,7 @@ configure_file(input: 'cratond@.service.in', output: 'cratond@.service', configu
 foreach unit : ['craton-backup.service', 'craton-backup-follow.service', 'craton-key-rotate@.service']
   configure_file(input: unit + '.in', output: unit, configuration: paths, install_dir: get_option('prefix') / 'lib/systemd/system')
 endforeach
-install_data('craton-backup.timer', 'craton-key-rotate@.timer', install_dir: get_option('prefix') / 'lib/systemd/system')
+install_data('craton-backup.timer', 'craton-first-run@.service', 'craton-key-rotate@.timer', install_dir: get_option('prefix') / 'lib/systemd/system')
 foreach unit, about : {
   'craton-certificate-renew@': ['certificate renew --due', '%i', 'Renewal of Craton HA certificates by the authority of %i',
                                 'Renews the nodes and the administrator, and answers waiting requests, with ~/craton-authority of the user after the @.'],

@@ -118,6 +118,7 @@ find . -exec touch --no-dereference --date=2100-01-01 {} +
 /usr/bin/craton
 /usr/lib/craton
 /usr/lib/systemd/system/craton-*-renew*
+/usr/lib/systemd/system/craton-first-run*
 /usr/lib/systemd/system/craton-key-rotate*
 /usr/lib64/pkcs11/libcraton-pkcs11.so
 /usr/share/bash-completion/completions/craton
