@@ -59,9 +59,11 @@ def read_json(command, succeeds=True):
     outcome = f"{' '.join(map(str, command))}: status {done.returncode}: {done.stdout.strip()} {done.stderr.strip()}"
     must(succeeds in (None, done.returncode == 0), outcome)
     try:
-        return json.loads(done.stdout)
+        result = json.loads(done.stdout)
     except ValueError:
         raise Trouble(f"no JSON from {outcome}") from None
+    must(not (isinstance(result, dict) and "exit_status" in result), f"no result from {outcome}")
+    return result
 
 
 def request(address, path, method="GET", **headers):

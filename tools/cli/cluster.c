@@ -87,11 +87,39 @@ static enum err change_setting(struct admin *admin, const char *name, const char
 	return admin_mutate(admin, REQUEST_FOR(cluster_set, &body), NULL, complaint);
 }
 
+/* Returns NULL without --json, and if no member answers. The caller releases the result. */
+static json_t *fetch_settings(struct admin *admin)
+{
+	Craton__Reply *reply = NULL;
+	if (!json_result_is_wanted() || cluster_facts_fetch(admin, &reply, NULL) != ERR_OK)
+		return NULL;
+
+	json_t *settings = status_settings_to_json(reply->status);
+	reply_free(reply);
+	return settings;
+}
+
+/* The nodes' own words are compared, because a value has several spellings. Releases `before`. */
+static void report_change(struct admin *admin, const char *name, json_t *before)
+{
+	json_t *after = fetch_settings(admin);
+	json_put_bool(json_result(), "changed",
+	              !json_equal(json_object_get(before, name), json_object_get(after, name)));
+	json_decref(after);
+	json_decref(before);
+}
+
 ADMIN_COMMAND(cluster_set_run)(struct admin *admin, const struct options *options,
                                struct complaint *complaint)
 {
+	json_t *before = fetch_settings(admin);
 	enum err err = change_setting(admin, options->operand, options->value, complaint);
 	json_put_text(json_result(), options->operand, options->value);
+	if (err == ERR_OK)
+		report_change(admin, options->operand, before);
+	else
+		json_decref(before);
+
 	if (err == ERR_OK && strcmp(options->operand, "approvals") == 0)
 		approvers_warn_if_few(admin);
 	else if (err == ERR_OK)

@@ -50,6 +50,13 @@ const struct option_text command_option_texts[] = {
 	{ "key import", "label", "TEXT",
 	  "the label of the key and its certificate; default: its name in a PKCS#12 file or the "
 	  "other token, or the file's name" },
+	{ "slot create", "if-missing", NULL,
+	  "keep a slot of this label as it is, and read no PIN" },
+	{ "key create", "if-missing", NULL, "keep a key of this label and type as it is" },
+	{ "client add", "if-missing", NULL,
+	  "issue nothing if the output has a valid certificate, or had it and was an archive" },
+	{ "certificate issue", "if-missing", NULL,
+	  "issue nothing if the output has a valid certificate, or had it and was an archive" },
 	{ "client install", "folder", "DIR", "the client's folder; default: /etc/craton/NAME" },
 	{ "client install", "force", NULL,
 	  "let --replace take an older archive, or that of another client or cluster" },
@@ -185,7 +192,7 @@ const struct option_text command_option_texts[] = {
 	    "terminal.") \
 	ROW(key_create_run, PLAIN, "key create", "LABEL", \
 	    KEY_OPTIONS \
-	    " escrow extractable folder mechanisms require rotate-after rotation type", \
+	    " escrow extractable folder if-missing mechanisms require rotate-after rotation type", \
 	    "create a master key, or a key of another type", \
 	    "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, " \
 	    "rsa-3072, rsa-4096;\n" \
@@ -194,7 +201,7 @@ const struct option_text command_option_texts[] = {
 	    "slh-dsa-sha2-SIZE and slh-dsa-shake-SIZE, where SIZE is 128s, 128f, 192s, 192f, " \
 	    "256s or 256f.\n" \
 	    "Without --extractable, the key can never be exported. A label that is in use is " \
-	    "refused.") \
+	    "refused, except with --if-missing.") \
 	ROW(key_rotate_run, PLAIN, "key rotate", "[LABEL]", \
 	    KEY_OPTIONS " due escrow folder mechanisms require rotate-after strict yes", \
 	    "give a master key a new version; the old ones still unwrap their files", \
@@ -299,7 +306,8 @@ const struct option_text command_option_texts[] = {
 	    "erase a destroyed key before its grace period ends", \
 	    KEY_NAMES "\nOnly for root on a node. Asks for confirmation on the terminal.") \
 	ROW(client_add_run, PLAIN, "client add", "[NAME]", \
-	    "authority certificate conf csr days force key lifetime output passphrase-file " \
+	    "authority certificate conf csr days force if-missing key lifetime output " \
+	    "passphrase-file " \
 	    "rights slot user", \
 	    "make the settings, certificate and key for an application's host", \
 	    "Adds the client to the access lists of the slots, and says what to do with the " \
@@ -308,12 +316,14 @@ const struct option_text command_option_texts[] = {
 	    "with --certificate.") \
 	ROW(client_install_run, PLAIN, "client install", "FILE.tar", \
 	    "add-to folder force key no-server passphrase-file replace server user", \
-	    "set up a client from its archive, on the application's host", \
+	    "set up a client, or the backup job, from its archive", \
 	    "Writes /etc/craton/NAME, gives the key to the application's user, and switches the " \
 	    "renewal timer on. - reads stdin.\n" \
 	    "It ends with `craton doctor` as that user. If the slot is unusable, the client " \
 	    "stays " \
-	    "installed, and the exit status is 1.") \
+	    "installed, and the exit status is 1.\n" \
+	    "The same archive may be installed again. That of a backup certificate goes to " \
+	    "/etc/craton, and starts the backups.") \
 	ROW(client_renew_run, PLAIN, "client renew", NULL, "conf strict", \
 	    "renew this host's certificates when due; also of an auditor, backup or approver", \
 	    "One run leaves a request in the cluster, and a run after the authority's `craton " \
@@ -328,7 +338,8 @@ const struct option_text command_option_texts[] = {
 	    "Its connections are closed, and other clients stay logged in. On a terminal it asks " \
 	    "for confirmation.") \
 	ROW(certificate_issue_run, PLAIN, "certificate issue", "[KIND:NAME]", \
-	    "authority certificate conf csr days force key lifetime output passphrase-file user", \
+	    "authority certificate conf csr days force if-missing key lifetime output " \
+	    "passphrase-file user", \
 	    "issue a certificate for a node, a client, an administrator, an auditor or the " \
 	    "backup", \
 	    "KIND is node, client, admin, auditor or backup. All but a node also get a settings " \
@@ -359,7 +370,7 @@ const struct option_text command_option_texts[] = {
 	    "list the acts that wait for approval, or show the act ID and vote for it", \
 	    "When an act has its votes, the administrator who asked for it repeats the command. " \
 	    "An act expires after a day.") \
-	ROW(approver_add_run, CURRENT_VIEW, "approver add", "NAME", "certificate conf", \
+	ROW(approver_add_run, CURRENT_VIEW, "approver add", "NAME", "certificate conf if-missing", \
 	    "let the key of an administrator's certificate vote", \
 	    "Needs --certificate. Approvers make their own keys: `craton certificate issue " \
 	    "admin:NAME --csr FILE` signs their requests.") \
@@ -424,7 +435,7 @@ const struct option_text command_option_texts[] = {
 	    "list the cluster's members, including removed ones", NULL) \
 	ROW(member_add_run, CURRENT_VIEW, "member add", "NAME", \
 	    "accept-level address authority certificate code-file conf fingerprint learner " \
-	    "passphrase-file pin-file so-pin-file through", \
+	    "passphrase-file pin-file so-pin-file through timeout", \
 	    "add a node to the cluster", \
 	    "Needs --address. Run `cratond join` on the new host, and paste here the code that " \
 	    "it shows. A host without a certificate\n" \
@@ -434,7 +445,7 @@ const struct option_text command_option_texts[] = {
 	    "continue." TOKEN_PINS) \
 	ROW(member_replace_run, CURRENT_VIEW, "member replace", "NAME", \
 	    "accept-level address authority certificate code-file conf days fingerprint learner " \
-	    "lifetime passphrase-file pin-file so-pin-file through yes", \
+	    "lifetime passphrase-file pin-file so-pin-file through timeout yes", \
 	    "replace a dead node or witness by a new host", \
 	    "Run `cratond join --name NAME` on the new host, and paste here the code that it " \
 	    "shows. The old member is removed,\n" \
@@ -516,6 +527,8 @@ const struct option_text command_option_texts[] = {
 	    "save a backup within seconds of each change to a key, slot or PIN", \
 	    "Runs until it is stopped. Older backups are thinned to one an hour, and then to one " \
 	    "a day; --keep counts the daily ones.") \
+	ROW(backup_fetch_run, HIDDEN, "backup fetch", NULL, "conf no-json", \
+	    "write a backup that the cluster does not count to stdout", NULL) \
 	ROW(backup_verify_run, PLAIN, "backup verify", "FILE", NULL, \
 	    "check a backup file and show what it contains", \
 	    "Needs no node, no token and no secret. Exits with 1 if the file is damaged or " \
@@ -528,6 +541,8 @@ const struct option_text command_option_texts[] = {
 	    "give the domain keys to a token of this host, and register it as a spare", \
 	    "Writes its settings to DIR/NAME/cratond.conf, and stores no PIN. Needs the package " \
 	    "cratond. With approvals on, it waits for them.\n" \
+	    "It ends by checking that the token opens a backup, and records that. Run it again " \
+	    "for the yearly check.\n" \
 	    "Asks on the terminal for what is missing. If the command is interrupted, run it " \
 	    "again.") \
 	ROW(spare_admit_run, ANY_VIEW, "spare admit", NULL, \

@@ -128,6 +128,11 @@ static int enrol_spare(const struct options *options, struct node_config *config
 	                : domain_pair_run(config, &domain);
 }
 
+static void check_spare(const struct options *options, const struct node_config *config)
+{
+	domain_check_spare(config, &options->domain);
+}
+
 /* It has taken the place of `craton spare create`, and so has that program's exit statuses. */
 static int run_create_spare(const struct options *options)
 {
@@ -138,7 +143,7 @@ static int run_create_spare(const struct options *options)
 	if (!setup.name || !setup.dir || !setup.spare_domain || !options->domain.from)
 		return EX_USAGE;
 	return setup_run_spare(&setup, options->so_pin, options->domain.level, enrol_spare,
-	                       options) == EX_OK
+	                       check_spare, options) == EX_OK
 	               ? EXIT_SUCCESS
 	               : EXIT_FAILURE;
 }

@@ -2,7 +2,7 @@
 cratond_lib = static_library('cratond-commands',
   'arguments.c', 'backup_check.c', 'backup_trial.c', 'command_audit.c', 'commands.c', 'detach.c',
   'domain/domain_backup.c', 'domain/domain_calls.c', 'domain/domain_check.c', 'domain/domain_command.c', 'domain/domain_enrolment.c', 'domain/domain_show.c',
-  'domain/domain_pair.c', 'domain/domain_report.c', 'found.c', 'join.c', 'lost_revocations.c',
+  'domain/domain_pair.c', 'domain/domain_report.c', 'domain/domain_spare.c', 'found.c', 'join.c', 'lost_revocations.c',
   'extract/extract.c', 'extract/extract_backup.c', 'extract/extract_guard.c', 'extract/extract_report.c',
   'removal/host_states.c', 'removal/live_cluster.c', 'removal/removal.c',
   'replace/pins_file.c', 'replace/slot_pins.c', 'replace/slot_pins_prompt.c',

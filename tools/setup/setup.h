@@ -94,12 +94,15 @@ int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
 typedef int setup_enrol_spare(const struct options *context, struct node_config *config,
                               enum domain_level level, const CK_TOKEN_INFO *enrolled);
 
+/* A callback that checks an enrolled spare token. config->token_pin holds its user PIN. */
+typedef void setup_check_spare(const struct options *context, const struct node_config *config);
+
 /* Sets up a spare token, which belongs to no node but holds the domain keys, under which the
  * cluster wraps all other keys. Writes the token's settings, and calls `enrol` with `context` to
- * get the domain keys. options->authority must be the folder with the administrator's files.
- * Returns the command's exit status. Call this before any thread starts. */
+ * get the domain keys, and then `check`. options->authority must be the folder with the
+ * administrator's files. Returns the command's exit status. Call this before any thread starts. */
 int setup_run_spare(const struct setup_options *options, struct so_pin_source *so_pin,
-                    enum domain_level level, setup_enrol_spare *enrol,
+                    enum domain_level level, setup_enrol_spare *enrol, setup_check_spare *check,
                     const struct options *context);
 
 /* Returns the path of the administrator's settings with which `craton spare create` last enrolled

@@ -148,7 +148,7 @@ static enum err export_token(struct setup *setup)
 }
 
 int setup_run_spare(const struct setup_options *options, struct so_pin_source *so_pin,
-                    enum domain_level level, setup_enrol_spare *enrol,
+                    enum domain_level level, setup_enrol_spare *enrol, setup_check_spare *check,
                     const struct options *context)
 {
 	static setup_step *const prepare[] = { check_name,
@@ -185,6 +185,8 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 		       "domain enroll`, are in %s.\nIts PINs are stored nowhere: keep "
 		       "them, apart from the token and the backups.\n",
 		       setup.name, setup.file.text);
+	if (status == EX_OK)
+		check(context, &setup.config);
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
 	json_put_bool(json_result(), "changed", !is_unchanged || setup.has_changed_softhsm);

@@ -274,6 +274,9 @@ static void replacing_a_newer_certificate_needs_force(void)
 	pki_certificates_free(newer);
 	authority_close(&authority);
 
+	struct path installed = path_format("%s", runner_read("web/client-web.pem"));
+	check_installed("web.tar --folder web");
+	CU_ASSERT_STRING_EQUAL(runner_read("web/client-web.pem"), installed.text);
 	check_needs_force("web.tar", "a newer certificate");
 }
 
@@ -285,7 +288,7 @@ static void wrong_archive_or_options_install_nothing(void)
 
 	runner_check("client install web.tar --folder new --server --no-server", 2, "only one of");
 	check_not_installed("absent.tar --folder new", "name the archive");
-	check_not_installed("backup.tar --folder new", "is for the backup job");
+	check_not_installed("backup.tar --folder new --server", "is for the backup job");
 	check_not_installed("auditor.tar --folder new", "is for an auditor");
 	check_not_installed("web.tar --folder new --key web/client-web.key", "leave out --key");
 	check_not_installed("web.tar --folder new --user no-such-user", "has no user");

@@ -243,9 +243,9 @@ static void wait_for_votes_fails_if_the_act_is_gone(void)
 	act.is_approved = true;
 	CU_ASSERT_EQUAL_FATAL(admin_open("conf", IDENTITY_ADMIN, &admin, &why), ERR_OK);
 
-	CHECK_EQUAL(act_await(&admin, 8, "no keys", &why), ERR_REFUSED);
+	CHECK_EQUAL(act_await(&admin, 8, "no keys", DEADLINE_NEVER, &why), ERR_REFUSED);
 	CU_ASSERT_STRING_EQUAL(why.text, "act 8 was withdrawn or has expired; no keys");
-	CHECK_EQUAL(act_await(&admin, 7, "no keys", &why), ERR_OK);
+	CHECK_EQUAL(act_await(&admin, 7, "no keys", DEADLINE_NEVER, &why), ERR_OK);
 	admin_close(&admin);
 }
 

@@ -185,6 +185,21 @@ static enum err check_chain(struct admin *admin, pki_certificates *chain,
 	return err;
 }
 
+static bool is_approver_already(struct admin *admin, const char *name, const X509 *certificate)
+{
+	Craton__Reply *reply = NULL;
+	struct certificate_summary summary;
+	if (!certificate_summarise(certificate, &summary) ||
+	    approvals_fetch(admin, &reply, NULL) != ERR_OK)
+		return false;
+
+	const Craton__Approver *approver = approver_find(
+		reply->approvals, (struct bytes){ summary.forms.hashes[0], SHA256_SIZE });
+	bool is_known = approver && strcmp(approver->name, name) == 0;
+	reply_free(reply);
+	return is_known;
+}
+
 ADMIN_COMMAND(approver_add_run)(struct admin *admin, const struct options *options,
                                 struct complaint *complaint)
 {
@@ -197,12 +212,18 @@ ADMIN_COMMAND(approver_add_run)(struct admin *admin, const struct options *optio
 	if (err == ERR_OK)
 		err = check_chain(admin, chain, &(struct identity){ .kind = IDENTITY_ADMIN },
 		                  options->certificate, complaint);
-	if (err == ERR_OK && (err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_ADD,
-	                                        options->operand, chain, complaint)) == ERR_OK)
+
+	bool is_kept = err == ERR_OK && options->if_missing &&
+	               is_approver_already(admin, options->operand, sk_X509_value(chain, 0));
+	if (err == ERR_OK && !is_kept)
+		err = send_change(admin, CRATON__APPROVER_CHANGE__APPROVER_ADD, options->operand,
+		                  chain, complaint);
+	if (err == ERR_OK) {
 		records_put_json(json_result(), sk_X509_value(chain, 0));
-	json_put_text(json_result(), "name", options->operand);
-	if (err == ERR_OK)
-		printf("%s is an approver.\n", options->operand);
+		json_put_text(json_result(), "name", options->operand);
+		json_put_bool(json_result(), "changed", !is_kept);
+		printf("%s is an approver%s.\n", options->operand, is_kept ? " already" : "");
+	}
 	pki_certificates_free(chain);
 	return err;
 }

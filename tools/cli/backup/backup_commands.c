@@ -1,9 +1,11 @@
 /* craton backup save | follow | verify. */
+#include "common/base/file.h"
 #include "common/base/text/quantity.h"
 #include "tools/cli/backup/backup_sandbox.h"
 #include "tools/cli/backup/backup_fetch.h"
 #include "tools/cli/backup/backup_folder.h"
 #include "tools/cli/command.h"
+#include <errno.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
@@ -228,6 +230,68 @@ COMMAND(backup_save_run)(const struct options *options, struct complaint *compla
 	err = backup_members_find(&save.admin, &save.members, complaint);
 	if (err == ERR_OK)
 		err = save_backup(&save, complaint);
+	admin_close(&save.admin);
+	return err;
+}
+
+static enum err copy_to_stdout(int fd, struct complaint *complaint)
+{
+	uint8_t block[1 << 16];
+	for (off_t offset = 0;;) {
+		ssize_t size = pread(fd, block, sizeof block, offset);
+		if (size == 0)
+			return ERR_OK;
+		if (size < 0 || !file_write_all(STDOUT_FILENO, block, (size_t)size))
+			return complain(complaint, ERR_IO, "the backup cannot be copied: %s",
+			                strerror(errno));
+		offset += size;
+	}
+}
+
+static enum err fetch_to_stdout(struct save *save, const char *folder, struct complaint *complaint)
+{
+	struct backup_fetch state = { .admin = &save->admin,
+		                      .members = &save->members,
+		                      .file = &save->file,
+		                      .progress = &save->progress };
+	struct backup_contents contents = { .reader = NULL };
+	struct complaint ignored;
+	enum err err = backup_file_open(path_join(folder, "backup").text, false, &save->file,
+	                                complaint);
+	if (err != ERR_OK)
+		return err;
+
+	progress_begin(&save->progress);
+	err = backup_fetch_read(&state, &contents, complaint);
+	progress_end(&save->progress);
+	if (state.connection.member)
+		backup_fetch_end(&state, NULL, &ignored);
+	if (err == ERR_OK)
+		err = copy_to_stdout(save->file.fd, complaint);
+
+	backup_contents_release(&contents);
+	backup_file_discard(&save->file);
+	return err;
+}
+
+/* For the check of a spare token. The backup is not kept, so the cluster must not count it. */
+COMMAND(backup_fetch_run)(const struct options *options, struct complaint *complaint)
+{
+	struct save save = { .options = options };
+	const char *temporary = getenv("TMPDIR");
+	struct path folder = path_join(temporary && *temporary ? temporary : "/tmp",
+	                               "craton-XXXXXX");
+	enum err err = admin_conf_open(options->conf, IDENTITY_BACKUP, &save.admin, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	err = backup_members_find(&save.admin, &save.members, complaint);
+	if (err == ERR_OK && !mkdtemp(folder.text))
+		err = complain(complaint, ERR_IO, "%s: %s", folder.text, strerror(errno));
+	if (err == ERR_OK) {
+		err = fetch_to_stdout(&save, folder.text, complaint);
+		rmdir(folder.text);
+	}
 	admin_close(&save.admin);
 	return err;
 }

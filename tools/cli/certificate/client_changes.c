@@ -152,6 +152,12 @@ static enum err check_rights(struct admin *admin, const struct slot_choice *choi
 	return err;
 }
 
+static bool has_rights(const Craton__SlotInfo *slot, const char *identity, enum rights rights)
+{
+	enum rights present = slot_get_rights(slot, identity);
+	return present != RIGHTS_NONE && (rights == RIGHTS_NONE || rights == present);
+}
+
 /* The name goes alone if that gives the same rights, so that --rights all also works before the
  * version gate opens. */
 static enum err grant_slot(struct admin *admin, const Craton__SlotInfo *slot, const char *identity,
@@ -159,7 +165,7 @@ static enum err grant_slot(struct admin *admin, const Craton__SlotInfo *slot, co
 {
 	char entry[IDENTITY_TEXT_SIZE + sizeof "=sign"];
 	enum rights present = slot_get_rights(slot, identity);
-	if (present != RIGHTS_NONE && (rights == RIGHTS_NONE || rights == present))
+	if (has_rights(slot, identity, rights))
 		return ERR_OK;
 	if (rights == RIGHTS_NONE || (rights == RIGHTS_ALL && present == RIGHTS_NONE))
 		return slot_edit_access(admin, slot, identity, false, complaint);
@@ -198,6 +204,9 @@ static enum err change_cluster(struct issuance *issuance, const struct slot_choi
 		add_result(admin,
 		           grant_slot(admin, choice->granted[i], identity, choice->rights, &cause),
 		           &cause, &result, complaint);
+	if (issuance->is_kept)
+		return result;
+
 	if (result == ERR_OK || (result == ERR_NOT_YET && issue_is_name_revoked(issuance)))
 		add_result(admin, issue_record(issuance, &cause), &cause, &result, complaint);
 	return result;
@@ -236,6 +245,26 @@ static void print_slots(const struct slot_choice *choice, const Craton__SlotList
 	}
 }
 
+/* The client has its certificate, so only its rights may be missing. */
+static enum err keep_client(struct issuance *issuance, const struct slot_choice *choice,
+                            const char *identity, struct complaint *complaint)
+{
+	enum err err = change_cluster(issuance, choice, identity, complaint);
+	if (err != ERR_OK)
+		return err;
+
+	bool has_changed = false;
+	for (size_t i = 0; i < choice->count; i++) {
+		if (has_rights(choice->granted[i], identity, choice->rights))
+			continue;
+		printf("Its access to slot %s is changed.\n", choice->granted[i]->label);
+		has_changed = true;
+	}
+	json_put_text(json_result(), "name", issuance->identity.name);
+	json_put_bool(json_result(), "changed", has_changed);
+	return ERR_OK;
+}
+
 static enum err add_client(struct issuance *issuance, const Craton__SlotListReply *slots,
                            const char *identity, struct complaint *complaint)
 {
@@ -248,6 +277,11 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 	if (err == ERR_OK)
 		err = check_rights(&issuance->admin, &choice, slots, identity, complaint);
 	if (err == ERR_OK)
+		err = issue_find_existing(issuance, complaint);
+	if (err == ERR_OK && issuance->is_kept)
+		return keep_client(issuance, &choice, identity, complaint);
+
+	if (err == ERR_OK)
 		err = issue_obtain_certificate(issuance, complaint);
 	if (err == ERR_OK)
 		err = issue_compose(issuance, choice.configured, complaint);
@@ -258,6 +292,7 @@ static enum err add_client(struct issuance *issuance, const Craton__SlotListRepl
 	if (err != ERR_OK)
 		return err;
 	json_put_text(json_result(), "name", issuance->identity.name);
+	json_put_bool(json_result(), "changed", true);
 	issue_print_advice(issuance);
 	json_put_bool(json_result(), "recorded",
 	              issuance->records->certificate_list->keeps_entries);

@@ -59,7 +59,11 @@ static enum err choose_output(struct issuance *issuance, struct complaint *compl
 		                "--output %s has no place for a new key; add --csr FILE, or give "
 		                "FILE.tar or a folder",
 		                issuance->output.path);
-	return err == ERR_OK ? output_check(&issuance->output, complaint) : err;
+
+	/* With --if-missing, the output may exist. issue_compose checks it again. */
+	if (err != ERR_OK || options->if_missing)
+		return err;
+	return output_check(&issuance->output, complaint);
 }
 
 enum err issue_begin(struct issuance *issuance, const struct options *options,
@@ -452,8 +456,14 @@ static enum err issue_with_or_without_cluster(struct issuance *issuance,
 	enum err cluster_err = issue_connect(issuance, ANY_VIEW, &cause);
 	if (cluster_err != ERR_OK && issuance->options->conf && !issuance->config->file)
 		return complain(complaint, cluster_err, "%s", cause.text);
+
+	enum err err = issue_find_existing(issuance, complaint);
+	json_put_bool(json_result(), "changed", !issuance->is_kept);
+	if (err != ERR_OK || issuance->is_kept)
+		return err;
+
 	approver_keep_key(issuance, cluster_err);
-	enum err err = issue_obtain_certificate(issuance, complaint);
+	err = issue_obtain_certificate(issuance, complaint);
 	if (err == ERR_OK)
 		err = issue_compose(issuance, NULL, complaint);
 	if (err == ERR_OK && cluster_err == ERR_OK &&
@@ -484,7 +494,7 @@ COMMAND(certificate_issue_run)(const struct options *options, struct complaint *
 	enum err err = issue_begin(&issuance, options, &identity, complaint);
 	if (err == ERR_OK)
 		err = issue_with_or_without_cluster(&issuance, complaint);
-	if (err == ERR_OK)
+	if (err == ERR_OK && !issuance.is_kept)
 		issue_print_advice(&issuance);
 	issue_finish(&issuance);
 	return err;

@@ -61,6 +61,9 @@ struct issuance {
 	 */
 	bool keeps_previous;
 
+	/* True if issue_find_existing has found a certificate, so that none is issued. */
+	bool is_kept;
+
 	/*
 	 * The contents of the output files: the authorities, the certificate chain, and the new
 	 * settings.
@@ -83,6 +86,13 @@ enum err issue_begin(struct issuance *issuance, const struct options *options,
  */
 enum err issue_connect(struct issuance *issuance, enum command_view view,
                        struct complaint *complaint);
+
+/*
+ * For --if-missing, sets and reports issuance->is_kept if the output has a certificate of the
+ * identity that is valid, is not revoked, and is for the key that the options name. In place of an
+ * archive that is gone, the cluster's record of such a certificate counts.
+ */
+enum err issue_find_existing(struct issuance *issuance, struct complaint *complaint);
 
 /*
  * Sets issuance->chain, by signing a certificate with the authority's key or by checking the one

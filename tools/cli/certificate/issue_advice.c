@@ -118,12 +118,16 @@ static void advise_installation(const struct issuance *issuance)
 		printf("The key is not included. FILE below is the key of the signing request.\n");
 
 	struct shell_word archive = shell_word_quote(basename(issuance->output.path));
-	printf("\nCopy it to the application's host, which needs the package libcraton-pkcs11, and "
-	       "run there as root:\n    craton client install %s%s%s\n",
+	bool is_backup = issuance->identity.kind == IDENTITY_BACKUP;
+	printf("\nCopy it to the %s, which needs the package %s, and run there as root:\n"
+	       "    craton client install %s%s%s\n",
+	       is_backup ? "host that takes the backups" : "application's host",
+	       is_backup ? "cratond" : "libcraton-pkcs11",
 	       *basename(issuance->output.path) == '-' ? "./" : "", archive.text,
 	       issuance->key ? "" : " --key FILE");
-	printf("That gives the client a folder of its own, and has it renewed. If it is installed "
-	       "already, add --replace.\n");
+	printf("That %s, and has it renewed. If it is installed already, add --replace.\n",
+	       is_backup ? "starts the backups with this certificate"
+	                 : "gives the client a folder of its own");
 }
 
 static void advise_client(const struct issuance *issuance, const struct destination *place)
@@ -157,21 +161,15 @@ static void advise_person(const struct issuance *issuance, const struct destinat
 		printf("    craton -c %s %s\n", place->settings.text, command);
 }
 
-static void advise_backup(const struct issuance *issuance, const struct destination *place)
+static void advise_backup(const struct destination *place)
 {
-	if (issuance->output.form == OUTPUT_ARCHIVE) {
-		printf("\nCopy it to the host that takes the backups, which needs the package "
-		       "cratond and systemd, and run there as root:\n");
-		print_unpacking(issuance, SYSTEM_FOLDER);
-	} else if (place->is_default && path_exists(path_format("/run/systemd/system"))) {
-		printf("Start the nightly backup, as root:\n");
-	} else {
+	if (!place->is_default || !path_exists(path_format("/run/systemd/system"))) {
 		printf("Take a backup:\n    craton -c %s backup save FILE\n", place->settings.text);
 		return;
 	}
-	printf("    systemctl enable --now craton-backup.timer && systemctl start craton-backup\n"
-	       "It uses backup.conf, unless /etc/default/craton-backup sets CRATON_ADMIN_CONF.\n"
-	       "For a backup after each change, also enable craton-backup-follow.\n");
+	printf("Start the backups, as root:\n"
+	       "    systemctl enable --now craton-backup.timer craton-backup-follow\n"
+	       "They use backup.conf, unless /etc/default/craton-backup sets CRATON_ADMIN_CONF.\n");
 }
 
 static void advise_node(const struct issuance *issuance, const struct destination *place)
@@ -192,7 +190,9 @@ void issue_print_advice(const struct issuance *issuance)
 	if (issuance->output.form == OUTPUT_CERTIFICATE)
 		return;
 	find_destination(issuance, &place);
-	if (issuance->identity.kind == IDENTITY_CLIENT && issuance->output.form == OUTPUT_ARCHIVE) {
+	bool is_installed = issuance->identity.kind == IDENTITY_CLIENT ||
+	                    issuance->identity.kind == IDENTITY_BACKUP;
+	if (is_installed && issuance->output.form == OUTPUT_ARCHIVE) {
 		advise_installation(issuance);
 		return;
 	}
@@ -205,7 +205,7 @@ void issue_print_advice(const struct issuance *issuance)
 	else if (issuance->identity.kind == IDENTITY_AUDITOR)
 		advise_person(issuance, &place, "auditor", "audit --since 1d");
 	else if (issuance->identity.kind == IDENTITY_BACKUP)
-		advise_backup(issuance, &place);
+		advise_backup(&place);
 	else
 		advise_node(issuance, &place);
 	if (renewal_has_role(issuance->identity.kind) && place.is_default)

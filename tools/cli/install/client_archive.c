@@ -47,20 +47,19 @@ static const struct tar_member *find_file(const struct client_archive *archive, 
 	return NULL;
 }
 
+struct bytes client_archive_get_file(const struct client_archive *archive, const char *name)
+{
+	const struct tar_member *file = find_file(archive, name);
+	return file ? file->content : (struct bytes){ NULL, 0 };
+}
+
 static enum err refuse_other_role(const struct client_archive *archive, const char *source,
                                   struct complaint *complaint)
 {
 	struct shell_word word = shell_word_quote(source);
-	if (find_file(archive, "craton.conf"))
+	if (find_file(archive, archive->settings_name))
 		return ERR_OK;
 
-	if (find_file(archive, "backup.conf"))
-		return complain(
-			complaint, ERR_CONFIG,
-			"%s is for the backup job, not for a client; run as root: tar -xf %s "
-			"-C /etc/craton && systemctl enable --now craton-backup.timer "
-			"craton-client-renew.timer",
-			source, word.text);
 	if (find_file(archive, "auditor.conf") || find_file(archive, "admin.conf"))
 		return complain(
 			complaint, ERR_CONFIG,
@@ -110,7 +109,7 @@ static enum err check_settings(const struct client_config *config, struct compla
 
 static enum err parse_settings(struct client_archive *archive, struct complaint *complaint)
 {
-	const struct tar_member *file = find_file(archive, "craton.conf");
+	const struct tar_member *file = find_file(archive, archive->settings_name);
 	if (!file)
 		return complain(complaint, ERR_CONFIG, "it has no craton.conf");
 
@@ -161,6 +160,8 @@ enum err client_archive_parse(struct bytes data, const char *source, struct clie
 	*out = (struct client_archive){ .count = 0 };
 
 	enum err err = list_files(data, out, &why);
+	out->is_backup = !find_file(out, "craton.conf") && find_file(out, "backup.conf");
+	out->settings_name = out->is_backup ? "backup.conf" : "craton.conf";
 	if (err == ERR_OK && refuse_other_role(out, source, complaint) != ERR_OK)
 		return ERR_CONFIG;
 
@@ -195,6 +196,7 @@ void client_archive_finish(struct client_archive *archive)
 bool client_archive_uses_file(const struct client_archive *archive, const char *name)
 {
 	const struct client_config *config = &archive->config;
-	return strcmp(name, "craton.conf") == 0 || strcmp(name, config->authority_file) == 0 ||
+	return strcmp(name, archive->settings_name) == 0 ||
+	       strcmp(name, config->authority_file) == 0 ||
 	       strcmp(name, config->certificate_file) == 0 || strcmp(name, config->key_file) == 0;
 }

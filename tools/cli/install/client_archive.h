@@ -1,5 +1,5 @@
-/* The archive that `craton client add` writes. Root reads it, so all of it is checked in memory
- * before any file is written. */
+/* The archive that `craton client add` writes, or `craton certificate issue` for the backup job.
+ * Root reads it, so all of it is checked in memory before any file is written. */
 #pragma once
 #include "common/pki/certificate.h"
 #include "common/wire/client_config.h"
@@ -12,7 +12,11 @@ struct client_archive {
 	struct tar_member files[CLIENT_ARCHIVE_FILES_MAX];
 	size_t count;
 
-	/* The text of craton.conf. */
+	/* True if the settings are the backup job's. */
+	bool is_backup;
+
+	/* The name of the settings, craton.conf or backup.conf, and their text. */
+	const char *settings_name;
 	struct bytes settings;
 
 	/* The parsed settings. The files of [tls] are three different names without a folder. */
@@ -34,5 +38,8 @@ enum err client_archive_parse(struct bytes data, const char *source, struct clie
 
 void client_archive_finish(struct client_archive *archive);
 
-/* Returns true if `name` is craton.conf or one of the files of its section [tls]. */
+/* Returns the contents of the file `name`, which are empty if there is none. */
+struct bytes client_archive_get_file(const struct client_archive *archive, const char *name);
+
+/* Returns true if `name` is the settings or one of the files of their section [tls]. */
 bool client_archive_uses_file(const struct client_archive *archive, const char *name);

@@ -1,5 +1,4 @@
-/* craton client install: the order of its steps, the timer, and the report. */
-#include "common/base/child.h"
+/* craton client install: the order of its steps, and the report. */
 #include "common/base/file.h"
 #include "common/base/text/shell_word.h"
 #include "tools/cli/certificate/renew_files.h"
@@ -14,8 +13,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define RENEWAL_TIMER "craton-client-renew.timer"
 
 /* ---- the archive */
 
@@ -60,8 +57,13 @@ static enum err verify_certificate(const struct client_install *job)
 			"request, or a new archive from `craton client add`",
 			source);
 
-	return pki_chain_verify(archive->chain, archive->authorities,
-	                        &(struct identity){ .kind = IDENTITY_CLIENT }, source,
+	/* The archive's certificate may have expired since its successor was installed. */
+	if (job->is_repeated)
+		return ERR_OK;
+
+	const struct identity role = { .kind = archive->is_backup ? IDENTITY_BACKUP
+		                                                  : IDENTITY_CLIENT };
+	return pki_chain_verify(archive->chain, archive->authorities, &role, source,
 	                        job->complaint);
 }
 
@@ -78,13 +80,25 @@ static enum err create_client(struct client_install *job)
 	return err == ERR_OK ? install_create_folder(job) : err;
 }
 
+static enum err write_files(struct client_install *job)
+{
+	if (job->options->replace || job->is_repeated)
+		return install_replace_files(job);
+
+	job->has_changed = true;
+	return job->archive.is_backup ? install_create_backup_job(job) : create_client(job);
+}
+
 static void report_files(const struct client_install *job)
 {
 	const struct client_archive *archive = &job->archive;
 	struct path user = install_name_user(job->user);
-	printf("%s client %s in %s, for user %s.\n",
-	       job->options->replace ? "Replaced the certificate and key of" : "Installed",
-	       job->name, job->folder.text, user.text);
+	const char *verb = job->options->replace ? "Replaced the certificate and key of"
+	                                         : "Installed";
+	printf("%s %s %s in %s, for user %s.\n",
+	       job->is_repeated ? "Kept the certificate and key of" : verb,
+	       archive->is_backup ? "backup job" : "client", job->name, job->folder.text,
+	       user.text);
 	for (size_t i = 0; i < archive->count; i++)
 		if (!client_archive_uses_file(archive, archive->files[i].name))
 			printf("Left out %s, which the settings do not name.\n",
@@ -103,35 +117,6 @@ static void report_files(const struct client_install *job)
 	json_put_text(json_result(), "conf", job->file.text);
 	json_put_text(json_result(), "user", user.text);
 	json_put_bool(json_result(), "server", job->is_server);
-}
-
-/* ---- the timer */
-
-/* Returns the reason why the timer does not renew this client, or NULL. */
-static const char *enable_timer(const struct client_install *job)
-{
-	if (!job->is_in_system || geteuid() != 0)
-		return "The renewal timer covers only root's folders in " SYSTEM_FOLDER;
-	if (path_is_absent("/run/systemd/system"))
-		return "This host does not run systemd, so there is no renewal timer";
-
-	const char *argv[] = { "systemctl", "enable", "--now", "--quiet", RENEWAL_TIMER, NULL };
-	if (child_run(&(struct child){ .argv = argv, CHILD_FDS(-1, STDERR_FILENO) }) != 0)
-		return "`systemctl enable --now " RENEWAL_TIMER "` has failed";
-	return NULL;
-}
-
-static void arrange_renewal(const struct client_install *job)
-{
-	const char *obstacle = enable_timer(job);
-	json_put_bool(json_result(), "timer", !obstacle);
-	if (obstacle)
-		printf("%s. To have the certificate renewed, run this every day:\n    craton "
-		       "client "
-		       "renew -c %s\n",
-		       obstacle, shell_word_quote(job->file.text).text);
-	else
-		printf("Switched on " RENEWAL_TIMER ", which renews the certificate.\n");
 }
 
 /* ---- the user's view */
@@ -161,7 +146,7 @@ static void report_search(const struct client_install *job)
 	struct path found = install_find_settings();
 	bool is_found = strcmp(found.text, wanted) == 0;
 	json_put_bool(json_result(), "found", is_found);
-	if (is_found || job->options->replace)
+	if (is_found || job->options->replace || job->is_repeated)
 		return;
 
 	fflush(stdout);
@@ -202,21 +187,36 @@ static enum err examine_as_user(struct client_install *job)
 
 static enum err install_client(struct client_install *job)
 {
+	const struct options *options = job->options;
+	if (job->archive.is_backup && (options->add_to || options->server))
+		return complain(job->complaint, ERR_CONFIG,
+		                "%s is for the backup job; leave out --add-to and --server",
+		                options->operand);
+
 	job->name = job->archive.description.identity.name;
 	enum err err = load_key(job);
 	if (err == ERR_OK)
-		err = verify_certificate(job);
-	if (err == ERR_OK)
 		err = install_choose_folder(job);
+	if (err != ERR_OK)
+		return err;
+
+	job->is_repeated = !job->options->replace && install_is_repeated(job);
+	err = verify_certificate(job);
 	if (err == ERR_OK)
-		err = job->options->replace ? install_replace_files(job) : create_client(job);
+		err = write_files(job);
 	if (err != ERR_OK)
 		return err;
 
 	report_files(job);
 	if (job->options->add_to && install_write_listing(job) != ERR_OK)
 		return ERR_IO;
-	arrange_renewal(job);
+
+	install_arrange_renewal(job);
+	if (job->archive.is_backup)
+		err = install_arrange_backups(job);
+	json_put_bool(json_result(), "changed", job->has_changed);
+	if (job->archive.is_backup)
+		return err;
 
 	const struct passwd *user = getpwuid(job->user);
 	if (user)

@@ -133,7 +133,11 @@ enum err install_choose_folder(struct client_install *job)
 	const char *given = job->options->folder;
 	struct path system = install_locate_system();
 	struct path folder = given ? path_format("%s", given) : path_join(system.text, job->name);
-	bool is_chosen = given || (job->options->replace && find_installed_folder(job, &folder));
+	if (!given && job->archive.is_backup)
+		folder = system;
+
+	bool is_chosen = given || job->archive.is_backup ||
+	                 (job->options->replace && find_installed_folder(job, &folder));
 	if (!is_chosen && !is_folder_name(job->name))
 		return complain(job->complaint, ERR_CONFIG,
 		                "the name %s is reserved in %s; choose the client's folder with "
@@ -141,7 +145,7 @@ enum err install_choose_folder(struct client_install *job)
 		                job->name, system.text, system.text);
 
 	job->folder = resolve_folder(folder.text);
-	job->file = path_join(job->folder.text, "craton.conf");
+	job->file = path_join(job->folder.text, job->archive.settings_name);
 	if (!*folder.text || strlen(job->folder.text) > PATH_MAX / 2 ||
 	    strstr(job->file.text, "/../"))
 		return complain(job->complaint, ERR_CONFIG,

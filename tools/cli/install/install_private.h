@@ -28,6 +28,12 @@ struct client_install {
 
 	bool is_server;
 
+	/* True if the archive was installed before, so that its files are not written again. */
+	bool is_repeated;
+
+	/* True once a file, a setting or a unit has changed. */
+	bool has_changed;
+
 	/* The craton.conf that the user's services found before the installation, or empty. */
 	struct path earlier_file;
 
@@ -80,6 +86,19 @@ enum err install_write_wait(const struct client_install *job, const char *file);
 /* Creates job->folder with all its files in one durable step. */
 enum err install_create_folder(struct client_install *job);
 
+/* ---- backup_job.c */
+
+/* Writes the files of a backup job's archive into job->folder, and sets job->user. */
+enum err install_create_backup_job(struct client_install *job);
+
+/* ---- system_units.c */
+
+/* Switches the renewal timer on and runs it once, or says how else to renew the certificate. */
+void install_arrange_renewal(struct client_install *job);
+
+/* Switches the backup units on and waits for a first backup, or says how else to take backups. */
+enum err install_arrange_backups(struct client_install *job);
+
 /* ---- other_clients.c */
 
 /* Ensures that the user's programs will find the same settings as before, if they find any. Sets
@@ -97,8 +116,12 @@ struct path install_find_settings(void);
 
 /* ---- replacement.c */
 
-/* Gives the client in job->folder the archive's certificates and key. An interruption leaves files
- * that fit together. */
+/* Returns true if job->folder has the archive's certificate, or a newer one of the same client, as
+ * after a renewal. */
+bool install_is_repeated(const struct client_install *job);
+
+/* Gives the client in job->folder the archive's certificates and key, unless job->is_repeated, and
+ * applies the options to its settings. An interruption leaves files that fit together. */
 enum err install_replace_files(struct client_install *job);
 
 /* ---- slot_ids.c */

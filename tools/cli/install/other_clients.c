@@ -193,6 +193,7 @@ static enum err append_section(struct client_install *job)
 	if (err != ERR_OK)
 		return err;
 
+	job->has_changed = true;
 	struct path text = path_format("%sid = %u\n", job->listing_text.text, id);
 	return config_append(job->listing_file.text, text.text, job->complaint);
 }

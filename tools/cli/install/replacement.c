@@ -1,9 +1,12 @@
-/* craton client install --replace: new certificates and a new key for an installed client. */
+/* craton client install for a client that is installed already: the same archive again, or with
+ * --replace new certificates and a new key. */
 #include "common/pki/authority_change.h"
 #include "tools/cli/certificate/renew_files.h"
 #include "tools/cli/install/install_private.h"
 #include <string.h>
 #include <unistd.h>
+
+#define MISMATCH_NEWER "a newer certificate than the archive"
 
 struct present_client {
 	struct client_config config;
@@ -73,8 +76,42 @@ static const char *find_mismatch(const struct client_archive *archive,
 	 * and so may begin later than a newer one. */
 	if (installed.not_before_s > archive->description.not_before_s &&
 	    installed.not_after_s >= archive->description.not_after_s)
-		return "a newer certificate than the archive";
+		return MISMATCH_NEWER;
 	return NULL;
+}
+
+static bool has_same_certificate(const struct client_archive *archive,
+                                 const struct present_client *present)
+{
+	return present->chain &&
+	       X509_cmp(sk_X509_value(present->chain, 0), sk_X509_value(archive->chain, 0)) == 0;
+}
+
+static void release_present(struct present_client *present)
+{
+	pki_certificates_free(present->authorities);
+	pki_certificates_free(present->chain);
+	client_config_release(&present->config);
+}
+
+bool install_is_repeated(const struct client_install *job)
+{
+	struct present_client present = { .chain = NULL };
+	struct config_warnings warnings = { .count = 0 };
+	struct complaint ignored = { "" };
+	if (path_exists(job->file) && install_check_protected(job->file.text, &ignored) == ERR_OK &&
+	    client_config_read(job->file.text, &present.config, &warnings, &ignored) == ERR_OK &&
+	    present.config.key_file) {
+		pki_certificates_read(present.config.authority_file, &present.authorities,
+		                      &ignored);
+		pki_certificates_read(present.config.certificate_file, &present.chain, &ignored);
+	}
+
+	const char *mismatch = find_mismatch(&job->archive, &present);
+	bool is_repeated = has_same_certificate(&job->archive, &present) ||
+	                   (mismatch && strcmp(mismatch, MISMATCH_NEWER) == 0);
+	release_present(&present);
+	return is_repeated;
 }
 
 /* A signing request may have been made for the installed key. */
@@ -122,7 +159,7 @@ static enum err replace_locked(struct client_install *job, struct present_client
 	pki_certificates_read(present->certificate_file.text, &present->chain, &ignored);
 
 	const char *mismatch = find_mismatch(&job->archive, present);
-	if (mismatch && !job->options->force)
+	if (mismatch && !job->options->force && !job->is_repeated)
 		return complain(
 			job->complaint, ERR_REFUSED,
 			"%s has %s, so nothing was changed; check the archive and --folder, or "
@@ -132,7 +169,14 @@ static enum err replace_locked(struct client_install *job, struct present_client
 	enum err err = install_adopt_user(job, present->key_file.text);
 	if (err == ERR_OK && job->options->add_to)
 		err = install_prepare_listing(job);
-	if (err == ERR_OK && !job->archive.key)
+	if (err != ERR_OK || job->is_repeated)
+		return err;
+
+	job->has_changed = !has_same_certificate(&job->archive, present) ||
+	                   !authority_list_has_all(present->authorities,
+	                                           job->archive.authorities) ||
+	                   !authority_list_has_all(job->archive.authorities, present->authorities);
+	if (!job->archive.key)
 		err = load_present_key(job, present);
 	return err == ERR_OK ? write_files(job, present) : err;
 }
@@ -154,6 +198,7 @@ static enum err update_settings(struct client_install *job, const struct client_
 
 	bool is_waiting = present->recovery_wait_ms > 0;
 	job->is_server = job->options->server || (is_waiting && !job->options->no_server);
+	job->has_changed |= job->is_server != is_waiting;
 	return job->is_server == is_waiting ? ERR_OK : install_write_wait(job, job->file.text);
 }
 
@@ -171,8 +216,6 @@ enum err install_replace_files(struct client_install *job)
 		err = update_settings(job, &present.config);
 
 	close(lock);
-	pki_certificates_free(present.authorities);
-	pki_certificates_free(present.chain);
-	client_config_release(&present.config);
+	release_present(&present);
 	return err;
 }

@@ -111,7 +111,7 @@ enum err install_choose_server(struct client_install *job)
 	                                 line);
 	if (!answer) {
 		printf("Assuming that it is not a server. To let it wait for the cluster, repeat "
-		       "this with --replace --server.\n");
+		       "this with --server.\n");
 		return ERR_OK;
 	}
 

@@ -179,6 +179,7 @@ static void print_json(const struct key_create_task *creation, const struct key_
 	struct key_schedule schedule = read_schedule(creation, version);
 	period_put_json(document, &schedule);
 	json_put_bool(document, "rotation_refused", creation->order.period_s == KEY_PERIOD_REFUSED);
+	json_put_bool(document, "changed", true);
 	json_print(document);
 }
 
@@ -296,7 +297,43 @@ static void warn_of_extractable_version(const struct key_create_task *creation)
 		        previous->number);
 }
 
-/* A master key's URI has no id, and so stays valid after a rotation. */
+/* A master key's URI has no id, and so stays valid after a rotation. The caller frees the URI. */
+static char *format_uri(const struct key_create_task *creation, const struct key_version *version)
+{
+	const struct key_order *order = &creation->order;
+	return uri_format(creation->session.slot_label, order->label, strlen(order->label),
+	                  version->id.bytes, version->type == CKK_AES ? 0 : version->id.size,
+	                  key_kind_is_pair(&order->kind) ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
+}
+
+/* For --if-missing. The key need not fit the other options, so the result does not repeat them. */
+static enum err keep_key(const struct key_create_task *creation, const struct key_version *version,
+                         struct complaint *complaint)
+{
+	const struct key_order *order = &creation->order;
+	if (version->type != order->kind.type ||
+	    (version->type == CKK_AES && version->size != order->kind.size))
+		return complain(complaint, ERR_REFUSED,
+		                "slot %lu already has a key \"%s\", whose type is not %s; choose "
+		                "another label, or see `craton key show %s`",
+		                creation->session.slot, order->label, order->kind.name,
+		                shell_word_quote(order->label).text);
+
+	char *uri = format_uri(creation, version);
+	if (!uri)
+		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
+	printf("slot %lu has the key \"%s\" already, id %s\n%s\n", creation->session.slot,
+	       order->label, key_id_format(&version->id).text, uri);
+	json_put_unsigned(json_result(), "slot", creation->session.slot);
+	json_put_text(json_result(), "label", order->label);
+	json_put_text(json_result(), "id", key_id_format(&version->id).text);
+	json_put_text(json_result(), "uri", uri);
+	json_put_bool(json_result(), "changed", creation->has_switched_on);
+	free(uri);
+	return ERR_OK;
+}
+
 static enum err print_result(struct key_create_task *creation, const struct key_versions *versions,
                              const struct key_version *version, struct complaint *complaint)
 {
@@ -304,9 +341,7 @@ static enum err print_result(struct key_create_task *creation, const struct key_
 	struct escrow_file file;
 	bool has_file = creation->run.escrow == ESCROW_WANTED &&
 	                escrow_find_file(&creation->escrow, order->label, &version->id, &file);
-	char *uri = uri_format(creation->session.slot_label, order->label, strlen(order->label),
-	                       version->id.bytes, version->type == CKK_AES ? 0 : version->id.size,
-	                       key_kind_is_pair(&order->kind) ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
+	char *uri = format_uri(creation, version);
 	if (!uri)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	(creation->options->json ? print_json : print_text)(creation, version, uri,
@@ -367,6 +402,9 @@ static enum err report_end(struct key_create_task *creation, const struct key_ve
 			        "craton: an existing key keeps its period; `craton key set %s "
 			        "--rotate-after %s` changes it\n",
 			        word.text, shell_word_quote(creation->options->rotate_after).text);
+		if (creation->options->if_missing && step.version &&
+		    step.version->state != VERSION_PENDING)
+			return keep_key(creation, step.version, complaint);
 		if (creation->has_switched_on)
 			return complain(
 				complaint, ERR_REFUSED,

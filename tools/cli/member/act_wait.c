@@ -24,7 +24,7 @@ static enum err check_act(struct admin *admin, uint32_t id, const char *conseque
 	return err;
 }
 
-enum err act_await(struct admin *admin, uint32_t id, const char *consequence,
+enum err act_await(struct admin *admin, uint32_t id, const char *consequence, deadline_ms deadline,
                    struct complaint *complaint)
 {
 	fprintf(stderr,
@@ -35,6 +35,10 @@ enum err act_await(struct admin *admin, uint32_t id, const char *consequence,
 
 	enum err err;
 	do {
+		if (deadline_passed(deadline))
+			return complain(complaint, ERR_TIMEOUT,
+			                "act %" PRIu32 " waits for approval", id);
+
 		poll(NULL, 0, LOOK_EVERY_MS);
 		err = check_act(admin, id, consequence, complaint);
 	} while (err == ERR_NOT_YET || retry_is_transient(err));

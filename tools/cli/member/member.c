@@ -20,6 +20,11 @@ enum member_progress member_progress(enum member_wish wish, const Craton__Member
 	return is_settled && member->is_configured ? MEMBER_IS_READY : MEMBER_IS_CHANGING;
 }
 
+deadline_ms member_task_get_deadline(const struct member_task *task)
+{
+	return task->give_up_at ? task->give_up_at : DEADLINE_NEVER;
+}
+
 void member_task_show(struct member_task *task, const char *name, const char *text)
 {
 	if (!deadline_passed(task->show_after) || strcmp(task->shown, text) == 0)
@@ -97,6 +102,10 @@ enum err member_await(struct member_task *task, enum member_wish wish, const cha
 			               name);
 		if (err != ERR_OK || progress == MEMBER_IS_READY)
 			return err;
+		if (deadline_passed(member_task_get_deadline(task)))
+			return complain(complaint, ERR_TIMEOUT, "%s",
+			                *task->shown ? task->shown
+			                             : "the cluster is still adding it");
 		poll(NULL, 0, LOOK_EVERY_MS);
 	}
 }

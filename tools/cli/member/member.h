@@ -51,6 +51,9 @@ struct member_task {
 	/* The time from which member_task_show prints progress. */
 	deadline_ms show_after;
 
+	/* The end of --timeout, or 0 if there is none. */
+	deadline_ms give_up_at;
+
 	/* The last line of progress that was printed. */
 	char shown[768];
 
@@ -88,6 +91,9 @@ struct member_task {
 	bool is_replacing;
 };
 
+/* Returns the time at which the command stops waiting, which may be DEADLINE_NEVER. */
+deadline_ms member_task_get_deadline(const struct member_task *task);
+
 /*
  * Prints "name: text" on stderr as a line of progress. It prints nothing before task->show_after,
  * or if `text` is the same as last time.
@@ -109,9 +115,9 @@ const Craton__Member *member_find(const Craton__MemberListReply *list, const cha
 const Craton__Member *member_find_id(const Craton__MemberListReply *list, uint64_t id);
 
 /*
- * Waits, without a time limit, until the change `wish` is complete for the member with this `id`.
- * If the member's token needs the domain keys, it calls member_admit. Returns ERR_REFUSED if a
- * joining or moving member is removed during the wait.
+ * Waits, up to the task's deadline, until the change `wish` is complete for the member with this
+ * `id`. If the member's token needs the domain keys, it calls member_admit. Returns ERR_REFUSED if
+ * a joining or moving member is removed during the wait.
  */
 enum err member_await(struct member_task *task, enum member_wish wish, const char *name,
                       uint64_t id, struct complaint *complaint);
@@ -120,8 +126,8 @@ enum err member_await(struct member_task *task, enum member_wish wish, const cha
 
 /*
  * Has the cluster remove `old`, revoke its name, and invite the host that waits to join in its
- * place. It waits for that host without a time limit. `*id` is then the new member's id, also if an
- * earlier run has invited it. The caller goes on with member_await.
+ * place. It waits for that host up to the task's deadline. `*id` is then the new member's id, also
+ * if an earlier run has invited it. The caller goes on with member_await.
  */
 enum err member_replace(struct member_task *task, const Craton__Member *old, uint64_t *id,
                         struct complaint *complaint);
@@ -130,9 +136,10 @@ enum err member_replace(struct member_task *task, const Craton__Member *old, uin
 
 /*
  * Says that the act `id` needs votes, and waits until it has them. If the act ends before that, the
- * result is ERR_REFUSED, with a complaint that ends in `consequence`.
+ * result is ERR_REFUSED, with a complaint that ends in `consequence`. After `deadline` it is
+ * ERR_TIMEOUT.
  */
-enum err act_await(struct admin *admin, uint32_t id, const char *consequence,
+enum err act_await(struct admin *admin, uint32_t id, const char *consequence, deadline_ms deadline,
                    struct complaint *complaint);
 
 /* ---- member_admission.c */

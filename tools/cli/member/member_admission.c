@@ -468,8 +468,9 @@ enum err member_admit(struct member_task *task, const char *name, struct complai
 		                            .preferred = choose_sponsor(task) };
 	if (through && !(admission.through = admin_member(task->admin, through, complaint)))
 		return ERR_NOT_FOUND;
-	enum err err = retry_run(&(struct retry){ .count = 1, .deadline = DEADLINE_NEVER },
-	                         attempt_admission, &admission, complaint);
+	enum err err =
+		retry_run(&(struct retry){ .count = 1, .deadline = member_task_get_deadline(task) },
+	                  attempt_admission, &admission, complaint);
 	task->admin->only = NULL;
 	return err;
 }

@@ -3,6 +3,7 @@
  */
 #include "common/base/crypto/fingerprint.h"
 #include "common/base/terminal/prompt.h"
+#include "common/base/text/quantity.h"
 #include "tools/cli/audit/flush.h"
 #include "tools/cli/credentials/lifetime.h"
 #include "tools/cli/member/member.h"
@@ -37,6 +38,18 @@ static enum err check_options(const struct options *options, char text[ADDRESS_T
 	return err;
 }
 
+static enum err parse_timeout(const char *text, deadline_ms *out, struct complaint *complaint)
+{
+	uint64_t timeout_ms;
+	if (!quantity_parse(QUANTITY_DURATION, text, &timeout_ms) || !timeout_ms)
+		return complain(complaint, ERR_CONFIG,
+		                "--timeout %s: write a time with its unit, such as 90s or 5m",
+		                text);
+
+	*out = deadline_in((int64_t)timeout_ms);
+	return ERR_OK;
+}
+
 /* One task after another, in a cluster that may lose members at any time. */
 typedef enum err member_work(struct member_task *task, struct complaint *complaint);
 
@@ -50,8 +63,15 @@ static enum err run_task(struct admin *admin, const struct options *given, membe
 	char address[ADDRESS_TEXT_SIZE];
 	enum err err = check_options(given, address, complaint);
 	options.address = given->address ? address : NULL;
+	if (err == ERR_OK && given->timeout)
+		err = parse_timeout(given->timeout, &task.give_up_at, complaint);
 	if (err == ERR_OK)
 		err = work(&task, complaint);
+	if (retry_is_transient(err) && deadline_passed(member_task_get_deadline(&task)))
+		complain(complaint, err,
+		         "%s has not joined within %s: %s; repeat the command to continue",
+		         given->operand, given->timeout, complaint->text);
+
 	reply_free(task.list);
 	secret_destroy(task.code);
 	pki_certificates_free(task.chain);
@@ -80,11 +100,14 @@ static enum err show(struct member_task *task, uint64_t id, struct complaint *co
 	enum err err = member_list_fetch(task, complaint);
 	const Craton__Member *member = err == ERR_OK ? member_find_id(task->list->member_list, id)
 	                                             : NULL;
-	if (member && task->options->json)
-		json_print(member_to_json(member));
-	else if (member)
+	if (member && task->options->json) {
+		json_t *document = member_to_json(member);
+		json_object_update(document, json_result());
+		json_print(document);
+	} else if (member) {
 		printf("%s: id %" PRIu64 ", %s, %s\n", member->name, member->id, member->address,
 		       member_role(member));
+	}
 	return err;
 }
 
@@ -147,6 +170,19 @@ static void warn_of_own_cluster(struct member_task *task)
 		        task->admin->config.file, name, name, name);
 }
 
+/* Only --json tells whether the member was complete before, so only it needs the list. */
+static enum err report_change(struct member_task *task, struct complaint *complaint)
+{
+	enum err err = task->options->json ? member_list_fetch(task, complaint) : ERR_OK;
+	if (err != ERR_OK || !task->options->json)
+		return err;
+
+	const Craton__Member *member = member_find(task->list->member_list, task->options->operand);
+	json_put_bool(json_result(), "changed",
+	              member_progress(MEMBER_JOINS, member) != MEMBER_IS_READY);
+	return ERR_OK;
+}
+
 static enum err add(struct member_task *task, struct complaint *complaint)
 {
 	const struct options *options = task->options;
@@ -158,6 +194,8 @@ static enum err add(struct member_task *task, struct complaint *complaint)
 	body.learner = options->learner;
 	warn_of_own_cluster(task);
 	enum err err = member_code_read_early(task, complaint);
+	if (err == ERR_OK)
+		err = report_change(task, complaint);
 	if (err == ERR_OK)
 		err = change(task, REQUEST_FOR(member_add, &body), &id, complaint);
 	if (err == ERR_OK)
@@ -351,6 +389,8 @@ static enum err replace_member(struct member_task *task, struct complaint *compl
 	if (err != ERR_OK)
 		return err;
 
+	json_put_bool(json_result(), "changed",
+	              id != old->id || member_progress(MEMBER_JOINS, old) != MEMBER_IS_READY);
 	err = member_await(task, MEMBER_JOINS, name, id, complaint);
 	if (err != ERR_OK) {
 		fprintf(stderr,

@@ -186,7 +186,8 @@ static enum err commit_replacement(struct replace_job *job, const Craton__Member
 	buf_finish(&certificate);
 
 	if (err == ERR_REFUSED && admin->codes.waiting_act && job->waits_for_votes)
-		return act_await(admin, admin->codes.waiting_act, "nothing was changed", complaint);
+		return act_await(admin, admin->codes.waiting_act, "nothing was changed",
+		                 member_task_get_deadline(job->task), complaint);
 	return err;
 }
 
@@ -275,8 +276,9 @@ enum err member_replace(struct member_task *task, const Craton__Member *old, uin
 	task->is_replacing = true;
 	enum err err = ERR_OK;
 	while (err == ERR_OK && !job.new_id)
-		err = retry_run(&(struct retry){ .count = 1, .deadline = DEADLINE_NEVER },
-		                attempt_step, &job, complaint);
+		err = retry_run(
+			&(struct retry){ .count = 1, .deadline = member_task_get_deadline(task) },
+			attempt_step, &job, complaint);
 
 	task->is_replacing = false;
 	task->admin->only = NULL;

@@ -224,7 +224,7 @@ static enum err take_keys(struct admin *admin, const struct options *options,
 	 * waits, and cannot be repeated later. */
 	while (err == ERR_REFUSED && admin->codes.waiting_act) {
 		err = act_await(admin, admin->codes.waiting_act, "the spare token got no keys",
-		                complaint);
+		                DEADLINE_NEVER, complaint);
 		if (err == ERR_OK)
 			err = send_admission(admin, text, pin, met->lower_level, &reply, complaint);
 	}

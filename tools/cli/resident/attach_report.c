@@ -242,6 +242,7 @@ enum err attachment_report(struct attachment *job, struct complaint *complaint)
 	}
 
 	enum err err = report_items(job, lists, complaint);
+	json_put_bool(json_result(), "changed", count_items(job, ATTACH_DONE) > 0);
 	report_differences(job, lists, is_asked);
 	offer_lists_warn_of_gaps(lists);
 	report_acts(job);

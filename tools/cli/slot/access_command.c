@@ -165,6 +165,14 @@ static enum err send_change(struct access_task *task, struct complaint *complain
 	return send_single_edits(task, complaint);
 }
 
+static bool is_any_change(const struct access_plan *plan)
+{
+	for (size_t i = 0; i < plan->count; i++)
+		if (plan->effects[i].before != plan->effects[i].after)
+			return true;
+	return plan->others.before != plan->others.after;
+}
+
 static enum err change_access(struct access_task *task, struct complaint *complaint)
 {
 	access_plan_make(&task->request, task->slots, task->slot, &task->plan);
@@ -181,6 +189,7 @@ static enum err change_access(struct access_task *task, struct complaint *compla
 	printf("The change is in force.\n");
 	json_put_text(json_result(), "label", task->slot->label);
 	json_put_bool(json_result(), "all_logins_ended", ends_all_logins(task));
+	json_put_bool(json_result(), "changed", is_any_change(&task->plan));
 	slot_put_result(task->admin, task->slot->slot);
 	return ERR_OK;
 }

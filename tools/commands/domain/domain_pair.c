@@ -173,6 +173,16 @@ static pid_t start_first(struct node_config *config, const struct domain_options
 	});
 }
 
+int domain_run_craton(const char *const *argv, int output)
+{
+	struct path craton = locate_craton();
+	return child_run(&(struct child){ .program = craton.text,
+	                                  .argv = argv,
+	                                  CHILD_FDS(-1, output),
+	                                  .inherits_fds = true,
+	                                  .orphan_signal = SIGTERM });
+}
+
 int domain_pair_register(const char *name, const CK_TOKEN_INFO *token,
                          const struct domain_options *options)
 {

@@ -87,6 +87,10 @@ enum err domain_load_pin(const struct node_config *config, const struct domain_o
  * `token`. The errors are those of backup_trial_run. */
 enum err domain_try_backup(struct domain_invocation *task, const CK_TOKEN_INFO *token);
 
+/* Runs the program craton with `argv`, and with the descriptor `output` as its stdout. Returns its
+ * exit status. */
+int domain_run_craton(const char *const *argv, int output);
+
 /* Loads the SO PIN into task->so_pin if task->level is DOMAIN_TRUSTED. Does nothing at the other
  * protection levels, which need no SO. */
 enum err domain_take_so_pin(struct domain_invocation *task);

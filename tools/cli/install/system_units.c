@@ -1,0 +1,95 @@
+/* Switches on the units of systemd that renew an installed certificate, and take the backups. */
+#include "common/base/child.h"
+#include "common/base/text/shell_word.h"
+#include "tools/cli/credentials/issue_output.h"
+#include "tools/cli/install/install_private.h"
+#include <string.h>
+#include <unistd.h>
+
+#define RENEWAL "craton-client-renew"
+#define BACKUP "craton-backup"
+#define FOLLOWER "craton-backup-follow"
+
+#define SYSTEMCTL(...) run_systemctl((const char *[]){ "systemctl", __VA_ARGS__, NULL })
+
+static bool run_systemctl(const char *const *argv)
+{
+	fflush(stdout);
+	return child_run(&(struct child){ .argv = argv, CHILD_FDS(-1, STDERR_FILENO) }) == 0;
+}
+
+static bool is_switched_on(const char *unit)
+{
+	return SYSTEMCTL("is-enabled", "--quiet", unit) && SYSTEMCTL("is-active", "--quiet", unit);
+}
+
+/* Returns the reason why the timer does not renew this certificate, or NULL. */
+static const char *enable_renewal(struct client_install *job)
+{
+	if (!job->is_in_system || geteuid() != 0)
+		return "The renewal timer covers only root's folders in " SYSTEM_FOLDER;
+	if (path_is_absent("/run/systemd/system"))
+		return "This host does not run systemd, so there is no renewal timer";
+
+	job->has_changed |= !is_switched_on(RENEWAL ".timer");
+	if (!SYSTEMCTL("enable", "--now", "--quiet", RENEWAL ".timer"))
+		return "`systemctl enable --now " RENEWAL ".timer` has failed";
+
+	/* The timer may have run before this certificate was there. */
+	if (job->has_changed && !SYSTEMCTL("start", "--quiet", RENEWAL ".service"))
+		fprintf(stderr, "craton: warning: the timer's first run has failed; see "
+		                "`journalctl -u " RENEWAL "`\n");
+	return NULL;
+}
+
+void install_arrange_renewal(struct client_install *job)
+{
+	const char *obstacle = enable_renewal(job);
+	json_put_bool(json_result(), "timer", !obstacle);
+	if (obstacle)
+		printf("%s. To have the certificate renewed, run this every day:\n"
+		       "    craton client renew -c %s\n",
+		       obstacle, shell_word_quote(job->file.text).text);
+	else
+		printf("Switched on " RENEWAL ".timer, which renews the certificate.\n");
+}
+
+/* The units read backup.conf only in the system's folder itself. */
+static bool can_run_backups(const struct client_install *job)
+{
+	return strcmp(job->folder.text, install_locate_system().text) == 0 && geteuid() == 0 &&
+	       !path_is_absent("/run/systemd/system");
+}
+
+enum err install_arrange_backups(struct client_install *job)
+{
+	json_put_bool(json_result(), "backups", can_run_backups(job));
+	if (!can_run_backups(job)) {
+		printf("The backup units need systemd, and root's files in " SYSTEM_FOLDER
+		       ", so none was switched on. To take backups, keep this running:\n"
+		       "    craton -c %s backup follow FOLDER\n",
+		       shell_word_quote(job->file.text).text);
+		return ERR_OK;
+	}
+
+	/* Each further backup would displace an older one. */
+	job->has_changed |= !is_switched_on(BACKUP ".timer") ||
+	                    !is_switched_on(FOLLOWER ".service");
+	if (!job->has_changed && !SYSTEMCTL("is-failed", "--quiet", BACKUP ".service")) {
+		printf(BACKUP ".timer and " FOLLOWER " are on already.\n");
+		return ERR_OK;
+	}
+
+	/* One start lets the timer's first run and ours be the same. */
+	job->has_changed = true;
+	if (!SYSTEMCTL("enable", "--quiet", BACKUP ".timer", FOLLOWER ".service") ||
+	    !SYSTEMCTL("start", "--quiet", BACKUP ".timer", BACKUP ".service", FOLLOWER ".service"))
+		return complain(
+			job->complaint, ERR_IO,
+			"the certificate is installed, but the first backup has failed; see "
+			"`journalctl -u " BACKUP "`, and repeat this command");
+
+	printf("Took a backup, and switched on " BACKUP ".timer for one each night, and " FOLLOWER
+	       " for one after each change.\n");
+	return ERR_OK;
+}

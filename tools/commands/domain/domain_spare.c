@@ -1,0 +1,107 @@
+/* The last step of `craton spare create`: the check of `cratond domain show BACKUP`, with a backup
+ * that is fetched for it, and the record of the result. */
+#include "common/base/child.h"
+#include "common/base/text/format.h"
+#include "common/base/text/shell_word.h"
+#include "tools/commands/backup_check.h"
+#include "tools/commands/domain/domain_private.h"
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The file has no name, so that no backup stays behind near the token. */
+static enum err fetch_backup(struct domain_invocation *task)
+{
+	FILE *file = tmpfile();
+	task->backup = file ? dup(fileno(file)) : -1;
+	if (file)
+		fclose(file);
+	if (task->backup < 0)
+		return complain(&task->complaint, ERR_IO, "no temporary file can be made: %s",
+		                strerror(errno));
+
+	const char *argv[] = { "craton", "-c", task->options->from, "backup", "fetch", NULL };
+	if (domain_run_craton(argv, task->backup) != 0 || lseek(task->backup, 0, SEEK_SET) != 0)
+		return complain(&task->complaint, ERR_CLOSED, "no backup could be fetched");
+	return ERR_OK;
+}
+
+/* Returns the token's information in `info`, and the backup's domain in `id`. */
+static enum err verify_backup(struct domain_invocation *task, CK_TOKEN_INFO *info,
+                              struct hex_text *id)
+{
+	struct token *token = NULL;
+	struct domain *domain = NULL;
+	uint8_t hash[SHA256_SIZE];
+	enum err err = token_open(&task->token, &token, &task->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	*info = token_info(token);
+	err = backup_open_domain(token, task->backup, &domain, &task->complaint);
+	if (err == ERR_OK) {
+		*id = hex_format(domain_id(domain), DOMAIN_ID_SIZE);
+		err = backup_verify(domain, task->backup, "the backup", hash, &task->complaint);
+		domain_close(domain);
+	}
+	token_close(token);
+	return err;
+}
+
+static enum err check_and_record(struct domain_invocation *task)
+{
+	CK_TOKEN_INFO info;
+	struct hex_text id;
+	enum err err = fetch_backup(task);
+	if (err == ERR_OK)
+		err = verify_backup(task, &info, &id);
+	if (err == ERR_OK)
+		err = backup_trial_run(task->config, &task->token, task->backup, "the backup",
+		                       &task->complaint);
+	if (err != ERR_OK)
+		return err;
+
+	struct path serial = path_format("%s", TOKEN_TEXT(info.serialNumber));
+	const char *argv[] = { "craton",   "-c",        task->options->from,
+		               "spare",    "passed",    task->config->name,
+		               "--serial", serial.text, "--domain",
+		               id.text,    NULL };
+	if (domain_run_craton(argv, STDERR_FILENO) != 0)
+		return complain(&task->complaint, ERR_CLOSED, "the result is not recorded");
+	return ERR_OK;
+}
+
+static int run_check(void *context)
+{
+	struct domain_invocation *task = context;
+	if (check_and_record(task) == ERR_OK)
+		return EXIT_SUCCESS;
+
+	fflush(stdout);
+	fprintf(stderr, "cratond: warning: %s\n", task->complaint.text);
+	return EXIT_FAILURE;
+}
+
+/* The token's module may crash, so a child loads it. */
+void domain_check_spare(const struct node_config *config, const struct domain_options *options)
+{
+	struct domain_invocation task = { .config = config,
+		                          .options = options,
+		                          .backup = -1,
+		                          .token = node_config_token(config, config->token_pin) };
+	fflush(stdout);
+	bool has_passed = child_run(&(struct child){ .run = run_check,
+	                                             .context = &task,
+	                                             .orphan_signal = SIGTERM }) == EXIT_SUCCESS;
+
+	json_put_bool(json_result(), "checked", has_passed);
+	if (has_passed)
+		printf("It opens a backup of the cluster, and the check is recorded.\n");
+	else
+		fprintf(stderr,
+		        "cratond: warning: spare token %s has not passed its check, so do not rely "
+		        "on it; repeat this command, or run `cratond -c %s domain show BACKUP`\n",
+		        config->name, shell_word_quote(config->file).text);
+}
