@@ -22,6 +22,7 @@ host_tests = {
   'kmip import': ['kmip-import', [], ['package', 'integration']],
   'setup': ['setup', [], ['package', 'integration']],
   'renewal': ['renewal', [], ['package', 'renewal', 'integration']],
+  'ansible': ['ansible', [], ['package', 'integration']],
   'by hand': ['by-hand', [], ['package', 'integration']],
   'operations, at full load': ['operations', [], ['manual', 'soak']],
   'recovery, interrupted': ['recovery', ['--interrupt'], ['manual', 'soak']],
