@@ -114,6 +114,9 @@ LOGINS = [
     offline(f"join {NEW} --pin-file tested --so-pin-file pin", "blank", ready=CODE_SHOWN),
     offline(f"join {NEW} --pin-file pin --so-pin-file tested", "blank", ready=CODE_SHOWN),
     offline(f"join {NEW} {RESIDENT}", "other", ready=CODE_SHOWN),
+    offline("standalone --dir server $TOKENS --token other --keys pkcs11: --pin-file tested", "other"),
+    offline("standalone --dir server $TOKENS --token blank --token other --new-keys --backup safe --force --pin-file pin --so-pin-file tested --so-pin-file pin",
+            "blank"),
     on_node("", ready="ready name="),
     on_node("found --yes", before="rm -rf a/state/*"),
     on_node("pin --new-pin-file pin", goes_on=True),
@@ -141,8 +144,8 @@ WITHOUT_ROW = {
         "cratond offer", "cratond offers", "cratond recover", "cratond reload", "cratond completion",
         "craton-kmip renew", "craton-kmip client add", "craton-kmip client list", "craton-kmip client remove",
     ],
-    "It sends no PIN.": ["cratond init --resident-no-pin", "cratond join --resident-no-pin"],
-    "It sets new PINs.": ["craton slot create --pin-file", "craton slot create --so-pin-file"],
+    "It sends no PIN.": ["cratond init --resident-no-pin", "cratond join --resident-no-pin", "cratond standalone --resident-no-pin"],
+    "It sets new PINs.": ["craton slot create --pin-file", "craton slot create --so-pin-file", "cratond standalone --slot-pin-file"],
     "The passphrase opens only files.": [f"{command} --passphrase-file" for command in [
         "craton key import", "craton client install", "craton authority encrypt", "craton approver renew",
         "craton certificate revoke", "craton certificate forget", "craton certificate record",
@@ -155,6 +158,7 @@ WITHOUT_ROW = {
         "craton member admit --pin-file", "craton member admit --so-pin-file",
         "craton member replace --pin-file", "craton member replace --so-pin-file", "craton member replace --passphrase-file",
     ],
+    "It needs a running server, and then logs in with the code of --so-pin-file.": ["cratond standalone --from-so-pin-file"],
     "It needs a finished change of authority, and then signs with the code of `authority add`.": ["craton authority remove --passphrase-file"],
     "It needs domain keys of an older release, and then logs in with the code of `domain create`.": ["cratond domain renew --so-pin-file"],
 }

@@ -100,6 +100,9 @@ system_needs = {
   'revoked-node-replaced': keys_program,
   'slots': [keys_program, hostile_program],
   'spare-create': [kill_at_program, standin_token, fault_disk],
+  'standalone': [teller_program, fault_token],
+  'standalone-cases': [teller_program, fault_token, kill_at_program],
+  'standalone-new-keys': [teller_program, fault_token],
   'status': fault_token,
   'undelete': teller_program,
   'wrong-address-cases': kill_at_rename,
@@ -227,6 +230,8 @@ system_tests = {
   'join-new-domain, in every way': { 'run': ['join-new-domain', '--all'], 'in': ['integration'], 'waits': 30 },
   'spare-create, in every way': { 'run': ['spare-create', '--all'], 'in': ['integration'], 'waits': 30 },
   'first-try': { 'run': ['../standin/first-try'], 'in': ['integration'] },
+  'standalone': { 'waits': 10 },
+  'standalone-new-keys': { 'waits': 10 },
   'state-volume': { 'in': ['integration'] },
   'status': { 'waits': 10 },
   'vendor-interface': {},
@@ -322,6 +327,9 @@ endif
 
 foreach case : ['nss', 'adopted', 'founder', 'approvals', 'revoked', 'marker', 'twice']
   system_tests += { 'rejoin-cases, ' + case: { 'run': ['rejoin-cases', case], 'in': ['integration'], 'env': pooled_env } }
+endforeach
+foreach case : ['one_token', 'additions', 'users', 'replacement', 'spare', 'level_user', 'softhsm', 'approvals', 'killed', 'killed_with_new_keys', 'wrong_pins']
+  system_tests += { 'standalone-cases, ' + case: { 'run': ['standalone-cases', case], 'in': ['standalone', 'integration'] } }
 endforeach
 foreach name, run : system_soak_runs
   system_tests += { name: { 'run': run, 'in': ['soak'], 'env': pooled_env } }

@@ -128,7 +128,18 @@ static void name_that_only_resembles_root_has_no_rights(void)
 	}
 }
 
-TESTS("node: access", SAY(client_certificate_uses_open_slots_and_those_that_name_it),
+static void star_admits_every_user_but_opens_no_listed_slot(void)
+{
+	const struct node_config config = { .admits_all_users = true };
+	const struct identity user = local_user(geteuid() + 1);
+
+	CU_ASSERT_TRUE(access_allowed(&config, &user));
+	CU_ASSERT_FALSE(may_administer(user));
+	CU_ASSERT_FALSE(may_use_slot(user, "user:root"));
+}
+
+TESTS("node: access", SAY(star_admits_every_user_but_opens_no_listed_slot),
+      SAY(client_certificate_uses_open_slots_and_those_that_name_it),
       SAY(admin_certificate_administers_and_uses_no_slot),
       SAY(node_certificate_has_no_rights_of_a_client),
       SAY(root_and_the_daemons_user_have_all_rights),

@@ -1,0 +1,91 @@
+"""A server of `cratond standalone --dir`, and HSMs that can be unplugged. It needs python3-cryptography."""
+import contextlib
+import glob
+import json
+import os
+import subprocess
+import tempfile
+
+from clusters import Teller, must, read_json, run, until, write
+from resident import OwnerToken
+
+SLOT, SLOT_PIN, SO_PIN = "web", "13571357", "87654321"
+
+
+class Hsm:
+    """A SoftHSM token behind the module of tests/fault/token."""
+
+    def __init__(self, folder, name, *keys):
+        self.folder, self.label = f"{folder}/{name}", name
+        self.token = OwnerToken.create(self.folder, name)
+        self.token.put(*keys)
+        write(f"{self.folder}/so-pin", SO_PIN)
+
+    def list_options(self, option="--token", has_so_pin=False):
+        options = [option, self.label, "--environment", f"SOFTHSM2_CONF={self.token.conf}", "--pin-file", f"{self.folder}/pin"]
+        return options + ["--so-pin-file", f"{self.folder}/so-pin"] * has_so_pin
+
+    def set_fault(self, fault):
+        """`fault` as in tests/fault/token/faults.h."""
+        write(f"{self.folder}/shim.conf", fault + "\n")
+
+    def list_objects(self):
+        """SoftHSM has a file for each object of the token."""
+        return sorted(glob.glob(f"{self.folder}/tokens/*/*-*.object"))
+
+
+class Server:
+    def __init__(self, folder, build):
+        self.folder, self.build, self.pin_file = folder, build, f"{folder}.pin"
+        self.module = ["--module", f"{build}/tests/fault/fault-token.so"]
+        self.command = [f"{build}/cratond", "standalone", "--dir", folder, "--slot-pin-file", self.pin_file]
+        write(self.pin_file, SLOT_PIN)
+
+    def name_hsms(self, *hsms, has_so_pin=False):
+        return self.module + [word for hsm in hsms for word in hsm.list_options(has_so_pin=has_so_pin)]
+
+    def set_up(self, *options):
+        """The command's JSON, with its messages as "text"."""
+        done = subprocess.run([*self.command, "--json", *options], stdin=subprocess.DEVNULL, capture_output=True, text=True, start_new_session=True)
+        must(done.returncode == 0, f"standalone {' '.join(options)}: status {done.returncode}: {done.stderr}")
+        return json.loads(done.stdout) | {"text": done.stderr}
+
+    def refuse(self, reason, *options):
+        output = run([*self.command, *options], succeeds=False, start_new_session=True)
+        must(reason in output, f"standalone {' '.join(options)} does not say {reason!r}: {output}")
+
+    def stop(self):
+        if os.path.exists(f"{self.folder}/standalone.conf"):
+            run([*self.command, "--stop"])
+
+    def administer(self, *words, succeeds=True):
+        return read_json([f"{self.build}/craton", "--conf", f"{self.folder}/authority/admin.conf", "--json", *words], succeeds=succeeds)
+
+    def await_tokens(self, *working):
+        """Waits until the command reports exactly these nodes' HSMs as working."""
+        until(f"the HSMs of {working} work", lambda: tuple(token["node"] for token in self.set_up()["tokens"] if token["works"]), working.__eq__)
+
+    def read_environment(self):
+        """The variables for an application of the tests or the bench."""
+        return dict(CRATON_CONF=f"{self.folder}/craton.conf", CRATON_MODULE=f"{self.build}/libcraton-pkcs11.so", CRATON_PIN=SLOT_PIN, CRATON_SLOT_LABEL=SLOT)
+
+    def start_teller(self):
+        return Teller([f"{self.build}/tests/system/teller"], os.environ | self.read_environment())
+
+    def list_files(self):
+        """The settings and secrets, each with the facts that a rewrite would change."""
+        paths = glob.glob(f"{glob.escape(self.folder)}/*.conf") + glob.glob(f"{glob.escape(self.folder)}/?/*.*")
+        return {path: (os.stat(path).st_ino, os.stat(path).st_mtime_ns) for path in paths}
+
+
+@contextlib.contextmanager
+def open_server(name="server"):
+    """A server that is not set up yet, in a temporary folder that becomes the current one."""
+    with tempfile.TemporaryDirectory() as folder:
+        os.chmod(folder, 0o755)
+        os.chdir(folder)
+        server = Server(f"{folder}/{name}", os.path.abspath(os.environ["CRATON_BUILD"]))
+        try:
+            yield server
+        finally:
+            server.stop()
