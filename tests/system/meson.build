@@ -101,7 +101,7 @@ system_needs = {
   'slots': [keys_program, hostile_program],
   'spare-create': [kill_at_program, standin_token, fault_disk],
   'standalone': [teller_program, fault_token],
-  'standalone-cases': [teller_program, fault_token, kill_at_program],
+  'standalone-cases': [teller_program, fault_token],
   'standalone-new-keys': [teller_program, fault_token],
   'status': fault_token,
   'undelete': teller_program,
