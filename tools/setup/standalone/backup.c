@@ -304,15 +304,7 @@ enum err standalone_check_backup(struct standalone *server)
 /* Returns the follower's process id, or 0 if none runs. */
 static pid_t find_follower(const struct standalone *server)
 {
-	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
-	int fd = open(standalone_file(server, FOLLOWER_LOCK).text,
-	              O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-	if (fd < 0)
-		return 0;
-
-	bool is_held = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-	close(fd);
-	return is_held ? lock.l_pid : 0;
+	return standalone_find_lock_holder(standalone_file(server, FOLLOWER_LOCK));
 }
 
 /* A record lock ends when its process closes any descriptor of the file. So the program inherits

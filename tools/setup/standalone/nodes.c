@@ -1,8 +1,11 @@
 /* Starts and stops the server's nodes. */
 #include "common/base/array.h"
 #include "common/base/clock.h"
+#include "node/daemon/daemon.h"
 #include "tools/setup/standalone/standalone_private.h"
+#include <fcntl.h>
 #include <poll.h>
+#include <unistd.h>
 
 /* The time that a node gets to start, without the test of its token. */
 #define START_MS 30000
@@ -36,6 +39,51 @@ bool standalone_is_working(const struct standalone *server, const struct standal
 	                  has_offered_key(json_object_get(offers.result, "offers"));
 	subcommand_release(&offers);
 	return is_working;
+}
+
+pid_t standalone_find_lock_holder(struct path file)
+{
+	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
+	int fd = open(file.text, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	if (fd < 0)
+		return 0;
+
+	bool is_held = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+	close(fd);
+	return is_held ? lock.l_pid : 0;
+}
+
+/* The node that `join` starts is such a leftover too, until it serves and detaches itself. */
+static bool has_leftover(const struct setup *setup)
+{
+	if (standalone_find_lock_holder(setup_marker(setup, "init")) ||
+	    standalone_find_lock_holder(setup_marker(setup, "join")))
+		return true;
+
+	if (!setup->config.file ||
+	    !standalone_find_lock_holder(path_join(setup->state.text, "node.lock")) ||
+	    takeover_find(&setup->config))
+		return false;
+	return !setup->has_systemd ||
+	       !standalone_run_systemctl(path_format("is-active cratond@%s", setup->name).text);
+}
+
+enum err standalone_await_leftovers(struct standalone *server)
+{
+	deadline_ms deadline = deadline_in(START_MS);
+	enum err err = ERR_OK;
+
+	for (size_t i = 0; err == ERR_OK && i < COUNT(server->nodes); i++) {
+		struct standalone_node *node = &server->nodes[i];
+		if (node->is_complete)
+			continue;
+
+		while (has_leftover(&node->setup) && !deadline_passed(deadline))
+			poll(NULL, 0, POLL_MS);
+		if (path_exists(node->setup.file))
+			err = standalone_read_node(server, node);
+	}
+	return err;
 }
 
 static void await_node(const struct standalone_node *node, deadline_ms deadline)

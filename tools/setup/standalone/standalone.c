@@ -61,6 +61,7 @@ static enum err stop_server(struct standalone *server)
 static enum err set_up_server(struct standalone *server)
 {
 	static standalone_step *const steps[] = {
+		standalone_await_leftovers,
 		standalone_check_request,
 		standalone_assign_tokens,
 		standalone_check_backup,
