@@ -5,6 +5,7 @@
 #include "tools/setup/standalone/standalone_private.h"
 #include <fcntl.h>
 #include <poll.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 /* The time that a node gets to start, without the test of its token. */
@@ -53,6 +54,18 @@ pid_t standalone_find_lock_holder(struct path file)
 	return is_held ? lock.l_pid : 0;
 }
 
+static bool is_state_locked(const struct setup *setup)
+{
+	struct path file = path_join(setup->state.text, "node.lock");
+	int fd = open(file.text, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+	if (fd < 0)
+		return false;
+
+	bool is_locked = flock(fd, LOCK_SH | LOCK_NB) != 0;
+	close(fd);
+	return is_locked;
+}
+
 /* The node that `join` starts is such a leftover too, until it serves and detaches itself. */
 static bool has_leftover(const struct setup *setup)
 {
@@ -60,12 +73,11 @@ static bool has_leftover(const struct setup *setup)
 	    standalone_find_lock_holder(setup_marker(setup, "join")))
 		return true;
 
-	if (!setup->config.file ||
-	    !standalone_find_lock_holder(path_join(setup->state.text, "node.lock")) ||
-	    takeover_find(&setup->config))
+	struct path is_active = path_format("is-active cratond@%s", setup->name);
+	if (!setup->config.file || takeover_find(&setup->config) ||
+	    (setup->has_systemd && standalone_run_systemctl(is_active.text)))
 		return false;
-	return !setup->has_systemd ||
-	       !standalone_run_systemctl(path_format("is-active cratond@%s", setup->name).text);
+	return is_state_locked(setup);
 }
 
 enum err standalone_await_leftovers(struct standalone *server)
