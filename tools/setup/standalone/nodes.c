@@ -1,7 +1,9 @@
 /* Starts and stops the server's nodes. */
 #include "common/base/array.h"
 #include "common/base/clock.h"
+#include "common/base/state/state_folder.h"
 #include "node/daemon/daemon.h"
+#include "node/daemon/node_id.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include <fcntl.h>
 #include <poll.h>
@@ -66,7 +68,6 @@ static bool is_state_locked(const struct setup *setup)
 	return is_locked;
 }
 
-/* The node that `join` starts is such a leftover too, until it serves and detaches itself. */
 static bool has_leftover(const struct setup *setup)
 {
 	if (standalone_find_lock_holder(setup_marker(setup, "init")) ||
@@ -74,8 +75,7 @@ static bool has_leftover(const struct setup *setup)
 		return true;
 
 	struct path is_active = path_format("is-active cratond@%s", setup->name);
-	if (!setup->config.file || takeover_find(&setup->config) ||
-	    (setup->has_systemd && standalone_run_systemctl(is_active.text)))
+	if (!setup->config.file || (setup->has_systemd && standalone_run_systemctl(is_active.text)))
 		return false;
 	return is_state_locked(setup);
 }
@@ -90,8 +90,11 @@ enum err standalone_await_leftovers(struct standalone *server)
 		if (node->is_complete)
 			continue;
 
-		while (has_leftover(&node->setup) && !deadline_passed(deadline))
-			poll(NULL, 0, POLL_MS);
+		/* A node in the background is ended too, because it may be ending already. */
+		for (; has_leftover(&node->setup) && !deadline_passed(deadline);
+		     poll(NULL, 0, POLL_MS))
+			if (node->setup.config.file)
+				takeover_take(&node->setup.config);
 		if (path_exists(node->setup.file))
 			err = standalone_read_node(server, node);
 	}
@@ -107,6 +110,10 @@ static void await_node(const struct standalone_node *node, deadline_ms deadline)
 			deadline = deadline_in(START_MS);
 		if (progress == NODE_IS_SERVING || deadline_passed(deadline))
 			return;
+
+		/* A node that is still to be admitted cannot serve. */
+		if (progress == NODE_IS_STARTING && !node->is_complete)
+			return;
 	}
 }
 
@@ -121,28 +128,41 @@ static enum err launch_node(struct standalone *server, struct standalone_node *n
 	return err;
 }
 
+/* A node whose set-up was interrupted may be a voter already, which the others need. */
+static bool needs_start(const struct standalone *server, const struct standalone_node *node)
+{
+	const struct node_config *config = &node->setup.config;
+	if (node->given && server->options->replace)
+		return false;
+
+	return config->file && state_folder_is_claimed(config->state_folder) &&
+	       !node_id_is_removed(config) && !setup_is_running(&node->setup);
+}
+
 /* A node that does not come to serve is reported at the end, by the trial. The others may still
  * take the changes of this run. */
 enum err standalone_start_nodes(struct standalone *server)
 {
 	bool is_launched[COUNT(server->nodes)] = { false };
+	bool needs_wait = false;
 
 	for (size_t i = 0; i < COUNT(server->nodes); i++) {
-		struct standalone_node *node = &server->nodes[i];
-		bool is_replaced = node->given && server->options->replace;
-		if (!node->is_complete || is_replaced || setup_is_running(&node->setup))
+		if (!needs_start(server, &server->nodes[i]))
 			continue;
 
-		enum err err = launch_node(server, node);
+		enum err err = launch_node(server, &server->nodes[i]);
 		if (err != ERR_OK)
 			return err;
-		is_launched[i] = true;
+		is_launched[i] = needs_wait = true;
 	}
 
 	deadline_ms deadline = deadline_in(START_MS);
-	for (size_t i = 0; i < COUNT(server->nodes); i++)
-		if (is_launched[i])
-			await_node(&server->nodes[i], deadline);
+	for (size_t i = 0; needs_wait && i < COUNT(server->nodes); i++) {
+		const struct standalone_node *node = &server->nodes[i];
+		bool is_replaced = node->given && server->options->replace;
+		if (is_launched[i] || (node->is_complete && !is_replaced))
+			await_node(node, deadline);
+	}
 	return ERR_OK;
 }
 

@@ -208,7 +208,7 @@ pid_t standalone_find_lock_holder(struct path file);
 /* Waits a limited time until the commands that a killed run has started have ended. */
 enum err standalone_await_leftovers(struct standalone *server);
 
-/* Starts the complete nodes that do not run, and waits a limited time for them to serve. */
+/* Starts the nodes that do not run, and waits a limited time for them to serve. */
 enum err standalone_start_nodes(struct standalone *server);
 
 /* Starts one node, and waits until it serves. */
