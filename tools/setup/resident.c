@@ -9,7 +9,7 @@
 
 /* ---- Choosing the token */
 
-static bool has_resident_options(const struct setup_options *options)
+bool setup_names_second(const struct setup_options *options)
 {
 	return options->resident_module || options->resident_token || options->resident_pin_file ||
 	       options->resident_lacks_pin || options->resident_environment.count;
@@ -131,7 +131,7 @@ static enum err choose_second(struct setup *setup, struct setup *second)
 static bool needs_trial(const struct setup *setup)
 {
 	if (!setup_keeps_second(setup))
-		return has_resident_options(setup->options);
+		return setup_names_second(setup->options);
 
 	const char *pin_file = setup->config.resident.pin_file;
 	if (!pin_file)

@@ -1,5 +1,6 @@
 /* The node's cratond.conf. Once it exists it decides, so that an operator may edit it between two
  * runs. */
+#include "common/base/config/config_edit.h"
 #include "common/base/write/draft.h"
 #include "node/config/offer_uri.h"
 #include "node/daemon/node_id.h"
@@ -8,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define FIRST_LINE "# Written by cratond init or join. You may edit it; see cratond.conf(5).\n"
 #define SPARE_FIRST_LINE \
@@ -128,9 +130,18 @@ static void print_kept_second(struct buf *out, const struct node_second_token *t
 		buf_add_format(out, "entry_point = %s\n", token->entry_point);
 	if (token->init_arguments)
 		buf_add_format(out, "init_arguments = %s\n", token->init_arguments);
+	if (token->device)
+		buf_add_format(out, "device = %s\n", setup_quote(token->device).text);
 	buf_add_format(out, "sessions = %lld\nanswer_limit = %lldms\n", (long long)token->sessions,
 	               (long long)token->answer_limit_ms);
 	print_variables(out, "resident-environment", token->variables, token->variable_count);
+}
+
+static void print_new_second(struct buf *out, const struct setup *second)
+{
+	print_second_head(out, second->module.text, second->uri,
+	                  second->pin ? RESIDENT_PIN_FILE : NULL);
+	print_variables(out, "resident-environment", second->variables, second->variable_count);
 }
 
 static void print_resident_head(struct buf *out, const struct setup *setup)
@@ -152,17 +163,12 @@ static void print_resident_head(struct buf *out, const struct setup *setup)
 static void print_resident(struct buf *out, const struct setup *setup)
 {
 	const struct node_config *config = &setup->config;
-	const struct setup *second = setup->second;
 
 	print_resident_head(out, setup);
-	if (setup_keeps_second(setup)) {
+	if (setup_keeps_second(setup))
 		print_kept_second(out, &config->resident);
-	} else if (second) {
-		print_second_head(out, second->module.text, second->uri,
-		                  second->pin ? RESIDENT_PIN_FILE : NULL);
-		print_variables(out, "resident-environment", second->variables,
-		                second->variable_count);
-	}
+	else if (setup->second)
+		print_new_second(out, setup->second);
 
 	for (size_t i = 0; i < config->offer_count; i++) {
 		const struct node_offer *offer = &config->offers[i];
@@ -394,7 +400,7 @@ static bool has_check_interval(const struct setup *setup, const char *interval)
 	       strcmp(written.text, interval) == 0;
 }
 
-const char *setup_compare_settings(const struct setup *setup)
+const char *setup_compare_own_settings(const struct setup *setup)
 {
 	const struct setup_options *options = setup->options;
 	const struct node_config *config = &setup->config;
@@ -418,11 +424,6 @@ const char *setup_compare_settings(const struct setup *setup)
 	for (size_t i = 0; i < options->settings.count; i++)
 		if (!setup_has_token_setting(setup, options->settings.values[i]))
 			return "--set";
-	if (compare_second(setup))
-		return compare_second(setup);
-	if (options->resident_check_interval &&
-	    !has_check_interval(setup, options->resident_check_interval))
-		return "--resident-check-interval";
 	if (options->is_settings_only && config->founder_count)
 		return "--settings-only";
 	uint16_t page = 0;
@@ -430,6 +431,21 @@ const char *setup_compare_settings(const struct setup *setup)
 	                                  (config->listens_http ? config->http_listen.port : 0))
 		return "--http-port";
 	return setup->has_other_addresses ? SETUP_ADDRESS_OPTIONS : NULL;
+}
+
+/* Other addresses come last, because they are the only difference that a move may have. */
+const char *setup_compare_settings(const struct setup *setup)
+{
+	const char *interval = setup->options->resident_check_interval;
+	const char *option = setup_compare_own_settings(setup);
+	if (option && strcmp(option, SETUP_ADDRESS_OPTIONS) != 0)
+		return option;
+
+	if (compare_second(setup))
+		return compare_second(setup);
+	if (interval && !has_check_interval(setup, interval))
+		return "--resident-check-interval";
+	return option;
 }
 
 /* The text ends with a NUL. */
@@ -465,5 +481,67 @@ enum err setup_remove_founder(struct setup *setup)
 		                  false);
 	}
 	buf_finish(&text);
+	return err;
+}
+
+/* ---- adding a second token */
+
+/* A section [resident] without a module has only the check_interval, which the new one keeps. */
+static enum err append_second(struct setup *setup, const char *file)
+{
+	struct buf text;
+	buf_init(&text, SETTINGS_SIZE_MAX);
+	print_resident_head(&text, setup);
+	print_new_second(&text, setup->second);
+	buf_add_u8(&text, 0);
+
+	enum err err = config_remove_section(file, "resident", &setup->complaint);
+	if (err == ERR_OK && text.failed)
+		err = complain(&setup->complaint, ERR_NO_MEMORY, "out of memory");
+	if (err == ERR_OK)
+		err = config_append(file, (const char *)text.data, &setup->complaint);
+	buf_finish(&text);
+	return err;
+}
+
+static enum err adopt_copy(struct setup *setup, const char *copy)
+{
+	struct buf text;
+	buf_init(&text, SETTINGS_SIZE_MAX);
+
+	enum err err = file_read(copy, &text);
+	if (err == ERR_OK)
+		err = setup_write(setup, setup->file, text.data, text.size, 0644, false);
+	else
+		complain(&setup->complaint, err, "%s: cannot be read: %s", copy, strerror(errno));
+	buf_finish(&text);
+	return err;
+}
+
+/* The operator may have edited the file, so it is extended and not written anew. The node must be
+ * able to start at any moment, so that happens in a copy. */
+enum err setup_append_second(struct setup *setup)
+{
+	struct path copy = path_format("%s.new", setup->file.text);
+	struct node_config parsed;
+	struct buf text;
+
+	enum err err = ERR_OK;
+	if (!read_text(setup, &text))
+		err = complain(&setup->complaint, ERR_IO, "%s: cannot be read: %s",
+		               setup->file.text, strerror(errno));
+	if (err == ERR_OK)
+		err = setup_write(setup, copy, text.data, text.size - 1, 0644, false);
+	if (err == ERR_OK)
+		err = append_second(setup, copy.text);
+	if (err == ERR_OK)
+		err = node_config_load(copy.text, &parsed, &setup->complaint);
+	buf_finish(&text);
+
+	if (err == ERR_OK) {
+		node_config_release(&parsed);
+		err = adopt_copy(setup, copy.text);
+	}
+	unlink(copy.text);
 	return err;
 }

@@ -19,7 +19,7 @@
 
 #define SUGGESTED_PERIOD "7d"
 
-static enum err run_steps(struct setup *setup, setup_step *const *steps)
+enum err setup_run_steps(struct setup *setup, setup_step *const *steps)
 {
 	enum err err = ERR_OK;
 	for (; err == ERR_OK && *steps; steps++)
@@ -75,7 +75,7 @@ static enum err retire_node(struct setup *setup)
 	err = former_state_set_credentials_aside(&setup->config, &setup->complaint);
 	for (size_t i = 0; err == ERR_OK && i < COUNT(files); i++)
 		err = setup_rename(setup, files[i], path_format("%s.old", files[i].text));
-	return err == ERR_OK ? run_steps(setup, steps) : err;
+	return err == ERR_OK ? setup_run_steps(setup, steps) : err;
 }
 
 /* ---- what this host has already */
@@ -122,14 +122,61 @@ static bool has_changed_files(const struct setup *setup)
 	return setup->has_changed_softhsm || setup->has_changed_usb;
 }
 
+static void print_running(const struct setup *setup)
+{
+	const char *state = setup->is_witness ? "is a witness" : "serves";
+	if (setup->has_systemd)
+		printf("%s %s, as cratond@%s.service. Its settings are in %s.\n", setup->name,
+		       state, setup->name, setup->file.text);
+	else
+		printf("%s %s, as process %ld in the background, and logs to %s/cratond.log.\nTo "
+		       "run it in the foreground or from a service manager: %s\n",
+		       setup->name, state, (long)takeover_find(&setup->config),
+		       setup->config.state_folder, setup_format_start(setup).text);
+}
+
+static void print_resident_steps(const struct setup *setup)
+{
+	if (setup->config.offer_count) {
+		printf("\nThe node has kept its offers; `cratond -c %s offers` shows their keys.\n",
+		       shell_word_quote(setup->file.text).text);
+		return;
+	}
+	if (!setup->config.resident.module && !*setup->pair_warning.text)
+		return;
+
+	printf("\nTo let a slot use a key that is in the token, run this on each node that holds "
+	       "it:\n");
+	printf("    %scratond -c %s offer 'pkcs11:object=KEY' --slot LABEL\n", setup_format_sudo(),
+	       shell_word_quote(setup->file.text).text);
+	printf("Then, as an administrator:\n    craton key attach KEY --slot LABEL\n");
+}
+
+static enum err add_second_token(struct setup *setup)
+{
+	enum err err = setup_forbid_copying(setup);
+	if (err == ERR_OK)
+		err = setup_add_second(setup);
+	if (err != ERR_OK)
+		return err;
+
+	printf("Added the second token.\n");
+	print_running(setup);
+	print_resident_steps(setup);
+	return ERR_OK;
+}
+
 static enum err report_finished(struct setup *setup)
 {
+	if (setup_needs_second(setup))
+		return add_second_token(setup);
+
 	const char *option = setup_compare_settings(setup);
 	if (setup_is_member(setup) && setup_needs_move(setup))
-		return run_steps(setup,
-		                 (setup_step *const[]){ setup_begin_move, setup_forbid_copying,
-		                                        setup_allow_usb, setup_start_node,
-		                                        setup_finish_move, NULL });
+		return setup_run_steps(
+			setup, (setup_step *const[]){ setup_begin_move, setup_forbid_copying,
+		                                      setup_allow_usb, setup_start_node,
+		                                      setup_finish_move, NULL });
 	if (setup->options->is_new_domain && !setup_is_running(setup))
 		return complain(
 			&setup->complaint, ERR_CONFIG,
@@ -191,8 +238,9 @@ static enum err examine_host(struct setup *setup)
 	enum err err = setup->is_resumed ? setup_begin(setup) : ERR_OK;
 	if (err != ERR_OK || !path_exists(setup->file))
 		return err == ERR_OK ? check_new_node(setup) : err;
-	return run_steps(setup, (setup_step *const[]){ setup_read_settings, setup_compare_addresses,
-	                                               examine_node, NULL });
+	return setup_run_steps(setup,
+	                       (setup_step *const[]){ setup_read_settings, setup_compare_addresses,
+	                                              examine_node, NULL });
 }
 
 /* ---- The grace period of a new cluster: --keep-destroyed, or the answer on a terminal; off
@@ -260,8 +308,8 @@ static enum err prepare_witness(struct setup *setup, bool keeps_settings)
 		                              setup_begin, setup_write_settings, NULL };
 	static setup_step *const write[] = { setup_adopt_settings, write_empty_pin,
 		                             setup_write_certificates, NULL };
-	enum err err = keeps_settings ? ERR_OK : run_steps(setup, choose);
-	return err == ERR_OK ? run_steps(setup, write) : err;
+	enum err err = keeps_settings ? ERR_OK : setup_run_steps(setup, choose);
+	return err == ERR_OK ? setup_run_steps(setup, write) : err;
 }
 
 static enum err choose_tokens(struct setup *setup)
@@ -276,9 +324,9 @@ static enum err choose_tokens(struct setup *setup)
 		NULL,
 	};
 
-	enum err err = run_steps(setup, steps);
+	enum err err = setup_run_steps(setup, steps);
 	if (err != ERR_OK && setup_propose_second(setup))
-		err = run_steps(setup, steps);
+		err = setup_run_steps(setup, steps);
 	return err;
 }
 
@@ -307,21 +355,21 @@ static enum err prepare_node(struct setup *setup)
 		                                     setup_open_sandbox,     NULL };
 	const char *option = setup->config.file ? setup_compare_settings(setup) : NULL;
 	if (setup_is_member(setup) && setup_needs_move(setup))
-		return setup_begin_move(setup) == ERR_OK ? run_steps(setup, resume_member)
+		return setup_begin_move(setup) == ERR_OK ? setup_run_steps(setup, resume_member)
 		                                         : ERR_CONFIG;
 	if (setup_is_member(setup) && option)
 		return complain(&setup->complaint, ERR_CONFIG,
 		                "%s is a member already, with another %s; leave it out, or edit %s",
 		                setup->name, option, setup->file.text);
 	if (setup_is_member(setup))
-		return run_steps(setup, resume_member);
+		return setup_run_steps(setup, resume_member);
 	bool keeps_settings = setup->config.file && !option;
 	enum err err = setup_check_certificates(setup);
 	if (err == ERR_OK && (keeps_settings ? setup->config.is_witness : setup->is_witness))
 		return prepare_witness(setup, keeps_settings);
 	if (err == ERR_OK)
-		err = run_steps(setup, keeps_settings ? resume : choose);
-	return err == ERR_OK ? run_steps(setup, write) : err;
+		err = setup_run_steps(setup, keeps_settings ? resume : choose);
+	return err == ERR_OK ? setup_run_steps(setup, write) : err;
 }
 
 /* A node that an interrupted run has started may still hold the token, or claim its state
@@ -385,23 +433,6 @@ static void print_next_steps(const struct setup *setup)
 		       setup->authority_files.folder);
 }
 
-static void print_resident_steps(const struct setup *setup)
-{
-	if (setup->config.offer_count) {
-		printf("\nThe node has kept its offers; `cratond -c %s offers` shows their keys.\n",
-		       shell_word_quote(setup->file.text).text);
-		return;
-	}
-	if (!setup->config.resident.module && !*setup->pair_warning.text)
-		return;
-
-	printf("\nTo let a slot use a key that is in the token, run this on each node that holds "
-	       "it:\n");
-	printf("    %scratond -c %s offer 'pkcs11:object=KEY' --slot LABEL\n", setup_format_sudo(),
-	       shell_word_quote(setup->file.text).text);
-	printf("Then, as an administrator:\n    craton key attach KEY --slot LABEL\n");
-}
-
 /* docs/recovery.md needs nothing else. */
 static void print_disaster_list(const struct setup *setup)
 {
@@ -441,15 +472,8 @@ static void print_result(const struct setup *setup)
 		       setup->name, setup->folder.text);
 		return;
 	}
-	const char *state = setup->is_witness ? "is a witness" : "serves";
-	if (setup->has_systemd)
-		printf("%s %s, as cratond@%s.service. Its settings are in %s.\n", setup->name,
-		       state, setup->name, setup->file.text);
-	else
-		printf("%s %s, as process %ld in the background, and logs to %s/cratond.log.\nTo "
-		       "run it in the foreground or from a service manager: %s\n",
-		       setup->name, state, (long)takeover_find(&setup->config),
-		       setup->config.state_folder, setup_format_start(setup).text);
+
+	print_running(setup);
 	if (setup->is_init)
 		print_next_steps(setup);
 	print_resident_steps(setup);
@@ -471,9 +495,9 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 		setup_read_settings,       setup_start_node, setup_finish_move, setup_note_cluster,
 		setup_record_certificates, set_grace,        setup_finish,      NULL,
 	};
-	enum err err = run_steps(setup, examine);
+	enum err err = setup_run_steps(setup, examine);
 	if (err == ERR_OK && !setup->is_finished)
-		err = run_steps(setup, prepare);
+		err = setup_run_steps(setup, prepare);
 	if (err == ERR_OK && !setup->is_finished && setup->options->is_again)
 		err = note_again(setup);
 	if (err != ERR_OK || setup->is_finished)
@@ -486,7 +510,8 @@ static int set_up_node(struct setup *setup, setup_enrol *enrol)
 	                     : EX_OK;
 	if (status != EX_OK)
 		return status;
-	err = setup->options->is_settings_only ? setup_finish(setup) : run_steps(setup, start);
+	err = setup->options->is_settings_only ? setup_finish(setup)
+	                                       : setup_run_steps(setup, start);
 	if (err == ERR_OK) {
 		authority_note_update(setup->file.text, setup->authority_files.key);
 		print_result(setup);
@@ -535,7 +560,8 @@ int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
 	json_put_bool(json_result(), "changed",
-	              !setup.is_finished || setup.is_moving || has_changed_files(&setup));
+	              !setup.is_finished || setup.is_moving || setup.has_added_second ||
+	                      has_changed_files(&setup));
 	if (setup.is_init && *setup.authority_files.folder)
 		json_put_text(json_result(), "authority", setup.authority_files.folder);
 	if (setup.config.file)

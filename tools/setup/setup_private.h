@@ -120,6 +120,9 @@ struct setup {
 	/* True if this run changes the addresses of a node that is set up already. */
 	bool is_moving;
 
+	/* True if this run gives a second token to a node that is set up already. */
+	bool has_added_second;
+
 	/* True if an earlier run has completed the set-up, so that its steps are skipped. */
 	bool is_finished;
 
@@ -222,6 +225,9 @@ struct setup {
 /* One step of a set-up. On failure it returns an error, and writes the reason to
  * setup->complaint. */
 typedef enum err setup_step(struct setup *setup);
+
+/* Runs `steps`, which end with NULL, until one fails. */
+enum err setup_run_steps(struct setup *setup, setup_step *const *steps);
 
 /* Frees all that `setup` owns, and releases its lock. The struct itself is not freed. */
 void setup_release(struct setup *setup);
@@ -393,6 +399,22 @@ enum err setup_adopt_settings(struct setup *setup);
  * or NULL if none does. Returns SETUP_ADDRESS_OPTIONS if only the addresses differ, which
  * setup_compare_addresses must have determined before. */
 const char *setup_compare_settings(const struct setup *setup);
+
+/* Works like setup_compare_settings, but leaves out the options for a second token. */
+const char *setup_compare_own_settings(const struct setup *setup);
+
+/* Adds the sections for setup->second to a cratond.conf that has no second token. */
+enum err setup_append_second(struct setup *setup);
+
+/* Returns true if `options` describe a second token. */
+bool setup_names_second(const struct setup_options *options);
+
+/* Returns true if the options only add a second token to a member, or if that change is unfinished.
+ * Always returns false for a cratond.conf that `init` or `join` did not write. */
+bool setup_needs_second(const struct setup *setup);
+
+/* Tries the second token, writes its settings, and restarts the node. */
+enum err setup_add_second(struct setup *setup);
 
 /* Returns true if cratond.conf has a second token, and no option contradicts it. */
 bool setup_keeps_second(const struct setup *setup);
