@@ -165,6 +165,26 @@ bool directory_is_witness(void *machine, uint64_t id)
 
 /* ------------------------------------------------------------------ applying */
 
+static enum err retire_holdings(struct directory *directory, uint64_t id)
+{
+	struct setting_name name = setting_name_member(SETTING_HOLDINGS, id);
+	if (directory->level < LAYOUT_LEVEL)
+		return table_setting_remove(directory, name.text);
+
+	struct buf value;
+	buf_init(&value, SETTING_SIZE_MAX);
+	enum err err = setting_read(&directory->writer, name.text, &value);
+	if (err == ERR_OK && value.size)
+		err = table_setting_write(directory,
+		                          setting_name_member(SETTING_FORMER_HOLDINGS, id).text,
+		                          &(struct bytes){ value.data, value.size });
+	buf_finish(&value);
+
+	if (err != ERR_OK && err != ERR_NOT_FOUND)
+		return err;
+	return table_setting_remove(directory, name.text);
+}
+
 enum err table_member_write(struct directory *directory, const Craton__Member *member,
                             uint64_t index)
 {
@@ -184,8 +204,7 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	enum err err = table_setting_write_message(
 		directory, setting_name_member(SETTING_MEMBER, kept.id).text, &record.base);
 	if (err == ERR_OK && member_is_removed(member) && directory->level >= RESIDENT_LEVEL)
-		err = table_setting_remove(directory,
-		                           setting_name_member(SETTING_HOLDINGS, kept.id).text);
+		err = retire_holdings(directory, kept.id);
 	directory->members = index;
 	directory->news.has_setting = true;
 	return err;

@@ -20,6 +20,7 @@ static const struct setting_type types[] = {
 	{ SETTING_CERTIFICATE, CERTIFICATES_LEVEL, &craton__certificate_info__descriptor,
 	  &cluster_set },
 	{ SETTING_DUTY, LEVEL_FIRST, NULL, &member_set },
+	{ SETTING_FORMER_HOLDINGS, LAYOUT_LEVEL, &craton__holdings__descriptor, &cluster_set },
 	{ SETTING_GUESSES, LOGINS_LEVEL, &craton__guesses__descriptor, &cluster_set },
 	{ SETTING_HOLDINGS, RESIDENT_LEVEL, &craton__holdings__descriptor, &cluster_set },
 	{ SETTING_MEANINGS, AGREEMENT_LEVEL, &craton__meanings__descriptor, &cluster_set },

@@ -111,6 +111,10 @@
  * keys that the member serves, or empty if it has neither offers nor a second token. */
 #define SETTING_HOLDINGS "holdings."
 
+/* A prefix, followed by a removed member's id in decimal. The value is its last SETTING_HOLDINGS.
+ * It only serves to tell which keys the member's successor lacks. */
+#define SETTING_FORMER_HOLDINGS "former-holdings."
+
 /* A prefix, followed by a member's id in decimal. The value is a MemberKeys message with the hashes
  * of its present and next TLS key (store/approval/member_keys.h). */
 #define SETTING_MEMBER_KEYS "tls-keys."

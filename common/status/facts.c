@@ -2,6 +2,7 @@
 #include "common/base/crypto/digest.h"
 #include "common/base/text/quantity.h"
 #include "common/status/render.h"
+#include "common/status/standalone.h"
 #include "common/status/status_private.h"
 #include <inttypes.h>
 #include <string.h>
@@ -95,7 +96,7 @@ int64_t status_measure_backup_age_ms(const struct cluster_view *view)
 /* Without an object there is nothing to lose. */
 bool status_is_backup_due(const struct cluster_view *view)
 {
-	return view->facts->objects &&
+	return view->facts->objects && !standalone_needs_no_backup(view) &&
 	       (!view->facts->backup_ms ||
 	        status_measure_backup_age_ms(view) > STATUS_BACKUP_AGE_S * 1000);
 }
@@ -111,6 +112,8 @@ int64_t status_measure_backup_lag_ms(const Craton__Status *facts, int64_t wall_m
 bool status_is_backup_behind(const struct cluster_view *view)
 {
 	int64_t lag_ms = status_measure_backup_lag_ms(view->facts, view->wall_ms);
+	if (standalone_needs_no_backup(view))
+		return false;
 	if (view->facts->follower_ms > view->wall_ms - FOLLOW_EXPECTED_MS)
 		return lag_ms > FOLLOW_LAG_MS_MAX;
 	return lag_ms > LAG_MS_MAX && !status_is_backup_due(view);

@@ -289,6 +289,10 @@ RULE(FINDING_LAST_HOLDER, "last_holder", WARNING, 0,
 	"is the only working holder of $1",
 	"bring back another holder, or put each key into another member's token and run `cratond "
 	"offer` there. No backup has a resident key")
+RULE(FINDING_HOLDER_LOST, "holder_lost", NOTE, 0,
+	"does not hold $1, which the former member of that name held$2",
+	"put each key into a token of the new host, and run `cratond offer` there. Repeat `cratond "
+	"join` with --resident-module to add a second token")
 RULE(FINDING_SECOND_TOKEN_OUT, "second_token_out", WARNING, TRAIT_FAILS,
 	"cannot use its second token: $1",
 	"check that token, and " SEE_LOG ". The node serves its other keys")
@@ -341,6 +345,26 @@ RULE(FINDING_AUDIT_LOWERED, "audit_lowered", NOTE, 0,
 	"will apply a lower audit-size or audit-retention in $1 h, which may prune audit records",
 	"`craton audit` shows by whom; set it back with `craton cluster set`, or repeat that "
 	"command as root on a node to apply it now")
+
+/* Findings about members that fail together (common/status/sharing.h), and standalone servers. */
+RULE(FINDING_SHARED_TOKEN, "shared_token", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"$1: they report one model and serial number, and its failure stops $2",
+	"give each node its own token. " DECLARE_DEVICE)
+RULE(FINDING_DECLARED_DEVICE, "shared_token", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"the tokens of nodes $1 are declared to be one device, and its failure stops $2",
+	"add a node with another device: `craton member add NAME --address HOST`")
+RULE(FINDING_SHARED_HOST, "shared_host", WARNING, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"nodes $1 run on one host, and its failure stops $2",
+	"move a node to another host with `craton member replace NAME`. " DECLARE_HOST)
+RULE(FINDING_ONE_HOST, "one_host", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
+	"the running nodes $1 share one host, and its failure stops everything",
+	"move nodes to other hosts with `craton member replace NAME`. " DECLARE_HOST)
+RULE(FINDING_STANDALONE_ONE_TOKEN, "standalone_one_token", NOTE, TRAIT_CLAUSE,
+	"the server has one HSM, so applications wait while it is out",
+	"add another with `cratond standalone --token LABEL`; see standalone.md")
+RULE(FINDING_STANDALONE_SPREAD, "standalone_spread", WARNING, 0,
+	"is set to be a standalone server, but runs on $1 hosts, so it is judged as a cluster",
+	"run `craton cluster set layout cluster`")
 
 /* Findings about slots whose PINs wait to be set (store/pending_pin.h). */
 RULE(FINDING_SO_PIN_PENDING, "pin_pending", WARNING, TRAIT_CLAUSE,

@@ -26,11 +26,63 @@
 	"run `cratond -c FILE domain show BACKUP` with it and the latest backup, then the " \
 	"`craton spare passed` that it prints"
 #define SAVE_BACKUP "`craton backup save FILE` takes one"
+#define DECLARE_DEVICE \
+	"If the tokens do not fail together, set `device = independent` under $3 in each " \
+	"cratond.conf, and restart the nodes"
+#define DECLARE_HOST \
+	"If the hosts differ, set `host = independent` under [node] in each cratond.conf, and " \
+	"restart the nodes"
 
 static const struct finding_rule rules[FINDING_ID_COUNT] = {
 #define RULE(id, ...) [id] = { __VA_ARGS__ },
 #include "common/status/finding_rules.h"
 #undef RULE
+};
+
+#define REPLACE_HSM(node) "`cratond standalone --replace " node " --token LABEL`"
+#define REPLACE_DEAD_HSM(node) "If the HSM is dead, run " REPLACE_HSM(node)
+#define REPEAT_STANDALONE "repeat `cratond standalone`, which finishes the set-up"
+#define STANDALONE_TIMER \
+	"run `systemctl enable --now craton-certificate-renew@root.timer`; `journalctl -u " \
+	"craton-certificate-renew@root` shows its errors"
+#define STANDALONE_BACKUP \
+	SAVE_BACKUP "; if the server has a backup folder, see `journalctl -u " \
+	            "craton-backup-follow`"
+
+/* The remedies that differ on a standalone server, which has no other host to turn to. */
+static const char *const standalone_remedies[FINDING_ID_COUNT] = {
+	[FINDING_REVOKED] = "run " REPLACE_HSM("$N"),
+	[FINDING_UNREACHABLE] = "$C. " REPLACE_DEAD_HSM("$N"),
+	[FINDING_TOKEN_OUT] = "check the HSM and the connection to it, and " SEE_LOG
+			      ". The node retries by itself. " REPLACE_DEAD_HSM("$N"),
+	[FINDING_TOKEN_HANGS] = "check the HSM and the connection to it. " REPLACE_DEAD_HSM("$N"),
+	[FINDING_NEEDS_ENROLMENT] = "check `[token] uri` and the PIN. If the token was wiped or "
+				    "replaced, run " REPLACE_HSM("$N"),
+	[FINDING_DISK_UNRELIABLE] = "replace the server's disk, which all nodes share; see "
+				    "standalone.md for the loss of the server",
+	[FINDING_NOT_A_MEMBER] = REPEAT_STANDALONE,
+	[FINDING_NO_MAJORITY] = "start the missing nodes. If their state is lost, see "
+				"standalone.md for the loss of the server",
+	[FINDING_INVITED] = REPEAT_STANDALONE
+	", or give the node up with `craton member remove $N`",
+	[FINDING_CERTIFICATE_EXPIRING] = STANDALONE_TIMER,
+	[FINDING_CERTIFICATE_AGEING] = STANDALONE_TIMER,
+	[FINDING_RENEWAL_OVERDUE] = STANDALONE_TIMER,
+	[FINDING_LAST_HOLDER] =
+		"bring back the other HSM, or put each key into it with its maker's "
+		"tools. If it is dead, run " REPLACE_HSM("NODE"),
+	[FINDING_HOLDER_LOST] = "put each key into its HSM with the maker's tools, and repeat "
+				"`cratond standalone`",
+	[FINDING_SECOND_TOKEN_OUT] = "check the HSM and the connection to it, and " SEE_LOG
+				     ". " REPLACE_DEAD_HSM("$N"),
+	[FINDING_LAST_TOKEN] = "bring back the other HSM. If it is dead, run " REPLACE_HSM("NODE"),
+	[FINDING_NO_REDUNDANCY] = "start the missing node before you stop another",
+	[FINDING_FEW_VOTERS] = REPEAT_STANDALONE " with a witness",
+	[FINDING_SHARED_TOKEN] =
+		"give one node another HSM with " REPLACE_HSM("NODE") ". " DECLARE_DEVICE,
+	[FINDING_DECLARED_DEVICE] = "give one node another HSM with " REPLACE_HSM("NODE"),
+	[FINDING_BACKUP_MISSING] = STANDALONE_BACKUP,
+	[FINDING_BACKUP_OLD] = STANDALONE_BACKUP,
 };
 
 const char *severity_name(enum severity severity)
@@ -67,8 +119,9 @@ static void fill_in(char *out, size_t size_max, const char *pattern, const char 
 	out[size] = '\0';
 }
 
-void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject,
-                  int64_t runner, const char *file, const char *const *details)
+static void fill_finding(struct cluster_finding *finding, enum finding_id id, const char *remedy,
+                         const char *subject, int64_t runner, const char *file,
+                         const char *const *details)
 {
 	struct advice steps[STEP_COUNT];
 	const char *values[sizeof PLACEHOLDERS] = { subject, file ? file : "craton.conf" };
@@ -82,7 +135,21 @@ void finding_init(struct cluster_finding *finding, enum finding_id id, const cha
 	finding->rule = &rules[id];
 	snprintf(finding->subject, sizeof finding->subject, "%s", subject);
 	fill_in(finding->text, sizeof finding->text, finding->rule->text, values);
-	fill_in(finding->remedy, sizeof finding->remedy, finding->rule->remedy, values);
+	fill_in(finding->remedy, sizeof finding->remedy, remedy, values);
+}
+
+void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject,
+                  int64_t runner, const char *file, const char *const *details)
+{
+	fill_finding(finding, id, rules[id].remedy, subject, runner, file, details);
+}
+
+void finding_init_standalone(struct cluster_finding *finding, enum finding_id id,
+                             const char *subject, int64_t runner, const char *file,
+                             const char *const *details)
+{
+	const char *remedy = standalone_remedies[id] ? standalone_remedies[id] : rules[id].remedy;
+	fill_finding(finding, id, remedy, subject, runner, file, details);
 }
 
 struct finding_words finding_state_text(const struct cluster_finding *finding)

@@ -127,6 +127,11 @@ struct cluster_finding {
 void finding_init(struct cluster_finding *finding, enum finding_id id, const char *subject,
                   int64_t runner, const char *file, const char *const *details);
 
+/* Works like finding_init, but gives the remedy that fits a standalone server. */
+void finding_init_standalone(struct cluster_finding *finding, enum finding_id id,
+                             const char *subject, int64_t runner, const char *file,
+                             const char *const *details);
+
 /* One sentence about a finding, in a struct so that it can be returned by value. */
 struct finding_words {
 	char text[1600];

@@ -3,6 +3,7 @@
 #include "common/status/render.h"
 #include "common/status/periods.h"
 #include "common/status/resident.h"
+#include "common/status/sharing.h"
 #include "common/status/status_private.h"
 #include <string.h>
 
@@ -302,10 +303,35 @@ static json_t *count_members(const struct cluster_view *view)
 	return object;
 }
 
+static json_t *list_members(const struct cluster_view *view, member_set members)
+{
+	json_t *names = json_array();
+	for (size_t i = 0; members; i++, members >>= 1)
+		if (members & 1)
+			json_append(names, json_from_text(view->members[i].answer.name));
+	return names;
+}
+
+static void add_sharing(json_t *array, const struct cluster_view *view)
+{
+	struct sharing sharing;
+	sharing_find(view, &sharing);
+
+	for (size_t i = 0; i < sharing.count; i++) {
+		const struct shared_part *part = &sharing.parts[i];
+		json_t *object = json_append(array, json_object());
+		json_put_text(object, "kind", part->is_host ? "host" : "device");
+		json_put(object, "nodes", list_members(view, part->members | part->second_users));
+		json_put_bool(object, "declared", part->is_declared);
+	}
+}
+
 static void add_facts(json_t *document, const struct cluster_view *view,
                       const Craton__Status *facts)
 {
 	json_put(document, "counts", count_members(view));
+	json_put_bool(document, "standalone", view->is_standalone);
+	add_sharing(json_put(document, "shared", json_array()), view);
 	/* an older node accepts them in every cluster, and does not say so */
 	if (facts->level_known >= OLD_TICKETS_LEVEL)
 		json_put_bool(document, "accepts_old_tickets", facts->accepts_old_tickets);

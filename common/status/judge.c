@@ -4,6 +4,7 @@
 #include "common/status/periods.h"
 #include "common/status/render.h"
 #include "common/status/resident.h"
+#include "common/status/standalone.h"
 #include "common/base/err.h"
 #include "common/status/status_private.h"
 #include <string.h>
@@ -18,7 +19,11 @@ void judge_report(const struct judging *judging, enum finding_id id, const char 
 	for (size_t i = 0; i < judging->view->count; i++)
 		if (strcmp(judging->view->members[i].answer.name, subject) == 0)
 			runner = judging->view->members[i].vitals.numbers[VITAL_RUNNER];
-	finding_init(&finding, id, subject, runner, judging->view->file, details);
+	if (judging->view->is_standalone)
+		finding_init_standalone(&finding, id, subject, runner, judging->view->file,
+		                        details);
+	else
+		finding_init(&finding, id, subject, runner, judging->view->file, details);
 	judging->visit(judging->context, &finding);
 }
 
@@ -28,7 +33,9 @@ void judge_report(const struct judging *judging, enum finding_id id, const char 
 static void judge_token_count(const struct judging *judging)
 {
 	const struct cluster_view *view = judging->view;
-	if (view->witnesses && view->tokens_working == 1)
+	if (standalone_has_one_token(view))
+		judge_report(judging, FINDING_STANDALONE_ONE_TOKEN, CLUSTER, NO_DETAILS);
+	else if (view->witnesses && view->tokens_working == 1)
 		judge_report(judging, view->tokens > 1 ? FINDING_LAST_TOKEN : FINDING_ONE_TOKEN,
 		             CLUSTER, DETAILS(NUMBER(view->tokens)));
 }
@@ -50,7 +57,7 @@ static void judge_service(const struct judging *judging)
 		judge_report(judging, FINDING_NO_REDUNDANCY, CLUSTER,
 		             DETAILS(NUMBER(view->voters_working), NUMBER(view->voters),
 		                     NUMBER(needed)));
-	else
+	else if (!standalone_has_one_token(view))
 		judge_report(judging, FINDING_FEW_VOTERS, CLUSTER,
 		             DETAILS(view->voters == 1 ? "one voter" : "two voters"));
 }
@@ -131,6 +138,9 @@ static void judge_upgrade(const struct judging *judging, const Craton__Status *f
 
 static void judge_backups(const struct judging *judging, const Craton__Status *facts)
 {
+	if (standalone_needs_no_backup(judging->view))
+		return;
+
 	if (facts->domain_replaced_ms && !facts->backup_ms)
 		judge_report(judging, FINDING_BACKUP_OLD_DOMAIN, CLUSTER,
 		             DETAILS(status_format_date(facts->domain_replaced_ms).text));
@@ -178,7 +188,9 @@ static void judge_spares(const struct judging *judging, const Craton__Status *fa
 		else
 			judge_spare(judging, facts, spare);
 	}
-	if (!spare_count)
+
+	const struct cluster_view *view = judging->view;
+	if (!spare_count && !standalone_needs_no_backup(view) && !standalone_has_two_devices(view))
 		judge_report(judging, FINDING_SPARE_MISSING, CLUSTER, NO_DETAILS);
 }
 
@@ -204,6 +216,21 @@ static void judge_unheld_keys(const struct judging *judging)
 		             DETAILS(key_tally_format(&unheld).text));
 }
 
+static void judge_lost_holders(const struct judging *judging, const Craton__Status *facts)
+{
+	for (size_t i = 0; facts->resident && i < facts->resident->n_lost; i++) {
+		const Craton__LostHolder *lost = facts->resident->lost[i];
+		struct key_tally tally = { .keys = 0 };
+		if (!lost->former || !lost->keys)
+			continue;
+
+		key_tally_add(&tally, lost->keys);
+		judge_report(judging, FINDING_HOLDER_LOST, lost->former->node,
+		             DETAILS(key_tally_format(&tally).text,
+		                     status_describe_second_token(lost->former).text));
+	}
+}
+
 static void judge_pending_pins(const struct judging *judging, enum finding_id id,
                                const Craton__PendingPins *pending)
 {
@@ -227,6 +254,8 @@ static void judge_pending_pins(const struct judging *judging, enum finding_id id
 static void judge_facts(const struct judging *judging, const Craton__Status *facts)
 {
 	judge_unheld_keys(judging);
+	judge_lost_holders(judging, facts);
+	judge_sharing(judging);
 	judge_pending_pins(judging, FINDING_SO_PIN_PENDING, facts->pending_so_pins);
 	judge_pending_pins(judging, FINDING_USER_PIN_PENDING, facts->pending_user_pins);
 	judge_invitations(judging);

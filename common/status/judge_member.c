@@ -3,6 +3,7 @@
 #include "common/cryptoki/disclosure.h"
 #include "common/status/resident.h"
 #include "common/status/expiry.h"
+#include "common/status/standalone.h"
 #include "common/status/status_private.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -125,20 +126,12 @@ static void judge_state(const struct judging *judging, const struct view_member 
 		judge_report(judging, FINDING_SILENT, member->answer.name, NO_DETAILS);
 }
 
-static bool has_setting(const Craton__Status *status, const char *name, const char *value)
-{
-	for (size_t i = 0; i < status->n_settings; i++)
-		if (strcmp(status->settings[i]->name, name) == 0)
-			return strcmp(status->settings[i]->value, value) == 0;
-	return false;
-}
-
 static const char *describe_minority(const Craton__Status *status)
 {
 	if (!status || status->is_witness || status->is_partial)
 		return "";
-	if (has_setting(status, "minority", "refuse") ||
-	    has_setting(status, "reads", "linearizable"))
+	if (status_has_setting(status, "minority", "refuse") ||
+	    status_has_setting(status, "reads", "linearizable"))
 		return ". It refuses to use keys";
 	return ". Existing keys work, but none can be created, changed or destroyed";
 }
@@ -454,7 +447,7 @@ static void judge_resident_keys(const struct judging *judging, const struct view
 		judge_report(judging, FINDING_SECOND_TOKEN_OUT, name, DETAILS(holdings->trouble));
 
 	struct key_tally sole = view_find_sole_keys(view, node, false);
-	if (sole.keys && view_is_working_holder(view, node))
+	if (sole.keys && view_is_working_holder(view, node) && !standalone_has_one_token(view))
 		judge_report(judging, FINDING_LAST_HOLDER, name,
 		             DETAILS(key_tally_format(&sole).text));
 

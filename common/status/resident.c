@@ -41,7 +41,7 @@ bool view_is_working_holder(const struct cluster_view *view, const char *node)
 	return find_working(view, node) != NULL;
 }
 
-static void add_to_tally(struct key_tally *tally, const Craton__HolderGroup *group)
+void key_tally_add(struct key_tally *tally, const Craton__HolderGroup *group)
 {
 	tally->keys += group->keys;
 	for (size_t i = 0; i < group->n_examples && tally->example_count < TALLY_NAMES_MAX; i++)
@@ -59,11 +59,11 @@ struct resident_counts view_count_resident_keys(const struct cluster_view *view)
 		for (size_t k = 0; k < group->n_nodes; k++)
 			working += view_is_working_holder(view, group->nodes[k]);
 
-		add_to_tally(&counts.all, group);
+		key_tally_add(&counts.all, group);
 		if (working == 0)
-			add_to_tally(&counts.without_holder, group);
+			key_tally_add(&counts.without_holder, group);
 		else if (working == 1)
-			add_to_tally(&counts.with_one_holder, group);
+			key_tally_add(&counts.with_one_holder, group);
 	}
 	return counts;
 }
@@ -93,7 +93,7 @@ struct key_tally view_find_sole_keys(const struct cluster_view *view, const char
 
 	for (size_t i = 0; i < resident->n_groups; i++)
 		if (depends_on(view, resident->groups[i], node, ignores_draining))
-			add_to_tally(&tally, resident->groups[i]);
+			key_tally_add(&tally, resident->groups[i]);
 	return tally;
 }
 
@@ -171,6 +171,17 @@ struct status_sentence status_describe_holdings(const struct cluster_view *view,
 	snprintf(out.text, sizeof out.text, "%u resident key%s in %s token, which %s",
 	         holdings->keys, holdings->keys == 1 ? "" : "s",
 	         holdings->has_second_token ? "a second" : "its", claim);
+	return out;
+}
+
+struct status_words status_describe_second_token(const Craton__MemberHoldings *holdings)
+{
+	struct status_words out = { "" };
+	if (holdings->setup && *holdings->setup->token_label)
+		snprintf(out.text, sizeof out.text, " in its second token \"%.32s\"",
+		         holdings->setup->token_label);
+	else if (holdings->has_second_token)
+		snprintf(out.text, sizeof out.text, " in its second token");
 	return out;
 }
 

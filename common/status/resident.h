@@ -16,6 +16,8 @@ struct key_tally {
 	size_t example_count;
 };
 
+void key_tally_add(struct key_tally *tally, const Craton__HolderGroup *group);
+
 struct tally_text {
 	char text[512];
 };
@@ -51,6 +53,9 @@ const Craton__MemberHoldings *view_find_holdings(const struct cluster_view *view
  * empty for a member with neither resident keys nor a second token. */
 struct status_sentence status_describe_holdings(const struct cluster_view *view,
                                                 const struct view_member *member);
+
+/* Returns a text such as ` in its second token "tpm"`. It is empty for a member without one. */
+struct status_words status_describe_second_token(const Craton__MemberHoldings *holdings);
 
 /* Prints a line for each member with resident keys or a second token. */
 void status_print_holdings(FILE *out, const struct cluster_view *view);

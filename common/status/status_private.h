@@ -53,6 +53,9 @@ void judge_report(const struct judging *judging, enum finding_id id, const char 
 /* Reports the findings about the certificates of all but nodes. The view must have facts. */
 void judge_holders_certificates(const struct judging *judging);
 
+/* Reports the findings about members that fail together. The view must have facts. */
+void judge_sharing(const struct judging *judging);
+
 /* DETAILS and NO_DETAILS build the NULL-terminated list `details` for judge_report. */
 #define DETAILS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 #define NO_DETAILS DETAILS(NULL)

@@ -1,6 +1,7 @@
 #include "common/status/call_note.h"
 #include "common/status/render.h"
 #include "common/status/resident.h"
+#include "common/status/sharing.h"
 #include "common/status/status_private.h"
 #include <string.h>
 
@@ -150,6 +151,22 @@ static void print_reserves(FILE *out, const struct cluster_view *view)
 		print_spare(out, view, view->facts->spares[i]);
 }
 
+/* Tokens on one device count once. */
+static void print_counts(FILE *out, const struct cluster_view *view)
+{
+	struct sharing sharing;
+	sharing_find(view, &sharing);
+
+	if (view->is_standalone)
+		fprintf(out, "cluster: a standalone server, whose host's failure stops all keys\n");
+	if (view->witnesses || sharing.tokens < view->tokens)
+		fprintf(out,
+		        "cluster: tokens: %zu of %zu working; voters: %zu of %zu working, %zu "
+		        "needed\n",
+		        sharing.tokens_working, sharing.tokens, view->voters_working, view->voters,
+		        view->voters / 2 + 1);
+}
+
 /* ---- findings */
 
 struct printing {
@@ -172,12 +189,7 @@ void status_print_lines(FILE *out, const struct cluster_view *view, bool is_dev)
 {
 	struct printing printing = { out, TRAIT_PAGE_ONLY | (is_dev ? TRAIT_NOT_DEV : 0), false };
 	status_judge(view, print_finding, &printing);
-	if (view->witnesses)
-		fprintf(out,
-		        "cluster: tokens: %zu of %zu working; voters: %zu of %zu working, %zu "
-		        "needed\n",
-		        view->tokens_working, view->tokens, view->voters_working, view->voters,
-		        view->voters / 2 + 1);
+	print_counts(out, view);
 	if (view->facts)
 		print_tokens(out, view);
 	if (view->facts && *status_describe_grace(view->facts).text)

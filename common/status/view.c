@@ -1,4 +1,5 @@
 #include "common/status/view.h"
+#include "common/status/sharing.h"
 #include "common/wire/duty.h"
 #include <stdlib.h>
 #include <string.h>
@@ -45,6 +46,14 @@ bool view_belongs(const struct view_member *member)
 bool view_is_removed(const struct view_member *member)
 {
 	return member->record && member->record->stage == CRATON__MEMBER_STAGE__MEMBER_REMOVED;
+}
+
+bool status_has_setting(const Craton__Status *status, const char *name, const char *value)
+{
+	for (size_t i = 0; i < status->n_settings; i++)
+		if (strcmp(status->settings[i]->name, name) == 0)
+			return strcmp(status->settings[i]->value, value) == 0;
+	return false;
 }
 
 bool view_has_hung_disk(const struct view_member *member)
@@ -213,10 +222,10 @@ static const Craton__Member *find_record(const struct cluster_view *view, const 
 	return found;
 }
 
-static bool is_working(const struct view_member *member)
+bool view_is_working_voter(const struct view_member *member)
 {
-	return view_belongs(member) && member->is_running && !member->is_suspended &&
-	       !view_has_hung_disk(member) && !member->is_isolated &&
+	return member->is_voter && view_belongs(member) && member->is_running &&
+	       !member->is_suspended && !view_has_hung_disk(member) && !member->is_isolated &&
 	       member->vitals.numbers[VITAL_ABSTAINS] <= 0;
 }
 
@@ -226,7 +235,7 @@ static void count_voter(struct cluster_view *view, const struct view_member *mem
 		return;
 
 	view->voters++;
-	view->voters_working += is_working(member);
+	view->voters_working += view_is_working_voter(member);
 	view->voters_stalled += view_has_hung_disk(member) &&
 	                        member->vitals.numbers[VITAL_DISK_STALL_MS] >= VIEW_DISK_STALLED_MS;
 }
@@ -293,6 +302,16 @@ static void count_token(struct cluster_view *view, const struct view_member *mem
 	view->tokens_working += view_may_serve(member);
 }
 
+static bool is_standalone(const struct cluster_view *view)
+{
+	if (!view->facts || !status_has_setting(view->facts, "layout", "standalone"))
+		return false;
+
+	struct sharing sharing;
+	sharing_find(view, &sharing);
+	return sharing.hosts <= 1;
+}
+
 bool view_init(struct cluster_view *view, const struct view_answer *answers, size_t count,
                const Craton__MemberListReply *list, const char *file, int64_t wall_ms)
 {
@@ -329,6 +348,7 @@ bool view_init(struct cluster_view *view, const struct view_answer *answers, siz
 		view->is_stalled = true;
 	}
 
+	view->is_standalone = is_standalone(view);
 	if (view->facts && view->facts->is_partial)
 		view->facts = NULL;
 	return true;

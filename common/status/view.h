@@ -145,6 +145,9 @@ struct cluster_view {
 	/* True if the nodes are in contact, but too few of their disks work for a change. */
 	bool is_stalled;
 
+	/* True if the setting `layout` says so, and no running member is on another host. */
+	bool is_standalone;
+
 	/* The path of the craton.conf that named the members to ask. NULL if a node built the
 	 * view. */
 	const char *file;
@@ -192,6 +195,12 @@ bool view_belongs(const struct view_member *member);
 
 /* Returns true if the cluster's list of members marks `member` as removed. */
 bool view_is_removed(const struct view_member *member);
+
+/* Returns true if `member` votes, and counts towards the majority now. */
+bool view_is_working_voter(const struct view_member *member);
+
+/* Returns true if the cluster's setting `name` has this `value` in `status`. */
+bool status_has_setting(const Craton__Status *status, const char *name, const char *value);
 
 /* Returns true if a write to the disk of `member` hangs, without having failed. */
 bool view_has_hung_disk(const struct view_member *member);

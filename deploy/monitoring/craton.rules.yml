@@ -27,6 +27,14 @@ groups:
           summary: "One more token failure stops all keys of {{ $labels.job }}"
           description: "A witness keeps the majority, but has no token. `craton status` names the missing token; bring it back or replace it."
 
+      - alert: CratonFailTogether
+        expr: max by (job) (craton_findings{code=~"shared_token|shared_host"} and on (job, instance) craton_raft_contact == 1) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes of {{ $labels.job }} share one token or one host"
+          description: "`craton status` names them, and what that failure would stop. Separate them, or declare them independent in cratond.conf."
+
       # A node that is cut off takes the other holders for lost, so its view counts only if no node has a majority.
       - alert: CratonKeyWithoutHolder
         expr: >-
@@ -39,7 +47,9 @@ groups:
           description: "Calls with these keys fail. `craton status` names them; bring back a member whose token has them."
 
       - alert: CratonLastHolder
-        expr: max by (job) (craton_resident_keys_with_one_holder and on (job, instance) craton_raft_contact == 1) > 0
+        expr: >-
+          max by (job) (craton_resident_keys_with_one_holder and on (job, instance) craton_raft_contact == 1) > 0
+          unless on (job) craton_findings{code="standalone_one_token"} > 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -377,7 +387,9 @@ groups:
           description: "Keep all backups. `craton cluster verify` names the keys and the remedy."
 
       - alert: CratonBackupOld
-        expr: time() - max by (job) (craton_backup_timestamp_seconds) > 8 * 86400 and on (job) craton_objects > 0
+        expr: >-
+          time() - max by (job) (craton_backup_timestamp_seconds) > 8 * 86400 and on (job) craton_objects > 0
+          unless on (job) craton_backup_needed == 0
         for: 1h
         labels: {severity: warning}
         annotations:

@@ -3,6 +3,8 @@
 #include "common/base/array.h"
 #include "node/admin/admin_private.h"
 #include "node/holders.h"
+#include "store/cluster_setting.h"
+#include "store/members.h"
 #include "store/resident.h"
 #include <stdlib.h>
 #include <string.h>
@@ -32,19 +34,30 @@ static int compare_held_keys(const void *first, const void *second)
 	return (left->entry > right->entry) - (left->entry < right->entry);
 }
 
-static bool add_members(const struct holder_view *view, Craton__ResidentStatus *resident)
+/* The paths and labels of the set-up are only for administrators. */
+static bool describe_holdings(const char *node, const Craton__Holdings *holdings, bool names_keys,
+                              Craton__MemberHoldings *out)
+{
+	out->node = strdup(node);
+	out->trouble = strdup(holdings->trouble);
+	out->has_second_token = holdings->has_second_token;
+	out->is_hardware = holdings->is_hardware;
+	if (!out->node || !out->trouble)
+		return false;
+
+	if (!names_keys || !holdings->setup)
+		return true;
+	out->setup = wire_copy(&holdings->setup->base);
+	return out->setup != NULL;
+}
+
+static bool add_members(const struct holder_view *view, bool names_keys,
+                        Craton__ResidentStatus *resident)
 {
 	for (size_t i = 0; i < view->count; i++) {
-		const Craton__Holdings *holdings = view->members[i].holdings;
+		const struct holder *from = &view->members[i];
 		Craton__MemberHoldings *member = MESSAGE_APPEND(resident, members);
-		if (!member)
-			return false;
-
-		member->node = strdup(view->members[i].name);
-		member->trouble = strdup(holdings->trouble);
-		member->has_second_token = holdings->has_second_token;
-		member->is_hardware = holdings->is_hardware;
-		if (!member->node || !member->trouble)
+		if (!member || !describe_holdings(from->name, from->holdings, names_keys, member))
 			return false;
 	}
 	return true;
@@ -138,7 +151,7 @@ static bool add_resident(struct directory *directory, const struct holder_view *
                          Craton__Status *status)
 {
 	status->resident = message_create(&craton__resident_status__descriptor);
-	if (!status->resident || !add_members(view, status->resident))
+	if (!status->resident || !add_members(view, names_keys, status->resident))
 		return false;
 
 	struct held_key *keys = calloc(count + 1, sizeof *keys);
@@ -150,6 +163,211 @@ static bool add_resident(struct directory *directory, const struct holder_view *
 	bool is_added = add_groups(directory, keys, count, names_keys, status->resident);
 	free(keys);
 	return is_added;
+}
+
+/* ---- Lost holders */
+
+/* The resident keys and their holders at one moment, and the message that describes them. */
+struct resident_report {
+	struct directory *directory;
+	const struct holder_view *view;
+	const struct resident_entry *entries;
+	size_t count;
+	bool names_keys;
+	Craton__ResidentStatus *resident;
+};
+
+/* Reads the holdings of the last removed member named `name` that had any. *out is NULL if there is
+ * none. */
+static enum err read_former(struct directory *directory, const struct members *members,
+                            const char *name, Craton__Holdings **out)
+{
+	struct buf value;
+	buf_init(&value, SETTING_SIZE_MAX);
+	enum err err = ERR_NOT_FOUND;
+
+	for (size_t i = members->count; err == ERR_NOT_FOUND && i > 0; i--) {
+		const Craton__Member *member = members->list[i - 1]->member;
+		struct setting_name record = setting_name_member(SETTING_FORMER_HOLDINGS,
+		                                                 member->id);
+		if (member_is_removed(member) && strcmp(member->name, name) == 0)
+			err = directory_setting(directory, record.text, &value);
+	}
+
+	*out = err == ERR_OK ? craton__holdings__unpack(NULL, value.size, value.data) : NULL;
+	buf_finish(&value);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* A member whose token failed before its removal has listed no key. It is taken to have held those
+ * of the slots to which it made offers, unless its successor has found keys of its own. */
+static bool was_holder(struct directory *directory, const struct holder *former,
+                       const struct holder *successor, const struct resident_entry *entry)
+{
+	const Craton__Holdings *holdings = former->holdings;
+	if (!*holdings->trouble || holdings->keys.len)
+		return holder_has_key(former, &entry->id);
+
+	struct slot_record slot;
+	if ((successor && successor->holdings->keys.len) ||
+	    directory_slot(directory, entry->slot, &slot) != ERR_OK)
+		return false;
+
+	for (size_t i = 0; i < holdings->n_offered_slots; i++)
+		if (strcmp(holdings->offered_slots[i], slot.serial) == 0)
+			return true;
+	return holdings->has_offers && !holdings->n_offered_slots;
+}
+
+static Craton__LostHolder *append_lost(const struct resident_report *report, const char *node,
+                                       const Craton__Holdings *holdings)
+{
+	Craton__LostHolder *lost = MESSAGE_APPEND(report->resident, lost);
+	if (!lost)
+		return NULL;
+
+	lost->former = message_create(&craton__member_holdings__descriptor);
+	lost->keys = message_create(&craton__holder_group__descriptor);
+	bool is_complete = lost->former && lost->keys &&
+	                   describe_holdings(node, holdings, report->names_keys, lost->former);
+	return is_complete ? lost : NULL;
+}
+
+/* A successor whose token is out of service has a finding of its own. */
+static bool add_lost_keys(const struct resident_report *report, const Craton__Member *member,
+                          const struct holder *former)
+{
+	const struct holder *successor = holder_view_find(report->view, member->id);
+	Craton__LostHolder *lost = NULL;
+	if (successor && *successor->holdings->trouble)
+		return true;
+
+	for (size_t i = 0; i < report->count; i++) {
+		const struct resident_entry *entry = &report->entries[i];
+		if ((successor && holder_has_key(successor, &entry->id)) ||
+		    !was_holder(report->directory, former, successor, entry))
+			continue;
+
+		if (!lost)
+			lost = append_lost(report, member->name, former->holdings);
+		if (!lost)
+			return false;
+
+		lost->keys->keys++;
+		if (report->names_keys && lost->keys->keys <= EXAMPLES_MAX &&
+		    !add_example(report->directory, entry, lost->keys))
+			return false;
+	}
+	return true;
+}
+
+static bool add_lost_holders(const struct resident_report *report)
+{
+	struct members members;
+	if (members_read(report->directory, &members) != ERR_OK)
+		return false;
+
+	bool is_done = true;
+	for (size_t i = 0; is_done && i < members.count; i++) {
+		const Craton__Member *member = members.list[i]->member;
+		struct holder former = { .holdings = NULL };
+		if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+			continue;
+
+		is_done = read_former(report->directory, &members, member->name,
+		                      &former.holdings) == ERR_OK;
+		if (former.holdings) {
+			is_done = add_lost_keys(report, member, &former);
+			craton__holdings__free_unpacked(former.holdings, NULL);
+		}
+	}
+	members_finish(&members);
+	return is_done;
+}
+
+/* ---- The objects of a standalone server */
+
+struct copy_list {
+	struct resident_entry *items;
+	size_t count;
+};
+
+static bool list_copies(struct directory *directory, const struct resident_entry *key,
+                        struct copy_list *copies)
+{
+	Craton__Object *object = NULL;
+	uint64_t version;
+	enum err err = directory_object(directory, key->slot, &key->id, &object, &version);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND;
+
+	Craton__ResidentRecord *record = resident_record_unpack(object);
+	craton__object__free_unpacked(object, NULL);
+	if (!record)
+		return false;
+
+	bool is_listed = true;
+	for (size_t i = 0; is_listed && i < record->n_copies; i++) {
+		struct resident_entry copy = { .slot = key->slot };
+		if (record->copies[i].len != ID_SIZE)
+			continue;
+
+		memcpy(copy.id.bytes, record->copies[i].data, ID_SIZE);
+		is_listed = ARRAY_APPEND(copies->items, copies->count, copy);
+	}
+	craton__resident_record__free_unpacked(record, NULL);
+	return is_listed;
+}
+
+static int compare_copies(const void *first, const void *second)
+{
+	const struct resident_entry *left = first;
+	const struct resident_entry *right = second;
+
+	if (left->slot != right->slot)
+		return left->slot < right->slot ? -1 : 1;
+	return memcmp(left->id.bytes, right->id.bytes, ID_SIZE);
+}
+
+/* Keys may share the certificates of a chain, and an application may have destroyed a copy. */
+static uint64_t count_copies(struct directory *directory, struct copy_list *copies)
+{
+	uint64_t count = 0, version;
+	if (copies->count)
+		qsort(copies->items, copies->count, sizeof *copies->items, compare_copies);
+
+	for (size_t i = 0; i < copies->count; i++) {
+		const struct resident_entry *copy = &copies->items[i];
+		Craton__Object *object = NULL;
+		if (i > 0 && compare_copies(copy - 1, copy) == 0)
+			continue;
+
+		if (directory_object(directory, copy->slot, &copy->id, &object, &version) ==
+		    ERR_OK) {
+			craton__object__free_unpacked(object, NULL);
+			count++;
+		}
+	}
+	return count;
+}
+
+/* This reads each key, so a cluster, which has no use for the number, is spared it. */
+static bool add_object_count(const struct resident_report *report)
+{
+	uint64_t layout;
+	if (directory_cluster_setting(report->directory, SETTING_LAYOUT, &layout) != ERR_OK)
+		return false;
+	if (layout != LAYOUT_STANDALONE)
+		return true;
+
+	struct copy_list copies = { .items = NULL };
+	bool is_listed = true;
+	for (size_t i = 0; is_listed && i < report->count; i++)
+		is_listed = list_copies(report->directory, &report->entries[i], &copies);
+
+	report->resident->objects = report->count + count_copies(report->directory, &copies);
+	free(copies.items);
+	return is_listed;
 }
 
 bool resident_keys_describe(struct node *node, bool names_keys, Craton__Status *status)
@@ -166,6 +384,11 @@ bool resident_keys_describe(struct node *node, bool names_keys, Craton__Status *
 	const struct holder_view *view = holders_borrow(node->holders);
 	if (count || view->count)
 		is_done = add_resident(node->directory, view, entries, count, names_keys, status);
+
+	const struct resident_report report = { node->directory, view,       entries,
+		                                count,           names_keys, status->resident };
+	if (is_done && count)
+		is_done = add_object_count(&report) && add_lost_holders(&report);
 	holders_return(node->holders, view);
 
 	free(entries);

@@ -1,9 +1,12 @@
 #include "common/base/state/unconverted.h"
 #include "common/base/state/disk_budget.h"
+#include "common/base/path.h"
 #include "common/base/terminal/advice.h"
+#include "common/status/marks.h"
 #include "node/admin/certificate.h"
 #include "node/admin/status.h"
 #include "node/pin/pin_watch.h"
+#include "node/resident/residents.h"
 #include "node/tls/tls_watch.h"
 #include "common/token/choice.h"
 #include <string.h>
@@ -29,6 +32,41 @@ static void describe_token(struct node *node, struct vitals *out)
 	out->numbers[VITAL_DISCLOSURE] = domain_disclosure_flags(node->domain);
 	out->numbers[VITAL_KEYS_UNOPENED] = (int64_t)key_cache_list_damaged(node->key_cache, NULL,
 	                                                                    0);
+}
+
+/* The texts are escaped as those of a node's own token, which may be the same device. A TPM has no
+ * serial number, but is part of its host. */
+static int64_t mark_second_token(const struct source_description *token)
+{
+	const CK_TOKEN_INFO *info = &token->info;
+	const CK_INFO *library = &token->place.library;
+	struct vitals names;
+	vitals_set_text(&names, VITAL_TOKEN_MODEL, info->model,
+	                token_text_size(info->model, sizeof info->model));
+	vitals_set_text(&names, VITAL_TOKEN_SERIAL, info->serialNumber,
+	                token_text_size(info->serialNumber, sizeof info->serialNumber));
+
+	const char *model = names.texts[VITAL_TOKEN_MODEL];
+	if (memmem(library->libraryDescription, sizeof library->libraryDescription, "TPM", 3))
+		return mark_token(model, path_format("host %lld", (long long)mark_machine()).text);
+	return mark_token(model, names.texts[VITAL_TOKEN_SERIAL]);
+}
+
+static void describe_marks(struct node *node, int64_t numbers[VITAL_COUNT])
+{
+	const struct node_config *config = node->config;
+	numbers[VITAL_MACHINE] = mark_machine();
+	numbers[VITAL_KERNEL] = mark_kernel();
+	numbers[VITAL_DECLARED_HOST] = mark_text(config->host);
+	numbers[VITAL_DECLARED_TOKEN] = mark_text(config->device);
+	numbers[VITAL_DECLARED_SECOND_TOKEN] = mark_text(config->resident.device);
+	if (!config->resident.module || !node->residents)
+		return;
+
+	struct key_catalog *catalog = residents_borrow_catalog(node->residents);
+	if (catalog->generation)
+		numbers[VITAL_SECOND_TOKEN] = mark_second_token(&catalog->token);
+	key_catalog_release(catalog);
 }
 
 static void describe_consensus(struct node *node, const struct consensus_status *consensus,
@@ -119,6 +157,7 @@ void node_measure_vitals(struct node *node, const struct consensus_status *conse
 		describe_token(node, out);
 	describe_consensus(node, consensus, out);
 	describe_credentials(node, out);
+	describe_marks(node, out->numbers);
 	describe_damage(node, out);
 	out->numbers[VITAL_UNCONVERTED_STATES] =
 		(int64_t)unconverted_visit(node->config->state_folder, NULL, NULL);

@@ -206,6 +206,7 @@ static bool add_token(const struct proof_view *view,
 	token->node = strdup(member->name);
 	token->level = strdup(member->record->level);
 	token->other_domains = member->record->other_domains;
+	token->is_software = !member->record->is_hardware;
 	return token->node && token->level && add_troubles(view, judged, index, token) &&
 	       add_sole_kinds(view, index, token);
 }

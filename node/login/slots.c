@@ -154,6 +154,14 @@ static uint32_t count_clients(const struct slot_access *access, const char *name
 	       !slot_access_has(access, name);
 }
 
+/* `craton checkup` asks for these facts. A witness has no token whose flags it could tell. */
+static bool wants_slot_flags(const struct context *context)
+{
+	const Craton__SlotListRequest *request = context->request->slot_list;
+	return request && request->wants_exposed_keys && context->client->may_administer &&
+	       !context->node->config->is_witness;
+}
+
 /* Another slot of the list, if this client may know of it. */
 static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 {
@@ -180,6 +188,10 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 		}
 		if (err == ERR_OK && client->may_administer)
 			err = tell_access(info, &access);
+		if (err == ERR_OK && wants_slot_flags(context)) {
+			err = hardware_read_slot_flags(context->node, slot, &flags);
+			info->slot_flags = flags;
+		}
 	}
 	slot_access_finish(&access);
 	return context_fail_err(context, err, "reading the slots");

@@ -7,6 +7,7 @@
 #include "node/monitor/monitor_private.h"
 #include "node/usage/usage.h"
 #include "common/status/resident.h"
+#include "common/status/standalone.h"
 #include "common/wire/duty.h"
 #include <string.h>
 
@@ -338,6 +339,8 @@ static void write_directory(struct exposition *to, const struct overview *overvi
 		                    1000,
 		            "Age of the oldest change to a key, slot or PIN that is in no backup; "
 		            "0: none.");
+	write_gauge(to, "backup_needed", !standalone_needs_no_backup(&overview->view),
+	            "0 on a standalone server that stores only the records of resident keys.");
 }
 
 static void write_usage(struct exposition *to, struct node *node)

@@ -15,6 +15,9 @@
 /* The maximum number of entries in Holdings.offered_slots. */
 #define OFFERED_SLOTS_MAX 64
 
+/* The maximum size in bytes of Holdings.setup. The ids of the keys need most of the setting. */
+#define SETUP_SIZE_MAX 6000
+
 static bool set_text(char **field, const char *text)
 {
 	char *copy = strdup(text);
@@ -122,6 +125,62 @@ static bool add_token(struct residents *residents, Craton__Holdings *out)
 	return is_complete;
 }
 
+static bool set_padded(char **field, const CK_UTF8CHAR *text, size_t size)
+{
+	char *copy = strndup((const char *)text, token_text_size(text, size));
+	if (copy)
+		*field = copy;
+	return copy != NULL;
+}
+
+/* Until the first search, the token's names are those that the node has published before. */
+static bool name_second_token(struct residents *residents, Craton__ResidentSetup *out)
+{
+	struct node *node = residents->node;
+	const CK_TOKEN_INFO *info = &residents->catalog->token.info;
+	if (!set_text(&out->module, node->config->resident.module))
+		return false;
+	if (residents->catalog->generation)
+		return set_padded(&out->token_label, info->label, sizeof info->label) &&
+		       set_padded(&out->token_model, info->model, sizeof info->model);
+
+	const struct holder_view *view = holders_borrow(node->holders);
+	const struct holder *self = holder_view_find(view, (uint64_t)node->config->id);
+	const Craton__ResidentSetup *before = self ? self->holdings->setup : NULL;
+	bool is_complete = !before || (set_text(&out->token_label, before->token_label) &&
+	                               set_text(&out->token_model, before->token_model));
+	holders_return(node->holders, view);
+	return is_complete;
+}
+
+static bool append_offer(Craton__ResidentSetup *out, const struct node_offer *offer)
+{
+	Craton__OfferState *state = MESSAGE_APPEND(out, offers);
+	return state && set_text(&state->name, offer->name) && set_text(&state->uri, offer->uri) &&
+	       set_text(&state->slot_serial, offer->slot);
+}
+
+static bool add_setup(struct residents *residents, Craton__Holdings *out)
+{
+	if (directory_level(residents->node->directory) < LAYOUT_LEVEL)
+		return true;
+
+	Craton__ResidentSetup *setup = message_create(&craton__resident_setup__descriptor);
+	out->setup = setup;
+	if (!setup || (residents->second && !name_second_token(residents, setup)))
+		return false;
+
+	for (size_t i = 0; i < residents->offers.count; i++) {
+		const struct node_offer *offer = residents->offers.list[i].section;
+		size_t size = craton__resident_setup__get_packed_size(setup) + strlen(offer->uri);
+		if (size > SETUP_SIZE_MAX)
+			setup->offers_omitted++;
+		else if (!append_offer(setup, offer))
+			return false;
+	}
+	return true;
+}
+
 bool report_pack_holdings(struct residents *residents, const struct buf *held, struct buf *out)
 {
 	if (!residents->has_offers && !residents->second)
@@ -137,7 +196,7 @@ bool report_pack_holdings(struct residents *residents, const struct buf *held, s
 	bool is_packed = wire_set_bytes(&holdings->keys, held->data, held->size) &&
 	                 set_text(&holdings->trouble, trouble) && add_token(residents, holdings) &&
 	                 add_offered_slots(&residents->offers, holdings) &&
-	                 wire_pack_into(&holdings->base, out);
+	                 add_setup(residents, holdings) && wire_pack_into(&holdings->base, out);
 
 	craton__holdings__free_unpacked(holdings, NULL);
 	return is_packed;

@@ -1,4 +1,4 @@
-"""A cluster of three nodes over TLS, for a test that works in a temporary folder."""
+"""A cluster over TLS, by default of three nodes, for a test that works in a temporary folder."""
 import contextlib
 import os
 import sys
@@ -16,14 +16,14 @@ def run_craton(words, **how):
 
 
 @contextlib.contextmanager
-def start_cluster():
+def start_cluster(options=""):
     os.umask(0o077)
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
         os.environ["HOME"] = folder
         cluster = DevCluster(f"{folder}/c", BUILD)
         try:
-            cluster.dev("start", "--transport", "tls", wrapper=[WITH_PRIME_POOL])
+            cluster.dev("start", "--transport", "tls", *options.split(), wrapper=[WITH_PRIME_POOL])
             os.environ.update(cluster.read_environment())
             yield cluster
         finally:

@@ -1,4 +1,5 @@
 /* Each case spoils a cluster that is ready, and names the checks that are then not ok. */
+#include "common/cryptoki/cryptoki.h"
 #include "common/cryptoki/disclosure.h"
 #include "tools/cli/checkup/checkup.h"
 #include "common/base/crypto/digest.h"
@@ -60,7 +61,9 @@ static void prepare_cluster(size_t count)
 		                         .approvers = approver_list,
 		                         .n_approvers = NODES };
 	grace = (Craton__GraceStatus){ .period_ms = DAY_MS };
-	slot = (Craton__SlotInfo){ .label = TEXT("payments"), .n_allowed = 1 };
+	slot = (Craton__SlotInfo){
+		.label = TEXT("payments"), .n_allowed = 1, .objects_max = 1, .requires_login = true
+	};
 	slots.copying = CRATON__COPYING_OFFER__COPYING_ABSENT;
 	leader->approvals = &approvals;
 	leader->grace = &grace;
@@ -200,8 +203,8 @@ static void missing_facts_are_unknown(void)
 	upkeep_list[2] = NULL;
 	facts.slots = NULL;
 	leader->n_tokens = 2;
-	CHECK_LINES(
-		"authority_timer? client_timers? authority_key? slots? protection? derivation~");
+	CHECK_LINES("authority_timer? client_timers? authority_key? slots? limits~ protection? "
+	            "hardware~ derivation~");
 
 	prepare_cluster(NODES);
 	leader->level = 3;
@@ -216,7 +219,8 @@ static void no_check_passes_without_a_majority(void)
 	cluster_isolate(0);
 	CHECK_LINES("health! health? redundancy? backup? follower? spare? verify? grace? "
 	            "authority_timer? "
-	            "client_timers? authority_key? slots? approvers? protection? derivation?");
+	            "client_timers? authority_key? slots? limits? approvers? protection? hardware? "
+	            "derivation?");
 }
 
 static void keys_that_applications_may_read_only_warn(void)
@@ -237,10 +241,66 @@ static void keys_that_applications_may_read_only_warn(void)
 	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "derivation~"));
 }
 
-TESTS("cli: checkup", SAY(optional_protections_only_warn),
-      SAY(only_a_failed_verification_is_an_error), SAY(revealing_or_untested_token_only_warns),
-      SAY(missing_safeguards_are_errors), SAY(neglected_safeguards_are_errors),
-      SAY(remains_of_a_former_domain_are_errors), SAY(timers_need_a_recent_run),
-      SAY(authority_key_is_found_by_command_note_or_timer),
+static void software_keys_and_missing_limits_only_warn(void)
+{
+	prepare_cluster(NODES);
+	tokens[1].is_software = true;
+	slot.objects_max = 0;
+	CHECK_LINES("limits~ hardware~");
+
+	slot.bytes_max = 1;
+	slot.refuses_software_keys = true;
+	CHECK_LINES("hardware~");
+	slot.slot_flags = CKF_HW_SLOT;
+	slot.requires_login = false;
+	CHECK_LINES("limits~");
+}
+
+static void shared_or_unreported_host_only_warns(void)
+{
+	prepare_cluster(NODES);
+	cluster.nodes[1].vitals.numbers[VITAL_KERNEL] = 1;
+	CHECK_LINES("redundancy~");
+
+	prepare_cluster(NODES);
+	cluster.nodes[1].vitals.numbers[VITAL_MACHINE] = -1;
+	CHECK_LINES("redundancy~");
+}
+
+static void standalone_server_needs_a_follower_but_no_other_host(void)
+{
+	prepare_cluster(NODES);
+	cluster_make_standalone();
+	facts.host = 1;
+	leader->n_spares = approvals.required = 0;
+	CHECK_LINES("");
+	leader->unsaved_since_ms = NOW_MS - 60000;
+	CHECK_LINES("follower~");
+	leader->unsaved_since_ms = NOW_MS - DAY_MS;
+	CHECK_LINES("backup! follower!");
+
+	leader->unsaved_since_ms = 0;
+	cluster.nodes[2].vitals.numbers[VITAL_KERNEL] = 3;
+	CHECK_LINES("health~ redundancy~ spare! authority_key! approvers~");
+}
+
+static void standalone_server_with_one_hsm_stays_ready_for_years(void)
+{
+	prepare_cluster(1);
+	cluster_make_standalone();
+	leader->verify_passed_ms = cluster.spare.passed_ms = NOW_MS - 1000 * DAY_MS;
+	CHECK_LINES("redundancy~ spare~ verify~");
+	leader->n_spares = 0;
+	CHECK_LINES("redundancy~ spare! verify~");
+}
+
+TESTS("cli: checkup", SAY(software_keys_and_missing_limits_only_warn),
+      SAY(shared_or_unreported_host_only_warns),
+      SAY(standalone_server_needs_a_follower_but_no_other_host),
+      SAY(standalone_server_with_one_hsm_stays_ready_for_years),
+      SAY(optional_protections_only_warn), SAY(only_a_failed_verification_is_an_error),
+      SAY(revealing_or_untested_token_only_warns), SAY(missing_safeguards_are_errors),
+      SAY(neglected_safeguards_are_errors), SAY(remains_of_a_former_domain_are_errors),
+      SAY(timers_need_a_recent_run), SAY(authority_key_is_found_by_command_note_or_timer),
       SAY(keys_that_applications_may_read_only_warn), SAY(missing_facts_are_unknown),
       SAY(no_check_passes_without_a_majority))

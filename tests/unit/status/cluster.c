@@ -31,6 +31,7 @@ static void reset_node(struct test_node *node, size_t index)
 	int64_t *numbers = node->vitals.numbers;
 	numbers[VITAL_STATE] = NODE_SERVING;
 	numbers[VITAL_HAS_MAJORITY] = 1;
+	numbers[VITAL_MACHINE] = numbers[VITAL_KERNEL] = (int64_t)index + 1;
 	numbers[VITAL_FAILED_AGO_S] = -1;
 	numbers[VITAL_CONNECTIONS_MAX] = 100;
 	numbers[VITAL_CERTIFICATE_S] = numbers[VITAL_AUTHORITY_S] = STATUS_NOTICE_S;
@@ -66,6 +67,18 @@ void cluster_isolate(size_t index)
 {
 	cluster.nodes[index].status.in_contact = false;
 	cluster.nodes[index].vitals.numbers[VITAL_HAS_MAJORITY] = 0;
+}
+
+void cluster_make_standalone(void)
+{
+	static Craton__ClusterSetting layout, *settings[] = { &layout };
+	layout = (Craton__ClusterSetting){ .name = TEXT("layout"), .value = TEXT("standalone") };
+
+	for (size_t i = 0; i < cluster.count; i++) {
+		cluster.nodes[i].status.settings = settings;
+		cluster.nodes[i].status.n_settings = 1;
+		cluster.nodes[i].vitals.numbers[VITAL_KERNEL] = 1;
+	}
 }
 
 static void complete_node(struct test_node *node)

@@ -31,6 +31,8 @@ void cluster_reset(size_t count);
 /* The node gives no answer, and its peers do not hear it. */
 void cluster_stop(size_t index);
 void cluster_isolate(size_t index);
+/* All nodes run on one host, and the setting `layout` says so. */
+void cluster_make_standalone(void);
 /* The view of a craton.conf that lists the first `listed` nodes, and of the page of node a. Valid
  * until the next of these calls. */
 const struct cluster_view *cluster_view_listed(size_t listed);

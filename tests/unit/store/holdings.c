@@ -111,6 +111,22 @@ static void removed_member_has_no_holdings(void)
 	world_reopen(&cluster);
 }
 
+static void removed_members_holdings_are_kept_only_behind_the_gate(void)
+{
+	for (int is_open = 0; is_open <= 1; is_open++) {
+		begin_with(is_open ? "6" : "5", "off");
+		publish_second_token(2);
+		write_member(1, "a", ADMITTED);
+		write_member(2, "b", CRATON__MEMBER_STAGE__MEMBER_REMOVED);
+
+		struct setting_name name = setting_name_member(SETTING_FORMER_HOLDINGS, 2);
+		CHECK_EQUAL(directory_find_setting(cluster.directory, name.text),
+		            is_open ? ERR_OK : ERR_NOT_FOUND);
+		CU_ASSERT_FALSE(has_holdings(2));
+		world_reopen(&cluster);
+	}
+}
+
 static void recovery_keeps_only_the_own_holdings_and_a_restore_keeps_none(void)
 {
 	for (int64_t backup_ms = 0; backup_ms <= 1; backup_ms++) {
@@ -307,6 +323,7 @@ static void only_root_brings_back_earlier_pins_of_a_slot_with_offers(void)
 TESTS_WITH("store: holdings", NULL, cluster_end,
            SAY(publishing_needs_neither_votes_nor_an_audit_record_nor_a_backup),
            SAY(removed_member_has_no_holdings),
+           SAY(removed_members_holdings_are_kept_only_behind_the_gate),
            SAY(recovery_keeps_only_the_own_holdings_and_a_restore_keeps_none),
            SAY(only_new_slots_beside_a_second_token_refuse_software_keys),
            SAY(allowing_the_copying_mechanisms_needs_votes),

@@ -68,6 +68,13 @@ static void check_host(struct checkup *checkup, const struct view_member *member
 
 void checkup_check_authority_key(struct checkup *checkup)
 {
+	if (checkup->view->is_standalone) {
+		CHECKUP_PASS(checkup,
+		             "a standalone server keeps the authority's key, so root on this "
+		             "host can issue any certificate");
+		return;
+	}
+
 	checkup_require_upkeep(checkup);
 	for (size_t i = 0; i < checkup->view->count; i++)
 		if (checkup->facts->upkeep[i])

@@ -36,6 +36,10 @@ bool checkup_require_upkeep(struct checkup *checkup)
 		if (checkup->facts->upkeep[i] || !checkup_is_member(member))
 			continue;
 
+		/* The other nodes on the same host know all that a witness could tell. */
+		if (member->is_witness && checkup->view->is_standalone)
+			continue;
+
 		is_complete = false;
 		if (status && status->level_known < ROUTINE_RENEWAL_LEVEL)
 			checkup_add_line(checkup, CHECKUP_UNKNOWN, ADVICE_UPGRADE,
@@ -90,6 +94,12 @@ static const struct finding_place finding_places[] = {
 	{ "last_holder", "redundancy", CHECKUP_ERROR },
 	{ "key_without_holder", "redundancy", CHECKUP_ERROR },
 	{ "calls_on_one_member", "redundancy", CHECKUP_WARNING },
+	{ "shared_token", "redundancy", CHECKUP_WARNING },
+	{ "shared_host", "redundancy", CHECKUP_WARNING },
+	{ "one_host", "redundancy", CHECKUP_WARNING },
+	{ "holder_lost", "redundancy", CHECKUP_WARNING },
+	{ "standalone_one_token", "redundancy", CHECKUP_WARNING },
+	{ "standalone_spread", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "renewal_overdue", CHECK_HEALTH, CHECKUP_ERROR },
 	{ "certificate_ageing", CHECK_HEALTH, CHECKUP_WARNING },
 	{ "rotation_due", CHECK_HEALTH, CHECKUP_WARNING },
@@ -119,6 +129,10 @@ static void add_finding(void *context, const struct cluster_finding *finding)
 	struct finding_place place = place_finding(finding->rule);
 	if (!place.check || strcmp(place.check, checkup->check) != 0)
 		return;
+
+	/* A server that is left unattended must not fail for that alone. */
+	if (finding->id == FINDING_SPARE_CHECK_OLD && checkup->view->is_standalone)
+		place.level = CHECKUP_WARNING;
 
 	bool is_clause = finding->rule->traits & TRAIT_CLAUSE;
 	if (*finding->subject)
@@ -156,8 +170,10 @@ static const struct check_row check_rows[] = {
 	{ "client_timers", checkup_check_client_timers, RENEWALS_LEVEL },
 	{ "authority_key", checkup_check_authority_key, 0 },
 	{ "slots", checkup_check_slots, 0 },
+	{ "limits", checkup_check_limits, 0 },
 	{ "approvers", checkup_check_approvers, APPROVALS_LEVEL },
 	{ "protection", checkup_check_protection, PROOF_LEVEL },
+	{ "hardware", checkup_check_hardware, 0 },
 	{ "derivation", checkup_check_derivation, 0 },
 };
 

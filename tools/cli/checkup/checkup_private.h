@@ -47,7 +47,13 @@ typedef void checkup_check(struct checkup *checkup);
 /* safeguards.c */
 checkup_check checkup_check_backup, checkup_check_follower, checkup_check_spare,
 	checkup_check_slots, checkup_check_grace, checkup_check_approvers, checkup_check_protection,
-	checkup_check_redundancy, checkup_check_verify;
+	checkup_check_limits, checkup_check_verify;
+
+/* redundancy.c */
+checkup_check checkup_check_redundancy;
+
+/* hardware.c */
+checkup_check checkup_check_hardware;
 
 /* timers.c */
 checkup_check checkup_check_authority_timer, checkup_check_client_timers;

@@ -3,10 +3,12 @@
 #include "common/base/host_mark.h"
 #include "common/base/path.h"
 #include "common/pki/authority.h"
+#include "common/status/standalone.h"
 #include "tools/cli/checkup/checkup.h"
 #include "tools/cli/slot/slots.h"
 #include "tools/cli/status.h"
 #include <stdlib.h>
+#include <string.h>
 
 static const char *const level_names[CHECKUP_LEVEL_COUNT] = {
 	[CHECKUP_OK] = "ok",
@@ -29,10 +31,30 @@ static void print_line(const struct checkup_line *line)
 		printf("%8s %s\n", "->", text);
 }
 
+struct verdict {
+	size_t counts[CHECKUP_LEVEL_COUNT];
+
+	/* The names of the checks with a warning, and the last of them. */
+	struct path warned;
+	const char *last_warned;
+};
+
+/* The lines of one check follow each other. */
+static void note_line(struct verdict *verdict, const struct checkup_line *line)
+{
+	verdict->counts[line->level]++;
+	if (line->level != CHECKUP_WARNING || strcmp(line->check, verdict->last_warned) == 0)
+		return;
+
+	verdict->warned = path_format("%s%s%s", verdict->warned.text,
+	                              *verdict->last_warned ? ", " : "", line->check);
+	verdict->last_warned = line->check;
+	json_append(json_result_list("warnings"), json_from_text(line->check));
+}
+
 static void show_line(void *context, const struct checkup_line *line)
 {
-	size_t *counts = context;
-	counts[line->level]++;
+	note_line(context, line);
 	if (!json_result_is_wanted()) {
 		print_line(line);
 		return;
@@ -45,16 +67,35 @@ static void show_line(void *context, const struct checkup_line *line)
 	json_put_text(object, "remedy", line->remedy);
 }
 
+static void print_verdict(const struct cluster_view *view, const struct verdict *verdict,
+                          bool is_ready)
+{
+	const size_t *counts = verdict->counts;
+	printf("\n");
+	if (view->is_standalone)
+		printf("Judged as a standalone server. It does not survive the failure of this "
+		       "host%s.\n",
+		       standalone_has_one_token(view) ? " or of its HSM" : ", or of all its HSMs");
+
+	printf("%s for production. Errors: %zu, unknown: %zu, warnings: %zu",
+	       is_ready ? "Ready" : "Not ready", counts[CHECKUP_ERROR], counts[CHECKUP_UNKNOWN],
+	       counts[CHECKUP_WARNING]);
+	if (counts[CHECKUP_WARNING])
+		printf(" (%s)", verdict->warned.text);
+	printf(".\n");
+}
+
 /* The error has no complaint, because the lines say why. */
 static enum err show_checks(const struct checkup_facts *facts)
 {
-	size_t counts[CHECKUP_LEVEL_COUNT] = { 0 };
-	bool is_ready = checkup_judge(facts, show_line, counts);
+	struct verdict verdict = { .last_warned = "" };
+	json_result_list("warnings");
+	bool is_ready = checkup_judge(facts, show_line, &verdict);
+
 	json_put_bool(json_result(), "ready", is_ready);
+	json_put_bool(json_result(), "standalone", facts->view->is_standalone);
 	if (!json_result_is_wanted())
-		printf("\n%s for production. Errors: %zu, unknown: %zu, warnings: %zu.\n",
-		       is_ready ? "Ready" : "Not ready", counts[CHECKUP_ERROR],
-		       counts[CHECKUP_UNKNOWN], counts[CHECKUP_WARNING]);
+		print_verdict(facts->view, &verdict, is_ready);
 	if (is_ready)
 		return ERR_OK;
 

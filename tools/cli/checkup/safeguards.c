@@ -3,6 +3,7 @@
 #include "common/base/text/quantity.h"
 #include "common/cryptoki/disclosure.h"
 #include "common/status/approvers.h"
+#include "common/status/standalone.h"
 #include "tools/cli/checkup/checkup_private.h"
 #include <string.h>
 
@@ -11,6 +12,9 @@
 
 /* After this time, a follower counts as switched off on purpose. */
 #define FOLLOWER_RETIRED_MS (30 * DAY_MS)
+
+/* A follower saves a change within seconds, and a standalone server has no other copy. */
+#define STANDALONE_LAG_MS_MAX 30000
 
 /* A monthly `craton cluster verify` stays below this age. */
 #define VERIFIED_MS_MAX (35 * DAY_MS)
@@ -21,49 +25,33 @@
 #define ADVICE_FOLLOWER \
 	"on the host that takes the backups, run `systemctl enable --now craton-backup-follow`; " \
 	"`journalctl -u craton-backup-follow` shows its errors"
+#define ADVICE_STANDALONE_BACKUP \
+	"if the server has a backup folder, run `systemctl restart craton-backup-follow`; " \
+	"`journalctl -u craton-backup-follow` shows its errors. Otherwise run `craton backup " \
+	"save FILE` regularly"
+"to date; see standalone.md"
 #define ADVICE_VERIFY "run `craton cluster verify`"
 #define ADVICE_GRACE "run `craton cluster set keep-destroyed 7d`"
 #define ADVICE_APPROVER "`craton approver add NAME --certificate FILE`"
 
-/* ---- safeguards against a failure or a loss */
+	/* ---- safeguards against a failure or a loss */
 
-static void check_sole_tokens(struct checkup *checkup)
+	/* Passes the check and returns true if the server has nothing to lose. */
+	static bool
+	pass_if_nothing_is_stored(struct checkup *checkup)
 {
-	const Craton__Status *status = checkup->view->facts;
-	for (size_t i = 0; i < status->n_tokens; i++) {
-		const Craton__MemberToken *token = status->tokens[i];
-		if (token->n_sole_kinds)
-			checkup_add_line(
-				checkup, CHECKUP_WARNING,
-				"add a node with the same kind of token: `craton member add NAME "
-				"--address HOST`",
-				"only node %s is known to open keys of type %s, so its failure "
-				"stops them",
-				token->node,
-				status_join_texts(token->sole_kinds, token->n_sole_kinds, ", ")
-					.text);
-	}
-}
-
-/* The findings report a last working token only in a cluster with a witness, so this check reports
- * it in all others. */
-void checkup_check_redundancy(struct checkup *checkup)
-{
-	const struct cluster_view *view = checkup->view;
-	if (view->tokens_working >= 2)
-		check_sole_tokens(checkup);
-	else if (!view->witnesses || !view->tokens_working)
-		checkup_add_line(checkup, CHECKUP_ERROR,
-		                 "bring back a token that `craton status` names, or run `craton "
-		                 "member add NAME --address HOST`",
-		                 "%s",
-		                 view->tokens_working
-		                         ? "one token works, so its failure stops all keys"
-		                         : "no token works");
+	if (!standalone_needs_no_backup(checkup->view))
+		return false;
 
 	CHECKUP_PASS(checkup,
-	             "one more failure stops nothing: %zu of %zu voters and %zu of %zu tokens work",
-	             view->voters_working, view->voters, view->tokens_working, view->tokens);
+	             "not needed: all keys are in the HSMs, and `cratond standalone` makes "
+	             "the rest again");
+	return true;
+}
+
+static const char *advise_backup(const struct checkup *checkup, const char *for_cluster)
+{
+	return checkup->view->is_standalone ? ADVICE_STANDALONE_BACKUP : for_cluster;
 }
 
 /* Unlike the findings, this also asks for a backup before the first key is made. */
@@ -71,15 +59,18 @@ void checkup_check_backup(struct checkup *checkup)
 {
 	int64_t taken_ms = checkup->view->facts->backup_ms;
 	struct status_words age = checkup_format_age(checkup, taken_ms);
+	const char *remedy = advise_backup(checkup, ADVICE_BACKUP);
+	if (pass_if_nothing_is_stored(checkup))
+		return;
 
 	/* The finding backup_old_domain has reported this case. */
 	if (!taken_ms && checkup->view->facts->domain_replaced_ms)
 		return;
 
 	if (taken_ms <= 0)
-		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_BACKUP, "no backup was taken yet");
+		checkup_add_line(checkup, CHECKUP_ERROR, remedy, "no backup was taken yet");
 	else if (taken_ms < checkup->view->wall_ms - STATUS_BACKUP_AGE_S * 1000)
-		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_BACKUP, "the last backup is %s old",
+		checkup_add_line(checkup, CHECKUP_ERROR, remedy, "the last backup is %s old",
 		                 age.text);
 
 	CHECKUP_PASS(checkup, "the last backup is %s old", age.text);
@@ -90,14 +81,25 @@ void checkup_check_follower(struct checkup *checkup)
 	const struct cluster_view *view = checkup->view;
 	int64_t last_ms = view->facts->follower_ms;
 	struct status_words age = checkup_format_age(checkup, last_ms);
+	const char *remedy = advise_backup(checkup, ADVICE_FOLLOWER);
+	int64_t lag_ms = status_measure_backup_lag_ms(view->facts, view->wall_ms);
+	if (pass_if_nothing_is_stored(checkup))
+		return;
+
 	if (last_ms < view->wall_ms - FOLLOWER_RETIRED_MS)
-		checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_FOLLOWER,
+		checkup_add_line(checkup, CHECKUP_WARNING, remedy,
 		                 "no follower runs, so a new key is in no backup until the next "
 		                 "one is taken");
 	else if (last_ms < view->wall_ms - FOLLOWER_SILENCE_MS_MAX || status_is_backup_behind(view))
-		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_FOLLOWER,
+		checkup_add_line(checkup, CHECKUP_ERROR, remedy,
 		                 "the follower has stopped saving; it last reported %s ago",
 		                 age.text);
+	else if (view->is_standalone && lag_ms > STANDALONE_LAG_MS_MAX)
+		checkup_add_line(
+			checkup, CHECKUP_WARNING, remedy,
+			"the follower seems to have stopped: a change of %lld s ago is only "
+			"on this host's disk",
+			(long long)(lag_ms / 1000));
 
 	CHECKUP_PASS(checkup, "the follower last reported %s ago", age.text);
 }
@@ -112,6 +114,11 @@ void checkup_check_spare(struct checkup *checkup)
 		checkup_add_line(checkup, CHECKUP_OK, "", "%s last passed its check on %s",
 		                 status->spares[i]->name,
 		                 status_format_date(status->spares[i]->passed_ms).text);
+
+	if (!pass_if_nothing_is_stored(checkup))
+		CHECKUP_PASS(checkup,
+		             "not needed: either token opens the backups after the loss of "
+		             "the other, but nothing does after the loss of both");
 }
 
 /* Only a failed run is an error, so that a cluster stays ready after its upgrade. */
@@ -149,6 +156,9 @@ void checkup_check_grace(struct checkup *checkup)
 {
 	const Craton__GraceStatus *grace = checkup->view->facts->grace;
 	char period[QUANTITY_TEXT_SIZE];
+	if ((!grace || !grace->period_ms) && pass_if_nothing_is_stored(checkup))
+		return;
+
 	if (!grace || !grace->period_ms)
 		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_GRACE,
 		                 "keep-destroyed is off, so a destroyed key cannot be undeleted");
@@ -179,15 +189,56 @@ void checkup_check_slots(struct checkup *checkup)
 			continue;
 
 		char remedy[200];
+		const char *names = checkup->view->is_standalone ? "user:NAME,user:OTHER"
+		                                                 : "client:NAME,client:OTHER";
 		snprintf(remedy, sizeof remedy,
-		         "run `craton slot access %u --allow client:NAME,client:OTHER`, naming all "
-		         "its clients; `craton client list` shows them",
-		         slot->slot);
+		         "run `craton slot access %u --allow %s`, naming all its clients; `craton "
+		         "client list` shows them",
+		         slot->slot, names);
 		checkup_add_line(checkup, CHECKUP_ERROR, remedy,
 		                 "slot %u (%s) is open to every client, with all rights",
 		                 slot->slot, slot->label);
 	}
 	CHECKUP_PASS(checkup, "no slot is open to every client");
+}
+
+static void check_slot_limits(struct checkup *checkup, const Craton__SlotInfo *slot)
+{
+	if (!slot->objects_max && !slot->bytes_max) {
+		struct path remedy = path_format("run `craton slot set %u --max-objects 10000`",
+		                                 slot->slot);
+		checkup_add_line(checkup, CHECKUP_WARNING, remedy.text,
+		                 "slot %u (%s) has no quota, so one application can fill the disks",
+		                 slot->slot, slot->label);
+	}
+
+	if (!slot->requires_login) {
+		struct path remedy = path_format("run `craton slot set %u --require-login yes`, "
+		                                 "unless an application stores "
+		                                 "public objects before it logs in",
+		                                 slot->slot);
+		checkup_add_line(
+			checkup, CHECKUP_WARNING, remedy.text,
+			"slot %u (%s) requires no login, so its clients can create and destroy "
+			"public objects without the PIN",
+			slot->slot, slot->label);
+	}
+}
+
+void checkup_check_limits(struct checkup *checkup)
+{
+	const Craton__SlotListReply *slots = checkup->facts->slots;
+	if (checkup->view->facts->level < QUOTA_LEVEL)
+		checkup_add_line(checkup, CHECKUP_WARNING, ADVICE_UPGRADE,
+		                 "the cluster still uses formats without limits for slots");
+	else if (!slots)
+		checkup_add_line(checkup, CHECKUP_WARNING, "`craton slot list` says why",
+		                 "the limits of the slots could not be read");
+	else
+		for (size_t i = 0; i < slots->n_list; i++)
+			check_slot_limits(checkup, slots->list[i]);
+
+	CHECKUP_PASS(checkup, "each slot has a quota, and requires a login for changes");
 }
 
 static void check_votes(struct checkup *checkup, const Craton__Approvals *approvals)
@@ -231,6 +282,9 @@ void checkup_check_approvers(struct checkup *checkup)
 	if (!status_are_approvals_well_formed(approvals))
 		checkup_add_line(checkup, CHECKUP_UNKNOWN, "`craton approver list` says why",
 		                 "the list of approvers could not be read");
+	else if (!approvals->required && checkup->view->is_standalone)
+		CHECKUP_PASS(checkup,
+		             "approvals are off, and root on this host can make any change");
 	else if (!approvals->required)
 		checkup_add_line(
 			checkup, CHECKUP_WARNING,

@@ -18,6 +18,9 @@
 	"on the authority's machine, run as root `systemctl enable --now " \
 	"craton-certificate-renew@USER.timer && " \
 	"systemctl start craton-certificate-renew@USER`"
+#define ADVICE_STANDALONE_TIMER \
+	"run as root `systemctl enable --now craton-certificate-renew@root.timer && systemctl " \
+	"start craton-certificate-renew@root`"
 #define ADVICE_CLIENT_TIMER \
 	"on its host, run as root `systemctl enable --now craton-client-renew.timer && " \
 	"systemctl start craton-client-renew` (craton-client-renew@USER for a user's own files), " \
@@ -66,12 +69,14 @@ void checkup_check_authority_timer(struct checkup *checkup)
 	const Craton__Upkeep *latest = checkup_find_authority_timer(checkup);
 	int64_t run_ms = latest ? latest->authority_timer_ms : 0;
 	struct status_sentence run = describe_run(checkup, run_ms);
+	const char *remedy = checkup->view->is_standalone ? ADVICE_STANDALONE_TIMER
+	                                                  : ADVICE_AUTHORITY_TIMER;
 
 	if (is_recent(checkup, run_ms, checkup->view->informed->vitals.numbers[VITAL_LIFETIME_S]))
 		CHECKUP_PASS(checkup, "the authority's timer %s", run.text);
 	else if (checkup_require_upkeep(checkup))
-		checkup_add_line(checkup, CHECKUP_ERROR, ADVICE_AUTHORITY_TIMER,
-		                 "the authority's timer %s", run.text);
+		checkup_add_line(checkup, CHECKUP_ERROR, remedy, "the authority's timer %s",
+		                 run.text);
 }
 
 /* ---- the timers of clients, auditors, backup jobs and approvers */

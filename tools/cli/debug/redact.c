@@ -56,7 +56,7 @@ static const struct {
 	                  "check_results ",
 	                  "^(yes|no|true|false|auto|off|enhanced|basic|error|warn|info|debug|none|"
 	                  "bytes|own|host)$" },
-	[FORM_NAMES] = { " name label users node_generated entry_point ",
+	[FORM_NAMES] = { " name label users node_generated entry_point host device ",
 	                 "^[A-Za-z_][A-Za-z0-9._-]{0,30}([, ]+[A-Za-z0-9._-]{1,31})*$" },
 	[FORM_ADDRESS] = { " address listen tls advertise ",
 	                   "^(unix:/[^ ]*|([][A-Za-z0-9._:%-]*:)?[0-9]{1,5}|off)$" },

@@ -1,0 +1,15 @@
+/* Decides which safeguards of a cluster a standalone server (docs/standalone.md) can do without.
+ * All results are false for a cluster, and if the view has no facts. */
+#pragma once
+#include "common/status/view.h"
+
+/* Returns true if the server has one node with a token, which the owner has chosen. */
+bool standalone_has_one_token(const struct cluster_view *view);
+
+/* Returns true if the server stores only the records of keys that are in its second tokens.
+ * `cratond standalone` makes those again, so there is nothing to back up. */
+bool standalone_needs_no_backup(const struct cluster_view *view);
+
+/* Returns true if two of the nodes' own tokens are separate devices that outlive the host. Each
+ * opens a backup after the loss of the other, as a spare token would. */
+bool standalone_has_two_devices(const struct cluster_view *view);
