@@ -7,6 +7,7 @@
 #include "common/messages/bytes.h"
 #include "common/status/view.h"
 #include "tools/admin/member_status.h"
+#include "tools/cli/member/former_holder.h"
 #include "tools/cli/member/member.h"
 #include <inttypes.h>
 #include <string.h>
@@ -36,6 +37,8 @@ static enum err confirm_loss(struct replace_job *job, struct complaint *complain
 {
 	if (job->is_loss_confirmed || job->old->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
 		return ERR_OK;
+
+	former_holder_print(job->task->admin, job->name);
 
 	enum err err = ERR_OK;
 	if (member_removal_check(job->task, job->name) && !job->task->options->yes)
