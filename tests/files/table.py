@@ -90,6 +90,8 @@ SLOW = [
     Row("craton dev client", "app --dir d", "dev_cluster", "certificates/client-app.key", FOLLOWS),
 
     Row("cratond init", "--name d --dir . $(place_node 2) --authority $SCRATCH/home --settings-only", "empty", "token.pin", FOLLOWS, owns=MARKER),
+    Row("cratond standalone", "", "empty", "standalone.conf", FOLLOWS, is_public=True,
+        line="trap 'cratond standalone --dir d --stop' EXIT; CRATON_PIN=123456 cratond standalone --dir d --softhsm"),
     Row("cratond join", "", "changing_cluster", "cluster.secret", FOLLOWS, owns=MARKER, line="join_node d . 2 add"),
     Row("cratond domain check", "-c $SCRATCH/cratond.conf --so-pin-file $SCRATCH/token.so-pin --report d/report", "old_report", "report", FOLLOWS),
     Row("cratond extract", f"$SCRATCH/backup {NODE} --slot files --pin-file $WORK/new.pin --yes", "spare_token", "extract.log", REFUSES, appends=True,

@@ -85,7 +85,7 @@ static void print_listeners(struct buf *out, const struct setup *setup)
 {
 	buf_add_format(out, "\n[listen]\nunix = %s\n",
 	               setup->is_system ? setup->socket.text : "socket");
-	if (setup->options->has_open_socket)
+	if (setup->options->has_open_socket || setup->config.admits_all_users)
 		buf_add_format(out, "unix_mode = 0666\nusers = *\n");
 	print_address(out, "tls", setup->addresses.tls_listen, setup->addresses.tls_listen.port);
 	if (*setup->addresses.peer.host)
@@ -522,7 +522,7 @@ static enum err adopt_copy(struct setup *setup, const char *copy)
  * able to start at any moment, so that happens in a copy. */
 enum err setup_append_second(struct setup *setup)
 {
-	struct path copy = path_format("%s.new", setup->file.text);
+	struct path copy = setup_file(setup, ".cratond.conf.draft");
 	struct node_config parsed;
 	struct buf text;
 

@@ -10,9 +10,6 @@
 
 /* ---- The module */
 
-/* The texts NAME=VALUE that a token inherits. They must live as long as its options. */
-static struct path inherited_pairs[STANDALONE_TOKENS_MAX + 1][VARIABLES_MAX];
-
 /* Returns the node whose module a token without --module gets, or NULL. */
 static const struct standalone_node *find_model(const struct standalone *server,
                                                 const struct given_token *token)
@@ -30,7 +27,7 @@ static const struct standalone_node *find_model(const struct standalone *server,
 static void inherit_module(const struct standalone *server, struct given_token *token)
 {
 	struct setup_options *options = &token->options;
-	struct path *pairs = inherited_pairs[token - server->tokens];
+	struct path *pairs = token->inherited_pairs;
 	const struct standalone_node *model = find_model(server, token);
 	if (options->module || options->is_softhsm || !model)
 		return;
@@ -51,7 +48,7 @@ static void inherit_module(const struct standalone *server, struct given_token *
 
 static void mark_token(struct given_token *token)
 {
-	static struct token_list list;
+	struct token_list list;
 	struct setup *probe = &token->probe;
 	const CK_TOKEN_INFO *info = NULL;
 	struct uri uri;

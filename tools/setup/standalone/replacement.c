@@ -204,7 +204,7 @@ static enum err enrol_token(struct standalone *server, struct given_token *token
 static enum err switch_token(struct standalone *server, struct given_token *token)
 {
 	struct standalone_node *node = token->node;
-	struct path draft = path_format("%s.new", node->setup.file.text);
+	struct path draft = setup_file(&node->setup, ".cratond.conf.draft");
 
 	enum err err = draft_settings(server, token, draft);
 	if (err == ERR_OK)

@@ -65,6 +65,9 @@ struct given_token {
 
 	/* The text of options.token for a token that --softhsm names by itself. */
 	char label[16];
+
+	/* The texts in options.environment that the token has inherited from another. */
+	struct path inherited_pairs[VARIABLES_MAX];
 };
 
 struct standalone_node {
