@@ -247,6 +247,9 @@ enum err standalone_save(struct standalone *server)
 static enum err lock_folder(struct standalone *server)
 {
 	const char *folder = server->folder.text;
+	if (server->options->is_stop && path_is_absent(folder))
+		return ERR_OK;
+
 	if (file_make_folder(folder, 0755) == ERR_OK)
 		server->lock = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (server->lock < 0)
