@@ -29,16 +29,14 @@
 	"if the server has a backup folder, run `systemctl restart craton-backup-follow`; " \
 	"`journalctl -u craton-backup-follow` shows its errors. Otherwise run `craton backup " \
 	"save FILE` regularly"
-"to date; see standalone.md"
 #define ADVICE_VERIFY "run `craton cluster verify`"
 #define ADVICE_GRACE "run `craton cluster set keep-destroyed 7d`"
 #define ADVICE_APPROVER "`craton approver add NAME --certificate FILE`"
 
-	/* ---- safeguards against a failure or a loss */
+/* ---- safeguards against a failure or a loss */
 
-	/* Passes the check and returns true if the server has nothing to lose. */
-	static bool
-	pass_if_nothing_is_stored(struct checkup *checkup)
+/* Passes the check and returns true if the server has nothing to lose. */
+static bool pass_if_nothing_is_stored(struct checkup *checkup)
 {
 	if (!standalone_needs_no_backup(checkup->view))
 		return false;
