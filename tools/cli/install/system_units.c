@@ -4,11 +4,14 @@
 #include "tools/cli/credentials/issue_output.h"
 #include "tools/cli/install/install_private.h"
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
-#define RENEWAL "craton-client-renew"
-#define BACKUP "craton-backup"
-#define FOLLOWER "craton-backup-follow"
+#define RENEWAL_TIMER "craton-client-renew.timer"
+#define RENEWAL_SERVICE "craton-client-renew.service"
+#define BACKUP_TIMER "craton-backup.timer"
+#define BACKUP_SERVICE "craton-backup.service"
+#define FOLLOWER "craton-backup-follow.service"
 
 #define SYSTEMCTL(...) run_systemctl((const char *[]){ "systemctl", __VA_ARGS__, NULL })
 
@@ -23,6 +26,21 @@ static bool is_switched_on(const char *unit)
 	return SYSTEMCTL("is-enabled", "--quiet", unit) && SYSTEMCTL("is-active", "--quiet", unit);
 }
 
+/* `systemctl is-failed` says no while a service waits for its restart. */
+static bool has_last_run_passed(const char *service)
+{
+	char result[16] = "";
+	const char *argv[] = { "systemctl", "show", "--value", "--property=Result", service, NULL };
+	int output = memfd_create("result", MFD_CLOEXEC);
+	if (output < 0)
+		return false;
+
+	bool is_read = child_run(&(struct child){ .argv = argv, CHILD_FDS(-1, output) }) == 0 &&
+	               pread(output, result, sizeof result - 1, 0) > 0;
+	close(output);
+	return is_read && strcmp(result, "success\n") == 0;
+}
+
 /* Returns the reason why the timer does not renew this certificate, or NULL. */
 static const char *enable_renewal(struct client_install *job)
 {
@@ -31,14 +49,14 @@ static const char *enable_renewal(struct client_install *job)
 	if (path_is_absent("/run/systemd/system"))
 		return "This host does not run systemd, so there is no renewal timer";
 
-	job->has_changed |= !is_switched_on(RENEWAL ".timer");
-	if (!SYSTEMCTL("enable", "--now", "--quiet", RENEWAL ".timer"))
-		return "`systemctl enable --now " RENEWAL ".timer` has failed";
+	job->has_changed |= !is_switched_on(RENEWAL_TIMER);
+	if (!SYSTEMCTL("enable", "--now", "--quiet", RENEWAL_TIMER))
+		return "`systemctl enable --now " RENEWAL_TIMER "` has failed";
 
 	/* The timer may have run before this certificate was there. */
-	if (job->has_changed && !SYSTEMCTL("start", "--quiet", RENEWAL ".service"))
+	if (job->has_changed && !SYSTEMCTL("start", "--quiet", RENEWAL_SERVICE))
 		fprintf(stderr, "craton: warning: the timer's first run has failed; see "
-		                "`journalctl -u " RENEWAL "`\n");
+		                "`journalctl -u " RENEWAL_SERVICE "`\n");
 	return NULL;
 }
 
@@ -51,7 +69,7 @@ void install_arrange_renewal(struct client_install *job)
 		       "    craton client renew -c %s\n",
 		       obstacle, shell_word_quote(job->file.text).text);
 	else
-		printf("Switched on " RENEWAL ".timer, which renews the certificate.\n");
+		printf("Switched on " RENEWAL_TIMER ", which renews the certificate.\n");
 }
 
 /* The units read backup.conf only in the system's folder itself. */
@@ -72,24 +90,29 @@ enum err install_arrange_backups(struct client_install *job)
 		return ERR_OK;
 	}
 
+	/* A start would wait for the restart, or be refused after too many. */
+	if (!has_last_run_passed(BACKUP_SERVICE)) {
+		SYSTEMCTL("stop", "--quiet", BACKUP_SERVICE);
+		SYSTEMCTL("reset-failed", "--quiet", BACKUP_SERVICE);
+		job->has_changed = true;
+	}
+
 	/* Each further backup would displace an older one. */
-	job->has_changed |= !is_switched_on(BACKUP ".timer") ||
-	                    !is_switched_on(FOLLOWER ".service");
-	if (!job->has_changed && !SYSTEMCTL("is-failed", "--quiet", BACKUP ".service")) {
-		printf(BACKUP ".timer and " FOLLOWER " are on already.\n");
+	job->has_changed |= !is_switched_on(BACKUP_TIMER) || !is_switched_on(FOLLOWER);
+	if (!job->has_changed) {
+		printf(BACKUP_TIMER " and " FOLLOWER " are on already.\n");
 		return ERR_OK;
 	}
 
 	/* One start lets the timer's first run and ours be the same. */
-	job->has_changed = true;
-	if (!SYSTEMCTL("enable", "--quiet", BACKUP ".timer", FOLLOWER ".service") ||
-	    !SYSTEMCTL("start", "--quiet", BACKUP ".timer", BACKUP ".service", FOLLOWER ".service"))
+	if (!SYSTEMCTL("enable", "--quiet", BACKUP_TIMER, FOLLOWER) ||
+	    !SYSTEMCTL("start", "--quiet", BACKUP_TIMER, BACKUP_SERVICE, FOLLOWER))
 		return complain(
 			job->complaint, ERR_IO,
 			"the certificate is installed, but the first backup has failed; see "
-			"`journalctl -u " BACKUP "`, and repeat this command");
+			"`journalctl -u " BACKUP_SERVICE "`, and repeat this command");
 
-	printf("Took a backup, and switched on " BACKUP ".timer for one each night, and " FOLLOWER
+	printf("Took a backup, and switched on " BACKUP_TIMER " for one each night, and " FOLLOWER
 	       " for one after each change.\n");
 	return ERR_OK;
 }
