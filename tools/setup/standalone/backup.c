@@ -83,6 +83,14 @@ static enum err survey_folder(const char *folder, struct backup_survey *out, bac
 	return err;
 }
 
+/* A folder whose disk is not mounted is missing or empty. */
+static bool has_backup(const char *folder)
+{
+	struct backup_survey survey;
+	survey_folder(folder, &survey, NULL, NULL);
+	return survey.count > 0;
+}
+
 struct latest_backup {
 	struct standalone *server;
 	struct id cluster;
@@ -186,8 +194,8 @@ static enum err check_file_system(struct standalone *server, struct path folder)
 	if (!server->options->is_force && !server->record.is_softhsm)
 		return complain(
 			&server->complaint, ERR_CONFIG,
-			"--backup %s %s. Name a folder on another disk or host. If you copy "
-			"this one away by other means, add --force",
+			"--backup %s %s. Mount its disk, or name a folder on another disk or "
+			"host. If you copy this one away by other means, add --force",
 			folder.text, danger);
 
 	fprintf(stderr, "cratond: warning: %s %s\n", folder.text, danger);
@@ -238,6 +246,11 @@ static int test_access(void *context)
 	       access(server->record.backup.text, R_OK | W_OK | X_OK) != 0;
 }
 
+static bool is_writable(struct standalone *server)
+{
+	return child_run(&(struct child){ .run = test_access, .context = server }) == 0;
+}
+
 /* A file system that refuses this may still let the user in. test_access decides. */
 static enum err give_to_node_user(void *context, const char *file)
 {
@@ -265,7 +278,7 @@ static enum err open_folder(struct standalone *server)
 			give_to_node_user(server, path_join(folder, ".").text);
 	}
 
-	if (child_run(&(struct child){ .run = test_access, .context = server }) == 0)
+	if (is_writable(server))
 		return ERR_OK;
 	return complain(
 		&server->complaint, ERR_CONFIG,
@@ -283,7 +296,7 @@ enum err standalone_check_backup(struct standalone *server)
 		return complain(&server->complaint, ERR_CONFIG, "--backup is empty; name a folder");
 
 	struct path folder = path_absolute(given);
-	if (strcmp(folder.text, server->record.backup.text) == 0)
+	if (strcmp(folder.text, server->record.backup.text) == 0 && has_backup(folder.text))
 		return ERR_OK;
 
 	enum err err = check_name(server, folder.text);
@@ -429,6 +442,11 @@ enum err standalone_start_follower(struct standalone *server)
 
 	if (!*folder)
 		return ERR_OK;
+	if (!is_writable(server))
+		return complain(&server->complaint, ERR_CONFIG,
+		                "no backups can be written to %s. Mount its disk, and repeat this "
+		                "command; for a new disk, add --backup FOLDER",
+		                folder);
 
 	enum err err = server->has_systemd ? write_drop_in(server, &is_outdated) : ERR_OK;
 	if (err != ERR_OK)
@@ -455,6 +473,15 @@ static void save_last_backup(struct standalone *server)
 	struct backup_survey survey;
 	struct subcommand save;
 	struct complaint why = { "" };
+
+	/* Root could write below a missing mount, where no restore would look. */
+	if (!has_backup(folder)) {
+		fprintf(stderr,
+		        "cratond: warning: the latest changes may be in no backup: %s has none; "
+		        "mount its disk, and run `%s` before you remove the server\n",
+		        folder, standalone_format_command(server).text);
+		return;
+	}
 
 	standalone_init_admin(server, &save, "craton backup save");
 	subcommand_add_option(&save, "--folder", folder);
