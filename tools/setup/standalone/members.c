@@ -207,7 +207,9 @@ static enum err has_trusted_level(struct standalone *server, const struct standa
 	return err;
 }
 
-/* A given token is preferred, because a script may have named the file with its SO PIN. */
+/* A node that has been the sponsor stays it, so that one SO PIN is enough, and --from-so-pin-file
+ * reaches no other token. Otherwise a given token is preferred, because a script may have named the
+ * file with its SO PIN. */
 static struct standalone_node *choose_sponsor(struct standalone *server,
                                               const struct standalone_node *excluded)
 {
@@ -217,9 +219,9 @@ static struct standalone_node *choose_sponsor(struct standalone *server,
 		struct standalone_node *node = &server->nodes[i];
 		if (node == excluded || !standalone_is_serving(node))
 			continue;
-		if (node->given)
+		if (node->so_pin.held)
 			return node;
-		if (!chosen)
+		if (!chosen || (node->given && !chosen->given))
 			chosen = node;
 	}
 	return chosen;
