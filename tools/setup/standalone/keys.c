@@ -1,12 +1,13 @@
 /* Offers and attaches the keys that the HSMs have already (docs/resident.md). */
+#include "common/base/text/format.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include <string.h>
 
 /* ---- Offers */
 
 struct offer_result {
-	/* The identities of the keys that the offers of this run match, as the keys of an object.
-	 */
+	/* The result of identify_key for each key that the offers of this run match, as the keys of
+	 * an object. */
 	json_t *identities;
 
 	/* For the latest URI: whether it has matched a key, and whether some HSM could not be
@@ -16,6 +17,16 @@ struct offer_result {
 	/* The nodes on which the latest URI is a new offer. */
 	bool is_added[STANDALONE_TOKENS_MAX];
 };
+
+/* A secret key has no identity until it is attached. Its id and label stand for it until then. */
+static struct path identify_key(const json_t *key)
+{
+	const char *identity = subcommand_get_text(key, "identity");
+	if (*identity && !text_has_prefix(identity, strlen(identity), "unproved:"))
+		return path_format("%s", identity);
+	return path_format("%s:%s", subcommand_get_text(key, "id"),
+	                   subcommand_get_text(key, "label"));
+}
 
 static void note_keys(const struct standalone *server, const struct standalone_node *node,
                       const json_t *answer, struct offer_result *result)
@@ -36,8 +47,7 @@ static void note_keys(const struct standalone *server, const struct standalone_n
 			        subcommand_get_text(key, "label"),
 			        standalone_name_hsm(server, node).text, refusal);
 		else
-			json_put_bool(result->identities, subcommand_get_text(key, "identity"),
-			              true);
+			json_put_bool(result->identities, identify_key(key).text, true);
 	}
 }
 
@@ -180,7 +190,7 @@ static enum err attach_common_keys(struct standalone *server, const json_t *keys
 		const struct standalone_node *lacking = find_node_without(server, key);
 
 		unattached += is_unattached(key);
-		if (!is_unattached(key) || !json_object_get(identities, identity))
+		if (!is_unattached(key) || !json_object_get(identities, identify_key(key).text))
 			continue;
 
 		if (lacking) {
