@@ -56,7 +56,7 @@ class Server:
 
     def stop(self):
         if os.path.exists(f"{self.folder}/standalone.conf"):
-            run([*self.command, "--stop"])
+            run([*self.command, "--stop", "--force"])
 
     def administer(self, *words, succeeds=True):
         return read_json([f"{self.build}/craton", "--conf", f"{self.folder}/authority/admin.conf", "--json", *words], succeeds=succeeds)

@@ -280,11 +280,10 @@ static enum err open_folder(struct standalone *server)
 
 	if (is_writable(server))
 		return ERR_OK;
-	return complain(
-		&server->complaint, ERR_CONFIG,
-		"--backup %s: %s cannot write there; name a new folder in it, or change its "
-		"owner",
-		folder, server->is_system ? "the user craton" : "you");
+	return complain(&server->complaint, ERR_CONFIG,
+	                "--backup %s: %s cannot write there; give --backup a new subfolder of it, "
+	                "or change its owner",
+	                folder, server->is_system ? "the user craton" : "you");
 }
 
 enum err standalone_check_backup(struct standalone *server)
@@ -308,7 +307,7 @@ enum err standalone_check_backup(struct standalone *server)
 		return err;
 
 	server->record.backup = folder;
-	server->is_backup_moved = true;
+	server->record.is_backed_up = false;
 	return open_folder(server);
 }
 
@@ -438,7 +437,7 @@ enum err standalone_start_follower(struct standalone *server)
 {
 	const char *folder = server->record.backup.text;
 	struct backup_survey before;
-	bool is_outdated = server->is_backup_moved;
+	bool is_outdated = !server->record.is_backed_up;
 
 	if (!*folder)
 		return ERR_OK;
@@ -462,36 +461,50 @@ enum err standalone_start_follower(struct standalone *server)
 
 	fprintf(stderr, "Starting the backups to %s.\n", folder);
 	err = restart_follower(server);
-	return err == ERR_OK ? await_backup(server, &before) : err;
+	if (err == ERR_OK)
+		err = await_backup(server, &before);
+	if (err != ERR_OK)
+		return err;
+
+	server->record.is_backed_up = true;
+	return standalone_save(server);
 }
 
-/* The follower may be resting after its last backup, and the owner may be about to remove the
- * server. */
-static void save_last_backup(struct standalone *server)
+static enum err save_backup(struct standalone *server, struct complaint *why)
 {
 	const char *folder = server->record.backup.text;
 	struct backup_survey survey;
 	struct subcommand save;
-	struct complaint why = { "" };
 
 	/* Root could write below a missing mount, where no restore would look. */
-	if (!has_backup(folder)) {
-		fprintf(stderr,
-		        "cratond: warning: the latest changes may be in no backup: %s has none; "
-		        "mount its disk, and run `%s` before you remove the server\n",
-		        folder, standalone_format_command(server).text);
-		return;
-	}
+	if (!has_backup(folder))
+		return complain(why, ERR_CONFIG, "%s has no backup; mount its disk", folder);
 
 	standalone_init_admin(server, &save, "craton backup save");
 	subcommand_add_option(&save, "--folder", folder);
-	if (subcommand_run(&save, &why) != ERR_OK)
-		fprintf(stderr, "cratond: warning: the latest changes may be in no backup: %s\n",
-		        why.text);
+	enum err err = subcommand_run(&save, why);
 	subcommand_release(&save);
 
 	if (server->is_system)
 		survey_folder(folder, &survey, give_to_node_user, server);
+	return err;
+}
+
+/* The follower pauses between backups, and the owner may be about to remove the server. */
+static enum err save_last_backup(struct standalone *server)
+{
+	struct complaint why = { "" };
+	enum err err = save_backup(server, &why);
+	if (err == ERR_OK)
+		return ERR_OK;
+	if (!server->options->is_force)
+		return complain(&server->complaint, err,
+		                "%s. The latest keys may be in no backup, so nothing was stopped; "
+		                "--force stops the server all the same",
+		                why.text);
+
+	fprintf(stderr, "cratond: warning: the latest keys may be in no backup: %s\n", why.text);
+	return ERR_OK;
 }
 
 enum err standalone_stop_follower(struct standalone *server)
@@ -503,8 +516,11 @@ enum err standalone_stop_follower(struct standalone *server)
 	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
 		is_running |= server->nodes[i].is_complete &&
 		              setup_is_running(&server->nodes[i].setup);
-	if (is_running)
-		save_last_backup(server);
+
+	if (!is_running)
+		fprintf(stderr, "cratond: warning: no node runs, so no last backup was saved\n");
+	else if (save_last_backup(server) != ERR_OK)
+		return ERR_CONFIG;
 
 	if (!server->has_systemd)
 		return stop_process(server);

@@ -35,11 +35,11 @@ static void note_keys(const struct standalone *server, const struct standalone_n
 	const json_t *keys = json_object_get(offer, "keys");
 
 	result->has_trouble |= *subcommand_get_text(answer, "trouble") != '\0';
-	result->has_key |= json_array_size(keys) > 0;
 
 	for (size_t i = 0; i < json_array_size(keys); i++) {
 		const json_t *key = json_array_get(keys, i);
 		const char *refusal = subcommand_get_text(key, "refusal");
+		result->has_key |= !*refusal;
 
 		if (*refusal)
 			fprintf(stderr,
@@ -92,12 +92,12 @@ static enum err refuse_uri(struct standalone *server, const char *uri,
 			return err;
 	}
 
-	return complain(
-		&server->complaint, ERR_CONFIG,
-		"--keys '%s' matches no private or secret key in the HSMs. Compare it with the "
-		"labels and ids that `pkcs11-tool --module FILE --login --list-objects` "
-		"shows, and repeat this command",
-		uri);
+	return complain(&server->complaint, ERR_CONFIG,
+	                "--keys '%s' matches no usable private or secret key in the HSMs. Compare "
+	                "it with the "
+	                "labels and ids that `pkcs11-tool --module FILE --login --list-objects` "
+	                "shows, and repeat this command",
+	                uri);
 }
 
 static enum err offer_uri(struct standalone *server, const char *uri, struct offer_result *result)
@@ -121,6 +121,17 @@ static enum err offer_uri(struct standalone *server, const char *uri, struct off
 	return refuse_uri(server, uri, result);
 }
 
+static bool has_offer(const struct standalone_node *node, const struct node_offer *offer)
+{
+	const struct node_config *config = &node->setup.config;
+
+	for (size_t i = 0; i < config->offer_count; i++)
+		if (strcmp(config->offers[i].uri, offer->uri) == 0 &&
+		    strcmp(config->offers[i].slot, offer->slot) == 0)
+			return true;
+	return false;
+}
+
 static enum err copy_offers(struct standalone *server, struct standalone_node *node)
 {
 	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++) {
@@ -130,7 +141,8 @@ static enum err copy_offers(struct standalone *server, struct standalone_node *n
 
 		for (size_t j = 0; j < config->offer_count; j++) {
 			const struct node_offer *offer = &config->offers[j];
-			if (strcmp(offer->slot, server->slot_serial.text) != 0)
+			if (strcmp(offer->slot, server->slot_serial.text) != 0 ||
+			    has_offer(node, offer))
 				continue;
 
 			enum err err = offer_on_node(server, node, offer->uri, NULL);
@@ -176,8 +188,8 @@ static bool is_unattached(const json_t *key)
 	return strcmp(subcommand_get_text(key, "state"), "offered") == 0;
 }
 
-/* A key that one HSM lacks would fail with the other. And if the HSMs have different keys of one
- * label, the application would get either. So such a key is not attached. */
+/* A key that one HSM lacks becomes unusable when the other HSM fails. And if the HSMs have
+ * different keys of one label, the application would get either. So such a key is not attached. */
 static enum err attach_common_keys(struct standalone *server, const json_t *keys,
                                    const json_t *identities)
 {
@@ -243,7 +255,7 @@ enum err standalone_attach_keys(struct standalone *server)
 
 	for (size_t i = 0; err == ERR_OK && i < STANDALONE_TOKENS_MAX; i++) {
 		struct standalone_node *node = &server->nodes[i];
-		if (node->given && !node->setup.config.offer_count)
+		if (node->given)
 			err = copy_offers(server, node);
 	}
 	if (err != ERR_OK || !uris->count)

@@ -13,7 +13,6 @@
 
 #define LOOPBACK "127.0.0.1"
 #define KEEP_DESTROYED "7d"
-#define SPARE_NAME "spare"
 
 /* The pause before `member add` is repeated while it waits for approval. */
 #define VOTES_POLL_MS 2000
@@ -231,8 +230,15 @@ static enum err read_so_pin(struct standalone *server, struct standalone_node *n
                             const struct secret **out)
 {
 	struct setup *setup = &node->setup;
-	if (node->given && (node->given->so_pin.held || node->given->so_pin.file))
+	const struct given_token *given = node->given;
+	if (given && (given->so_pin.held || (given->so_pin.file && !node->so_pin.file)))
 		setup->so_pin = &node->given->so_pin;
+
+	/* These hold the PIN of the given tokens, and a wrong SO PIN may erase an HSM. */
+	if (!given) {
+		unsetenv(SO_PIN_VARIABLE);
+		unsetenv("CREDENTIALS_DIRECTORY");
+	}
 
 	if (!setup->so_pin->held && !setup->so_pin->file && !setup_has_terminal() &&
 	    !getenv(SO_PIN_VARIABLE))
@@ -419,7 +425,7 @@ static enum err add_spare(struct standalone *server, struct given_token *token)
 
 	fprintf(stderr, "Setting up the spare token %s.\n", uri_redact(token->options.token).text);
 	standalone_init_admin(server, &create, "craton spare create");
-	subcommand_add(&create, SPARE_NAME);
+	subcommand_add(&create, STANDALONE_SPARE_NAME);
 	subcommand_add_option(&create, "--dir", server->authority.text);
 	subcommand_add_option(&create, "--through", sponsor.node->setup.name);
 	add_own_token(&create, token);
@@ -452,7 +458,7 @@ static enum err unregister_used_spare(struct standalone *server)
 		return ERR_OK;
 
 	struct subcommand remove;
-	standalone_init_admin(server, &remove, "craton spare remove " SPARE_NAME);
+	standalone_init_admin(server, &remove, "craton spare remove " STANDALONE_SPARE_NAME);
 	remove.is_quiet = true;
 	enum err err = subcommand_run(&remove, &server->complaint);
 	subcommand_release(&remove);

@@ -129,11 +129,9 @@ static enum err launch_node(struct standalone *server, struct standalone_node *n
 }
 
 /* A node whose set-up was interrupted may be a voter already, which the others need. */
-static bool needs_start(const struct standalone *server, const struct standalone_node *node)
+static bool needs_start(const struct standalone_node *node)
 {
 	const struct node_config *config = &node->setup.config;
-	if (node->given && server->options->replace)
-		return false;
 
 	return config->file && state_folder_is_claimed(config->state_folder) &&
 	       !node_id_is_removed(config) && !setup_is_running(&node->setup);
@@ -147,7 +145,7 @@ enum err standalone_start_nodes(struct standalone *server)
 	bool needs_wait = false;
 
 	for (size_t i = 0; i < COUNT(server->nodes); i++) {
-		if (!needs_start(server, &server->nodes[i]))
+		if (!needs_start(&server->nodes[i]))
 			continue;
 
 		enum err err = launch_node(server, &server->nodes[i]);
@@ -159,8 +157,8 @@ enum err standalone_start_nodes(struct standalone *server)
 	deadline_ms deadline = deadline_in(START_MS);
 	for (size_t i = 0; needs_wait && i < COUNT(server->nodes); i++) {
 		const struct standalone_node *node = &server->nodes[i];
-		bool is_replaced = node->given && server->options->replace;
-		if (is_launched[i] || (node->is_complete && !is_replaced))
+
+		if (is_launched[i] || node->is_complete)
 			await_node(node, deadline);
 	}
 	return ERR_OK;

@@ -150,7 +150,7 @@ static enum err check_user_pin(struct given_token *token)
 
 	if (token->options.resident_lacks_pin)
 		return setup_try_without_pin(probe);
-	if (!token->options.pin_file && getenv(input.variable) &&
+	if (!token->options.pin_file && !probe->is_spare && getenv(input.variable) &&
 	    pin_input_read(&input, &probe->pin, &probe->complaint) != ERR_OK)
 		return ERR_CONFIG;
 
@@ -167,7 +167,10 @@ static enum err resume_token(struct standalone *server, struct given_token *toke
 {
 	struct setup *probe = &token->probe;
 	enum err err = check_user_pin(token);
-	if (err != ERR_OK || probe->level != DOMAIN_TRUSTED || server->record.is_restored)
+	bool is_restoring = server->record.is_restored && token == server->tokens &&
+	                    !standalone_count_tokens(server);
+	bool has_source = token->so_pin.file || getenv(SO_PIN_VARIABLE) || setup_has_terminal();
+	if (err != ERR_OK || probe->level != DOMAIN_TRUSTED || is_restoring || !has_source)
 		return err;
 
 	err = setup_check_so_pin(probe);
@@ -211,7 +214,7 @@ static enum err test_own_token(struct standalone *server, struct given_token *to
 	return err == ERR_OK ? setup_choose_level(probe) : err;
 }
 
-static enum err probe_token(struct standalone *server, struct given_token *token)
+static enum err find_token(struct standalone *server, struct given_token *token)
 {
 	const struct setup *host = &server->nodes[0].setup;
 	struct setup *probe = &token->probe;
@@ -221,6 +224,7 @@ static enum err probe_token(struct standalone *server, struct given_token *token
 	probe->so_pin = &token->so_pin;
 	probe->level = server->options->level;
 	probe->is_second = !server->record.has_new_keys;
+	probe->is_spare = !token->node;
 	probe->is_system = host->is_system;
 	probe->has_systemd = host->has_systemd;
 	probe->uid = host->uid;
@@ -232,11 +236,15 @@ static enum err probe_token(struct standalone *server, struct given_token *token
 	enum err err = setup_take_token_settings(probe);
 	if (err == ERR_OK)
 		err = setup_choose_token(probe);
-	if (err != ERR_OK)
-		return err;
+	if (err == ERR_OK)
+		mark_token(token);
+	return err;
+}
 
-	mark_token(token);
-	err = check_distinct(server, token);
+static enum err test_token(struct standalone *server, struct given_token *token)
+{
+	struct setup *probe = &token->probe;
+	enum err err = check_distinct(server, token);
 	if (err != ERR_OK)
 		return err;
 
@@ -252,7 +260,7 @@ static enum err probe_token(struct standalone *server, struct given_token *token
 static enum err allow_usb(struct standalone *server, struct given_token *token)
 {
 	struct standalone_node *node = token->node;
-	if (!node || !token->options.allow_usb.count)
+	if (!node || !token->is_new || !token->options.allow_usb.count)
 		return ERR_OK;
 
 	node->options.allow_usb = token->options.allow_usb;
@@ -264,11 +272,49 @@ static enum err allow_usb(struct standalone *server, struct given_token *token)
 	return err;
 }
 
+static bool is_spare_registered(const struct standalone *server)
+{
+	struct subcommand list;
+	standalone_init_admin(server, &list, "craton spare list");
+
+	bool is_registered = subcommand_run(&list, &(struct complaint){ "" }) != ERR_OK;
+	for (size_t i = 0; i < json_array_size(list.result); i++)
+		is_registered |= strcmp(subcommand_get_text(json_array_get(list.result, i), "name"),
+		                        STANDALONE_SPARE_NAME) == 0;
+
+	subcommand_release(&list);
+	return is_registered;
+}
+
+/* The spare token of an earlier run is usually locked away. But another token may have its label.
+ */
+static enum err probe_old_spare(struct standalone *server, struct given_token *token)
+{
+	enum err err = find_token(server, token);
+	token->is_new = !is_spare_registered(server) ||
+	                (err == ERR_OK && strcmp(token->mark, server->record.spare_mark) != 0);
+	if (token->is_new)
+		return err == ERR_OK ? test_token(server, token) : err;
+
+	fprintf(stderr, "An earlier run has set up the spare token %s, which is not checked now.\n",
+	        uri_redact(token->options.token).text);
+	return ERR_OK;
+}
+
+static enum err probe_token(struct standalone *server, struct given_token *token)
+{
+	if (!token->is_new)
+		return token->node ? ERR_OK : probe_old_spare(server, token);
+
+	enum err err = find_token(server, token);
+	return err == ERR_OK ? test_token(server, token) : err;
+}
+
 enum err standalone_probe_tokens(struct standalone *server)
 {
 	for (size_t i = 0; i < server->token_count; i++) {
 		struct given_token *token = &server->tokens[i];
-		if (!token->is_new || token->options.is_softhsm)
+		if (token->options.is_softhsm)
 			continue;
 
 		enum err err = allow_usb(server, token);

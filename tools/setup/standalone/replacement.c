@@ -1,5 +1,6 @@
 /* Gives a node another HSM. The node keeps its state and its membership, so this works for a
  * server's only node too. */
+#include "common/base/clock.h"
 #include "common/base/config/config_edit.h"
 #include "common/base/file.h"
 #include "common/base/write/draft.h"
@@ -161,6 +162,8 @@ static enum err switch_files(const struct standalone *server, struct given_token
 	struct setup *probe = &token->probe;
 	const struct setup *node = &token->node->setup;
 	struct path pin_file = setup_file(node, get_names(server)->pin_file), aside;
+	struct path old_file = path_format("%s.old-%lld", node->file.text,
+	                                   (long long)clock_wall_ms());
 	bool is_read_by_node = probe->is_second || node->config.pin_file;
 
 	enum err err = setup_open_sandbox(probe);
@@ -168,8 +171,8 @@ static enum err switch_files(const struct standalone *server, struct given_token
 		err = setup_note_empty_token(probe);
 	if (err == ERR_OK)
 		err = setup_set_aside(probe, pin_file, &aside);
-	if (err == ERR_OK)
-		err = file_keep_old(node->file.text, &probe->complaint);
+	if (err == ERR_OK && file_link(node->file.text, old_file.text) != ERR_OK)
+		err = file_report(old_file.text, &probe->complaint);
 	if (err == ERR_OK)
 		err = setup_rename(probe, draft, node->file);
 	if (err == ERR_OK && probe->pin)

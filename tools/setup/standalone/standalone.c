@@ -1,4 +1,4 @@
-/* The order of the steps. All questions and checks come before the first change. */
+/* The order of the steps. All new tokens are tested before any node is created. */
 #include "common/base/array.h"
 #include "common/base/text/json_result.h"
 #include "node/daemon/daemon.h"
@@ -44,12 +44,15 @@ static enum err stop_server(struct standalone *server)
 		                "%s has no standalone server; --dir names another folder",
 		                server->folder.text);
 
+	enum err err = standalone_stop_follower(server);
+	if (err != ERR_OK)
+		return err;
+
 	if (server->has_systemd &&
 	    !standalone_run_systemctl("disable --now " RENEWAL_UNIT ".timer"))
 		return complain(&server->complaint, ERR_IO,
 		                RENEWAL_UNIT ".timer cannot be stopped");
 
-	enum err err = standalone_stop_follower(server);
 	for (size_t i = 0; err == ERR_OK && i < COUNT(server->nodes); i++)
 		err = standalone_stop_node(server, &server->nodes[i]);
 	if (err == ERR_OK)

@@ -6,7 +6,8 @@
  *   server's folder  /etc/craton, or the folder of --dir. It has a folder for each node.
  *   record           The file standalone.conf in that folder (struct standalone_record).
  *   HSM              The owner's token that a node serves. With --new-keys it is the node's own
- *                    token. Otherwise it is the node's second token, beside a SoftHSM token.
+ *                    token. Otherwise the node keeps its own keys in SoftHSM, and uses
+ *                    the HSM only for existing keys (docs/resident.md).
  *   given token      A token that the command line names.
  *   sponsor          The node whose token hands the domain keys to another token. */
 #pragma once
@@ -23,6 +24,9 @@
 /* The file in the server's folder through which applications reach the nodes. */
 #define STANDALONE_CLIENT_FILE "craton.conf"
 
+/* The name under which the cluster knows the token of --spare. */
+#define STANDALONE_SPARE_NAME "spare"
+
 /* The choices of earlier runs, and the steps that they have completed, as far as the nodes'
  * settings and the cluster do not show them. */
 struct standalone_record {
@@ -37,6 +41,9 @@ struct standalone_record {
 
 	/* The folder of the backups, and the URI of the spare token. They may be empty. */
 	struct path backup, spare;
+
+	/* True once this server has written a backup to that folder. */
+	bool is_backed_up;
 
 	/* The spare token's mark (given_token.mark). */
 	char spare_mark[TOKEN_MARK_SIZE];
@@ -105,9 +112,6 @@ struct standalone {
 	/* The given tokens. A spare token is the last. */
 	struct given_token tokens[STANDALONE_TOKENS_MAX + 1];
 	size_t token_count;
-
-	/* True if --backup names another folder than the record did. */
-	bool is_backup_moved;
 
 	/* The backup that --restore restores. */
 	struct path restored_file;
@@ -285,8 +289,8 @@ enum err standalone_admit_users(struct standalone *server);
 
 /* ---- keys.c: resident keys */
 
-/* Offers the keys of --keys on all nodes, and attaches those that all HSMs have. A node without
- * offers gets those of the others. */
+/* Offers the keys of --keys on all nodes, and attaches those that all HSMs have. The node of a
+ * given token also gets the offers of the other nodes. */
 enum err standalone_attach_keys(struct standalone *server);
 
 /* ---- backup.c: the backups of a server with new keys */
@@ -297,7 +301,8 @@ enum err standalone_check_backup(struct standalone *server);
 /* Starts `craton backup follow` unless it runs, and then waits for its first backup. */
 enum err standalone_start_follower(struct standalone *server);
 
-/* Stops the follower, after a last backup. */
+/* Saves a last backup, and stops `craton backup follow`. Without --force it fails, and stops
+ * nothing, if that backup fails. */
 enum err standalone_stop_follower(struct standalone *server);
 
 /* ---- trial.c: the test at the end, and the summary */

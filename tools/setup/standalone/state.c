@@ -121,7 +121,7 @@ struct stored_node {
 };
 
 struct stored_record {
-	bool has_new_keys, is_softhsm, is_restored;
+	bool has_new_keys, is_softhsm, is_restored, is_backed_up;
 	int64_t port, client_port, http_port, slot;
 	char *backup, *spare, *spare_mark;
 	struct stored_node *nodes;
@@ -141,6 +141,7 @@ static const struct config_key record_keys[] = {
 	RECORD_KEY("http_port", CONFIG_NUMBER, http_port, .preset = "0", .max = UINT16_MAX),
 	RECORD_KEY("slot", CONFIG_NUMBER, slot, .preset = "0", .max = UINT32_MAX),
 	RECORD_KEY("backup", CONFIG_TEXT, backup, .hint = "the folder of the backups"),
+	RECORD_KEY("backed_up", CONFIG_BOOL, is_backed_up, .preset = "no"),
 	RECORD_KEY("spare", CONFIG_TEXT, spare, .hint = "the URI of the spare token"),
 	RECORD_KEY("spare_mark", CONFIG_WORD, spare_mark, .preset = NO_MARK),
 	{ "node *", "mark", CONFIG_WORD, offsetof(struct stored_node, mark), .preset = NO_MARK },
@@ -189,6 +190,7 @@ static enum err read_record(struct standalone *server)
 		.has_new_keys = stored.has_new_keys,
 		.is_softhsm = stored.is_softhsm,
 		.is_restored = stored.is_restored,
+		.is_backed_up = stored.is_backed_up,
 		.port = stored.port,
 		.client_port = stored.client_port,
 		.http_port = stored.http_port,
@@ -218,7 +220,8 @@ static void format_record(const struct standalone *server, struct buf *out)
 	               (long long)record->port, (long long)record->client_port,
 	               (long long)record->http_port, (long long)record->slot);
 	if (*record->backup.text)
-		buf_add_format(out, "backup = %s\n", record->backup.text);
+		buf_add_format(out, "backup = %s\nbacked_up = %s\n", record->backup.text,
+		               record->is_backed_up ? "yes" : "no");
 	if (*record->spare.text)
 		buf_add_format(out, "spare = %s\nspare_mark = %s\n", record->spare.text,
 		               *record->spare_mark ? record->spare_mark : NO_MARK);
