@@ -425,7 +425,7 @@ static enum err add_spare(struct standalone *server, struct given_token *token)
 
 	fprintf(stderr, "Setting up the spare token %s.\n", uri_redact(token->options.token).text);
 	standalone_init_admin(server, &create, "craton spare create");
-	subcommand_add(&create, STANDALONE_SPARE_NAME);
+	subcommand_add(&create, standalone_name_spare(token->mark).text);
 	subcommand_add_option(&create, "--dir", server->authority.text);
 	subcommand_add_option(&create, "--through", sponsor.node->setup.name);
 	add_own_token(&create, token);
@@ -458,7 +458,8 @@ static enum err unregister_used_spare(struct standalone *server)
 		return ERR_OK;
 
 	struct subcommand remove;
-	standalone_init_admin(server, &remove, "craton spare remove " STANDALONE_SPARE_NAME);
+	standalone_init_admin(server, &remove, "craton spare remove");
+	subcommand_add(&remove, standalone_name_spare(record->spare_mark).text);
 	remove.is_quiet = true;
 	enum err err = subcommand_run(&remove, &server->complaint);
 	subcommand_release(&remove);

@@ -280,7 +280,7 @@ static bool is_spare_registered(const struct standalone *server)
 	bool is_registered = subcommand_run(&list, &(struct complaint){ "" }) != ERR_OK;
 	for (size_t i = 0; i < json_array_size(list.result); i++)
 		is_registered |= strcmp(subcommand_get_text(json_array_get(list.result, i), "name"),
-		                        STANDALONE_SPARE_NAME) == 0;
+		                        standalone_name_spare(server->record.spare_mark).text) == 0;
 
 	subcommand_release(&list);
 	return is_registered;

@@ -24,9 +24,6 @@
 /* The file in the server's folder through which applications reach the nodes. */
 #define STANDALONE_CLIENT_FILE "craton.conf"
 
-/* The name under which the cluster knows the token of --spare. */
-#define STANDALONE_SPARE_NAME "spare"
-
 /* The choices of earlier runs, and the steps that they have completed, as far as the nodes'
  * settings and the cluster do not show them. */
 struct standalone_record {
@@ -173,6 +170,9 @@ struct path standalone_name_hsm(const struct standalone *server,
 
 /* Returns `cratond standalone`, with --dir if the server needs that, for advice. */
 struct path standalone_format_command(const struct standalone *server);
+
+/* Returns the name under which the cluster knows the spare token with this mark. */
+struct path standalone_name_spare(const char *mark);
 
 /* Prepares a command of `craton` that runs as the cluster's administrator, and prints JSON. */
 void standalone_init_admin(const struct standalone *server, struct subcommand *command,

@@ -98,6 +98,11 @@ struct path standalone_name_hsm(const struct standalone *server, const struct st
 	return uri_redact(is_label ? uri + strlen(prefix) : uri);
 }
 
+struct path standalone_name_spare(const char *mark)
+{
+	return path_format("spare-%.7s", *mark ? mark : NO_MARK);
+}
+
 static enum err open_node(struct standalone *server, struct standalone_node *node, const char *name)
 {
 	node->options = (struct setup_options){ .name = name,
