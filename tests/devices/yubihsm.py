@@ -21,6 +21,7 @@ SESSIONS_MAX, SESSION_IDLE_SECONDS, LOG_ENTRIES = 16, 30, 62
 CREATE_SESSION, AUTHENTICATE_SESSION, SESSION_MESSAGE, GET_DEVICE_INFO, CLOSE_SESSION, ERROR, REPLY = 3, 4, 5, 6, 0x40, 0x7f, 0x80
 INVALID_COMMAND, INVALID_DATA, INVALID_SESSION, AUTHENTICATION_FAILED, SESSIONS_FULL, NOT_PERMITTED, LOG_FULL, NOT_FOUND = 1, 2, 3, 4, 5, 9, 10, 11
 OPAQUE, AUTHENTICATION_KEY, ASYMMETRIC_KEY, WRAP_KEY, HMAC_KEY, SYMMETRIC_KEY = 1, 2, 3, 4, 5, 8
+LIST_OBJECTS, GET_OBJECT_INFO, GET_PSEUDO_RANDOM = 0x48, 0x4e, 0x51
 CERTIFICATE_ALGORITHM, AUTHENTICATION_ALGORITHM = 31, 38
 ALGORITHMS = {("rsa", 2048): 9, ("rsa", 3072): 10, ("ec", 256): 12, ("ec", 384): 13, ("ec", 521): 14, ("edwards", 256): 46,
               ("hmac", 256): 20, ("hmac", 512): 22, ("aes", 128): 50, ("aes", 256): 52, ("wrap", 256): 42}
@@ -101,9 +102,11 @@ class YubiHsm(Device):
     KEYS = tuple(ALGORITHMS)
     RECIPE = "YubiHSM 2"
     module, label, pin = f"{LIBRARIES}/pkcs11/yubihsm_pkcs11.so", "YubiHSM", "0001" + PASSWORD
+    port, serial = 12345, 1234567
 
     def start(self):
         self.channels, self.mutex = {}, threading.Lock()
+        self.commands = collections.Counter()    # by code, also those that the simulator lacks
         self.objects = [StoredObject(1, AUTHENTICATION_KEY, AUTHENTICATION_ALGORITHM, (), "authentication", None)]
         for number, key in enumerate(self.keys, 2):
             key.id = struct.pack("!H", number)
@@ -113,7 +116,7 @@ class YubiHsm(Device):
                 self.objects.append(StoredObject(number, OPAQUE, CERTIFICATE_ALGORITHM, (), key.label, key.make_certificate()))
 
         self.variables = {"YUBIHSM_PKCS11_CONF": f"{self.folder}/yubihsm.conf"}
-        write(f"{self.folder}/yubihsm.conf", f"connector = http://127.0.0.1:{self.serve_http(12345)}\nnoproxy = 127.0.0.1\n")
+        write(f"{self.folder}/yubihsm.conf", f"connector = http://127.0.0.1:{self.serve_http(self.port)}\nnoproxy = 127.0.0.1\n")
 
     def restart(self):
         with self.mutex:
@@ -137,8 +140,9 @@ class YubiHsm(Device):
     def answer_message(self, message):
         self.channels = {number: channel for number, channel in self.channels.items() if time.monotonic() - channel.used_at < SESSION_IDLE_SECONDS}
         code, body = message[0], message[3:]
+        self.commands[code] += 1
         if code == GET_DEVICE_INFO:
-            return make_frame(code | REPLY, struct.pack("!BBBIBB", 2, 4, 0, 1234567, LOG_ENTRIES, 0) + bytes(range(1, 56)))
+            return make_frame(code | REPLY, struct.pack("!BBBIBB", 2, 4, 0, self.serial, LOG_ENTRIES, 0) + bytes(range(1, 56)))
         if code == CREATE_SESSION:
             return make_frame(code | REPLY, self.create_session(body[2:]))
         if code not in (AUTHENTICATE_SESSION, SESSION_MESSAGE):
@@ -163,6 +167,7 @@ class YubiHsm(Device):
         return bytes(free[:1]) + channel.challenge + channel.cryptogram
 
     def run_command(self, session, code, body):
+        self.commands[code] += 1
         if code == CLOSE_SESSION:
             del self.channels[session]
             return make_frame(code | REPLY, b"")
@@ -179,11 +184,11 @@ class YubiHsm(Device):
     # ---- the commands
 
     def dispatch(self, code, body):
-        if code == 0x48:
+        if code == LIST_OBJECTS:
             return self.list_objects(body)
-        if code == 0x4e:
+        if code == GET_OBJECT_INFO:
             return self.describe_object(self.find(body, body[2]))
-        if code == 0x51:    # Get Pseudo Random
+        if code == GET_PSEUDO_RANDOM:
             raise DeviceError(NOT_PERMITTED)
         if code not in OBJECT_COMMANDS:
             raise DeviceError(INVALID_COMMAND)
@@ -271,3 +276,6 @@ OBJECT_COMMANDS = {
     0x71: (SYMMETRIC_KEY, lambda key, data: decrypt(key.value, modes.CBC(data[:16]), data[16:])),
     0x72: (SYMMETRIC_KEY, lambda key, data: encrypt(key.value, modes.CBC(data[:16]), data[16:])),
 }
+# The commands that change no object and no option of the device.
+READING_COMMANDS = {CREATE_SESSION, AUTHENTICATE_SESSION, SESSION_MESSAGE, GET_DEVICE_INFO, CLOSE_SESSION, LIST_OBJECTS, GET_OBJECT_INFO,
+                    GET_PSEUDO_RANDOM, *OBJECT_COMMANDS}
