@@ -21,7 +21,7 @@ from isolation import run_apart  # noqa: E402
 # Not the pages: the tests read those in the sources.
 PACKAGED = [BUILD / "craton", BUILD / "cratond", BUILD / "craton-kmip", BUILD / "libcraton-pkcs11.so", SOURCES / "meson.build", SOURCES / "scripts/package",
             *(path for folder in ("debian", "deploy/examples", "tools/mariadb", "packaging") for path in sorted((SOURCES / folder).rglob("*")))]
-PAGE_OF_PACKAGE = {"mariadb-plugin-craton": "databases.md", "craton-kmip": "kmip.md"}    # only the hosts of that page get it
+PAGES_OF_PACKAGE = {"mariadb-plugin-craton": ["databases.md", "standalone.md"], "craton-kmip": ["kmip.md"]}    # only their hosts get it
 
 
 def make_cached(name, inputs, make, key=None):
@@ -101,7 +101,7 @@ def run_on_hosts(page, test, release=None, source=None, more=()):
         print(f"skipped: {page} on hosts: booting them needs root and a writable cgroup2 hierarchy")
         return 77
     os.umask(0o022)
-    packages = [path for path in find_packages(source or build_packages()) if PAGE_OF_PACKAGE.get(path.name.split("_")[0], page) == page]
+    packages = [path for path in find_packages(source or build_packages()) if page in PAGES_OF_PACKAGE.get(path.name.split("_")[0], [page])]
     wanted = [[name] for name in sorted(find_debian_packages("install.md") | find_debian_packages(page) | set(more))] + read_dependencies(packages)
     with tempfile.TemporaryDirectory(prefix="craton-image-") as folder:
         image = Path(folder, "image") if release else make_image(f"{page} and more" if more else page, wanted)

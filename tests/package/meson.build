@@ -31,6 +31,11 @@ foreach name, about : host_tests
   test('package: ' + name, find_program(about[0]), args: about[1], suite: about[2], timeout: 900, priority: 60,
     depends: [craton, cratond, craton_kmip, craton_pkcs11, teller_program], env: package_environment + ('soak' in about[2] ? [] : ['LOAD_PAUSE_MS=5']))
 endforeach
+# The YubiHSMs need `scripts/fetch-devices BUILD/devices`.
+foreach layout : ['yubihsms', 'existing-keys', 'new-keys']
+  test('package: standalone ' + layout, find_program('standalone'), args: layout, suite: ['standalone', 'integration'], timeout: 1200, priority: 60,
+    depends: [craton, cratond, craton_kmip, craton_pkcs11, fault_token], env: package_environment)
+endforeach
 usb_probe = executable('usb-probe', 'usb_probe.c', dependencies: [unoptimised, dependency('dl')])
 test('package: usb', find_program('usb'), suite: ['devices', 'integration'], timeout: 900, priority: 60,
   depends: [craton, cratond, craton_kmip, craton_pkcs11, usb_probe], env: package_environment)

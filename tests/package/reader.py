@@ -29,6 +29,8 @@ class Reader:
         self.hosts, self.terminals, self.differences = hosts, {}, []
         self.stand_ins = {}    # {a host of the page: the host whose root does its work}
         self.tokens = {}    # {host: the folder with the token that its lost disk has left}
+        self.pins = {}    # {a pattern of questions: their PIN}, where that is not the usual one
+        self.last_terminal = None    # of the command that has ended last
 
     def answer_question(self, question, command):
         if question.endswith(("(yes/no) ", "Type yes: ")):
@@ -49,6 +51,9 @@ class Reader:
 
     def find_pin(self, question, command):
         """The PINs that --softhsm has chosen are in files, of which the user keeps a copy. The user has chosen all others."""
+        for pattern, pin in self.pins.items():
+            if re.search(pattern, question):
+                return pin
         if question.startswith("New "):
             return NEW_PIN
         is_officer = "SO PIN" in question or "security officer" in question
@@ -74,7 +79,7 @@ class Reader:
         until(step.command + " ends", lambda: terminal.has_ended() or self.find_failed())
         host = self.find_failed() or host
         step, terminal = self.terminals.pop(host)
-        status = terminal.close()
+        status, self.last_terminal = terminal.close(), terminal
         show_command(host, step, terminal.text)
         self.judge_command(host, step, status, terminal.text)
         self.judge_questions(host, step, terminal.questions)
