@@ -47,9 +47,10 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 	"craton-certificate-renew@root` shows its errors"
 #define STANDALONE_BACKUP \
 	SAVE_BACKUP "; if the server has a backup folder, see `journalctl -u " \
-	            "craton-backup-follow`"
+		    "craton-backup-follow`"
 
 /* The remedies that differ on a standalone server, which has no other host to turn to. */
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma): each text has a designator */
 static const char *const standalone_remedies[FINDING_ID_COUNT] = {
 	[FINDING_REVOKED] = "run " REPLACE_HSM("$N"),
 	[FINDING_UNREACHABLE] = "$C. " REPLACE_DEAD_HSM("$N"),
@@ -84,6 +85,7 @@ static const char *const standalone_remedies[FINDING_ID_COUNT] = {
 	[FINDING_BACKUP_MISSING] = STANDALONE_BACKUP,
 	[FINDING_BACKUP_OLD] = STANDALONE_BACKUP,
 };
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
 
 const char *severity_name(enum severity severity)
 {

@@ -9,7 +9,7 @@
 		CU_ASSERT_STRING_EQUAL(list_codes(cluster_view_page()), expected); \
 	} while (0)
 #define CHECK_SAID(expected) \
-	CU_ASSERT_STRING_EQUAL(strstr(print_status(), expected) ? expected : output, expected)
+	CU_ASSERT_STRING_EQUAL(strstr(print_status(), expected) ? (expected) : output, expected)
 
 static char output[16 << 10];
 static char *names[] = { TEXT("a"), TEXT("b") };
