@@ -115,8 +115,8 @@ LOGINS = [
     offline(f"join {NEW} --pin-file pin --so-pin-file tested", "blank", ready=CODE_SHOWN),
     offline(f"join {NEW} {RESIDENT}", "other", ready=CODE_SHOWN),
     offline("standalone --dir server $TOKENS --token other --keys pkcs11: --pin-file tested", "other"),
-    offline("standalone --dir server $TOKENS --token blank --token other --new-keys --backup safe --force --pin-file pin --so-pin-file tested --so-pin-file pin",
-            "blank"),
+    offline("standalone --dir server $TOKENS --token blank --token other --new-keys --backup safe --force --pin-file pin "
+            "--so-pin-file tested --so-pin-file pin", "blank"),
     on_node("", ready="ready name="),
     on_node("found --yes", before="rm -rf a/state/*"),
     on_node("pin --new-pin-file pin", goes_on=True),
