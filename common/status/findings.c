@@ -53,7 +53,8 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 /* NOLINTBEGIN(bugprone-suspicious-missing-comma): each text has a designator */
 static const char *const standalone_remedies[FINDING_ID_COUNT] = {
 	[FINDING_REVOKED] = "run " REPLACE_HSM("$N"),
-	[FINDING_UNREACHABLE] = "$C. " REPLACE_DEAD_HSM("$N"),
+	[FINDING_UNREACHABLE] =
+		"run `cratond standalone`, which starts stopped nodes. If that does not help, $C",
 	[FINDING_TOKEN_OUT] = "check the HSM and the connection to it, and " SEE_LOG
 			      ". The node retries by itself. " REPLACE_DEAD_HSM("$N"),
 	[FINDING_TOKEN_HANGS] = "check the HSM and the connection to it. " REPLACE_DEAD_HSM("$N"),

@@ -1,13 +1,23 @@
 #include "common/status/standalone.h"
+#include "common/status/resident.h"
 #include "common/status/sharing.h"
 
-static size_t count_second_tokens(const struct cluster_view *view)
+struct hsm_counts standalone_count_second_tokens(const struct cluster_view *view)
 {
-	const Craton__ResidentStatus *resident = view->facts->resident;
-	size_t count = 0;
-	for (size_t i = 0; resident && i < resident->n_members; i++)
-		count += resident->members[i]->has_second_token != 0;
-	return count;
+	struct hsm_counts counts = { 0, 0 };
+	if (!view->is_standalone || !view->facts || !view->facts->resident)
+		return counts;
+
+	for (size_t i = 0; i < view->facts->resident->n_members; i++) {
+		const Craton__MemberHoldings *holdings = view->facts->resident->members[i];
+		if (!holdings->has_second_token)
+			continue;
+
+		counts.all++;
+		counts.working += holdings->keys && !*holdings->trouble &&
+		                  view_is_working_holder(view, holdings->node);
+	}
+	return counts;
 }
 
 bool standalone_has_one_token(const struct cluster_view *view)
@@ -17,14 +27,14 @@ bool standalone_has_one_token(const struct cluster_view *view)
 
 bool standalone_needs_no_backup(const struct cluster_view *view)
 {
-	return view->is_standalone && view->facts && count_second_tokens(view) > 0 &&
+	return standalone_count_second_tokens(view).all > 0 &&
 	       view->facts->objects == view->facts->resident->objects;
 }
 
 /* Beside a second token, a node's own token is a file on the host. */
 bool standalone_has_two_devices(const struct cluster_view *view)
 {
-	if (!view->is_standalone || !view->facts || count_second_tokens(view) > 0)
+	if (!view->is_standalone || !view->facts || standalone_count_second_tokens(view).all > 0)
 		return false;
 
 	struct sharing sharing;

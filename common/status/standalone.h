@@ -1,7 +1,14 @@
 /* Decides which safeguards of a cluster a standalone server (docs/standalone.md) can do without.
- * All results are false for a cluster, and if the view has no facts. */
+ * All results are false or 0 for a cluster, and if the view has no facts. */
 #pragma once
 #include "common/status/view.h"
+
+struct hsm_counts {
+	size_t all, working;
+};
+
+/* Counts the server's second tokens. One works if its node does, and it serves at least one key. */
+struct hsm_counts standalone_count_second_tokens(const struct cluster_view *view);
 
 /* Returns true if the server has one node with a token, which the owner has chosen. */
 bool standalone_has_one_token(const struct cluster_view *view);

@@ -2,6 +2,7 @@
 #include "common/status/render.h"
 #include "common/status/resident.h"
 #include "common/status/sharing.h"
+#include "common/status/standalone.h"
 #include "common/status/status_private.h"
 #include <string.h>
 
@@ -159,7 +160,15 @@ static void print_counts(FILE *out, const struct cluster_view *view)
 
 	if (view->is_standalone)
 		fprintf(out, "cluster: a standalone server, whose host's failure stops all keys\n");
-	if (view->witnesses || sharing.tokens < view->tokens)
+	/* The nodes' own tokens then are files that the owner did not choose. */
+	struct hsm_counts hsms = standalone_count_second_tokens(view);
+	if (hsms.all)
+		fprintf(out,
+		        "cluster: HSMs: %zu of %zu working; voters: %zu of %zu working, %zu "
+		        "needed\n",
+		        hsms.working, hsms.all, view->voters_working, view->voters,
+		        view->voters / 2 + 1);
+	else if (view->witnesses || sharing.tokens < view->tokens)
 		fprintf(out,
 		        "cluster: tokens: %zu of %zu working; voters: %zu of %zu working, %zu "
 		        "needed\n",

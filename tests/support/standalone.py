@@ -61,6 +61,9 @@ class Server:
     def administer(self, *words, succeeds=True):
         return read_json([f"{self.build}/craton", "--conf", f"{self.folder}/authority/admin.conf", "--json", *words], succeeds=succeeds)
 
+    def read_status(self):
+        return run([f"{self.build}/craton", "status", "--conf", f"{self.folder}/craton.conf"], succeeds=None)
+
     def await_tokens(self, *working):
         """Waits until the command reports exactly these nodes' HSMs as working."""
         until(f"the HSMs of {working} work", lambda: tuple(token["node"] for token in self.set_up()["tokens"] if token["works"]), working.__eq__)

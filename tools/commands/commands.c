@@ -439,8 +439,8 @@ static const struct option_text option_texts[] = {
 	{ "standalone", "slot", "LABEL",
 	  "the label under which applications see the slot; default: craton" },
 	{ "standalone", "force", NULL,
-	  "accept a --backup folder on the same file system as the keys; or --stop without a last "
-	  "backup" },
+	  "accept a --backup folder on the file system of the keys, --replace of a working HSM, or "
+	  "--stop without a last backup" },
 	{ "standalone", "dir", "DIR",
 	  "keep the whole server in DIR, and run it as you, without services" },
 	{ "standalone", "from-so-pin-file", "FILE",

@@ -188,6 +188,46 @@ static bool is_unattached(const json_t *key)
 	return strcmp(subcommand_get_text(key, "state"), "offered") == 0;
 }
 
+/* Returns another key of the list with the label of `key`, which the node `node` offers, or NULL.
+ */
+static const json_t *find_namesake(const json_t *keys, const json_t *key, const char *node)
+{
+	for (size_t i = 0; i < json_array_size(keys); i++) {
+		const json_t *other = json_array_get(keys, i);
+		if (subcommand_has_text(json_object_get(other, "members"), node) &&
+		    strcmp(subcommand_get_text(other, "label"),
+		           subcommand_get_text(key, "label")) == 0)
+			return other;
+	}
+	return NULL;
+}
+
+/* The advice to copy a key must not lead the owner to overwrite another one. */
+static void report_partial_key(const struct standalone *server, const json_t *keys,
+                               const json_t *key, const struct standalone_node *lacking)
+{
+	const char *label = subcommand_get_text(key, "label");
+	const char *owner = json_string_value(json_array_get(json_object_get(key, "members"), 0));
+	const json_t *namesake = find_namesake(keys, key, lacking->setup.name);
+	struct path token = standalone_name_hsm(server, lacking);
+
+	if (!namesake)
+		fprintf(stderr,
+		        "Token %s of node %s lacks the key \"%s\". Copy the key into it with the "
+		        "maker's tools.\n",
+		        token.text, lacking->setup.name, label);
+	else if (is_unattached(namesake))
+		fprintf(stderr,
+		        "The tokens of nodes %s and %s have different keys \"%s\". Overwrite "
+		        "neither until you know which one your applications need.\n",
+		        owner ? owner : "", lacking->setup.name, label);
+	else
+		fprintf(stderr,
+		        "The token of node %s has another key \"%s\" than the slot. Copy the "
+		        "slot's key into it from token %s of node %s.\n",
+		        owner ? owner : "", label, token.text, lacking->setup.name);
+}
+
 /* A key that one HSM lacks becomes unusable when the other HSM fails. And if the HSMs have
  * different keys of one label, the application would get either. So such a key is not attached. */
 static enum err attach_common_keys(struct standalone *server, const json_t *keys,
@@ -206,10 +246,7 @@ static enum err attach_common_keys(struct standalone *server, const json_t *keys
 			continue;
 
 		if (lacking) {
-			fprintf(stderr,
-			        "Token %s of node %s lacks the key \"%s\" with identity %.16s.\n",
-			        standalone_name_hsm(server, lacking).text, lacking->setup.name,
-			        subcommand_get_text(key, "label"), identity);
+			report_partial_key(server, keys, key, lacking);
 			partial++;
 		} else {
 			json_append(wanted, json_from_text(identity));
@@ -228,8 +265,8 @@ static enum err attach_common_keys(struct standalone *server, const json_t *keys
 		return err;
 	return complain(&server->complaint, ERR_CONFIG,
 	                "a key that is not in every HSM does not survive a failure, and was not "
-	                "attached. Copy it with the maker's tools, or leave it out of --keys, and "
-	                "repeat this command. `craton key attach` attaches it as it is");
+	                "attached. Correct the HSMs as said above, or leave the key out of --keys, "
+	                "and repeat this command");
 }
 
 static enum err attach_offered_keys(struct standalone *server, const json_t *identities)

@@ -25,6 +25,15 @@ static const struct hsm_names *get_names(const struct standalone *server)
 
 /* ---- The checks */
 
+static bool has_other_working_node(const struct standalone *server,
+                                   const struct standalone_node *node)
+{
+	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
+		if (&server->nodes[i] != node && standalone_is_working(server, &server->nodes[i]))
+			return true;
+	return false;
+}
+
 enum err standalone_check_replacement(struct standalone *server)
 {
 	struct given_token *token = &server->tokens[0];
@@ -44,15 +53,19 @@ enum err standalone_check_replacement(struct standalone *server)
 		return ERR_OK;
 	}
 
-	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
-		if (&server->nodes[i] != token->node &&
-		    standalone_is_working(server, &server->nodes[i]))
-			return ERR_OK;
-
-	return complain(&server->complaint, ERR_CONFIG,
-	                "token %s of node %s is the only one that works, and nothing was changed. "
-	                "Name a dead token's node, or leave out --replace to add the new token",
-	                standalone_name_hsm(server, token->node).text, token->node->setup.name);
+	struct path label = standalone_name_hsm(server, token->node);
+	if (!has_other_working_node(server, token->node))
+		return complain(
+			&server->complaint, ERR_CONFIG,
+			"token %s of node %s is the only one that works, and nothing was changed. "
+			"Name a dead token's node, or leave out --replace to add the new token",
+			label.text, token->node->setup.name);
+	if (!server->options->is_force)
+		return complain(&server->complaint, ERR_CONFIG,
+		                "token %s of node %s works, and nothing was changed. To take it "
+		                "out of service all the same, add --force",
+		                label.text, token->node->setup.name);
+	return ERR_OK;
 }
 
 /* The node's own check would come too late, when its settings name the token already. */

@@ -20,12 +20,11 @@
 static enum err refuse_option(struct standalone *server, const char *option)
 {
 	if (standalone_count_tokens(server))
-		return complain(
-			&server->complaint, ERR_CONFIG,
-			"%s is for a server with --new-keys, and this one was set up without. "
-			"That is chosen at the first run: remove the server as standalone.md "
-			"says, and set it up again",
-			option);
+		return complain(&server->complaint, ERR_CONFIG,
+		                "this server was set up for existing keys only, so it takes no %s. "
+		                "New keys are chosen at the first run: remove the server as "
+		                "standalone.md says, and set it up again",
+		                option);
 	return complain(&server->complaint, ERR_CONFIG,
 	                "%s needs --new-keys; for keys that the HSMs have already, leave it out",
 	                option);

@@ -260,8 +260,8 @@ void standalone_add_sponsor(struct subcommand *command, const struct standalone_
 
 /* ---- replacement.c: --replace */
 
-/* Refuses to replace the only HSM that works. Clears the given token's `is_new` if the node works
- * with that token already. */
+/* Refuses to replace a working HSM without --force, and always if it is the only one. Clears the
+ * given token's `is_new` if the node works with that token already. */
 enum err standalone_check_replacement(struct standalone *server);
 
 /* Gives the node that --replace names the given token in place of its HSM. */

@@ -82,21 +82,6 @@ static enum err fetch_facts(struct trial *trial)
 	                     : err;
 }
 
-/* Each member opens every stored key in its own token. A node that is down makes the command fail
- * too, but try_token reports that. */
-static enum err verify_cluster(struct standalone *server)
-{
-	struct subcommand verify;
-	for (size_t i = 0; i <= STANDALONE_TOKENS_MAX; i++)
-		if (server->nodes[i].is_complete && !standalone_is_serving(&server->nodes[i]))
-			return ERR_OK;
-
-	standalone_init_admin(server, &verify, "craton cluster verify");
-	enum err err = subcommand_run(&verify, &server->complaint);
-	subcommand_release(&verify);
-	return err;
-}
-
 /* ---- Tokens */
 
 /* Returns the number of resident keys that the node holds, and sets `problem` if it lacks one. */
@@ -350,12 +335,50 @@ static enum err print_findings(struct standalone *server)
 	return err;
 }
 
+static bool is_verified(const struct standalone *server)
+{
+	struct subcommand checkup;
+	standalone_init_admin(server, &checkup, "craton checkup");
+	subcommand_query(&checkup, "checks", &(struct complaint){ "" });
+
+	const json_t *check = find_named(json_object_get(checkup.result, "checks"), "check",
+	                                 "verify");
+	bool is_ok = strcmp(subcommand_get_text(check, "level"), "ok") == 0;
+	subcommand_release(&checkup);
+	return is_ok;
+}
+
+/* Each member opens every stored key in its own token. That cannot pass while a token fails, which
+ * try_token reports. */
+static enum err verify_cluster(struct trial *trial)
+{
+	struct standalone *server = trial->server;
+
+	for (size_t i = 0; i <= STANDALONE_TOKENS_MAX; i++) {
+		const struct standalone_node *node = &server->nodes[i];
+		if (!node->is_complete)
+			continue;
+		if (!standalone_is_serving(node))
+			return ERR_OK;
+		if (!node->setup.is_witness && *find_problem(trial, node->setup.name).text)
+			return ERR_OK;
+	}
+	if (!server->is_changed && is_verified(server))
+		return ERR_OK;
+
+	struct subcommand verify;
+	standalone_init_admin(server, &verify, "craton cluster verify");
+	enum err err = subcommand_run(&verify, &server->complaint);
+	subcommand_release(&verify);
+	return err;
+}
+
 static enum err run_trial(struct trial *trial)
 {
 	struct standalone *server = trial->server;
 	enum err err = fetch_facts(trial);
-	if (err == ERR_OK && server->is_changed)
-		err = verify_cluster(server);
+	if (err == ERR_OK)
+		err = verify_cluster(trial);
 	if (err != ERR_OK)
 		return err;
 
