@@ -1,7 +1,30 @@
 /* Offers and attaches the keys that the HSMs have already (docs/resident.md). */
 #include "common/base/text/format.h"
+#include "common/cryptoki/uri/uri.h"
 #include "tools/setup/standalone/standalone_private.h"
+#include <stdlib.h>
 #include <string.h>
+
+#define KEY_ID_SIZE_MAX 256
+
+char *standalone_format_key_uri(const char *token, const json_t *key)
+{
+	const char *label = subcommand_get_text(key, "label"), *id = subcommand_get_text(key, "id");
+	const char *class = subcommand_get_text(key, "class");
+	bool is_private = strcmp(class, "private key") == 0;
+	uint8_t id_bytes[KEY_ID_SIZE_MAX];
+	size_t id_size = strlen(id) / 2;
+
+	if (!is_private && strcmp(class, "secret key") != 0)
+		return NULL;
+	if (id_size > sizeof id_bytes || !hex_parse(id_bytes, id_size, id))
+		id_size = 0;
+
+	/* The JSON writes a byte that is not UTF-8 as \xNN, so such a label is left out. */
+	size_t label_size = strstr(label, "\\x") ? 0 : strlen(label);
+	return uri_format(token, label, label_size, id_bytes, id_size,
+	                  is_private ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
+}
 
 /* ---- Offers */
 
@@ -159,7 +182,8 @@ static enum err copy_offers(struct standalone *server, struct standalone_node *n
 static enum err attach_key(struct standalone *server, const char *identity)
 {
 	struct subcommand attach;
-	standalone_init_admin(server, &attach, "craton key attach --all");
+	standalone_init_admin(server, &attach,
+	                      identity ? "craton key attach" : "craton key attach --all");
 	subcommand_add_option(&attach, "--slot",
 	                      path_format("%lld", (long long)server->record.slot).text);
 	subcommand_add_option(&attach, "--identity", identity);
@@ -285,25 +309,84 @@ static enum err attach_offered_keys(struct standalone *server, const json_t *ide
 	return err;
 }
 
-enum err standalone_attach_keys(struct standalone *server)
+/* ---- After a restore */
+
+static bool is_offered(const json_t *offered_keys, const json_t *key)
 {
-	const struct option_list *uris = &server->options->keys;
+	for (size_t i = 0; i < json_array_size(offered_keys); i++)
+		if (strcmp(subcommand_get_text(json_array_get(offered_keys, i), "identity"),
+		           subcommand_get_text(key, "identity")) == 0)
+			return true;
+	return false;
+}
+
+static enum err offer_on_given_nodes(struct standalone *server, const json_t *key)
+{
+	char *uri = standalone_format_key_uri(NULL, key);
 	enum err err = ERR_OK;
 
-	for (size_t i = 0; err == ERR_OK && i < STANDALONE_TOKENS_MAX; i++) {
-		struct standalone_node *node = &server->nodes[i];
-		if (node->given)
-			err = copy_offers(server, node);
-	}
-	if (err != ERR_OK || !uris->count)
-		return err;
+	for (size_t i = 0; uri && err == ERR_OK && i < STANDALONE_TOKENS_MAX; i++)
+		if (server->nodes[i].given)
+			err = offer_on_node(server, &server->nodes[i], uri, NULL);
 
+	free(uri);
+	return err;
+}
+
+/* A backup has the records of the attached keys, but the offers were in the lost nodes' settings.
+ */
+static enum err offer_restored_keys(struct standalone *server)
+{
+	struct path slot = path_format("%lld", (long long)server->record.slot);
+	struct subcommand list, offered;
+
+	standalone_init_admin(server, &list, "craton key list");
+	standalone_init_admin(server, &offered, "craton key offered");
+	subcommand_add_option(&list, "--slot", slot.text);
+
+	enum err err = subcommand_query(&list, "keys", &server->complaint);
+	if (err == ERR_OK)
+		err = subcommand_query(&offered, "keys", &server->complaint);
+
+	const json_t *keys = json_object_get(list.result, "keys");
+	for (size_t i = 0; err == ERR_OK && i < json_array_size(keys); i++) {
+		const json_t *key = json_array_get(keys, i);
+		if (json_is_true(json_object_get(key, "resident")) &&
+		    !is_offered(json_object_get(offered.result, "keys"), key))
+			err = offer_on_given_nodes(server, key);
+	}
+
+	subcommand_release(&list);
+	subcommand_release(&offered);
+	return err;
+}
+
+static enum err attach_named_keys(struct standalone *server)
+{
+	const struct option_list *uris = &server->options->keys;
 	struct offer_result result = { .identities = json_object() };
+	enum err err = ERR_OK;
+
 	for (size_t i = 0; err == ERR_OK && i < uris->count; i++)
 		err = offer_uri(server, uris->values[i], &result);
 	if (err == ERR_OK)
 		err = attach_offered_keys(server, result.identities);
 
 	json_decref(result.identities);
+	return err;
+}
+
+enum err standalone_attach_keys(struct standalone *server)
+{
+	enum err err = ERR_OK;
+
+	for (size_t i = 0; err == ERR_OK && i < STANDALONE_TOKENS_MAX; i++)
+		if (server->nodes[i].given)
+			err = copy_offers(server, &server->nodes[i]);
+
+	if (err == ERR_OK && server->options->keys.count)
+		err = attach_named_keys(server);
+	if (err == ERR_OK && server->options->is_restore)
+		err = offer_restored_keys(server);
 	return err;
 }

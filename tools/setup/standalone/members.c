@@ -147,6 +147,13 @@ static enum err restore_backup(struct standalone *server, struct standalone_node
 		subcommand_add(&restore, server->restored_file.text);
 		err = subcommand_run(&restore, &server->complaint);
 		subcommand_release(&restore);
+
+		const struct complaint why = server->complaint;
+		if (err != ERR_OK)
+			return complain(&server->complaint, err,
+			                "%s. If that file is damaged, move it away and repeat this "
+			                "command, which then takes the one before",
+			                why.text);
 	}
 
 	if (err == ERR_OK)
@@ -226,6 +233,19 @@ static struct standalone_node *choose_sponsor(struct standalone *server,
 	return chosen;
 }
 
+/* The message advises --so-pin-file, which is the new token's option unless the sponsor is given.
+ */
+static enum err refuse_so_pin(struct standalone *server, const struct standalone_node *node)
+{
+	const char *text = node->setup.complaint.text;
+	const char *option = strstr(text, "--so-pin-file");
+
+	if (!option || node->setup.so_pin != &node->so_pin)
+		return complain(&server->complaint, ERR_CONFIG, "%s", text);
+	return complain(&server->complaint, ERR_CONFIG, "%.*s--from-%s", (int)(option - text), text,
+	                option + 2);
+}
+
 static enum err read_so_pin(struct standalone *server, struct standalone_node *node,
                             const struct secret **out)
 {
@@ -249,7 +269,7 @@ static enum err read_so_pin(struct standalone *server, struct standalone_node *n
 			standalone_name_hsm(server, node).text);
 
 	if (!setup->so_pin->held && setup_check_so_pin(setup) != ERR_OK)
-		return complain(&server->complaint, ERR_CONFIG, "%s", setup->complaint.text);
+		return refuse_so_pin(server, node);
 
 	*out = setup->so_pin->held;
 	return ERR_OK;

@@ -148,6 +148,11 @@ static enum err check_host(struct standalone *server)
 			"server as standalone.md says",
 			server->folder.text);
 
+	if (server->record.port && !standalone_count_tokens(server) &&
+	    !server->options->tokens.count && !server->common->is_softhsm)
+		return complain(&server->complaint, ERR_CONFIG,
+		                "the first run has not finished; repeat it with all its options");
+
 	/* A record shows that this command has checked the host before. */
 	if (server->record.port)
 		return ERR_OK;

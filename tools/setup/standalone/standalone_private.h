@@ -289,6 +289,10 @@ enum err standalone_admit_users(struct standalone *server);
 
 /* ---- keys.c: resident keys */
 
+/* Returns the URI of a key in the JSON of `craton key list`, which the caller frees. `token` is the
+ * slot's label, or NULL. Returns NULL for an object that is no private or secret key. */
+char *standalone_format_key_uri(const char *token, const json_t *key);
+
 /* Offers the keys of --keys on all nodes, and attaches those that all HSMs have. The node of a
  * given token also gets the offers of the other nodes. */
 enum err standalone_attach_keys(struct standalone *server);

@@ -2,7 +2,6 @@
  * command line names is an error. A problem of another token is a warning, because the command has
  * done what it was asked. */
 #include "common/base/clock.h"
-#include "common/base/text/format.h"
 #include "common/base/text/json_result.h"
 #include "common/cryptoki/uri/uri.h"
 #include "tools/loader/installation.h"
@@ -17,7 +16,6 @@
 #define POLL_MS 100
 
 #define LISTED_KEYS_MAX 20
-#define KEY_ID_SIZE_MAX 256
 
 struct trial {
 	struct standalone *server;
@@ -232,34 +230,14 @@ static enum err try_users(struct trial *trial)
 
 /* ---- The summary */
 
-/* Returns the URI, which the caller frees, or NULL for an object that is no private or secret key.
- */
-static char *format_uri(const struct standalone *server, const json_t *key)
-{
-	const char *label = subcommand_get_text(key, "label"), *id = subcommand_get_text(key, "id");
-	const char *class = subcommand_get_text(key, "class");
-	bool is_private = strcmp(class, "private key") == 0;
-	uint8_t id_bytes[KEY_ID_SIZE_MAX];
-	size_t id_size = strlen(id) / 2;
-
-	if (!is_private && strcmp(class, "secret key") != 0)
-		return NULL;
-	if (id_size > sizeof id_bytes || !hex_parse(id_bytes, id_size, id))
-		id_size = 0;
-
-	/* The JSON writes a byte that is not UTF-8 as \xNN, so such a label is left out. */
-	size_t label_size = strstr(label, "\\x") ? 0 : strlen(label);
-	return uri_format(server->slot_label.text, label, label_size, id_bytes, id_size,
-	                  is_private ? CKO_PRIVATE_KEY : CKO_SECRET_KEY);
-}
-
 static void print_keys(const struct trial *trial)
 {
 	const json_t *keys = json_object_get(trial->keys.result, "keys");
 	json_t *uris = json_result_list("keys");
 
 	for (size_t i = 0; i < json_array_size(keys); i++) {
-		char *uri = format_uri(trial->server, json_array_get(keys, i));
+		char *uri = standalone_format_key_uri(trial->server->slot_label.text,
+		                                      json_array_get(keys, i));
 		if (!uri)
 			continue;
 
@@ -388,6 +366,10 @@ static enum err run_trial(struct trial *trial)
 	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
 		if (server->nodes[i].is_complete)
 			try_token(trial, &server->nodes[i]);
+
+	if (*server->record.spare.text)
+		printf("Spare:    %s, whose last check `craton spare list` shows\n",
+		       uri_redact(server->record.spare.text).text);
 
 	err = try_users(trial);
 	if (err != ERR_OK)
