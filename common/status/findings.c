@@ -41,7 +41,7 @@ static const struct finding_rule rules[FINDING_ID_COUNT] = {
 
 #define REPLACE_HSM(node) "`cratond standalone --replace " node " --token LABEL`"
 #define REPLACE_DEAD_HSM(node) "If the HSM is dead, run " REPLACE_HSM(node)
-#define REPEAT_STANDALONE "repeat `cratond standalone`, which finishes the set-up"
+#define REPEAT_STANDALONE "repeat `cratond standalone` with the options of the interrupted run"
 #define STANDALONE_TIMER \
 	"run `systemctl enable --now craton-certificate-renew@root.timer`; `journalctl -u " \
 	"craton-certificate-renew@root` shows its errors"

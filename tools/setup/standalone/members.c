@@ -354,7 +354,9 @@ static enum err admit_node(struct standalone *server, struct subcommand *add,
 			return err;
 
 		if (strcmp(shown.text, act) != 0)
-			fprintf(stderr, "The %.*s. This command waits for that.\n",
+			fprintf(stderr,
+			        "The %.*s. This command waits for that; a repeated one would need "
+			        "new votes.\n",
 			        (int)(end - act), act);
 		complain(&shown, ERR_OK, "%s", act);
 	}

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/text/json_result.h"
 #include "common/cryptoki/uri/uri.h"
+#include "node/daemon/node_id.h"
 #include "tools/loader/installation.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include <poll.h>
@@ -131,6 +132,14 @@ static void try_token(struct trial *trial, const struct standalone_node *node)
 {
 	const char *name = node->setup.name;
 	struct path label = standalone_name_hsm(trial->server, node);
+	if (!node->is_complete) {
+		if (node->setup.config.file && !node_id_is_removed(&node->setup.config))
+			printf("Token:    %s (node %s) is not set up yet; repeat the command that "
+			       "named it\n",
+			       label.text, name);
+		return;
+	}
+
 	struct complaint problem = find_problem(trial, name);
 	size_t count = count_held_keys(trial, name, &problem);
 
@@ -364,8 +373,7 @@ static enum err run_trial(struct trial *trial)
 	print_slot(server);
 	print_keys(trial);
 	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
-		if (server->nodes[i].is_complete)
-			try_token(trial, &server->nodes[i]);
+		try_token(trial, &server->nodes[i]);
 
 	if (*server->record.spare.text)
 		printf("Spare:    %s, whose last check `craton spare list` shows\n",
