@@ -279,10 +279,12 @@ enum err standalone_find_sponsor(struct standalone *server, const struct standal
                                  struct standalone_sponsor *out)
 {
 	struct standalone_node *node = choose_sponsor(server, excluded);
-	if (!node)
-		return complain(&server->complaint, ERR_CLOSED,
-		                "no node with a working token can hand over the domain keys; see "
-		                "`craton status`");
+	if (!node) {
+		complain(&server->complaint, ERR_CLOSED,
+		         "no node with a working token can hand over the domain keys; see "
+		         "`craton status`");
+		return ERR_CLOSED;
+	}
 
 	*out = (struct standalone_sponsor){ .node = node };
 	if (node->setup.is_softhsm) {
