@@ -278,6 +278,24 @@ static enum err check_keys(struct standalone *server)
 	return ERR_OK;
 }
 
+/* The test of a token runs in this folder, but its node does not. */
+static enum err check_variables(struct standalone *server)
+{
+	const struct option_list *pairs = &server->common->environment;
+
+	for (size_t i = 0; i < pairs->count; i++) {
+		const char *value = strchr(pairs->values[i], '=');
+		if (!value || value[1] == '/' || !strpbrk(value, "./") ||
+		    !path_exists(path_format("%s", value + 1)))
+			continue;
+
+		return complain(&server->complaint, ERR_CONFIG,
+		                "--environment %s: the node does not run in this folder; write %s",
+		                pairs->values[i], path_absolute(value + 1).text);
+	}
+	return ERR_OK;
+}
+
 static enum err check_label(struct standalone *server)
 {
 	const char *label = server->options->slot;
@@ -294,7 +312,8 @@ static enum err check_label(struct standalone *server)
 enum err standalone_check_request(struct standalone *server)
 {
 	static standalone_step *const steps[] = { check_host,  check_kind, choose_ports,
-		                                  check_users, check_keys, check_label };
+		                                  check_users, check_keys, check_variables,
+		                                  check_label };
 	enum err err = ERR_OK;
 
 	for (size_t i = 0; err == ERR_OK && i < COUNT(steps); i++)

@@ -4,6 +4,7 @@
 #include "common/base/clock.h"
 #include "common/base/text/json_result.h"
 #include "common/cryptoki/uri/uri.h"
+#include "node/daemon/daemon.h"
 #include "node/daemon/node_id.h"
 #include "tools/loader/installation.h"
 #include "tools/setup/standalone/standalone_private.h"
@@ -106,8 +107,23 @@ static size_t count_held_keys(const struct trial *trial, const char *node,
 	return count;
 }
 
-static struct complaint find_problem(const struct trial *trial, const char *node)
+static struct complaint describe_silence(const struct standalone *server, const struct setup *node)
 {
+	struct complaint problem;
+	struct path log = path_format("`journalctl -u cratond@%s`", node->name);
+	if (!server->has_systemd)
+		log = path_join(node->state.text, BACKGROUND_LOG_FILE);
+
+	complain(&problem, ERR_OK,
+	         "its node does not run; see %s. After a change of the HSM's PIN, name the same "
+	         "token with --replace %s",
+	         log.text, node->name);
+	return problem;
+}
+
+static struct complaint find_problem(const struct trial *trial, const struct setup *setup)
+{
+	const char *node = setup->name;
 	const json_t *members = json_object_get(trial->status.result, "members");
 	const json_t *searched = json_object_get(trial->offered.result, "members");
 	const json_t *member = find_named(members, "name", node);
@@ -119,7 +135,7 @@ static struct complaint find_problem(const struct trial *trial, const char *node
 		trouble = subcommand_get_text(find_named(searched, "name", node), "trouble");
 
 	if (!json_is_true(json_object_get(member, "reachable")))
-		complain(&problem, ERR_OK, "its node does not answer; see `craton status`");
+		problem = describe_silence(trial->server, setup);
 	else if (*trouble)
 		complain(&problem, ERR_OK, "%s", trouble);
 	else if (strcmp(state, "serving") != 0)
@@ -140,7 +156,7 @@ static void try_token(struct trial *trial, const struct standalone_node *node)
 		return;
 	}
 
-	struct complaint problem = find_problem(trial, name);
+	struct complaint problem = find_problem(trial, &node->setup);
 	size_t count = count_held_keys(trial, name, &problem);
 
 	json_t *entry = json_append(json_result_list("tokens"), json_object());
@@ -347,7 +363,7 @@ static enum err verify_cluster(struct trial *trial)
 			continue;
 		if (!standalone_is_serving(node))
 			return ERR_OK;
-		if (!node->setup.is_witness && *find_problem(trial, node->setup.name).text)
+		if (!node->setup.is_witness && *find_problem(trial, &node->setup).text)
 			return ERR_OK;
 	}
 	if (!server->is_changed && is_verified(server))
@@ -372,6 +388,10 @@ static enum err run_trial(struct trial *trial)
 	printf(server->is_changed ? "\n" : "Nothing was changed.\n\n");
 	print_slot(server);
 	print_keys(trial);
+	if (!server->record.has_new_keys && !json_array_size(json_result_list("keys")))
+		trial->err = complain(&trial->complaint, ERR_CONFIG,
+		                      "the slot has no key; name the HSMs' keys with --keys");
+
 	for (size_t i = 0; i < STANDALONE_TOKENS_MAX; i++)
 		try_token(trial, &server->nodes[i]);
 
