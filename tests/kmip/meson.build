@@ -6,15 +6,16 @@ foreach part : ['real', 'imitated', 'minority', 'restarts', 'logins', 'refused_s
                 'rekey_upgrade', 'import_faults', 'import_pykmip', 'import_craton', 'pair_faults', 'trail_upgrade']
   test('kmip: ' + part, find_program('run'), args: part, suite: ['kmip', 'integration'], kwargs: kmip_test_options)
 endforeach
+foreach name, part : { 'groups and commands': 'groups', 'refusal': 'refusal' }
+  test('kmip: ' + name, find_program('run'), args: part, suite: ['kmip', 'integration'], kwargs: kmip_test_options)
+endforeach
 test('kmip: objects on nodes', find_program('run'), args: 'objects', suite: ['kmip', 'integration'], kwargs: kmip_test_options)
 
 # The short parts. A test has another name than its part where a unit test has that name.
 foreach name, part : {
   'admin': 'admin',
-  'groups and commands': 'groups',
   'imports': 'imports',
   'key pairs on nodes': 'pairs',
-  'refusal': 'refusal',
   'trail': 'trail',
 }
   test('kmip: ' + name, find_program('run'), args: part, suite: 'clients', kwargs: kmip_test_options)

@@ -148,7 +148,7 @@ system_tests = {
   'damage': { 'in': ['integration'], 'waits': 30 },
   'dev': { 'in': ['integration'], 'waits': 25 },
   'domain-check': {},
-  'duty': {},
+  'duty': { 'in': ['integration'] },
   'exports': { 'in': ['integration'], 'waits': 20 },
   'fips-host': { 'in': ['integration'] },
   'five-lifetimes': { 'in': ['renewal', 'integration'], 'waits': 650 },
@@ -179,7 +179,7 @@ system_tests = {
   'node-generated': { 'in': ['integration'] },
   'tls-groups': { 'in': ['integration'] },
   # The slow token is asked for keys before it has made its samples.
-  'makers': { 'run': ['../standin/cluster', 'kryoptic', 'opencryptoki,slow-pairs=300'], 'waits': 20 },
+  'makers': { 'run': ['../standin/cluster', 'kryoptic', 'opencryptoki,slow-pairs=300'], 'in': ['integration'], 'waits': 20 },
   'makers, keys that never open': { 'run': ['../standin/alone'] },
   'makers, slow token': { 'run': ['../standin/slow'], 'waits': 20 },
   'makers, replayed': { 'run': ['../standin/report', 'cloudhsm', 'real-nss'], 'in': ['integration'] },

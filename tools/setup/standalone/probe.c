@@ -301,10 +301,24 @@ static enum err probe_old_spare(struct standalone *server, struct given_token *t
 	return ERR_OK;
 }
 
+static bool has_namesake(const struct standalone *server, const struct given_token *token)
+{
+	for (size_t i = 0; i < server->token_count; i++)
+		if (&server->tokens[i] != token &&
+		    strcmp(server->tokens[i].options.token, token->options.token) == 0)
+			return true;
+	return false;
+}
+
 static enum err probe_token(struct standalone *server, struct given_token *token)
 {
 	if (!token->is_new)
 		return token->node ? ERR_OK : probe_old_spare(server, token);
+
+	/* The questions name a token only by its label. */
+	if (has_namesake(server, token))
+		fprintf(stderr, "Token %zu of %zu:\n", (size_t)(token - server->tokens) + 1,
+		        server->token_count);
 
 	enum err err = find_token(server, token);
 	return err == ERR_OK ? test_token(server, token) : err;

@@ -146,18 +146,32 @@ static enum err create_slot(struct standalone *server)
 	standalone_init_admin(server, &create, "craton slot create");
 	subcommand_add_option(&create, "--label", get_label(server));
 	subcommand_add_option(&create, "--allow", "none");
-	subcommand_add_option(&create, "--require-login", "yes");
-	subcommand_add_option(&create, "--max-objects", QUOTA_OBJECTS);
-	subcommand_add_option(&create, "--max-bytes", QUOTA_BYTES);
-	subcommand_add_option(&create, "--copying-mechanisms", "refuse");
-	subcommand_add_option(&create, "--software-keys",
-	                      server->record.has_new_keys ? "allow" : "refuse");
 	subcommand_add_secret(&create, "--pin-file", server->slot_pin);
 	subcommand_add_secret(&create, "--so-pin-file", so_pin);
 
 	enum err err = subcommand_run(&create, &server->complaint);
 	subcommand_release(&create);
 	secret_destroy(so_pin);
+	return err;
+}
+
+/* This is a step of its own, because a kill may come after the slot's creation. */
+static enum err set_limits(struct standalone *server, const json_t *slot)
+{
+	struct subcommand set;
+	json_int_t id = json_integer_value(json_object_get(slot, "slot"));
+
+	standalone_init_admin(server, &set, "craton slot set");
+	subcommand_add(&set, path_format("%lld", (long long)id).text);
+	subcommand_add_option(&set, "--require-login", "yes");
+	subcommand_add_option(&set, "--max-objects", QUOTA_OBJECTS);
+	subcommand_add_option(&set, "--max-bytes", QUOTA_BYTES);
+	subcommand_add_option(&set, "--copying-mechanisms", "refuse");
+	subcommand_add_option(&set, "--software-keys",
+	                      server->record.has_new_keys ? "allow" : "refuse");
+
+	enum err err = subcommand_run(&set, &server->complaint);
+	subcommand_release(&set);
 	return err;
 }
 
@@ -196,6 +210,8 @@ enum err standalone_set_up_slot(struct standalone *server)
 	}
 	if (err == ERR_OK && !slot)
 		return refuse_missing_slot(server);
+	if (err == ERR_OK && server->slot_pin)
+		err = set_limits(server, slot);
 	if (err == ERR_OK && !server->record.slot)
 		err = set_layout(server);
 
