@@ -65,8 +65,8 @@ static enum err write_second(struct setup *setup)
 static enum err restart_node(struct setup *setup)
 {
 	fprintf(stderr,
-	        "Restarting %s for its second token. Applications use the other members "
-	        "meanwhile, or wait.\n",
+	        "Restarting %s for its second token. Until it is back, applications use the other "
+	        "members, or wait.\n",
 	        setup->name);
 	setup_stop_node(setup);
 	if (setup_is_running(setup))

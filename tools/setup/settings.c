@@ -518,7 +518,7 @@ static enum err adopt_copy(struct setup *setup, const char *copy)
 	return err;
 }
 
-/* The operator may have edited the file, so it is extended and not written anew. The node must be
+/* The operator may have edited the file, so it is extended and not rewritten. The node must be
  * able to start at any moment, so that happens in a copy. */
 enum err setup_append_second(struct setup *setup)
 {

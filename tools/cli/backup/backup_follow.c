@@ -2,6 +2,7 @@
 #include "tools/cli/backup/backup_fetch.h"
 #include "tools/cli/backup/backup_folder.h"
 #include "common/wire/levels.h"
+#include <fcntl.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -22,6 +23,7 @@ struct follower {
 	size_t first; /* in members.list: the member for the next backup */
 	struct backup_plan plan;
 	struct backup_file file; /* the last backup */
+	int held_fd;             /* the last backup, which mark_as_followed has locked, or -1 */
 	struct reminder reminder;
 	/* a log gets only the first backup after the start or an error; a terminal gets all */
 	bool is_quiet;
@@ -33,6 +35,20 @@ static void report_error(struct follower *follower, const struct complaint *comp
 		return;
 	fprintf(stderr, "craton: %s; still following\n", complaint->text);
 	follower->is_quiet = false;
+}
+
+/* The lock shows `cratond standalone --restore` that this folder's server still runs. The folder's
+ * own lock cannot do that, because NFS does not show it to other hosts. A failure is ignored. */
+static void mark_as_followed(struct follower *follower)
+{
+	struct flock lock = { .l_type = F_RDLCK, .l_whence = SEEK_SET };
+	int fd = open(follower->file.path, O_RDONLY | O_CLOEXEC);
+	if (fd >= 0)
+		fcntl(fd, F_OFD_SETLK, &lock);
+
+	if (follower->held_fd >= 0)
+		close(follower->held_fd);
+	follower->held_fd = fd;
 }
 
 /* The unfinished file has one name, so that of a killed process is used again. */
@@ -56,6 +72,8 @@ static enum err save_file(struct follower *follower, struct backup_fetch *fetch,
 		backup_file_discard(file);
 		return err;
 	}
+
+	mark_as_followed(follower);
 	if (json_result_is_wanted())
 		json_print(backup_contents_to_json(file->path, contents));
 	else if (!follower->is_quiet)
@@ -159,6 +177,7 @@ enum err backup_follow(const char *conf, const char *folder, uint64_t days,
 {
 	struct follower follower = { .folder = folder,
 		                     .days = days,
+		                     .held_fd = -1,
 		                     .plan.rest_until = deadline_in(BACKUP_REST_MIN_MS) };
 	int lock = -1;
 	enum err err = backup_folder_lock(folder, &lock, complaint);
@@ -179,6 +198,9 @@ enum err backup_follow(const char *conf, const char *folder, uint64_t days,
 		follower.plan.due = 0; /* another cluster may answer next */
 		poll(NULL, 0, RECONNECT_MS);
 	}
+
+	if (follower.held_fd >= 0)
+		close(follower.held_fd);
 	close(lock);
 	return err;
 }

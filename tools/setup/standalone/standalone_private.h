@@ -297,10 +297,45 @@ char *standalone_format_key_uri(const char *token, const json_t *key);
  * given token also gets the offers of the other nodes. */
 enum err standalone_attach_keys(struct standalone *server);
 
-/* ---- backup.c: the backups of a server with new keys */
+/* ---- backup.c: the folder of the backups of a server with new keys */
+
+struct backup_survey {
+	/* The number of backups, and of other entries besides lost+found. */
+	size_t count, other_count;
+
+	/* The time at which the latest backup was written, in Unix microseconds. */
+	int64_t written_us;
+};
+
+typedef enum err backup_visitor(void *context, const char *file);
+
+/* Fills `out`, and calls `visit` for each backup unless that is NULL. It stops at the first error
+ * of `visit`, and returns it. A missing folder is empty. */
+enum err standalone_survey_backups(const char *folder, struct backup_survey *out,
+                                   backup_visitor *visit, void *context);
+
+/* Returns true if the folder has a backup. It has none while its disk is not mounted. */
+bool standalone_has_backup(const char *folder);
+
+/* Makes this process the nodes' user, for good. Returns true if it succeeds. */
+bool standalone_become_node_user(const struct standalone *server);
+
+/* Returns true if the nodes' user can write into the recorded folder. */
+bool standalone_can_write_backups(struct standalone *server);
+
+/* Makes the nodes' user the owner of all backups, as far as the file system allows. */
+void standalone_hand_over_backups(struct standalone *server);
 
 /* Checks the folder of --backup, and sets server->restored_file for --restore. */
 enum err standalone_check_backup(struct standalone *server);
+
+/* ---- restore.c: the choice of a backup */
+
+/* Sets server->restored_file to the latest backup in `folder`. Refuses a folder that a running
+ * server writes to, or in which the latest backup is in doubt. */
+enum err standalone_choose_backup(struct standalone *server, const char *folder);
+
+/* ---- follower.c: the process that writes the backups */
 
 /* Starts `craton backup follow` unless it runs, and then waits for its first backup. */
 enum err standalone_start_follower(struct standalone *server);
