@@ -83,6 +83,8 @@ static const char *const standalone_remedies[FINDING_ID_COUNT] = {
 	[FINDING_SHARED_TOKEN] =
 		"give one node another HSM with " REPLACE_HSM("NODE") ". " DECLARE_DEVICE,
 	[FINDING_DECLARED_DEVICE] = "give one node another HSM with " REPLACE_HSM("NODE"),
+	[FINDING_SPARE_CHECK_OUTDATED] =
+		"attach the spare token, and run `cratond standalone --spare LABEL`",
 	[FINDING_BACKUP_MISSING] = STANDALONE_BACKUP,
 	[FINDING_BACKUP_OLD] = STANDALONE_BACKUP,
 };

@@ -294,12 +294,17 @@ json_t *status_approvals_to_json(const Craton__Approvals *approvals)
 
 static json_t *count_members(const struct cluster_view *view)
 {
+	struct sharing sharing;
+	sharing_find(view, &sharing);
+
 	json_t *object = json_object();
 	json_put_unsigned(object, "tokens", view->tokens);
 	json_put_unsigned(object, "tokens_working", view->tokens_working);
 	json_put_unsigned(object, "voters", view->voters);
 	json_put_unsigned(object, "voters_working", view->voters_working);
 	json_put_unsigned(object, "witnesses", view->witnesses);
+	json_put_unsigned(object, "devices", sharing.tokens);
+	json_put_unsigned(object, "devices_working", sharing.tokens_working);
 	return object;
 }
 

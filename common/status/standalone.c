@@ -13,8 +13,9 @@ struct hsm_counts standalone_count_second_tokens(const struct cluster_view *view
 		if (!holdings->has_second_token)
 			continue;
 
+		bool has_keys = holdings->keys || !view->facts->resident->objects;
 		counts.all++;
-		counts.working += holdings->keys && !*holdings->trouble &&
+		counts.working += has_keys && !*holdings->trouble &&
 		                  view_is_working_holder(view, holdings->node);
 	}
 	return counts;

@@ -267,6 +267,17 @@ static void shared_or_unreported_host_only_warns(void)
 	CHECK_LINES("redundancy~");
 }
 
+static void last_working_token_is_an_error_although_two_nodes_share_it(void)
+{
+	prepare_cluster(NODES);
+	for (size_t i = 0; i < 2; i++)
+		vitals_set_text(&cluster.nodes[i].vitals, VITAL_TOKEN_SERIAL, "7", 1);
+	CHECK_LINES("redundancy~");
+
+	cluster.nodes[2].vitals.numbers[VITAL_STATE] = NODE_TOKEN_OUT;
+	CU_ASSERT_PTR_NOT_NULL(strstr(summarise_checks(), "redundancy!"));
+}
+
 static void standalone_server_needs_a_follower_but_no_other_host(void)
 {
 	prepare_cluster(NODES);
@@ -296,6 +307,7 @@ static void standalone_server_with_one_hsm_stays_ready_for_years(void)
 
 TESTS("cli: checkup", SAY(software_keys_and_missing_limits_only_warn),
       SAY(shared_or_unreported_host_only_warns),
+      SAY(last_working_token_is_an_error_although_two_nodes_share_it),
       SAY(standalone_server_needs_a_follower_but_no_other_host),
       SAY(standalone_server_with_one_hsm_stays_ready_for_years),
       SAY(optional_protections_only_warn), SAY(only_a_failed_verification_is_an_error),

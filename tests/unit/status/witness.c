@@ -104,7 +104,8 @@ static void last_working_token_is_reported_whatever_the_voters_do(void)
 	check_contains(print_all(3),
 	               "cluster: one more token failure stops all keys: 1 of 2 tokens works");
 	check_contains(output, "\"counts\":{\"tokens\":2,\"tokens_working\":1,\"voters\":3,"
-	                       "\"voters_working\":3,\"witnesses\":1}");
+	                       "\"voters_working\":3,\"witnesses\":1,\"devices\":2,"
+	                       "\"devices_working\":1}");
 	cluster_stop(1);
 	CHECK_STATUS_AND_PAGE("b:member_unreachable last_token no_redundancy");
 	reset_layout("ttttw");

@@ -93,7 +93,10 @@ void checkup_check_redundancy(struct checkup *checkup)
 	struct sharing sharing;
 	sharing_find(view, &sharing);
 
-	if (view->tokens_working >= 2)
+	bool has_one_device_left = sharing.tokens_working == 1 && sharing.tokens > 1;
+	if (view->tokens_working >= 2 && has_one_device_left)
+		report_last_token(checkup);
+	else if (view->tokens_working >= 2)
 		check_sole_tokens(checkup);
 	else if (!view->tokens_working || !(view->witnesses || standalone_has_one_token(view)))
 		report_last_token(checkup);
