@@ -216,6 +216,11 @@ static enum err take_keys(struct admin *admin, const struct options *options,
 		                       met->token->name,  met->lower_level, classical_peer,
 		                       met->token_serial, met->node_folder, false };
 	enum err err = sponsor_token_prepare(admin, options, &token, &pin, complaint);
+	if (err != ERR_OK && strstr(complaint->text, "pin-file FILE"))
+		complain(complaint, err,
+		         "%s. With `craton spare create`, that option begins with --from-",
+		         complaint->text);
+
 	for (bool is_due = err == ERR_OK; is_due;
 	     is_due = sponsor_token_replace_pin(admin, &token, &pin, &err, complaint))
 		err = send_admission(admin, text, pin, met->lower_level, &reply, complaint);
