@@ -12,6 +12,7 @@ COMMAND_ARGUMENTS = {
     r"craton\.text|format_craton\(.*": "craton",
     r"command_session_name_program\(.*": "craton-kmip",
     r"(\w+(->|\.))?renewal\.text": "craton-kmip renew",
+    r"standalone_format_command\(.*": "cratond standalone",
 }
 # Functions that compose a command, with a template over their arguments.
 COMMAND_FUNCTIONS = {

@@ -58,6 +58,8 @@ cratond domain enroll -c blank.conf --so-pin-file pin >&3 <&4 2>&5 &
 fingerprint=$(sed -n '/SHA-256 /{s/.*SHA-256 //p;q}' <&5)"""
 ANSWER = '--fingerprint "$fingerprint" <request >answer'
 CODE_SHOWN = "craton member add"
+STANDALONE = "standalone --dir server --slot-pin-file pin $TOKENS"
+BLOCK_SERVER = "mkdir -p server; : >server/authority"  # The command then fails after its logins, before it starts a node.
 
 LOGINS = [
     on_slot("craton doctor --conf web/craton.conf --login --pin-file tested", is_literal=True),
@@ -114,9 +116,9 @@ LOGINS = [
     offline(f"join {NEW} --pin-file tested --so-pin-file pin", "blank", ready=CODE_SHOWN),
     offline(f"join {NEW} --pin-file pin --so-pin-file tested", "blank", ready=CODE_SHOWN),
     offline(f"join {NEW} {RESIDENT}", "other", ready=CODE_SHOWN),
-    offline("standalone --dir server $TOKENS --token other --keys pkcs11: --pin-file tested", "other"),
-    offline("standalone --dir server $TOKENS --token blank --token other --new-keys --backup safe --force --pin-file pin "
-            "--so-pin-file tested --so-pin-file pin", "blank"),
+    offline(f"{STANDALONE} --token other --keys pkcs11: --pin-file tested", "other", before=BLOCK_SERVER),
+    offline(f"{STANDALONE} --token blank --token other --new-keys --backup safe --force --pin-file pin --so-pin-file tested --so-pin-file pin",
+            "blank", before=BLOCK_SERVER),
     on_node("", ready="ready name="),
     on_node("found --yes", before="rm -rf a/state/*"),
     on_node("pin --new-pin-file pin", goes_on=True),

@@ -155,13 +155,17 @@ enum err standalone_start_follower(struct standalone *server)
 
 	if (!*folder)
 		return ERR_OK;
-	if (!standalone_can_write_backups(server))
+
+	bool is_unmounted = server->record.is_backed_up && !standalone_has_backup(folder);
+	if (is_unmounted || !standalone_can_write_backups(server))
 		return complain(&server->complaint, ERR_CONFIG,
 		                "no backups can be written to %s. Mount its disk, and repeat this "
 		                "command; for a new disk, add --backup FOLDER",
 		                folder);
 
-	enum err err = server->has_systemd ? write_drop_in(server, &is_outdated) : ERR_OK;
+	enum err err = standalone_check_successor(server);
+	if (err == ERR_OK && server->has_systemd)
+		err = write_drop_in(server, &is_outdated);
 	if (err != ERR_OK)
 		return err;
 

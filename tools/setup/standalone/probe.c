@@ -150,7 +150,7 @@ static enum err check_user_pin(struct given_token *token)
 
 	if (token->options.resident_lacks_pin)
 		return setup_try_without_pin(probe);
-	if (!token->options.pin_file && !probe->is_spare && getenv(input.variable) &&
+	if (!probe->pin && !token->options.pin_file && !probe->is_spare && getenv(input.variable) &&
 	    pin_input_read(&input, &probe->pin, &probe->complaint) != ERR_OK)
 		return ERR_CONFIG;
 
@@ -321,7 +321,14 @@ static enum err probe_token(struct standalone *server, struct given_token *token
 		        server->token_count);
 
 	enum err err = find_token(server, token);
-	return err == ERR_OK ? test_token(server, token) : err;
+	if (err == ERR_OK)
+		return test_token(server, token);
+
+	if (server->token_count > 1)
+		fprintf(stderr, "Token %s was not found.%s\n",
+		        uri_redact(token->options.token).text,
+		        server->record.is_restored ? " A restore needs only one HSM." : "");
+	return err;
 }
 
 enum err standalone_probe_tokens(struct standalone *server)

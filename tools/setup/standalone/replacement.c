@@ -3,6 +3,7 @@
 #include "common/base/clock.h"
 #include "common/base/config/config_edit.h"
 #include "common/base/file.h"
+#include "common/base/pin/pin_input.h"
 #include "common/base/write/draft.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include <string.h>
@@ -34,6 +35,38 @@ static bool has_other_working_node(const struct standalone *server,
 	return false;
 }
 
+/* A node stays logged in when its HSM's PIN changes, and would fail only at its next login. So the
+ * node's own HSM counts as new if the given PIN is not the stored one. */
+static enum err compare_pin(struct standalone *server, struct given_token *token)
+{
+	struct path label = standalone_name_hsm(server, token->node);
+	struct path question = path_format("User PIN of token %s", label.text);
+	struct path file = setup_file(&token->node->setup, get_names(server)->pin_file);
+	const struct pin_input stored_input = { .file = file.text, .form = PIN_FORM_EXACT };
+	const struct pin_input given_input = {
+		.file = token->options.pin_file,
+		.variable = "CRATON_TOKEN_PIN",
+		.question = setup_has_terminal() ? question.text : NULL,
+		.form = PIN_FORM_EXACT,
+	};
+	struct secret *stored = NULL;
+
+	token->is_new = false;
+	if (token->options.resident_lacks_pin)
+		return ERR_OK;
+
+	enum err err = pin_input_read(&given_input, &token->probe.pin, &server->complaint);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
+	const struct secret *given = token->probe.pin;
+	token->is_new = pin_input_read(&stored_input, &stored, &(struct complaint){ "" }) !=
+	                        ERR_OK ||
+	                !secret_equal(given->data, given->size, stored->data, stored->size);
+	secret_destroy(stored);
+	return ERR_OK;
+}
+
 enum err standalone_check_replacement(struct standalone *server)
 {
 	struct given_token *token = &server->tokens[0];
@@ -46,12 +79,8 @@ enum err standalone_check_replacement(struct standalone *server)
 			"and --token");
 	if (!standalone_is_working(server, token->node))
 		return ERR_OK;
-
-	/* An earlier run has replaced it. */
-	if (standalone_is_hsm_of(server, token, token->node)) {
-		token->is_new = false;
-		return ERR_OK;
-	}
+	if (standalone_is_hsm_of(server, token, token->node))
+		return compare_pin(server, token);
 
 	struct path label = standalone_name_hsm(server, token->node);
 	if (!has_other_working_node(server, token->node))

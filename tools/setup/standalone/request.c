@@ -209,6 +209,9 @@ static enum err take_port(struct standalone *server, const char *option, const c
 		                "%s %.40s: write a port from 1 to %d", option, text,
 		                UINT16_MAX - STANDALONE_TOKENS_MAX);
 
+	if (port != *out && standalone_count_tokens(server))
+		fprintf(stderr, "cratond: warning: %s applies only to new nodes\n", option);
+
 	*out = port;
 	return ERR_OK;
 }

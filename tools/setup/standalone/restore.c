@@ -1,10 +1,13 @@
-/* Chooses the backup that --restore restores. */
+/* Chooses the backup that --restore restores, and keeps a server and its successor from sharing a
+ * folder. */
 #include "common/backup/file.h"
 #include "common/base/id.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
+
+/* ---- The backup to restore */
 
 /* The latest of the backups that were visited so far. Its path is server->restored_file. */
 struct latest_backup {
@@ -140,5 +143,64 @@ enum err standalone_choose_backup(struct standalone *server, const char *folder)
 		err = standalone_survey_backups(folder, &survey, compare_backup, &latest);
 	if (err == ERR_OK)
 		err = standalone_survey_backups(folder, &survey, check_superseded, &latest);
+	return err;
+}
+
+/* ---- The server that was taken for lost */
+
+struct own_history {
+	struct standalone *server;
+	const char *cluster;
+	uint64_t era;
+};
+
+static enum err check_era(void *context, const char *file)
+{
+	const struct own_history *own = context;
+	struct standalone *server = own->server;
+	struct backup_reader *reader = NULL;
+	struct id id = { { 0 } };
+	char cluster[ID_TEXT_SIZE];
+	if (backup_reader_open(file, &reader, &(struct complaint){ "" }) != ERR_OK)
+		return ERR_OK;
+
+	const Craton__BackupHead *head = backup_reader_head(reader);
+	id_from_bytes(&id, head->cluster.data, head->cluster.len);
+	id_text(&id, cluster);
+	bool is_successor = strcmp(cluster, own->cluster) == 0 && head->era > own->era;
+	backup_reader_close(reader);
+	if (!is_successor)
+		return ERR_OK;
+
+	return complain(
+		&own->server->complaint, ERR_CONFIG,
+		"%s is from a server that was restored from this one's backups, and may have "
+		"newer keys. Stop this server with `%s --stop`, or give it a folder of its "
+		"own with --backup",
+		file, standalone_format_command(server).text);
+}
+
+enum err standalone_check_successor(struct standalone *server)
+{
+	struct own_history own = { .server = server, .cluster = "" };
+	struct backup_survey survey;
+	struct subcommand status;
+
+	standalone_init_admin(server, &status, "craton status");
+	enum err err = subcommand_query(&status, "members", &server->complaint);
+
+	const json_t *members = json_object_get(status.result, "members");
+	for (size_t i = 0; i < json_array_size(members); i++) {
+		const json_t *member = json_array_get(members, i);
+		const char *cluster = subcommand_get_text(member, "cluster");
+		uint64_t era = (uint64_t)json_integer_value(json_object_get(member, "era"));
+		if (*cluster && era >= own.era)
+			own = (struct own_history){ server, cluster, era };
+	}
+
+	if (err == ERR_OK)
+		err = standalone_survey_backups(server->record.backup.text, &survey, check_era,
+		                                &own);
+	subcommand_release(&status);
 	return err;
 }

@@ -261,7 +261,7 @@ void standalone_add_sponsor(struct subcommand *command, const struct standalone_
 /* ---- replacement.c: --replace */
 
 /* Refuses to replace a working HSM without --force, and always if it is the only one. Clears the
- * given token's `is_new` if the node works with that token already. */
+ * given token's `is_new` if the node works with that token and its PIN already. */
 enum err standalone_check_replacement(struct standalone *server);
 
 /* Gives the node that --replace names the given token in place of its HSM. */
@@ -329,11 +329,15 @@ void standalone_hand_over_backups(struct standalone *server);
 /* Checks the folder of --backup, and sets server->restored_file for --restore. */
 enum err standalone_check_backup(struct standalone *server);
 
-/* ---- restore.c: the choice of a backup */
+/* ---- restore.c: a lost server and its successor */
 
 /* Sets server->restored_file to the latest backup in `folder`. Refuses a folder that a running
  * server writes to, or in which the latest backup is in doubt. */
 enum err standalone_choose_backup(struct standalone *server, const char *folder);
+
+/* Returns ERR_CONFIG if the recorded folder has a backup of a server that was restored from this
+ * one's backups. */
+enum err standalone_check_successor(struct standalone *server);
 
 /* ---- follower.c: the process that writes the backups */
 

@@ -84,7 +84,23 @@ static enum err fetch_facts(struct trial *trial)
 
 /* ---- Tokens */
 
-/* Returns the number of resident keys that the node holds, and sets `problem` if it lacks one. */
+static bool offers_label(const struct trial *trial, const char *node, const char *label)
+{
+	const json_t *keys = json_object_get(trial->offered.result, "keys");
+
+	for (size_t i = 0; i < json_array_size(keys); i++) {
+		const json_t *key = json_array_get(keys, i);
+		if (strcmp(subcommand_get_text(key, "state"), "offered") == 0 &&
+		    strcmp(subcommand_get_text(key, "label"), label) == 0 &&
+		    subcommand_has_text(json_object_get(key, "members"), node))
+			return true;
+	}
+	return false;
+}
+
+/* Returns the number of resident keys that the node holds, and sets `problem` if it lacks one.
+ * Another key of the same label replaces an earlier problem: each search tests that key again, so
+ * the node reports only that it has not finished. */
 static size_t count_held_keys(const struct trial *trial, const char *node,
                               struct complaint *problem)
 {
@@ -96,13 +112,20 @@ static size_t count_held_keys(const struct trial *trial, const char *node,
 		if (!json_is_true(json_object_get(key, "resident")))
 			continue;
 
+		const char *label = subcommand_get_text(key, "label");
 		if (subcommand_has_text(json_object_get(key, "holders"), node))
 			count++;
+		else if (offers_label(trial, node, label))
+			complain(
+				problem, ERR_OK,
+				"it has another key \"%s\" than the slot. Copy the slot's key into "
+				"it from another HSM, with the maker's tools",
+				label);
 		else if (!*problem->text)
 			complain(problem, ERR_OK,
 			         "it lacks the key \"%s\". Copy the key into it with the maker's "
 			         "tools, and name the key with --keys",
-			         subcommand_get_text(key, "label"));
+			         label);
 	}
 	return count;
 }
@@ -363,7 +386,12 @@ static enum err verify_cluster(struct trial *trial)
 			continue;
 		if (!standalone_is_serving(node))
 			return ERR_OK;
-		if (!node->setup.is_witness && *find_problem(trial, &node->setup).text)
+		if (node->setup.is_witness)
+			continue;
+
+		struct complaint problem = find_problem(trial, &node->setup);
+		count_held_keys(trial, node->setup.name, &problem);
+		if (*problem.text)
 			return ERR_OK;
 	}
 	if (!server->is_changed && is_verified(server))
@@ -396,7 +424,7 @@ static enum err run_trial(struct trial *trial)
 		try_token(trial, &server->nodes[i]);
 
 	if (*server->record.spare.text)
-		printf("Spare:    %s, whose last check `craton spare list` shows\n",
+		printf("Spare:    %s, whose last check `craton checkup` shows\n",
 		       uri_redact(server->record.spare.text).text);
 
 	err = try_users(trial);
