@@ -86,20 +86,25 @@ static void check_sharing_is_known(struct checkup *checkup, const struct sharing
 }
 
 /* The findings report a last working token only in a cluster with a witness, and on a standalone
- * server that has no other. So this check reports it in all others. */
+ * server that has no other. So this check reports it in all others, and also if failures have left
+ * only a token that several nodes share. */
+static bool must_report_last_token(const struct cluster_view *view, const struct sharing *sharing)
+{
+	if (view->tokens_working >= 2)
+		return sharing->tokens_working == 1 && sharing->tokens > 1;
+	return !view->tokens_working || !(view->witnesses || standalone_has_one_token(view));
+}
+
 void checkup_check_redundancy(struct checkup *checkup)
 {
 	const struct cluster_view *view = checkup->view;
 	struct sharing sharing;
 	sharing_find(view, &sharing);
 
-	bool has_one_device_left = sharing.tokens_working == 1 && sharing.tokens > 1;
-	if (view->tokens_working >= 2 && has_one_device_left)
+	if (must_report_last_token(view, &sharing))
 		report_last_token(checkup);
 	else if (view->tokens_working >= 2)
 		check_sole_tokens(checkup);
-	else if (!view->tokens_working || !(view->witnesses || standalone_has_one_token(view)))
-		report_last_token(checkup);
 
 	check_shared_kinds(checkup, &sharing);
 	check_sharing_is_known(checkup, &sharing);
