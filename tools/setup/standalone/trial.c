@@ -241,7 +241,7 @@ static enum err try_user(struct trial *trial, const struct passwd *user)
 		return err;
 
 	if (!*problem.text) {
-		printf("User:     %s reaches the slot%s\n", user->pw_name,
+		printf("Tried:    user %s reaches the slot%s\n", user->pw_name,
 		       server->slot_pin ? ", and has logged in" : "");
 		json_append(json_result_list("users"), json_from_text(user->pw_name));
 	} else if (trial->err == ERR_OK) {
