@@ -3,6 +3,7 @@ import contextlib
 import glob
 import json
 import os
+import socket
 import subprocess
 import tempfile
 
@@ -10,6 +11,20 @@ from clusters import Teller, must, read_json, run, until, write
 from resident import OwnerToken
 
 SLOT, SLOT_PIN, SO_PIN = "web", "13571357", "87654321"
+PORT_BLOCK = 10
+
+
+def reserve_port_blocks():
+    """Sockets that keep two blocks of ports from other servers, by the method of tools/setup/standalone/request.c."""
+    for first in range(20000, 32000, 2 * PORT_BLOCK):
+        with contextlib.ExitStack() as stack, contextlib.suppress(OSError):
+            holders = [stack.enter_context(socket.socket()) for _ in range(2 * PORT_BLOCK)]
+            for port, holder in enumerate(holders, first):
+                holder.bind(("127.0.0.1", port))
+                holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            stack.pop_all()
+            return holders
+    raise OSError("no ports are free")
 
 
 class Hsm:
@@ -40,6 +55,12 @@ class Server:
         self.module = ["--module", f"{build}/tests/fault/fault-token.so"]
         self.command = [f"{build}/cratond", "standalone", "--dir", folder, "--slot-pin-file", self.pin_file]
         write(self.pin_file, SLOT_PIN)
+
+    def keep_ports(self):
+        """The command itself keeps its ports only during its first run, but tests stop and restart the server."""
+        self.holders = reserve_port_blocks()
+        first = self.holders[0].getsockname()[1]
+        self.command += ["--client-port", str(first), "--port", str(first + PORT_BLOCK)]
 
     def name_hsms(self, *hsms, has_so_pin=False):
         return self.module + [word for hsm in hsms for word in hsm.list_options(has_so_pin=has_so_pin)]
@@ -88,6 +109,7 @@ def open_server(name="server"):
         os.chmod(folder, 0o755)
         os.chdir(folder)
         server = Server(f"{folder}/{name}", os.path.abspath(os.environ["CRATON_BUILD"]))
+        server.keep_ports()
         try:
             yield server
         finally:

@@ -6,7 +6,9 @@
 #include "node/config/offer_uri.h"
 #include "tools/setup/standalone/standalone_private.h"
 #include <glob.h>
+#include <netinet/in.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 /* A server with --dir takes its ports from this range, which lies below the ports of outgoing
@@ -173,15 +175,41 @@ static enum err check_host(struct standalone *server)
 
 /* ---- Ports */
 
-static bool is_port_free(int64_t port)
+/* Returns a socket that keeps the port from other servers' set-up, or -1 if the port is taken. A
+ * node can still listen there, because both sockets then have SO_REUSEADDR. */
+static int reserve_port(int64_t port)
 {
-	struct address address = { .host = "127.0.0.1", .port = (uint16_t)port };
-	int fd = -1;
-	return address_bind(&address, 0, &fd, &(struct complaint){ "" }) == ERR_OK &&
-	       close(fd) == 0;
+	const struct sockaddr_in name = { .sin_family = AF_INET,
+		                          .sin_port = htons((uint16_t)port),
+		                          .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	int on = 1, fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd >= 0 && (bind(fd, (const struct sockaddr *)&name, sizeof name) != 0 ||
+	                setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0)) {
+		close(fd);
+		return -1;
+	}
+	return fd;
 }
 
-/* The choice is random, so that several servers can be set up at the same time. */
+/* Reserves all ports of a server until this process ends, or none. */
+static bool reserve_ports(int64_t first)
+{
+	int fds[2 * PORT_BLOCK];
+
+	for (size_t count = 0; count < COUNT(fds); count++) {
+		fds[count] = reserve_port(first + (int64_t)count);
+		if (fds[count] >= 0)
+			continue;
+
+		while (count > 0)
+			close(fds[--count]);
+		return false;
+	}
+	return true;
+}
+
+/* The choice is random, so that it rarely takes the ports of a server that is stopped. */
 static void choose_trial_ports(struct standalone_record *record)
 {
 	for (int try = 0; try < TRIAL_PORT_BLOCKS; try++) {
@@ -190,10 +218,7 @@ static void choose_trial_ports(struct standalone_record *record)
 		record->client_port = TRIAL_PORT_MIN + 2 * PORT_BLOCK * block;
 		record->port = record->client_port + PORT_BLOCK;
 
-		int count = 0;
-		while (count < 2 * PORT_BLOCK && is_port_free(record->client_port + count))
-			count++;
-		if (count == 2 * PORT_BLOCK)
+		if (reserve_ports(record->client_port))
 			return;
 	}
 }
