@@ -254,8 +254,6 @@ static void option_that_contradicts_the_settings_is_named(void)
 	CU_ASSERT_PTR_NULL(setup_compare_settings(&setup));
 
 	/* Each further option is compared before the previous ones. */
-	options.http_port = "17";
-	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--http-port");
 	options.resident_check_interval = "0";
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-check-interval");
 	options.resident_environment = options.environment;
@@ -268,6 +266,8 @@ static void option_that_contradicts_the_settings_is_named(void)
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-token");
 	options.resident_module = "/module.so";
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--resident-module");
+	options.http_port = "17";
+	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--http-port");
 	options.settings = (struct option_list){ { "sessions=4" }, 1 };
 	CU_ASSERT_STRING_EQUAL(setup_compare_settings(&setup), "--set");
 	options.environment.values[0] = "NAME=other";
