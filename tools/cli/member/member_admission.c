@@ -410,6 +410,20 @@ static const struct client_member *find_serving_sponsor(struct admin *admin)
 	return sponsor;
 }
 
+/* A member that does not serve may still refuse this administrator for good, and then the command
+ * must not wait. The request for that carries no PIN. */
+static enum err explain_missing_sponsor(struct admission_task *admission,
+                                        struct complaint *complaint)
+{
+	Craton__Reply *reply = NULL;
+	enum err err = meet_host(admission, &reply, complaint);
+	reply_free(reply);
+
+	if (err != ERR_OK && !retry_is_transient(err))
+		return err;
+	return complain(complaint, ERR_BUSY, "no member with a token serves");
+}
+
 /* A PIN from a file is meant for one token. So the sponsor is chosen once for the whole command,
  * and no other member takes over if it fails. */
 static enum err bind_sponsor(struct admission_task *admission, struct complaint *complaint)
@@ -425,7 +439,7 @@ static enum err bind_sponsor(struct admission_task *admission, struct complaint 
 
 	admission->through = find_serving_sponsor(task->admin);
 	if (!admission->through)
-		return complain(complaint, ERR_BUSY, "no member with a token serves");
+		return explain_missing_sponsor(admission, complaint);
 
 	snprintf(task->sponsor.name, sizeof task->sponsor.name, "%s", admission->through->name);
 	return ERR_OK;
