@@ -329,7 +329,7 @@ foreach case : ['nss', 'adopted', 'founder', 'approvals', 'revoked', 'marker', '
   system_tests += { 'rejoin-cases, ' + case: { 'run': ['rejoin-cases', case], 'in': ['integration'], 'env': pooled_env } }
 endforeach
 foreach case : ['one_token', 'additions', 'secret_keys', 'users', 'replacement', 'changed_pin', 'restore', 'spare', 'level_user', 'softhsm', 'approvals',
-                'killed', 'killed_with_new_keys', 'wrong_pins']
+                'killed', 'killed_with_new_keys', 'wrong_pins', 'spare_after_restore']
   system_tests += { 'standalone-cases, ' + case: { 'run': ['standalone-cases', case], 'in': ['standalone', 'integration'] } }
 endforeach
 foreach name, run : system_soak_runs

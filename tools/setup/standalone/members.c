@@ -438,6 +438,19 @@ static enum err add_node(struct standalone *server, struct standalone_node *node
 
 /* ---- The spare token */
 
+static enum err unregister_spare(struct standalone *server, const char *mark,
+                                 struct complaint *complaint)
+{
+	struct subcommand remove;
+	standalone_init_admin(server, &remove, "craton spare remove");
+	subcommand_add(&remove, standalone_name_spare(mark).text);
+	remove.is_quiet = true;
+
+	enum err err = subcommand_run(&remove, complaint);
+	subcommand_release(&remove);
+	return err;
+}
+
 static enum err add_spare(struct standalone *server, struct given_token *token)
 {
 	struct standalone_sponsor sponsor;
@@ -446,6 +459,11 @@ static enum err add_spare(struct standalone *server, struct given_token *token)
 	enum err err = standalone_find_sponsor(server, NULL, &sponsor);
 	if (err != ERR_OK)
 		return err;
+
+	/* A restored cluster may know this spare, but its settings were lost with the old server.
+	 * `spare create` refuses such a name. If the name is unknown, the removal fails. */
+	if (server->record.is_restored && token->probe.has_domain && !*server->record.spare.text)
+		unregister_spare(server, token->mark, &(struct complaint){ "" });
 
 	fprintf(stderr, "Setting up the spare token %s.\n", uri_redact(token->options.token).text);
 	standalone_init_admin(server, &create, "craton spare create");
@@ -481,12 +499,7 @@ static enum err unregister_used_spare(struct standalone *server)
 	if (!is_used)
 		return ERR_OK;
 
-	struct subcommand remove;
-	standalone_init_admin(server, &remove, "craton spare remove");
-	subcommand_add(&remove, standalone_name_spare(record->spare_mark).text);
-	remove.is_quiet = true;
-	enum err err = subcommand_run(&remove, &server->complaint);
-	subcommand_release(&remove);
+	enum err err = unregister_spare(server, record->spare_mark, &server->complaint);
 	if (err != ERR_OK)
 		return err;
 
