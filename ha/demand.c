@@ -1,6 +1,6 @@
 #include "ha/demand.h"
 #include "common/base/array.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 static const struct demand no_demand = { .level = DEMAND_NONE };
 

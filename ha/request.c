@@ -1,5 +1,5 @@
 #include "ha/request.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "common/base/array.h"
 #include "common/cryptoki/cryptoki.h"
 #include <assert.h>

@@ -1,6 +1,6 @@
 #include "node/access.h"
 #include "node/user_database.h"
-#include "store/ended_logins.h"
+#include "store/slot/ended_logins.h"
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Who may come to a node, and who may administer it. */
 #pragma once
 #include "node/config/config.h"
-#include "store/slot_access.h"
+#include "store/slot/slot_access.h"
 #include "common/wire/transport/channel.h"
 
 /* Client and admin certificates, and on the Unix socket root, the daemon's own user and those in [listen] users. Other nodes'
@@ -46,7 +46,7 @@ struct own_users {
 /* Returns false if the name service has failed. */
 bool access_name_own_users(struct own_users *out);
 
-/* Returns the mark for the logins of `identity` (store/ended_logins.h). `name` is from access_name. */
+/* Returns the mark for the logins of `identity` (store/slot/ended_logins.h). `name` is from access_name. */
 uint64_t access_compute_mark(const struct identity *identity, const char *name);
 
 /* Sets Event.own_users, if the cluster's `level` allows that. The event borrows them from `users`. */

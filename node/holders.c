@@ -1,7 +1,7 @@
 #include "node/holders.h"
 #include "common/base/array.h"
 #include "node/message.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>

@@ -13,7 +13,7 @@
 #include "node/space.h"
 #include "raft/consensus.h"
 #include "common/status/vitals.h"
-#include "store/cluster_setting.h"
+#include "store/cluster/cluster_setting.h"
 #include "store/directory.h"
 
 /* Copies of the cluster settings that requests need. They are updated whenever a setting in the

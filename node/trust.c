@@ -1,6 +1,6 @@
 #include "node/trust.h"
-#include "store/certificates.h"
-#include "store/members.h"
+#include "store/cluster/certificates.h"
+#include "store/cluster/members.h"
 #include <openssl/x509.h>
 
 /* ---- clients */

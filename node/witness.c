@@ -1,8 +1,8 @@
 #include "node/witness.h"
 #include "common/base/log/log.h"
 #include "store/level.h"
-#include "store/members.h"
-#include "store/old_tickets.h"
+#include "store/cluster/members.h"
+#include "store/slot/old_tickets.h"
 
 #define LOOK_MS 100
 

@@ -4,8 +4,8 @@
 #include "pkcs11/session/failure.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/objects.h"
-#include "common/cryptoki/attributes.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/attribute/attributes.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <string.h>
 
 static CK_RV send_generate_key(struct session *session, Craton__Mechanism *mechanism,

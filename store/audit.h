@@ -9,8 +9,8 @@
 
 /* The delay before a lower value of the setting audit-size or audit-retention takes effect. It
  * keeps a stolen administrator's certificate from wiping the trail. Only time during which the
- * cluster runs counts towards the delay (store/retention.h). A change made on a node's Unix socket
- * is not delayed. */
+ * cluster runs counts towards the delay (store/object/retention.h). A change made on a node's Unix
+ * socket is not delayed. */
 #define AUDIT_HOLD_MS (7 * QUANTITY_DAY_MS)
 
 /* Returns true if an event from `source` that ends with `outcome` is written to the audit trail. A

@@ -5,7 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/log/log.h"
 #include "common/base/state/state_folder.h"
-#include "store/master_keys.h"
+#include "store/object/master_keys.h"
 #include "store/parts.h"
 #include "store/repair.h"
 #include "store/sql/schema.h"

@@ -11,11 +11,11 @@
 #include "common/base/secret.h"
 #include "raft/consensus.h"
 #include "store/events.pb-c.h"
-#include "store/guesses.h"
+#include "store/slot/guesses.h"
 #include "store/level.h"
-#include "store/quota.h"
+#include "store/slot/quota.h"
 #include "store/setting_types.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -76,7 +76,7 @@ struct slot_record {
 	struct slot_usage usage; /* counted only while the slot has a quota */
 };
 /* Who may see a slot: "client:NAME", "user:NAME"; an empty list: every client of the cluster. Sorted by name, each once. A name with less than all
- * rights is followed by them (wire/access_list.h, store/slot_access.h). */
+ * rights is followed by them (wire/access_list.h, store/slot/slot_access.h). */
 #define SLOT_ACCESS_MAX 64      /* names */
 #define SLOT_ACCESS_NAME_MAX 64 /* bytes of NAME */
 struct slot_access {

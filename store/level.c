@@ -1,6 +1,6 @@
 #include "store/level.h"
 #include "common/base/log/log.h"
-#include "store/backup_mark.h"
+#include "store/cluster/backup_mark.h"
 #include "store/parts.h"
 #include "store/sql/schema.h"
 #include <stdio.h>

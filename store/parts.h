@@ -93,7 +93,7 @@ struct directory {
 	struct witnesses witnesses;
 
 	/* `certificates` is the number of entries in the list of certificates. `revocations` is the
-	 * number of revocations applied so far (store/certificates.h). */
+	 * number of revocations applied so far (store/cluster/certificates.h). */
 	uint64_t certificates, revocations;
 
 	/* The number of certificate revocations as of the last commit, for other threads to
@@ -225,7 +225,7 @@ enum err table_object_add(struct directory *directory, const Craton__Object *obj
 
 /* Inserts `object` from a backup, with the rowid `place`, which must be above the rowids of all
  * other objects. `slot` is the object's own slot, or the number under which the objects of its
- * destroyed slot are kept (store/destroyed.h). No history is recorded. */
+ * destroyed slot are kept (store/object/destroyed.h). No history is recorded. */
 enum err table_object_put(struct directory *directory, uint32_t slot, const Craton__Object *object,
                           uint64_t version, uint64_t place);
 
@@ -408,14 +408,14 @@ enum err table_slot_next(struct directory *directory, uint32_t *id);
 enum err slot_label_find(struct database *database, uint32_t except, const char *label,
                          bool *is_taken);
 
-/* ---- store/era.c: the era */
+/* ---- store/cluster/era.c: the era */
 
 /* Returns the value that follows `last` in a counter that grows at most once per log entry, such as
  * a slot's login counter. From NUMBERS_LEVEL on, the result is also above the cluster's era. So a
  * restored cluster never repeats a value that it gave out after the backup was taken. */
 uint64_t era_next_number(const struct directory *directory, uint64_t last);
 
-/* ---- store/apply/logins.c: the counts of wrong PINs (store/guesses.h) */
+/* ---- store/apply/logins.c: the counts of wrong PINs (store/slot/guesses.h) */
 
 /* Ends the lockouts and clears the counts of wrong PINs of all clients, for `role` in `slot`. */
 enum err table_guesses_unlock(struct directory *directory, uint32_t slot, Craton__Role role);
@@ -424,7 +424,7 @@ enum err table_guesses_unlock(struct directory *directory, uint32_t slot, Craton
  * stay, with empty values. */
 enum err table_guesses_remove(struct directory *directory, uint32_t slot);
 
-/* ---- store/apply/quota.c: the usage of slots (store/quota.h) */
+/* ---- store/apply/quota.c: the usage of slots (store/slot/quota.h) */
 
 /* Adds `stored` to the usage of the slot `slot_id`. Unless `replaced` is NULL, the usage of the
  * object with that id is subtracted, so call this before the object's row is written. If the quota
@@ -453,7 +453,7 @@ enum err directory_take_level(struct directory *directory);
 enum err apply_level(struct directory *directory, const struct bytes *text,
                      struct request_record *record);
 
-/* ---- store/members.c and store/era.c: the member records and the era */
+/* ---- store/cluster/members.c and store/cluster/era.c: the member records and the era */
 
 /* Loads the version of the member records from the database into `directory`. It is part of
  * directory_take_state. */
@@ -500,7 +500,7 @@ enum err members_load(struct database *database, struct members *out);
  * recovered. Returns ERR_DAMAGED if the setting is not a number. */
 enum err era_read(struct database *database, uint64_t *era);
 
-/* ---- store/certificates.c: the list of certificates (store/certificates.h) */
+/* ---- store/cluster/certificates.c: the list of certificates (store/cluster/certificates.h) */
 
 /* Loads the numbers of certificate entries and of revocations from the database into `directory`.
  * It is part of directory_take_state. */
@@ -545,7 +545,7 @@ void certificates_append_hash(struct setting_name *name, const uint8_t *hash);
 enum err certificates_record(struct directory *directory, const Craton__Event *event,
                              const Craton__CertificateInfo *entry, struct request_record *record);
 
-/* ---- store/renewals.c: the renewals of certificates (store/renewals.h) */
+/* ---- store/cluster/renewals.c: the renewals of certificates (store/cluster/renewals.h) */
 
 /* Returns true if `value`, a setting from a backup, is a valid packed Renewal. */
 bool renewals_setting_is_well_formed(const struct bytes *value);

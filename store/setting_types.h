@@ -5,7 +5,7 @@
  * A name that ends in a dot is a prefix, and a key follows it. Integers are big endian, and "‖"
  * means concatenation. The protobuf messages are defined in common/messages/craton.proto and
  * store/events.proto. The settings of `craton cluster set` are not listed here. They are text, and
- * are named in store/cluster_setting.c.
+ * are named in store/cluster/cluster_setting.c.
  *
  * To add a record, define its name here. Also add a row to store/setting_types.c if the value is a
  * protobuf message, or if a change of it needs its own kind of audit record. */
@@ -36,7 +36,7 @@
 #define SETTING_DOMAIN "domain"
 
 /* A prefix, followed by the era that a replacement of the domain began, in 20 decimal digits. The
- * value is a struct former_domain (store/former_domains.h): the id, and then five u64. */
+ * value is a struct former_domain (store/cluster/former_domains.h): the id, and then five u64. */
 #define SETTING_FORMER_DOMAIN "former-domain."
 
 /* The cluster's era in decimal. Each restore or recovery begins a new era
@@ -48,7 +48,7 @@
 #define SETTING_BACKUP "backup"
 
 /* The record of how far the latest backup goes in the log. The value is the four fields of struct
- * backup_mark (store/backup_mark.h), each as a u64. */
+ * backup_mark (store/cluster/backup_mark.h), each as a u64. */
 #define SETTING_BACKUP_MARK "backup-mark"
 
 /* The clients that recently ran `craton backup follow` (node/admin/followers.h), newest first. Each
@@ -69,11 +69,11 @@
 #define SETTING_FOUNDED "founded"
 
 /* Exists once the cluster refuses the login tickets (proofs of a login) of release 0.1.0
- * (store/old_tickets.h). The value is OLD_TICKETS_REFUSED, and never changes. */
+ * (store/slot/old_tickets.h). The value is OLD_TICKETS_REFUSED, and never changes. */
 #define SETTING_OLD_TICKETS "old-tickets"
 
-/* The logins that changes of a slot's access list have ended (store/ended_logins.h). The key is the
- * slot's id. The value holds cut-offs: a login from before its cut-off, a u64 log index, is
+/* The logins that changes of a slot's access list have ended (store/slot/ended_logins.h). The key
+ * is the slot's id. The value holds cut-offs: a login from before its cut-off, a u64 log index, is
  * refused. The first is the default. Then follow u64 hash of the name ‖ cut-off for each name on
  * the list. */
 #define SETTING_SLOT_LOGINS "slot-logins."
@@ -92,7 +92,7 @@
 /* ---- Records about each member */
 
 /* A prefix, followed by a member's id in decimal. The value is its MemberRecord
- * (store/members.h). */
+ * (store/cluster/members.h). */
 #define SETTING_MEMBER "member."
 
 /* A prefix, followed by a member's id in decimal. The value says whether libraries use the member
@@ -133,9 +133,9 @@
 /* ---- Records about certificates and PINs */
 
 /* The prefix of "certificate.KEY.IDENTITY", whose value is a CertificateInfo
- * (store/certificates.h). KEY is the first 24 hex digits of the public key's SHA-256. IDENTITY is
- * made in the same way from the holder's role and name, such as "client:web". KEY is empty in the
- * entry that revokes a whole identity. */
+ * (store/cluster/certificates.h). KEY is the first 24 hex digits of the public key's SHA-256.
+ * IDENTITY is made in the same way from the holder's role and name, such as "client:web". KEY is
+ * empty in the entry that revokes a whole identity. */
 #define SETTING_CERTIFICATE "certificate."
 
 /* The totals of the list of certificates: u64 number of SETTING_CERTIFICATE entries ‖ u64 number of
@@ -143,7 +143,7 @@
 #define SETTING_CERTIFICATES "certificates"
 
 /* A prefix, followed by the hashes IDENTITY and KEY (see SETTING_CERTIFICATE) of a certificate that
- * is being renewed, with no dot between them. The value is a Renewal (store/renewals.h). */
+ * is being renewed, with no dot between them. The value is a Renewal (store/cluster/renewals.h). */
 #define SETTING_RENEWAL "renewal."
 
 /* A prefix, followed by the first 24 hex digits of an administrator's key hash. The value is a u64
@@ -155,7 +155,7 @@
 #define SETTING_REVOKED_NODE_KEYS "revoked-node-keys"
 
 /* A prefix, followed by "SLOT.ROLE", where ROLE is "user" or "so". The value is a Guesses message,
- * which counts the wrong PINs of each client (store/guesses.h). */
+ * which counts the wrong PINs of each client (store/slot/guesses.h). */
 #define SETTING_GUESSES "guesses."
 
 /* A prefix, followed by the decimal id of a slot to which keys are offered. The value is a u64, the
@@ -173,7 +173,7 @@
 #define SETTING_ACT "act."
 
 /* ---- Records about expiry. Times are in milliseconds on the retention clock
- * (store/retention.h). */
+ * (store/object/retention.h). */
 
 /* The time on the retention clock (by which destroyed objects and audit records expire) minus the
  * leader's wall clock time in the last log entry. The value is a u64 modulo 2^64. */

@@ -6,7 +6,7 @@
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_list.h"
 #include "common/base/crypto/digest.h"
-#include "common/cryptoki/reserved_labels.h"
+#include "common/cryptoki/attribute/reserved_labels.h"
 
 /* The label of the temporary token objects that ceremony_try_storage creates. */
 #define CEREMONY_TRIAL_LABEL RESERVED_LABEL_TRIAL

@@ -4,9 +4,9 @@
 #include "backend/domain/template.h"
 #include "backend/token/answer.h"
 #include "backend/token/unwrap.h"
-#include "common/cryptoki/copying.h"
+#include "common/cryptoki/mechanism/copying.h"
 #include "common/cryptoki/cryptoki3.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <stdio.h>
 
 #define SAMPLE_SIZE 32

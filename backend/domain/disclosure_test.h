@@ -1,13 +1,13 @@
 /* Tests whether a token lets a holder of its user PIN read closed keys piece by piece
- * (common/cryptoki/disclosure.h). The test seals a closed key of its own, and unseals it as such a
- * holder could: with CKA_DERIVE, and with a shorter length.
+ * (common/cryptoki/mechanism/disclosure.h). The test seals a closed key of its own, and unseals it
+ * as such a holder could: with CKA_DERIVE, and with a shorter length.
  *
  * It calls each copying mechanism, whether or not the token lists it. Any key that such a call
  * makes counts as a disclosure. Unlike an exposure (exposure.h), a disclosure prevents no
  * enrolment. */
 #pragma once
 #include "backend/domain/domain_keys.h"
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 
 struct disclosure {
 	/* The result, as flags of enum disclosure_flag. */

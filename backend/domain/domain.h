@@ -206,7 +206,7 @@ void domain_close(struct domain *domain);
 struct token *domain_token(struct domain *domain);
 
 /* Allows `domain` to use a part of the token's pool of `sessions_max` sessions to speed up
- * requests. Up to half may serve background threads (backend/token/background.h). On up to a
+ * requests. Up to half may serve background threads (backend/token/pool/background.h). On up to a
  * quarter, C_SignInit may be called in advance for the next HMAC. A `sessions_max` of 0, the
  * initial setting, turns both off, and the call then waits for the running background jobs. */
 void domain_use_spare_sessions(struct domain *domain, size_t sessions_max);

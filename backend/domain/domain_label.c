@@ -1,5 +1,5 @@
 #include "backend/domain/domain_label.h"
-#include "common/cryptoki/reserved_labels.h"
+#include "common/cryptoki/attribute/reserved_labels.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -22,7 +22,7 @@
 #include "backend/token/softhsm_files.h"
 #include "common/base/log/log.h"
 #include "common/base/secret.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/evp.h>
 #include <openssl/core_names.h>
 #include <stdlib.h>

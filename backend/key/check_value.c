@@ -3,8 +3,8 @@
 #include "backend/key/seal_private.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
 #include "backend/key/seal_private.h"
 #include "common/base/array.h"
 #include "common/messages/bytes.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>

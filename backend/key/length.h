@@ -5,7 +5,7 @@
 #pragma once
 #include "backend/key/physical.h"
 #include "backend/token/unwrap.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 /* Returns true if `mechanism` may give a different result when zeros are appended to a short secret
  * key. It is false for HMAC, which pads its key with zeros anyway, and for the KDFs of

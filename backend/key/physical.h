@@ -7,7 +7,7 @@
  * backend/ uses this header. */
 #pragma once
 #include "backend/key/seal.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 /* The maximum number of attributes in a struct physical. */
 #define PHYSICAL_MAX 40

@@ -2,9 +2,9 @@
 #include "backend/key/seal_private.h"
 #include "backend/token/adapt.h"
 #include "common/base/array.h"
-#include "common/cryptoki/attribute_form.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/attribute/attribute_form.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/key_types.h"
 
 /* Older nodes stored the parts as they were given. */
 static CK_RV take_public_parts(const Craton__Object *object, struct attribute_list *parts)

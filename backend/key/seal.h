@@ -3,8 +3,8 @@
  * is sealed is safe anywhere; what was altered is refused with CKR_ENCRYPTED_DATA_INVALID. */
 #pragma once
 #include "backend/domain/domain.h"
-#include "common/cryptoki/attributes.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/attribute/attributes.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "common/messages/craton.pb-c.h"
 
 enum seal_kind {

@@ -7,7 +7,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/unwrap.h"
 #include "common/base/array.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/rsa.h>

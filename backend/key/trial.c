@@ -2,9 +2,9 @@
 #include "backend/key/physical.h"
 #include "common/base/id.h"
 #include "common/messages/bytes.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <assert.h>
 #include <openssl/bn.h>
 #include <openssl/core_names.h>

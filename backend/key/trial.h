@@ -3,7 +3,7 @@
  * generated. Only backend/ uses this header. */
 #pragma once
 #include "backend/key/seal.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 /* The description of one kind of key that a token is tested with, such as an EC key on P-256. */
 struct trial_key {
@@ -35,7 +35,7 @@ struct trial_key {
 #define TRIAL_KEYS_MAX 64
 
 /* Returns the static table of the kinds of keys that a token is tested with, and sets `*count` to
- * its length. It has the examples of all key types in common/cryptoki/key_types.h. */
+ * its length. It has the examples of all key types in common/cryptoki/key/key_types.h. */
 const struct trial_key *trial_keys(size_t *count);
 
 /* Builds the objects for generating a test key of the kind `key`, as an application would ask for

@@ -9,8 +9,8 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <openssl/rand.h>
 #include <string.h>
 

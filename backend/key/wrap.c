@@ -12,8 +12,8 @@
 #include "backend/key/use/usable.h"
 #include "backend/token/answer.h"
 #include "backend/token/unwrap.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 #define CIPHER_KEY_WRAPPED_MAX 128
 

@@ -1,5 +1,5 @@
 #include "backend/second/channel_pool.h"
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include <string.h>
 #include <sys/socket.h>
 

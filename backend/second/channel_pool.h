@@ -6,7 +6,7 @@
  * it then finishes no call for the length of the limit. So a waiter needs no timeout of its own.
  *
  * Operations share the channels as they share the sessions of the node's own token
- * (backend/token/share.h). */
+ * (backend/token/pool/share.h). */
 #pragma once
 #include "backend/queue/depth.h"
 #include "backend/queue/fair_queue.h"

@@ -1,6 +1,6 @@
 #include "backend/second/protocol.h"
 #include "common/base/escape.h"
-#include "common/cryptoki/mechanism.h"
+#include "common/cryptoki/mechanism/mechanism.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #include "backend/second/protocol.h"
 #include "backend/second/second_private.h"
 #include "backend/token/answer.h"
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "common/messages/bytes.h"
 #include <assert.h>
 #include <stdlib.h>

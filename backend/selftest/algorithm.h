@@ -3,7 +3,7 @@
  * numbered from 0 to ALGORITHM_COUNT - 1, and a set of them is a mask of ALGORITHM_BIT values. */
 #pragma once
 #include "common/base/err.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 /* The algorithms that use no key of an application. algorithm_find gives the others. */
 enum {

@@ -6,8 +6,8 @@
 #include "backend/selftest/rsa_result.h"
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
-#include "common/cryptoki/mechanism_table.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "common/messages/bytes.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>

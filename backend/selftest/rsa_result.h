@@ -2,8 +2,8 @@
  * only one of the primes reveals the key. The check works on numbers, not on an OpenSSL key, so it
  * covers all sizes and exponents under any policy of the host. */
 #pragma once
-#include "common/cryptoki/attributes.h"
-#include "common/cryptoki/signature_check.h"
+#include "common/cryptoki/attribute/attributes.h"
+#include "common/cryptoki/key/signature_check.h"
 
 /* Checks that the RSA private key with the attributes `key` gives `result` for `input`. The call is
  * a signature, or a decryption with CKM_RSA_X_509. If the mechanism hashes, `input` is the digest.

@@ -6,7 +6,7 @@
 #include "backend/survey/question/question_keys.h"
 #include "backend/survey/question/question_reference.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/mechanism.h"
+#include "common/cryptoki/mechanism/mechanism.h"
 #include <openssl/err.h>
 #include <stdlib.h>
 #include <string.h>

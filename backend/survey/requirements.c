@@ -1,7 +1,7 @@
 #include "backend/survey/requirements.h"
 #include "backend/key/trial.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 #include <stdio.h>
 #include <string.h>
 

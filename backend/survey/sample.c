@@ -8,9 +8,9 @@
 #include "backend/token/module.h"
 #include "common/base/array.h"
 #include "common/messages/bytes.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
 #include <string.h>
 
 #define RESULT_SIZE_MAX 2048

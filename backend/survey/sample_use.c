@@ -7,7 +7,7 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 #include "backend/token/module.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <string.h>
 
 #define DATA_SIZE 32

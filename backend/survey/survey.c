@@ -6,7 +6,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
 #include "common/base/log/log.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <stdlib.h>
 
 /* The token's flags that also hold for the slot. */

@@ -8,7 +8,7 @@
 #include "backend/token/answer.h"
 #include "backend/token/offered.h"
 #include "common/base/log/log.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_types.h"
 
 #define RSA_BITS_MIN 2048
 #define RSA_BITS_MAX 16384

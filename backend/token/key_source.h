@@ -11,7 +11,7 @@
 #pragma once
 #include "backend/token/offered.h"
 #include "common/base/buf.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 /* The maximum number of handles that one search returns. */
 #define KEY_SOURCE_FOUND_MAX 50000

@@ -6,7 +6,7 @@
  * most 32 keys wait. None is kept if all calls share a single session, because that session may
  * have room for only a few objects. Only backend/ uses this header. */
 #pragma once
-#include "backend/token/background.h"
+#include "backend/token/pool/background.h"
 #include "common/base/id.h"
 #include "common/messages/craton.pb-c.h"
 

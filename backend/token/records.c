@@ -2,7 +2,7 @@
 #include "backend/token/marker.h"
 #include "backend/token/token_private.h"
 #include "common/base/array.h"
-#include "common/cryptoki/reserved_labels.h"
+#include "common/cryptoki/attribute/reserved_labels.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "backend/token/softhsm_files.h"
 #include "common/base/file.h"
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>

@@ -7,8 +7,8 @@
 #pragma once
 #include "backend/queue/depth.h"
 #include "backend/token/module.h"
-#include "backend/token/pool_size.h"
-#include "backend/token/share.h"
+#include "backend/token/pool/pool_size.h"
+#include "backend/token/pool/share.h"
 #include <pthread.h>
 #include <stdatomic.h>
 

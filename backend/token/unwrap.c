@@ -1,6 +1,6 @@
 #include "backend/token/unwrap.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_types.h"
 
 #define AES_LENGTH_MAX 32
 #define AES_LENGTH_MIN 16

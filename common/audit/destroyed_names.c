@@ -2,7 +2,7 @@
 #include "common/audit/claim.h"
 #include "common/base/array.h"
 #include "common/base/crypto/digest.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "common/naming/naming.h"
 #include <stdlib.h>
 #include <string.h>

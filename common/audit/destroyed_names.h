@@ -9,7 +9,7 @@
 #pragma once
 #include "common/audit/record.h"
 #include "common/base/buf.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 #define DESTROYED_NAME_SIZE 16
 

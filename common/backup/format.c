@@ -1,5 +1,5 @@
 #include "common/backup/backup_private.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include "common/messages/unpacking.h"
 #include <openssl/evp.h>
 

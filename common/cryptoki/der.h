@@ -3,7 +3,7 @@
  * error queue, which belongs to the application when the library runs in its process. */
 #pragma once
 #include "common/base/buf.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 /* The tag bytes that occur in keys. DER_SEED is the tag [0] of the seed in an ML-DSA or ML-KEM
  * private key. DER_PUBLIC_KEY is the tag [1] of the public key in an ECPrivateKey (RFC 5915). */

@@ -1,11 +1,11 @@
 # PKCS#11's constants and tables (attributes, mechanisms, key types, curves), and their encodings.
 cryptoki_deps = [messages_dep, p11kit_header]
 cryptoki_lib = static_library('cryptoki',
-  'attribute_form.c', 'attribute_match.c', 'attributes.c', 'attributes_native.c', 'copying.c', 'curve.c',
-  'der.c', 'key_forms.c', 'key_period.c', 'key_state.c', 'key_types.c', 'kmip_head.c', 'mechanism.c',
-  'mechanism_field.c', 'mechanism_form.c', 'mechanism_kdf.c', 'mechanism_layout.c',
-  'mechanism_table.c', 'openssl_key.c', 'parameter_set.c', 'portable.c', 'portable_read.c',
+  'attribute/attribute_form.c', 'attribute/attribute_match.c', 'attribute/attributes.c', 'attribute/attributes_native.c', 'mechanism/copying.c', 'key/curve.c',
+  'der.c', 'key/key_forms.c', 'key/key_period.c', 'key/key_state.c', 'key/key_types.c', 'key/kmip_head.c', 'mechanism/mechanism.c',
+  'mechanism/mechanism_field.c', 'mechanism/mechanism_form.c', 'mechanism/mechanism_kdf.c', 'mechanism/mechanism_layout.c',
+  'mechanism/mechanism_table.c', 'key/openssl_key.c', 'key/parameter_set.c', 'attribute/portable.c', 'attribute/portable_read.c',
   'proof/methods.c', 'proof/prepare.c', 'proof/run.c',
-  'reserved_labels.c', 'signature_check.c', 'uri/match.c', 'uri/text.c',
+  'attribute/reserved_labels.c', 'key/signature_check.c', 'uri/match.c', 'uri/text.c',
   dependencies: cryptoki_deps, pic: true)
 cryptoki_dep = declare_dependency(link_with: cryptoki_lib, dependencies: cryptoki_deps)

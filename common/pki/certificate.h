@@ -8,7 +8,7 @@
 #pragma once
 #include "common/base/buf.h"
 #include "common/pki/key.h"
-#include "common/cryptoki/key_forms.h"
+#include "common/cryptoki/key/key_forms.h"
 #include "common/wire/transport/tls.h"
 #include <openssl/x509.h>
 
@@ -67,7 +67,8 @@ void pki_certificates_free(pki_certificates *certificates);
 struct pki_description {
 	struct identity identity;
 
-	/* The hashes that identify the certificate's public key (common/cryptoki/key_forms.h). */
+	/* The hashes that identify the certificate's public key (common/cryptoki/key/key_forms.h).
+	 */
 	struct key_forms key;
 
 	/* The serial number in upper-case hex digits, as `openssl x509 -serial` prints it. */

@@ -4,7 +4,7 @@
 #include "common/base/write/draft.h"
 #include "common/pki/pki_private.h"
 #include "common/pki/reader/key_file.h"
-#include "common/cryptoki/key_forms.h"
+#include "common/cryptoki/key/key_forms.h"
 #include <limits.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>

@@ -83,7 +83,7 @@ const struct parameter_set *pki_key_find_set(const X509_ALGOR *algorithm);
 bool pki_key_hash(const EVP_PKEY *key, uint8_t out[SHA256_SIZE]);
 
 /* Computes the hashes of the public key in each of its possible encodings, so that the key can be
- * recognised in any of them (common/cryptoki/key_forms.h). Returns false if memory runs out. */
+ * recognised in any of them (common/cryptoki/key/key_forms.h). Returns false if memory runs out. */
 bool pki_key_get_forms(EVP_PKEY *key, struct key_forms *out);
 
 /* Signs `data`, and appends the signature to `out`. `digest` is OpenSSL's name of the hash, or NULL

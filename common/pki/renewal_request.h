@@ -47,7 +47,7 @@ struct renewal_claim {
 	/* The public key for the new certificate. */
 	EVP_PKEY *next_key;
 
-	/* The hashes that identify `next_key` (common/cryptoki/key_forms.h). */
+	/* The hashes that identify `next_key` (common/cryptoki/key/key_forms.h). */
 	struct key_forms next_forms;
 
 	/* The signing request for `next_key`, from pki_csr_rebuild. */

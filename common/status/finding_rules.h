@@ -366,7 +366,7 @@ RULE(FINDING_STANDALONE_SPREAD, "standalone_spread", WARNING, 0,
 	"is set to be a standalone server, but runs on $1 hosts, so it is judged as a cluster",
 	"run `craton cluster set layout cluster`")
 
-/* Findings about slots whose PINs wait to be set (store/pending_pin.h). */
+/* Findings about slots whose PINs wait to be set (store/slot/pending_pin.h). */
 RULE(FINDING_SO_PIN_PENDING, "pin_pending", WARNING, TRAIT_CLAUSE,
 	"no SO PIN was set after the domain keys were replaced, in $1",
 	"as root on a node with a token, run `craton slot reset-so-pin $2`. "

@@ -1,7 +1,7 @@
 /* The table of findings. */
 #include "common/status/findings.h"
 #include "common/base/terminal/advice.h"
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The conditions of the findings about one member. */
 #include "common/base/array.h"
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 #include "common/status/resident.h"
 #include "common/status/expiry.h"
 #include "common/status/standalone.h"

@@ -1,5 +1,5 @@
 #include "common/status/resident.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include "common/status/status_private.h"
 #include <string.h>
 

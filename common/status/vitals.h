@@ -141,7 +141,7 @@ enum vital {
 	VITAL_PAIR_ID,
 
 	/* The ways in which the node's token reveals closed keys, as flags of enum disclosure_flag
-	 * (common/cryptoki/disclosure.h). */
+	 * (common/cryptoki/mechanism/disclosure.h). */
 	VITAL_DISCLOSURE,
 
 	/* The number of repairs of the node's state folder in the last 30 days. */

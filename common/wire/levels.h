@@ -20,7 +20,7 @@
 #define LOGINS_LEVEL 2
 
 /* From this cluster level (format version) on, the directory has a record for each member
- * (store/members.h). */
+ * (store/cluster/members.h). */
 #define MEMBERS_LEVEL 2
 
 /* From this cluster level (format version) on, every node can continue an object search from a
@@ -70,7 +70,7 @@
 #define BACKUP_FORMAT_LEVEL 3
 
 /* From this cluster level (format version) on, the cluster can record and revoke certificates
- * (store/certificates.h). */
+ * (store/cluster/certificates.h). */
 #define CERTIFICATES_LEVEL 3
 
 /* From this cluster level (format version) on, a secret session key may be created without its
@@ -78,7 +78,7 @@
 #define DEFERRED_CHECK_LEVEL 3
 
 /* From this cluster level (format version) on, destroyed objects can be kept for a while, so that
- * an administrator can undelete them (store/destroyed.h). */
+ * an administrator can undelete them (store/object/destroyed.h). */
 #define DESTROYED_LEVEL 3
 
 /* From this cluster level (format version) on, every node can load a key whatever form its
@@ -90,8 +90,8 @@
 #define HARDWARE_LEVEL 3
 
 /* From this cluster level (format version) on, the directory records each object's creation, last
- * use and retirement (store/history.h). A key is retired when it loses its last permission to
- * encrypt, wrap, sign or encapsulate. */
+ * use and retirement (store/object/history.h). A key is retired when it loses its last permission
+ * to encrypt, wrap, sign or encapsulate. */
 #define HISTORY_LEVEL 3
 
 /* From this cluster level (format version) on, C_InitToken cannot give a slot the label of another
@@ -109,15 +109,15 @@
 #define OLD_TICKETS_LEVEL 3
 
 /* From this cluster level (format version) on, the cluster stores the settings that are durations
- * or sizes, such as `keep-destroyed` (store/cluster_setting.h). */
+ * or sizes, such as `keep-destroyed` (store/cluster/cluster_setting.h). */
 #define QUANTITY_SETTINGS_LEVEL 3
 
 /* From this cluster level (format version) on, an administrator can set limits for a slot
- * (store/quota.h). */
+ * (store/slot/quota.h). */
 #define QUOTA_LEVEL 3
 
 /* From this cluster level (format version) on, the cluster runs the clock by which destroyed
- * objects and audit records expire (store/retention.h). */
+ * objects and audit records expire (store/object/retention.h). */
 #define RETENTION_LEVEL 3
 
 /* From this cluster level (format version) on, the value of a private data object may be stored
@@ -145,29 +145,29 @@
 #define APPROVALS_LEVEL 4
 
 /* From this cluster level (format version) on, the directory records which changes the latest
- * backup contains (store/backup_mark.h). */
+ * backup contains (store/cluster/backup_mark.h). */
 #define BACKUP_MARK_LEVEL 4
 
 /* From this cluster level (format version) on, each entry in the cluster's list of certificates
  * names the administrator who made it, and root on a node can delete entries
- * (store/certificates.h). */
+ * (store/cluster/certificates.h). */
 #define CERTIFICATE_AUTHORS_LEVEL 4
 
 /* From this cluster level (format version) on, log entries and certificate records identify a
  * public key by the hashes of all its common encodings, instead of by one hash
- * (common/cryptoki/key_forms.h). */
+ * (common/cryptoki/key/key_forms.h). */
 #define KEY_FORMS_LEVEL 4
 
 /* From this cluster level (format version) on, objects can have a KMIP record, and their KMIP names
- * must be unique (common/cryptoki/kmip_head.h). */
+ * must be unique (common/cryptoki/key/kmip_head.h). */
 #define KMIP_LEVEL 4
 
 /* From this cluster level (format version) on, a session object that is a copy of a token object
- * records which token object it was copied from (common/cryptoki/key_state.h). */
+ * records which token object it was copied from (common/cryptoki/key/key_state.h). */
 #define COPY_SOURCE_LEVEL 4
 
 /* From this cluster level (format version) on, certificates can be renewed through the cluster
- * (store/renewals.h), and certificate entries name their issuers. */
+ * (store/cluster/renewals.h), and certificate entries name their issuers. */
 #define RENEWALS_LEVEL 4
 
 /* From this cluster level (format version) on, an entry of a slot's access list can name the
@@ -181,7 +181,7 @@
 /* ---- Features of release 0.5.0 */
 
 /* From this cluster level (format version) on, a slot can have resident keys, which stay in their
- * owner's tokens, and members publish which of them they hold (store/resident.h). */
+ * owner's tokens, and members publish which of them they hold (store/object/resident.h). */
 #define RESIDENT_LEVEL 5
 
 /* From this cluster level (format version) on, a change of a slot's access list ends only the
@@ -193,7 +193,7 @@
 #define ROUTINE_RENEWAL_LEVEL 5
 
 /* From this cluster level (format version) on, the directory keeps a renewal from being answered
- * while two hosts ask for different successors of one key (store/renewals.h). */
+ * while two hosts ask for different successors of one key (store/cluster/renewals.h). */
 #define CONTEST_LEVEL 5
 
 /* From this cluster level (format version) on, one approval covers all steps of a member's
@@ -205,11 +205,12 @@
 #define OTHER_DOMAINS_LEVEL 5
 
 /* From this cluster level (format version) on, root on a node can set a slot's SO PIN without the
- * old one (store/so_pin_reset.h). */
+ * old one (store/slot/so_pin_reset.h). */
 #define SO_PIN_RESET_LEVEL 5
 
 /* From this cluster level (format version) on, objects can have an extended KMIP record and an
- * imported identifier, and KMIP names are unique for each owner (common/cryptoki/kmip_head.h). */
+ * imported identifier, and KMIP names are unique for each owner (common/cryptoki/key/kmip_head.h).
+ */
 #define KMIP_EXTENDED_LEVEL 5
 
 /* From this cluster level (format version) on, the audit record of a change names the KMIP client
@@ -217,7 +218,7 @@
 #define KMIP_CLAIM_LEVEL 5
 
 /* From this cluster level (format version) on, a master key can have a period
- * (common/cryptoki/key_period.h), and a rotation has its own audit record. */
+ * (common/cryptoki/key/key_period.h), and a rotation has its own audit record. */
 #define PERIOD_LEVEL 5
 
 /* ---- Features of release 0.6.0 */
@@ -240,7 +241,7 @@
 #define VERIFY_LEVEL 6
 
 /* From this cluster level (format version) on, a master key can be marked as never to be rotated
- * (common/cryptoki/key_period.h). */
+ * (common/cryptoki/key/key_period.h). */
 #define ROTATION_MARK_LEVEL 6
 
 /* From this cluster level (format version) on, removing a spare token succeeds if it is removed

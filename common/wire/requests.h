@@ -2,7 +2,7 @@
  * the node classify a request by its row alone. If the protocol has a request without a row, the
  * code does not compile. */
 #pragma once
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 /* The value of Request.body_case for the request `name`. */
 #define BODY(name) CRATON__REQUEST__BODY_##name

@@ -1,6 +1,6 @@
 #include "ha/cache/brief.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <stdlib.h>
 #include <string.h>
 

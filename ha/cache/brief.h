@@ -6,7 +6,7 @@
  * changes after it is created. It is reference-counted, and many threads may use it at once. */
 #pragma once
 #include "ha/table.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include <stdatomic.h>
 
 /* The attributes that the library caches for an object. The fields after `attributes` are extracted

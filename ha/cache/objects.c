@@ -1,6 +1,6 @@
 #include "ha/cache/objects.h"
 #include "ha/table.h"
-#include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/attribute/attribute_match.h"
 #include "common/wire/transport/call.h"
 #include <pthread.h>
 #include <stdlib.h>

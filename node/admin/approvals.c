@@ -4,7 +4,7 @@
 #include "node/admin/approver_state.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include "common/cryptoki/key_forms.h"
+#include "common/cryptoki/key/key_forms.h"
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 #define NO_APPROVER "the key of this certificate is not an approver's; see `craton approver list`"

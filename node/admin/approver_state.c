@@ -5,8 +5,8 @@
 #include "node/propose.h"
 #include "node/request/change.h"
 #include "store/approvals.h"
-#include "store/certificates.h"
-#include "store/renewals.h"
+#include "store/cluster/certificates.h"
+#include "store/cluster/renewals.h"
 #include <openssl/x509.h>
 #include <string.h>
 

@@ -4,7 +4,7 @@
 #include "node/request/contact.h"
 #include "node/usage/usage.h"
 #include "store/audit.h"
-#include "store/history.h"
+#include "store/object/history.h"
 #include "store/transfer/refounding.h"
 
 /* These requests are answered without a majority too, whatever the setting `minority` says: reading

@@ -7,7 +7,7 @@
 #include "node/request/contact.h"
 #include "store/level.h"
 #include "store/transfer/refounding.h"
-#include "store/former_domains.h"
+#include "store/cluster/former_domains.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 #include "node/admin/admin_private.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
-#include "store/old_tickets.h"
+#include "store/slot/old_tickets.h"
 #include <stdio.h>
 #include <string.h>
 

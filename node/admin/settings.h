@@ -1,5 +1,5 @@
-/* The node's side of the cluster's settings (store/cluster_setting.h), which are stored in the
- * replicated directory. The node keeps a copy of those that every request needs in `struct
+/* The node's side of the cluster's settings (store/cluster/cluster_setting.h), which are stored in
+ * the replicated directory. The node keeps a copy of those that every request needs in `struct
  * settings`, so that a request does not query the database for them. */
 #pragma once
 #include "common/wire/duty.h"

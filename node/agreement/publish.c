@@ -4,7 +4,7 @@
 #include "node/agreement/agreement_private.h"
 #include "node/agreement/meanings.h"
 #include "node/propose.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "node/agreement/judge.h"
 #include "backend/survey/option.h"
 #include "common/base/array.h"
-#include "common/cryptoki/copying.h"
+#include "common/cryptoki/mechanism/copying.h"
 #include "node/agreement/meanings.h"
 #include "node/message.h"
 #include <stdio.h>

@@ -1,7 +1,7 @@
 #include "node/agreement/view.h"
 #include "common/base/array.h"
 #include "node/agreement/ways.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "common/messages/bytes.h"
 #include <stdio.h>
 #include <stdlib.h>

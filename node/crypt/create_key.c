@@ -1,6 +1,6 @@
 /* New keys and domain parameters: C_GenerateKey, C_GenerateKeyPair, C_DeriveKey. */
 #include "backend/key/wrap.h"
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "node/crypt/crypt.h"
 #include "node/crypt/key_call.h"
 #include "node/crypt/routing.h"

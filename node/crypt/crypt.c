@@ -12,8 +12,8 @@
 #include "node/proof/proof.h"
 #include "node/object/object.h"
 #include "node/request/budget.h"
-#include "common/cryptoki/mechanism.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/mechanism/mechanism.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * token. See docs/architecture.md, "When a token fails". */
 #pragma once
 #include "backend/key/use/key_cache.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include "node/request/context.h"
 #include "node/rules/input.h"
 

@@ -9,7 +9,7 @@
 #include "common/base/log/log.h"
 #include "common/base/log/reminder.h"
 #include "common/messages/bytes.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <openssl/evp.h>
 #include <pthread.h>
 #include <stdio.h>

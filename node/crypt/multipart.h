@@ -3,7 +3,7 @@
  *
  * Those that are open must not starve the rest: together they hold at most half of the token's sessions. Beyond that, one whose owner
  * has been silent for long is ended for a newcomer's sake, and its owner is told so if it comes back. A client that has none open may
- * still begin one, within the share of backend/token/share.h. */
+ * still begin one, within the share of backend/token/pool/share.h. */
 #pragma once
 #include "backend/key/use/key_cache.h"
 #include "backend/key/use/parts.h"

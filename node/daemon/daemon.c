@@ -4,7 +4,7 @@
 #include "common/base/log/log_history.h"
 #include "common/base/log/reminder.h"
 #include "common/base/terminal/advice.h"
-#include "node/admin/certificate.h"
+#include "node/admin/certificate/certificate.h"
 #include "node/daemon/lifecycle.h"
 #include "node/monitor/monitor.h"
 #include "node/node.h"

@@ -32,7 +32,7 @@
 #include "node/trust.h"
 #include "node/usage/usage.h"
 #include "node/witness.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include "store/transfer/refounding.h"
 #include <stdatomic.h>
 #include <stdio.h>

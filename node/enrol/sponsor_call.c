@@ -2,7 +2,7 @@
 #include "common/base/log/log.h"
 #include "node/enrol/enrol_private.h"
 #include "node/enrol/sponsor.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include "common/messages/bytes.h"
 #include "common/wire/transport/tls_group.h"
 #include <stdio.h>

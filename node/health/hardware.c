@@ -1,7 +1,7 @@
 #include "node/health/health.h"
 #include "node/holders.h"
 #include "node/proof/proof_view.h"
-#include "store/resident.h"
+#include "store/object/resident.h"
 
 /* node->hardware_verdict is one of these plus VERDICT_COUNT times the directory's index at which it
  * was found. */

@@ -6,7 +6,7 @@
 #include "backend/survey/survey_worker.h"
 #include "common/base/log/log.h"
 #include "common/base/text/shell_word.h"
-#include "common/cryptoki/copying.h"
+#include "common/cryptoki/mechanism/copying.h"
 #include "node/health/health_private.h"
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #include "backend/token/adapt.h"
 #include "node/health/health_private.h"
 #include "node/pin/pin_watch.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include <string.h>
 
 #define TURN_MS 1000

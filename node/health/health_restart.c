@@ -6,7 +6,7 @@
 #include "node/health/reach_worker.h"
 #include "node/pin/pin_watch.h"
 #include "node/restart.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 
 static bool is_witness(struct node *node, uint64_t id)
 {

@@ -1,5 +1,5 @@
 #include "node/login/attempts.h"
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "common/base/array.h"
 #include "common/base/wait.h"
 #include <assert.h>

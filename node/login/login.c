@@ -4,7 +4,7 @@
 #include "node/login/guess.h"
 #include "node/propose.h"
 #include "node/request/ticket_keys.h"
-#include "store/pending_pin.h"
+#include "store/slot/pending_pin.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -221,7 +221,7 @@ void audit_slot_logout(struct audit *audit)
 	          audit->target->slot_label);
 }
 
-/* Changes a slot's limits (store/quota.h). */
+/* Changes a slot's limits (store/slot/quota.h). */
 CK_RV answer_slot_set(struct context *context)
 {
 	Craton__Event event = EVENT_OF(SLOT_SET, slot_set, context->request->slot_set);

@@ -5,9 +5,9 @@
 #include "node/login/guess.h"
 #include "node/request/contact.h"
 #include "node/request/derive_guard.h"
-#include "store/destroyed.h"
-#include "store/pending_pin.h"
-#include "store/slot_access.h"
+#include "store/object/destroyed.h"
+#include "store/slot/pending_pin.h"
+#include "store/slot/slot_access.h"
 #include <stdlib.h>
 #include <string.h>
 

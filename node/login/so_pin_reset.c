@@ -5,7 +5,7 @@
 #include "node/access.h"
 #include "node/login/login.h"
 #include "node/request/audit.h"
-#include "store/so_pin_reset.h"
+#include "store/slot/so_pin_reset.h"
 
 /* An approved command is repeated, and must then produce the same verifier. The salt does not
  * depend on the slot's generation, or a thief could void the votes by changing a PIN. */

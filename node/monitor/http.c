@@ -1,6 +1,6 @@
 /* The HTTP server: libmicrohttpd parses, this file routes. Read-only, and without a login. */
 #include "common/base/array.h"
-#include "node/admin/status.h"
+#include "node/admin/status/status.h"
 #include "node/monitor/monitor_private.h"
 #include "common/wire/eviction.h"
 #include <arpa/inet.h>

@@ -1,5 +1,5 @@
 #include "common/base/array.h"
-#include "node/admin/status.h"
+#include "node/admin/status/status.h"
 #include "node/monitor/monitor_private.h"
 #include <stdio.h>
 #include <string.h>

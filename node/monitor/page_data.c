@@ -5,7 +5,7 @@
 #include "node/monitor/monitor_private.h"
 #include "common/status/render.h"
 #include "common/status/resident.h"
-#include "store/pending_pin.h"
+#include "store/slot/pending_pin.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #include "node/object/creation.h"
 #include "node/request/derive_guard.h"
 #include "node/rules/input.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_types.h"
 
 /* The token does not see a public key before its first use. */
 static CK_RV set_key_info(struct attribute_list *attributes)

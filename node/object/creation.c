@@ -7,8 +7,8 @@
 #include "common/base/log/reminder.h"
 #include "node/object/period.h"
 #include "node/proof/proof.h"
-#include "common/cryptoki/kmip_head.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/kmip_head.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <stdlib.h>
 
 /* A creation is quick if making and sealing, with the waits for the token, take less than this. A

@@ -3,7 +3,7 @@
 #include "common/messages/bytes.h"
 #include "node/object/object.h"
 #include "store/audit.h"
-#include "store/destroyed.h"
+#include "store/object/destroyed.h"
 
 /* The most objects on one page. Each has up to two names. */
 #define PAGE_OBJECTS_MAX AUDIT_PAGE_RECORDS_MAX

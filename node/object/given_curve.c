@@ -3,7 +3,7 @@
  * back when the objects are complete. */
 #include "backend/key/physical.h"
 #include "node/object/creation.h"
-#include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/attribute/attribute_match.h"
 
 /* The seal covers the attributes. */
 static CK_RV set_curve(struct context *context, const Craton__Attribute *given,

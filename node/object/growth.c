@@ -2,7 +2,7 @@
 #include "common/base/log/log.h"
 #include "common/base/log/reminder.h"
 #include "node/object/object.h"
-#include "store/destroyed.h"
+#include "store/object/destroyed.h"
 #include "store/size.h"
 #include <inttypes.h>
 

@@ -1,7 +1,7 @@
 #include "node/object/object.h"
 #include "backend/key/physical.h"
-#include "common/cryptoki/key_period.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/key_period.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "node/holders.h"
 #include "node/rules/derivation.h"
 #include <stdlib.h>

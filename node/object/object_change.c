@@ -4,7 +4,7 @@
 #include "node/object/period.h"
 #include "node/request/audit.h"
 #include "node/request/derive_guard.h"
-#include "store/resident.h"
+#include "store/object/resident.h"
 #include <stdio.h>
 #include <stdlib.h>
 

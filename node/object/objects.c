@@ -1,15 +1,15 @@
 /* Objects as such: destroyed, read, measured, found. */
 #include "backend/key/physical.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "node/holders.h"
 #include "node/object/object.h"
 #include "node/object/period.h"
 #include "node/object/renewed_copy.h"
 #include "node/object/secret_read.h"
 #include "node/request/audit.h"
-#include "store/find.h"
-#include "store/history.h"
-#include "common/cryptoki/kmip_head.h"
+#include "store/object/find.h"
+#include "store/object/history.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "tools/keys/interface.h"
 #include <stdlib.h>
 

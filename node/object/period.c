@@ -1,5 +1,5 @@
 #include "node/object/period.h"
-#include "store/master_keys.h"
+#include "store/object/master_keys.h"
 
 CK_RV period_check_level(struct context *context, const struct attribute_list *object)
 {

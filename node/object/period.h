@@ -1,6 +1,6 @@
-/* The period of a master key (common/cryptoki/key_period.h) in the requests about objects. */
+/* The period of a master key (common/cryptoki/key/key_period.h) in the requests about objects. */
 #pragma once
-#include "common/cryptoki/key_period.h"
+#include "common/cryptoki/key/key_period.h"
 #include "node/object/object.h"
 
 /* Returns CKR_ATTRIBUTE_TYPE_INVALID if `object` has a period before the version gate is open. */

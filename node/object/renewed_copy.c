@@ -1,7 +1,7 @@
 #include "node/object/renewed_copy.h"
 #include "backend/key/resident/owner_objects.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "node/object/object.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -5,7 +5,7 @@
 #include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/cryptoki/der.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "node/object/object.h"
 #include <string.h>
 

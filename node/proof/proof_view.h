@@ -10,7 +10,7 @@
  * keys. */
 #pragma once
 #include "backend/survey/sample.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 
 /* One member that has a token, with the record that it has published about that token. */
 struct proof_member {

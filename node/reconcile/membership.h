@@ -1,11 +1,12 @@
-/* Makes the Raft configuration follow the members' records in the directory (store/members.h).
+/* Makes the Raft configuration follow the members' records in the directory
+ * (store/cluster/members.h).
  *
  * The leader takes one step at a time. It adds a node as a learner, promotes it to a voter once it
  * has caught up, changes its address, or removes it. Each step is decided from the records and the
  * configuration alone. So if a leader fails in the middle of a step, the next leader continues. */
 #pragma once
 #include "raft/consensus.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 
 struct node;
 struct membership_task;

@@ -3,7 +3,7 @@
 #include "node/propose.h"
 #include "node/tls/tls_watch.h"
 #include "store/approval/member_keys.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include <pthread.h>
 #include <string.h>
 

@@ -3,7 +3,7 @@
  * members' records (membership.h), and proposes Tick events. Each of these tasks decides its next
  * step with a pure function. */
 #pragma once
-#include "store/retention.h"
+#include "store/object/retention.h"
 
 /* Runs each of the reconciler's tasks once, and returns the number of milliseconds until it should
  * be called again. This is the work function of node->reconciler (common/base/routine.h), and
@@ -13,8 +13,8 @@ int64_t reconciler_take_turn(void *context);
 
 /* The longest time without a log entry before the leader proposes a Tick event. Destroyed objects
  * and audit records expire by the clock of retention, which advances only with log entries
- * (store/retention.h). Ticks keep that clock running in an idle cluster, and cause expired rows to
- * be pruned. The leader proposes them only while something waits to expire. */
+ * (store/object/retention.h). Ticks keep that clock running in an idle cluster, and cause expired
+ * rows to be pruned. The leader proposes them only while something waits to expire. */
 #define TICK_INTERVAL_MS (RETENTION_STEP_MS / 2)
 
 /* Returns the number of milliseconds until the leader should propose the next Tick event. 0 means

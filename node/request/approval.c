@@ -3,7 +3,7 @@
 #include "node/request/change.h"
 #include "node/request/contact.h"
 #include "store/approvals.h"
-#include "store/cluster_setting.h"
+#include "store/cluster/cluster_setting.h"
 #include <string.h>
 
 /* A node that cannot reach the majority uses its local copy of the setting. Each attempt has a

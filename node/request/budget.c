@@ -1,5 +1,5 @@
 #include "node/request/budget.h"
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "common/base/wait.h"
 
 #define MEDIUM_SIZE_MAX (2u << 20) /* a part of a stream, or a page of a search */

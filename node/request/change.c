@@ -7,7 +7,7 @@
 #include "node/request/source.h"
 #include "store/approvals.h"
 #include "store/audit.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #include "backend/token/answer.h"
 #include "node/request/budget.h"
 #include "node/request/contact.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include "common/messages/bytes.h"
 #include "common/wire/transport/revoked_keys.h"
 #include <stdarg.h>

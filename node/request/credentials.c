@@ -3,7 +3,7 @@
 #include "node/access.h"
 #include "node/request/change.h"
 #include "node/request/ticket_keys.h"
-#include "store/ended_logins.h"
+#include "store/slot/ended_logins.h"
 #include <string.h>
 
 void credentials_refused(struct context *context, const char *reason)

@@ -1,9 +1,9 @@
 #include "node/request/derive_guard.h"
 #include "common/base/log/log.h"
-#include "common/cryptoki/copying.h"
+#include "common/cryptoki/mechanism/copying.h"
 #include "node/proof/proof_view.h"
 #include "node/rules/derivation.h"
-#include "store/find.h"
+#include "store/object/find.h"
 #include "store/level.h"
 
 /* ---- the members' mechanisms */

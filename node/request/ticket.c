@@ -2,7 +2,7 @@
 #include "common/base/buf.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/id.h"
-#include "store/ended_logins.h"
+#include "store/slot/ended_logins.h"
 #include <assert.h>
 #include <string.h>
 

@@ -20,7 +20,7 @@ struct ticket {
 	uint32_t slot;
 	uint64_t logins; /* the slot's of this role when the PIN was checked: slot_record.so_logins, user_logins */
 	uint64_t index;  /* an applied log index at which the client had access; 0 in version 1 */
-	uint64_t mark;   /* the mark of the client's name (store/ended_logins.h); for version 1, ticket_check derives it from the identity */
+	uint64_t mark;   /* the mark of the client's name (store/slot/ended_logins.h); for version 1, ticket_check derives it from the identity */
 };
 
 /* The key that comes from the cluster's secret; NULL without memory. */

@@ -1,5 +1,5 @@
 #include "node/request/ticket_keys.h"
-#include "store/old_tickets.h"
+#include "store/slot/old_tickets.h"
 
 /* Until its gate first opens, a new cluster may have founders of older releases. They issue tickets
  * under the old key. */

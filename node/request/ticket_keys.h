@@ -1,7 +1,7 @@
 /* The keys with which a node issues and verifies tickets. A ticket is the proof of a login, which
  * the library sends with later requests. The present key belongs to the domain. The old key is the
- * one that release 0.1.0 derived from the cluster secret (store/old_tickets.h). Any thread may call
- * these functions.
+ * one that release 0.1.0 derived from the cluster secret (store/slot/old_tickets.h). Any thread may
+ * call these functions.
  *
  * A cluster that release 0.1.0 founded issues old tickets until the version gate opens, and accepts
  * them until the setting old-tickets is set to refuse. A cluster that was founded later uses them

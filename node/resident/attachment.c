@@ -1,7 +1,7 @@
 #include "node/resident/attachment.h"
 #include "common/base/array.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "node/object/object.h"
 #include "node/rules/rules_tables.h"
 #include <openssl/core_names.h>

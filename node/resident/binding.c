@@ -4,7 +4,7 @@
 #include "node/holders.h"
 #include "node/resident/residents_private.h"
 #include "node/usage/usage.h"
-#include "store/resident.h"
+#include "store/object/resident.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,11 +4,11 @@
 #include "backend/token/answer.h"
 #include "common/base/routine.h"
 #include "common/base/wait.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "node/health/health.h"
 #include "node/object/object.h"
 #include "node/resident/residents_private.h"
-#include "store/resident.h"
+#include "store/object/resident.h"
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * on the key's attributes and on the token's list of mechanisms. No key is used. */
 #pragma once
 #include "backend/survey/capabilities.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include "backend/key/resident/source_key.h"
 
 /* The two tokens of a node. They are the same one unless it has a second token. */

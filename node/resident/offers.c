@@ -1,6 +1,6 @@
 #include "node/resident/offers.h"
 #include "common/base/array.h"
-#include "common/cryptoki/reserved_labels.h"
+#include "common/cryptoki/attribute/reserved_labels.h"
 #include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * an administrator. */
 #include "backend/token/answer.h"
 #include "common/base/array.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include "node/holders.h"
 #include "node/message.h"
 #include "node/resident/attachment.h"

@@ -2,8 +2,8 @@
 #include "backend/key/resident/owner_objects.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
-#include "common/cryptoki/openssl_key.h"
-#include "common/cryptoki/reserved_labels.h"
+#include "common/cryptoki/key/openssl_key.h"
+#include "common/cryptoki/attribute/reserved_labels.h"
 #include "common/cryptoki/uri/uri.h"
 #include "node/message.h"
 #include <openssl/evp.h>

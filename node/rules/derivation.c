@@ -1,9 +1,9 @@
 #include "node/rules/derivation.h"
-#include "common/cryptoki/copying.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/mechanism_form.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/mechanism/copying.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/mechanism/mechanism_form.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "node/rules/rules_private.h"
 
 /* The shortest block of the hashes that HMAC is used with, in bytes. */

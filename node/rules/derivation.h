@@ -2,12 +2,13 @@
  * allows. They are pure, like those of rules.h.
  *
  * PKCS#11 lets an application switch CKA_DERIVE on for any key, and then read that key with the
- * copying mechanisms (common/cryptoki/copying.h). So a secret key that cannot be extracted is
- * marked when it gains CKA_DERIVE, and a marked key serves no derivation that could reveal it. A
- * key that was created with CKA_DERIVE has no mark, because its owner may need such derivations. */
+ * copying mechanisms (common/cryptoki/mechanism/copying.h). So a secret key that cannot be
+ * extracted is marked when it gains CKA_DERIVE, and a marked key serves no derivation that could
+ * reveal it. A key that was created with CKA_DERIVE has no mark, because its owner may need such
+ * derivations. */
 #pragma once
-#include "common/cryptoki/attributes.h"
-#include "common/cryptoki/copying.h"
+#include "common/cryptoki/attribute/attributes.h"
+#include "common/cryptoki/mechanism/copying.h"
 
 enum derivation_verdict {
 	DERIVATION_ALLOWED,

@@ -1,7 +1,7 @@
 #include "node/rules/input.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <string.h>
 
 #define PKCS1_PADDING_SIZE 11 /* RFC 8017, 7.2.1 and 9.2 */

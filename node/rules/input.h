@@ -3,7 +3,7 @@
  * is kept. All functions are pure. */
 #pragma once
 #include "common/base/crypto/digest.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 /* The value of key_call.use for C_CreateObject, which has no CKF_ flag. */
 #define USE_IMPORT 0

@@ -1,8 +1,8 @@
 #include "node/rules/rights.h"
 #include "node/rules/rules_private.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/limited_flags.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/attribute/limited_flags.h"
 #include "common/messages/bytes.h"
 #include <string.h>
 

@@ -6,7 +6,7 @@
  * (struct asker), and not this file. */
 #pragma once
 #include "node/rules/input.h"
-#include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/attribute/attribute_match.h"
 #include "common/wire/access_list.h"
 
 /* Returns true if a client with these `rights` must not learn the value of `object`. That is so if

@@ -2,9 +2,9 @@
 #include "node/rules/rules.h"
 #include "common/base/array.h"
 #include "node/rules/rules_private.h"
-#include "common/cryptoki/attribute_match.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/attribute/attribute_match.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
 #include <string.h>
 
 bool rules_is_true(const Craton__Attribute *attribute)

@@ -9,8 +9,8 @@
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/base/id.h"
-#include "common/cryptoki/attributes.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/attribute/attributes.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 /* Who asks, and through what kind of session. */
 struct asker {

@@ -1,7 +1,7 @@
 /* Changing an object, and copying it with changes. */
 #include "node/rules/rules_private.h"
-#include "common/cryptoki/attribute_match.h"
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/attribute/attribute_match.h"
+#include "common/cryptoki/key/key_state.h"
 #include <string.h>
 
 /* "Trusted certificates cannot be modified." Nor is one by being copied, for the copy is trusted too. */

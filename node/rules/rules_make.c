@@ -1,11 +1,11 @@
 /* From an application's template to a new object's attributes. */
 #include "node/rules/rules_private.h"
-#include "common/cryptoki/attribute_match.h"
-#include "common/cryptoki/copying.h"
+#include "common/cryptoki/attribute/attribute_match.h"
+#include "common/cryptoki/mechanism/copying.h"
 #include "common/messages/bytes.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <string.h>
 
 static const struct origin created = { .must = N1, .must_not = N2, .takes_kmip_record = true, .generated_by = CK_UNAVAILABLE_INFORMATION };

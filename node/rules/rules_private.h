@@ -3,10 +3,10 @@
 #include "common/base/crypto/digest.h"
 #include "node/rules/rules.h"
 #include "node/rules/rules_tables.h"
-#include "common/cryptoki/attribute_form.h"
-#include "common/cryptoki/key_period.h"
-#include "common/cryptoki/kmip_head.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/attribute/attribute_form.h"
+#include "common/cryptoki/key/key_period.h"
+#include "common/cryptoki/key/kmip_head.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 /* Into a session of that kind, by that role: an object that is a token object, or private. */
 CK_RV rules_may_write(const struct asker *asker, const struct attribute_list *object);

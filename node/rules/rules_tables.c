@@ -1,5 +1,5 @@
 #include "node/rules/rules_tables.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_types.h"
 
 #define CHAPTER(name, ...) \
 	static const struct attribute_rule name##_rules[] = { __VA_ARGS__ }; \

@@ -1,6 +1,6 @@
 /* The standard's tables of attributes, as data. */
 #pragma once
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include <stdbool.h>
 
 /* The footnotes of PKCS#11 2.40, section 4.2, table 10, by their numbers there. (5 and 6 are about C_UnwrapKey; 9, "default value is

@@ -1,8 +1,8 @@
 /* What a new object's attributes say together: what we compute of them, and whether they fit each other. */
 #include "common/base/crypto/digest.h"
 #include "node/rules/rules_private.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <openssl/evp.h>
 #include <string.h>
 

@@ -8,7 +8,7 @@
 #include "node/server/greeting.h"
 #include "node/tls/client_chains.h"
 #include "node/server/server.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "store/repair.h"
 #include "store/transfer/refounding.h"
 #include "common/messages/bytes.h"

@@ -1,6 +1,6 @@
 /* One client's connection and the thread that serves it. server.c keeps them on a list. */
 #pragma once
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "node/request/budget.h"
 #include "node/request/context.h"
 #include "node/server/pace.h"

@@ -1,10 +1,10 @@
 #include "node/server/dispatch.h"
 #include "backend/key/transfer.h"
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "node/crypt/crypt.h"
 #include "node/request/change.h"
 #include "node/request/contact.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "store/repair.h"
 #include <stdlib.h>
 

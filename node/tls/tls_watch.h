@@ -4,7 +4,7 @@
  * reload by comparing tls_generation. Any thread may call these functions. */
 #pragma once
 #include "common/base/id.h"
-#include "common/cryptoki/key_forms.h"
+#include "common/cryptoki/key/key_forms.h"
 #include "node/tls/tls_files.h"
 #include "node/tls/tls_renewal.h"
 

@@ -1,5 +1,5 @@
 #include "node/usage/notes.h"
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key/key_state.h"
 #include <string.h>
 
 /* Escaping waits until a sum is created, unless the label does not fit. */

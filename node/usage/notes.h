@@ -3,8 +3,8 @@
  * (node/server/count.c). The connection's thread owns the notes. */
 #pragma once
 #include "common/audit/claim.h"
-#include "common/cryptoki/attributes.h"
-#include "common/cryptoki/mechanism.h"
+#include "common/cryptoki/attribute/attributes.h"
+#include "common/cryptoki/mechanism/mechanism.h"
 
 /* The largest number of objects that are noted for one operation: its key, and the keys that the
  * mechanism's parameter names. */

@@ -4,9 +4,9 @@
 #include "pkcs11/session/objects.h"
 #include "pkcs11/session/request.h"
 #include "ha/request.h"
-#include "common/cryptoki/attributes.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/attribute/attributes.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
 #include <string.h>
 
 static const struct {

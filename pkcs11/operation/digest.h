@@ -4,7 +4,7 @@
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/cryptoki/cryptoki.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <openssl/types.h>
 
 struct session;

@@ -19,7 +19,7 @@
 #include "common/base/buf.h"
 #include "common/base/secret.h"
 #include "ha/cache/objects.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 struct session;
 

@@ -2,10 +2,10 @@
 #include "common/base/array.h"
 #include "pkcs11/session/request.h"
 #include "pkcs11/session/objects.h"
-#include "common/cryptoki/attribute_form.h"
-#include "common/cryptoki/attribute_match.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/limited_flags.h"
+#include "common/cryptoki/attribute/attribute_form.h"
+#include "common/cryptoki/attribute/attribute_match.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/attribute/limited_flags.h"
 #include "common/base/secret.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "common/base/crypto/digest.h"
 #include "pkcs11/session/library.h"
 #include "pkcs11/session/request.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -5,10 +5,10 @@
 #pragma once
 #include "pkcs11/session/session.h"
 #include "common/base/err.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include "common/messages/craton.pb-c.h"
 #include "common/cryptoki/cryptoki.h"
-#include "common/cryptoki/mechanism.h"
+#include "common/cryptoki/mechanism/mechanism.h"
 #include <stdbool.h>
 
 /* Checks an input buffer from the application. Returns CKR_ARGUMENTS_BAD if `data` is NULL although

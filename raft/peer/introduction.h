@@ -19,7 +19,7 @@
 #include "common/base/clock.h"
 #include "raft/peer/link.h"
 #include "raft/peer/stream.h"
-#include "common/cryptoki/key_forms.h"
+#include "common/cryptoki/key/key_forms.h"
 #include "common/wire/transport/address.h"
 #include "common/wire/transport/tls.h"
 

@@ -6,10 +6,10 @@
 #include "store/audit/audit_trail.h"
 #include "store/event.h"
 #include "store/approval/approval_private.h"
-#include "store/backup_mark.h"
+#include "store/cluster/backup_mark.h"
 #include "store/parts.h"
 #include "store/repair.h"
-#include "store/retention.h"
+#include "store/object/retention.h"
 #include "common/messages/unpacking.h"
 #include <limits.h>
 

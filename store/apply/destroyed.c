@@ -4,9 +4,9 @@
 #include "store/apply/holdings.h"
 #include "store/event.h"
 #include "store/apply/kmip_names.h"
-#include "store/destroyed_private.h"
-#include "store/history.h"
-#include "store/resident_private.h"
+#include "store/object/destroyed_private.h"
+#include "store/object/history.h"
+#include "store/object/resident_private.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* Destroyed objects and slots leave the directory: when their period has ended, or when root purges
  * them. One entry removes a bounded number. */
 #include "store/event.h"
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 
 struct pruning {
 	struct directory *directory;

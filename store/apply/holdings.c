@@ -1,7 +1,7 @@
 #include "store/apply/holdings.h"
 #include "common/messages/unpacking.h"
 #include "store/approval/approval_private.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include <stdlib.h>
 #include <string.h>
 

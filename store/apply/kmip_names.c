@@ -2,7 +2,7 @@
 #include "store/sql/search.h"
 #include "common/messages/bytes.h"
 #include "common/cryptoki/cryptoki3.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 
 /* The check of one object against the others of its slot. */
 struct name_check {

@@ -1,10 +1,10 @@
 /* The events that create, change and destroy objects. */
 #include "store/event.h"
 #include "store/apply/kmip_names.h"
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 #include "common/messages/bytes.h"
-#include "store/master_keys.h"
-#include "store/resident_private.h"
+#include "store/object/master_keys.h"
+#include "store/object/resident_private.h"
 #include <string.h>
 
 /* Checks all objects before the first row is written. ERR_REFUSED means that the event is

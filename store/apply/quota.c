@@ -1,6 +1,6 @@
 /* A slot's limits, and the count of what it holds. */
 #include "store/event.h"
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 
 bool quota_is_set(const struct slot_limits *limits)
 {

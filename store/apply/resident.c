@@ -2,7 +2,7 @@
  * was copied into the directory with such a key. Several keys may share one. */
 #include "common/base/array.h"
 #include "store/event.h"
-#include "store/resident_private.h"
+#include "store/object/resident_private.h"
 #include "store/sql/search.h"
 #include <stdlib.h>
 #include <string.h>

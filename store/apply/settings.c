@@ -2,7 +2,7 @@
 #include "store/audit/audit_trail.h"
 #include "store/apply/holdings.h"
 #include "store/event.h"
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -2,11 +2,11 @@
 #include "store/audit/audit_trail.h"
 #include "store/apply/holdings.h"
 #include "store/event.h"
-#include "store/destroyed_private.h"
-#include "store/ended_logins.h"
-#include "store/resident_private.h"
-#include "store/slot_access.h"
-#include "store/so_pin_reset.h"
+#include "store/object/destroyed_private.h"
+#include "store/slot/ended_logins.h"
+#include "store/object/resident_private.h"
+#include "store/slot/slot_access.h"
+#include "store/slot/so_pin_reset.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -4,7 +4,7 @@
  * setting remembers each node's last event. */
 #include "common/base/array.h"
 #include "store/event.h"
-#include "store/history.h"
+#include "store/object/history.h"
 #include "store/parts.h"
 
 #define CLOCKS_APART_MS 60000

@@ -3,8 +3,8 @@
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
 #include "store/approval/member_keys.h"
-#include "store/certificates.h"
-#include "store/members.h"
+#include "store/cluster/certificates.h"
+#include "store/cluster/members.h"
 #include "store/parts.h"
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * only helps the reader. So a long label is cut, as in the audit trail. */
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
-#include "store/resident_private.h"
+#include "store/object/resident_private.h"
 #include <stdlib.h>
 #include <string.h>
 

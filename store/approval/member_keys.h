@@ -8,7 +8,7 @@
  *
  * The record of a removed member stays, and is ignored. */
 #pragma once
-#include "common/cryptoki/key_forms.h"
+#include "common/cryptoki/key/key_forms.h"
 #include "store/directory.h"
 
 /* A key without hashes does not exist, or was not published. */

@@ -1,9 +1,9 @@
 /* The acts that concern members. store/approval/words.c has the rules for their words. */
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "store/parts.h"
-#include "store/replacement.h"
+#include "store/cluster/replacement.h"
 #include <string.h>
 
 #define FINGERPRINT_GROUP_SIZE 4

@@ -1,11 +1,11 @@
 /* The acts that concern slots. store/approval/words.c has the rules for their words. */
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 #include "store/parts.h"
-#include "store/resident_private.h"
-#include "store/slot_access.h"
-#include "store/so_pin_reset.h"
+#include "store/object/resident_private.h"
+#include "store/slot/slot_access.h"
+#include "store/slot/so_pin_reset.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #include "common/base/array.h"
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
-#include "store/cluster_setting.h"
+#include "store/cluster/cluster_setting.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

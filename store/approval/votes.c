@@ -1,7 +1,7 @@
 /* The life of an act: it is asked for, voted for, and then used or withdrawn. */
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
-#include "store/cluster_setting.h"
+#include "store/cluster/cluster_setting.h"
 #include <string.h>
 
 #define DONE_BY_MAX 64 /* more than a cluster has members */

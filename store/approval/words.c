@@ -6,7 +6,7 @@
  * Nor is one that its apply function is sure to refuse. */
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
-#include "store/cluster_setting.h"
+#include "store/cluster/cluster_setting.h"
 #include <limits.h>
 #include <string.h>
 

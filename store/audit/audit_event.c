@@ -1,7 +1,7 @@
 /* The audit records of an event: what its kind reads before it is applied, and appends
  * afterwards. */
 #include "store/event.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "store/parts.h"
 
 /* ------------------------------------------------------------------ before the event */

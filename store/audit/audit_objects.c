@@ -5,8 +5,8 @@
 #include "store/audit/audit_trail.h"
 #include "store/event.h"
 #include "store/parts.h"
-#include "common/cryptoki/key_period.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/key_period.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "common/messages/bytes.h"
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,10 +2,10 @@
 #include "store/audit/audit_trail.h"
 #include "common/audit/claim.h"
 #include "common/base/array.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "store/parts.h"
-#include "store/cluster_setting.h"
-#include "store/retention.h"
+#include "store/cluster/cluster_setting.h"
+#include "store/object/retention.h"
 #include <string.h>
 
 /* bytes that one entry prunes of a chain, beyond what it has appended */

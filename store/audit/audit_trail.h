@@ -26,7 +26,7 @@ enum err audit_prune_chains(struct directory *directory, const Craton__DiskSpace
 
 /* Finds the next time at which an audit record has to be pruned, or a lowered limit takes effect.
  * Stores that time in *due_ms if it is earlier than the value there. `now_ms` and *due_ms are on
- * the retention clock (store/retention.h). */
+ * the retention clock (store/object/retention.h). */
 enum err audit_lower_due_time(struct database *database, int64_t now_ms, int64_t *due_ms);
 
 /* ---- store/audit/audit_objects.c */

@@ -1,9 +1,9 @@
 /* What a library keeps of an object, so that C_*Init and a question for a length need no round trip. */
 #include "common/base/array.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "store/directory.h"
 #include "common/messages/bytes.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <stdlib.h>
 
 static const CK_ATTRIBUTE_TYPE brief_types[] = {

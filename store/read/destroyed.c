@@ -1,6 +1,6 @@
 /* Queries about destroyed objects and slots. A row whose period has ended by this node's clock is
  * left out, although it may not be pruned yet. */
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 
 /* One read transaction. */
 struct grace_reading {

@@ -1,10 +1,10 @@
 /* Searches, in the order of creation or of ids. Whatever way the candidates are found, each is
  * compared whole. */
 #include "common/base/array.h"
-#include "store/find.h"
+#include "store/object/find.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
-#include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/attribute/attribute_match.h"
 #include <stdlib.h>
 #include <string.h>
 

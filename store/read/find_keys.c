@@ -2,7 +2,7 @@
  * it is stored, which may be another form than the template's. */
 #include "store/parts.h"
 #include "store/sql/search.h"
-#include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/attribute/attribute_match.h"
 
 struct form_lookup {
 	struct database *reader;

@@ -1,6 +1,6 @@
-#include "store/master_keys.h"
+#include "store/object/master_keys.h"
 #include "common/messages/bytes.h"
-#include "store/history.h"
+#include "store/object/history.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
 #include "common/naming/naming.h"

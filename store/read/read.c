@@ -1,6 +1,6 @@
 /* Reads of the directory that return a single result. */
 #include "common/base/array.h"
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* The queries about resident keys, which the search index answers. */
 #include "common/base/array.h"
-#include "store/resident_private.h"
+#include "store/object/resident_private.h"
 #include "store/sql/search.h"
 #include <endian.h>
 #include <stdlib.h>

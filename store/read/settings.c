@@ -1,6 +1,6 @@
 /* The settings as their types have them (store/setting_types.h), read from any thread. */
 #include "store/level.h"
-#include "store/old_tickets.h"
+#include "store/slot/old_tickets.h"
 #include "store/parts.h"
 #include <string.h>
 

@@ -1,5 +1,5 @@
 #include "store/read/walk.h"
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 
 /* The columns are place, id, slot, body and version. A destroyed slot's rows are on a shelf, so
  * they have another slot than their objects. */

@@ -23,7 +23,8 @@ struct audit_row {
 	/* The record's hash, which also covers the hash of the record before it. */
 	uint8_t hash[SHA256_SIZE];
 
-	/* The time at which the record was appended, on the retention clock (store/retention.h). */
+	/* The time at which the record was appended, on the retention clock
+	 * (store/object/retention.h). */
 	int64_t clock_ms;
 
 	/* The total size in bytes of the chain's records up to and including this one. Pruned

@@ -1,6 +1,6 @@
 /* The table of destroyed objects and slots. A row's body is a packed Destroyed; the other columns
  * repeat the fields by which it is found and counted. */
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 #include "common/messages/bytes.h"
 #include <stdlib.h>
 

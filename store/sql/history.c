@@ -1,6 +1,6 @@
-#include "store/history.h"
+#include "store/object/history.h"
 #include "store/parts.h"
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key/key_state.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -19,8 +19,8 @@
  *              keeps itself (ObjectCreated.carried). A ciphertext is stored there as the
  *              CKA_VALUE of an object that is not sealed. Each log entry erases an expired
  *              `carried` in at most two rows.
- *   history    The ObjectHistory of the object whose rowid is `place` (store/history.h).
- *   destroyed  The objects and slots that can still be undeleted (store/destroyed.h).
+ *   history    The ObjectHistory of the object whose rowid is `place` (store/object/history.h).
+ *   destroyed  The objects and slots that can still be undeleted (store/object/destroyed.h).
  *   audit_...  The two chains of the audit trail and their index (store/sql/audit_rows.h). The
  *              digest includes a row's whole HMAC, but the column `tag` stores only two bytes. */
 #pragma once

@@ -2,9 +2,9 @@
 #include "common/base/array.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/path.h"
-#include "common/cryptoki/key_period.h"
-#include "common/cryptoki/kmip_head.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/key_period.h"
+#include "common/cryptoki/key/kmip_head.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "store/parts.h"
 
 static const CK_ATTRIBUTE_TYPE searchable[] = {

@@ -4,7 +4,7 @@
  * yields candidates, which the caller compares with the whole template. */
 #pragma once
 #include "common/base/crypto/digest.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 /* One attribute in the form in which the search index stores it. */
 struct search_key {

@@ -1,6 +1,6 @@
-/* The objects of a destroyed slot (store/destroyed.h). Only the rows' slot column names the shelf:
- * the bodies keep the slot's id. */
-#include "store/destroyed_private.h"
+/* The objects of a destroyed slot (store/object/destroyed.h). Only the rows' slot column names the
+ * shelf: the bodies keep the slot's id. */
+#include "store/object/destroyed_private.h"
 
 /* Replaces the row's hash in the digest by the one that it has in slot `to`. */
 static enum err rehash_object(struct directory *directory, uint64_t place, uint32_t to,

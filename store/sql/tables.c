@@ -1,4 +1,4 @@
-#include "store/history.h"
+#include "store/object/history.h"
 #include "store/parts.h"
 #include "store/sql/search.h"
 #include "common/messages/bytes.h"

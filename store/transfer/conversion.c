@@ -6,9 +6,9 @@
 #include "common/base/array.h"
 #include "common/base/path.h"
 #include "common/messages/bytes.h"
-#include "store/backup_mark.h"
+#include "store/cluster/backup_mark.h"
 #include "store/parts.h"
-#include "store/pending_pin.h"
+#include "store/slot/pending_pin.h"
 #include "store/transfer/audit_heads.h"
 #include "store/transfer/conversion_private.h"
 #include <inttypes.h>

@@ -11,7 +11,7 @@
  * The time grows linearly with the directory, and only one object is in memory at a time. */
 #pragma once
 #include "store/directory.h"
-#include "store/former_domains.h"
+#include "store/cluster/former_domains.h"
 
 /* Tells whether applications can see an object, or why it is kept for its grace period. */
 enum sealed_state {

@@ -2,9 +2,9 @@
  * in which they are stored, so nothing is sorted or collected, and a record is a view of the
  * row. */
 #include "common/base/array.h"
-#include "store/destroyed_private.h"
-#include "store/history.h"
-#include "store/members.h"
+#include "store/object/destroyed_private.h"
+#include "store/object/history.h"
+#include "store/cluster/members.h"
 #include "store/parts.h"
 #include "store/repair.h"
 #include "store/transfer/audit_heads.h"

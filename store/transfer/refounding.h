@@ -47,7 +47,7 @@ struct refounding {
 	uint32_t caller;
 
 	/* True to end all logins to all slots. The cluster then also stops accepting the login
-	 * tickets (proofs of a login) of release 0.1.0 (store/old_tickets.h). */
+	 * tickets (proofs of a login) of release 0.1.0 (store/slot/old_tickets.h). */
 	bool ends_logins;
 
 	/* The conversion to a new domain (store/transfer/conversion.h), which also ends all logins.

@@ -1,8 +1,8 @@
 /* The walk over all objects that have a seal. One walk serves both reading and converting, so the
  * two cannot disagree about the objects. No query stays open while a row is written. */
-#include "store/destroyed_private.h"
+#include "store/object/destroyed_private.h"
 #include "common/messages/bytes.h"
-#include "store/pending_pin.h"
+#include "store/slot/pending_pin.h"
 #include "store/transfer/conversion_private.h"
 #include <assert.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
  * from then on, also where it is searched for. */
 #include "tests/fuzz/fuzz.h"
 #include "common/base/buf.h"
-#include "common/cryptoki/attribute_form.h"
-#include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/attribute/attribute_form.h"
+#include "common/cryptoki/attribute/attribute_match.h"
 #include <assert.h>
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* A list of attributes, from the wire to a token and to an application. */
 #include "tests/fuzz/fuzz.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include "common/wire/transport/call.h"
 #include <assert.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* The labels of a token's keys. A label that passes for a domain's is reserved, so no offer covers
  * it, and its number is within the limit. */
 #include "backend/domain/domain_label.h"
-#include "common/cryptoki/reserved_labels.h"
+#include "common/cryptoki/attribute/reserved_labels.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 

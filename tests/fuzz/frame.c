@@ -1,10 +1,10 @@
 /* Whatever a peer may send: frames, requests and replies. The first byte says which side we are. */
 #include "tests/fuzz/fuzz.h"
 #include "tests/support/hello.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include "common/wire/transport/call.h"
-#include "common/cryptoki/mechanism.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <sys/socket.h>

@@ -1,6 +1,6 @@
 /* The values of CKA_CRATON_ROTATE_AFTER and CKA_CRATON_SCHEDULE. An accepted period is within its
  * limit, and encodes to the same bytes. */
-#include "common/cryptoki/key_period.h"
+#include "common/cryptoki/key/key_period.h"
 #include "tests/fuzz/fuzz.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* The head of a KMIP record. One that is accepted encodes to the same bytes, and has a state with a
  * name at any time. The summary of its record has the same owner and type. */
 #include "tests/fuzz/fuzz.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* The TTLV parser, and all operations behind it: a connection's requests against a slot in memory.
  * Each reply must be valid TTLV. */
-#include "tools/kmip/service/ttlv.h"
+#include "tools/kmip/service/message/ttlv.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/kmip/fake_slot.h"
 #include <stdlib.h>

@@ -1,8 +1,8 @@
 /* A mechanism from the wire, made native, taken back as if an application had given it, and so once more: after the first
  * time nothing changes. The first byte says whether the mechanism is declared to take bytes. */
 #include "tests/fuzz/fuzz.h"
-#include "common/cryptoki/mechanism.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include "common/wire/transport/call.h"
 #include <assert.h>
 #include <stdlib.h>

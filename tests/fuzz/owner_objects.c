@@ -3,7 +3,7 @@
 #include "tests/fuzz/fuzz.h"
 #include "node/message.h"
 #include "node/resident/attachment.h"
-#include "store/resident.h"
+#include "store/object/resident.h"
 #include <assert.h>
 #include <stdlib.h>
 

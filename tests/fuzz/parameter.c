@@ -3,9 +3,9 @@
  * a pointer's place would be an application's own end. */
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/hostile.h"
-#include "common/cryptoki/mechanism.h"
-#include "common/cryptoki/mechanism_table.h"
-#include "common/cryptoki/mechanism_form.h"
+#include "common/cryptoki/mechanism/mechanism.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_form.h"
 #include <assert.h>
 
 #define PARTS_MAX 3 /* that hold something; more of them are zeros */

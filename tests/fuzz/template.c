@@ -2,7 +2,7 @@
  * goes to a token and back, and is the same. */
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/hostile.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include <assert.h>
 
 #define COUNT_MAX 8

@@ -9,7 +9,7 @@
 #include "backend/key/seal_private.h"
 #include "common/base/array.h"
 #include "common/base/id.h"
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key/key_state.h"
 #include "common/messages/bytes.h"
 #include "common/wire/levels.h"
 #include "tests/unit/backend/house.h"

@@ -1,7 +1,7 @@
 /* KMIP records for tests. The head is written here by docs/disk-format.md, not by the product's
  * encoder. */
 #pragma once
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include <string.h>
 
 #define RECORD_TAIL "x-client-attribute"

@@ -1,7 +1,7 @@
 /* The toy's cryptography: ciphers are real, signatures are hashes, RSA does nothing but cut. */
 #include "tests/support/toy_inside.h"
 #include "common/base/crypto/digest.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <openssl/evp.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* The toy's keys: made, wrapped, unwrapped, derived, copied. What a key wraps to names both keys and how many wrappings there were,
  * so that no two are the same. */
 #include "tests/support/toy_inside.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <string.h>
 
 static CK_KEY_TYPE made_by(const Craton__Mechanism *mechanism)

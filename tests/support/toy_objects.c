@@ -1,6 +1,6 @@
 /* The toy's objects: made, shown, changed, found and destroyed. */
 #include "tests/support/toy_inside.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

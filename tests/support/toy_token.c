@@ -1,6 +1,6 @@
 #include "tests/support/toy_inside.h"
 #include "common/base/crypto/digest.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>

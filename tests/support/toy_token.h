@@ -5,7 +5,7 @@
 #include "common/base/id.h"
 #include "tests/support/fake_node.h"
 #include "tests/support/toy_parts.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include <pthread.h>
 #include <stdatomic.h>
 

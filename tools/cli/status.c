@@ -152,7 +152,7 @@ enum err cluster_status_check_access(struct admin *admin, const struct cluster_s
                                      struct complaint *complaint)
 {
 	const Craton__Status *facts = status->view.facts;
-	if (facts && !facts->digest.len) /* answer_backup_status in node/admin/status.c */
+	if (facts && !facts->digest.len) /* answer_backup_status in node/admin/status/status.c */
 		return complain(complaint, ERR_REFUSED,
 		                "the certificate in %s may only take backups; -c FILE selects an "
 		                "administrator's file",

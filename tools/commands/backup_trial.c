@@ -6,7 +6,7 @@
 #include "backend/worker/worker.h"
 #include "common/backup/file.h"
 #include "common/base/text/json_result.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 #include "tools/commands/refound.h"
 #include "common/backup/file.h"
 #include "node/tls/tls_files.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include <dirent.h>
 #include <libgen.h>
 #include <stdio.h>

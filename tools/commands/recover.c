@@ -2,7 +2,7 @@
 #include "node/config/config_private.h"
 #include "tools/commands/recovery_source.h"
 #include "tools/setup/former_state.h"
-#include "store/resident.h"
+#include "store/object/resident.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

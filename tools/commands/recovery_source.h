@@ -2,7 +2,7 @@
  * replace` refound the cluster (refound.h). */
 #pragma once
 #include "raft/refounding.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "tools/commands/refound.h"
 
 struct recovery {

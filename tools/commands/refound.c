@@ -11,7 +11,7 @@
 #include "node/last_run.h"
 #include "node/node_secrets.h"
 #include "raft/refounding.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>

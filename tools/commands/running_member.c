@@ -3,7 +3,7 @@
 #include "common/base/terminal/progress.h"
 #include "node/node_secrets.h"
 #include "raft/peer/introduction.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "common/wire/transport/channel.h"
 #include <openssl/ssl.h>
 #include <stdio.h>

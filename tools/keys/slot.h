@@ -67,7 +67,7 @@ CK_RV key_slot_find(const struct key_slot *slot, CK_ATTRIBUTE *template, size_t 
 CK_RV key_slot_read(const struct key_slot *slot, CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template,
                     size_t count);
 
-/* A template entry that asks for the size of CKA_CRATON_KMIP (common/cryptoki/kmip_head.h). An
+/* A template entry that asks for the size of CKA_CRATON_KMIP (common/cryptoki/key/kmip_head.h). An
  * object with that attribute belongs to KMIP clients, and is never a version of a master key. */
 #define KEY_ATTRIBUTE_KMIP_SIZE { CKA_VENDOR_DEFINED | 0x03720010UL, NULL, 0 }
 

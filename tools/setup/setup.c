@@ -7,7 +7,7 @@
 #include "node/daemon/node_id.h"
 #include "tools/setup/former_state.h"
 #include "tools/setup/setup_private.h"
-#include "store/cluster_setting.h"
+#include "store/cluster/cluster_setting.h"
 #include "common/pki/authority_note.h"
 #include <errno.h>
 #include <stdio.h>

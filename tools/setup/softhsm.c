@@ -5,7 +5,7 @@
 #include "common/base/file.h"
 #include "common/base/id.h"
 #include "common/base/pin/pin_input.h"
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 #include "tools/setup/setup_private.h"
 #include <dirent.h>
 #include <grp.h>

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#define NAME_SIZE_MAX 56 /* the limit in the cluster's record (node/admin/spare.c) */
+#define NAME_SIZE_MAX 56 /* the limit in the cluster's record (node/admin/member/spare.c) */
 
 /* The file beside a spare token's settings that has the path of the administrator's settings. */
 #define NOTE_ADMIN "spare.admin"

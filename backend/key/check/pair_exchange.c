@@ -7,7 +7,7 @@
 #include "backend/key/wrap.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include "common/cryptoki/proof/proof_call.h"
 #include "common/messages/bytes.h"
 

@@ -4,7 +4,7 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/use/operate_private.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "common/cryptoki/proof/proof_call.h"
 #include "common/messages/bytes.h"
 #include <openssl/err.h>

@@ -5,7 +5,7 @@
 #include "backend/key/resident/key_test.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key/key_state.h"
 #include "common/messages/bytes.h"
 #include <assert.h>
 #include <openssl/evp.h>

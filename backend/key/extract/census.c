@@ -1,6 +1,6 @@
 /* The token is searched once, because many tokens look at every object in each search. */
 #include "backend/domain/ceremony.h"
-#include "common/cryptoki/reserved_labels.h"
+#include "common/cryptoki/attribute/reserved_labels.h"
 #include "backend/domain/template.h"
 #include "backend/key/extract/placement_private.h"
 #include "backend/token/answer.h"

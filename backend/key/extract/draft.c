@@ -2,7 +2,7 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_types.h"
 #include <stdlib.h>
 
 /* A lock is one of these flags set to false. The least important one comes first. */

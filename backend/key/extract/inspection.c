@@ -1,11 +1,11 @@
 #include "backend/key/extract/placement_private.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
-#include "common/cryptoki/attribute_match.h"
-#include "common/cryptoki/copying.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/kmip_head.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/attribute/attribute_match.h"
+#include "common/cryptoki/mechanism/copying.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/kmip_head.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "common/messages/bytes.h"
 #include <openssl/evp.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #include "backend/key/extract/placement_private.h"
 #include "backend/key/held.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/reserved_labels.h"
+#include "common/cryptoki/attribute/reserved_labels.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -4,7 +4,7 @@
 #include "backend/key/extract/placement.h"
 #include "backend/key/resident/key_test.h"
 #include "backend/key/seal_private.h"
-#include "common/cryptoki/portable.h"
+#include "common/cryptoki/attribute/portable.h"
 
 struct placement {
 	struct domain *domain;

@@ -1,5 +1,5 @@
 #include "backend/key/format/expansion.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -10,7 +10,7 @@
 #include "backend/key/physical.h"
 #include "common/base/crypto/digest.h"
 #include "common/base/secret.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 /* Returns the bytes of `secret` without copying them. */
 static inline struct bytes view_secret(const struct secret *secret)

@@ -1,7 +1,7 @@
 #include "backend/key/format/key_info.h"
 #include "common/messages/bytes.h"
 #include "common/cryptoki/der.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <openssl/objects.h>

@@ -2,8 +2,8 @@
  * (RFC 5280). The value is computed in software from the key's other attributes. */
 #pragma once
 #include "common/base/crypto/digest.h"
-#include "common/cryptoki/attributes.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/attribute/attributes.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 /* Adds CKA_PUBLIC_KEY_INFO to the attributes `list` of a public key, or of a private key whose
  * attributes include the public key. The list stays unchanged if the public key cannot be

@@ -1,6 +1,6 @@
 #include "backend/key/format/pkcs8.h"
 #include "common/base/array.h"
-#include "common/cryptoki/curve.h"
+#include "common/cryptoki/key/curve.h"
 #include "common/cryptoki/der.h"
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/wrap.h"
 #include "backend/token/adapt.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 /* A call of either function. */
 struct kem_call {

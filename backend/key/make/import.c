@@ -11,7 +11,7 @@
 #include "backend/key/seal_private.h"
 #include "backend/key/transfer.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/attribute_form.h"
+#include "common/cryptoki/attribute/attribute_form.h"
 
 static void import_parts(const struct plan_token *token, struct physical *physical,
                          const struct attribute_list *secret, const Craton__Object *object)

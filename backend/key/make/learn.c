@@ -1,11 +1,11 @@
 #include "backend/key/make/learn.h"
 #include "backend/key/format/key_info.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/attribute_form.h"
+#include "common/cryptoki/attribute/attribute_form.h"
 #include "common/messages/bytes.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <string.h>
 
 #define VALUE_SIZE_MAX (5u << 20)

@@ -10,7 +10,7 @@
  * copy from the seal stays for its first use.
  *
  * On a slow token the calls of one step run in parallel, and the caller does not wait for the last
- * step (backend/token/background.h). Only backend/ includes this file. */
+ * step (backend/token/pool/background.h). Only backend/ includes this file. */
 #pragma once
 #include "backend/key/check/pair_exchange.h"
 #include "backend/key/check_value.h"

@@ -1,7 +1,7 @@
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/bn.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>

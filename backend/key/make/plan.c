@@ -2,8 +2,8 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
 #include "common/wire/levels.h"
 #include <stddef.h>
 

@@ -6,7 +6,7 @@
 #include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "common/cryptoki/der.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_types.h"
 #include <string.h>
 
 /* Mechanisms that derive the public key from a private key. Each is tried only on a token that

@@ -1,8 +1,8 @@
 #include "backend/key/format/key_info.h"
 #include "backend/key/make/learn.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/ec.h>
 #include <openssl/err.h>
 

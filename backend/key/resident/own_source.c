@@ -1,7 +1,7 @@
 #include "backend/key/resident/own_source.h"
 #include "backend/key/use/operate_private.h"
 #include "common/base/array.h"
-#include "common/cryptoki/portable.h"
+#include "common/cryptoki/attribute/portable.h"
 #include "common/cryptoki/proof/proof_call.h"
 
 static struct token *get_token(struct key_source *source)

@@ -1,7 +1,7 @@
 #include "backend/key/resident/owner_objects.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "common/messages/bytes.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>

@@ -3,7 +3,7 @@
  * No secret attribute is ever requested. */
 #pragma once
 #include "backend/token/key_source.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/resident_key.h"
 
 /* The attributes with which an owner locks a companion. Those of a key are not read. */
 #define OWNER_LOCK_TYPES CKA_MODIFIABLE, CKA_COPYABLE, CKA_DESTROYABLE

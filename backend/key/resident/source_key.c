@@ -1,9 +1,9 @@
 #include "backend/key/resident/source_key.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/mechanism_table.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "common/messages/bytes.h"
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -7,7 +7,7 @@
 #pragma once
 #include "backend/token/token.h"
 #include "common/base/crypto/digest.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 /* The result of testing a token function with a correct input (control_run). */
 struct control_result {

@@ -6,7 +6,7 @@
 #include "backend/key/use/key_table.h"
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "common/base/log/log.h"
 #include <assert.h>
 #include <pthread.h>

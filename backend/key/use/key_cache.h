@@ -10,7 +10,7 @@
  * one only forgets it. */
 #pragma once
 #include "backend/key/seal.h"
-#include "backend/token/background.h"
+#include "backend/token/pool/background.h"
 #include "common/base/id.h"
 
 struct key_cache;

@@ -2,7 +2,7 @@
 #include "backend/key/resident/source_key.h"
 #include "backend/key/transfer.h"
 #include "backend/key/use/operate_private.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 /* More than anything a cipher adds, and than any signature of a key without a parameter set (RSA-16384: 2 KiB). */
 #define RESULT_ROOM 4096

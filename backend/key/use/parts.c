@@ -1,7 +1,7 @@
 #include "backend/key/use/parts.h"
 #include "backend/key/use/operate_private.h"
-#include "common/cryptoki/mechanism_table.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -66,7 +66,7 @@ struct parts {
 /* Begins a multi-part operation with `key`. `mechanism` and `key` still belong to the caller, and
  * must stay valid until parts_end. Returns CKR_FUNCTION_NOT_SUPPORTED unless `kind` is SIGN,
  * VERIFY, ENCRYPT or DECRYPT. Returns CKR_SESSION_COUNT if multi-part operations and key
- * generations already occupy their quota of the token's sessions (backend/token/share.h). */
+ * generations already occupy their quota of the token's sessions (backend/token/pool/share.h). */
 CK_RV parts_begin(struct parts *parts, struct token *token, Craton__CryptKind kind,
                   CK_MECHANISM *mechanism, const struct loaded_key *key);
 
@@ -111,6 +111,6 @@ void parts_end(struct parts *parts, CK_RV rv);
 
 /* Tests whether the token accepts `mechanism` with `key`, by beginning an operation and ending it
  * at once. Unlike parts_begin, it does not count against the quota of token sessions for multi-part
- * operations (backend/token/share.h). */
+ * operations (backend/token/pool/share.h). */
 CK_RV parts_try(struct token *token, Craton__CryptKind kind, CK_MECHANISM *mechanism,
                 const struct loaded_key *key);

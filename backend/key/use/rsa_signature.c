@@ -1,5 +1,5 @@
 #include "backend/key/use/control.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <openssl/bn.h>
 #include <string.h>
 

@@ -4,11 +4,11 @@
 #include "backend/key/seal_private.h"
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/mechanism_table.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 #define USUAL_SECRET_SIZE_MIN 16
 #define USUAL_SECRET_SIZE_MAX 64

@@ -1,7 +1,7 @@
 /* The ids and names of questions, and their variants and keys. */
 #include "backend/survey/question/question_private.h"
 #include "common/base/array.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <stdio.h>
 
 /* ---- ids: u32 mechanism ‖ u8 key type ‖ u8 curve ‖ 4 bits use ‖ 5 bits variant ‖ 7 bits case */

@@ -8,12 +8,12 @@
  * variant (the hash or KDF in the parameter) and a case. The plain case is the mechanism's usual
  * call. Every other case differs from it in one respect, so a call that differs in several respects
  * depends on several questions. The list of questions follows from the mechanism's entry in
- * common/cryptoki/mechanism_table.h and from the form of its parameter.
+ * common/cryptoki/mechanism/mechanism_table.h and from the form of its parameter.
  *
  * Members of different releases compare their answers. So a question's id, name, key and input
  * never change, and a changed test must become a new case. */
 #pragma once
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 /* The one respect in which a test call differs from the mechanism's usual call. The numbers are
  * part of the questions' ids, and must not change. */

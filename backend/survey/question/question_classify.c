@@ -1,7 +1,7 @@
 /* From a real call to its questions. Each function lists the respects in which a part of the call
  * differs from the plain one; those that are not asked for the mechanism are dropped at the end. */
 #include "backend/survey/question/question_private.h"
-#include "common/cryptoki/curve.h"
+#include "common/cryptoki/key/curve.h"
 #include <string.h>
 
 #define BIT(name) CASE_BIT(CASE_##name)

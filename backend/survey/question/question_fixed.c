@@ -1,6 +1,6 @@
 #include "backend/survey/question/question_fixed.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
 #include <openssl/err.h>

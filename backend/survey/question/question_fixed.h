@@ -3,7 +3,7 @@
  * nothing. No function here calls a token. */
 #pragma once
 #include "backend/survey/question/question_private.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <openssl/types.h>
 
 /* The capacity of a struct blob in bytes. It exceeds 4 KiB, because a vendor's mechanism may fill

@@ -2,8 +2,8 @@
  * the token survey (question.h). */
 #pragma once
 #include "backend/survey/question/question.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/mechanism_form.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/mechanism/mechanism_form.h"
 
 /* ---- Variants (question.c) */
 

@@ -2,7 +2,7 @@
  * standard's results. Algorithms and parameters are named by strings, because the OpenSSL of the
  * build may lack them. */
 #include "backend/survey/question/question_reference.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -1,6 +1,6 @@
 /* The methods of a proof: the common ones, then each use of each other known mechanism. */
 #include "common/base/array.h"
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key/key_state.h"
 #include "common/cryptoki/proof/proof_call.h"
 
 /* A token may bind a key to one hash, and no attribute tells which. */

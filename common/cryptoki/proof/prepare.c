@@ -2,9 +2,9 @@
 #include "common/base/array.h"
 #include "common/base/crypto/rsa_encrypt.h"
 #include "common/base/id.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/mechanism_form.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/mechanism/mechanism_form.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "common/cryptoki/proof/proof_call.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>

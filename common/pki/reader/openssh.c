@@ -3,7 +3,7 @@
 #include "common/base/buf.h"
 #include "common/base/text/shell_word.h"
 #include "common/pki/reader/key_file.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
 #include <openssl/param_build.h>

@@ -4,7 +4,7 @@
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/base/secret.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 struct private_value {
 	/* The key's algorithm and parameter set, or NULL if the struct holds no key. */

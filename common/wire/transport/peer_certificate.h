@@ -5,7 +5,7 @@
 #pragma once
 #include "common/base/crypto/digest.h"
 #include "common/messages/craton.pb-c.h"
-#include "common/cryptoki/key_forms.h"
+#include "common/cryptoki/key/key_forms.h"
 #include "common/wire/transport/tls.h"
 
 /* The most bytes of a serial number that are kept. RFC 5280, 4.1.2.2, allows 20. */
@@ -53,9 +53,9 @@ Craton__CertificateInfo certificate_summary_message(const struct certificate_sum
 struct key_forms certificate_get_forms(const Craton__CertificateInfo *message);
 
 /* Looks up a certificate, given by its `identity` and the hashes of its `key`, in the cluster's
- * certificate `entries` (store/certificates.h). Returns REVOKED_KEY if an entry revokes the key.
- * Returns REVOKED_IDENTITY if an entry revokes the whole identity (such as "client:web"), and this
- * key has not been recorded for that identity since. Otherwise it returns NOT_REVOKED. */
+ * certificate `entries` (store/cluster/certificates.h). Returns REVOKED_KEY if an entry revokes the
+ * key. Returns REVOKED_IDENTITY if an entry revokes the whole identity (such as "client:web"), and
+ * this key has not been recorded for that identity since. Otherwise it returns NOT_REVOKED. */
 Craton__Revocation certificate_find_revocation(Craton__CertificateInfo *const *entries,
                                                size_t count, const char *identity,
                                                const struct key_forms *key);

@@ -1,7 +1,7 @@
 /* The fields of struct tls, and helpers that the TLS source files share. tls.c loads and checks the
  * certificate files, and tls_stream.c runs the handshake and moves the bytes. */
 #pragma once
-#include "common/cryptoki/key_forms.h"
+#include "common/cryptoki/key/key_forms.h"
 #include "common/base/crypto/digest.h"
 #include "common/wire/transport/tls.h"
 #include <openssl/bio.h>

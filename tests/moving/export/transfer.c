@@ -1,7 +1,7 @@
 /* The transport and the proof, between two tokens of SoftHSM with the habits of other makers. */
 #include "common/base/array.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
 #include "common/token/library.h"
 #include "tests/check.h"
 #include "tests/support/softhsm.h"

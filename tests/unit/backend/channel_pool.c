@@ -1,6 +1,6 @@
 /* The queue for a second token's sessions, and its detection of a hang, on a stepped clock. */
 #include "backend/second/channel_pool.h"
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "common/base/array.h"
 #include "tests/check.h"
 #include "tests/support/stepped_clock.h"

@@ -3,7 +3,7 @@
 #include "backend/domain/domain_pair.h"
 #include "backend/domain/key_trials.h"
 #include "backend/domain/template.h"
-#include "common/cryptoki/copying.h"
+#include "common/cryptoki/mechanism/copying.h"
 #include "tests/unit/backend/house.h"
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
 #include "backend/key/wrap.h"
 #include "backend/survey/sample.h"
 #include "tests/unit/backend/workshop.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <openssl/crypto.h>
 #include <stdlib.h>
 #include <string.h>

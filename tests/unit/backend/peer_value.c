@@ -1,7 +1,7 @@
 /* What a token is given of the other party's public value, whatever form it came in. */
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "tests/check.h"
 #include <openssl/core_names.h>
 #include <openssl/ec.h>

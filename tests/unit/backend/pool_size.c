@@ -1,5 +1,5 @@
 /* The size of the session pool, beside models of tokens under a load that never ends. */
-#include "backend/token/pool_size.h"
+#include "backend/token/pool/pool_size.h"
 #include "tests/check.h"
 
 #define LEAST 16

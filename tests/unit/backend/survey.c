@@ -1,7 +1,7 @@
 #include "backend/key/held.h"
 #include "backend/survey/sample.h"
 #include "tests/unit/backend/house.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <string.h>
 
 static struct house house;

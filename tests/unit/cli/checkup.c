@@ -1,6 +1,6 @@
 /* Each case spoils a cluster that is ready, and names the checks that are then not ok. */
 #include "common/cryptoki/cryptoki.h"
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 #include "tools/cli/checkup/checkup.h"
 #include "common/base/crypto/digest.h"
 #include "tests/check.h"

@@ -1,6 +1,6 @@
 /* `craton` does not link the directory, so its help and completion repeat the settings' names.
  * These tests compare them with the table. */
-#include "store/cluster_setting.h"
+#include "store/cluster/cluster_setting.h"
 #include "tests/check.h"
 #include "tools/cli/program.h"
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Names of keys, and `craton key list`, against two fake nodes that serve the inventory of one real
  * directory. */
 #include "tools/cli/key/describe.h"
-#include "store/history.h"
+#include "store/object/history.h"
 #include "tests/check.h"
 #include "tests/support/fake_node.h"
 #include "tests/unit/store/world.h"

@@ -2,7 +2,7 @@
  */
 #include "common/base/array.h"
 #include "common/base/path.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
 #include "tools/cli/key/kind.h"

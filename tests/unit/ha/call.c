@@ -3,7 +3,7 @@
 #include "tests/check.h"
 #include "tests/unit/ha/requests.h"
 #include "common/cryptoki/cryptoki.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* A client of the service over the fake slot. Requests and replies are in the notation of
  * notation.h. */
 #pragma once
-#include "tools/kmip/service/protocol.h"
+#include "tools/kmip/service/message/protocol.h"
 #include "tests/check.h"
 #include "tests/unit/kmip/fake_slot.h"
 

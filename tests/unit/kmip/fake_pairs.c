@@ -1,7 +1,7 @@
 #include "tests/unit/kmip/fake_pairs.h"
-#include "common/cryptoki/mechanism_table.h"
-#include "common/cryptoki/openssl_key.h"
-#include "tools/kmip/service/pair_parts.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
+#include "common/cryptoki/key/openssl_key.h"
+#include "tools/kmip/service/object/pair_parts.h"
 #include <openssl/ec.h>
 #include <openssl/evp.h>
 #include <openssl/rsa.h>

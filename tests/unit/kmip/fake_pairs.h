@@ -1,7 +1,7 @@
 /* The fake slot's RSA and EC keys, which compute with OpenSSL. Like SoftHSM, the slot has raw RSA.
  * It has no OAEP at all. */
 #pragma once
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 /* Adds the parts of a key pair to two new objects. To save time, every RSA pair is the same one of
  * 1024 bits. */

@@ -1,9 +1,9 @@
 #include "tests/unit/kmip/fake_slot.h"
 #include "tests/unit/kmip/fake_pairs.h"
 #include "common/cryptoki/cryptoki3.h"
-#include "common/cryptoki/attribute_match.h"
+#include "common/cryptoki/attribute/attribute_match.h"
 #include "common/messages/bytes.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

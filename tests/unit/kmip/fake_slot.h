@@ -2,7 +2,7 @@
  * to each byte, and a GCM tag repeats the letter T. */
 #pragma once
 #include "tools/kmip/service/service.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 #define FAKE_OBJECTS_MAX 64
 #define FAKE_PIN "right-pin"

@@ -2,7 +2,7 @@
 #include "common/base/array.h"
 #include "tests/unit/kmip/client.h"
 #include "tests/unit/kmip/notation.h"
-#include "tools/kmip/service/fields.h"
+#include "tools/kmip/service/message/fields.h"
 
 #define WRAPPED(filters) "TEMPLATE_ATTRIBUTE{" filters "}"
 #define HEADER(fields) \

@@ -1,5 +1,5 @@
 /* The cache of object handles. */
-#include "tools/kmip/service/handle_cache.h"
+#include "tools/kmip/service/object/handle_cache.h"
 #include "tests/check.h"
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* The operation Import. */
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "tests/unit/kmip/client.h"
 
 #define OLD "UNIQUE_IDENTIFIER=1"

@@ -1,8 +1,8 @@
 /* The list of another server's objects, against servers that page in various ways. */
 #include "tools/kmip/import/inventory.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "tests/unit/kmip/client.h"
-#include "tools/kmip/service/attribute.h"
+#include "tools/kmip/service/message/attribute.h"
 #include <stdio.h>
 
 /* The objects have the numbers from `first` to `count` - 1. Those below `secret_count` are Secret

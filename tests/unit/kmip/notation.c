@@ -1,6 +1,6 @@
 #include "tests/unit/kmip/notation.h"
 #include "common/base/array.h"
-#include "tools/kmip/service/attribute.h"
+#include "tools/kmip/service/message/attribute.h"
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>

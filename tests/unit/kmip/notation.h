@@ -8,7 +8,7 @@
  * for any byte. #N is the identifier of the fake slot's Nth object. A date is in seconds from now,
  * if it begins with a sign; one within a minute of now is printed as +0. */
 #pragma once
-#include "tools/kmip/service/ttlv.h"
+#include "tools/kmip/service/message/ttlv.h"
 
 void notation_encode(const char *text, struct buf *out);
 /* Appends the children of a structure as text. */

@@ -1,6 +1,6 @@
 /* Keys and secrets: their values, names, states and attributes. */
 #include "tests/unit/kmip/client.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 
 #define CHECK_USES(number, encrypts, decrypts) \
 	do { \

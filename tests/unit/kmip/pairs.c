@@ -2,7 +2,7 @@
  * results with another library. */
 #include "tests/unit/kmip/client.h"
 #include "common/base/array.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include <stdarg.h>
 
 #define RSA "[Cryptographic Algorithm]=4 [Cryptographic Length]=1024 "

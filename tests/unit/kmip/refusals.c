@@ -1,6 +1,6 @@
 /* Requests that the service refuses. Each has a twin that differs in one part, and is accepted. */
 #include "common/base/array.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "tests/unit/kmip/client.h"
 #include "tests/unit/kmip/notation.h"
 

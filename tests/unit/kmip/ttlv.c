@@ -1,5 +1,5 @@
 /* The encoding, against the examples of KMIP 1.4, 9.1.2, and against damage. */
-#include "tools/kmip/service/ttlv.h"
+#include "tools/kmip/service/message/ttlv.h"
 #include "tests/check.h"
 #include <sys/mman.h>
 #include <unistd.h>

@@ -9,7 +9,7 @@
 #include "node/request/approval.h"
 #include "store/approval/member_keys.h"
 #include "store/audit.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include "store/parts.h"
 #include "tests/unit/node/asks.h"
 

@@ -1,5 +1,5 @@
 /* The end of a node's certificate, and of its authority's, is said when it comes near, and when it is there; once each. */
-#include "node/admin/certificate.h"
+#include "node/admin/certificate/certificate.h"
 #include "tests/unit/node/house.h"
 #include <openssl/asn1.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  * and who may forget. */
 #include "node/propose.h"
 #include "node/request/change.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include "tests/unit/node/doors.h"
 #include "common/wire/transport/revoked_keys.h"
 #include "common/wire/transport/tls_private.h"

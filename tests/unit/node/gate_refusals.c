@@ -1,5 +1,5 @@
 /* Requests that are refused, or that do less, until the version gate has reached their level. */
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key/key_state.h"
 #include "node/rules/derivation.h"
 #include "node/witness.h"
 #include "store/level.h"

@@ -1,5 +1,5 @@
 /* A client that takes all that it can get, and what is left for the others. */
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "node/crypt/crypt.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/doors.h"

@@ -10,7 +10,7 @@
 #include "node/daemon/lifecycle.h"
 #include "node/health/health.h"
 #include "node/server/dispatch.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "tests/support/reserved_port.h"
 #include "tests/unit/node/surveyed_token.h"
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* The standard's codes for wrong inputs. */
 #include "node/rules/input.h"
 #include "tests/check.h"
-#include "common/cryptoki/mechanism_form.h"
+#include "common/cryptoki/mechanism/mechanism_form.h"
 #include <string.h>
 
 #define MODULUS_SIZE 128

@@ -2,7 +2,7 @@
  * token, consensus of one. */
 #include "backend/survey/capabilities.h"
 #include "tests/unit/node/asks.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 static unsigned look_ups;
 

@@ -1,5 +1,5 @@
 /* Tickets under the key of release 0.1.0, which comes from the cluster secret. */
-#include "store/old_tickets.h"
+#include "store/slot/old_tickets.h"
 #include "node/request/ticket_keys.h"
 #include "node/witness.h"
 #include "tests/unit/node/pin_asks.h"

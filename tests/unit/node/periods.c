@@ -1,5 +1,5 @@
 /* Requests about the period of a master key, with a real token. */
-#include "common/cryptoki/key_period.h"
+#include "common/cryptoki/key/key_period.h"
 #include "node/admin/admin_private.h"
 #include "tests/unit/node/key_asks.h"
 

@@ -1,5 +1,5 @@
 /* Requests that wait in a node's queues, and operations that are open when it stops. */
-#include "backend/token/share.h"
+#include "backend/token/pool/share.h"
 #include "common/base/array.h"
 #include "node/login/attempts.h"
 #include "node/request/budget.h"

@@ -1,7 +1,7 @@
 /* A node reinitialises SoftHSM, which leaks memory. The test's thread does the work of the health
  * thread. */
 #include "node/health/health_private.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
 #include <string.h>

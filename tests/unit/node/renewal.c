@@ -1,9 +1,9 @@
 /* The node's checks of a request for renewal, over TLS, and of the authority's answer. */
 #include "common/pki/key.h"
 #include "common/pki/renewal_request.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include "store/parts.h"
-#include "store/renewals.h"
+#include "store/cluster/renewals.h"
 #include "tests/unit/node/doors.h"
 
 #define DONE CRATON__FAULT__FAULT_NONE

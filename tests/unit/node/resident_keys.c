@@ -4,7 +4,7 @@
 #include "node/holders.h"
 #include "node/object/object.h"
 #include "node/resident/residents.h"
-#include "store/resident.h"
+#include "store/object/resident.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
 #include <sys/stat.h>

@@ -4,7 +4,7 @@
 #include "common/base/array.h"
 #include "node/object/object.h"
 #include "node/propose.h"
-#include "store/resident.h"
+#include "store/object/resident.h"
 #include "tests/unit/node/key_asks.h"
 
 static uint8_t identity[RESIDENT_IDENTITY_SIZE] = { 7 };

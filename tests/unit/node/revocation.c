@@ -1,8 +1,8 @@
 /* Open connections follow revocations, the authority's file and the clock. The clock stands still,
  * so the watchdog runs only where a test moves it. */
 #include "node/propose.h"
-#include "store/certificates.h"
-#include "store/members.h"
+#include "store/cluster/certificates.h"
+#include "store/cluster/members.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/doors.h"
 #include "common/wire/transport/revoked_keys.h"

@@ -1,4 +1,4 @@
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "node/rules/derivation.h"
 #include "tests/support/kmip_record.h"
 #include "tests/unit/node/rules_asks.h"

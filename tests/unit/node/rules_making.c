@@ -1,6 +1,6 @@
 /* The attribute rules of what is made: what templates must say, may say, and give. */
 #include "tests/unit/node/rules_asks.h"
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key/key_state.h"
 
 static void a_generated_key_has_everything_the_standard_lists(void)
 {

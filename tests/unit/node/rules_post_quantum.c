@@ -1,7 +1,7 @@
 /* The rules for keys with a parameter set, and the attributes of PKCS#11 3.2 on other keys. */
 #include "tests/unit/node/rules_asks.h"
-#include "common/cryptoki/attribute_match.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/attribute/attribute_match.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <openssl/evp.h>
 
 static uint8_t value[PARAMETER_SET_PRIVATE_SIZE_MAX + 1];

@@ -3,7 +3,7 @@
 #include "common/base/array.h"
 #include "node/rules/rights.h"
 #include "tests/check.h"
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key/key_state.h"
 #include <fnmatch.h>
 
 #define SIGNING (CKF_SIGN | CKF_VERIFY)

@@ -1,4 +1,4 @@
-/* Token calls beside requests (backend/token/background.h). Each call steps the clock by a
+/* Token calls beside requests (backend/token/pool/background.h). Each call steps the clock by a
  * millisecond, so every job is slow. */
 #include "tests/unit/node/through_library.h"
 #include "tests/support/stepped_clock.h"

@@ -9,11 +9,11 @@
 #include "node/usage/batch.h"
 #include "node/usage/spool.h"
 #include "store/audit.h"
-#include "store/history.h"
+#include "store/object/history.h"
 #include "common/base/path.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/node/key_asks.h"
-#include "common/cryptoki/key_state.h"
+#include "common/cryptoki/key/key_state.h"
 #include <string.h>
 #include <unistd.h>
 

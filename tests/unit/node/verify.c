@@ -1,5 +1,5 @@
 /* A node's answers to `craton cluster verify`. */
-#include "node/admin/status.h"
+#include "node/admin/status/status.h"
 #include "store/read/walk.h"
 #include "store/parts.h"
 #include "tests/unit/node/asks.h"

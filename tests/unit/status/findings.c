@@ -1,5 +1,5 @@
 /* Each finding, from a view of the cluster. */
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 #include "common/base/crypto/digest.h"
 #include "common/status/findings.h"
 #include "common/status/onsets.h"

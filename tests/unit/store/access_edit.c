@@ -1,5 +1,5 @@
 /* Single names that are added to a slot's access list or removed from it, and their rights. */
-#include "store/slot_access.h"
+#include "store/slot/slot_access.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 

@@ -1,6 +1,6 @@
 /* Edits of several names, their acts, and the records of ended logins, from ACCESS_LOSS_LEVEL on.
  */
-#include "store/ended_logins.h"
+#include "store/slot/ended_logins.h"
 #include "tests/check.h"
 #include "tests/unit/store/approvers.h"
 

@@ -1,5 +1,5 @@
 /* Which events are acts, and their words. */
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "tests/check.h"
 #include "tests/unit/store/approvers.h"
 #include <string.h>

@@ -2,9 +2,9 @@
  */
 #include "common/messages/bytes.h"
 #include "store/approval/member_keys.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include "store/level.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "tests/check.h"
 #include "tests/unit/store/approvers.h"
 

@@ -2,9 +2,9 @@
  * backups. */
 #include "store/audit.h"
 #include "common/base/array.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "store/parts.h"
-#include "store/retention.h"
+#include "store/object/retention.h"
 #include "store/sql/audit_block.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"

@@ -1,6 +1,6 @@
 /* Which objects and changes the latest backup has. */
-#include "store/backup_mark.h"
-#include "store/history.h"
+#include "store/cluster/backup_mark.h"
+#include "store/object/history.h"
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
 #include "tests/check.h"

@@ -1,7 +1,7 @@
 /* The list of certificates after a stolen certificate has filled it. A key's number is the start of
  * its hash. */
-#include "store/certificates.h"
-#include "store/members.h"
+#include "store/cluster/certificates.h"
+#include "store/cluster/members.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 #include "common/wire/transport/revoked_keys.h"

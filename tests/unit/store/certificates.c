@@ -1,6 +1,6 @@
 /* Records and revocations of certificates in the directory. */
-#include "store/certificates.h"
-#include "store/members.h"
+#include "store/cluster/certificates.h"
+#include "store/cluster/members.h"
 #include "store/transfer/refounding.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"

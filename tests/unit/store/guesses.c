@@ -1,5 +1,5 @@
 /* How wrong PINs are counted by client, in virtual time. */
-#include "store/guesses.h"
+#include "store/slot/guesses.h"
 #include "tests/check.h"
 #include <stdio.h>
 #include <string.h>

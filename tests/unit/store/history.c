@@ -1,6 +1,6 @@
 /* The history of objects: its contents, and that it is part of the digest, of snapshots and of
  * backups. */
-#include "store/history.h"
+#include "store/object/history.h"
 #include "store/parts.h"
 #include "store/transfer/transfer.h"
 #include "tests/check.h"

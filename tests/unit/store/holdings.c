@@ -1,8 +1,8 @@
 /* The members' Holdings, and the directory's decisions that depend on them. */
 #include "common/messages/bytes.h"
 #include "store/audit.h"
-#include "store/backup_mark.h"
-#include "store/members.h"
+#include "store/cluster/backup_mark.h"
+#include "store/cluster/members.h"
 #include "store/transfer/refounding.h"
 #include "tests/check.h"
 #include "tests/unit/store/approvers.h"

@@ -1,6 +1,6 @@
 /* KMIP objects in the directory: unique names, the audit trail and the inventory. */
 #include "store/audit.h"
-#include "store/history.h"
+#include "store/object/history.h"
 #include "store/level.h"
 #include "store/sql/search.h"
 #include "tests/check.h"

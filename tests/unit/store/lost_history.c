@@ -1,6 +1,6 @@
 /* A restore turns the directory back, but applications keep what the lost history gave them: slot
  * ids, tickets, indexes. */
-#include "store/old_tickets.h"
+#include "store/slot/old_tickets.h"
 #include "store/transfer/refounding.h"
 #include "store/transfer/transfer.h"
 #include "tests/check.h"

@@ -1,5 +1,5 @@
 /* Master keys in the directory: which are due, and the audit record of a rotation. */
-#include "store/master_keys.h"
+#include "store/object/master_keys.h"
 #include "store/audit.h"
 #include "store/level.h"
 #include "tests/check.h"

@@ -1,5 +1,5 @@
 /* Records of the cluster's nodes. */
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 #include <stdlib.h>

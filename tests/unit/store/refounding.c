@@ -1,6 +1,6 @@
 /* A directory whose cluster begins again with one member. */
 #include "store/transfer/refounding.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Automatic renewals in the directory. */
-#include "store/renewals.h"
-#include "store/certificates.h"
+#include "store/cluster/renewals.h"
+#include "store/cluster/certificates.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"
 #include <stdio.h>

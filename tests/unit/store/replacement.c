@@ -1,7 +1,7 @@
 /* The event that replaces a member, and the hosts that its approval covers. */
-#include "store/replacement.h"
+#include "store/cluster/replacement.h"
 #include "common/messages/bytes.h"
-#include "store/certificates.h"
+#include "store/cluster/certificates.h"
 #include "store/level.h"
 #include "tests/check.h"
 #include "tests/unit/store/approvers.h"

@@ -1,10 +1,10 @@
 /* The directory's records of resident keys. Key N has the copies N + PUBLIC_KEY and CERTIFICATE. */
-#include "store/resident.h"
+#include "store/object/resident.h"
 #include "common/base/array.h"
 #include "common/base/text/format.h"
 #include "common/messages/bytes.h"
 #include "store/audit.h"
-#include "store/backup_mark.h"
+#include "store/cluster/backup_mark.h"
 #include "store/transfer/transfer.h"
 #include "tests/check.h"
 #include "tests/unit/store/approvers.h"

@@ -1,5 +1,5 @@
 /* The directory's rules for setting an SO PIN without the old one. */
-#include "store/so_pin_reset.h"
+#include "store/slot/so_pin_reset.h"
 #include "store/level.h"
 #include "tests/check.h"
 #include "tests/unit/store/approvers.h"

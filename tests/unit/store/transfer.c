@@ -1,5 +1,5 @@
 /* The directory's contents go through a backup's file into a new directory. */
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "store/transfer/transfer.h"
 #include "tests/check.h"
 #include "tests/unit/store/world.h"

@@ -1,8 +1,8 @@
 /* A mechanism's way to the wire, through its bytes, and back. */
 #pragma once
 #include "tests/check.h"
-#include "common/cryptoki/mechanism.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* Keys in every form that applications and tokens give them, against OpenSSL's own encodings. */
-#include "common/cryptoki/attribute_form.h"
+#include "common/cryptoki/attribute/attribute_form.h"
 #include "common/base/crypto/digest.h"
 #include "tests/check.h"
 #include <openssl/ec.h>

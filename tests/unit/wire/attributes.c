@@ -1,4 +1,4 @@
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include "tests/check.h"
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Every way of writing a public key gives the hash of its usual form. OpenSSL writes the forms, or
  * they are put together here by hand. */
-#include "common/cryptoki/key_forms.h"
+#include "common/cryptoki/key/key_forms.h"
 #include "common/base/array.h"
 #include "tests/check.h"
 #include "common/cryptoki/der.h"

@@ -1,10 +1,10 @@
 /* The table of key types, by itself and beside the table of mechanisms; the DER of keys. */
 #include "common/cryptoki/der.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_types.h"
 #include "tests/check.h"
-#include "common/cryptoki/curve.h"
-#include "common/cryptoki/mechanism_table.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/curve.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 #define CKK_UNASSIGNED 0x7777UL
 

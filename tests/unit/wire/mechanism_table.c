@@ -1,8 +1,8 @@
 /* The table of mechanisms agrees with itself and with OpenSSL. */
 #include "common/base/crypto/digest.h"
 #include "tests/check.h"
-#include "common/cryptoki/mechanism_form.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_form.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 #include <string.h>

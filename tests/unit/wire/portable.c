@@ -1,5 +1,5 @@
 /* Reading an object's attributes from modules with faults, and the template that follows. */
-#include "common/cryptoki/portable.h"
+#include "common/cryptoki/attribute/portable.h"
 #include "tests/check.h"
 #include "tools/keys/slot.h"
 #include <string.h>

@@ -1,6 +1,6 @@
 /* A length that is said without asking a token is the one that the token would say. */
 #include "tests/check.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 
 static size_t size_of(const Craton__Mechanism *mechanism, CK_FLAGS use, const struct attribute_list *key, size_t input, bool *exact)
 {

@@ -3,7 +3,7 @@
  * code or OpenSSL frees. */
 #include "common/base/secret.h"
 #include "tests/unit/wire/pair.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include "common/wire/transport/call.h"
 #include "common/wire/transport/channel_private.h"
 #include <malloc.h>

@@ -3,7 +3,7 @@
 #include "common/base/escape.h"
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "common/wire/levels.h"
 #include "tools/cli/member/member.h"
 #include "tools/cli/print.h"

@@ -1,7 +1,7 @@
 /* The checks of the safeguards that the cluster's own records show. Each adds to the findings that
  * checkup.c has placed under it. */
 #include "common/base/text/quantity.h"
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 #include "common/status/approvers.h"
 #include "common/status/standalone.h"
 #include "tools/cli/checkup/checkup_private.h"

@@ -1,6 +1,7 @@
 /*
- * Reads and changes the cluster's list of recorded and revoked certificates (store/certificates.h).
- * The functions that send a request retry on another member if one fails.
+ * Reads and changes the cluster's list of recorded and revoked certificates
+ * (store/cluster/certificates.h). The functions that send a request retry on another member if one
+ * fails.
  */
 #pragma once
 #include "tools/cli/command.h"

@@ -9,7 +9,7 @@
 #include "tools/cli/dev/dev_resident.h"
 #include "common/pki/authority.h"
 #include "common/wire/transport/tls.h"
-#include "common/cryptoki/disclosure.h"
+#include "common/cryptoki/mechanism/disclosure.h"
 #include <stdlib.h>
 #include <string.h>
 

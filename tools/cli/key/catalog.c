@@ -1,6 +1,6 @@
 #include "tools/cli/key/catalog.h"
-#include "common/cryptoki/key_period.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/key_period.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "tools/cli/slot/slots.h"
 #include <stdlib.h>
 #include <string.h>

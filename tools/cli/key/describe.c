@@ -5,9 +5,9 @@
 #include "tools/cli/key/kind.h"
 #include "tools/cli/key/period/period.h"
 #include "tools/cli/key/public.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/mechanism_table.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <ctype.h>
 #include <inttypes.h>
 #include <openssl/err.h>

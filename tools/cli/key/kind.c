@@ -1,9 +1,9 @@
 #include "tools/cli/key/kind.h"
 #include "common/base/array.h"
 #include "tools/cli/key/import/key_parts.h"
-#include "common/cryptoki/key_period.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/mechanism_table.h"
+#include "common/cryptoki/key/key_period.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/mechanism/mechanism_table.h"
 #include <ctype.h>
 #include <string.h>
 

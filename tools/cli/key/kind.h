@@ -5,7 +5,7 @@
 #pragma once
 #include "tools/cli/key/module/session.h"
 #include "tools/keys/version_store.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 
 #define KEY_KIND_DEFAULT "aes-256"
 
@@ -16,8 +16,8 @@ struct key_kind {
 	CK_KEY_TYPE type;
 
 	/*
-	 * The name of the matching example key in common/cryptoki/key_types.c. The example gives
-	 * the curve, and members use its name to report that their token supports the kind.
+	 * The name of the matching example key in common/cryptoki/key/key_types.c. The example
+	 * gives the curve, and members use its name to report that their token supports the kind.
 	 */
 	const char *example;
 

@@ -1,9 +1,9 @@
 #include "tools/cli/key/object.h"
-#include "common/cryptoki/key_period.h"
+#include "common/cryptoki/key/key_period.h"
 #include "common/base/clock.h"
 #include "tools/keys/version_store.h"
-#include "common/cryptoki/attribute_match.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/attribute/attribute_match.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "common/messages/bytes.h"
 #include <string.h>
 

@@ -5,8 +5,8 @@
  */
 #pragma once
 #include "common/base/id.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/kmip_head.h"
 
 struct key_object {
 	uint32_t slot;

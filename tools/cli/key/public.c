@@ -2,7 +2,7 @@
 #include "common/base/escape.h"
 #include "common/pki/key.h"
 #include "common/cryptoki/der.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>

@@ -5,8 +5,8 @@
 #pragma once
 #include "common/base/buf.h"
 #include "common/base/err.h"
-#include "common/cryptoki/attributes.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/attribute/attributes.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <openssl/types.h>
 
 /* A buffer size in bytes that is enough for the text of any public key in a slot. */

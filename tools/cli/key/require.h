@@ -7,9 +7,9 @@
 
 /*
  * Checks that every member serves, is in contact with a majority, and can load keys of the kind
- * `example` (common/cryptoki/key_types.h). Otherwise it returns ERR_REFUSED, with a complaint that
- * names each failing member and its reason. `client` may have any identity, but must be able to
- * reach every member.
+ * `example` (common/cryptoki/key/key_types.h). Otherwise it returns ERR_REFUSED, with a complaint
+ * that names each failing member and its reason. `client` may have any identity, but must be able
+ * to reach every member.
  */
 enum err require_all_members(struct admin *client, const char *example,
                              struct complaint *complaint);

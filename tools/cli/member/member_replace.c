@@ -1,4 +1,5 @@
-/* craton member replace, up to the moment when the new member is invited (store/replacement.h).
+/* craton member replace, up to the moment when the new member is invited
+ * (store/cluster/replacement.h).
  *
  * Each attempt begins with a trial, in which a node says how far the replacement has come. So the
  * command keeps no state of its own, and continues an interrupted run. */

@@ -4,7 +4,7 @@
  * together again. So a key that is attached already keeps its place in its batch, although it is
  * not sent. */
 #include "common/base/array.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "common/messages/bytes.h"
 #include "tools/cli/resident/attach.h"
 

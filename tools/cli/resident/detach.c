@@ -1,7 +1,7 @@
 /* craton key detach: removes the records of resident keys from a slot. No token is changed. */
 #include "common/base/array.h"
 #include "common/base/terminal/prompt.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "tools/cli/key/describe.h"
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* The list of removed slots, and craton slot undelete. */
 #include "common/base/array.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 #include "tools/cli/print.h"
 #include "tools/cli/slot/slots.h"
 #include "common/status/render.h"

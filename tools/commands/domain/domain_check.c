@@ -10,7 +10,7 @@
 #include "tools/commands/domain/domain_private.h"
 #include "tools/commands/domain/domain_report.h"
 #include "common/status/call_note.h"
-#include "common/cryptoki/parameter_set.h"
+#include "common/cryptoki/key/parameter_set.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 #include "common/base/terminal/progress.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/format.h"
-#include "common/cryptoki/portable.h"
+#include "common/cryptoki/attribute/portable.h"
 #include "tools/commands/domain/domain_private.h"
 #include "tools/commands/extract/extract_private.h"
 #include <errno.h>

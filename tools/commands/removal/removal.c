@@ -3,7 +3,7 @@
 #include "common/base/text/format.h"
 #include "common/status/spare.h"
 #include "common/status/vitals.h"
-#include "store/members.h"
+#include "store/cluster/members.h"
 #include "tools/commands/domain/domain_private.h"
 #include "tools/commands/removal/host_states.h"
 #include "tools/commands/replace/old_states.h"

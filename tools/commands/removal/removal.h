@@ -4,7 +4,7 @@
 #pragma once
 #include "backend/domain/domain_list.h"
 #include "common/base/text/json_result.h"
-#include "store/domain_history.h"
+#include "store/cluster/domain_history.h"
 #include "tools/commands/removal/live_cluster.h"
 
 /* The tokens that a backup or a status names. */

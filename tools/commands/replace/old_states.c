@@ -6,8 +6,8 @@
 #include "common/base/text/json_result.h"
 #include "node/node_secrets.h"
 #include "raft/refounding.h"
-#include "store/backup_mark.h"
-#include "store/domain_history.h"
+#include "store/cluster/backup_mark.h"
+#include "store/cluster/domain_history.h"
 #include "store/transfer/refounding.h"
 #include <dirent.h>
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #pragma once
 #include "common/base/path.h"
 #include "node/config/config.h"
-#include "store/former_domains.h"
+#include "store/cluster/former_domains.h"
 
 /* Returns the path of the state that was kept in `folder` by the replacement that began `era`. */
 struct path old_states_locate(const char *folder, uint64_t era);

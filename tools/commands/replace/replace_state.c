@@ -4,7 +4,7 @@
 #include "common/base/text/shell_word.h"
 #include "node/daemon/node_id.h"
 #include "node/last_run.h"
-#include "store/backup_mark.h"
+#include "store/cluster/backup_mark.h"
 #include "tools/commands/replace/replace_private.h"
 #include <stdio.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "common/base/text/shell_word.h"
 #include "node/config/service_user.h"
 #include "node/left_behind.h"
-#include "store/domain_history.h"
+#include "store/cluster/domain_history.h"
 #include "tools/commands/backup_check.h"
 #include "tools/commands/command_audit.h"
 #include "tools/commands/domain/domain_private.h"

@@ -4,7 +4,7 @@
 #include "common/base/pin/pin_input.h"
 #include "common/base/text/json_result.h"
 #include "node/login/pin.h"
-#include "store/pending_pin.h"
+#include "store/slot/pending_pin.h"
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* The slots' PINs in `cratond domain replace`. A PIN's verifier is a MAC under the domain keys, and
  * cannot be converted without the PIN. So the operator keeps each PIN by giving it, replaces it, or
- * leaves it pending (store/pending_pin.h).
+ * leaves it pending (store/slot/pending_pin.h).
  *
  * Call the functions in the order of this file. None of them changes a token or a directory. */
 #pragma once

@@ -4,7 +4,7 @@
 #include "common/base/pin/pin_input.h"
 #include "common/base/terminal/prompt.h"
 #include "node/login/pin.h"
-#include "store/pending_pin.h"
+#include "store/slot/pending_pin.h"
 #include <ctype.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -3,8 +3,8 @@
  * its name. That includes further names, because PyKMIP cannot read an Alternative Name. */
 #include "common/base/clock.h"
 #include "tools/kmip/import/copy_private.h"
-#include "tools/kmip/service/fields.h"
-#include "tools/kmip/service/import.h"
+#include "tools/kmip/service/message/fields.h"
+#include "tools/kmip/service/operation/import.h"
 
 /* The rest of a record is for the fields and the attributes that the service adds. */
 #define ADAPTED_SIZE_MAX (OBJECT_ATTRIBUTES_SIZE_MAX - OBJECT_RESERVE_SIZE - 256)

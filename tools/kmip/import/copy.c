@@ -2,7 +2,7 @@
  * the service pass the same checks as those of a client. */
 #include "common/base/text/json_output.h"
 #include "tools/kmip/import/copy_private.h"
-#include "tools/kmip/service/import.h"
+#include "tools/kmip/service/operation/import.h"
 #include <stdarg.h>
 #include <string.h>
 

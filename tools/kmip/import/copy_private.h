@@ -2,7 +2,7 @@
  * stored and checked (copy.c). */
 #pragma once
 #include "tools/kmip/import/copy.h"
-#include "tools/kmip/service/attribute.h"
+#include "tools/kmip/service/message/attribute.h"
 
 /* An object as the source has given it. */
 struct kmip_original {

@@ -1,6 +1,6 @@
 #include "tools/kmip/import/inventory.h"
-#include "common/cryptoki/kmip_head.h"
-#include "tools/kmip/service/attribute.h"
+#include "common/cryptoki/key/kmip_head.h"
+#include "tools/kmip/service/message/attribute.h"
 #include <string.h>
 
 /* Pages are large, because many servers repeat the whole search for each. */

@@ -2,7 +2,7 @@
  * every server. So the other attributes are requested by name: those that GetAttributeList names,
  * and those of the standard. */
 #include "tools/kmip/import/copy_private.h"
-#include "tools/kmip/service/managed_type.h"
+#include "tools/kmip/service/object/managed_type.h"
 #include <string.h>
 
 /* The most names in one request, and the most that are taken from one object's list. More

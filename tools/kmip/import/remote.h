@@ -2,8 +2,8 @@
  * and checks the replies. A callback carries the messages, so this file uses no socket. */
 #pragma once
 #include "common/base/secret.h"
-#include "tools/kmip/service/protocol.h"
-#include "tools/kmip/service/ttlv.h"
+#include "tools/kmip/service/message/protocol.h"
+#include "tools/kmip/service/message/ttlv.h"
 
 /* The sizes of the largest request and of the largest reply, in bytes. */
 #define REMOTE_REQUEST_SIZE_MAX (1 << 20)

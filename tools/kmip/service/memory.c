@@ -1,6 +1,6 @@
 #include "tools/kmip/service/memory.h"
 #include "common/base/log/log.h"
-#include "tools/kmip/service/object.h"
+#include "tools/kmip/service/object/object.h"
 #include <stdlib.h>
 
 #define MESSAGES_SIZE (8 * MEMORY_GRANT_SIZE)

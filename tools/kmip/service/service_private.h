@@ -10,10 +10,10 @@
 #pragma once
 #include "common/base/log/reminder.h"
 #include "common/base/pin/pin_guard.h"
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "tools/keys/slot.h"
-#include "tools/kmip/service/attribute.h"
-#include "tools/kmip/service/handle_cache.h"
+#include "tools/kmip/service/message/attribute.h"
+#include "tools/kmip/service/object/handle_cache.h"
 #include "tools/kmip/service/memory_pool.h"
 #include "tools/kmip/service/service.h"
 #include "tools/kmip/service/watchdog.h"

@@ -2,7 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/clock.h"
 #include "common/base/log/log.h"
-#include "tools/kmip/service/object.h"
+#include "tools/kmip/service/object/object.h"
 #include <stdio.h>
 
 /* The most lines about refusals that one client gets in a second. */

@@ -1,7 +1,7 @@
 #include "tools/kmip/service/upkeep.h"
 #include "common/base/array.h"
 #include "common/base/clock.h"
-#include "tools/kmip/service/object.h"
+#include "tools/kmip/service/object/object.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,7 @@
  * `wait` callback gives up. It returns ERR_NOT_FOUND for an unknown identifier, and ERR_REFUSED for
  * any other refusal. */
 #pragma once
-#include "common/cryptoki/kmip_head.h"
+#include "common/cryptoki/key/kmip_head.h"
 #include "tools/kmip/service/service.h"
 
 /* The facts about one object that the commands show. */

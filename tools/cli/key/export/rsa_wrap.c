@@ -1,6 +1,6 @@
 #include "tools/cli/key/export/rsa_wrap.h"
 #include "common/base/crypto/rsa_encrypt.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include "common/base/id.h"
 #include "tools/cli/key/transfer/other_token.h"
 #include <openssl/asn1.h>

@@ -1,10 +1,10 @@
 #include "tools/cli/key/import/key_parts.h"
 #include "common/base/array.h"
 #include "tools/cli/key/public.h"
-#include "common/cryptoki/curve.h"
+#include "common/cryptoki/key/curve.h"
 #include "common/cryptoki/der.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/openssl_key.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/key/openssl_key.h"
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -5,7 +5,7 @@
 #pragma once
 #include "tools/cli/key/public.h"
 #include "common/pki/reader/private_value.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 /* The most secret attributes that a key has. An RSA key has this many. */
 #define KEY_SECRETS_MAX 6

@@ -1,6 +1,6 @@
 #include "common/base/escape.h"
 #include "tools/cli/key/import/import.h"
-#include "common/cryptoki/curve.h"
+#include "common/cryptoki/key/curve.h"
 #include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * The decision is a pure function, which uses no session and no clock.
  */
 #pragma once
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 /*
  * Says whether an object belongs to the imported key. LIKENESS_UNKNOWN is for private keys that do

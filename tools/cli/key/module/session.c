@@ -2,7 +2,7 @@
 #include "common/base/array.h"
 #include "common/base/path.h"
 #include "common/base/pin/pin_input.h"
-#include "common/cryptoki/resident_key.h"
+#include "common/cryptoki/key/resident_key.h"
 #include "common/token/login.h"
 #include "common/wire/host_names.h"
 #include "tools/cli/key/module/wait_notice.h"

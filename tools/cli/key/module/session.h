@@ -9,7 +9,7 @@
 #include "common/pki/key_name.h"
 #include "common/token/choice.h"
 #include "tools/keys/slot.h"
-#include "common/cryptoki/attributes.h"
+#include "common/cryptoki/attribute/attributes.h"
 
 /* The length in bytes of the longest label that `craton key` gives to a key. */
 #define KEY_LABEL_SIZE_MAX 255

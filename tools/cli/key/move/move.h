@@ -14,7 +14,7 @@
  */
 #pragma once
 #include "common/base/terminal/progress.h"
-#include "common/cryptoki/portable.h"
+#include "common/cryptoki/attribute/portable.h"
 #include "tools/cli/key/transfer/export_record.h"
 #include "tools/cli/key/transfer/transport.h"
 #include <openssl/types.h>

@@ -1,8 +1,8 @@
 /* Chooses the source's objects that move: all of them, or one key with its companions. */
 #include "common/base/array.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
-#include "common/cryptoki/reserved_labels.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
+#include "common/cryptoki/attribute/reserved_labels.h"
 #include "common/messages/bytes.h"
 #include "tools/cli/key/import/import.h"
 #include "tools/cli/key/move/move_private.h"

@@ -1,7 +1,7 @@
 #include "tools/cli/key/period/by_label.h"
 #include "common/base/terminal/prompt.h"
 #include "common/base/text/shell_word.h"
-#include "common/cryptoki/key_period.h"
+#include "common/cryptoki/key/key_period.h"
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>

@@ -3,7 +3,7 @@
  * A rotation gives the label to a new version. A program that also decrypts by the label then
  * cannot open its earlier data. Craton cannot tell whether a key has such a program. So the
  * commands name the risk, and the operator can mark a key as never to be rotated
- * (KEY_PERIOD_REFUSED in common/cryptoki/key_period.h). */
+ * (KEY_PERIOD_REFUSED in common/cryptoki/key/key_period.h). */
 #pragma once
 #include "tools/cli/key/module/session.h"
 #include "tools/keys/version.h"

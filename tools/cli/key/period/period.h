@@ -1,7 +1,8 @@
-/* A master key's period (common/cryptoki/key_period.h), as the commands parse, store and show it.
+/* A master key's period (common/cryptoki/key/key_period.h), as the commands parse, store and show
+ * it.
  */
 #pragma once
-#include "common/cryptoki/key_period.h"
+#include "common/cryptoki/key/key_period.h"
 #include "tools/cli/key/module/session.h"
 #include "tools/cli/key/period/plan.h"
 

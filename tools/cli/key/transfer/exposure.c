@@ -1,5 +1,5 @@
 #include "tools/cli/key/transfer/exposure.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_types.h"
 
 /* A node may read a secret to measure it or to remove its padding, and a node-generated key to
  * load it. */

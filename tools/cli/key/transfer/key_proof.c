@@ -1,6 +1,6 @@
 #include "tools/cli/key/transfer/key_proof.h"
-#include "common/cryptoki/key_state.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_state.h"
+#include "common/cryptoki/key/key_types.h"
 #include "common/cryptoki/proof/proof_call.h"
 #include "common/messages/bytes.h"
 #include "tools/cli/key/public.h"

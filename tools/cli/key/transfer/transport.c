@@ -1,7 +1,7 @@
 #include "tools/cli/key/transfer/transport.h"
 #include "common/base/array.h"
 #include "common/base/id.h"
-#include "common/cryptoki/key_types.h"
+#include "common/cryptoki/key/key_types.h"
 #include "common/messages/bytes.h"
 #include "tools/cli/key/transfer/other_token.h"
 #include <string.h>

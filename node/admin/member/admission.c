@@ -1,0 +1,545 @@
+/* Handlers for craton member add | admit and craton spare admit. The node that gets the request is
+ * the sponsor (node/enrol/sponsor.h). */
+#include "common/base/crypto/join_code.h"
+#include "common/base/log/log_text.h"
+#include "common/base/path.h"
+#include "common/base/text/format.h"
+#include "node/admin/member/member_replace.h"
+#include "node/reconcile/member.h"
+#include "node/request/approval.h"
+#include "node/request/audit.h"
+#include "node/request/contact.h"
+#include "node/request/source.h"
+#include "node/usage/usage.h"
+#include "node/witness.h"
+#include "store/approvals.h"
+#include "common/wire/transport/tls_group.h"
+#include "common/token/choice.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* craton repeats a request after FAULT_NOT_SERVING. */
+CK_RV admission_fail(struct context *context, enum err err, const struct complaint *why)
+{
+	bool may_pass = err == ERR_CLOSED || err == ERR_TIMEOUT || err == ERR_BUSY;
+	return context_fail(
+		context, may_pass ? CRATON__FAULT__FAULT_NOT_SERVING : CRATON__FAULT__FAULT_REFUSED,
+		"%s", *why->text ? why->text : err_name(err));
+}
+
+/* For the choice of the PIN, and the question for it. False without memory. */
+static bool describe_token(struct node *node, char **label, char **serial, char **folder)
+{
+	CK_TOKEN_INFO info = token_info(node->token);
+	*label = strndup((const char *)info.label, token_text_size(info.label, sizeof info.label));
+	*serial = strndup((const char *)info.serialNumber,
+	                  token_text_size(info.serialNumber, sizeof info.serialNumber));
+	*folder = strdup(path_absolute(path_parent(node->config->file).text).text);
+	return *label && *serial && *folder;
+}
+
+static char *copy_lower_level(const struct node *node, const struct enrol_request *request)
+{
+	return strdup(request->level < domain_level(node->domain)
+	                      ? domain_level_name(request->level)
+	                      : "");
+}
+
+/* ---- the steps between the token's consent and the sending */
+
+#define EXPORT_ACT "export the domain keys"
+
+struct export
+{
+	const char *name;
+	const struct enrol_request *request; /* NULL: the recipient's token has the domain keys */
+	const struct sponsor_call *call;     /* NULL: the recipient is `spare` */
+	Craton__SpareToken *spare;
+};
+
+/* The reply without a majority. A new member needs one anyway, so its command goes on waiting.
+ * `member` may be NULL. */
+static Craton__Fault choose_fault(const Craton__Member *member)
+{
+	return member && member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED
+	               ? CRATON__FAULT__FAULT_NO_MAJORITY
+	               : CRATON__FAULT__FAULT_REFUSED;
+}
+
+static struct hex_text format_tls_key(const struct sponsor_call *call)
+{
+	return hex_format(call->introduction.key.hashes[0], SHA256_SIZE);
+}
+
+static void describe_recipient(const struct export *export, struct buf *words)
+{
+	buf_add_format(words, "admit the %s ",
+	               !export->call              ? "spare token"
+	               : export->call->is_witness ? "witness"
+	                                          : "member");
+	act_add_quoted(words, export->name);
+	if (export->call) {
+		buf_add_format(words, " (id %" PRIu64 ") at ", export->call->member->id);
+		act_add_quoted(words, export->call->member->address);
+		return;
+	}
+	buf_add_format(words, " with the label ");
+	act_add_quoted(words, export->spare->label);
+	buf_add_format(words, " and the serial ");
+	act_add_quoted(words, export->spare->serial);
+}
+
+/* The host's certificate is issued again when the command is repeated, so the words name its
+ * key. */
+static CK_RV approve_export(struct context *context, const struct export *export)
+{
+	char fingerprint[ENROL_FINGERPRINT_TEXT_SIZE];
+	struct buf words;
+	if (export->call && replacement_covers_call(context, export->call))
+		return CKR_OK;
+
+	buf_init(&words, ACT_WORDS_MAX);
+	describe_recipient(export, &words);
+	if (export->request) {
+		enrol_format_fingerprint(export->request, fingerprint);
+		buf_add_format(&words,
+		               ", and give the domain keys at level %s to the transport key %s",
+		               domain_level_name(export->request->level), fingerprint);
+	}
+	if (export->call && export->call->code)
+		buf_add_format(&words, ", and give the cluster secret to the TLS key %s",
+		               format_tls_key(export->call).text);
+	buf_add_u8(&words, 0);
+	CK_RV rv = words.failed
+	                   ? CKR_HOST_MEMORY
+	                   : approval_take(context, (const char *)words.data, false, export->spare);
+	buf_finish(&words);
+	return rv;
+}
+
+static CK_RV record_export(struct context *context, const struct export *export)
+{
+	char detail[LOG_TEXT_SIZE];
+	CK_RV rv = CKR_OK;
+	if (export->request) {
+		snprintf(detail, sizeof detail, "fingerprint=%s",
+		         hex_format(export->request->fingerprint, SHA256_SIZE).text);
+		rv = audit_record_first(context, CRATON__FAULT__FAULT_REFUSED, "token.admit",
+		                        export->name, detail);
+	}
+	if (rv != CKR_OK || !export->call || !export->call->code)
+		return rv;
+	snprintf(detail, sizeof detail, "key_hash=%s address=%s", format_tls_key(export->call).text,
+	         export->call->member->address);
+	return audit_record_first(context, CRATON__FAULT__FAULT_REFUSED, "member.secret",
+	                          export->name, detail);
+}
+
+/* Root needs neither a committed record nor, out of contact, an approval. Other callers may have
+ * been revoked while the token worked, so their check comes last. */
+static CK_RV permit_export(struct context *context, const struct export *export)
+{
+	Craton__Fault fault = choose_fault(export->call ? export->call->member : NULL);
+	bool is_root = context->client->identity.kind == IDENTITY_LOCAL_USER;
+	if (is_root && !contact_catch_up(context))
+		return record_export(context, export);
+	CK_RV rv = approve_export(context, export);
+	if (rv == CKR_OK)
+		rv = record_export(context, export);
+	if (rv != CKR_OK)
+		return rv;
+	enum err err = usage_flush(context->node->usage, context->deadline);
+	if (err != ERR_OK && !is_root)
+		return context_fail(context, fault,
+		                    "the audit record cannot be committed (%s), so nothing was "
+		                    "sent; see craton status",
+		                    err_name(err));
+	return contact_confirm_caller(context, fault, EXPORT_ACT);
+}
+
+/* ---- members */
+
+/* The leader may have added the member a moment ago, so this node catches up before it misses one.
+ * Without a majority it judges by what it has. */
+static enum err read_members(struct context *context, const char *name,
+                             struct membership_state *state)
+{
+	struct node *node = context->node;
+	enum err err = membership_look(node, state);
+	if (err != ERR_OK || members_find_name(&state->records, name))
+		return err;
+	membership_state_release(state);
+	context_catch_up(context, node->config->catch_up_ms);
+	return membership_look(node, state);
+}
+
+/* NULL with a fault, also for a caller that may not export the domain keys now. */
+static Craton__Member *find_member(struct context *context, const char *name)
+{
+	struct membership_state state;
+	enum err err = read_members(context, name, &state);
+	if (err != ERR_OK) {
+		context_fail_err(context, err, "reading the members' records");
+		return NULL;
+	}
+	const Craton__MemberRecord *record = members_find_name(&state.records, name);
+	Craton__Member *member = record ? member_describe(context->node, &state, record->member->id)
+	                                : NULL;
+	membership_state_release(&state);
+	if (!record)
+		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		             "the cluster has no member %.64s: craton member add %.64s --address "
+		             "HOST:PORT",
+		             name, name);
+	else if (!member)
+		context_fail_err(context, ERR_NO_MEMORY, "reading the members' records");
+	else if (contact_confirm_caller(context, choose_fault(member), EXPORT_ACT) == CKR_OK)
+		return member;
+	craton__member__free_unpacked(member, NULL);
+	return NULL;
+}
+
+CK_RV answer_member_probe(struct context *context)
+{
+	struct complaint why = { "" };
+	bool needs_code = false;
+	Craton__Member *member = find_member(context, context->request->member_probe->name);
+	if (!member)
+		return CKR_FUNCTION_FAILED;
+	enum err err = sponsor_probe_host(context->node, member, &needs_code, &why);
+	craton__member__free_unpacked(member, NULL);
+	if (err != ERR_OK)
+		return admission_fail(context, err, &why);
+	Craton__MemberProbeReply *reply = REPLY_BODY(context->reply, MEMBER_PROBE, member_probe);
+	if (!reply)
+		return CKR_HOST_MEMORY;
+	reply->needs_code = needs_code;
+	return CKR_OK;
+}
+
+/* One request's call, with the memory that the call borrows. */
+struct admission {
+	struct context *context;
+	Craton__Member *member;
+	struct secret *code;
+	struct sponsor_call call;
+	bool is_approved; /* together with the export */
+};
+
+/* A member stays what it was admitted as, so a witness never gets the domain keys. */
+static enum err check_role(const struct admission *admission, struct complaint *complaint)
+{
+	const Craton__Member *member = admission->member;
+	if (member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
+		return admission->call.is_witness
+		               ? witness_check_cluster(admission->context->node, complaint)
+		               : ERR_OK;
+	if (!member->is_witness)
+		return ERR_OK;
+	return complain(complaint, ERR_REFUSED,
+	                "%s is a witness, and takes no keys. To give its host a token, run `craton "
+	                "member remove %s`, and let it join again",
+	                member->name, member->name);
+}
+
+CK_RV admission_copy_code(struct context *context, const ProtobufCBinaryData *code,
+                          struct secret **out)
+{
+	if (!code->len)
+		return CKR_OK;
+	if (code->len != JOIN_CODE_SIZE)
+		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
+		                    "the code has an unknown form: upgrade this node");
+
+	*out = secret_create(code->data, code->len);
+	return *out ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+static CK_RV begin_admission(struct admission *admission, struct context *context, const char *name,
+                             const ProtobufCBinaryData *code)
+{
+	struct complaint why = { "" };
+	*admission = (struct admission){ .context = context, .member = find_member(context, name) };
+	if (!admission->member)
+		return CKR_FUNCTION_FAILED;
+	CK_RV rv = admission_copy_code(context, code, &admission->code);
+	if (rv != CKR_OK)
+		return rv;
+	admission->call = (struct sponsor_call){ .node = context->node,
+		                                 .member = admission->member,
+		                                 .code = admission->code };
+	enum err err = sponsor_call_open(&admission->call, &why);
+	if (err == ERR_OK)
+		err = check_role(admission, &why);
+	if (err != ERR_OK)
+		return admission_fail(context, err, &why);
+	if (admission->call.is_running &&
+	    admission->member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
+		return context_fail(
+			context, CRATON__FAULT__FAULT_REFUSED,
+			"%s runs, and a running node takes no keys. If its token was replaced: "
+			"stop it, and run there: cratond -c FILE domain enroll",
+			admission->member->name);
+	return CKR_OK;
+}
+
+static void end_admission(struct admission *admission)
+{
+	sponsor_call_close(&admission->call);
+	secret_destroy(admission->code);
+	craton__member__free_unpacked(admission->member, NULL);
+}
+
+/* A host with a join code always lacks some of its files. */
+static bool needs_nothing(const struct sponsor_call *call)
+{
+	return !call->code && (call->is_running || call->reply.is_enrolled);
+}
+
+/* The host has the keys and has stored its id, so the leader may add it. */
+static CK_RV record_admission(struct admission *admission)
+{
+	struct context *context = admission->context;
+	struct request_source source;
+	bool is_invited = admission->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
+	const struct export nothing = { .name = admission->member->name, .call = &admission->call };
+	CK_RV rv = is_invited && !admission->is_approved ? approve_export(context, &nothing)
+	                                                 : CKR_OK;
+	if (rv != CKR_OK)
+		return rv;
+	bool is_witness = admission->call.is_witness;
+	enum err err = is_invited ? member_admitted(context->node, admission->member->id,
+	                                            is_witness, source_describe(context, &source),
+	                                            context->deadline)
+	                          : ERR_OK;
+	if (err == ERR_OK && is_invited) {
+		admission->member->stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
+		admission->member->is_witness = is_witness;
+	}
+	return context_fail_err(context, err, "recording that the member holds the domain's keys");
+}
+
+static bool describe_request(const struct node *node, const struct sponsor_call *call,
+                             Craton__MemberMeetReply *reply)
+{
+	reply->level = strdup(domain_level_name(call->request.level));
+	reply->lower_level = copy_lower_level(node, &call->request);
+	reply->host_serial = strdup(call->request.serial);
+	return reply->level && reply->lower_level && reply->host_serial &&
+	       wire_set_bytes(&reply->transport_key, call->request.fingerprint, SHA256_SIZE);
+}
+
+static bool describe_credentials(const struct sponsor_call *call, Craton__MemberMeetReply *reply)
+{
+	struct complaint why = { "" };
+	struct buf chain;
+	buf_init(&chain, ENROL_TEXT_SIZE_MAX);
+	bool is_refused = call->reply.certificate.size &&
+	                  sponsor_call_check_certificate(call, &call->reply.certificate, &chain,
+	                                                 &why) != ERR_OK;
+	reply->certificate_refusal = strdup(is_refused ? why.text : "");
+	bool is_copied = reply->certificate_refusal &&
+	                 wire_set_bytes(&reply->certificate, chain.data,
+	                                is_refused ? 0 : chain.size) &&
+	                 wire_set_bytes(&reply->csr, call->reply.csr.data, call->reply.csr.size);
+	buf_finish(&chain);
+	return is_copied;
+}
+
+bool admission_describe_host(const struct sponsor_call *call, Craton__MemberMeetReply *reply)
+{
+	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
+	reply->is_witness = call->is_witness;
+	reply->is_post_quantum = !tls_is_classical(call->introduction.stream.ssl);
+	bool has_token = describe_token(call->node, &reply->token_label, &reply->token_serial,
+	                                &reply->node_folder);
+	reply->token_level = strdup(domain_level_name(domain_level(call->node->domain)));
+
+	return has_token && reply->token_level &&
+	       (reply->is_enrolled || describe_request(call->node, call, reply)) &&
+	       (!call->code || describe_credentials(call, reply));
+}
+
+static CK_RV set_meet_reply(struct admission *admission)
+{
+	struct context *context = admission->context;
+	const struct sponsor_call *call = &admission->call;
+	Craton__MemberMeetReply *reply = REPLY_BODY(context->reply, MEMBER_MEET, member_meet);
+	if (!reply)
+		return CKR_HOST_MEMORY;
+	reply->member = admission->member;
+	admission->member = NULL;
+	return admission_describe_host(call, reply) ? CKR_OK : CKR_HOST_MEMORY;
+}
+
+CK_RV answer_member_meet(struct context *context)
+{
+	const Craton__MemberMeet *body = context->request->member_meet;
+	struct admission admission;
+	CK_RV rv = begin_admission(&admission, context, body->name, &body->code);
+	if (rv == CKR_OK && needs_nothing(&admission.call))
+		rv = record_admission(&admission);
+	if (rv == CKR_OK)
+		rv = set_meet_reply(&admission);
+	end_admission(&admission);
+	return rv;
+}
+
+/* The command repeats this request until the new host answers; those attempts are not logged. */
+void audit_member_meet(struct audit *audit)
+{
+	if (audit->result == AUDIT_OK || audit->reply->fault == CRATON__FAULT__FAULT_REFUSED)
+		log_audit(audit, "contact joining member name=%s",
+		          audit->request->member_meet->name);
+}
+
+/* With a code, sponsor_call_open has compared the transport key. */
+static CK_RV admit_host(struct admission *admission)
+{
+	struct context *context = admission->context;
+	struct sponsor_call *call = &admission->call;
+	const Craton__MemberAdmit *body = context->request->member_admit;
+	const struct sponsor_terms terms = { { body->so_pin.data, body->so_pin.len },
+		                             body->accept_level,
+		                             context->deadline };
+	struct complaint why = { "" };
+	if (!call->code && !secret_equal(body->transport_key.data, body->transport_key.len,
+	                                 call->request.fingerprint, SHA256_SIZE))
+		return context_fail(
+			context, CRATON__FAULT__FAULT_NOT_SERVING,
+			"%s has another transport key than before: its command was repeated. "
+			"Compare the fingerprint again",
+			body->name);
+	enum err err = sponsor_call_prepare(
+		call, &terms, &(struct bytes){ body->certificate.data, body->certificate.len },
+		&why);
+	if (err != ERR_OK)
+		return admission_fail(context, err, &why);
+	CK_RV rv = permit_export(context,
+	                         &(struct export){ call->member->name,
+	                                           call->reply.is_enrolled ? NULL : &call->request,
+	                                           call, NULL });
+	if (rv != CKR_OK)
+		return rv;
+	admission->is_approved = true;
+	err = sponsor_call_send(call, context->deadline, &why);
+	return err == ERR_OK ? CKR_OK : admission_fail(context, err, &why);
+}
+
+static CK_RV set_member_reply(struct admission *admission)
+{
+	Craton__MemberReply *reply = REPLY_BODY(admission->context->reply, MEMBER, member);
+	if (!reply)
+		return CKR_HOST_MEMORY;
+	reply->member = admission->member;
+	admission->member = NULL;
+	return CKR_OK;
+}
+
+CK_RV answer_member_admit(struct context *context)
+{
+	const Craton__MemberAdmit *body = context->request->member_admit;
+	struct admission admission;
+	CK_RV rv = begin_admission(&admission, context, body->name, &body->code);
+	if (rv == CKR_OK && !needs_nothing(&admission.call))
+		rv = admit_host(&admission);
+	if (rv == CKR_OK)
+		rv = record_admission(&admission);
+	if (rv == CKR_OK)
+		rv = set_member_reply(&admission);
+	end_admission(&admission);
+	return rv;
+}
+
+void audit_member_admit(struct audit *audit)
+{
+	const Craton__MemberAdmit *body = audit->request->member_admit;
+	char fingerprint[2 * SHA256_SIZE + 1];
+	audit_format_hex(fingerprint, sizeof fingerprint, &body->transport_key);
+	log_audit(audit, "admit member token name=%s fingerprint=%s accept_level=%s", body->name,
+	          fingerprint, body->accept_level);
+}
+
+/* ---- spare tokens */
+
+static bool describe_spare(struct node *node, const struct enrol_request *request,
+                           Craton__SpareAdmitReply *reply)
+{
+	Craton__SpareToken *token = reply->token = message_create(&craton__spare_token__descriptor);
+	if (!token)
+		return false;
+	token->name = strdup(request->name);
+	token->label = strdup(request->label);
+	token->serial = strdup(request->serial);
+	bool has_token = describe_token(node, &reply->token_label, &reply->token_serial,
+	                                &reply->node_folder);
+	reply->token_level = strdup(domain_level_name(domain_level(node->domain)));
+	reply->lower_level = copy_lower_level(node, request);
+	return token->name && token->label && token->serial && has_token && reply->token_level &&
+	       reply->lower_level &&
+	       wire_set_bytes(&reply->transport_key, request->fingerprint, SHA256_SIZE);
+}
+
+static CK_RV answer_spare(struct context *context, const struct enrol_request *request,
+                          Craton__SpareAdmitReply *reply)
+{
+	const Craton__SpareAdmit *body = context->request->spare_admit;
+	const struct sponsor_terms terms = { { body->so_pin.data, body->so_pin.len },
+		                             body->accept_level,
+		                             context->deadline };
+	struct complaint why = { "" };
+	struct buf answer;
+	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
+	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, &why);
+	CK_RV rv = err == ERR_OK ? permit_export(context, &(struct export){ request->name, request,
+	                                                                    NULL, reply->token })
+	                         : admission_fail(context, err, &why);
+	if (rv == CKR_OK && !wire_set_bytes(&reply->answer, answer.data, answer.size))
+		rv = CKR_HOST_MEMORY;
+	buf_finish(&answer);
+	return rv;
+}
+
+CK_RV answer_spare_admit(struct context *context)
+{
+	const Craton__SpareAdmit *body = context->request->spare_admit;
+	struct complaint why = { "" };
+	struct enrol_request request;
+	Craton__SpareAdmitReply *reply = REPLY_BODY(context->reply, SPARE_ADMIT, spare_admit);
+	if (!reply)
+		return CKR_HOST_MEMORY;
+	enum err err = enrol_request_read(context->node->tls,
+	                                  &(struct bytes){ body->request.data, body->request.len },
+	                                  &request, &why);
+	if (err == ERR_OK && (request.is_signed || !request.is_spare))
+		err = complain(
+			&why, ERR_REFUSED,
+			"this request is a node's, not a spare token's: use craton member admit");
+	if (err == ERR_OK && !describe_spare(context->node, &request, reply))
+		err = ERR_NO_MEMORY;
+	if (err != ERR_OK)
+		return admission_fail(context, err, &why);
+
+	CK_RV rv = contact_confirm_caller(context, CRATON__FAULT__FAULT_REFUSED, EXPORT_ACT);
+	return rv == CKR_OK && body->so_pin.len ? answer_spare(context, &request, reply) : rv;
+}
+
+/* Without a PIN the request only asks for the fingerprint. */
+void audit_spare_admit(struct audit *audit)
+{
+	const Craton__SpareAdmitReply *spare = audit->reply->body_case ==
+	                                                       CRATON__REPLY__BODY_SPARE_ADMIT
+	                                               ? audit->reply->spare_admit
+	                                               : NULL;
+	char fingerprint[2 * SHA256_SIZE + 1] = "", detail[LOG_TEXT_SIZE];
+	if (audit->result == AUDIT_OK && spare && !spare->answer.len)
+		return;
+	if (spare)
+		audit_format_hex(fingerprint, sizeof fingerprint, &spare->transport_key);
+	const char *name = spare && spare->token && spare->token->name ? spare->token->name : "";
+	log_audit(audit, "admit spare token name=%s fingerprint=%s accept_level=%s", name,
+	          fingerprint, audit->request->spare_admit->accept_level);
+	snprintf(detail, sizeof detail, "fingerprint=%s", fingerprint);
+	audit_note_change(audit, "spare.admit", name, detail);
+}

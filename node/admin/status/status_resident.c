@@ -1,0 +1,396 @@
+/* The part of a node's status that describes the cluster's resident keys. Keys with the same
+ * holders are counted together, so its size does not grow with the number of keys. */
+#include "common/base/array.h"
+#include "node/admin/admin_private.h"
+#include "node/holders.h"
+#include "store/cluster/cluster_setting.h"
+#include "store/cluster/members.h"
+#include "store/object/resident.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* The number of keys that a group names, and the number of bytes of each label. */
+#define EXAMPLES_MAX 3
+#define EXAMPLE_LABEL_SIZE_MAX 64
+
+/* The number of bits in a set of holders, which is more than a cluster has members. */
+#define HOLDERS_MAX 64
+
+struct held_key {
+	/* Bit i stands for the member i of the holder view. */
+	uint64_t holders;
+
+	const struct resident_entry *entry;
+};
+
+static int compare_held_keys(const void *first, const void *second)
+{
+	const struct held_key *left = first;
+	const struct held_key *right = second;
+
+	int order = array_compare_keys(left, right);
+	if (order)
+		return order;
+	return (left->entry > right->entry) - (left->entry < right->entry);
+}
+
+/* The paths and labels of the set-up are only for administrators. */
+static bool describe_holdings(const char *node, const Craton__Holdings *holdings, bool names_keys,
+                              Craton__MemberHoldings *out)
+{
+	out->node = strdup(node);
+	out->trouble = strdup(holdings->trouble);
+	out->has_second_token = holdings->has_second_token;
+	out->is_hardware = holdings->is_hardware;
+	if (!out->node || !out->trouble)
+		return false;
+
+	if (!names_keys || !holdings->setup)
+		return true;
+	out->setup = wire_copy(&holdings->setup->base);
+	return out->setup != NULL;
+}
+
+static bool add_members(const struct holder_view *view, bool names_keys,
+                        Craton__ResidentStatus *resident)
+{
+	for (size_t i = 0; i < view->count; i++) {
+		const struct holder *from = &view->members[i];
+		Craton__MemberHoldings *member = MESSAGE_APPEND(resident, members);
+		if (!member || !describe_holdings(from->name, from->holdings, names_keys, member))
+			return false;
+	}
+	return true;
+}
+
+/* Also counts the key for its holders, whose own lists may still have keys that were detached. */
+static struct held_key count_holders(const struct holder_view *view,
+                                     const struct resident_entry *entry,
+                                     Craton__ResidentStatus *resident)
+{
+	struct held_key key = { .entry = entry };
+	for (size_t i = 0; i < view->count && i < HOLDERS_MAX; i++) {
+		if (holder_has_key(&view->members[i], &entry->id)) {
+			key.holders |= UINT64_C(1) << i;
+			resident->members[i]->keys++;
+		}
+	}
+	return key;
+}
+
+static Craton__HolderGroup *add_group(Craton__ResidentStatus *resident, uint64_t holders)
+{
+	Craton__HolderGroup *group = MESSAGE_APPEND(resident, groups);
+	for (size_t i = 0; group && holders; i++, holders >>= 1)
+		if ((holders & 1) && !message_append_text(&group->nodes, &group->n_nodes,
+		                                          resident->members[i]->node))
+			return NULL;
+	return group;
+}
+
+static bool add_label(const Craton__Object *object, Craton__InventoryEntry *example)
+{
+	const struct attribute_list attributes = { object->attributes, object->n_attributes };
+	struct bytes label = attribute_list_bytes(&attributes, CKA_LABEL);
+	if (label.size > EXAMPLE_LABEL_SIZE_MAX)
+		label.size = EXAMPLE_LABEL_SIZE_MAX;
+
+	Craton__Attribute *attribute = MESSAGE_APPEND(example, attributes);
+	if (!attribute)
+		return false;
+	attribute->type = CKA_LABEL;
+	return wire_set_bytes(&attribute->value, label.data, label.size);
+}
+
+bool status_name_key(struct directory *directory, uint32_t slot, const struct id *id,
+                     Craton__InventoryEntry *example)
+{
+	example->slot = slot;
+	if (!wire_set_bytes(&example->id, id->bytes, ID_SIZE))
+		return false;
+
+	Craton__Object *object = NULL;
+	uint64_t version;
+	if (directory_object(directory, slot, id, &object, &version) != ERR_OK)
+		return true;
+
+	bool is_added = add_label(object, example);
+	craton__object__free_unpacked(object, NULL);
+	return is_added;
+}
+
+static bool add_example(struct directory *directory, const struct resident_entry *entry,
+                        Craton__HolderGroup *group)
+{
+	Craton__InventoryEntry *example = MESSAGE_APPEND(group, examples);
+	return example && status_name_key(directory, entry->slot, &entry->id, example);
+}
+
+static bool add_groups(struct directory *directory, struct held_key *keys, size_t count,
+                       bool names_keys, Craton__ResidentStatus *resident)
+{
+	qsort(keys, count, sizeof *keys, compare_held_keys);
+
+	Craton__HolderGroup *group = NULL;
+	for (size_t i = 0; i < count; i++) {
+		if (i == 0 || keys[i].holders != keys[i - 1].holders)
+			group = add_group(resident, keys[i].holders);
+		if (!group)
+			return false;
+
+		group->keys++;
+		if (names_keys && group->keys <= EXAMPLES_MAX &&
+		    !add_example(directory, keys[i].entry, group))
+			return false;
+	}
+	return true;
+}
+
+static bool add_resident(struct directory *directory, const struct holder_view *view,
+                         const struct resident_entry *entries, size_t count, bool names_keys,
+                         Craton__Status *status)
+{
+	status->resident = message_create(&craton__resident_status__descriptor);
+	if (!status->resident || !add_members(view, names_keys, status->resident))
+		return false;
+
+	struct held_key *keys = calloc(count + 1, sizeof *keys);
+	if (!keys)
+		return false;
+	for (size_t i = 0; i < count; i++)
+		keys[i] = count_holders(view, &entries[i], status->resident);
+
+	bool is_added = add_groups(directory, keys, count, names_keys, status->resident);
+	free(keys);
+	return is_added;
+}
+
+/* ---- Lost holders */
+
+/* The resident keys and their holders at one moment, and the message that describes them. */
+struct resident_report {
+	struct directory *directory;
+	const struct holder_view *view;
+	const struct resident_entry *entries;
+	size_t count;
+	bool names_keys;
+	Craton__ResidentStatus *resident;
+};
+
+/* Reads the holdings of the last removed member named `name` that had any. *out is NULL if there is
+ * none. */
+static enum err read_former(struct directory *directory, const struct members *members,
+                            const char *name, Craton__Holdings **out)
+{
+	struct buf value;
+	buf_init(&value, SETTING_SIZE_MAX);
+	enum err err = ERR_NOT_FOUND;
+
+	for (size_t i = members->count; err == ERR_NOT_FOUND && i > 0; i--) {
+		const Craton__Member *member = members->list[i - 1]->member;
+		struct setting_name record = setting_name_member(SETTING_FORMER_HOLDINGS,
+		                                                 member->id);
+		if (member_is_removed(member) && strcmp(member->name, name) == 0)
+			err = directory_setting(directory, record.text, &value);
+	}
+
+	*out = err == ERR_OK ? craton__holdings__unpack(NULL, value.size, value.data) : NULL;
+	buf_finish(&value);
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+/* A member whose token failed before its removal has listed no key. It is taken to have held those
+ * of the slots to which it made offers, unless its successor has found keys of its own. */
+static bool was_holder(struct directory *directory, const struct holder *former,
+                       const struct holder *successor, const struct resident_entry *entry)
+{
+	const Craton__Holdings *holdings = former->holdings;
+	if (!*holdings->trouble || holdings->keys.len)
+		return holder_has_key(former, &entry->id);
+
+	struct slot_record slot;
+	if ((successor && successor->holdings->keys.len) ||
+	    directory_slot(directory, entry->slot, &slot) != ERR_OK)
+		return false;
+
+	for (size_t i = 0; i < holdings->n_offered_slots; i++)
+		if (strcmp(holdings->offered_slots[i], slot.serial) == 0)
+			return true;
+	return holdings->has_offers && !holdings->n_offered_slots;
+}
+
+static Craton__LostHolder *append_lost(const struct resident_report *report, const char *node,
+                                       const Craton__Holdings *holdings)
+{
+	Craton__LostHolder *lost = MESSAGE_APPEND(report->resident, lost);
+	if (!lost)
+		return NULL;
+
+	lost->former = message_create(&craton__member_holdings__descriptor);
+	lost->keys = message_create(&craton__holder_group__descriptor);
+	bool is_complete = lost->former && lost->keys &&
+	                   describe_holdings(node, holdings, report->names_keys, lost->former);
+	return is_complete ? lost : NULL;
+}
+
+/* A successor whose token is out of service has a finding of its own. */
+static bool add_lost_keys(const struct resident_report *report, const Craton__Member *member,
+                          const struct holder *former)
+{
+	const struct holder *successor = holder_view_find(report->view, member->id);
+	Craton__LostHolder *lost = NULL;
+	if (successor && *successor->holdings->trouble)
+		return true;
+
+	for (size_t i = 0; i < report->count; i++) {
+		const struct resident_entry *entry = &report->entries[i];
+		if ((successor && holder_has_key(successor, &entry->id)) ||
+		    !was_holder(report->directory, former, successor, entry))
+			continue;
+
+		if (!lost)
+			lost = append_lost(report, member->name, former->holdings);
+		if (!lost)
+			return false;
+
+		lost->keys->keys++;
+		if (report->names_keys && lost->keys->keys <= EXAMPLES_MAX &&
+		    !add_example(report->directory, entry, lost->keys))
+			return false;
+	}
+	return true;
+}
+
+static bool add_lost_holders(const struct resident_report *report)
+{
+	struct members members;
+	if (members_read(report->directory, &members) != ERR_OK)
+		return false;
+
+	bool is_done = true;
+	for (size_t i = 0; is_done && i < members.count; i++) {
+		const Craton__Member *member = members.list[i]->member;
+		struct holder former = { .holdings = NULL };
+		if (member->stage != CRATON__MEMBER_STAGE__MEMBER_ADMITTED)
+			continue;
+
+		is_done = read_former(report->directory, &members, member->name,
+		                      &former.holdings) == ERR_OK;
+		if (former.holdings) {
+			is_done = add_lost_keys(report, member, &former);
+			craton__holdings__free_unpacked(former.holdings, NULL);
+		}
+	}
+	members_finish(&members);
+	return is_done;
+}
+
+/* ---- The objects of a standalone server */
+
+struct copy_list {
+	struct resident_entry *items;
+	size_t count;
+};
+
+static bool list_copies(struct directory *directory, const struct resident_entry *key,
+                        struct copy_list *copies)
+{
+	Craton__Object *object = NULL;
+	uint64_t version;
+	enum err err = directory_object(directory, key->slot, &key->id, &object, &version);
+	if (err != ERR_OK)
+		return err == ERR_NOT_FOUND;
+
+	Craton__ResidentRecord *record = resident_record_unpack(object);
+	craton__object__free_unpacked(object, NULL);
+	if (!record)
+		return false;
+
+	bool is_listed = true;
+	for (size_t i = 0; is_listed && i < record->n_copies; i++) {
+		struct resident_entry copy = { .slot = key->slot };
+		if (record->copies[i].len != ID_SIZE)
+			continue;
+
+		memcpy(copy.id.bytes, record->copies[i].data, ID_SIZE);
+		is_listed = ARRAY_APPEND(copies->items, copies->count, copy);
+	}
+	craton__resident_record__free_unpacked(record, NULL);
+	return is_listed;
+}
+
+static int compare_copies(const void *first, const void *second)
+{
+	const struct resident_entry *left = first;
+	const struct resident_entry *right = second;
+
+	if (left->slot != right->slot)
+		return left->slot < right->slot ? -1 : 1;
+	return memcmp(left->id.bytes, right->id.bytes, ID_SIZE);
+}
+
+/* Keys may share the certificates of a chain, and an application may have destroyed a copy. */
+static uint64_t count_copies(struct directory *directory, struct copy_list *copies)
+{
+	uint64_t count = 0, version;
+	if (copies->count)
+		qsort(copies->items, copies->count, sizeof *copies->items, compare_copies);
+
+	for (size_t i = 0; i < copies->count; i++) {
+		const struct resident_entry *copy = &copies->items[i];
+		Craton__Object *object = NULL;
+		if (i > 0 && compare_copies(copy - 1, copy) == 0)
+			continue;
+
+		if (directory_object(directory, copy->slot, &copy->id, &object, &version) ==
+		    ERR_OK) {
+			craton__object__free_unpacked(object, NULL);
+			count++;
+		}
+	}
+	return count;
+}
+
+/* This reads each key, so a cluster, which has no use for the number, is spared it. */
+static bool add_object_count(const struct resident_report *report)
+{
+	uint64_t layout;
+	if (directory_cluster_setting(report->directory, SETTING_LAYOUT, &layout) != ERR_OK)
+		return false;
+	if (layout != LAYOUT_STANDALONE)
+		return true;
+
+	struct copy_list copies = { .items = NULL };
+	bool is_listed = true;
+	for (size_t i = 0; is_listed && i < report->count; i++)
+		is_listed = list_copies(report->directory, &report->entries[i], &copies);
+
+	report->resident->objects = report->count + count_copies(report->directory, &copies);
+	free(copies.items);
+	return is_listed;
+}
+
+bool resident_keys_describe(struct node *node, bool names_keys, Craton__Status *status)
+{
+	if (directory_level(node->directory) < RESIDENT_LEVEL)
+		return true;
+
+	struct resident_entry *entries = NULL;
+	size_t count = 0;
+	if (directory_resident_keys(node->directory, &entries, &count) != ERR_OK)
+		return false;
+
+	bool is_done = true;
+	const struct holder_view *view = holders_borrow(node->holders);
+	if (count || view->count)
+		is_done = add_resident(node->directory, view, entries, count, names_keys, status);
+
+	const struct resident_report report = { node->directory, view,       entries,
+		                                count,           names_keys, status->resident };
+	if (is_done && count)
+		is_done = add_object_count(&report) && add_lost_holders(&report);
+	holders_return(node->holders, view);
+
+	free(entries);
+	return is_done;
+}

@@ -1,0 +1,139 @@
+#include "store/cluster/backup_mark.h"
+#include "common/base/array.h"
+#include "store/parts.h"
+#include <string.h>
+
+static enum err read_mark(struct database *database, struct backup_mark *out)
+{
+	uint64_t numbers[4];
+	enum err err = setting_read_numbers(database, SETTING_BACKUP_MARK, numbers, COUNT(numbers));
+	*out = (struct backup_mark){ numbers[0], numbers[1], numbers[2], (int64_t)numbers[3] };
+	return err;
+}
+
+static enum err write_mark(struct directory *directory, const struct backup_mark *mark)
+{
+	uint64_t numbers[] = { mark->first_index, mark->backup_index, mark->change_index,
+		               (uint64_t)mark->unsaved_ms };
+	if (directory->level < BACKUP_MARK_LEVEL)
+		return ERR_OK;
+
+	return table_setting_write_numbers(directory, SETTING_BACKUP_MARK, numbers, COUNT(numbers));
+}
+
+enum err backup_mark_begin(struct directory *directory)
+{
+	struct backup_mark mark = { .first_index = directory->index };
+	uint32_t last_slot;
+	enum err err = table_slot_last(directory, &last_slot);
+	mark.change_index = last_slot ? directory->index : 0;
+	mark.unsaved_ms = last_slot ? directory->now_ms : 0;
+	if (err != ERR_OK)
+		return err;
+
+	return write_mark(directory, &mark);
+}
+
+enum err backup_mark_note_restore(struct directory *directory)
+{
+	return write_mark(directory, &(struct backup_mark){ directory->index, directory->index,
+	                                                    directory->index, 0 });
+}
+
+enum err backup_mark_forget_backups(struct directory *directory)
+{
+	enum err err = table_setting_remove(directory, SETTING_BACKUP);
+	return err == ERR_OK ? backup_mark_begin(directory) : err;
+}
+
+static enum err note_change(struct directory *directory)
+{
+	struct backup_mark mark;
+	enum err err = read_mark(&directory->writer, &mark);
+	mark.change_index = directory->index;
+	/* a time in the future is from a clock that was ahead */
+	if (!mark.unsaved_ms || mark.unsaved_ms > directory->now_ms)
+		mark.unsaved_ms = directory->now_ms;
+	if (err != ERR_OK)
+		return err;
+
+	return write_mark(directory, &mark);
+}
+
+/* Changes have raced with the backup. Each was a request, so none is older than the first request
+ * after the backup, unless records were pruned since. */
+static enum err advance_unsaved_time(struct directory *directory, struct backup_mark *mark)
+{
+	bool is_pruned;
+	uint64_t time_ms = 0;
+	enum err err = table_request_forgotten(directory, mark->backup_index, &is_pruned);
+	if (err == ERR_OK && !is_pruned)
+		err = database_read_number(&directory->writer,
+		                           DATABASE_BIND(&directory->writer, REQUEST_TIME_AFTER,
+		                                         SQL_INT(mark->backup_index)),
+		                           &time_ms);
+
+	if ((int64_t)time_ms > mark->unsaved_ms)
+		mark->unsaved_ms = (int64_t)time_ms;
+	return err == ERR_NOT_FOUND ? ERR_OK : err;
+}
+
+static enum err note_backup(struct directory *directory, uint64_t index)
+{
+	struct backup_mark mark;
+	enum err err = read_mark(&directory->writer, &mark);
+	if (err != ERR_OK || index <= mark.backup_index || index < mark.first_index ||
+	    index >= directory->index)
+		return err;
+
+	mark.backup_index = index;
+	if (mark.change_index <= index)
+		mark.unsaved_ms = 0;
+	else
+		err = advance_unsaved_time(directory, &mark);
+	if (err != ERR_OK)
+		return err;
+
+	return write_mark(directory, &mark);
+}
+
+/* A new kind of event counts as a change until it is listed here. */
+enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event)
+{
+	static const Craton__Event__ChangeCase without_keys[] = {
+		CRATON__EVENT__CHANGE_LOGIN_FAILED,
+		CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED,
+		CRATON__EVENT__CHANGE_SLOT_UNLOCKED,
+		CRATON__EVENT__CHANGE_CERTIFICATE_RECORDED,
+		CRATON__EVENT__CHANGE_CERTIFICATES_REVOKED,
+		CRATON__EVENT__CHANGE_MEMBER_CHANGED,
+		CRATON__EVENT__CHANGE_MEMBER_REPLACED,
+		CRATON__EVENT__CHANGE_USAGE_COUNTED,
+		CRATON__EVENT__CHANGE_TICK,
+		CRATON__EVENT__CHANGE_RENEWAL_CHANGED,
+	};
+
+	if (directory->level < BACKUP_MARK_LEVEL)
+		return ERR_OK;
+
+	if (event->change_case == CRATON__EVENT__CHANGE_SETTING_CHANGED) {
+		if (strcmp(event->setting_changed->name, SETTING_BACKUP) != 0)
+			return ERR_OK;
+		return note_backup(directory, event->setting_changed->backup_index);
+	}
+
+	for (size_t i = 0; i < COUNT(without_keys); i++)
+		if (event->change_case == without_keys[i])
+			return ERR_OK;
+	return note_change(directory);
+}
+
+enum err directory_backup_mark(struct directory *directory, struct backup_mark *out)
+{
+	struct database *reader = NULL;
+	enum err err = readers_borrow(directory->readers, &reader);
+	if (err == ERR_OK)
+		err = read_mark(reader, out);
+	readers_return(directory->readers, reader);
+	return err;
+}
