@@ -1,7 +1,6 @@
 # The common part of the clients' tests; sourced. `with-slot` has made a slot: MODULE, PIN, SOPIN and TOKEN are in the
 # environment. A test works in a folder of its own, which is also its HOME, and tells each check in a line.
-here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-. "$here/../support/shell.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/../support/shell.sh"
 cd "$dir" || exit 1
 export HOME=$dir
 url="pkcs11:token=$TOKEN"

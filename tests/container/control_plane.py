@@ -8,8 +8,9 @@ from pathlib import Path
 
 from engine import WORK, run, run_apart, try_run
 from checks import Untrue, until
+from image import BUILD
 
-PROGRAMS = Path(os.environ["CRATON_BUILD"]) / "kubernetes/bin"
+PROGRAMS = BUILD / "kubernetes/bin"
 LOG = WORK / "log"
 
 

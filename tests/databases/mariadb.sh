@@ -1,7 +1,7 @@
 # MariaDB servers with the plugin, in folders of a test; sourced. A server's folder is the current one, with my.cnf and data/.
 . "$(dirname "${BASH_SOURCE[0]}")/../clients/lib.sh"
-plugin_sources=$here/../../tools/mariadb
-PATH=$CRATON_BUILD:$plugin_sources:$here/../../deploy/examples/databases:$PATH:/usr/sbin
+plugin_sources=$top/tools/mariadb
+PATH=$CRATON_BUILD:$plugin_sources:$top/deploy/examples/databases:$PATH:/usr/sbin
 craton=$CRATON_BUILD/craton cluster=$CRATON_CLUSTER row=4111-1111-1111-1111
 export CRATON_PIN=$PIN
 needs mariadbd mariadb-backup

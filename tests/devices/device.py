@@ -7,7 +7,8 @@ import subprocess
 import sysconfig
 import threading
 
-BUILD = os.path.realpath(os.environ["CRATON_BUILD"])
+from clusters import BUILD
+
 UNPACKED = f"{BUILD}/devices/root"    # by scripts/fetch-devices
 SYSTEM_LIBRARIES = f"/usr/lib/{sysconfig.get_config_var('MULTIARCH')}"
 LIBRARIES = UNPACKED + SYSTEM_LIBRARIES

@@ -1,5 +1,5 @@
 # The cases of `findings --all`; sourced.
-. "$here/released.sh"
+. "$tests/system/released.sh"
 build_released 0.1.0
 trap 'code=$?; "$released/build/craton" dev destroy --dir "$dir/old" >/dev/null 2>&1; (exit $code); finish' EXIT
 "$released/build/craton" dev start --nodes 1 --dir "$dir/old" >/dev/null || fail "the first release does not start"

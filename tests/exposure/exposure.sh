@@ -3,7 +3,7 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../system/lib.sh"
 export PYTHONDONTWRITEBYTECODE=1
-search=$here/../exposure/search
+search=$tests/exposure/search
 
 expect() { grep -q -- "$1" "$dir/out" || { cat "$dir/out"; fail "the output lacks: $1"; }; }
 

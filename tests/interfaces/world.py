@@ -11,6 +11,7 @@ import sys
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
 from clusters import PATIENCE_SECONDS, DevCluster, Trouble, read, request, reserve_port, until  # noqa: E402
 
+SOFTHSM = os.environ.get("CRATON_SOFTHSM", "/usr/lib/softhsm/libsofthsm2.so")
 # Scripts compare the values of these fields and labels, so the values count as well. They do not depend on timing.
 FIXED_FIELDS = re.compile(r"(member|ok|usable|levels\.\w+|keys\[\]|requirements\[\]\.(name|result)|findings\[\]\.check|.*\.(duty|process|protection_level))$")
 FIXED_LABELS = {"state", "duty", "reason", "certificate", "le"}
@@ -101,7 +102,7 @@ class World:
         self.is_reference, self.is_closed = build == release.build, False
         self.facts, self.errors, self.covered, self.mistakes = {}, {}, set(), []
         self.invocations, self.holders, self.detached = [], [], []
-        self.names = {"here": folder, "softhsm": os.environ["CRATON_SOFTHSM"], "library": build + "/libcraton-pkcs11.so"}
+        self.names = {"here": folder, "softhsm": SOFTHSM, "library": build + "/libcraton-pkcs11.so"}
         self.env = {"HOME": folder, "LC_ALL": "C", **{name: os.environ[name] for name in ("PATH", "LD_PRELOAD", "TMPDIR") if name in os.environ}}
         self.json = " --json" if release.has("0.4.0") else ""    # for the commands that have the option since then
         os.makedirs(folder + "/output", 0o700)

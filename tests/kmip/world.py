@@ -10,10 +10,9 @@ import time
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../fault"))
 from cluster import QUICK, Cluster  # noqa: E402
-from clusters import must, read, run, until, write  # noqa: E402
+from clusters import BUILD, must, read, run, until, write  # noqa: E402
 from servers import Server  # noqa: E402
 
-BUILD = os.path.realpath(os.environ["CRATON_BUILD"])
 BEGAN = time.monotonic()
 
 

@@ -7,7 +7,7 @@ import sys
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support"))
 from clusters import DevCluster, run, until  # noqa: E402
 
-BUILD = pathlib.Path(os.environ["CRATON_BUILD"])
+BUILD = pathlib.Path(os.environ["CRATON_BUILD"])  # clusters.py has set it
 NODES = "abc"
 
 

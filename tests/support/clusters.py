@@ -11,7 +11,11 @@ import time
 
 # The limit of every wait that is expected to end. It only ends a test that has failed. The scripts set PATIENCE_FACTOR for builds with a sanitizer.
 PATIENCE_SECONDS = 120 * int(os.environ.get("PATIENCE_FACTOR", 1))
-WITH_PRIME_POOL = os.path.join(os.path.dirname(os.path.abspath(__file__)), "with-prime-pool")
+TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+SUPPORT = f"{TOP}/tests/support"
+WITH_PRIME_POOL = f"{SUPPORT}/with-prime-pool"
+# The programs under test. The scripts that a test starts find the same folder in their environment.
+BUILD = os.path.realpath(os.environ.setdefault("CRATON_BUILD", f"{TOP}/build"))
 
 
 class Trouble(Exception):

@@ -7,7 +7,7 @@ import sqlite3
 import subprocess
 import tempfile
 
-from clusters import WITH_PRIME_POOL, DevCluster, must, read, read_json, run, until, write
+from clusters import BUILD, WITH_PRIME_POOL, DevCluster, must, read, read_json, run, until, write
 from cryptoki import Module, Session
 
 PAGE_SIZE = 4096
@@ -72,7 +72,7 @@ class DamageCluster(DevCluster):
     def run_node(self, name):
         """Runs the node of $CRATON_BUILD without the supervisor, with an empty log."""
         with open(f"{self.folder}/{name}/log", "w") as log:
-            node = subprocess.Popen([f"{os.environ['CRATON_BUILD']}/cratond", "-c", f"{self.folder}/{name}/cratond.conf"], stderr=log)
+            node = subprocess.Popen([f"{BUILD}/cratond", "-c", f"{self.folder}/{name}/cratond.conf"], stderr=log)
         try:
             yield node
         finally:
@@ -113,7 +113,7 @@ class DamageCluster(DevCluster):
 def start_cluster(*options, settings="", programs=None):
     """A running cluster of $CRATON_BUILD in a temporary folder. `options` go to `craton dev start`, and `settings` into each cratond.conf.
     `programs` is the build folder of another release."""
-    build = os.environ["CRATON_BUILD"]
+    build = BUILD
     with tempfile.TemporaryDirectory() as folder:
         cluster = DamageCluster(f"{folder}/c", programs or build)
         try:

@@ -1,7 +1,10 @@
-# What every test that is a shell script needs; sourced. A folder of its own, $dir, that goes when it ends, and so do the
-# programs whose process ids are in $started.
+# The library of every test that is a shell script; sourced. A test works in $dir, a folder of its own. When it ends, that folder is removed, and
+# the programs whose process ids are in $started are stopped. It tests the programs in build/, or in $CRATON_BUILD if that is set.
 set -u
-export LC_ALL=C
+top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+tests=$top/tests
+export LC_ALL=C CRATON_BUILD=${CRATON_BUILD:-$top/build}
+export CRATON_SOFTHSM=${CRATON_SOFTHSM:-/usr/lib/softhsm/libsofthsm2.so}
 dir=$(mktemp -d)
 started=()
 

@@ -7,7 +7,7 @@ import socket
 import subprocess
 import tempfile
 
-from clusters import Teller, must, read_json, run, until, write
+from clusters import BUILD, Teller, must, read_json, run, until, write
 from resident import OwnerToken
 
 SLOT, SLOT_PIN, SO_PIN = "web", "13571357", "87654321"
@@ -108,7 +108,7 @@ def open_server(name="server"):
     with tempfile.TemporaryDirectory() as folder:
         os.chmod(folder, 0o755)
         os.chdir(folder)
-        server = Server(f"{folder}/{name}", os.path.abspath(os.environ["CRATON_BUILD"]))
+        server = Server(f"{folder}/{name}", BUILD)
         server.keep_ports()
         try:
             yield server

@@ -6,7 +6,7 @@ fi
 . "$(dirname "$0")/lib.sh"
 [ -n "${HOSTS_NAMESPACE:-}" ] || skip "${0##*/}" "needs a network namespace"
 skip_without ip
-. "$here/setup.sh"
+. "$tests/system/setup.sh"
 declare -A host_pids
 
 must_run ip -batch - <<'END'

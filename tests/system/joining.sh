@@ -39,7 +39,7 @@ make_host() {
 
 start_join() { # start_join NAME: its code appears in $dir/NAME.code
 	: >"$dir/$1.code"
-	"$here/../support/with-prime-pool" "$cratond" -c "$dir/$1/cratond.conf" join --so-pin-file "$dir/$1/token.so-pin" </dev/null >"$dir/$1.code" 2>"$dir/$1.join" &
+	"$tests/support/with-prime-pool" "$cratond" -c "$dir/$1/cratond.conf" join --so-pin-file "$dir/$1/token.so-pin" </dev/null >"$dir/$1.code" 2>"$dir/$1.join" &
 	joiners[$1]=$!
 	started+=("$!")
 }

@@ -1,5 +1,5 @@
 # For the tests of `craton key`; sourced after lib.sh. The current folder is $dir.
-. "$here/../standin/operator.sh"
+. "$tests/standin/operator.sh"
 
 key() { must_run "$craton" key "$@"; }
 tool() { must_run pkcs11-tool --module "$CRATON_MODULE" --login --pin env:CRATON_PIN "$@"; }

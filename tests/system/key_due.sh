@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # For the tests of `craton key rotate --due`; sourced after lib.sh.
 # shellcheck source=key_commands.sh
-. "$here/key_commands.sh"
+. "$tests/system/key_commands.sh"
 cd "$dir" || fail "no folder"
 echo "a secret" >plain
 must_run openssl genpkey -algorithm RSA -pkeyopt rsa_keygen_bits:2048 -out offline.key

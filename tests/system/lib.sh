@@ -1,6 +1,5 @@
-# The common part of the system tests; sourced. Needs CRATON_BUILD, the build folder.
-here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-. "$here/../support/shell.sh"
+# The common part of the system tests; sourced.
+. "$(dirname "${BASH_SOURCE[0]}")/../support/shell.sh"
 craton=$CRATON_BUILD/craton
 cratond=$CRATON_BUILD/cratond
 keys=$CRATON_BUILD/tests/system/keys
@@ -29,7 +28,7 @@ must_refuse() {
 }
 
 start_cluster() { # start_cluster NODES [craton dev start's options]
-	"$here/../support/with-prime-pool" "$craton" dev start --nodes "$1" --dir "$cluster" "${@:2}" >"$dir/start.out" 2>&1 || { cat "$dir/start.out"; fail "craton dev start"; }
+	"$tests/support/with-prime-pool" "$craton" dev start --nodes "$1" --dir "$cluster" "${@:2}" >"$dir/start.out" 2>&1 || { cat "$dir/start.out"; fail "craton dev start"; }
 	. "$cluster/env"
 	local count=$1
 	[ ! -d "$cluster/w" ] || count=$((count + 1))

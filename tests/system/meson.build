@@ -1,4 +1,4 @@
-# Real daemons, real tokens; each test is a script that needs CRATON_BUILD.
+# Real daemons, real tokens; each test is a script.
 keys_program = executable('keys', 'keys.c', link_with: bench_module_lib, include_directories: top,
   dependencies: [unoptimised, p11kit_header, threads, crypto, cc.find_library('dl')])
 unreachable_program = executable('unreachable', 'unreachable.c', include_directories: top,

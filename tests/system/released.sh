@@ -2,6 +2,6 @@
 
 # build_released VERSION: craton, cratond and libcraton-pkcs11.so of that release are then in $released/build. Skips the test where there is no git history.
 build_released() {
-	"$here/../support/build-released" "$1" || exit
+	"$tests/support/build-released" "$1" || exit
 	released=$CRATON_BUILD/released-$1
 }

@@ -14,7 +14,7 @@ write_pins_file() {
 # run_domain NODE VERB [OPTION...]: `cratond domain VERB`, started through the words in the array $domain_wrapper.
 domain_wrapper=()
 run_domain() {
-	CRATON_TOKEN_SO_PIN=$(cat "$cluster/$1/token.so-pin") setsid -w "$here/../support/with-prime-pool" "${domain_wrapper[@]}" \
+	CRATON_TOKEN_SO_PIN=$(cat "$cluster/$1/token.so-pin") setsid -w "$tests/support/with-prime-pool" "${domain_wrapper[@]}" \
 		"$cratond" -c "$cluster/$1/cratond.conf" domain "${@:2}" </dev/null
 }
 

@@ -1,12 +1,12 @@
 # For the tests that replace the nodes of a release under load; sourced after lib.sh. The first argument is the version of the release.
-. "$here/released.sh"
+. "$tests/system/released.sh"
 version=$1
 build_released "$version"
 old_cratond=$released/build/cratond old_module=$released/build/libcraton-pkcs11.so
 declare -A running=()
 
 read_level() { sed -n 's/^#define LEVEL_KNOWN \([0-9]*\).*/\1/p' "$1"/{store/level.h,common/wire/levels.h} 2>/dev/null || true; } # read_level SOURCES
-new_level=$(read_level "$here/../..")
+new_level=$(read_level "$top")
 old_level=1 # release 0.1.0 has no gate
 [ "$version" = 0.1.0 ] || old_level=$(read_level "$released")
 ((old_level >= 1 && new_level >= old_level)) || fail "the release has level '$old_level', this build '$new_level'"

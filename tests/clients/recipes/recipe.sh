@@ -7,7 +7,7 @@ if [ -z "${ON_PRIVATE_HOST:-}" ]; then
 fi
 # shellcheck source=../lib.sh
 . "$(dirname "$0")/../lib.sh"
-page=$here/../../docs/clients.md
+page=$top/docs/clients.md
 MODULE=/usr/lib/craton/libcraton-pkcs11.so
 unset CRATON_CONF CRATON_ADMIN_CONF CRATON_MODULE CRATON_PIN
 chmod 755 "$dir"

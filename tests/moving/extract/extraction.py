@@ -12,10 +12,9 @@ from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
 import cryptoki as ck  # noqa: E402
-from clusters import WITH_PRIME_POOL, DevCluster, must, read, reserve_port, run, write  # noqa: E402
+from clusters import BUILD, WITH_PRIME_POOL, DevCluster, must, read, reserve_port, run, write  # noqa: E402
 from resident import SOFTHSM, OwnerToken  # noqa: E402
 
-BUILD = os.environ["CRATON_BUILD"]
 CRATOND = f"{BUILD}/cratond"
 CKO_DATA, CKM_ECDSA = 0, 0x1041
 INCOMPLETE, DAMAGED, UNAVAILABLE, UNFINISHED, REFUSED = 1, 65, 69, 75, 78

@@ -7,7 +7,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
 import cryptoki as ck  # noqa: E402
-from clusters import DevCluster, must, read_json, run  # noqa: E402
+from clusters import BUILD, DevCluster, must, read_json, run  # noqa: E402
 from resident import OwnerToken  # noqa: E402
 
 CKR_DEVICE_REMOVED = 0x32
@@ -59,7 +59,7 @@ class Scene(DevCluster):
 def run_cases(*cases, module_name="swap-token.so"):
     """Runs the functions in turn on one Scene. The program's argument is own or second, for the token that has the keys."""
     with tempfile.TemporaryDirectory() as folder:
-        scene = Scene(f"{folder}/cluster", os.environ["CRATON_BUILD"])
+        scene = Scene(f"{folder}/cluster", BUILD)
         try:
             scene.start(sys.argv[1] == "second", module_name)
             for case in cases:

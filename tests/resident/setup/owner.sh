@@ -2,9 +2,9 @@
 # shellcheck shell=bash source=tests/system/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../system/lib.sh"
 # shellcheck source=tests/system/setup.sh
-. "$here/setup.sh"
+. "$tests/system/setup.sh"
 # shellcheck source=tests/standin/operator.sh
-. "$here/../standin/operator.sh"
+. "$tests/standin/operator.sh"
 skip_without softhsm2-util pkcs11-tool openssl
 standin=$CRATON_BUILD/tests/standin/standin-token.so
 openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$dir/ca.key" || fail "a key"

@@ -2,7 +2,7 @@
 # shellcheck shell=bash disable=SC2034
 # shellcheck disable=SC1091,SC2154 # tests/system/lib.sh sets dir, cluster, craton and here
 . "$(dirname "$0")/../../system/lib.sh"
-. "$here/clients.sh"
+. "$tests/system/clients.sh"
 logged_out=101
 
 log_in() { # log_in CLIENT: its application then has a private key

@@ -5,9 +5,8 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support"))
-from clusters import WITH_PRIME_POOL, DevCluster, Teller, must, read, read_json, run, until, write  # noqa: E402, F401
+from clusters import BUILD, WITH_PRIME_POOL, DevCluster, Teller, must, read, read_json, run, until, write  # noqa: E402, F401
 
-BUILD = os.path.abspath(os.environ["CRATON_BUILD"])
 CRATON = f"{BUILD}/craton"
 
 

@@ -1,7 +1,6 @@
 # One member's false claims, and messages that name the true cause.
 messages_env = {
   'CRATON_BUILD': meson.project_build_root(),
-  'PYTHONPATH': meson.project_source_root() / 'tests/support',
   'PYTHONDONTWRITEBYTECODE': '1',
 }
 foreach name, command : {

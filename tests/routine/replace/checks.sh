@@ -3,9 +3,9 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../../system/lib.sh"
 # shellcheck source=tests/system/approvals.sh
-. "$here/approvals.sh"
+. "$tests/system/approvals.sh"
 # shellcheck source=tests/routine/replace/replacing.sh
-. "$here/../routine/replace/replacing.sh"
+. "$tests/routine/replace/replacing.sh"
 
 admin() { "$craton" -c "$cluster/admin.conf" "$@"; }
 

@@ -37,7 +37,7 @@ begin_join() {
 	: >"$dir/$1.code"
 	: >"$dir/$1.join"
 
-	"$here/../support/with-prime-pool" "$cratond" -c "$host/cratond.conf" join "${options[@]}" </dev/null >"$dir/$1.code" 2>"$dir/$1.join" &
+	"$tests/support/with-prime-pool" "$cratond" -c "$host/cratond.conf" join "${options[@]}" </dev/null >"$dir/$1.code" 2>"$dir/$1.join" &
 	joiner=$!
 	started+=("$joiner")
 	until_true "$1 waits to join" is_join_waiting "$1"

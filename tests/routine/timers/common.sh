@@ -3,7 +3,7 @@
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../system/lib.sh"
 # shellcheck source=tests/system/certificates.sh
-. "$here/certificates.sh"
+. "$tests/system/certificates.sh"
 cd "$dir" || fail "no folder"
 umask 077
 

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # The common part of the tests of renewal beside approvals; sourced after lib.sh. The folder `alice` has the authority's key.
 # shellcheck source=tests/system/approvals.sh
-. "$here/approvals.sh"
+. "$tests/system/approvals.sh"
 cd "$dir" || exit
 
 # Runs a command whose clock is 200 days ahead. It finds a certificate of 250 days due.
