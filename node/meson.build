@@ -1,4 +1,4 @@
-# Parts, each a library that names the parts it may call; tests/layers links each whole with those alone, so another call does not link.
+# Parts, each a library that names the parts it may call; tests/sources/layers links each whole with those alone, so another call does not link.
 #
 #	daemon → server → crypt → object, login → request → health → agreement → state
 #	                → admin                           → rules

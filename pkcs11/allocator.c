@@ -3,8 +3,8 @@
  * An application with a malloc of its own (BIND has jemalloc) may load the module with
  * RTLD_DEEPBIND. The module then calls glibc's malloc and free, while glibc's strdup and an already
  * loaded protobuf-c call the application's. So the linker sends the module's calls of such
- * functions here (--wrap in meson.build), and tests/system/own-malloc fails if the module imports
- * another one. OpenSSL's memory goes back to OpenSSL. */
+ * functions here (--wrap in meson.build), and tests/system/library/own-malloc fails if the module
+ * imports another one. OpenSSL's memory goes back to OpenSSL. */
 #include <errno.h>
 #include <protobuf-c/protobuf-c.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-# The directory, in three libraries. tests/layers links each with those below it alone, so a call
+# The directory, in three libraries. tests/sources/layers links each with those below it alone, so a call
 # upward does not link.
 #
 #	store (apply/, transfer/) → approval → records (sql/, read/, audit/)

@@ -10,9 +10,9 @@ cunit = declare_dependency(dependencies: cunit_deps,
   link_with: static_library('check', 'support/check_main.c', 'support/check_run.c', include_directories: top, dependencies: cunit_deps))
 inih = dependency('inih')
 
-# One folder for each kind of test; CONTRIBUTING.md says what each is for.
-foreach kind : ['support', 'fault', 'standin', 'layers', 'unit', 'sim', 'conformance', 'differential', 'system', 'fault/master_keys', 'fault/approvals', 'exposure', 'power', 'files', 'released', 'interfaces', 'fuzz', 'clients', 'resident', 'devices', 'seals', 'parameters', 'damage/runs', 'damage/state', 'damage/tokens', 'damage/verify', 'post-quantum', 'log', 'docs', 'advice', 'doctor', 'monitoring', 'databases', 'kmip', 'routine', 'moving', 'logins', 'package', 'musl', 'container', 'arm64', 'mistakes', 'toolchain', 'soak']
-  if fs.exists(kind / 'meson.build')
-    subdir(kind)
-  endif
+
+# README.md says what each folder is for. A folder comes after those whose programs it uses.
+foreach folder : ['support', 'fault', 'unit', 'sim', 'fuzz', 'conformance', 'released', 'system',
+                  'fault/approvals', 'fault/damage', 'fault/master_keys', 'fault/power', 'interop', 'package', 'sources', 'mistakes']
+  subdir(folder)
 endforeach

@@ -19,7 +19,7 @@ enum public_keys { PUBLIC_KEYS_EITHER, PUBLIC_KEYS_PRIVATE, PUBLIC_KEYS_PUBLIC }
 /* The behaviour of one token in the points where PKCS#11 tokens differ, as found by experiment. If
  * you add a field, also add it to traits_are_equal and to the token report in
  * tools/commands/domain/domain_report.c, and make the test token simulate it in
- * tests/standin/replay_report.c. */
+ * tests/support/standin/replay_report.c. */
 struct traits {
 	/* The token's mechanism number for AES key wrap with padding (RFC 5649). All members wrap
 	 * stored keys with this algorithm. */

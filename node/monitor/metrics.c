@@ -1,5 +1,5 @@
-/* /metrics. docs/monitoring-reference.md lists them; tests/monitoring compares that list, the rules
- * and the dashboard with what is written here. */
+/* /metrics. docs/monitoring-reference.md lists them; tests/interop/monitoring compares that list,
+ * the rules and the dashboard with what is written here. */
 #include "common/base/array.h"
 #include "common/base/escape.h"
 #include "node/backup/backups.h"

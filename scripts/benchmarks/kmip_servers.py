@@ -14,7 +14,7 @@ from typing import Any, Callable, Iterator
 import tables
 from layers import Layers, processor_us
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests/kmip"))
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../tests/system/kmip"))
 import ttlv  # noqa: E402
 from clusters import read, reserve_port, until, write  # noqa: E402
 from servers import Server  # noqa: E402

@@ -13,7 +13,7 @@ WORKER = "cratond-probe"
 
 
 class Call(NamedTuple):
-    """A line of the trace (tests/standin/meter.c)."""
+    """A line of the trace (tests/support/standin/meter.c)."""
     ms: int
     pid: int
     thread: str
@@ -58,7 +58,7 @@ def stop_node(layers: Layers) -> None:
 
 def measure(layers: Layers, _rounds: int, token: str = TOKEN) -> str:
     """One round, because the counts hardly vary, and the time follows from them."""
-    module, pin_file = layers.build + "/tests/standin/standin-token.so", layers.path("pin")
+    module, pin_file = layers.build + "/tests/support/standin/standin-token.so", layers.path("pin")
     layers.environment("softhsm")
     with open(os.open(pin_file, os.O_WRONLY | os.O_CREAT, 0o600), "w", encoding="utf-8") as file:
         file.write(PIN)

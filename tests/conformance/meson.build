@@ -12,3 +12,6 @@ foreach layer, tiers : { 'three': ['quick', 'long-tsan'], 'three-dying': ['soak'
     depends: [conformance_suite, prime_pool, craton, cratond, craton_pkcs11],
     env: ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_SOFTHSM=' + softhsm], priority: 50, timeout: 600)
 endforeach
+
+subdir('differential')
+subdir('parameters')

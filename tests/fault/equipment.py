@@ -24,7 +24,7 @@ class Equipment:
         self.build, self.relay = build, build + "/tests/fault/relay"
         self.clock_unshared = build + "/tests/fault/libfault-clock.so"
         self.clock_library = next(iter(glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")), None)
-        for path in (self.token_module, self.disk_library, self.clock_unshared, self.relay, build + "/tests/fault/power"):
+        for path in (self.token_module, self.disk_library, self.clock_unshared, self.relay, build + "/tests/fault/cut-power"):
             if not os.path.exists(path):
                 raise Unable("not built: " + path)
         self.why_not = why_not(why_not_apart, lacking_programs("ip", "nft", "ss"), self.clock_library, why_no_power(build))

@@ -89,7 +89,7 @@ def write_patient_conf(cluster):
 
 
 def start_teller(world, conf):
-    command = world.network.inside(CLIENTS) + [world.cluster.build + "/tests/system/teller"]
+    command = world.network.inside(CLIENTS) + [world.cluster.build + "/tests/support/programs/teller"]
     return Teller(command, {**os.environ, **world.cluster.environment, "CRATON_CONF": conf})
 
 

@@ -15,7 +15,7 @@ class Disk:
     """The folder `root`, as written by processes that have libfault-disk.so preloaded and CRATON_DISK_POWER=root."""
 
     def __init__(self, build, root):
-        self.program, self.root = build + "/tests/fault/power", root
+        self.program, self.root = build + "/tests/fault/cut-power", root
 
     def begin(self):
         """Counts its present contents as synced. False if its file system is not supported."""

@@ -15,7 +15,7 @@ fault_power_sources = files('disk/power_sync.c', 'disk/power_fail.c')
 fault_disk = shared_library('fault-disk', 'disk/disk.c', 'disk/power_sync.c', 'control.c', include_directories: top,
   dependencies: [inih, threads, cc.find_library('dl')], c_args: fault_apart, link_args: fault_apart)
 fault_clock = shared_library('fault-clock', 'clock_unshared.c', c_args: fault_apart, link_args: fault_apart)
-fault_power = executable('power', 'disk/power_program.c', fault_power_sources, include_directories: top)
+fault_power = executable('cut-power', 'disk/power_program.c', fault_power_sources, include_directories: top)
 test('fault: disk', executable('test-fault-disk', 'disk_test.c', include_directories: top, dependencies: [cunit, threads]), suite: ['soak', 'fault'],
   depends: fault_disk, env: ['FAULT_DISK=' + fault_disk.full_path(), 'ASAN_OPTIONS=verify_asan_link_order=0'])
 # The application under load that writes down all it asks and is told (client.c).

@@ -1,4 +1,4 @@
-"""An application on the host `app`, which runs as the host's ordinary user while the reader follows a page (tests/system/teller.c)."""
+"""An application on the host `app`, which runs as the host's ordinary user while the reader follows a page (tests/support/programs/teller.c)."""
 import os
 import shutil
 import threading
@@ -10,7 +10,7 @@ from image import BUILD
 from machines import ENVIRONMENT
 from reader import PIN
 
-PAUSE_SECONDS = int(os.environ.get("LOAD_PAUSE_MS", 0)) / 1000    # after each signature, as in tests/system/keys.c
+PAUSE_SECONDS = int(os.environ.get("LOAD_PAUSE_MS", 0)) / 1000    # after each signature, as in tests/support/programs/keys.c
 CLIENT_PORT, ESTABLISHED = 7400, "01"
 TELLER = f"CRATON_MODULE=/usr/lib/craton/libcraton-pkcs11.so CRATON_SLOT_LABEL=payments CRATON_PIN={PIN} teller"
 
@@ -22,7 +22,7 @@ class Application:
     def __init__(self, machine, settings="[timeouts]\ncommand = 60s\n", keeps_first=False):
         self.machine, self.keeps_first = machine, keeps_first
         self.calls, self.longest, self.failure, self.is_over = {"sign": 0, "make": 0}, 0, None, False
-        shutil.copy(BUILD / "tests/system/teller", machine.get_path("/usr/bin"))
+        shutil.copy(BUILD / "tests/support/programs/teller", machine.get_path("/usr/bin"))
         installed = machine.get_path("/etc/craton/web/craton.conf")    # the pages of earlier releases unpack the archive by hand
         with open(installed if installed.exists() else machine.get_path("/etc/craton/craton.conf"), "a") as file:
             file.write(settings)

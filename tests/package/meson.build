@@ -51,3 +51,7 @@ if has_portable
       depends: [craton, cratond, craton_kmip, craton_pkcs11, teller_program], env: package_environment)
   endforeach
 endif
+
+subdir('arm64')
+subdir('container')
+subdir('musl')

@@ -10,7 +10,7 @@ from checks import Untrue, check_equal
 from image import BUILD, SOURCES
 from reader import PIN, SO_PIN
 
-sys.path += [str(SOURCES / "tests/devices"), str(SOURCES / "tests/fault")]
+sys.path += [str(SOURCES / "tests/interop/devices"), str(SOURCES / "tests/fault")]
 os.environ.setdefault("CRATON_BUILD", str(BUILD))
 from device import LIBRARIES, SYSTEM_LIBRARIES  # noqa: E402
 from isolation import CLONE_NEWNET, libc  # noqa: E402

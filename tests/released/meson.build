@@ -9,3 +9,5 @@ foreach name, arguments : { '1': ['1'], '2': ['2'], '3': ['3'], '4': ['4'],
   test('released: ' + name, find_program('check'), args: arguments, suite: ['released'] + tier, timeout: 900, priority: 50,
     depends: [port_map, craton, cratond, craton_kmip, craton_pkcs11], env: ['CRATON_BUILD=' + meson.project_build_root(), 'CRATON_SOFTHSM=' + softhsm])
 endforeach
+
+subdir('interfaces')

@@ -134,7 +134,7 @@ class DevCluster:
         """An application that has logged in and knows only these members. Each of its calls goes on trying for `seconds`."""
         path = f"{self.folder}/teller-{''.join(names)}-{seconds}.conf"
         self.write_application_conf(path, names, f"\n[timeouts]\ncommand = {seconds}s\n")
-        return Teller([*wrapper, f"{self.build}/tests/system/teller"], {**os.environ, **self.read_environment(), "CRATON_CONF": path})
+        return Teller([*wrapper, f"{self.build}/tests/support/programs/teller"], {**os.environ, **self.read_environment(), "CRATON_CONF": path})
 
     def set_token(self, name, fault):
         """`fault` as in tests/fault/token/faults.h."""
@@ -155,7 +155,7 @@ Reply = collections.namedtuple("Reply", "ok rv began_us ended_us result")
 
 
 class Teller:
-    """A process of tests/system/teller.c, which lists the commands."""
+    """A process of tests/support/programs/teller.c, which lists the commands."""
 
     def __init__(self, command, environment):
         self.process = subprocess.Popen(command, env=environment, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE)

@@ -1,4 +1,4 @@
-# A token of tests/support/with-token in a cluster of `craton dev`; sourced after tests/system/lib.sh.
+# A token of tests/support/with-token in a cluster of `craton dev`; sourced after tests/support/cluster.sh.
 
 # add_given_token NODE: the token $LABEL replaces the node's SoftHSM token, and gets the domain keys from node a.
 add_given_token() {

@@ -35,3 +35,12 @@ skipping_clock_lib = static_library('skipping-clock', 'skipping_clock.c', 'threa
 skipping_clock_dep = declare_dependency(link_whole: skipping_clock_lib, link_args: '-Wl,--wrap=clock_gettime')
 # It stays loaded, because its algorithms belong to a context that it never frees.
 approved_provider = shared_module('approved-provider', 'approved_provider.c', name_prefix: '', dependencies: [crypto, threads], link_args: '-Wl,-z,nodelete')
+
+# Two savings of processor time. Tokens take their primes from a pool, unless the test is about the application's process. And where an application only
+# has to see no error during a procedure, it signs at a moderate rate; the suite `soak` has those tests at full load.
+plain_env = ['CRATON_BUILD=' + meson.project_build_root()]
+pooled_env = plain_env + (get_option('b_sanitize') == 'none' ? ['LD_PRELOAD=' + prime_pool.full_path()] : [])
+paced_env = pooled_env + ['LOAD_PAUSE_MS=5']
+
+subdir('programs')
+subdir('standin')

@@ -94,7 +94,7 @@ class Server:
         return dict(CRATON_CONF=f"{self.folder}/craton.conf", CRATON_MODULE=f"{self.build}/libcraton-pkcs11.so", CRATON_PIN=SLOT_PIN, CRATON_SLOT_LABEL=SLOT)
 
     def start_teller(self):
-        return Teller([f"{self.build}/tests/system/teller"], os.environ | self.read_environment())
+        return Teller([f"{self.build}/tests/support/programs/teller"], os.environ | self.read_environment())
 
     def list_files(self):
         """The settings and secrets, each with the facts that a rewrite would change."""

@@ -1,4 +1,4 @@
-# The command `craton`. Each part is a library that names the parts it may call. tests/layers links
+# The command `craton`. Each part is a library that names the parts it may call. tests/sources/layers links
 # each part with those alone, so any other call does not link.
 #
 #	program → certificate → approval → credentials → shared

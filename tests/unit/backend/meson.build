@@ -29,7 +29,7 @@ foreach name, wrapped : {
   test('backend: ' + name, executable('test-backend-' + name, name + '.c', include_directories: top, dependencies: [backend_needs, wrapped, cunit]),
     suite: ['unit', 'backend'] + (name in long_tests ? ['long'] : []), timeout: 600, env: backend_env)
 endforeach
-# With tokens like those of other makers (tests/standin/profiles.h), to the level that each can reach. Luna's wraps no private keys here, and wolfPKCS11's no EC
+# With tokens like those of other makers (tests/support/standin/profiles.h), to the level that each can reach. Luna's wraps no private keys here, and wolfPKCS11's no EC
 # keys. The three that differ most are in no tier, so .ci/run has them; the others are for scripts/soak. The sanitizers see this code with SoftHSM.
 foreach profile, names : {
   'luna': ['reseal'],
@@ -41,7 +41,7 @@ foreach profile, names : {
   'opencryptoki': ['reseal', 'derive'],
   'wolfpkcs11': ['reseal'],
 }
-  test('standin: ' + profile, find_program('../../standin/backend'), args: [profile] + names, timeout: 600, depends: [standin_token, backend_test],
+  test('standin: ' + profile, find_program('../../system/tokens/backend'), args: [profile] + names, timeout: 600, depends: [standin_token, backend_test],
     suite: profile in ['cloudhsm', 'nss', 'wolfpkcs11'] ? ['standin'] : ['standin', 'soak'], env: ['CRATON_BUILD=' + meson.project_build_root()])
 endforeach
 test('standin: post-quantum keys', backend_test, args: 'post_quantum', suite: 'standin', timeout: 600, depends: standin_token,
@@ -69,3 +69,25 @@ scripted_token = shared_module('scripted-token', 'scripted_token.c', name_prefix
 test('backend: second_token', executable('test-backend-second_token', 'second_token.c',
   dependencies: [backend_second_dep, skipping_clock_dep, cunit]), suite: ['unit', 'backend', 'resident'], timeout: 300, depends: scripted_token,
   env: backend_env + ['SCRIPTED_TOKEN=' + scripted_token.full_path()])
+
+# A survey of a token that computes wrongly.
+survey_faults = executable('test-token-survey', 'survey_faults.c', dependencies: [backend_needs, cunit])
+foreach tier, faults : {'integration': '2', 'soak': '20'}
+  test('damage: token survey, ' + faults + ' faults', survey_faults, suite: ['damage', tier], depends: [prime_pool, fault_token], timeout: 1800,
+    env: backend_env + pooled_env + ['SOFTHSM_MODULE=' + fault_token.full_path(), 'SURVEY_FAULTS=' + faults])
+endforeach
+
+# Converting keys to a new domain (docs/domain.md), also in a token that gives wrong results with CKR_OK.
+test('seals: conversion', executable('test-seals', 'seal_conversion.c', dependencies: [backend_needs, cratond_dep, cunit]),
+  suite: ['unit', 'backend'], env: backend_env + pooled_env, depends: prime_pool, timeout: 600)
+test('seals: each wrong result', executable('test-seals-wrong-results', 'seal_wrong_results.c', dependencies: [backend_needs, cunit]),
+  suite: ['unit', 'backend', 'long'], env: backend_env + pooled_env + ['SOFTHSM_MODULE=' + fault_token.full_path()],
+  depends: [prime_pool, fault_token], timeout: 600)
+test('seals: mismatched pairs', executable('test-seals-pairs', 'seal_pairs.c', dependencies: [backend_needs, cunit],
+  link_args: '-Wl,--wrap=module_generate_pair'), suite: ['unit', 'backend'], depends: [prime_pool, standin_token], timeout: 600,
+  env: backend_env + pooled_env + ['SOFTHSM_MODULE=' + standin_token.full_path(), 'CRATON_STANDIN=post-quantum'])
+
+foreach name : ['placement', 'proof']
+  test('moving: extract ' + name, executable('test-' + name, 'extract_' + name + '.c', include_directories: top, dependencies: [backend_needs, cunit]),
+    suite: ['moving', 'unit'], env: backend_env, timeout: 300)
+endforeach

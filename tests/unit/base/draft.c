@@ -1,4 +1,4 @@
-/* The promises of common/base/write. tests/files tries them on each command. */
+/* The promises of common/base/write. tests/system/commands/files tries them on each command. */
 #include "common/base/write/draft.h"
 #include "tests/check.h"
 #include <errno.h>

@@ -145,7 +145,7 @@ static void settings_option_has_three_spellings_in_every_command(void)
 	}
 }
 
-/* tests/system/json gives each of them a time as `date` prints it. */
+/* tests/system/commands/json gives each of them a time as `date` prints it. */
 static void options_that_take_a_time_are_known(void)
 {
 	char names[256] = "";

@@ -1,5 +1,5 @@
 /* The checks of `craton key` that protect keys and wrapped files, on a slot in memory.
- * tests/power/commands.c has the durability of their files. */
+ * tests/fault/power/commands.c has the durability of their files. */
 #include "common/base/array.h"
 #include "common/base/text/format.h"
 #include "tools/cli/key/module/session.h"

@@ -1,5 +1,5 @@
 /* The files of `craton key export` and `rewrap` when a system call fails or another program
- * interferes. tests/power/commands.c has the failed syncs. */
+ * interferes. tests/fault/power/commands.c has the failed syncs. */
 #include "tests/check.h"
 #include "tests/unit/cli/key_case.h"
 #include "tools/keys/wrapped_file.h"

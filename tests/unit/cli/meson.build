@@ -23,3 +23,8 @@ foreach page : ['craton.1', 'craton.conf.5', 'cratond.8', 'cratond.conf.5']
 endforeach
 test('cli: make-certificates', find_program('make-certificates'),
   args: [meson.project_source_root() / 'deploy/examples/make-certificates'], suite: ['unit', 'cli'], timeout: 300)
+test('moving: transfer', executable('test-transfer', 'key_transfer.c', include_directories: top, dependencies: [cli_key_dep, softhsm_support_dep, cunit]),
+  suite: ['moving', 'integration'], timeout: 300, depends: standin_token, env: ['STANDIN_TOKEN=' + standin_token.full_path()])
+test('moving: install units', executable('test-install', 'client_install.c', include_directories: top, dependencies: [cli_fakes_dep, cli_dep, skipping_clock_dep, cunit],
+  link_args: '-Wl,--wrap=usleep,--wrap=geteuid'),
+  suite: ['moving', 'unit'], timeout: 300)

@@ -1,5 +1,5 @@
 /* Encrypt and Decrypt around the fake slot's cipher. Real ciphers are tested on a cluster, in
- * tests/kmip. */
+ * tests/system/kmip. */
 #include "tests/unit/kmip/client.h"
 
 #define ECB " PARAMETERS{BLOCK_CIPHER_MODE=2} DATA="

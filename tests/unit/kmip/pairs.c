@@ -1,5 +1,5 @@
-/* Key pairs, signatures and RSA ciphers over the fake slot. tests/kmip/part_pairs.py compares their
- * results with another library. */
+/* Key pairs, signatures and RSA ciphers over the fake slot. tests/system/kmip/part_pairs.py
+ * compares their results with another library. */
 #include "tests/unit/kmip/client.h"
 #include "common/base/array.h"
 #include "common/cryptoki/key/kmip_head.h"

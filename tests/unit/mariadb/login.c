@@ -7,7 +7,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-/* tests/logins checks the warning about equal labels. */
+/* tests/system/commands/logins checks the warning about equal labels. */
 void server_log(enum server_severity severity, const char *format, ...)
 {
 	(void)severity, (void)format;

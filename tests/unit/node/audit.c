@@ -1,4 +1,4 @@
-/* Results in the log that tests/log/audit can't bring about with the programs. A real token,
+/* Results in the log that tests/system/audit/log can't bring about with the programs. A real token,
  * consensus of one. */
 #include "common/base/log/log_history.h"
 #include "tests/support/stepped_clock.h"

@@ -133,3 +133,10 @@ test('node: membership_simulation', executable('test-node-membership_simulation'
 test('node: resident_keys', executable('test-node-resident_keys', 'resident_keys.c', include_directories: top,
   dependencies: [node_helpers['asks'], node_helpers['key_asks']], link_args: [patches_token, '-Wl,--wrap=key_test_secret']),
   suite: ['unit', 'node'], timeout: 300)
+# Tokens that compute wrongly (docs/damage.md).
+test('damage: token checks', executable('test-token-checks', 'token_checks.c', include_directories: top, dependencies: [node_health_dep, cunit]),
+  suite: ['unit', 'node'])
+test('damage: token results', executable('test-token-results', 'token_results.c', include_directories: top,
+  dependencies: [node_helpers['asks'], node_helpers['key_asks']], link_args: '-Wl,--wrap=unwrap_key'),
+  suite: ['unit', 'node', 'no-tsan'], timeout: 300, depends: fault_token,
+  env: ['SOFTHSM_MODULE=' + fault_token.full_path()])

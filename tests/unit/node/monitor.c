@@ -1,5 +1,5 @@
-/* The pure parts of monitoring: statistics of requests, and the Host header. tests/monitoring runs
- * the whole. */
+/* The pure parts of monitoring: statistics of requests, and the Host header.
+ * tests/interop/monitoring runs the whole. */
 #include "node/monitor/monitor_private.h"
 #include "tests/check.h"
 

@@ -1,4 +1,4 @@
-/* The parts of cratond init and join that need no token. tests/system/setup* run the whole
+/* The parts of cratond init and join that need no token. tests/system/setup/setup* run the whole
  * commands. */
 #include "common/base/file.h"
 #include "tools/setup/setup_private.h"

@@ -1,5 +1,5 @@
-/* The parts of cratond standalone that need no token. tests/system/standalone* run the whole
- * command. */
+/* The parts of cratond standalone that need no token. tests/system/standalone/standalone* run the
+ * whole command. */
 #include "tests/check.h"
 #include "tools/setup/standalone/subcommand.h"
 #include "tools/setup/standalone/token_options.h"

@@ -1,6 +1,6 @@
 /* Writes the file of `cratond domain check --report`, which records how a token answered the test
  * calls. The file is plain text, so that the token's owner can read it before sending it.
- * tests/standin can replay it to imitate the token.
+ * tests/support/standin can replay it to imitate the token.
  *
  * The first two lines give the format and the version of cratond. Each further line begins with one
  * of these words:

@@ -1,8 +1,0 @@
-# craton key export, and the transfer of keys between two tokens.
-test('moving: transfer', executable('test-transfer', 'transfer.c', include_directories: top, dependencies: [cli_key_dep, softhsm_support_dep, cunit]),
-  suite: ['moving', 'integration'], timeout: 300, depends: standin_token, env: ['STANDIN_TOKEN=' + standin_token.full_path()])
-foreach part : ['file', 'file-in-minority', 'token', 'original', 'slots', 'slots 0.2.0', 'slots 0.4.0', 'slots 0.5.0']
-  suites = part == 'file' ? ['moving'] : ['moving', 'integration']
-  test('moving: export to ' + part, find_program('run'), args: [meson.project_build_root(), part.split()], suite: suites, timeout: 600,
-    env: pooled_env + ['SOFTHSM_MODULE=' + softhsm], depends: [prime_pool, craton, cratond, craton_pkcs11, standin_token, source_token])
-endforeach

@@ -1,4 +1,0 @@
-# Resident keys (docs/resident.md) on real clusters.
-foreach subject : ['keys', 'second', 'setup', 'guards', 'commands', 'failover', 'recovery', 'tpm']
-  subdir(subject)
-endforeach

@@ -1,0 +1,31 @@
+# Clients, their rights, logins and approvals. ../meson.build explains the tables.
+needs = {
+  'clients': teller_program,
+  'clients-issue': [teller_program, kill_at_program],
+  'logins': teller_program,
+  'pins': keys_program,
+  'quota': [keys_program, fault_greedy],
+  'rights': teller_program,
+  'slots': [keys_program, hostile_program],
+}
+runs = {
+  'approver-keys': { 'in': ['integration'] },
+  'approvals-disasters': { 'in': ['integration'], 'waits': 10 },
+  'clients': {},
+  'client-rights': {},
+  'pins': {},
+  'group-secrets': {},
+  'idle-connections': {},
+  'logins': {},
+  'quota': { 'in': ['integration'] },
+  'rights': {},
+  'rights, beside 0.2.0': { 'run': ['rights', '0.2.0'], 'in': ['upgrade', 'integration'] },
+  'rights, beside 0.3.0': { 'run': ['rights', '0.3.0'], 'in': ['upgrade', 'integration'] },
+  'rights, beside 0.4.0': { 'run': ['rights', '0.4.0'], 'in': ['upgrade', 'integration'] },
+  'rights, beside 0.5.0': { 'run': ['rights', '0.5.0'], 'in': ['upgrade', 'integration'] },
+  'slots': {},
+  'clients-issue': { 'in': ['integration'] },
+}
+
+subdir('lists')
+subdir('so-pins')

@@ -1,0 +1,25 @@
+# `craton key`. ../meson.build explains the tables.
+needs = {
+  'key-commands': standin_token,
+  'key-due': clock_ahead,
+  'key-due-faults': kill_at_send,
+  'key-faults': [kill_at_program, kill_at_send],
+  'undelete': teller_program,
+}
+runs = {
+  'key-commands': {},
+  'key-due': {},
+  'key-revert': {},
+  'key-revert, beside 0.5.0': { 'run': ['key-revert', '0.5.0'], 'in': ['upgrade', 'integration'] },
+  'undelete': {},
+  'undelete, with the library of 0.1.0': { 'run': ['undelete', '0.1.0'], 'in': ['integration'] },
+  'undelete, with the library of 0.2.0': { 'run': ['undelete', '0.2.0'], 'in': ['integration'] },
+  'key-faults': { 'in': ['integration'], 'waits': 30 },
+  'key-due-faults': { 'in': ['integration'], 'waits': 30 },
+  'key-guards': { 'in': ['integration'] },
+  'key-objects': { 'in': ['integration'] },
+}
+
+foreach token : ['nss-fips', 'luna-export', 'cloudhsm']
+  runs += { 'key-commands on ' + token: { 'run': ['key-commands', token], 'in': ['integration'] } }
+endforeach

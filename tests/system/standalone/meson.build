@@ -1,0 +1,15 @@
+# `cratond standalone`. ../meson.build explains the tables.
+needs = {
+  'standalone': [teller_program, fault_token],
+  'standalone-cases': [teller_program, fault_token],
+  'standalone-new-keys': [teller_program, fault_token],
+}
+runs = {
+  'standalone': { 'waits': 10 },
+  'standalone-new-keys': { 'waits': 10 },
+}
+
+foreach case : ['one_token', 'additions', 'secret_keys', 'users', 'replacement', 'changed_pin', 'restore', 'spare', 'level_user', 'softhsm', 'approvals',
+                'killed', 'killed_with_new_keys', 'wrong_pins', 'spare_after_restore']
+  runs += { 'standalone-cases, ' + case: { 'run': ['standalone-cases', case], 'in': ['standalone', 'integration'] } }
+endforeach
