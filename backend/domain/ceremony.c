@@ -8,13 +8,18 @@ enum err ceremony_begin(const struct token_config *config, const struct secret *
                         struct ceremony *out, struct complaint *complaint)
 {
 	struct token_config own = *config;
-	own.has_worked = false; /* a token that is unfit is reported as such */
+
+	/* With has_worked set, a token that lacks a needed feature would be reported as a transient
+	 * failure (ERR_TOKEN). A ceremony must report it as unsuitable (ERR_CONFIG). */
+	own.has_worked = false;
+
 	*out = (struct ceremony){ .level = so_pin ? DOMAIN_TRUSTED : DOMAIN_USER,
 		                  .number = 1,
 		                  .preferred_domain = config->preferred_domain,
 		                  .user = CK_UNAVAILABLE_INFORMATION,
 		                  .so_pin = so_pin,
 		                  .pin = config->pin };
+
 	enum err err = module_open(&own, &out->module, complaint);
 	if (err == ERR_OK)
 		err = module_session(&out->module, &out->session, complaint);
@@ -23,14 +28,17 @@ enum err ceremony_begin(const struct token_config *config, const struct secret *
 	return err;
 }
 
+/* Logs in as `user`, which is CKU_SO or CKU_USER, and first ends the other role's login. */
 static enum err become(struct ceremony *ceremony, CK_USER_TYPE user, const struct secret *pin,
                        struct complaint *complaint)
 {
 	if (ceremony->user == user)
 		return ERR_OK;
+
 	CK_RV rv = ceremony->module.p11->C_Logout(ceremony->session);
 	if (rv != CKR_OK && rv != CKR_USER_NOT_LOGGED_IN)
 		return module_complain(&ceremony->module, complaint, "logout", rv);
+
 	enum err err = module_login(&ceremony->module, ceremony->session, user, pin, complaint);
 	ceremony->user = err == ERR_OK ? user : CK_UNAVAILABLE_INFORMATION;
 	ceremony->is_pin_refused = err == ERR_CONFIG || err == ERR_BUSY;
@@ -47,6 +55,7 @@ enum err ceremony_be_user(struct ceremony *ceremony, struct complaint *complaint
 	enum err err = become(ceremony, CKU_USER, ceremony->pin, complaint);
 	if (err != ERR_OK || ceremony->module.traits.key_wrap)
 		return err;
+
 	return traits_find(&ceremony->module, ceremony->session, ceremony->module.wrap_mechanism,
 	                   &ceremony->module.traits, complaint);
 }
@@ -70,6 +79,7 @@ void ceremony_end(struct ceremony *ceremony)
 		ceremony->module.p11->C_Logout(ceremony->session);
 		ceremony->module.p11->C_CloseSession(ceremony->session);
 	}
+
 	module_close(&ceremony->module);
 	*ceremony = (struct ceremony){ 0 };
 }
@@ -87,6 +97,7 @@ CK_RV ceremony_destroy_labelled(const struct ceremony *ceremony, const char *lab
 	                             &(CK_ATTRIBUTE)LABELLED(label), 1, &found);
 	for (size_t i = 0; rv == CKR_OK && i < found.count; i++)
 		rv = ceremony->module.p11->C_DestroyObject(ceremony->session, found.handles[i]);
+
 	free(found.handles);
 	return rv;
 }
@@ -118,7 +129,8 @@ enum err ceremony_find_entry(const struct ceremony *ceremony, const struct domai
 	                           entry->number, out, complaint);
 }
 
-/* Taken for the new domain's, it would seal keys that no other member opens. */
+/* Returns ERR_BUSY if the token still holds an RSA pair of an earlier domain. The node would
+ * mistake that pair for the new domain's, and seal keys with it that no other member can unwrap. */
 static enum err expect_no_pair(struct ceremony *ceremony, struct complaint *complaint)
 {
 	enum domain_level level;
@@ -127,6 +139,7 @@ static enum err expect_no_pair(struct ceremony *ceremony, struct complaint *comp
 	if (rv != CKR_OK)
 		return module_complain(&ceremony->module, complaint, "its objects can't be listed",
 		                       rv);
+
 	return !is_there ? ERR_OK
 	                 : complain(complaint, ERR_BUSY,
 	                            "the token still holds the RSA pair of an earlier domain; "
@@ -138,8 +151,10 @@ enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *
 {
 	struct domain_keys keys;
 	struct complaint none;
-	/* left by a trial that was killed */
+
+	/* Remove any test objects that a killed ceremony_try_storage has left behind. */
 	ceremony_destroy_labelled(ceremony, CEREMONY_TRIAL_LABEL);
+
 	enum err err = ceremony_find_keys(ceremony, &keys, &none);
 	if (err == ERR_NOT_FOUND)
 		return expect_no_pair(ceremony, complaint);

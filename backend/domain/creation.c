@@ -1,6 +1,7 @@
-/* How domain keys come to be in the first token of a cluster: the SO makes them as public session
- * objects, and the user keeps copies as private token objects. At level user the user makes the
- * latter at once. */
+/* Creates the domain keys in the first token of a cluster. At protection level trusted, the SO
+ * generates them as public session objects, and the user stores copies as private token objects. At
+ * level user, the user generates the token objects directly. This file also adopts the operator's
+ * keys, removes incomplete keys, and tests a token's storage. */
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
@@ -19,11 +20,12 @@ enum err ceremony_make_keys(struct ceremony *ceremony, struct domain_keys *made,
 		err = ceremony_be_user(ceremony, complaint);
 	if (err == ERR_OK)
 		return domain_keys_keep(&ceremony->module, ceremony->session, made, complaint);
+
 	domain_keys_destroy(&ceremony->module, ceremony->session, made);
 	return err;
 }
 
-/* ---- which level a token can reach */
+/* ---- Testing which protection level a token supports */
 
 enum err ceremony_try_keys(struct ceremony *ceremony, struct complaint *complaint)
 {
@@ -35,18 +37,23 @@ enum err ceremony_try_keys(struct ceremony *ceremony, struct complaint *complain
 	return err;
 }
 
-/* A token that fails altogether fails at level user, too, and so gets no advice. */
+/* After a failure at protection level trusted, returns true if temporary domain keys work at level
+ * user. A token that is simply broken fails this test too, so the operator is not advised to lower
+ * the level. */
 static bool try_user_level(struct ceremony *ceremony)
 {
 	struct complaint unheeded;
 	if (ceremony->level != DOMAIN_TRUSTED || ceremony->is_pin_refused)
 		return false;
+
 	ceremony->level = DOMAIN_USER;
 	bool is_able = ceremony_try_keys(ceremony, &unheeded) == ERR_OK;
 	ceremony->level = DOMAIN_TRUSTED;
 	return is_able;
 }
 
+/* Creates the domain keys. If that fails but protection level user would work, the error message
+ * suggests that level. */
 static enum err make_keys_or_advise(struct ceremony *ceremony, struct domain_keys *made,
                                     struct complaint *complaint)
 {
@@ -54,6 +61,7 @@ static enum err make_keys_or_advise(struct ceremony *ceremony, struct domain_key
 	enum err err = ceremony_make_keys(ceremony, made, &why);
 	if (err == ERR_OK)
 		return ERR_OK;
+
 	if (!try_user_level(ceremony))
 		return complain(complaint, err, "%s", why.text);
 	return complain(complaint, ERR_CONFIG,
@@ -73,7 +81,7 @@ enum err ceremony_try_level(struct ceremony *ceremony, struct complaint *complai
 	return err;
 }
 
-/* ---- */
+/* ---- Creating the domain keys and the RSA pair */
 
 enum err domain_create(const struct token_config *config, const struct secret *so_pin,
                        struct complaint *complaint)
@@ -89,15 +97,18 @@ enum err domain_create(const struct token_config *config, const struct secret *s
 	return err;
 }
 
-/* As the user. `ceremony` goes on at the level of the keys that it finds. */
+/* Finds the domain keys and their RSA pair, and sets the ceremony's protection level and domain
+ * number to those of the keys. The user must be logged in. */
 static enum err find_pair(struct ceremony *ceremony, struct domain_keys *keys,
                           struct domain_pair *pair, struct complaint *complaint)
 {
 	enum err err = ceremony_find_keys(ceremony, keys, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	ceremony->level = keys->level;
 	ceremony->number = keys->number;
+
 	CK_RV rv = domain_pair_find(&ceremony->module, ceremony->session, keys->level, keys->number,
 	                            pair);
 	return rv == CKR_OK ? ERR_OK
@@ -111,6 +122,7 @@ enum err domain_add_pair(const struct token_config *config, const struct secret 
 	struct ceremony ceremony;
 	struct domain_keys keys;
 	struct domain_pair pair;
+
 	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
 	if (err == ERR_OK)
 		err = find_pair(&ceremony, &keys, &pair, complaint);
@@ -120,18 +132,21 @@ enum err domain_add_pair(const struct token_config *config, const struct secret 
 	return err;
 }
 
-/* ---- Domain keys that the operator made with the tool of the token's maker: Craton only looks at
- * them. */
+/* ---- Adopting domain keys that the operator has created with the vendor's tool */
 
-/* The keys are told by their labels, so those of another level would hide them, or be hidden. */
+/* Returns ERR_BUSY if the token has domain keys with the ceremony's number at protection level
+ * trusted or user. A search by label finds those levels first, so they would hide the adopted keys.
+ */
 static enum err expect_no_others(const struct ceremony *ceremony, struct complaint *complaint)
 {
 	static const enum domain_level others[] = { DOMAIN_TRUSTED, DOMAIN_USER };
 	struct domain_keys keys;
 	enum err err = ERR_NOT_FOUND;
+
 	for (size_t i = 0; err == ERR_NOT_FOUND && i < sizeof others / sizeof *others; i++)
 		err = domain_keys_find_at(&ceremony->module, ceremony->session, others[i],
 		                          ceremony->number, &keys, complaint);
+
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
 	return err != ERR_OK
@@ -143,7 +158,8 @@ static enum err expect_no_others(const struct ceremony *ceremony, struct complai
 	                          domain_key_labels(keys.level, keys.number).text);
 }
 
-/* Takes the keys with the highest number, and compares them with the domain before them. */
+/* Selects the domain with the highest number for adoption. If the token also has an earlier adopted
+ * domain, the new keys must be fit to succeed it (successor_check). */
 static enum err choose_adopted(struct ceremony *ceremony, struct complaint *complaint)
 {
 	struct domain_list list;
@@ -166,12 +182,14 @@ static enum err adopt_in(struct ceremony *ceremony, struct complaint *lack,
 {
 	struct domain_keys keys;
 	struct complaint why = { "" };
+
 	enum err err = choose_adopted(ceremony, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_find_at(&ceremony->module, ceremony->session, DOMAIN_ADOPTED,
 		                          ceremony->number, &keys, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	err = domain_keys_judge(&ceremony->module, ceremony->session, &keys, true, lack, &why);
 	return err != ERR_CONFIG
 	               ? (err == ERR_OK ? ERR_OK : complain(complaint, err, "%s", why.text))
@@ -192,9 +210,10 @@ enum err domain_adopt(const struct token_config *config, struct complaint *lack,
 	return err;
 }
 
-/* ---- the remains of a creation or enrolment */
+/* ---- Removing the keys of a failed creation or enrolment */
 
-/* A token that fails to answer keeps its keys. */
+/* Removes the keys of domain 1 if they are incomplete. If the token fails during a search, their
+ * state is unknown, so nothing is removed. */
 static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair,
                              struct complaint *complaint)
 {
@@ -202,6 +221,7 @@ static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair,
 	struct domain_pair pair = { 0 };
 	enum domain_level level;
 	bool has_half = false;
+
 	enum err err = ceremony_find_keys(ceremony, &keys, complaint);
 	if (err != ERR_OK && err != ERR_CONFIG && err != ERR_NOT_FOUND)
 		return err;
@@ -211,6 +231,8 @@ static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair,
 	CK_RV rv = domain_pair_look(&ceremony->module, ceremony->session, &level, &has_half);
 	if (rv == CKR_OK && err == ERR_OK)
 		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, 1, &pair);
+	/* The keys are complete if they have a whole RSA pair, or if they need no pair and no
+	 * single half of one is left. */
 	if (rv == CKR_OK && err == ERR_OK && (pair.private_half || (!has_half && !needs_pair)))
 		return ERR_OK;
 	if (rv != CKR_OK)
@@ -240,6 +262,7 @@ enum err domain_discard(const struct token_config *config, struct complaint *com
 {
 	struct ceremony ceremony;
 	struct domain_keys keys;
+
 	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
 	if (err == ERR_OK)
 		err = ceremony_find_keys(&ceremony, &keys, complaint);
@@ -250,10 +273,10 @@ enum err domain_discard(const struct token_config *config, struct complaint *com
 	return err;
 }
 
-/* ---- A trial of the token objects that a member keeps: a domain key and a record, made with the
- * real templates under a label of their own. */
+/* ---- Testing that the token can store a member's token objects: a domain key and a node's record.
+ * The test objects have the real templates, but the label CEREMONY_TRIAL_LABEL. */
 
-/* Also those of an earlier trial that was cut short. */
+/* Destroys all test objects, including those that an interrupted earlier test has left. */
 static enum err remove_objects(const struct ceremony *ceremony, struct complaint *complaint)
 {
 	CK_RV rv = ceremony_destroy_labelled(ceremony, CEREMONY_TRIAL_LABEL);
@@ -280,11 +303,13 @@ static void store_record(const struct ceremony *ceremony, struct complaint *lack
 {
 	const struct marker written = { id_random(), 1 };
 	struct marker found;
+
 	CK_RV rv = marker_write(&ceremony->module, ceremony->session, CEREMONY_TRIAL_LABEL,
 	                        &written);
 	if (rv == CKR_OK)
 		rv = marker_read(ceremony->module.p11, ceremony->session, CEREMONY_TRIAL_LABEL,
 		                 &found);
+
 	if (rv != CKR_OK)
 		module_complain(&ceremony->module, lack, "it can't store the node's records", rv);
 	else if (!id_equal(&found.id, &written.id))
@@ -299,9 +324,11 @@ enum err ceremony_try_storage(const struct ceremony *ceremony, struct complaint 
 	enum err err = remove_objects(ceremony, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	err = store_key(ceremony, complaint);
 	if (err == ERR_OK)
 		store_record(ceremony, lack);
+
 	enum err removed = remove_objects(ceremony, err == ERR_OK ? complaint : &unheeded);
 	return err == ERR_OK ? removed : err;
 }

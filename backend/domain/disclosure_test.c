@@ -17,7 +17,9 @@ struct key_shape {
 	CK_ULONG length; /* 0 leaves the length to the token */
 };
 
-/* A token may refuse very short keys, generic secrets, or any stated length. */
+/* The types and lengths that the test requests for a piece of the sample key. There are several,
+ * because a token may refuse very short keys, generic secrets, or any template that states a
+ * length. */
 static struct key_shape pieces[] = {
 	{ CKK_GENERIC_SECRET, 1 }, { CKK_GENERIC_SECRET, 16 }, { CKK_GENERIC_SECRET, 24 },
 	{ CKK_AES, 16 },           { CKK_GENERIC_SECRET, 0 },  { CKK_AES, SAMPLE_SIZE },
@@ -36,11 +38,12 @@ struct disclosure_trial {
 	const struct domain_keys *keys;
 	unsigned avoided;
 	CK_OBJECT_HANDLE sample;
-	struct wrapped_sample sealed; /* the sample, as the directory would store it */
+	struct wrapped_sample sealed; /* the sample key, wrapped as it would be in the directory */
 	struct disclosure result;
 };
 
-/* For a call that the test needs. Returns true if it has succeeded. */
+/* Checks the result of a call without which the test cannot go on. Returns true if the call has
+ * succeeded, and otherwise marks the test as incomplete (DISCLOSURE_UNTESTED). */
 static bool require_success(struct disclosure_trial *it, CK_RV rv)
 {
 	if (rv != CKR_OK) {
@@ -50,20 +53,22 @@ static bool require_success(struct disclosure_trial *it, CK_RV rv)
 	return rv == CKR_OK;
 }
 
-/* For a call that a healthy token may refuse. Returns true if it has succeeded. */
+/* Checks the result of a call that a healthy token may refuse, and returns true if it has
+ * succeeded. Only a failure other than a refusal marks the test as incomplete. */
 static bool allow_refusal(struct disclosure_trial *it, CK_RV rv)
 {
 	return !answer_is_refusal(rv) && require_success(it, rv);
 }
 
-/* ---- the test keys */
+/* ---- The test keys */
 
 static void destroy_key(const struct disclosure_trial *it, CK_OBJECT_HANDLE key)
 {
 	it->module->p11->C_DestroyObject(it->session, key);
 }
 
-/* The template points into `shape`. */
+/* Returns the template for a sensitive secret key with the type and length in `shape`. The template
+ * points into `shape`, which must therefore outlive it. */
 static struct domain_template describe_secret(struct key_shape *shape, bool needs_trust)
 {
 	static CK_OBJECT_CLASS class = CKO_SECRET_KEY;
@@ -79,7 +84,8 @@ static struct domain_template describe_secret(struct key_shape *shape, bool need
 	return template_;
 }
 
-/* Generates the closed sample, or else a key that derives. */
+/* Generates an AES key. With `is_sample` it is the sample, which is protected like an application's
+ * non-extractable key. Otherwise it is a helper key with CKA_DERIVE. */
 static CK_RV generate_key(const struct disclosure_trial *it, bool is_sample, CK_OBJECT_HANDLE *out)
 {
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
@@ -114,7 +120,7 @@ static CK_RV unseal_sample(struct disclosure_trial *it, CK_KEY_TYPE type, bool d
 	return unwrap_key_as(it->module, it->session, &from, template_.list, template_.count, out);
 }
 
-/* ---- derivation */
+/* ---- Deriving a piece of the sample */
 
 /* Returns true if `rv` is an ambiguous or vendor code for a mechanism that the token claims to
  * have. Such a code may be a failure, so it does not prove that the token refuses the call. */
@@ -129,8 +135,9 @@ static bool is_vague_answer(const struct disclosure_trial *it, CK_MECHANISM_TYPE
 	       CKR_MECHANISM_INVALID;
 }
 
-/* A token may demand or refuse CKA_WRAP_WITH_TRUSTED on the new key, so each shape is tried in both
- * ways. */
+/* Returns true if the token derives any key from `base` with `mechanism`. A token may demand or
+ * refuse CKA_WRAP_WITH_TRUSTED on the new key, so each entry of `pieces` is tried with and without
+ * it. */
 static bool derive_piece(struct disclosure_trial *it, CK_MECHANISM *mechanism,
                          CK_OBJECT_HANDLE base)
 {
@@ -153,7 +160,8 @@ static bool derive_piece(struct disclosure_trial *it, CK_MECHANISM *mechanism,
 	return false;
 }
 
-/* The second key needs no CKA_DERIVE. */
+/* Returns true if CKM_CONCATENATE_BASE_AND_KEY accepts the protected key `closed`, either as its
+ * parameter or as the base key. As the parameter, the key does not even need CKA_DERIVE. */
 static bool concatenate_keys(struct disclosure_trial *it, CK_OBJECT_HANDLE closed)
 {
 	CK_MECHANISM with_closed = { CKM_CONCATENATE_BASE_AND_KEY, &closed, sizeof closed };
@@ -186,8 +194,8 @@ static bool try_mechanism(struct disclosure_trial *it, CK_MECHANISM_TYPE type,
 	return derive_piece(it, &(CK_MECHANISM){ type, &string, sizeof string }, closed);
 }
 
-/* Gives `*key` CKA_DERIVE by a change, or replaces it by a copy that has it, if the token allows.
- */
+/* Tries to give `*key` CKA_DERIVE, first with C_SetAttributeValue and then with C_CopyObject. A
+ * successful copy replaces `*key`. */
 static void add_derive_flag(struct disclosure_trial *it, CK_OBJECT_HANDLE *key)
 {
 	CK_FUNCTION_LIST *p11 = it->module->p11;
@@ -202,7 +210,8 @@ static void add_derive_flag(struct disclosure_trial *it, CK_OBJECT_HANDLE *key)
 	}
 }
 
-/* Returns the code with which the token has unsealed the sample as a key of this type. */
+/* Unwraps the sample as a key of this `type`, and tries each copying mechanism on it. The findings
+ * go into it->result. The return code only says whether the unwrapping has worked. */
 static CK_RV try_deriving_as(struct disclosure_trial *it, CK_KEY_TYPE type)
 {
 	CK_OBJECT_HANDLE closed;
@@ -228,10 +237,11 @@ static CK_RV try_deriving_as(struct disclosure_trial *it, CK_KEY_TYPE type)
 	return CKR_OK;
 }
 
-/* ---- shortening */
+/* ---- Unwrapping the sample with a shorter length */
 
-/* Some tokens ignore the template's length, or report it for a key that is whole. So the size of
- * the key's seal decides, and the reported length only if the token does not seal it. */
+/* Sets DISCLOSURE_SHORTENS if `key` is really shorter than the sample. Some tokens report the
+ * template's length although they have kept the whole key. So the key is wrapped again, and the
+ * size of the result decides. CKA_VALUE_LEN is used only if the wrapping fails. */
 static void judge_length(struct disclosure_trial *it, CK_OBJECT_HANDLE key)
 {
 	struct wrapped_sample again = it->sealed;
@@ -248,7 +258,8 @@ static void judge_length(struct disclosure_trial *it, CK_OBJECT_HANDLE key)
 		it->result.flags |= DISCLOSURE_SHORTENS;
 }
 
-/* Calls C_UnwrapKey directly, because unwrap_key_as drops a CKA_VALUE_LEN that is refused. */
+/* Tries to unwrap the sample as a shorter key. C_UnwrapKey is called directly, because
+ * unwrap_key_as would retry without CKA_VALUE_LEN if the token refuses the length. */
 static void unwrap_piece(struct disclosure_trial *it, struct wrapped_sample *from,
                          struct key_shape *shape)
 {
@@ -274,7 +285,8 @@ static void unwrap_pieces(struct disclosure_trial *it, struct wrapped_sample *fr
 			unwrap_piece(it, from, &pieces[i]);
 }
 
-/* A holder of the PIN can rewrap a closed key by each mechanism that the domain key allows. */
+/* A holder of the user PIN can wrap a non-extractable key again with any mechanism that the domain
+ * key allows. So shortening is tried with each variant of AES key wrap, not only the node's. */
 static void try_shortening_by_aes(struct disclosure_trial *it)
 {
 	static const CK_MECHANISM_TYPE types[] = { CKM_AES_KEY_WRAP, CKM_AES_KEY_WRAP_PAD,
@@ -307,7 +319,7 @@ static void try_shortening_by_pair(struct disclosure_trial *it)
 		unwrap_pieces(it, &wrapped);
 }
 
-/* ---- the test and its result */
+/* ---- The test and its result */
 
 struct disclosure disclosure_test_run(const struct disclosure_test *test)
 {

@@ -21,9 +21,12 @@ struct domain {
 	_Atomic enum domain_level level;
 	_Atomic unsigned number, other_count;
 	_Atomic bool is_trusted;
-	struct domain_keys keys;  /* guarded by lock; valid in `generation` of the token */
-	struct domain_pair pair;  /* guarded by lock; valid in `generation` of the token */
+
+	/* The handles in `keys` and `pair` are valid only while the token is in `generation`. */
+	struct domain_keys keys;  /* guarded by lock */
+	struct domain_pair pair;  /* guarded by lock */
 	struct exposure exposure; /* guarded by lock */
+
 	_Atomic unsigned disclosure_flags;
 	_Atomic bool has_pair, is_pair_refused, is_pair_unique;
 	_Atomic int64_t pair_id;
@@ -34,7 +37,9 @@ struct domain {
 	_Atomic unsigned held_allowed, held_made;
 	_Atomic uint32_t cluster_level;
 	_Atomic unsigned wrong_results;
-	/* twice the token's generation, plus 1 for true */
+
+	/* Each element holds twice the token's generation at the time of the observation, plus 1 if
+	 * the observation was true. A restart of the token thus invalidates all of them. */
 	_Atomic uint64_t observations[OBSERVATION_COUNT];
 
 	/* Only the thread that finds the keys uses these fields. */
@@ -151,7 +156,8 @@ static void set_handles(struct domain *domain, const struct domain_keys *keys,
 	pthread_mutex_unlock(&domain->lock);
 }
 
-/* The handles are found again after the token was reopened. */
+/* Searches for the domain keys and the RSA pair again if the token has been restarted since the
+ * last search, because a restart invalidates their handles. */
 static CK_RV find_handles(struct domain *domain, CK_SESSION_HANDLE session)
 {
 	const struct module *module = token_module(domain->token);
@@ -257,7 +263,8 @@ struct domain *domain_new(struct token *token)
 	return NULL;
 }
 
-/* A known domain is never replaced by another, because objects were sealed in it. */
+/* Stores the domain's id when the keys are first found. Later it refuses any other id, because the
+ * cluster's objects are sealed under the keys of the first domain. */
 static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
                         struct complaint *complaint)
 {
@@ -274,6 +281,8 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
 	return ERR_OK;
 }
 
+/* Derives the key that authenticates login tickets from the domain's HMAC key. This is needed only
+ * when the domain keys are first found. */
 static CK_RV make_ticket_key(struct domain *domain, CK_SESSION_HANDLE session,
                              const struct domain_keys *keys)
 {
@@ -291,7 +300,8 @@ static CK_RV make_ticket_key(struct domain *domain, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* The caller has checked the keys with domain_keys_check. */
+/* Makes `keys` the domain's keys, and reads its id and its RSA pair from the token. The caller has
+ * checked the keys with domain_keys_check. */
 static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session,
                           const struct domain_keys *keys, struct complaint *complaint)
 {
@@ -317,7 +327,8 @@ static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session,
 	return take_id(domain, id, complaint);
 }
 
-/* Searches for the keys again, because a handle may still work in a token that has lost the key. */
+/* Verifies that the token still has the domain keys, and that they give the domain's id. It
+ * searches by label, because an old handle may still work in a token that has lost the key. */
 static CK_RV probe_keys(struct domain *domain, CK_SESSION_HANDLE session, struct domain_keys *keys)
 {
 	const struct module *module = token_module(domain->token);
@@ -351,6 +362,8 @@ static const uint8_t *get_wanted_id(const struct domain *domain)
 	return domain->has_preferred_id ? domain->preferred_id : NULL;
 }
 
+/* Returns true if the node knows which domain to use in a token that holds several. That is so
+ * after domain_prefer, and once the keys have been found. */
 static bool may_choose(const struct domain *domain)
 {
 	return domain->is_known || domain->may_choose;
@@ -413,6 +426,7 @@ static enum err find_with(struct domain *domain, CK_SESSION_HANDLE session,
 {
 	const struct module *module = token_module(domain->token);
 	struct domain_keys keys = { 0 };
+
 	enum err err = choose_keys(domain, session, &keys, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_check(module, session, &keys, false, complaint);
@@ -421,7 +435,8 @@ static enum err find_with(struct domain *domain, CK_SESSION_HANDLE session,
 	return err;
 }
 
-/* `note_progress` may be NULL. Its argument is the token. */
+/* Searches the token for ways to extract protected keys, and stores the result for domain_exposure.
+ * `note_progress`, unless NULL, is called with the token before each key is tested. */
 static enum err search_exposure(struct domain *domain, CK_SESSION_HANDLE session,
                                 void (*note_progress)(void *), struct complaint *complaint)
 {
@@ -473,7 +488,8 @@ static struct disclosure borrow_and_test(struct domain *domain, unsigned avoided
 	struct domain_keys keys = domain->keys;
 	pthread_mutex_unlock(&domain->lock);
 
-	/* All calls of the test share one time limit. */
+	/* Hang detection times the whole test as a single call, so the session is borrowed with the
+	 * long time limit. */
 	const struct token_need need = { .work = TOKEN_WORK_LONG };
 	struct disclosure_test test = { token_module(domain->token), 0, &keys, avoided };
 	CK_RV rv = token_borrow_for(domain->token, &need, &test.session);
@@ -503,7 +519,8 @@ unsigned domain_disclosure_flags(const struct domain *domain)
 	return domain->disclosure_flags;
 }
 
-/* The limit for a hanging token then applies to each key that is tried, and not to all together. */
+/* This callback runs before each key that the search for exposures tests. The time limit for a
+ * hanging token then applies to each key, and not to the whole search. */
 static void restart_hang_timer(void *token)
 {
 	token_note_progress(token);
@@ -559,6 +576,7 @@ static enum err make_trial_keys(struct domain *domain, CK_SESSION_HANDLE session
 {
 	const struct module *module = token_module(domain->token);
 	struct domain_keys keys = { .level = DOMAIN_USER, .is_trial = true };
+
 	enum err err = domain_keys_generate(module, session, &keys, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_check(module, session, &keys, true, complaint);
@@ -567,7 +585,8 @@ static enum err make_trial_keys(struct domain *domain, CK_SESSION_HANDLE session
 	return err;
 }
 
-/* The trial keys are made in the keeper session, which lives as long as the token is open. */
+/* The temporary domain keys are session objects, so they are created in the keeper session, which
+ * stays open as long as the token does. */
 enum err domain_open_trial(struct token *token, struct domain **out, struct complaint *complaint)
 {
 	CK_SESSION_HANDLE keeper;
@@ -592,8 +611,10 @@ enum err domain_open_trial(struct token *token, struct domain **out, struct comp
 	return err;
 }
 
-/* ---- health check */
+/* ---- Health check */
 
+/* Checks that the keeper session `index`, which owns loaded keys, is still logged in. Returns
+ * CKR_OK also if the token has no keeper session with this index. */
 static CK_RV probe_keeper(struct token *token, size_t index)
 {
 	CK_SESSION_HANDLE keeper;

@@ -12,18 +12,25 @@ static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY;
 static CK_KEY_TYPE key_aes = CKK_AES;
 static CK_ULONG key_size = 32;
 
-/* A check in progress, with a key such as applications have. */
+/* The state of one check of the domain keys. The check uses a sample key that is protected like an
+ * application's non-extractable key. */
 struct domain_check {
 	const struct module *module;
 	CK_SESSION_HANDLE session;
 	struct domain_keys *keys;
 	CK_MECHANISM key_wrap;
 	CK_OBJECT_HANDLE sample;
-	CK_BYTE sealed[ROOM]; /* the sample under the closed key */
+
+	/* The sample, wrapped under the domain key DOMAIN_CLOSED. */
+	CK_BYTE sealed[ROOM];
 	CK_ULONG sealed_size;
-	struct complaint failure; /* what doesn't work at all, */
-	CK_RV rv;                 /* and how the token answered */
-	struct complaint lack;    /* what the token lacks for the level; empty: nothing */
+
+	/* A message about a needed operation that has failed, and the token's return code. */
+	struct complaint failure;
+	CK_RV rv;
+
+	/* A message about the first missing protection. It is empty if none is missing. */
+	struct complaint lack;
 };
 
 static struct domain_check begin_check(const struct module *module, CK_SESSION_HANDLE session,
@@ -35,7 +42,8 @@ static struct domain_check begin_check(const struct module *module, CK_SESSION_H
 		                      .key_wrap = { module->traits.key_wrap, NULL, 0 } };
 }
 
-/* The first counts. */
+/* Records that the token lacks the protection that `what` describes. Only the first such message is
+ * kept. */
 static void note_lack(struct domain_check *check, const char *what)
 {
 	if (!*check->lack.text)
@@ -48,7 +56,8 @@ static void destroy(const struct domain_check *check, CK_OBJECT_HANDLE object)
 		check->module->p11->C_DestroyObject(check->session, object);
 }
 
-/* False, for its caller to return. */
+/* Records that the domain key `which` does not work. Always returns false, so that a caller can
+ * write `return fail(...)`. */
 static bool fail(struct domain_check *check, enum domain_key which, const char *what, CK_RV rv)
 {
 	complain(&check->failure, ERR_CONFIG, "its key \"%s\" %s",
@@ -57,9 +66,10 @@ static bool fail(struct domain_check *check, enum domain_key which, const char *
 	return false;
 }
 
-/* ---- keys such as applications have */
+/* ---- Sample keys that stand in for an application's keys */
 
-/* Closed keys may be wrapped by trusted keys only, where the closed domain key is one. */
+/* Returns true if a sample for the domain key `under` needs CKA_WRAP_WITH_TRUSTED. Only samples for
+ * DOMAIN_CLOSED get that flag, and only if that domain key is trusted and so can wrap them. */
 static bool wants_trust(const struct domain_check *check, enum domain_key under)
 {
 	return under == DOMAIN_CLOSED && check->keys->is_trusted;
@@ -73,9 +83,7 @@ static CK_RV wrap(const struct domain_check *check, enum domain_key under, CK_ME
 	                                     key, out, size);
 }
 
-/* The checks must see what the token itself does, so CKA_SENSITIVE is neither adapted nor set
- * afterwards. Some tokens want to be told that a key is extractable and not sensitive, others
- * refuse to: it is so by itself, by the standard. */
+/* Unwraps a sample key under the domain key `under`, with CKA_SENSITIVE as in `is_sensitive`. */
 static CK_RV unwrap(const struct domain_check *check, enum domain_key under,
                     CK_MECHANISM *mechanism, const CK_BYTE *wrapped, CK_ULONG size,
                     bool is_sensitive, CK_OBJECT_HANDLE *out)
@@ -94,17 +102,24 @@ static CK_RV unwrap(const struct domain_check *check, enum domain_key under,
 		YES(CKA_WRAP_WITH_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (wants_trust(check, under) ? 0 : 1);
+
+	/* The checks must see what the token itself does. So these traits keep unwrap_key_as from
+	 * changing CKA_SENSITIVE in the template, and from setting it afterwards. */
 	module.traits.hides_secrets = false;
 	module.traits.unwraps_sensitive = module.traits.unwraps_named_open = true;
 	CK_RV rv = unwrap_key_as(&module, check->session, &from, template_, count, out);
 	if (rv != CKR_ATTRIBUTE_READ_ONLY &&
 	    (rv == CKR_OK || check->module->traits.unwraps_named_open))
 		return rv;
+
+	/* Some tokens refuse a template with CKA_EXTRACTABLE true or CKA_SENSITIVE false. Retry
+	 * without those values, which are the standard's defaults for an unwrapped key. */
 	module.traits.unwraps_named_open = false;
 	return unwrap_key_as(&module, check->session, &from, template_, count, out);
 }
 
-/* To be sealed under that domain key. */
+/* Generates an AES key with the protection of the keys that the domain key `under` seals. The
+ * template's last two attributes are used only for DOMAIN_CLOSED. */
 static CK_RV make_sample(const struct domain_check *check, enum domain_key under,
                          CK_OBJECT_HANDLE *out)
 {
@@ -124,28 +139,33 @@ static bool is_readable(const struct domain_check *check, CK_OBJECT_HANDLE key)
 	CK_BYTE value[ROOM];
 	CK_ATTRIBUTE attribute = { CKA_VALUE, value, sizeof value };
 	CK_RV rv = check->module->p11->C_GetAttributeValue(check->session, key, &attribute, 1);
+
 	bool is = rv == CKR_OK && attribute.ulValueLen != CK_UNAVAILABLE_INFORMATION &&
 	          attribute.ulValueLen > 0;
 	secret_wipe(value, sizeof value);
 	return is;
 }
 
-/* ---- at every level */
+/* ---- Checks at every protection level */
 
-/* What level adopted promises is up to the operator, who may have made the closed key trusted, or
- * not. */
+/* Sets keys->is_trusted. At protection level adopted, the operator may or may not have given the
+ * key DOMAIN_CLOSED CKA_TRUSTED. So this function tests whether it wraps a sample that has
+ * CKA_WRAP_WITH_TRUSTED. */
 static void find_trust(struct domain_check *check)
 {
 	CK_OBJECT_HANDLE sample = 0;
 	check->keys->is_trusted = check->keys->level != DOMAIN_USER;
 	if (check->keys->level != DOMAIN_ADOPTED)
 		return;
+
 	check->keys->is_trusted = make_sample(check, DOMAIN_CLOSED, &sample) == CKR_OK &&
 	                          wrap(check, DOMAIN_CLOSED, &check->key_wrap, sample,
 	                               check->sealed, &check->sealed_size) == CKR_OK;
 	destroy(check, sample);
 }
 
+/* Generates `*sample`, wraps it under the domain key `under` into check->sealed, and unwraps it
+ * again. Returns false if a step fails. The caller destroys `*sample`. */
 static bool try_seal(struct domain_check *check, enum domain_key under, CK_OBJECT_HANDLE *sample)
 {
 	CK_OBJECT_HANDLE back;
@@ -153,13 +173,16 @@ static bool try_seal(struct domain_check *check, enum domain_key under, CK_OBJEC
 	if (rv != CKR_OK)
 		return fail(check, under, "can't be tested: the token fails to generate an AES key",
 		            rv);
+
 	if ((rv = wrap(check, under, &check->key_wrap, *sample, check->sealed,
 	               &check->sealed_size)) != CKR_OK)
 		return fail(check, under, "can't wrap", rv);
+
 	bool is_sensitive = under == DOMAIN_CLOSED || check->module->traits.hides_secrets;
 	if ((rv = unwrap(check, under, &check->key_wrap, check->sealed, check->sealed_size,
 	                 is_sensitive, &back)) != CKR_OK)
 		return fail(check, under, "can't unwrap", rv);
+
 	if (under == DOMAIN_CLOSED && check->keys->level != DOMAIN_USER && is_readable(check, back))
 		note_lack(check, "keys that it unwraps as sensitive can be read");
 	destroy(check, back);
@@ -172,30 +195,33 @@ static bool try_mac(struct domain_check *check)
 	CK_MECHANISM mechanism = { CKM_SHA256_HMAC, NULL, 0 };
 	CK_BYTE data[1] = { 0 }, mac[32];
 	CK_ULONG size = sizeof mac;
+
 	CK_RV rv = p11->C_SignInit(check->session, &mechanism, check->keys->key[DOMAIN_MAC]);
 	if (rv == CKR_OK)
 		rv = p11->C_Sign(check->session, data, sizeof data, mac, &size);
 	return rv == CKR_OK || fail(check, DOMAIN_MAC, "can't compute CKM_SHA256_HMAC", rv);
 }
 
-/* check->sealed is the closed sample afterwards. */
+/* Returns true if all three domain keys work. DOMAIN_CLOSED is tested last, so that check->sealed
+ * keeps its wrapped sample for the later checks. */
 static bool try_use(struct domain_check *check)
 {
 	CK_OBJECT_HANDLE open_sample = 0;
 	find_trust(check);
+
 	bool is_working = try_mac(check) && try_seal(check, DOMAIN_OPEN, &open_sample) &&
 	                  try_seal(check, DOMAIN_CLOSED, &check->sample);
 	destroy(check, open_sample);
 	return is_working;
 }
 
-/* ---- what the token tells */
+/* ---- The attributes that the token reports for the domain keys */
 
 static const struct {
 	CK_ATTRIBUTE_TYPE type;
 	const char *name;
-	bool mac, open, closed;
-	bool is_of_trusted; /* the other levels promise nothing of it */
+	bool mac, open, closed; /* the expected value for each domain key */
+	bool is_of_trusted;     /* true if protection level user does not promise these values */
 } facts[] = {
 	{ CKA_PRIVATE, "private", 1, 1, 1, false },
 	{ CKA_SENSITIVE, "sensitive", 1, 1, 1, true },
@@ -209,7 +235,8 @@ static const struct {
 	{ CKA_DECRYPT, "decrypt", 0, 0, 0, true },
 };
 
-/* An attribute that it doesn't tell is neither true nor false. */
+/* Returns true if the token reports `value` for the attribute. If the token does not report the
+ * attribute at all, the result is false for both values. */
 static bool is_told_as(const struct domain_check *check, CK_OBJECT_HANDLE key,
                        CK_ATTRIBUTE_TYPE type, bool value)
 {
@@ -217,10 +244,13 @@ static bool is_told_as(const struct domain_check *check, CK_OBJECT_HANDLE key,
 	                      value);
 }
 
-/* Which keys may wrap it matters only for a key that may leave the token; adopted ones need not. */
+/* Compares the flags of the domain key `which` with the table `facts`, and records the first wrong
+ * one. CKA_WRAP_WITH_TRUSTED is ignored for a key with CKA_EXTRACTABLE false, as an adopted key may
+ * be, because no key can wrap that one anyway. */
 static void check_attributes(struct domain_check *check, enum domain_key which)
 {
 	bool stays = is_told_as(check, check->keys->key[which], CKA_EXTRACTABLE, false);
+
 	for (size_t i = 0; i < COUNT(facts); i++) {
 		if (stays && facts[i].type == CKA_WRAP_WITH_TRUSTED)
 			continue;
@@ -238,20 +268,24 @@ static void check_attributes(struct domain_check *check, enum domain_key which)
 	}
 }
 
-/* ---- what a token refuses at level trusted */
+/* ---- Operations that a token must refuse at protection level trusted */
 
+/* Tries to unwrap the sealed sample with CKA_SENSITIVE false, and to read its value. */
 static void try_loose_unwrap(struct domain_check *check)
 {
 	CK_OBJECT_HANDLE back;
 	if (unwrap(check, DOMAIN_CLOSED, &check->key_wrap, check->sealed, check->sealed_size, false,
 	           &back) != CKR_OK)
 		return;
+
 	check->keys->unwraps_readable = is_readable(check, back);
 	if (check->keys->unwraps_readable)
 		note_lack(check, "its closed domain key unwraps keys that can be read");
 	destroy(check, back);
 }
 
+/* Tries to wrap the protected sample under the untrusted key DOMAIN_OPEN, and each domain key under
+ * DOMAIN_CLOSED. The token must refuse both. */
 static void try_loose_wrap(struct domain_check *check)
 {
 	CK_BYTE wrapped[ROOM];
@@ -260,6 +294,7 @@ static void try_loose_wrap(struct domain_check *check)
 		note_lack(
 			check,
 			"it wraps a key with CKA_WRAP_WITH_TRUSTED under one that is not trusted");
+
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++)
 		if (check->keys->key[i] && wrap(check, DOMAIN_CLOSED, &check->key_wrap,
 		                                check->keys->key[i], wrapped, &size) == CKR_OK)
@@ -268,26 +303,28 @@ static void try_loose_wrap(struct domain_check *check)
 		note_lack(check, "it wraps a domain key under the closed one");
 }
 
-/* A closed key that decrypts opens what it wrapped: RFC 5649 is made of AES-ECB. */
+/* Checks that the token refuses to decrypt with a wrapping key. AES key wrap (RFC 5649) is built
+ * from AES-ECB steps, so a key that decrypts would reveal every key that it has wrapped. */
 static void try_decryption(struct domain_check *check, CK_OBJECT_HANDLE key)
 {
 	CK_FUNCTION_LIST *p11 = check->module->p11;
 	CK_MECHANISM ecb = { CKM_AES_ECB, NULL, 0 };
 	CK_BYTE block[16] = { 0 }, out[16];
 	CK_ULONG size = sizeof out;
+
 	if (p11->C_DecryptInit(check->session, &ecb, key) != CKR_OK)
 		return;
 	p11->C_Decrypt(check->session, block, sizeof block, out, &size);
 	note_lack(check, "its domain keys decrypt");
 }
 
-/* A use or a freedom that a key was made without must not come by C_SetAttributeValue, nor to a
- * copy. */
+/* Checks that the flag `type` of a domain key cannot be set to the unsafe `value`, neither with
+ * C_SetAttributeValue nor on a copy of the key. */
 static void try_change(struct domain_check *check, CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type,
                        bool value)
 {
 	if (is_told_as(check, key, type, value))
-		return; /* check_attributes has noted it */
+		return; /* check_attributes has already recorded this wrong value */
 
 	const char *function = key_try_change(
 		&(struct trial_session){ check->module, check->session }, key, type, value);
@@ -299,6 +336,7 @@ static void try_change(struct domain_check *check, CK_OBJECT_HANDLE key, CK_ATTR
 static void try_key(struct domain_check *check, enum domain_key which)
 {
 	CK_OBJECT_HANDLE key = check->keys->key[which];
+
 	if (which != DOMAIN_MAC)
 		try_decryption(check, key);
 	try_change(check, key, CKA_DECRYPT, true);
@@ -307,9 +345,10 @@ static void try_key(struct domain_check *check, enum domain_key which)
 	try_change(check, key, CKA_WRAP_WITH_TRUSTED, false);
 }
 
-/* ---- */
+/* ---- The whole check */
 
-/* False if the token fails. */
+/* Tests whether other keys in the token can be used to extract protected keys (exposure.h), and
+ * records a finding in check->lack. Returns false only if the token fails. */
 static bool try_rest_of_token(struct domain_check *check)
 {
 	const struct exposure_search search = { .module = check->module,
@@ -326,7 +365,9 @@ static bool try_rest_of_token(struct domain_check *check)
 	return true;
 }
 
-/* False if the token fails. */
+/* Tests the protections that the keys' protection level promises, and records a missing one in
+ * check->lack. Adopted keys get the full tests only when they are new. Returns false only if the
+ * token fails. */
 static bool check_promises(struct domain_check *check, bool is_new)
 {
 	bool has_promised = check->keys->level == DOMAIN_TRUSTED ||
@@ -337,8 +378,10 @@ static bool check_promises(struct domain_check *check, bool is_new)
 		if (check->keys->key[i] && has_promised)
 			try_key(check, (enum domain_key)i);
 	}
+
 	if (!has_promised)
 		return true;
+
 	try_loose_unwrap(check);
 	try_loose_wrap(check);
 	return !is_new || *check->lack.text || try_rest_of_token(check);
@@ -366,11 +409,14 @@ enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE sessio
 	struct complaint lack;
 	enum err err = domain_keys_judge(module, session, keys, is_new, &lack, complaint);
 
-	/* One wrong result must not lead to the advice to remove the keys. */
+	/* The message below tells the operator to remove the keys. A single wrong result of the
+	 * token must not cause that, so a finding about existing keys is confirmed by a second run.
+	 */
 	if (err == ERR_OK && *lack.text && !is_new && keys->level != DOMAIN_ADOPTED)
 		err = domain_keys_judge(module, session, keys, is_new, &lack, complaint);
 	if (err != ERR_OK || !*lack.text || keys->level == DOMAIN_ADOPTED)
 		return err;
+
 	const char *level = domain_level_name(keys->level);
 	if (is_new)
 		return complain(
@@ -384,7 +430,7 @@ enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE sessio
 	                level, lack.text, domain_key_labels(keys->level, keys->number).text);
 }
 
-/* ---- comparing the wrapping keys of two tokens */
+/* ---- Comparing the wrapping keys of two tokens */
 
 static const enum domain_key wrapping_keys[] = { DOMAIN_CLOSED, DOMAIN_OPEN };
 

@@ -8,7 +8,7 @@ static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY;
 static CK_KEY_TYPE key_aes = CKK_AES, key_generic = CKK_GENERIC_SECRET;
 static CK_ULONG key_size = 32;
 
-/* ---- finding them */
+/* ---- Finding the domain keys */
 
 CK_RV template_find_all(const struct module *module, CK_SESSION_HANDLE session,
                         CK_ATTRIBUTE *wanted, CK_ULONG count, struct handle_list *out)
@@ -47,9 +47,11 @@ CK_RV template_find_labelled(const struct module *module, CK_SESSION_HANDLE sess
 		                     YES(CKA_TOKEN),
 		                     LABELLED(label) };
 	*out = *count = 0;
+
 	CK_RV rv = module->p11->C_FindObjectsInit(session, template_, COUNT(template_));
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = module->p11->C_FindObjects(session, found, COUNT(found), count);
 	CK_RV rv_final = module->p11->C_FindObjectsFinal(session);
 	*out = found[0];
@@ -74,6 +76,7 @@ enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE sess
 {
 	int present = 0, missing = 0, first_missing = 0;
 	*out = (struct domain_keys){ .level = level, .number = number };
+
 	for (int i = 0; i < DOMAIN_KEY_COUNT; i++) {
 		struct domain_label label = domain_key_label(level, number, (enum domain_key)i);
 		CK_ULONG count;
@@ -82,6 +85,7 @@ enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE sess
 		if (rv != CKR_OK)
 			return module_complain(module, complaint, "its objects can't be listed",
 			                       rv);
+
 		if (count > 1 && level == DOMAIN_ADOPTED)
 			return complain(complaint, ERR_CONFIG,
 			                "the token holds more than one key labelled \"%s\": remove "
@@ -93,10 +97,12 @@ enum err domain_keys_find_at(const struct module *module, CK_SESSION_HANDLE sess
 			                "enrolled twice; "
 			                "remove all objects labelled \"%s\" and enrol it again",
 			                label.text, domain_key_labels(level, number).text);
+
 		present += count == 1;
 		if (count == 0 && missing++ == 0)
 			first_missing = i;
 	}
+
 	if (missing && level == DOMAIN_ADOPTED)
 		return complain_missing(number, (enum domain_key)first_missing,
 		                        present ? ERR_CONFIG : ERR_NOT_FOUND, complaint);
@@ -120,6 +126,7 @@ enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session
 	enum err err = ERR_NOT_FOUND;
 	for (size_t i = 0; err == ERR_NOT_FOUND && i < COUNT(order); i++)
 		err = domain_keys_find_at(module, session, order[i], number, out, &why);
+
 	if (err == ERR_NOT_FOUND)
 		return complain(complaint, err,
 		                "the token is not in a domain: take the keys of one with `cratond "
@@ -128,7 +135,7 @@ enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session
 	return err == ERR_OK ? ERR_OK : complain(complaint, err, "%s", why.text);
 }
 
-/* ---- making them */
+/* ---- Creating the domain keys */
 
 #define MECHANISMS_MAX 3
 
@@ -136,7 +143,8 @@ enum err domain_keys_find(const struct module *module, CK_SESSION_HANDLE session
 struct new_domain_key {
 	const struct module *module;
 	CK_SESSION_HANDLE session;
-	const struct domain_keys *others; /* which it joins */
+	/* the set of domain keys to which the new key will belong */
+	const struct domain_keys *others;
 	enum domain_key which;
 	const struct domain_key_origin *origin;
 	struct domain_template template_;
@@ -150,7 +158,9 @@ void template_append(struct domain_template *template_, const CK_ATTRIBUTE *list
 	template_->count += count;
 }
 
-/* What the closed key unwraps at level trusted is born like this, or not at all. */
+/* The CKA_UNWRAP_TEMPLATE of the key DOMAIN_CLOSED at protection level trusted. The token refuses
+ * to unwrap a key with weaker attributes. append_trust needs CKA_EXTRACTABLE to be the last entry.
+ */
 static CK_ATTRIBUTE unwrap_template[] = {
 	YES(CKA_PRIVATE),
 	YES(CKA_SENSITIVE),
@@ -173,15 +183,18 @@ static void append_uses(struct new_domain_key *key)
 		APPEND(&key->template_, { CKA_VALUE_LEN, &key_size, sizeof key_size });
 }
 
-/* Uses that a generic secret does not have by the standard. Some tokens preset them to true, others
- * refuse to hear of them. They begin a list of wanted attributes, and concern the MAC key alone. */
+/* The uses that the standard does not define for a generic secret such as the HMAC key. Some tokens
+ * set them to true by default, and others refuse a template that names them, so they are optional.
+ * They come first in each list `wanted` below, where the AES keys skip them. */
 #define FOREIGN_USES NO(CKA_ENCRYPT), NO(CKA_DECRYPT), NO(CKA_WRAP), NO(CKA_UNWRAP)
 #define FOREIGN_USE_COUNT 4
 
-/* Of a public session object: the SO sees no others. */
+/* Appends the attributes for protection level trusted. The key is created as a public session
+ * object, because the SO cannot access private objects. */
 static void append_trust(struct new_domain_key *key)
 {
-	/* CKA_EXTRACTABLE, the last */
+	/* If the token refuses CKA_EXTRACTABLE in a template for C_UnwrapKey, the unwrap template
+	 * must not demand it. So its last entry is cut off. */
 	size_t unnamed = key->module->traits.unwraps_named_open ? 0 : sizeof *unwrap_template;
 	APPEND(&key->template_, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE),
 	       YES(CKA_WRAP_WITH_TRUSTED));
@@ -191,6 +204,8 @@ static void append_trust(struct new_domain_key *key)
 		       WRAPS_NO_DOMAIN_KEY);
 }
 
+/* Appends the attributes that make the key a private, labelled object. It is a token object, unless
+ * the keys are only for a test. */
 static void append_place(struct new_domain_key *key)
 {
 	key->template_.label = domain_key_label(key->others->level, key->others->number,
@@ -201,15 +216,16 @@ static void append_place(struct new_domain_key *key)
 	       LABELLED(label));
 }
 
-/* Another mechanism under a domain key can tell its holder what the key wrapped: CKM_AES_CBC_PAD
- * does, byte by byte. Both standard numbers of RFC 5649 are allowed, for a later firmware may have
- * the other one. */
+/* Returns the CKA_ALLOWED_MECHANISMS of the new key. Any other mechanism could reveal the keys that
+ * a domain key has wrapped; CKM_AES_CBC_PAD does so byte by byte. Both standard mechanisms for RFC
+ * 5649 are allowed, because a later firmware may offer the other one. */
 static CK_ATTRIBUTE allow_mechanisms(struct new_domain_key *key)
 {
 	const CK_MECHANISM_TYPE wraps[MECHANISMS_MAX] = { CKM_AES_KEY_WRAP_KWP,
 		                                          CKM_AES_KEY_WRAP_PAD,
 		                                          key->module->traits.key_wrap };
 	bool is_standard = wraps[2] == wraps[0] || wraps[2] == wraps[1];
+
 	memcpy(key->mechanisms, wraps, sizeof wraps);
 	if (key->which == DOMAIN_MAC)
 		key->mechanisms[0] = CKM_SHA256_HMAC;
@@ -224,30 +240,38 @@ static CK_RV make(struct new_domain_key *key, CK_OBJECT_HANDLE *out)
 	CK_MECHANISM generation = { key->which == DOMAIN_MAC ? CKM_GENERIC_SECRET_KEY_GEN
 		                                             : CKM_AES_KEY_GEN,
 		                    NULL, 0 };
+
 	if (origin->how == DOMAIN_KEY_GENERATED)
 		return module_generate_key(key->module, key->session, &generation,
 		                           key->template_.list, key->template_.count, out);
 	if (origin->how == DOMAIN_KEY_COPIED)
 		return module_copy_object(key->module, key->session, CKO_SECRET_KEY, origin->key,
 		                          key->template_.list, key->template_.count, out);
+
 	const struct unwrap_source from = { origin->mechanism, origin->key, origin->wrapped,
 		                            key_size };
 	struct module module = *key->module;
-	/* a key that stays readable is for domain_keys_check to judge, by its level */
+
+	/* Keep unwrap_key_as from rejecting a key that is still readable after unwrapping.
+	 * domain_keys_check decides later whether the protection level tolerates such a key. */
 	module.traits.unwraps_sensitive = true;
 	return unwrap_key_as(&module, key->session, &from, key->template_.list,
 	                     key->template_.count, out);
 }
 
-/* With all of `wanted`, or else with each that the token takes beside those before it. */
+/* Creates the key with as many of the optional attributes `wanted` as the token accepts. If the
+ * token refuses the whole list, the key is created without them. Then it is created again with one
+ * more attribute at a time, and each success replaces the previous key. */
 static CK_RV make_protected(struct new_domain_key *key, const CK_ATTRIBUTE *wanted, size_t count,
                             CK_OBJECT_HANDLE *out)
 {
 	CK_ULONG required = key->template_.count;
 	CK_OBJECT_HANDLE better;
+
 	template_append(&key->template_, wanted, count);
 	if (make(key, out) == CKR_OK)
 		return CKR_OK;
+
 	key->template_.count = required;
 	CK_RV rv = make(key, out);
 	for (size_t i = 0; rv == CKR_OK && i < count; i++) {
@@ -262,18 +286,24 @@ static CK_RV make_protected(struct new_domain_key *key, const CK_ATTRIBUTE *want
 	return rv;
 }
 
-/* What is unwrapped is extractable by itself, by the standard, and some tokens refuse to be told.
- * Some heed CKA_SENSITIVE only when it is set again, which CKA_MODIFIABLE false would prevent. */
+/* Creates a domain key at protection level user. CKA_EXTRACTABLE is optional, because some tokens
+ * refuse it when they unwrap, and the standard makes it true by default then. */
 static CK_RV make_of_user(struct new_domain_key *key, CK_OBJECT_HANDLE *out)
 {
 	const CK_ATTRIBUTE wanted[] = { FOREIGN_USES,          YES(CKA_EXTRACTABLE),
 		                        allow_mechanisms(key), YES(CKA_SENSITIVE),
 		                        NO(CKA_COPYABLE),      NO(CKA_MODIFIABLE) };
 	size_t first = key->which == DOMAIN_MAC ? 0 : FOREIGN_USE_COUNT;
+
+	/* Some tokens hide an unwrapped key only when CKA_SENSITIVE is set a second time.
+	 * CKA_MODIFIABLE false, the last entry of `wanted`, would prevent that, so it is left out
+	 * for them. */
 	bool is_readable = key->origin->how == DOMAIN_KEY_UNWRAPPED &&
 	                   !key->module->traits.unwraps_sensitive;
+
 	append_place(key);
 	CK_RV rv = make_protected(key, wanted + first, COUNT(wanted) - first - is_readable, out);
+
 	if (rv == CKR_OK && is_readable)
 		key->module->p11->C_SetAttributeValue(key->session, *out,
 		                                      &(CK_ATTRIBUTE)YES(CKA_SENSITIVE), 1);
@@ -289,8 +319,10 @@ CK_RV domain_key_make(const struct module *module, CK_SESSION_HANDLE session, en
 		                      .which = which,
 		                      .origin = origin };
 	append_uses(&key);
+
 	if (keys->level == DOMAIN_USER)
 		return make_of_user(&key, &keys->key[which]);
+
 	append_trust(&key);
 	const CK_ATTRIBUTE wanted[] = { FOREIGN_USES, YES(CKA_EXTRACTABLE),
 		                        allow_mechanisms(&key) };
@@ -305,12 +337,13 @@ enum err domain_keys_generate(const struct module *module, CK_SESSION_HANDLE ses
 	CK_RV rv = CKR_OK;
 	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
 		rv = domain_key_make(module, session, (enum domain_key)i, &generated, made);
+
 	return rv == CKR_OK ? ERR_OK
 	                    : module_complain_unfit(module, complaint,
 	                                            "it can't make the domain keys", rv);
 }
 
-/* ---- keeping them */
+/* ---- Storing and destroying the domain keys */
 
 void domain_keys_destroy(const struct module *module, CK_SESSION_HANDLE session,
                          struct domain_keys *keys)
@@ -338,7 +371,8 @@ static CK_RV keep_copy(const struct module *module, CK_SESSION_HANDLE session,
 	return make_protected(&key, &(const CK_ATTRIBUTE)NO(CKA_COPYABLE), 1, out);
 }
 
-/* In place of the SO's session objects. */
+/* Replaces the SO's public session objects in `keys` with private copies that cannot be modified.
+ * The originals are destroyed even after a failure. */
 static CK_RV keep_copies(const struct module *module, CK_SESSION_HANDLE session,
                          struct domain_keys *keys)
 {
@@ -346,9 +380,11 @@ static CK_RV keep_copies(const struct module *module, CK_SESSION_HANDLE session,
 		                    .number = keys->number,
 		                    .is_trial = keys->is_trial };
 	CK_RV rv = CKR_OK;
+
 	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++)
 		if (keys->key[i])
 			rv = keep_copy(module, session, (enum domain_key)i, keys, &kept.key[i]);
+
 	domain_keys_destroy(module, session, keys);
 	*keys = kept;
 	return rv;
@@ -366,7 +402,7 @@ enum err domain_keys_keep(const struct module *module, CK_SESSION_HANDLE session
 	return err;
 }
 
-/* ---- levels */
+/* ---- Names of the protection levels */
 
 static const char *const level_names[DOMAIN_LEVEL_COUNT] = {
 	[DOMAIN_USER] = "user", [DOMAIN_ADOPTED] = "adopted", [DOMAIN_TRUSTED] = "trusted"

@@ -54,7 +54,8 @@ static bool is_label(struct bytes text, struct domain_label label)
 	return bytes_equal(text, (struct bytes){ label.text, strlen(label.text) });
 }
 
-/* Returns the number that the digits in `text` form, or 1 if it is not in the valid range. */
+/* Returns the domain number in a label, which is formed by all digits in `text`. Returns 1 if there
+ * are no digits, or if the number is out of range. */
 static unsigned collect_digits(struct bytes text)
 {
 	const uint8_t *letters = text.data;
@@ -66,7 +67,8 @@ static unsigned collect_digits(struct bytes text)
 	return number && number <= DOMAIN_NUMBER_MAX ? number : 1;
 }
 
-/* The text is compared with each label of its number, so no other spelling passes. */
+/* This function generates every label of the domain whose number is in `text`, and compares `text`
+ * with each. So other spellings, such as a number with a leading zero, are rejected. */
 bool domain_label_parse(struct bytes text, struct parsed_domain_label *out)
 {
 	unsigned number = collect_digits(text);

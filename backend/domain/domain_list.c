@@ -44,8 +44,9 @@ enum err domain_list_load(const struct token_config *config, struct domain_list 
 	return err;
 }
 
-/* Two domains have one id if the operator has reused an adopted HMAC key. The first is then the one
- * under which keys are sealed. */
+/* Two domains have the same id if the operator has reused an adopted HMAC key. The search then
+ * returns the domain with the lower number, because the cluster's keys are sealed under that one.
+ */
 const struct domain_entry *domain_list_find(const struct domain_list *list, const uint8_t *id)
 {
 	const struct domain_entry *highest = NULL;
@@ -131,6 +132,7 @@ enum err domain_open_id(struct token *token, const uint8_t *id, struct domain **
 		domain_close(domain);
 		return domain_complain_absent(id, complaint);
 	}
+
 	*out = domain;
 	return ERR_OK;
 }

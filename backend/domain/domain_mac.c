@@ -1,4 +1,4 @@
-/* HMACs under the domain's MAC key. */
+/* Computes and checks HMACs with the domain's HMAC key, in the token. */
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_private.h"
 #include "backend/domain/mac_sessions.h"
@@ -6,9 +6,9 @@
 #include "common/base/secret.h"
 #include <string.h>
 
-/* Hashes the purpose and each part separately, and concatenates the hashes. All hashes have the
- * same length, so different lists of parts give different results. The token's input is short
- * however long the parts are. */
+/* Builds the input of an HMAC: the SHA-256 hashes of the purpose and of each part, concatenated.
+ * All hashes have the same length, so different lists of parts give different inputs. The input is
+ * also short, however long the parts are. */
 static void frame_input(const char *purpose, const struct bytes *parts, size_t count,
                         struct buf *out)
 {
@@ -24,7 +24,8 @@ static void frame_input(const char *purpose, const struct bytes *parts, size_t c
 	}
 }
 
-/* If `key` is 0, C_SignInit has already been done on the session. */
+/* Computes one HMAC with `key` on `session`. A `key` of 0 means that C_SignInit has already been
+ * called on the session. */
 static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                       const char *purpose, const struct bytes *parts, size_t count,
                       uint8_t out[SHA256_SIZE])
@@ -43,6 +44,7 @@ static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJEC
 	if (rv == CKR_OK)
 		rv = p11->C_Sign(session, framed.data, framed.size, out, &size);
 	token_note_step();
+
 	if (rv == CKR_OK && size != SHA256_SIZE)
 		rv = CKR_DEVICE_ERROR;
 
@@ -50,6 +52,7 @@ static CK_RV mac_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJEC
 	return rv;
 }
 
+/* Computes the HMAC twice, and returns CKR_WRONG_RESULT if the two results differ. */
 static CK_RV mac_twice_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                             const char *purpose, const struct bytes *part, uint8_t out[SHA256_SIZE])
 {
@@ -66,7 +69,8 @@ static CK_RV mac_twice_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK
 	return rv;
 }
 
-/* The domain's id is not known yet, so no control is possible. */
+/* The domain's id may not be known yet, so it cannot serve as a known-answer test as it does in
+ * domain_mac_confirmed. Two computations must agree instead, and a mismatch is retried once. */
 CK_RV domain_keys_mac(const struct module *module, CK_SESSION_HANDLE session,
                       const struct domain_keys *keys, const char *purpose, const struct bytes *part,
                       uint8_t out[SHA256_SIZE])
@@ -84,7 +88,9 @@ CK_RV domain_keys_id(const struct module *module, CK_SESSION_HANDLE session,
 	return domain_keys_mac(module, session, keys, DOMAIN_ID_PURPOSE, NULL, out);
 }
 
-/* False if no session was prepared, or it has failed: the token may have ended its operation. */
+/* Computes the HMAC on a session on which C_SignInit was called in advance. Returns false if there
+ * is no such session, or if C_Sign fails, perhaps because the token has ended the waiting
+ * operation. The caller then computes the HMAC in the normal way. */
 static bool mac_on_prepared(struct domain *domain, const char *purpose, const struct bytes *parts,
                             size_t count, uint8_t out[SHA256_SIZE])
 {
@@ -154,6 +160,8 @@ CK_RV domain_keys_confirm_id(struct domain *domain, CK_SESSION_HANDLE session,
 	if (rv != CKR_OK || memcmp(id, domain_id(domain), sizeof id) == 0)
 		return rv;
 
+	/* The id differs. Compute it again to tell other keys from a single wrong result of the
+	 * token. */
 	rv = domain_keys_id(module, session, keys, id);
 	if (rv == CKR_OK && memcmp(id, domain_id(domain), sizeof id) != 0)
 		return CKR_TOKEN_NOT_RECOGNIZED;
@@ -162,9 +170,9 @@ CK_RV domain_keys_confirm_id(struct domain *domain, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* ---- HMACs that a wrong result of the token cannot spoil. A second computation reveals a passing
- * fault. A lasting fault may repeat itself, so a control follows: the domain's id is an HMAC with
- * the same key, and its value is known. */
+/* ---- HMACs that are protected against wrong results of the token. Computing an HMAC twice reveals
+ * a transient fault. A lasting fault may give the same wrong result twice, so the token must also
+ * compute the domain's id, which is a known HMAC under the same key. */
 
 /* Returns CKR_WRONG_RESULT if the token's HMAC is not `expected`. */
 static CK_RV expect_mac(struct domain *domain, CK_SESSION_HANDLE session, const char *purpose,

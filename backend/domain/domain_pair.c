@@ -6,9 +6,12 @@
 
 #define PAIR_BITS 4096
 #define NUMBER_MAX (PAIR_BITS / 8)
-#define WRAPPED_MAX 4096 /* bytes of the private half */
+#define WRAPPED_MAX 4096 /* the size limit of the wrapped private key */
 #define COURIER_SIZE 32
-/* of the secret to try with: longer than what an HMAC key may grow by, and no multiple of eight */
+
+/* The length in bytes of the secret key with which the pair is tested. It is no multiple of 8, like
+ * the keys that need the pair. It also exceeds the 64 bytes up to which padding with zeros leaves
+ * an HMAC key equivalent. */
 #define ODD_SIZE 70
 
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY,
@@ -20,7 +23,7 @@ static CK_RSA_PKCS_OAEP_PARAMS oaep_parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_
 	                                          NULL, 0 };
 CK_MECHANISM domain_pair_mechanism = { CKM_RSA_PKCS_OAEP, &oaep_parameter, sizeof oaep_parameter };
 
-/* ---- finding it */
+/* ---- Finding the pair */
 
 static CK_RV find_halves(const struct module *module, CK_SESSION_HANDLE session, const char *label,
                          struct domain_pair *out)
@@ -52,7 +55,9 @@ int64_t domain_pair_read_id(const struct module *module, CK_SESSION_HANDLE sessi
 	    modulus.ulValueLen > sizeof number)
 		return 0;
 
-	/* Some tokens put a zero in front. */
+	/* Some tokens report the modulus with a leading zero byte. Skip it, so that all tokens
+	 * compute the same id for the same pair. */
+
 	size_t zeros = modulus.ulValueLen > 0 && number[0] == 0;
 	uint8_t hash[SHA256_SIZE];
 	sha256(&(struct bytes){ number + zeros, modulus.ulValueLen - zeros }, 1, hash);
@@ -65,6 +70,7 @@ CK_RV domain_pair_look(const struct module *module, CK_SESSION_HANDLE session,
 {
 	CK_RV rv = CKR_OK;
 	*is_there = false;
+
 	for (int i = 0; rv == CKR_OK && !*is_there && i < DOMAIN_LEVEL_COUNT; i++) {
 		struct domain_pair pair = { 0 };
 		rv = find_halves(module, session, domain_pair_label((enum domain_level)i, 1).text,
@@ -82,13 +88,15 @@ void domain_pair_destroy(struct ceremony *ceremony, struct domain_pair *pair)
 	*pair = (struct domain_pair){ 0 };
 }
 
-/* ---- templates */
+/* ---- Templates */
 
-/* What the pair unwraps at level trusted, as what the closed key unwraps. */
+/* The CKA_UNWRAP_TEMPLATE of the private key at protection level trusted. It forces the same
+ * protection on unwrapped keys as the unwrap template of the domain key DOMAIN_CLOSED. */
 static CK_ATTRIBUTE unwrap_template[] = { YES(CKA_PRIVATE), YES(CKA_SENSITIVE),
 	                                  YES(CKA_EXTRACTABLE), YES(CKA_WRAP_WITH_TRUSTED) };
 
-/* A public session object of the SO, or a private token object of the user. */
+/* Appends the attributes that say how a key of the pair is stored. At protection level trusted the
+ * SO creates it as a public session object. Otherwise the user creates a private token object. */
 static void append_place(struct domain_template *template, const struct ceremony *ceremony)
 {
 	template->label = domain_pair_label(ceremony->level, ceremony->number);
@@ -106,7 +114,8 @@ static void describe_public(struct domain_template *template, const struct cerem
 		APPEND(template, YES(CKA_TRUSTED), WRAPS_NO_DOMAIN_KEY);
 }
 
-/* At level trusted this template ends with CKA_ALLOWED_MECHANISMS; see drop_mechanisms. */
+/* Builds the template of the private key. At protection level trusted, CKA_ALLOWED_MECHANISMS must
+ * be its last attribute, so that drop_mechanisms can remove it. */
 static void describe_private(struct domain_template *template, const struct ceremony *ceremony)
 {
 	append_place(template, ceremony);
@@ -119,9 +128,9 @@ static void describe_private(struct domain_template *template, const struct cere
 		         sizeof domain_pair_mechanism.mechanism });
 }
 
-/* After a refusal, this shortens the private half's template for a second attempt, and returns
- * whether it has. A token may lack CKA_ALLOWED_MECHANISMS, and still pass the check because it
- * unwraps by OAEP only. */
+/* If `rv` is a refusal, removes CKA_ALLOWED_MECHANISMS from the end of the private key's template.
+ * Returns true if it has, so that the caller tries again. A token without that attribute can still
+ * pass the pair's check, if it supports no RSA unwrapping other than OAEP. */
 static bool drop_mechanisms(struct domain_template *template, CK_RV rv)
 {
 	if (!answer_is_refusal(rv) ||
@@ -131,8 +140,10 @@ static bool drop_mechanisms(struct domain_template *template, CK_RV rv)
 	return true;
 }
 
-/* ---- keeping it */
+/* ---- Storing and testing the pair */
 
+/* Copies one key of the pair to a private token object that cannot be modified. Some tokens refuse
+ * CKA_COPYABLE in C_CopyObject, so a second attempt leaves it out. */
 static CK_RV keep_half(struct ceremony *ceremony, CK_OBJECT_CLASS class, CK_OBJECT_HANDLE made,
                        CK_OBJECT_HANDLE *out)
 {
@@ -141,6 +152,7 @@ static CK_RV keep_half(struct ceremony *ceremony, CK_OBJECT_CLASS class, CK_OBJE
 		YES(CKA_TOKEN),     YES(CKA_PRIVATE), LABELLED(label.text),
 		NO(CKA_MODIFIABLE), NO(CKA_COPYABLE),
 	};
+
 	CK_RV rv = module_copy_object(&ceremony->module, ceremony->session, class, made, template_,
 	                              COUNT(template_), out);
 	return rv == CKR_OK ? rv
@@ -152,14 +164,17 @@ static CK_RV keep_copies(struct ceremony *ceremony, struct domain_pair *pair)
 {
 	struct domain_pair kept = { 0 };
 	CK_RV rv = keep_half(ceremony, CKO_PUBLIC_KEY, pair->public_half, &kept.public_half);
+
 	if (rv == CKR_OK)
 		rv = keep_half(ceremony, CKO_PRIVATE_KEY, pair->private_half, &kept.private_half);
+
 	domain_pair_destroy(ceremony, pair);
 	*pair = kept;
 	return rv;
 }
 
-/* A closed secret, as an application's: made, sealed and opened again. */
+/* The state of a test of the pair. The test generates a secret key that is protected like an
+ * application's non-extractable key, wraps it into `sealed`, and unwraps it again. */
 struct pair_trial {
 	struct ceremony *ceremony;
 	const struct domain_pair *pair;
@@ -183,10 +198,12 @@ static CK_RV seal_sample(struct pair_trial *trial)
 		YES(CKA_WRAP_WITH_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (trial->ceremony->level == DOMAIN_TRUSTED ? 0 : 1);
+
 	CK_RV rv = module_generate_key(&trial->ceremony->module, session, &generation, template_,
 	                               count, &sample);
 	if (rv != CKR_OK)
 		return rv;
+
 	trial->size = sizeof trial->sealed;
 	rv = p11->C_WrapKey(session, &domain_pair_mechanism, trial->pair->public_half, sample,
 	                    trial->sealed, &trial->size);
@@ -194,7 +211,9 @@ static CK_RV seal_sample(struct pair_trial *trial)
 	return rv;
 }
 
-/* CKA_SENSITIVE goes to the token as it is asked for here. */
+/* Unwraps the sealed sample with CKA_SENSITIVE as in `is_sensitive`. The traits are overridden so
+ * that unwrap_key_as passes this value on unchanged, and the test sees the token's own behaviour.
+ */
 static CK_RV open_sample(struct pair_trial *trial, bool is_sensitive, CK_OBJECT_HANDLE *out)
 {
 	struct module module = trial->ceremony->module;
@@ -211,22 +230,28 @@ static CK_RV open_sample(struct pair_trial *trial, bool is_sensitive, CK_OBJECT_
 		YES(CKA_EXTRACTABLE),
 		YES(CKA_WRAP_WITH_TRUSTED),
 	};
+
 	module.traits.hides_secrets = false;
 	module.traits.unwraps_sensitive = true;
+
 	return unwrap_key_as(&module, trial->ceremony->session, &from, template_,
 	                     COUNT(template_) - (trial->ceremony->level == DOMAIN_TRUSTED ? 0 : 1),
 	                     out);
 }
 
-/* A token that takes CKA_SENSITIVE false for true accepts the template, and still hides the key. */
+/* Returns true if the token unwraps the sample as a readable key, despite the unwrap template. A
+ * token that hides all secret keys may accept CKA_SENSITIVE false and ignore it, so on such a token
+ * the value must really be readable. */
 static bool may_unwrap_as_readable(struct pair_trial *trial)
 {
 	const struct module *module = &trial->ceremony->module;
 	CK_BYTE bytes[NUMBER_MAX];
 	CK_ATTRIBUTE value = { CKA_VALUE, bytes, sizeof bytes };
 	CK_OBJECT_HANDLE back;
+
 	if (open_sample(trial, false, &back) != CKR_OK)
 		return false;
+
 	bool may = !module->traits.hides_secrets ||
 	           module->p11->C_GetAttributeValue(trial->ceremony->session, back, &value, 1) ==
 	                   CKR_OK;
@@ -234,6 +259,7 @@ static bool may_unwrap_as_readable(struct pair_trial *trial)
 	return may;
 }
 
+/* Returns ERR_CONFIG if a holder of the user PIN could use `pair` to extract protected keys. */
 static enum err refuse_exposure(struct ceremony *ceremony, const struct domain_pair *pair,
                                 struct complaint *complaint)
 {
@@ -296,7 +322,7 @@ enum err domain_pair_keep(struct ceremony *ceremony, struct domain_pair *made,
 	return err;
 }
 
-/* ---- making it */
+/* ---- Generating the pair */
 
 static CK_RV generate(struct ceremony *ceremony, struct domain_pair *out)
 {
@@ -326,20 +352,23 @@ enum err domain_pair_create(struct ceremony *ceremony, struct complaint *complai
 	if (rv != CKR_OK)
 		return module_complain(&ceremony->module, complaint,
 		                       "it can't make the domain's RSA pair", rv);
+
 	if (err == ERR_OK)
 		err = ceremony_be_user(ceremony, complaint);
 	return err == ERR_OK ? domain_pair_keep(ceremony, &made, complaint) : err;
 }
 
-/* ---- giving it to another token */
+/* ---- Copying the pair to another token */
 
-/* The SO makes public objects only. */
+/* Returns CKA_PRIVATE for a temporary key. It is false at protection level trusted, because there
+ * the SO creates the key, and the SO can create only public objects. */
 static CK_ATTRIBUTE name_privacy(const struct ceremony *ceremony)
 {
 	return (CK_ATTRIBUTE)FLAG(CKA_PRIVATE, ceremony->level != DOMAIN_TRUSTED);
 }
 
-/* `stays`: it also unwraps, and cannot leave the token. */
+/* Generates the courier, a temporary AES key that wraps the pair's private key. If `stays` is true,
+ * the courier is for use in this token alone: it can also unwrap, and is not extractable. */
 static CK_RV make_courier(struct ceremony *ceremony, bool stays, CK_OBJECT_HANDLE *courier)
 {
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
@@ -356,6 +385,7 @@ static CK_RV make_courier(struct ceremony *ceremony, bool stays, CK_OBJECT_HANDL
 		{ CKA_VALUE_LEN, &size, sizeof size },
 		YES(CKA_TRUSTED),
 	};
+
 	CK_ULONG count = COUNT(template_) - (ceremony->level == DOMAIN_TRUSTED ? 0 : 1);
 	return module_generate_key(&ceremony->module, ceremony->session, &generation, template_,
 	                           count, courier);
@@ -384,9 +414,11 @@ CK_RV domain_pair_wrap(struct ceremony *ceremony, const struct domain_pair *pair
 	CK_MECHANISM key_wrap = { ceremony->module.traits.key_wrap, NULL, 0 };
 	CK_BYTE modulus[NUMBER_MAX];
 	CK_ATTRIBUTE number = { CKA_MODULUS, modulus, sizeof modulus };
+
 	CK_RV rv = add_wrapped(ceremony, &domain_pair_mechanism, transport, courier, out);
 	if (rv == CKR_OK)
 		rv = add_wrapped(ceremony, &key_wrap, courier, pair->private_half, out);
+
 	if (rv == CKR_OK)
 		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, pair->public_half,
 		                                               &number, 1);
@@ -411,6 +443,7 @@ static CK_RV unwrap_courier(struct ceremony *ceremony, CK_OBJECT_HANDLE transpor
 		NO(CKA_ENCRYPT),
 		NO(CKA_DECRYPT),
 	};
+
 	return unwrap_key_as(&ceremony->module, ceremony->session, &from, template_,
 	                     COUNT(template_), courier);
 }
@@ -450,23 +483,28 @@ CK_RV domain_pair_unwrap(struct ceremony *ceremony, CK_OBJECT_HANDLE transport, 
 {
 	struct bytes block[3];
 	CK_OBJECT_HANDLE courier = 0;
+
 	for (size_t i = 0; i < COUNT(block); i++)
 		if (!(block[i].data = cursor_block(in, &block[i].size)))
 			return CKR_WRAPPED_KEY_INVALID;
+
 	CK_RV rv = unwrap_courier(ceremony, transport, block[0], &courier);
 	if (rv == CKR_OK)
 		rv = unwrap_private(ceremony, courier, block[1], &made->private_half);
 	if (rv == CKR_OK)
 		rv = create_public(ceremony, block[2], &made->public_half);
+
 	ceremony_destroy(ceremony, courier);
 	if (rv != CKR_OK)
 		domain_pair_destroy(ceremony, made);
 	return rv;
 }
 
-/* ---- making it again in the same token */
+/* ---- Copying the pair within its token, to give it stricter attributes */
 
-/* As the user, with a courier that the SO has made. The modulus is the private half's own. */
+/* Wraps the pair's private key under `courier`, the temporary AES key that the SO has generated.
+ * The modulus is read from the private key, because the public key may be missing. The user must be
+ * logged in. */
 static CK_RV wrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, struct buf *wrapped,
                            CK_ATTRIBUTE *modulus)
 {
@@ -474,6 +512,7 @@ static CK_RV wrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, 
 	struct domain_pair old;
 	CK_RV rv = find_halves(&ceremony->module, ceremony->session,
 	                       domain_pair_label(ceremony->level, ceremony->number).text, &old);
+
 	if (rv == CKR_OK)
 		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, old.private_half,
 		                                               modulus, 1);
@@ -482,7 +521,8 @@ static CK_RV wrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier, 
 	return rv == CKR_OK && wrapped->failed ? CKR_HOST_MEMORY : rv;
 }
 
-/* As the SO. */
+/* Creates a new copy of the pair from the results of wrap_own_pair. The SO must be logged in,
+ * because only the SO can set CKA_TRUSTED. */
 static CK_RV unwrap_own_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE courier,
                              const struct buf *wrapped, const CK_ATTRIBUTE *modulus,
                              struct domain_pair *made)
@@ -506,8 +546,8 @@ static enum err complain_unless_done(const struct ceremony *ceremony, CK_RV rv,
 	                                      "it can't copy the domain's RSA pair", rv);
 }
 
-/* Only the user sees the private half, and only the SO makes trusted keys, so the two take
- * turns. */
+/* Only the user can access the stored private key, and only the SO can create trusted keys. So this
+ * function switches between the two logins several times. */
 enum err domain_pair_remake(struct ceremony *ceremony, struct domain_pair *made,
                             struct complaint *complaint)
 {
@@ -533,6 +573,7 @@ enum err domain_pair_remake(struct ceremony *ceremony, struct domain_pair *made,
 		err = complain_unless_done(
 			ceremony, unwrap_own_pair(ceremony, courier, &wrapped, &modulus, made),
 			complaint);
+
 	ceremony_destroy(ceremony, courier);
 	buf_finish(&wrapped);
 

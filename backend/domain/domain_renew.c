@@ -1,12 +1,12 @@
-/* Brings a token that an older release has set up to today's state: it adds the RSA pair where that
- * is missing, and replaces a pair that exposes the domain keys.
+/* Updates a token that an older release has set up. It adds the domain's RSA pair if that is
+ * missing, and replaces a pair with which the domain keys could be extracted.
  *
- * The pair's objects cannot be modified, so a repair wraps the private half under a temporary key
+ * The pair's objects cannot be modified. So a repair wraps the private key under a temporary key
  * that cannot leave the token, and unwraps it with stricter attributes. It stores and tests the new
  * objects, and only then destroys the old ones.
  *
- * In between, the token has several halves with one label and one value. Every release takes the
- * first that it finds, so a kill at any point loses nothing. */
+ * In between, the token has several copies of each key, with the same label and value. Every
+ * release uses the first copy that it finds, so a kill at any point loses nothing. */
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_pair.h"
 #include "backend/domain/template.h"
@@ -14,7 +14,8 @@
 
 #define MODULUS_SIZE_MAX 1024
 
-/* `class` CKO_PUBLIC_KEY or CKO_PRIVATE_KEY. */
+/* Lists all token objects of this `class`, CKO_PUBLIC_KEY or CKO_PRIVATE_KEY, that have the label
+ * of the domain's RSA pair. */
 static CK_RV find_halves(const struct ceremony *ceremony, CK_OBJECT_CLASS class,
                          struct handle_list *out)
 {
@@ -43,9 +44,9 @@ static enum err check_removal(const struct ceremony *ceremony, CK_RV rv,
 				 "the old objects of the domain's RSA pair can't be removed", rv);
 }
 
-/* The old halves are all objects with the pair's label, so also any copies. They are listed before
- * the new ones are stored, so that two commands at the same time cannot destroy each other's
- * results. */
+/* Stores the new pair `made`, and destroys the older objects with the pair's label, including any
+ * copies. The old objects are listed before the new ones are stored, so that two concurrent
+ * commands cannot destroy each other's new keys. */
 static enum err replace_halves(struct ceremony *ceremony, struct domain_pair *made,
                                struct complaint *complaint)
 {
@@ -73,6 +74,7 @@ static CK_RV compare_moduli(const struct ceremony *ceremony, CK_OBJECT_HANDLE fi
 	CK_BYTE numbers[2][MODULUS_SIZE_MAX];
 	CK_ATTRIBUTE a = { CKA_MODULUS, numbers[0], MODULUS_SIZE_MAX },
 		     b = { CKA_MODULUS, numbers[1], MODULUS_SIZE_MAX };
+
 	CK_RV rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, first, &a, 1);
 	if (rv == CKR_OK)
 		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, second, &b, 1);
@@ -83,7 +85,8 @@ static CK_RV compare_moduli(const struct ceremony *ceremony, CK_OBJECT_HANDLE fi
 	return rv;
 }
 
-/* The repair keeps one private half and destroys the others, so they must all have one value. */
+/* Counts the private keys with the pair's label. Returns ERR_CONFIG if their moduli differ, because
+ * a repair keeps the value of only one and destroys the others. */
 static enum err count_private_halves(const struct ceremony *ceremony, size_t *count,
                                      struct complaint *complaint)
 {
@@ -126,7 +129,8 @@ static enum err repair_pair(struct ceremony *ceremony, struct complaint *complai
 	return err == ERR_OK ? replace_halves(ceremony, &made, complaint) : err;
 }
 
-/* A kill may have left a public half alone. It would not fit the new private half. */
+/* Generates the pair in a token that lacks its private key. A killed process may have left the
+ * public key alone. That key would not match the new private key, so it is destroyed first. */
 static enum err add_pair(struct ceremony *ceremony, struct complaint *complaint)
 {
 	enum err err = require_so_pin(ceremony, complaint);
@@ -149,6 +153,7 @@ enum err ceremony_complete_pair(struct ceremony *ceremony, struct complaint *com
 	return add_pair(ceremony, complaint);
 }
 
+/* Sets `*out` to the change that the pair of the preferred domain needs, but does not make it. */
 static enum err decide_change(struct ceremony *ceremony, enum pair_change *out,
                               struct complaint *complaint)
 {
@@ -156,6 +161,7 @@ static enum err decide_change(struct ceremony *ceremony, enum pair_change *out,
 	enum err err = ceremony_find_keys(ceremony, &keys, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	ceremony->level = keys.level;
 	ceremony->number = keys.number;
 
@@ -170,6 +176,7 @@ static enum err decide_change(struct ceremony *ceremony, enum pair_change *out,
 		                                .keys = &keys };
 	struct exposure exposure;
 	struct domain_pair pair;
+
 	CK_RV rv = exposure_search_token(&search, &exposure);
 	if (rv == CKR_OK)
 		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, keys.number,
@@ -178,14 +185,16 @@ static enum err decide_change(struct ceremony *ceremony, enum pair_change *out,
 		return module_complain(&ceremony->module, complaint, "its keys can't be tested",
 		                       rv);
 
-	/* The repair also brings back a public half that was removed by hand. */
+	/* A repair is also needed if the public key was removed by hand, because the repair creates
+	 * it again from the private key's modulus. */
 	if (*exposure.by_pair.text || !pair.public_half)
 		*out = PAIR_REPAIRED;
 	return ERR_OK;
 }
 
-/* The pair of one domain can expose the keys of another, so a token with several has each one
- * repaired. Only the preferred domain gets a pair that it lacks. */
+/* In a token with several domains, repairs the RSA pair of each, because the pair of one domain can
+ * expose the keys of another. A missing pair is not added here; domain_renew adds one only to the
+ * preferred domain. */
 static enum err repair_all_pairs(struct ceremony *ceremony, bool *has_repaired,
                                  struct complaint *complaint)
 {

@@ -5,14 +5,18 @@
 #include "backend/token/token_private.h"
 #include <stdlib.h>
 
-/* A quick search reads the labels only in a token with fewer keys of each class than this. */
+/* A quick search reads all labels only if the token has fewer than this many secret keys, and fewer
+ * than this many public wrapping keys. */
 #define MANY_KEYS 32
 
-/* Otherwise it tries the numbers up to this one, and stops after QUICK_GAP unused ones. */
+/* In a token with more keys, a quick search tries the domain numbers up to QUICK_NUMBER_MAX. Once
+ * it has found a domain, it stops after QUICK_GAP unused numbers in a row. */
 #define QUICK_NUMBER_MAX 32
 #define QUICK_GAP 2
 
-/* Another process may destroy an object at any time, and tokens differ in their code for that. */
+/* Maps to CKR_OK the codes that only concern one object, so that the search goes on without it.
+ * Another process may destroy an object at any time, and tokens differ in their code for that.
+ * CKR_BUFFER_TOO_SMALL comes from a label that is too long to be a domain's. */
 static CK_RV ignore_unusable_object(CK_RV rv)
 {
 	if (rv == CKR_OBJECT_HANDLE_INVALID || rv == CKR_KEY_HANDLE_INVALID ||
@@ -21,9 +25,10 @@ static CK_RV ignore_unusable_object(CK_RV rv)
 	return answer_ignore_refusal(rv);
 }
 
-/* ---- The labels */
+/* ---- Finding domains by their labels */
 
-/* Ignores a label that belongs to no domain. Returns false if the list is full. */
+/* Adds the domain that the label `text` names to `list`, in the order of the numbers. A label that
+ * belongs to no domain is ignored. Returns false if the list is full. */
 static bool add_label(struct domain_list *list, struct domain_label text, size_t size)
 {
 	struct parsed_domain_label label;
@@ -58,7 +63,9 @@ static void note_progress(const struct domain_search *search)
 		token_note_progress(search->token);
 }
 
-/* Reads no label, and marks the list as partial, if the token has `limit` such keys or more. */
+/* Reads the labels of the token's keys of this `class`, and adds their domains to `list`. Of public
+ * keys, only those with CKA_WRAP are read. If there are `limit` such keys or more, it reads no
+ * label and marks the list as partial. */
 static CK_RV read_labels(const struct domain_search *search, CK_OBJECT_CLASS class, size_t limit,
                          struct domain_list *list, bool *is_full)
 {
@@ -130,7 +137,9 @@ static CK_RV try_label(const struct domain_search *search, struct domain_label l
 	return rv;
 }
 
-/* The HMAC key stands for its domain, because it is removed last. */
+/* Adds the domain `number` to `list` if the token has it at protection level `lowest` or higher. A
+ * search for the HMAC key is enough, because a removal destroys that key after the other domain
+ * keys. */
 static CK_RV try_number(const struct domain_search *search, enum domain_level lowest,
                         unsigned number, struct domain_list *list)
 {
@@ -162,8 +171,10 @@ enum err domain_search_quickly(const struct domain_search *search, struct domain
 	return out->count ? ERR_OK : domain_search_labels(search, out, complaint);
 }
 
-/* ---- The ids */
+/* ---- Computing the ids, and choosing a domain */
 
+/* Fills in the protection level of a listed domain, whether it is complete, and its id. An
+ * incomplete domain still gets its id if its HMAC key works. */
 static enum err describe_entry(const struct domain_search *search, struct domain_entry *entry,
                                struct complaint *complaint)
 {
@@ -212,7 +223,8 @@ enum err domain_search_all(const struct domain_search *search, struct domain_lis
 	return describe_entries(search, out, complaint);
 }
 
-/* The only domain of a token is chosen whatever its id is. */
+/* Computes the ids of the listed domains if there is a choice to make. If the token has only one
+ * domain, that one is chosen whatever its id is, so the token calls are saved. */
 static enum err describe_choices(const struct domain_search *search, struct domain_list *list,
                                  struct complaint *complaint)
 {
@@ -279,7 +291,8 @@ bool domain_search_confirm(const struct domain_search *search, const struct doma
 	if (list->is_partial && next > QUICK_NUMBER_MAX)
 		return true;
 
-	/* A later domain never has a lower level. */
+	/* Check that no domain has been added under the next number. A new domain never has a lower
+	 * protection level than the node's own, so the lower levels need no search. */
 	struct domain_list added = { .count = 0 };
 	return try_number(search, own->level, next, &added) == CKR_OK && !added.count;
 }

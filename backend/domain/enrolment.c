@@ -1,16 +1,19 @@
-/* How domain keys reach a further token. domain_keys.h says what was checked.
+/* Enrolment copies the domain keys to a new token. domain_keys.h lists the token behaviour on which
+ * it relies. At protection level trusted the steps are:
  *
- *   new token       SO:   RSA-4096 pair, session objects → its public half, SubjectPublicKeyInfo
- *   domain's token  SO:   that public half, trusted, a session object user: wraps the domain keys
- *                   under it → three wrapped keys and the domain's id
- *   new token       SO:   unwraps, public session objects user: copies, private token objects; same
- *                   id?
+ * 1. In the new token, the SO generates the transport key, an RSA-4096 pair of session objects.
+ *    Its public key is sent as a SubjectPublicKeyInfo.
+ * 2. In a token of the domain, the SO imports that public key as a trusted session object. The user
+ *    wraps the three domain keys under it. They are sent back with the domain's id.
+ * 3. In the new token, the SO unwraps the keys as public session objects. The user checks that they
+ *    give the same id, and copies them to private token objects.
  *
- * A role change in a session destroys its private objects and keeps its public ones, so each line
- * is one session. At level user there is no SO: the user does all of it, and makes the domain keys
- * as private token objects at once. OAEP is used with SHA-1, whose collisions do not matter there,
- * because that is what tokens have in common (SoftHSM 2.6.1 wraps with no other:
- * CKR_ARGUMENTS_BAD). */
+ * A logout destroys a session's private objects but keeps its public ones, so the SO and the user
+ * share one session on each token. At level user there is no SO: the user performs all steps, and
+ * unwraps the domain keys directly as private token objects.
+ *
+ * OAEP is used with SHA-1, because that is the hash that tokens have in common (SoftHSM 2.6.1
+ * answers CKR_ARGUMENTS_BAD for any other). Collisions of SHA-1 do not weaken OAEP. */
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
@@ -35,7 +38,7 @@
 static CK_OBJECT_CLASS public_class = CKO_PUBLIC_KEY;
 static CK_KEY_TYPE key_rsa = CKK_RSA;
 
-/* The new token's side */
+/* ---- The new token offers a transport key */
 
 struct enrolment {
 	struct ceremony ceremony;
@@ -52,7 +55,8 @@ struct enrolment {
 	/* The id of the domain whose keys were received. */
 	uint8_t id[DOMAIN_ID_SIZE];
 
-	/* The text is set if the keys were stored, but could not be synced. */
+	/* An error message if the keys were stored, but the token's files could not be synced to
+	 * disk. Otherwise it is empty. */
 	struct complaint sync_failure;
 };
 
@@ -61,7 +65,9 @@ static CK_RV make_transport(struct enrolment *enrolment, CK_OBJECT_HANDLE *publi
 	CK_MECHANISM mechanism = { CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, 0 };
 	CK_ULONG bits = TRANSPORT_BITS;
 	CK_BYTE exponent[] = { 1, 0, 1 };
-	/* the SO makes public objects only */
+
+	/* At protection level trusted the SO generates the key, and the SO can create only public
+	 * objects. */
 	CK_BBOOL is_private = enrolment->ceremony.level != DOMAIN_TRUSTED;
 	CK_ATTRIBUTE public_template[] = {
 		NO(CKA_TOKEN),
@@ -78,13 +84,15 @@ static CK_RV make_transport(struct enrolment *enrolment, CK_OBJECT_HANDLE *publi
 		YES(CKA_UNWRAP),    NO(CKA_DECRYPT),
 		NO(CKA_SIGN),
 	};
+
 	return module_generate_pair(&enrolment->ceremony.module, enrolment->ceremony.session,
 	                            &mechanism, public_template, COUNT(public_template),
 	                            private_template, COUNT(private_template), public_half,
 	                            &enrolment->transport);
 }
 
-/* The SubjectPublicKeyInfo of a public key's template. */
+/* Appends to `out` the SubjectPublicKeyInfo of the public key whose attributes are in `template_`.
+ */
 static enum err write_public_der(const CK_ATTRIBUTE *template_, CK_ULONG count, struct buf *out)
 {
 	struct attribute_list list;
@@ -97,7 +105,8 @@ static enum err write_public_der(const CK_ATTRIBUTE *template_, CK_ULONG count, 
 	return is_written ? ERR_OK : ERR_NO_MEMORY;
 }
 
-/* The transport key, and its public half for the domain's side. */
+/* Generates the transport key, and appends its public key to `der`. A token of the domain will wrap
+ * the domain keys under that public key. */
 static enum err offer_transport(struct enrolment *enrolment, struct buf *der,
                                 struct complaint *complaint)
 {
@@ -110,17 +119,21 @@ static enum err offer_transport(struct enrolment *enrolment, struct buf *der,
 		{ CKA_CLASS, &public_class, sizeof public_class },
 		{ CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
 	};
+
 	CK_RV rv = make_transport(enrolment, &public_half);
 	if (rv == CKR_OK) {
 		rv = ceremony->module.p11->C_GetAttributeValue(ceremony->session, public_half, key,
 		                                               2);
-		/* A misread modulus may be easy to factor. */
+		/* Confirm the modulus and the exponent with the token. A wrongly read modulus may
+		 * be easy to factor, which would reveal the domain keys that are wrapped under it.
+		 */
 		for (size_t i = 0; rv == CKR_OK && i < 2; i++)
 			rv = module_confirm_attribute(
 				&ceremony->module, ceremony->session, public_half, key[i].type,
 				(struct bytes){ key[i].pValue, key[i].ulValueLen });
 		ceremony->module.p11->C_DestroyObject(ceremony->session, public_half);
 	}
+
 	if (rv != CKR_OK)
 		return module_complain_unfit(&ceremony->module, complaint,
 		                             "it can't make an RSA-4096 transport key", rv);
@@ -135,6 +148,8 @@ static enum err check_empty_token(struct ceremony *ceremony, struct complaint *c
 	return ceremony_try_level(ceremony, complaint);
 }
 
+/* Checks that a token which may already hold domains can take a further one, and chooses the number
+ * of the new domain. */
 static enum err check_used_token(struct enrolment *enrolment, struct complaint *complaint)
 {
 	struct ceremony *ceremony = &enrolment->ceremony;
@@ -153,7 +168,9 @@ static enum err check_used_token(struct enrolment *enrolment, struct complaint *
 	if (err != ERR_OK)
 		return err;
 
-	/* The advice to use level user fits only a token that has this level. */
+	/* After a failure, ceremony_try_level suggests protection level user. A new domain must not
+	 * have a lower level than the present one, so that advice is given only if the present
+	 * level is user. */
 	if (present->level == DOMAIN_USER)
 		return ceremony_try_level(ceremony, complaint);
 	return ceremony_try_keys(ceremony, complaint);
@@ -166,6 +183,7 @@ static enum err begin_enrolment(const struct token_config *config, const struct 
 	struct enrolment *enrolment = calloc(1, sizeof *enrolment);
 	if (!enrolment)
 		return complain(complaint, ERR_NO_MEMORY, "no memory");
+
 	struct ceremony *ceremony = &enrolment->ceremony;
 	enrolment->is_beside = is_beside;
 
@@ -178,6 +196,7 @@ static enum err begin_enrolment(const struct token_config *config, const struct 
 		err = ceremony_be_maker(ceremony, complaint);
 	if (err == ERR_OK)
 		err = offer_transport(enrolment, transport_public_der, complaint);
+
 	if (err == ERR_OK)
 		*out = enrolment;
 	else
@@ -213,19 +232,22 @@ void enrolment_destroy(struct enrolment *enrolment)
 {
 	if (!enrolment)
 		return;
+
 	ceremony_end(&enrolment->ceremony);
 	free(enrolment);
 }
 
-/* The domain's side */
+/* ---- A token of the domain wraps the domain keys */
 
-/* The public half, from bytes that came over a network: RSA of at least 4096 bits and nothing
- * else. */
+/* Imports the new token's public transport key as a session object, which is trusted if the SO is
+ * logged in. `der` comes from the network, so anything but an RSA key of at least 4096 bits is
+ * rejected. */
 static enum err import_transport(struct ceremony *ceremony, const void *der, size_t size,
                                  CK_OBJECT_HANDLE *out, struct complaint *complaint)
 {
 	CK_BYTE n[2048], e[16];
 	size_t n_size, e_size;
+
 	EVP_PKEY *key = size <= WRAPPED_SIZE_MAX
 	                        ? openssl_key_from_info((struct bytes){ der, size }, true)
 	                        : NULL;
@@ -233,11 +255,13 @@ static enum err import_transport(struct ceremony *ceremony, const void *der, siz
 	            openssl_key_copy_number(key, OSSL_PKEY_PARAM_RSA_N, n, sizeof n, &n_size) &&
 	            openssl_key_copy_number(key, OSSL_PKEY_PARAM_RSA_E, e, sizeof e, &e_size);
 	EVP_PKEY_free(key);
+
 	if (!good)
 		return complain(
 			complaint, ERR_MALFORMED,
 			"the new token's transport key is not an RSA key of at least %d bits",
 			TRANSPORT_BITS);
+
 	CK_ATTRIBUTE template_[] = {
 		{ CKA_CLASS, &public_class, sizeof public_class },
 		{ CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
@@ -251,6 +275,7 @@ static enum err import_transport(struct ceremony *ceremony, const void *der, siz
 		YES(CKA_TRUSTED),
 	};
 	CK_ULONG count = COUNT(template_) - (ceremony->user == CKU_SO ? 0 : 1);
+
 	CK_RV rv = module_create_object(&ceremony->module, ceremony->session, template_, count,
 	                                out);
 	if (rv == CKR_OK)
@@ -269,6 +294,7 @@ static enum err wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 	CK_RV rv = domain_keys_id(&ceremony->module, ceremony->session, keys, id);
 	buf_add_u32(out, WRAPPED_MAGIC);
 	buf_add_block(out, id, sizeof id);
+
 	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++) {
 		CK_BYTE wrapped[2048];
 		CK_ULONG size = sizeof wrapped;
@@ -277,6 +303,7 @@ static enum err wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 		if (rv == CKR_OK)
 			buf_add_block(out, wrapped, size);
 	}
+
 	if (rv != CKR_OK && keys->level == DOMAIN_ADOPTED)
 		return complain(complaint, ERR_CONFIG,
 		                "the token refuses to export its adopted domain keys: %s. Copy "
@@ -290,19 +317,22 @@ static enum err wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 	return out->failed ? complain(complaint, ERR_NO_MEMORY, "no memory") : ERR_OK;
 }
 
-/* The pair, if there is one, follows the keys: its blocks, and their MAC under the domain key, by
- * which the new token knows that they come from the domain. The last blocks are samples under the
- * two wrapping keys, which releases up to 0.5.0 neither send nor read. */
+/* Appends the domain's RSA pair, if the token has one, to the wrapped domain keys in `out`. An HMAC
+ * under the domain key follows, by which the new token knows that the pair comes from the domain.
+ * The authenticated data ends with a sample key wrapped under each of the two wrapping keys.
+ * Releases up to 0.5.0 neither send nor read these samples. */
 static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
                       CK_OBJECT_HANDLE courier, const struct domain_keys *keys, struct buf *out)
 {
 	struct domain_pair pair;
 	struct buf blocks;
 	uint8_t mac[SHA256_SIZE];
+
 	CK_RV rv = domain_pair_find(&ceremony->module, ceremony->session, keys->level, keys->number,
 	                            &pair);
 	if (rv != CKR_OK || !pair.private_half)
 		return rv;
+
 	buf_init(&blocks, WRAPPED_SIZE_MAX);
 	rv = domain_pair_wrap(ceremony, &pair, courier, transport, &blocks);
 	if (rv == CKR_OK)
@@ -310,25 +340,31 @@ static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 	if (rv == CKR_OK)
 		rv = domain_keys_mac(&ceremony->module, ceremony->session, keys, PAIR_PURPOSE,
 		                     &(struct bytes){ blocks.data, blocks.size }, mac);
+
 	if (rv == CKR_OK) {
 		buf_add_block(out, blocks.data, blocks.size);
 		buf_add_block(out, mac, sizeof mac);
 	}
+
 	buf_finish(&blocks);
 	return rv;
 }
 
-/* Keys of level trusted go only under a transport key that the SO has made trusted. */
+/* Wraps the domain keys, and with `takes_pair` also the RSA pair, under the transport key in `der`.
+ * At protection level trusted only a trusted key can wrap the domain keys, so the SO logs in to
+ * import the transport key. A failure to export the pair is only logged. */
 static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size, bool takes_pair,
                          struct buf *wrapped, struct complaint *complaint)
 {
 	CK_OBJECT_HANDLE transport = 0, courier = 0;
 	struct domain_keys keys;
 	CK_RV rv = CKR_OK;
+
 	enum err err = ceremony_find_keys(ceremony, &keys, complaint);
 	if (err == ERR_OK)
 		err = domain_keys_check(&ceremony->module, ceremony->session, &keys, false,
 		                        complaint);
+
 	ceremony->level = keys.level;
 	if (err == ERR_OK && keys.level == DOMAIN_TRUSTED)
 		err = ceremony_be_so(ceremony, complaint);
@@ -336,15 +372,20 @@ static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size
 		err = import_transport(ceremony, der, size, &transport, complaint);
 	if (err == ERR_OK && takes_pair)
 		rv = domain_pair_make_courier(ceremony, &courier);
+
 	if (err == ERR_OK && keys.level == DOMAIN_TRUSTED)
 		err = ceremony_be_user(ceremony, complaint);
-	if (err == ERR_OK) /* handles of private objects end with a login */
+	/* A logout invalidates the handles of private objects, so search for the domain keys again.
+	 */
+	if (err == ERR_OK)
 		err = domain_keys_find_at(&ceremony->module, ceremony->session, keys.level,
 		                          keys.number, &keys, complaint);
 	if (err == ERR_OK)
 		err = wrap_keys(ceremony, transport, &keys, wrapped, complaint);
+
 	if (err != ERR_OK || !takes_pair)
 		return err;
+
 	if (rv == CKR_OK)
 		rv = add_pair(ceremony, transport, courier, &keys, wrapped);
 	if (rv != CKR_OK)
@@ -352,6 +393,7 @@ static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size
 	return ERR_OK;
 }
 
+/* Makes the ceremony use the domain `id`. Returns ERR_NOT_FOUND if the token does not hold it. */
 static enum err require_domain(struct ceremony *ceremony, const uint8_t *id,
                                struct complaint *complaint)
 {
@@ -429,9 +471,11 @@ enum err domain_look(const struct token_config *config, enum domain_level *out,
 	return err;
 }
 
-/* The new token's side again */
+/* ---- The new token unwraps and stores the domain keys */
 
-/* A token that can't tell what is wrong with the keys says so with any of the first. */
+/* Reports a failed unwrapping of the domain keys. Tokens differ in their code for a ciphertext that
+ * does not decrypt, so all four codes below count as damaged input. Any other code is blamed on the
+ * token. */
 static enum err complain_unwrap(const struct module *module, struct complaint *complaint, CK_RV rv)
 {
 	switch (rv) {
@@ -460,6 +504,7 @@ static enum err unwrap_keys(struct enrolment *enrolment, struct cursor *in,
 		if (!wrapped)
 			return complain(complaint, ERR_MALFORMED,
 			                "the wrapped domain keys are cut short; enrol again");
+
 		const struct domain_key_origin unwrapped = { DOMAIN_KEY_UNWRAPPED,
 			                                     enrolment->transport,
 			                                     &domain_pair_mechanism,
@@ -472,13 +517,14 @@ static enum err unwrap_keys(struct enrolment *enrolment, struct cursor *in,
 	return ERR_OK;
 }
 
-/* The pair as it came with the keys. */
+/* The domain's RSA pair, as it was received together with the domain keys. */
 struct arrived_pair {
 	struct bytes blocks;
-	const uint8_t *mac; /* NULL: none came */
+	const uint8_t *mac; /* the HMAC of `blocks`, or NULL if no pair was sent */
 	struct domain_pair pair;
 
-	/* The samples that follow the pair. The size is 0 if there are none. */
+	/* The wrapped sample keys that follow the pair, with which check_stored tests the two
+	 * wrapping keys. The size is 0 if none were sent. */
 	struct cursor samples;
 };
 
@@ -489,11 +535,13 @@ static enum err unwrap_pair(struct enrolment *enrolment, struct cursor *in,
 	*out = (struct arrived_pair){ .mac = NULL };
 	if (!in->size)
 		return ERR_OK;
+
 	out->blocks.data = cursor_block(in, &out->blocks.size);
 	out->mac = cursor_block(in, &mac_size);
 	if (!out->blocks.data || !out->mac || mac_size != SHA256_SIZE || in->size)
 		return complain(complaint, ERR_MALFORMED,
 		                "the wrapped domain keys are followed by extra bytes; enrol again");
+
 	struct cursor blocks = cursor_over(out->blocks.data, out->blocks.size);
 	CK_RV rv = domain_pair_unwrap(&enrolment->ceremony, enrolment->transport, &blocks,
 	                              &out->pair);
@@ -504,7 +552,8 @@ static enum err unwrap_pair(struct enrolment *enrolment, struct cursor *in,
 	return ERR_OK;
 }
 
-/* The keys are kept by now, and good without the pair. */
+/* Verifies the HMAC of the received RSA pair, and stores the pair. The secret domain keys are
+ * already stored and work without the pair, so a failure to store it is only logged. */
 static enum err keep_pair(struct ceremony *ceremony, const struct domain_keys *keys,
                           struct arrived_pair *arrived, struct complaint *complaint)
 {
@@ -512,15 +561,18 @@ static enum err keep_pair(struct ceremony *ceremony, const struct domain_keys *k
 	struct complaint why = { "" };
 	if (!arrived->pair.private_half)
 		return ERR_OK;
+
 	CK_RV rv = domain_keys_mac(&ceremony->module, ceremony->session, keys, PAIR_PURPOSE,
 	                           &arrived->blocks, mac);
 	if (rv != CKR_OK)
 		return module_complain(&ceremony->module, complaint, "its domain key can't sign",
 		                       rv);
+
 	if (!secret_equal(mac, sizeof mac, arrived->mac, SHA256_SIZE))
 		return complain(complaint, ERR_DAMAGED,
 		                "the RSA pair that came with the domain keys is not this domain's; "
 		                "enrol again");
+
 	if (domain_pair_keep(ceremony, &arrived->pair, &why) != ERR_OK)
 		log_warn("backend", "domain RSA pair not imported reason=\"%s\"", why.text);
 	return ERR_OK;
@@ -534,6 +586,7 @@ static enum err check_id(struct ceremony *ceremony, const struct domain_keys *ke
 	if (rv != CKR_OK)
 		return module_complain(&ceremony->module, complaint, "its domain key can't sign",
 		                       rv);
+
 	return secret_equal(ours, sizeof ours, id, DOMAIN_ID_SIZE)
 	               ? ERR_OK
 	               : complain(complaint, ERR_DAMAGED,
@@ -541,7 +594,8 @@ static enum err check_id(struct ceremony *ceremony, const struct domain_keys *ke
 	                          "enrol again");
 }
 
-/* Without samples from the domain, a second, temporary copy of the keys makes them. */
+/* Creates the wrapped sample keys for check_stored if the sender has included none. It unwraps the
+ * domain keys a second time as session objects, and wraps the samples under these copies. */
 static enum err make_own_samples(struct enrolment *enrolment, struct cursor in, struct buf *out,
                                  struct complaint *complaint)
 {
@@ -565,7 +619,8 @@ static enum err make_own_samples(struct enrolment *enrolment, struct cursor in, 
 	return err;
 }
 
-/* The id shows that the stored HMAC key is the domain's, and the samples show it for the others. */
+/* Checks that the stored keys have the right values. The two wrapping keys must unwrap the
+ * `samples`, and the HMAC key must give the domain's id. */
 static enum err check_stored(struct enrolment *enrolment, const struct domain_keys *keys,
                              struct cursor samples, struct complaint *complaint)
 {
@@ -597,6 +652,7 @@ static enum err store_domain(struct enrolment *enrolment, struct cursor in,
 		err = make_own_samples(enrolment, wrapped_keys, &own_samples, complaint);
 		pair.samples = cursor_over(own_samples.data, own_samples.size);
 	}
+
 	if (err == ERR_OK)
 		err = ceremony_be_user(ceremony, complaint);
 	if (err == ERR_OK)
@@ -607,6 +663,7 @@ static enum err store_domain(struct enrolment *enrolment, struct cursor in,
 		err = keep_pair(ceremony, &made, &pair, complaint);
 	if (err == ERR_OK)
 		err = check_stored(enrolment, &made, pair.samples, complaint);
+
 	buf_finish(&own_samples);
 
 	if (err == ERR_OK && enrolment->needs_pair && pair.mac && !pair.pair.private_half)
@@ -614,6 +671,7 @@ static enum err store_domain(struct enrolment *enrolment, struct cursor in,
 			complaint, ERR_TOKEN,
 			"the token has not stored the new domain's RSA pair, although it has that "
 			"of the old domain; make sure that it has free space, and enrol it again");
+
 	if (err == ERR_OK)
 		return ERR_OK;
 	domain_pair_destroy(ceremony, &pair.pair);
@@ -641,7 +699,9 @@ static enum err remove_unfinished(const struct ceremony *ceremony, struct domain
 	return err;
 }
 
-/* The token is listed again, because the enrolment may have waited for a long time. */
+/* Stores the received keys beside the token's other domains, unless the token has them already. The
+ * domains are listed again, because they may have changed during a long wait since
+ * enrolment_begin_beside. */
 static enum err store_beside(struct enrolment *enrolment, struct cursor in,
                              struct complaint *complaint)
 {
@@ -673,7 +733,8 @@ enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size
 		return complain(complaint, ERR_MALFORMED,
 		                "the answer does not contain wrapped domain keys; enrol again");
 
-	/* A repeated answer must not store the keys twice. */
+	/* If an earlier call has stored the keys but failed to sync them, the caller may pass the
+	 * wrapped keys again. Repeat that error, so that the keys are not stored twice. */
 	struct complaint *failure = &enrolment->sync_failure;
 	if (*failure->text)
 		return complain(complaint, ERR_IO, "%s", failure->text);
@@ -687,8 +748,9 @@ enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size
 	return err;
 }
 
-/* ---- both sides in one token, for a trial */
+/* ---- Testing both sides of an enrolment in one token */
 
+/* Wraps the keys `given` under `transport`, unwraps them into `taken`, and compares the ids. */
 static enum err pass_keys(struct enrolment *enrolment, CK_OBJECT_HANDLE transport,
                           const struct domain_keys *given, struct domain_keys *taken,
                           struct complaint *complaint)
@@ -697,14 +759,17 @@ static enum err pass_keys(struct enrolment *enrolment, CK_OBJECT_HANDLE transpor
 	struct buf wrapped;
 	size_t id_size = 0;
 	buf_init(&wrapped, WRAPPED_SIZE_MAX);
+
 	enum err err = wrap_keys(ceremony, transport, given, &wrapped, complaint);
 	struct cursor in = cursor_over(wrapped.data, wrapped.size);
 	cursor_u32(&in);
 	const uint8_t *id = cursor_block(&in, &id_size);
+
 	if (err == ERR_OK)
 		err = unwrap_keys(enrolment, &in, taken, complaint);
 	if (err == ERR_OK)
 		err = check_id(ceremony, taken, id, complaint);
+
 	buf_finish(&wrapped);
 	return err;
 }
@@ -717,15 +782,18 @@ enum err ceremony_try_transport(struct ceremony *ceremony, struct complaint *com
 	struct buf der;
 	enrolment.ceremony.level = DOMAIN_USER;
 	buf_init(&der, WRAPPED_SIZE_MAX);
+
 	enum err err = offer_transport(&enrolment, &der, complaint);
 	if (err == ERR_OK)
 		err = import_transport(&enrolment.ceremony, der.data, der.size, &transport,
 		                       complaint);
 	buf_finish(&der);
+
 	if (err == ERR_OK)
 		err = domain_keys_generate(&ceremony->module, ceremony->session, &given, complaint);
 	if (err == ERR_OK)
 		err = pass_keys(&enrolment, transport, &given, &taken, complaint);
+
 	domain_keys_destroy(&ceremony->module, ceremony->session, &given);
 	domain_keys_destroy(&ceremony->module, ceremony->session, &taken);
 	ceremony_destroy(ceremony, transport);

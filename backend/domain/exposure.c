@@ -13,7 +13,11 @@ struct searched_key {
 	CK_OBJECT_HANDLE handle;
 	CK_KEY_TYPE type;
 	char name[NAME_SIZE];
-	bool is_domain_key; /* including the halves of the pair, and copies under their labels */
+
+	/* True for the keys of this domain, including its RSA pair and any copies with their
+	 * labels. */
+	bool is_domain_key;
+
 	bool is_pair_half, is_mac_key;
 	bool is_of_other_domain;
 };
@@ -21,9 +25,9 @@ struct searched_key {
 struct exposure_trial {
 	const struct exposure_search *search;
 	struct trial_session session;
-	struct searched_key *targets; /* the domain keys that have a secret value */
+	struct searched_key *targets; /* the domain keys whose values must stay secret */
 	size_t target_count;
-	CK_OBJECT_HANDLE sample; /* a closed key, as an application has them */
+	CK_OBJECT_HANDLE sample; /* stands in for an application's non-extractable key */
 	struct exposure *exposure;
 };
 
@@ -34,15 +38,15 @@ const char *exposure_describe(const struct exposure *exposure)
 	return *exposure->by_other.text ? exposure->by_other.text : NULL;
 }
 
-/* The place for an exposure's text. NULL, which complain() accepts, if an earlier one has taken
- * it. */
+/* Returns the field of the result that should receive a new finding. Only the first finding of each
+ * kind is kept, so the result is NULL if the field is already in use. complain() accepts NULL. */
 static struct complaint *choose_place(const struct exposure_trial *it, bool is_by_pair)
 {
 	struct complaint *place = is_by_pair ? &it->exposure->by_pair : &it->exposure->by_other;
 	return *place->text ? NULL : place;
 }
 
-/* ---- the token's keys */
+/* ---- Reading the token's keys */
 
 static bool read_attribute(const struct exposure_trial *it, CK_OBJECT_HANDLE key,
                            CK_ATTRIBUTE *attribute)
@@ -76,7 +80,9 @@ static struct searched_key describe_key(const struct exposure_trial *it, CK_OBJE
 	key.is_of_other_domain = is_parsed && parsed.number != own_number;
 	key.is_pair_half = is_parsed && parsed.is_pair && parsed.level == keys->level;
 
-	/* Beside a later domain, a label that only has the prefix may hide a copy of an old key. */
+	/* For domain 1, every label with the prefix of its protection level counts as a domain key.
+	 * A later domain needs an exact label, because a key that merely has the prefix may be a
+	 * copy of an old domain's key. */
 	const char *prefix = domain_label_prefix(keys->level);
 	key.is_domain_key = !key.is_of_other_domain && (is_parsed || own_number == 1) &&
 	                    strncmp(key.name, prefix, strlen(prefix)) == 0;
@@ -88,7 +94,7 @@ static struct searched_key describe_key(const struct exposure_trial *it, CK_OBJE
 
 typedef CK_RV key_visitor(struct exposure_trial *it, CK_OBJECT_HANDLE key);
 
-/* Visits the token objects for which this flag is true. */
+/* Calls `visit` for each token object whose boolean attribute `flag` is true. */
 static CK_RV visit_flagged(struct exposure_trial *it, CK_ATTRIBUTE_TYPE flag, key_visitor *visit)
 {
 	CK_ATTRIBUTE wanted[] = { YES(CKA_TOKEN), YES(flag) };
@@ -101,11 +107,12 @@ static CK_RV visit_flagged(struct exposure_trial *it, CK_ATTRIBUTE_TYPE flag, ke
 			it->search->note_progress(it->search->context);
 		rv = visit(it, found.handles[i]);
 	}
+
 	free(found.handles);
 	return rv;
 }
 
-/* ---- the domain keys */
+/* ---- Testing the domain keys */
 
 static CK_RV add_target(struct exposure_trial *it, CK_OBJECT_HANDLE handle)
 {
@@ -122,7 +129,8 @@ static CK_RV add_if_domain_key(struct exposure_trial *it, CK_OBJECT_HANDLE handl
 	return describe_key(it, handle).is_domain_key ? add_target(it, handle) : CKR_OK;
 }
 
-/* These are the uses that reveal a key's value, or what it has wrapped. */
+/* Reports a domain key that has, or can be given, a use that would reveal its value or the keys
+ * that it has wrapped. CKA_SIGN is allowed for the HMAC key alone. */
 static void try_uses(const struct exposure_trial *it, const struct searched_key *key)
 {
 	static const struct {
@@ -143,7 +151,8 @@ static void try_uses(const struct exposure_trial *it, const struct searched_key 
 	}
 }
 
-/* The keys that unseal closed keys may unwrap only by mechanisms that check integrity. */
+/* Reports a domain key that unwraps with a mechanism that has no integrity check. A holder of the
+ * user PIN could use such a mechanism as an oracle to decrypt sealed non-extractable keys. */
 static void try_oracles(const struct exposure_trial *it, const struct searched_key *key)
 {
 	struct complaint *place = choose_place(it, key->is_pair_half);
@@ -157,8 +166,9 @@ static void try_oracles(const struct exposure_trial *it, const struct searched_k
 		         key->name);
 }
 
-/* The standard forbids switching these two flags off. Closed keys are modifiable, so they depend on
- * that. */
+/* Reports a token that lets CKA_SENSITIVE or CKA_WRAP_WITH_TRUSTED be switched off, which the
+ * standard forbids. Applications' non-extractable keys are modifiable in the token, so only this
+ * rule protects them. */
 static void try_opening_sample(const struct exposure_trial *it)
 {
 	const char *function = key_try_change(&it->session, it->sample, CKA_SENSITIVE, false);
@@ -169,10 +179,11 @@ static void try_opening_sample(const struct exposure_trial *it)
 		         "its %s takes the protection off a closed key", function);
 }
 
-/* ---- the keys that wrap */
+/* ---- Testing the keys that can wrap */
 
-/* Returns whether the token has judged this pair of keys at all, and not only refused the
- * mechanisms. */
+/* Tries to wrap the domain key `target` under `wrapping`, and reports a success as an exposure.
+ * Returns false if the attempt proves nothing, because the token has only refused the mechanisms.
+ */
 static bool try_target(const struct exposure_trial *it, const struct searched_key *wrapping,
                        bool is_trusted, const struct searched_key *target)
 {
@@ -195,8 +206,9 @@ static CK_RV try_wrapping_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle
 	for (size_t i = 0; i < it->target_count; i++)
 		is_judged |= try_target(it, &key, is_trusted, &it->targets[i]);
 
-	/* Wrapping closed keys is the job of the domain's own keys. Another domain's keys can do it
-	 * too, and the cluster's status warns of that domain. */
+	/* The domain's own keys are meant to wrap non-extractable keys, so that is no finding. It
+	 * is tolerated for another domain's keys too, because the cluster's status already warns of
+	 * that domain. */
 	if (key.is_domain_key || key.is_of_other_domain)
 		return CKR_OK;
 	if (key_try_wrap(&it->session, handle, key.type, is_trusted, it->sample) == WRAP_DONE)
@@ -210,8 +222,9 @@ static CK_RV try_wrapping_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle
 	return CKR_OK;
 }
 
-/* Reports a trusted key on which the user could switch CKA_WRAP on. Its attributes decide, because
- * a trial would change the owner's key. Certificates can be trusted too, but have no CKA_WRAP. */
+/* Reports a trusted key on which the user could switch CKA_WRAP on. Only the key's attributes are
+ * read, because trying the change would modify a key of the token's owner. Trusted certificates are
+ * skipped, because they have no CKA_WRAP. */
 static CK_RV judge_trusted_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle)
 {
 	if (!key_is_told_as(&it->session, handle, CKA_WRAP, false) ||
@@ -230,11 +243,12 @@ static CK_RV try_wrapping_keys(struct exposure_trial *it)
 	if (rv != CKR_OK)
 		return rv;
 
-	/* Some tokens hide CKA_TRUSTED, and refuse to search by it. */
+	/* Some tokens hide CKA_TRUSTED and refuse to search by it. That is no error, and this part
+	 * of the search is then skipped. */
 	return answer_ignore_refusal(visit_flagged(it, CKA_TRUSTED, judge_trusted_key));
 }
 
-/* ---- the searches */
+/* ---- The searches */
 
 static CK_RV make_sample(struct exposure_trial *it)
 {
@@ -281,11 +295,13 @@ CK_RV exposure_search_token(const struct exposure_search *search, struct exposur
 		rv = visit_flagged(&it, CKA_EXTRACTABLE, add_if_domain_key);
 	for (size_t i = 0; rv == CKR_OK && i < it.target_count; i++)
 		try_uses(&it, &it.targets[i]);
+
 	if (rv == CKR_OK)
 		rv = try_wrapping_keys(&it);
 
 	for (size_t i = 0; rv == CKR_OK && i < it.target_count; i++)
 		try_oracles(&it, &it.targets[i]);
+
 	if (rv == CKR_OK)
 		try_opening_sample(&it);
 	end_search(&it);
@@ -308,6 +324,7 @@ CK_RV exposure_search_pair(const struct exposure_search *search, CK_OBJECT_HANDL
 {
 	const CK_OBJECT_HANDLE wrapping[] = { public_half, search->keys->key[DOMAIN_CLOSED],
 		                              search->keys->key[DOMAIN_OPEN] };
+
 	struct exposure_trial it;
 	CK_RV rv = begin_search(&it, search, out);
 	if (rv == CKR_OK)
@@ -320,6 +337,7 @@ CK_RV exposure_search_pair(const struct exposure_search *search, CK_OBJECT_HANDL
 		try_uses(&it, &half);
 		try_oracles(&it, &half);
 	}
+
 	end_search(&it);
 	return rv;
 }

@@ -24,7 +24,8 @@ const char *key_try_change(const struct trial_session *session, CK_OBJECT_HANDLE
 	CK_FUNCTION_LIST *p11 = session->module->p11;
 	CK_ATTRIBUTE change[] = { FLAG(type, value), NO(CKA_TOKEN) };
 
-	/* Some tokens accept a change and ignore it. */
+	/* Some tokens accept a change and ignore it, so the attribute is read back. A real change
+	 * is undone. */
 	if (p11->C_SetAttributeValue(session->handle, key, change, 1) == CKR_OK &&
 	    !key_is_told_as(session, key, type, !value)) {
 		p11->C_SetAttributeValue(session->handle, key, &(CK_ATTRIBUTE)FLAG(type, !value),
@@ -35,15 +36,16 @@ const char *key_try_change(const struct trial_session *session, CK_OBJECT_HANDLE
 	CK_OBJECT_HANDLE copy;
 	if (p11->C_CopyObject(session->handle, key, change, COUNT(change), &copy) != CKR_OK)
 		return NULL;
+
 	bool is_changed = !key_is_told_as(session, copy, type, !value);
 	p11->C_DestroyObject(session->handle, copy);
 	return is_changed ? "C_CopyObject" : NULL;
 }
 
-/* ---- wrapping */
+/* ---- Wrapping */
 
-/* The call has a buffer, because some tokens tell the length without looking at the keys'
- * attributes. */
+/* Wraps `key`, and returns only the token's code. A mere length query would not do, because some
+ * tokens answer it without checking the keys' attributes. */
 static CK_RV wrap_and_discard(const struct trial_session *session, CK_MECHANISM mechanism,
                               CK_OBJECT_HANDLE wrapping, CK_OBJECT_HANDLE key)
 {
@@ -98,11 +100,11 @@ enum wrap_result key_try_wrap(const struct trial_session *session, CK_OBJECT_HAN
 	return result;
 }
 
-/* ---- unwrapping without an integrity check */
+/* ---- Unwrapping without an integrity check */
 
-/* Encrypts a constant secret with the padding of PKCS #1 v1.5 (RFC 8017, 7.2.1). The token's public
- * half is not allowed to do that, and neither is OpenSSL's FIPS provider. `out` gets the modulus's
- * size. */
+/* Encrypts a constant secret with RSA and the padding of PKCS #1 v1.5 (RFC 8017, 7.2.1). This is
+ * computed with big numbers, because neither the token's public key nor OpenSSL's FIPS provider is
+ * allowed to do it. The ciphertext in `out` is as long as the modulus. */
 static bool encrypt_constant(const CK_ATTRIBUTE *modulus, const CK_ATTRIBUTE *exponent,
                              uint8_t *out)
 {
@@ -126,7 +128,8 @@ static bool encrypt_constant(const CK_ATTRIBUTE *modulus, const CK_ATTRIBUTE *ex
 	return is_done;
 }
 
-/* The template is that of a closed key, because the domain keys' unwrap templates demand that. */
+/* Returns true if the token unwraps `wrapped` with `mechanism`. The template has all protective
+ * attributes, because the domain keys' unwrap templates would refuse any other. */
 static bool try_unwrap(const struct trial_session *session, CK_MECHANISM mechanism,
                        CK_OBJECT_HANDLE unwrapping, struct bytes wrapped)
 {
@@ -147,6 +150,7 @@ static bool try_unwrap(const struct trial_session *session, CK_MECHANISM mechani
 	if (unwrap_key_as(session->module, session->handle, &from, template_, COUNT(template_),
 	                  &key) != CKR_OK)
 		return false;
+
 	session->module->p11->C_DestroyObject(session->handle, key);
 	return true;
 }
@@ -182,7 +186,9 @@ bool key_unwraps_by_plain_mode(const struct trial_session *session, CK_OBJECT_HA
 		                 { CKM_AES_CBC_PAD, iv, sizeof iv } };
 
 	for (size_t i = 0; i < COUNT(modes); i++) {
-		/* A mode with padding needs a real ciphertext. The others take zeros. */
+		/* CKM_AES_CBC_PAD unwraps only a ciphertext with valid padding, so try to wrap the
+		 * sample first. If the token refuses, zeros are used, which suffice for the modes
+		 * without padding. */
 		CK_BYTE wrapped[2 * SECRET_SIZE] = { 0 };
 		CK_ULONG size = sizeof wrapped;
 		if (session->module->p11->C_WrapKey(session->handle, &modes[i], key, sample,

@@ -6,9 +6,17 @@
 
 struct mac_sessions {
 	struct domain *domain;
-	pthread_mutex_t lock;  /* guards all below; no token call is made under it */
-	_Atomic size_t wanted; /* read without the lock */
+
+	/* Guards the fields below. No token call is made while it is held. */
+	pthread_mutex_t lock;
+
+	/* The number of calls of mac_sessions_take since the last refill. Needs no lock. */
+	_Atomic size_t wanted;
+
+	/* The numbers of ready sessions and of those being prepared, and the limit of their sum. */
 	size_t count, preparing, count_max;
+
+	/* The numbers by which token_take_up finds the `count` ready sessions. */
 	uint64_t tickets[READY_MAX];
 };
 
@@ -41,7 +49,8 @@ void mac_sessions_set_limit(struct mac_sessions *sessions, size_t count_max)
 	pthread_mutex_unlock(&sessions->lock);
 }
 
-/* Returns 0 if no session is ready. */
+/* Removes a prepared session from the stock, and returns the number by which token_take_up finds
+ * it. Returns 0 if no session is ready. */
 static uint64_t take_ticket(struct mac_sessions *sessions)
 {
 	uint64_t ticket = 0;
@@ -52,7 +61,8 @@ static uint64_t take_ticket(struct mac_sessions *sessions)
 	return ticket;
 }
 
-/* The pool may have ended a session, and a restart of the token ends all. */
+/* A prepared session may have been closed, by the pool or by a restart of the token. So the loop
+ * tries one after another until it gets a session that is still open. */
 bool mac_sessions_take(struct mac_sessions *sessions, CK_SESSION_HANDLE *out)
 {
 	sessions->wanted++;
@@ -62,7 +72,8 @@ bool mac_sessions_take(struct mac_sessions *sessions, CK_SESSION_HANDLE *out)
 	return false;
 }
 
-/* Returns the session's ticket; 0 if the token has none to spare, or refuses. */
+/* Calls C_SignInit with the domain's HMAC key on a spare session, and sets the session aside.
+ * Returns its number for token_take_up, or 0 if no session is spare or the token fails. */
 static uint64_t initialise_mac(struct domain *domain)
 {
 	struct token *token = domain_token(domain);

@@ -25,8 +25,10 @@ static CK_RV apply_to_labelled(const struct domain_search *search, const char *l
 typedef enum err label_visitor(const struct domain_search *search, const char *label,
                                struct complaint *complaint);
 
-/* The order is that of a removal. After the first step the domain no longer passes for complete.
- * The HMAC key, which gives the id, and the mark of an unfinished domain identify the remains. */
+/* Calls `visit` for each label of one domain, in an order that makes an interrupted removal safe.
+ * The first step makes the domain incomplete, so it is no longer used. The HMAC key, which gives
+ * the domain's id, and the mark of an unfinished domain come last, because they identify the
+ * remains. */
 static enum err visit_domain(const struct domain_search *search, enum domain_level level,
                              unsigned number, label_visitor *visit, struct complaint *complaint)
 {
@@ -44,7 +46,8 @@ static enum err visit_domain(const struct domain_search *search, enum domain_lev
 	return err;
 }
 
-/* A failure at one level does not spare the keys of the others. */
+/* Visits the labels of the domain `number` at every protection level. It goes on after a failure at
+ * one level, so that a removal still destroys the keys of the others. */
 static enum err visit_levels(const struct domain_search *search, unsigned number,
                              label_visitor *visit, struct complaint *complaint)
 {
@@ -57,6 +60,7 @@ static enum err visit_levels(const struct domain_search *search, unsigned number
 	return last_failure;
 }
 
+/* Calls `visit` for the label of every object that Craton may have stored in the token. */
 static enum err visit_all(const struct domain_search *search, label_visitor *visit,
                           struct complaint *complaint)
 {
@@ -65,12 +69,14 @@ static enum err visit_all(const struct domain_search *search, label_visitor *vis
 	for (size_t i = 0; err == ERR_OK && i < list.count; i++)
 		err = visit_levels(search, list.entries[i].number, visit, complaint);
 
-	/* A token that was cleared by hand may have kept a private key, which is not listed. */
+	/* The list is not built from the labels of private keys. So visit domain 1 in any case: a
+	 * token that was cleared by hand may have kept the private key of its RSA pair. */
 	if (err == ERR_OK && !domain_list_find_number(&list, 1))
 		err = visit_levels(search, 1, visit, complaint);
 
 	for (size_t i = 0; err == ERR_OK && i < TOKEN_RECORD_COUNT; i++)
 		err = visit(search, token_record_labels[i], complaint);
+
 	if (err == ERR_OK)
 		err = visit(search, CEREMONY_TRIAL_LABEL, complaint);
 	return err;
@@ -110,6 +116,7 @@ static CK_RV destroy_object(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	return p11->C_DestroyObject(session, object);
 }
 
+/* Fails for every object. A search with this action therefore verifies that no object is left. */
 static CK_RV reject_object(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                            CK_OBJECT_HANDLE object)
 {

@@ -3,7 +3,9 @@
 #include "backend/domain/own_objects.h"
 #include "common/base/log/log.h"
 
-/* The new keys will have the attributes of the old ones, so a key that wraps these wraps them. */
+/* Returns ERR_CONFIG if a key in the token can wrap the `old` domain keys or non-extractable keys.
+ * The new domain keys will have the same attributes as the old ones, so they would be exposed in
+ * the same way. */
 static enum err refuse_exporting_keys(const struct ceremony *ceremony,
                                       const struct domain_keys *old, struct complaint *complaint)
 {
@@ -37,6 +39,7 @@ enum err successor_check(const struct ceremony *ceremony, const struct domain_li
 			"a token holds at most %d domains, with numbers up to %d; remove one "
 			"with `cratond -c FILE domain retire`",
 			DOMAIN_LIST_MAX, DOMAIN_NUMBER_MAX);
+
 	if (ceremony->level < present->level)
 		return complain(complaint, ERR_CONFIG,
 		                "the token holds its domain at level %s, and a new domain must not "
@@ -128,7 +131,8 @@ static enum err plan_creation(struct ceremony *ceremony, const uint8_t *present_
 		return complain(complaint, ERR_NOT_FOUND,
 		                "the token does not hold the domain that is to be replaced");
 
-	/* An unfinished domain that consists of its mark alone is listed at level user. */
+	/* Refuse a number that a domain of another protection level uses. Unfinished domains are
+	 * exempt, because one that consists only of its mark is always listed at level user. */
 	const struct domain_entry *found = domain_list_find_number(&list, number);
 	bool is_foreign = found && !found->is_unfinished && found->level != present->level;
 	if (number <= present->number || is_foreign)
@@ -162,6 +166,7 @@ static enum err make_keys_and_pair(struct ceremony *ceremony, bool needs_pair,
 	enum err err = ceremony_make_keys(ceremony, &made, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	if (needs_pair)
 		return domain_pair_create(ceremony, complaint);
 

@@ -1,5 +1,6 @@
-/* At level adopted the operator makes a successor's keys with the vendor's tool. They must differ
- * from all older keys in the token, and be no weaker than the present ones. */
+/* Checks the keys that are to replace adopted domain keys. At protection level adopted, the
+ * operator creates the new keys with the vendor's tool. They must differ from all older keys in the
+ * token, and be no weaker than the present ones. */
 #include "backend/domain/key_trials.h"
 #include "backend/domain/successor.h"
 #include "backend/domain/template.h"
@@ -22,7 +23,8 @@ static enum err refuse_key(const struct key_comparison *it, enum domain_key whic
 
 /* ---- Equal values */
 
-/* AES key wrap is deterministic, so equal keys give equal results. */
+/* Returns true if both `keys` wrap `sample` to the same bytes. AES key wrap is deterministic, so
+ * this shows that the two keys have the same value. */
 static bool wraps_alike(const struct trial_session *session, const CK_OBJECT_HANDLE keys[2],
                         CK_OBJECT_HANDLE sample)
 {
@@ -37,7 +39,9 @@ static bool wraps_alike(const struct trial_session *session, const CK_OBJECT_HAN
 	return sizes[0] == sizes[1] && memcmp(wrapped[0], wrapped[1], sizes[0]) == 0;
 }
 
-/* A wrap template may demand the last two attributes, so samples with and without them are used. */
+/* Returns true if two wrapping keys have the same value. Their CKA_WRAP_TEMPLATE may demand or
+ * forbid the last two attributes of the sample, so the comparison uses samples with none, one and
+ * both of them. */
 static bool compare_values(const struct trial_session *session, CK_OBJECT_HANDLE first,
                            CK_OBJECT_HANDLE second)
 {
@@ -63,6 +67,8 @@ static bool compare_values(const struct trial_session *session, CK_OBJECT_HANDLE
 	return are_equal;
 }
 
+/* Refuses the new wrapping keys if one of them equals a wrapping key in `other`. `other` may be the
+ * new set itself, whose two wrapping keys must differ too. */
 static enum err refuse_equal_keys(const struct key_comparison *it, const struct domain_keys *other)
 {
 	for (enum domain_key i = DOMAIN_CLOSED; i <= DOMAIN_OPEN; i++)
@@ -102,7 +108,7 @@ static enum err refuse_known_values(const struct key_comparison *it,
 
 /* ---- Weaker protection */
 
-/* Returns 0 if the token does not report the length. */
+/* Returns the CKA_VALUE_LEN of `key`, or 0 if the token does not report it. */
 static CK_ULONG read_length(const struct trial_session *session, CK_OBJECT_HANDLE key)
 {
 	CK_ULONG length = 0;
@@ -133,6 +139,8 @@ static enum err refuse_weaker_key(const struct key_comparison *it, enum domain_k
 	bool stays = key_is_told_as(&it->session, next, CKA_EXTRACTABLE, false);
 
 	for (size_t i = 0; i < COUNT(flags); i++) {
+		/* A key that is not extractable cannot be wrapped at all, so it needs no
+		 * CKA_WRAP_WITH_TRUSTED. */
 		if (stays && flags[i].type == CKA_WRAP_WITH_TRUSTED)
 			continue;
 		if (key_is_told_as(&it->session, old, flags[i].type, flags[i].safe_value) &&
@@ -160,8 +168,9 @@ static enum err judge_keys(const struct key_comparison *it, struct domain_keys *
 	                         it->complaint);
 }
 
-/* If the old keys pass the tests of level trusted, the new ones must too. Both are judged without
- * the rest of the token, in which each set would find the faults of the other. */
+/* If the old keys pass the tests of protection level trusted, the new keys must pass them too. The
+ * tests leave out the token's other keys, because otherwise each set would be blamed for the faults
+ * of the other. */
 static enum err refuse_lost_trust(const struct key_comparison *it)
 {
 	if (!it->old->is_trusted)
@@ -179,7 +188,8 @@ static enum err refuse_lost_trust(const struct key_comparison *it)
 	if (err != ERR_OK)
 		return err;
 
-	/* These two faults reveal keys, so no other fault of the old keys excuses them. */
+	/* These two faults reveal keys directly. So they are refused in the new keys even if the
+	 * old keys fail some other test. */
 	if (next.unwraps_readable && !old.unwraps_readable)
 		return refuse_key(it, DOMAIN_CLOSED, "unwraps keys that can be read",
 		                  ", unlike the old one");
@@ -188,7 +198,8 @@ static enum err refuse_lost_trust(const struct key_comparison *it)
 	if (*old_lack.text || !*lack.text)
 		return ERR_OK;
 
-	/* This run names the keys by their real labels. */
+	/* The message in `lack` names the keys by the labels of protection level trusted. Run the
+	 * tests again at level adopted, to get a message with the real labels. */
 	judge_keys(it, it->next, true, &lack);
 	return complain(it->complaint, ERR_CONFIG,
 	                "the token protects the new keys less than the old ones: %s. Create them "

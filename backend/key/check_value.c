@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RESULT_SIZE_MAX 20 /* a block, or a digest by SHA-1 */
+#define RESULT_SIZE_MAX 20 /* the size of a SHA-1 digest, which also holds a cipher block */
 #define CONTROL_KEY_SIZE 32
 #define DEFERRED_LENGTH_MIN 16
 #define DEFERRED_LENGTH_MAX 64
@@ -38,6 +38,8 @@ static CK_RV encrypt_zeros(const struct checked_key *checked, CK_OBJECT_HANDLE k
 	return rv;
 }
 
+/* Computes the check value of a cipher's key by encrypting a block of zeros. If the key is not
+ * allowed to encrypt, a temporary copy with CKA_ENCRYPT is unwrapped from its seal. */
 static CK_RV compute_by_cipher(const struct checked_key *checked, CK_MECHANISM_TYPE type,
                                CK_BYTE out[RESULT_SIZE_MAX])
 {
@@ -56,7 +58,9 @@ static CK_RV compute_by_cipher(const struct checked_key *checked, CK_MECHANISM_T
 	return rv;
 }
 
-/* C_DigestFinal also ends the operation on tokens that leave it open after a failure. */
+/* Computes the check value of a generic secret, which is the start of its SHA-1 digest.
+ * C_DigestFinal is called even if C_DigestKey fails, because some tokens leave the operation open
+ * after that failure. */
 static CK_RV compute_by_digest(const struct checked_key *checked, CK_BYTE out[RESULT_SIZE_MAX])
 {
 	CK_FUNCTION_LIST *p11 = checked->module->p11;
@@ -97,6 +101,7 @@ static CK_RV compute_check(const struct checked_key *checked, CK_BYTE out[RESULT
 	return CKR_FUNCTION_NOT_SUPPORTED;
 }
 
+/* Compares `given` with the CKA_CHECK_VALUE that the token itself reports for the key. */
 static enum key_match compare_told(const struct checked_key *checked,
                                    const Craton__Attribute *given)
 {
@@ -161,15 +166,17 @@ CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_
 	return rv;
 }
 
-/* ---- deferring */
+/* ---- Deferring the computation until an application asks for the check value */
 
-/* Every token gives back a secret of such a length as it was sealed. */
+/* Returns true for the lengths of secret keys that every token unwraps exactly as they were sealed.
+ * Only for these can any member compute the check value later. */
 static bool is_usual_length(uint64_t length)
 {
 	return length % 8 == 0 && length >= DEFERRED_LENGTH_MIN && length <= DEFERRED_LENGTH_MAX;
 }
 
-/* `unknown_length` stands in for a length that the object lacks. */
+/* Returns true if the key's type and length allow its check value to be deferred. `unknown_length`
+ * is assumed as the length if the object has no CKA_VALUE_LEN. */
 static bool may_defer(const Craton__Object *object, uint64_t unknown_length)
 {
 	CK_KEY_TYPE type = object_key_type(object);
@@ -191,7 +198,9 @@ static enum observation choose_observation(const Craton__Object *object)
 	return check_value_needs_seal(object) ? OBSERVED_AES_CHECK_ONLY : OBSERVED_AES_CHECK;
 }
 
-/* A token may tell the check value of a new key, and yet refuse AES-ECB or SHA-1. */
+/* A token may report the check value of a new key, and yet refuse AES-ECB or SHA-1, which a later
+ * computation needs. So check values are deferred only after check_value_try has succeeded once on
+ * this token. */
 struct check_plan check_value_plan(struct domain *domain, Craton__Object *object)
 {
 	bool is_given = object_get(object, CKA_CHECK_VALUE);
@@ -263,7 +272,7 @@ CK_RV check_value_compute(struct domain *domain, const Craton__Object *object,
 	return rv;
 }
 
-/* ---- comparing */
+/* ---- Comparing a key in the token with a check value */
 
 static CK_RV compare_computed(const struct checked_key *checked,
                               const uint8_t expected[CHECK_VALUE_SIZE], enum key_match *out)
@@ -355,7 +364,7 @@ bool check_value_is_reliable(struct domain *domain, CK_SESSION_HANDLE session)
 	return is_reliable;
 }
 
-/* ---- values that the node knows */
+/* ---- Check values that the node computes in software, for keys whose value it knows */
 
 static bool encrypt_zeros_in_node(struct bytes value, CK_BYTE out[RESULT_SIZE_MAX])
 {

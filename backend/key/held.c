@@ -18,10 +18,17 @@
 
 static const struct held_row {
 	enum held kind;
-	const char *name; /* the name in the configuration; for a curve also OpenSSL's name */
-	uint8_t oid[5];   /* RFC 8410: a curve's object identifier */
-	size_t size;      /* bytes of the private and of the public value on a curve; 0: no curve */
-	CK_KEY_TYPE set_type; /* one kind covers all parameter sets of this key type */
+
+	/* The kind's name in the configuration. For a curve it is also OpenSSL's name. */
+	const char *name;
+
+	/* For a curve: its object identifier (RFC 8410), and the size in bytes of both the private
+	 * and the public value. The size is 0 for a post-quantum kind. */
+	uint8_t oid[5];
+	size_t size;
+
+	/* For a post-quantum kind: its key type. The kind covers all parameter sets of the type. */
+	CK_KEY_TYPE set_type;
 } rows[] = {
 	{ HELD_ED25519, "Ed25519", .oid = { 0x06, 0x03, 0x2b, 0x65, 0x70 }, .size = 32 },
 	{ HELD_ED448, "Ed448", .oid = { 0x06, 0x03, 0x2b, 0x65, 0x71 }, .size = 57 },
@@ -105,8 +112,8 @@ unsigned held_kind(const Craton__Object *object)
 	return set ? held_named(set->name) : 0;
 }
 
-/* ---- keys with a parameter set. Their sealed value is the seed if there is one, else CKA_VALUE;
- * the size tells which. */
+/* ---- Post-quantum keys. The node seals the seed if the key has one, and otherwise CKA_VALUE. The
+ * size of the sealed value later shows which of the two it is. */
 
 /* generate_seed and generate_value fill in the value to seal and the public key's CKA_VALUE. They
  * return CKR_FUNCTION_NOT_SUPPORTED if OpenSSL lacks the algorithm. */
@@ -141,12 +148,12 @@ static CK_RV generate_value(const struct parameter_set *set, struct secret *valu
 	return CKR_OK;
 }
 
-/* ---- making and importing */
+/* ---- Generating and importing */
 
-/* On these curves any string of the right length is a private value. OpenSSL copies it to compute
- * the public value, and wipes the copy. OpenSSL's secure heap would also lock the copy, but the
- * whole process shares that heap, including the token's module, and allocations fail when it is
- * full. */
+/* Generates a private value on an Edwards or Montgomery curve, and computes its public value. On
+ * these curves any random string of the right length is a private value. OpenSSL makes a copy of
+ * it, which it wipes but does not lock in memory. Its secure heap would lock the copy, but is not
+ * used: the token's module would share that heap, and allocations fail when it is full. */
 static CK_RV make_values(const struct held_row *curve, struct secret *private,
                          uint8_t public[POINT_SIZE_MAX])
 {
@@ -160,9 +167,11 @@ static CK_RV make_values(const struct held_row *curve, struct secret *private,
 	            size == curve->size;
 	EVP_PKEY_free(key);
 
-	return done ? CKR_OK : CKR_CURVE_NOT_SUPPORTED; /* the host's policy forbids the curve */
+	/* OpenSSL fails here if the host's cryptographic policy forbids the curve. */
+	return done ? CKR_OK : CKR_CURVE_NOT_SUPPORTED;
 }
 
+/* Sets the attributes which tell applications that this key was not generated in a token. */
 static CK_RV mark(Craton__Object *object, bool private)
 {
 	CK_RV rv = object_set_flag(object, CKA_LOCAL, false);
@@ -194,9 +203,10 @@ static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Objec
 	return learn_from_public(public_object, private_object);
 }
 
-/* Sets object->sealed. A key with a parameter set is loaded once: the survey has not tried every
- * set, nor every form of a key. Fails with the token's refusal. An expanded key is longer than the
- * secrets that some tokens unwrap, so it is sealed like a data object. */
+/* Seals `value`, a private key that the node has in its memory, into object->sealed. A post-quantum
+ * key is sealed like a data object, because its expanded value is longer than the secrets that some
+ * tokens unwrap. It is then loaded once, because the survey has not tried every parameter set and
+ * every form of a key. If the token refuses it, that code is returned. */
 static CK_RV seal_held(struct domain *domain, struct bytes value, Craton__Object *object)
 {
 	bool has_set = find_set(object) != NULL;
@@ -220,7 +230,8 @@ static CK_RV seal_held(struct domain *domain, struct bytes value, Craton__Object
 static CK_RV generate_on_curve(struct domain *domain, const struct held_row *curve,
                                Craton__Object *public_object, Craton__Object *private_object)
 {
-	/* "CKA_EC_POINT: the DER-encoding of the public value", an OCTET STRING */
+	/* CKA_EC_POINT holds the public value as a DER OCTET STRING, so a tag and a length come
+	 * first. */
 	uint8_t point[2 + POINT_SIZE_MAX] = { 0x04, (uint8_t)curve->size };
 	struct secret *private = secret_create(NULL, curve->size);
 

@@ -4,8 +4,9 @@
 #include "common/base/array.h"
 #include "common/cryptoki/cryptoki3.h"
 
-/* HMAC pads a short key with zeros itself (RFC 2104), and is the only function of SP 800-108 that
- * takes keys of any length. */
+/* HMAC itself pads a short key with zeros (RFC 2104), so appended zeros do not change its result.
+ * The same holds for the KDFs of SP 800-108, because HMAC is their only function that accepts keys
+ * of any length. */
 bool length_matters_to(const struct mechanism_row *mechanism)
 {
 	const struct mechanism_facts *facts = mechanism->facts;
@@ -24,8 +25,10 @@ struct cutting {
 	CK_ULONG length;
 };
 
-/* Checks the result of an attempt to make the key. A key with another length is destroyed. With
- * `must_tell`, so is a key whose length the token does not report. */
+/* Checks an attempt to create the shortened `key`, which has returned `rv`. Returns
+ * CKR_FUNCTION_NOT_SUPPORTED if the token has refused, or if the key has the wrong length and is
+ * therefore destroyed. With `must_tell`, a length that the token does not report counts as wrong.
+ */
 static CK_RV check_made(const struct cutting *cutting, CK_RV rv, CK_OBJECT_HANDLE key,
                         bool must_tell)
 {
@@ -40,7 +43,9 @@ static CK_RV check_made(const struct cutting *cutting, CK_RV rv, CK_OBJECT_HANDL
 	return rv == CKR_OK ? CKR_FUNCTION_NOT_SUPPORTED : rv;
 }
 
-/* Some tokens truncate to the template's CKA_VALUE_LEN, others refuse or ignore it. */
+/* Tries to shorten the key by unwrapping it again with CKA_VALUE_LEN in the template. Some tokens
+ * truncate the key to that length. Others refuse or ignore it, so the result's length must be
+ * verified. */
 static CK_RV cut_by_unwrapping(const struct cutting *cutting, CK_OBJECT_HANDLE *out)
 {
 	CK_RV rv = unwrap_key_as(cutting->module, cutting->session, cutting->from,
@@ -82,8 +87,9 @@ CK_RV length_replace_key(const struct module *module, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* Both derivations begin their result with the base key, and end it at the template's
- * CKA_VALUE_LEN. */
+/* Tries to unwrap the key with the right length, and then two derivation mechanisms. Both give a
+ * result that begins with the bytes of the base key and is cut off at the template's CKA_VALUE_LEN.
+ */
 CK_RV length_cut(const struct module *module, CK_SESSION_HANDLE session,
                  const struct unwrap_source *from, const struct physical *template_,
                  CK_ULONG length, CK_OBJECT_HANDLE *key)

@@ -6,7 +6,8 @@
 #include "common/cryptoki/key/curve.h"
 #include "common/cryptoki/key/key_types.h"
 
-/* Older nodes stored the parts as they were given. */
+/* Copies the public key's numbers, curve or point from `object` to `parts`, in canonical form. The
+ * conversion is needed because older nodes stored them exactly as the application gave them. */
 static CK_RV take_public_parts(const Craton__Object *object, struct attribute_list *parts)
 {
 	struct attribute_list list = object_list(object);
@@ -38,8 +39,9 @@ static CK_RV create_public(const struct module *module, CK_SESSION_HANDLE sessio
 	return module_create_object(module, session, physical.list, physical.count, out);
 }
 
-/* "CKA_EC_POINT: Public key bytes in little endian order as defined in RFC 8032": so since 3.1, for
- * Edwards' and Montgomery's curves. */
+/* Removes the DER header from the CKA_EC_POINT of an Edwards or Montgomery key. Since PKCS#11 3.1,
+ * that attribute holds the plain bytes of RFC 8032, and some tokens accept only this form. Returns
+ * false for other keys. */
 static bool set_plain_point(struct attribute_list *parts)
 {
 	struct bytes params = attribute_list_bytes(parts, CKA_EC_PARAMS);
@@ -57,7 +59,8 @@ static bool set_plain_point(struct attribute_list *parts)
 	return done;
 }
 
-/* Nothing that is encrypted or wrapped under a wrong public key can be recovered. */
+/* Reads the new public key back from the token, and destroys it if it differs from `parts`. Data
+ * that was encrypted or wrapped under a wrong public key could never be recovered. */
 static CK_RV confirm_public(const struct module *module, CK_SESSION_HANDLE session,
                             const struct attribute_list *parts, CK_OBJECT_HANDLE key)
 {
@@ -81,7 +84,8 @@ CK_RV load_public_key_as(const struct module *module, CK_SESSION_HANDLE session,
 	if (rv == CKR_OK)
 		rv = create_public(module, session, object, *template_, &parts, out);
 
-	/* The token may want the point as plain bytes. */
+	/* If the token has refused the key, it may want an Edwards or Montgomery point without its
+	 * DER header. Retry in that form. */
 	bool is_refused = rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT ||
 	                  rv == CKR_FUNCTION_FAILED;
 	if (is_refused && set_plain_point(&parts))

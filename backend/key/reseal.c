@@ -1,4 +1,5 @@
-/* The same key under other attributes. */
+/* Gives a sealed key new attributes, as after C_CopyObject or C_SetAttributeValue. This file also
+ * corrects the parity of new DES keys. */
 #include "backend/key/check/new_seal.h"
 #include "backend/key/make/learn.h"
 #include "backend/key/seal_private.h"
@@ -16,7 +17,9 @@ static CK_RV prove_seal(struct domain *domain, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* No check has seen the seal of a session object, or one of an earlier release. */
+/* If `after` is a copy that will be stored, proves that the seal of its source `before` opens. That
+ * seal may never have been proved, if the source is a session object or comes from an earlier
+ * release. */
 static CK_RV prove_source(struct domain *domain, CK_SESSION_HANDLE session,
                           const Craton__Object *before, const Craton__Object *after)
 {
@@ -32,7 +35,8 @@ static CK_RV prove_source(struct domain *domain, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* Opens the old seal a second time, because the new seal holds whatever the first opening gave. */
+/* Unseals the old seal a second time, and checks that the result equals `key`. The new seal was
+ * made from `key`, so it would keep any error of the first unsealing for ever. */
 static CK_RV confirm_closed(const struct sealed_key *after, const Craton__Object *before,
                             CK_OBJECT_HANDLE key)
 {
@@ -57,7 +61,8 @@ static CK_RV confirm_closed(const struct sealed_key *after, const Craton__Object
 	return rv == CKR_OK ? destroyed : rv;
 }
 
-/* Out from under the open key and in under the closed one. */
+/* Seals a key again that has become sensitive and non-extractable. It is unsealed from its old
+ * seal, and wrapped under the domain key DOMAIN_CLOSED. */
 static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session,
                        const Craton__Object *before, Craton__Object *after, CK_OBJECT_HANDLE *key)
 {
@@ -75,7 +80,9 @@ static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session,
 	return rv == CKR_OK ? prove_seal(domain, session, after, *key) : rv;
 }
 
-/* A key that no token of ours wraps stays the value it is, whatever its attributes. */
+/* Returns true if the key can be moved under the domain key DOMAIN_CLOSED. A private key that is
+ * sealed as a plain value cannot, because the tokens do not wrap such keys. It keeps its seal,
+ * whatever its attributes become. */
 static bool can_be_closed(const Craton__Object *before)
 {
 	return before->sealed->kind == SEAL_OPEN ||
@@ -91,9 +98,10 @@ CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Ob
 	CK_RV rv = token_borrow(token, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = seal_check_on(domain, session, before);
 	if (rv == CKR_OK && before->sealed->kind == SEAL_CLOSED && kind == SEAL_OPEN)
-		rv = CKR_ATTRIBUTE_READ_ONLY; /* CKA_EXTRACTABLE and CKA_SENSITIVE go one way */
+		rv = CKR_ATTRIBUTE_READ_ONLY; /* a non-extractable key must stay so */
 	if (rv == CKR_OK)
 		rv = prove_source(domain, session, before, after);
 
@@ -101,11 +109,12 @@ CK_RV reseal_key(struct domain *domain, const Craton__Object *before, Craton__Ob
 		rv = close_key(domain, session, before, after, &key);
 	else if (rv == CKR_OK)
 		rv = seal_set_copy(domain, session, before->sealed, after);
+
 	seal_session_return(domain, session, rv, &key, 1);
 	return rv;
 }
 
-/* ---- the parity of DES keys */
+/* ---- The parity of DES keys */
 
 static CK_RV read_value(struct domain *domain, const Craton__Object *object, struct secret **out)
 {
@@ -115,16 +124,18 @@ static CK_RV read_value(struct domain *domain, const Craton__Object *object, str
 	CK_RV rv = token_borrow(token, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = unseal_key(domain, session, object, &key);
 	if (rv == CKR_OK && object_is_stored(object))
 		rv = opening_confirm(&(struct sealed_key){ domain, session, object }, key);
 	if (rv == CKR_OK)
 		rv = transfer_read_twice(token_module(token), session, key, CKA_VALUE, out);
+
 	seal_session_return(domain, session, rv, &key, 1);
 	return rv;
 }
 
-/* Returns whether a byte has changed. */
+/* Gives each byte of the DES key `value` odd parity. Returns true if a byte has changed. */
 static bool correct_bytes(struct secret *value)
 {
 	uint8_t changed = 0;
@@ -142,6 +153,7 @@ static CK_RV replace_seal(struct domain *domain, struct secret *value, Craton__O
 	Craton__Sealed *before = object->sealed;
 	attribute.type = CKA_VALUE;
 	attribute.value = (ProtobufCBinaryData){ value->size, value->data };
+
 	object->sealed = NULL;
 	CK_RV rv = seal_import(domain, &(struct attribute_list){ items, 1 }, object);
 	craton__sealed__free_unpacked(rv == CKR_OK ? before : object->sealed, NULL);
@@ -156,9 +168,11 @@ CK_RV parity_set(struct domain *domain, Craton__Object *object)
 	if (!has_fixed_length(object_key_type(object)) ||
 	    !object_flag(object, CKA_EXTRACTABLE, false))
 		return CKR_OK;
+
 	CK_RV rv = read_value(domain, object, &value);
 	if (rv == CKR_OK && correct_bytes(value))
 		rv = replace_seal(domain, value, object);
+
 	secret_destroy(value);
 	return rv == CKR_FUNCTION_NOT_SUPPORTED ? CKR_OK : rv;
 }

@@ -42,8 +42,8 @@ struct plan_token seal_token(struct domain *domain)
 		                    domain_seals_by_pair(domain), domain_cluster_level(domain) };
 }
 
-/* Writes the attributes in their stored order, which is by type, each once. The same attributes in
- * another order give another MAC. */
+/* Writes the object's attributes as input for the MAC, in their stored order: sorted by type, and
+ * each type once. The same attributes in another order would give another MAC. */
 static void write_attributes(const Craton__Object *object, struct buf *out)
 {
 	for (size_t i = 0; i < object->n_attributes; i++) {
@@ -60,8 +60,9 @@ static bool well_formed(const Craton__Object *object)
 	       sealed->kind <= SEAL_RESIDENT && sealed->wrapped.len > 0;
 }
 
-/* A warning is not repeated for the same format and generation. A damaged seal may look like a
- * newer one. */
+/* Returns true if this release knows the seal's format and generation. Otherwise it logs a warning,
+ * unless the previous warning had the same values. The cause need not be a newer release, because a
+ * damaged seal can look the same. */
 static bool is_known(const Craton__Sealed *sealed)
 {
 	static _Atomic uint64_t told;
@@ -81,7 +82,8 @@ struct mac_input {
 	struct bytes parts[3];
 };
 
-/* The caller calls mac_input_finish even after a failure. */
+/* Builds the input of the MAC of `object`. The caller calls mac_input_finish even after a failure.
+ */
 static CK_RV mac_input_init(struct mac_input *input, const Craton__Object *object)
 {
 	struct buf *who = &input->who, *what = &input->what;
@@ -159,8 +161,8 @@ CK_RV seal_check_on(struct domain *domain, CK_SESSION_HANDLE session, const Crat
 	return rv == CKR_SIGNATURE_INVALID ? CKR_ENCRYPTED_DATA_INVALID : rv;
 }
 
-/* Whether the node itself refused the seal. The token's calls have then succeeded, and the session
- * can be used again. */
+/* Returns true for the codes with which the node itself rejects a seal. The token's calls have then
+ * succeeded, so the session can be used again. */
 static bool is_refused(CK_RV rv)
 {
 	return rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_FUNCTION_NOT_SUPPORTED;
@@ -210,7 +212,8 @@ static CK_RV find_sealer(struct domain *domain, CK_SESSION_HANDLE session, struc
 	return rv;
 }
 
-/* CKR_DEVICE_ERROR if the token returned no wrapped key, and called that CKR_OK. */
+/* Wraps `key` under the domain key that `way` selects, and appends the result to `out`. Returns
+ * CKR_DEVICE_ERROR if the token reports success but returns no bytes. */
 static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
                          CK_OBJECT_HANDLE key, struct buf *out)
 {
@@ -222,7 +225,8 @@ static CK_RV add_wrapped(struct domain *domain, CK_SESSION_HANDLE session, struc
 		return rv;
 
 	rv = wrap_into(p11, session, &sealer.mechanism, sealer.wrapping, key, &size, out);
-	if (rv == CKR_BUFFER_TOO_SMALL) { /* a key too long for the first buffer */
+	if (rv == CKR_BUFFER_TOO_SMALL) {
+		/* The key is too long for the first buffer. Ask for its size, and retry. */
 		size = 0;
 		rv = p11->C_WrapKey(session, &sealer.mechanism, sealer.wrapping, key, NULL, &size);
 		if (rv == CKR_OK && size)
@@ -338,10 +342,10 @@ bool seal_has_untried_curve(const Craton__Object *object)
 	return true;
 }
 
-/* Some tokens make and wrap keys of a curve that they can't unwrap (SoftHSM: SM2). Such a key would
- * work until it leaves the token's memory, and then never again: so a key of a curve that was not
- * tried is unsealed once before its creation is answered. A lasting seal gets a whole proof
- * instead. */
+/* Some tokens generate and wrap keys on a curve that they cannot unwrap, as SoftHSM does with SM2.
+ * Such a key would stop working once it leaves the token's memory. So a key on a curve that the
+ * survey has not tried is unsealed once before its creation is reported. A lasting seal is skipped,
+ * because new_seal_prove tests it more thoroughly. */
 CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session,
                        const Craton__Object *object)
 {
@@ -400,14 +404,15 @@ CK_RV seal_again(struct domain *domain, const Craton__Object *before, Craton__Ob
 	return rv;
 }
 
-/* One wrapping in a seal, ready for C_UnwrapKey. */
+/* The arguments with which C_UnwrapKey opens one wrapped key from a seal. */
 struct opening {
 	struct sealer sealer;
 	struct unwrap_source from;
 };
 
-/* `length` is the secret's; 0 if it is not known, or the key is no secret key. Of two wrappings,
- * `prefers_pair` chooses the exact one. */
+/* Prepares `out` for unwrapping `sealed`. `length` is the secret key's length in bytes, or 0 if it
+ * is unknown or the key is no secret key. A SEAL_KEY_WRAP_AND_OAEP seal has two parts, of which
+ * `prefers_pair` selects the exact RSA-OAEP part instead of the padded one. */
 static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session,
                           const Craton__Sealed *sealed, size_t length, bool prefers_pair,
                           struct opening *out)
@@ -436,7 +441,8 @@ static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* The value has its length before it, so zeros that the token adds do no harm. */
+/* Some tokens must be told the length of the key to unwrap (traits.extends_secrets). They get the
+ * padded length. The sealed value begins with its own length, so zeros at its end do no harm. */
 CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
                   struct physical *physical, CK_OBJECT_HANDLE *out)
 {
@@ -461,9 +467,9 @@ CK_RV seal_unwrap_sized(struct domain *domain, CK_SESSION_HANDLE session,
 	return unwrap_key_as(module, session, &opening.from, physical->list, physical->count, out);
 }
 
-/* The seal does not show whether the token that made it has padded the secret. If this token can
- * neither report the length nor cut the key, the node assumes that the other token pads as this one
- * does. */
+/* Shortens the unwrapped `*key` to its real length, and sets `*is_padded` if this token cannot. The
+ * seal does not show whether the token that made it has padded the key. If this token does not
+ * report the length either, the node assumes padding exactly if this token pads keys itself. */
 static CK_RV cut_padded(const struct module *module, CK_SESSION_HANDLE session,
                         const struct unwrap_source *from, const struct physical *physical,
                         CK_OBJECT_HANDLE *key, bool *is_padded)
@@ -493,8 +499,10 @@ static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session,
 		return value_import(domain, session, object, physical, out);
 
 	const struct module *module = token_module(domain_token(domain));
-	/* Unwrapping with the RSA pair takes fifty times as long, so only keys that derive or that
-	 * stay in the token prefer it. */
+
+	/* If the seal has both parts, choose one. The exact RSA-OAEP part takes fifty times as long
+	 * to unwrap. So it is used only for keys that derive, and if the caller insists on the
+	 * exact length (`is_lasting`). */
 	bool prefers_pair = domain_has_pair(domain) &&
 	                    (is_lasting || object_flag(object, CKA_DERIVE, false));
 	struct opening opening;
@@ -553,7 +561,9 @@ CK_RV unseal_for_encryption(struct domain *domain, CK_SESSION_HANDLE session,
 	struct physical physical = { .count = 0 };
 	CK_RV rv = plan_opened_key(&physical, &token, object);
 	physical_set_flag(&physical, CKA_ENCRYPT, true);
-	physical_set_flag(&physical, CKA_WRAP, false); /* strict tokens refuse keys that do both */
+
+	/* Strict tokens refuse a key that can both encrypt and wrap. */
+	physical_set_flag(&physical, CKA_WRAP, false);
 	physical_set_flag(&physical, CKA_UNWRAP, false);
 	if (rv != CKR_OK)
 		return rv;
@@ -580,7 +590,8 @@ CK_RV seal_open_exact(struct domain *domain, CK_SESSION_HANDLE session,
 {
 	CK_RV rv = open_sealed(domain, session, object, physical, true, out, is_padded);
 
-	/* This token's pair may differ from the one that has sealed the key. */
+	/* If the RSA-OAEP part does not open, fall back on the padded part. This token's RSA pair
+	 * may differ from the one that has sealed the key. */
 	if (answer_is_refusal(rv) && object->sealed->format == SEAL_KEY_WRAP_AND_OAEP)
 		return open_sealed(domain, session, object, physical, false, out, is_padded);
 	return rv;

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #define MODULUS_SIZE 256
-#define WRAPPING_SIZE_MAX 16u /* bytes that RFC 5649 adds */
+#define WRAPPING_SIZE_MAX 16u /* a bound for the bytes that RFC 5649 adds */
 #define VALUE_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 4 * WRAPPING_SIZE_MAX)
 
 static _Thread_local bool has_exposed_key;
@@ -32,15 +32,17 @@ bool transfer_take_exposure(void)
 	return result;
 }
 
-/* ---- the node's key pair */
+/* ---- The node's RSA pair in software, under which the token wraps short secrets for the node */
 
-/* Generated at its first use, and kept until the process ends. NULL on failure. */
+/* Returns the node's RSA pair, which is generated at the first call and kept until the process
+ * ends. Returns NULL on failure. */
 static EVP_PKEY *get_node_pair(void)
 {
 	static _Atomic(EVP_PKEY *) kept;
 	EVP_PKEY *first = atomic_load(&kept);
 	if (first)
 		return first;
+
 	EVP_PKEY *pair = EVP_PKEY_Q_keygen(digest_context(), NULL, "RSA",
 	                                   (size_t)(8 * MODULUS_SIZE));
 	if (atomic_compare_exchange_strong(&kept, &first, pair))
@@ -63,6 +65,7 @@ static CK_RV decrypt_by_oaep(const char *hash, struct bytes wrapped, struct secr
 	struct secret *value = secret_create(NULL, MODULUS_SIZE);
 	if (!value)
 		return CKR_HOST_MEMORY;
+
 	EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_pkey(digest_context(), get_node_pair(), NULL);
 	bool is_done = context && EVP_PKEY_decrypt_init(context) == 1 &&
 	               EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_OAEP_PADDING) == 1 &&
@@ -78,13 +81,18 @@ static CK_RV decrypt_by_oaep(const char *hash, struct bytes wrapped, struct secr
 	return CKR_OK;
 }
 
-/* ---- one transfer */
+/* ---- The helper keys of one transfer */
 
 struct key_transfer {
 	const struct module *module;
 	CK_SESSION_HANDLE session;
-	CK_OBJECT_HANDLE public_key, transfer_key; /* session objects; 0: not made yet */
-	struct secret *transfer_value;             /* of transfer_key */
+
+	/* The node's RSA public key and the AES key that wraps the value, as session objects in the
+	 * token. Each is 0 until it has been created. */
+	CK_OBJECT_HANDLE public_key, transfer_key;
+
+	/* The value of `transfer_key`, which the node has read from the token. */
+	struct secret *transfer_value;
 };
 
 static CK_RV create_public_key(struct key_transfer *transfer)
@@ -94,6 +102,7 @@ static CK_RV create_public_key(struct key_transfer *transfer)
 	struct physical physical = { .count = 0 };
 	if (!get_modulus(modulus))
 		return CKR_HOST_MEMORY;
+
 	physical_number(&physical, CKA_CLASS, CKO_PUBLIC_KEY);
 	physical_number(&physical, CKA_KEY_TYPE, CKK_RSA);
 	physical_flag(&physical, CKA_TOKEN, false);
@@ -103,11 +112,13 @@ static CK_RV create_public_key(struct key_transfer *transfer)
 	physical_flag(&physical, CKA_VERIFY, false);
 	physical_bytes(&physical, CKA_MODULUS, modulus, sizeof modulus);
 	physical_bytes(&physical, CKA_PUBLIC_EXPONENT, exponent, sizeof exponent);
+
 	return module_create_object(transfer->module, transfer->session, physical.list,
 	                            physical.count, &transfer->public_key);
 }
 
-/* Of a short secret key. Some tokens have OAEP only with SHA-1, others only without. */
+/* Reads a short secret key by having the token wrap it under the node's RSA key. Two hashes are
+ * tried, because some tokens support OAEP only with SHA-1, and others only without it. */
 static CK_RV read_by_oaep(const struct key_transfer *transfer, CK_OBJECT_HANDLE key,
                           struct secret **out)
 {
@@ -118,6 +129,7 @@ static CK_RV read_by_oaep(const struct key_transfer *transfer, CK_OBJECT_HANDLE 
 		{ "SHA1", { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL, 0 } },
 		{ "SHA256", { CKM_SHA256, CKG_MGF1_SHA256, CKZ_DATA_SPECIFIED, NULL, 0 } },
 	};
+
 	CK_RV rv = CKR_MECHANISM_INVALID;
 	for (size_t i = 0; i < COUNT(hashes) && answer_is_refusal(rv); i++) {
 		CK_RSA_PKCS_OAEP_PARAMS parameter = hashes[i].parameter;
@@ -135,8 +147,9 @@ static CK_RV read_by_oaep(const struct key_transfer *transfer, CK_OBJECT_HANDLE 
 	return rv;
 }
 
-/* `use` is CKA_WRAP or CKA_UNWRAP. Strict tokens give no key one of these together with encryption
- * or decryption. */
+/* Generates the AES transfer key in the token, and reads its value. `use` is CKA_WRAP or
+ * CKA_UNWRAP. The key gets no other use, because strict tokens refuse a key that can also encrypt
+ * or decrypt. */
 static CK_RV make_transfer_key(struct key_transfer *transfer, CK_ATTRIBUTE_TYPE use)
 {
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
@@ -150,6 +163,7 @@ static CK_RV make_transfer_key(struct key_transfer *transfer, CK_ATTRIBUTE_TYPE 
 	physical_flag(&physical, CKA_DECRYPT, false);
 	physical_flag(&physical, CKA_WRAP, use == CKA_WRAP);
 	physical_flag(&physical, CKA_UNWRAP, use == CKA_UNWRAP);
+
 	CK_RV rv = module_generate_key(transfer->module, transfer->session, &generation,
 	                               physical.list, physical.count, &transfer->transfer_key);
 	return rv == CKR_OK
@@ -157,8 +171,9 @@ static CK_RV make_transfer_key(struct key_transfer *transfer, CK_ATTRIBUTE_TYPE 
 	               : rv;
 }
 
-/* `rv` is how the transfer went. A key that stays in the session is a failure, after which the
- * caller closes the session. */
+/* Destroys the helper keys, and returns the final result of a transfer that has ended with `rv`. A
+ * refusal becomes CKR_FUNCTION_NOT_SUPPORTED. A helper key that cannot be destroyed makes the
+ * transfer fail, so that the caller closes the session and the key with it. */
 static CK_RV finish_transfer(struct key_transfer *transfer, CK_RV rv)
 {
 	const CK_OBJECT_HANDLE made[] = { transfer->transfer_key, transfer->public_key };
@@ -172,7 +187,7 @@ static CK_RV finish_transfer(struct key_transfer *transfer, CK_RV rv)
 	return answer_is_refusal(rv) ? CKR_FUNCTION_NOT_SUPPORTED : rv;
 }
 
-/* ---- into the token */
+/* ---- Moving a value into the token */
 
 static CK_RV unwrap_encoded(const struct key_transfer *transfer, struct bytes encoded,
                             CK_ULONG length, const struct physical *physical, CK_OBJECT_HANDLE *out)
@@ -180,6 +195,7 @@ static CK_RV unwrap_encoded(const struct key_transfer *transfer, struct bytes en
 	CK_MECHANISM key_wrap = { transfer->module->traits.key_wrap, NULL, 0 };
 	struct buf wrapped;
 	buf_init(&wrapped, VALUE_SIZE_MAX);
+
 	CK_RV rv = encoded.size ? rfc5649_wrap(transfer->transfer_value, encoded, &wrapped)
 	                        : CKR_KEY_SIZE_RANGE;
 	const struct unwrap_source from = {
@@ -188,6 +204,7 @@ static CK_RV unwrap_encoded(const struct key_transfer *transfer, struct bytes en
 	if (rv == CKR_OK)
 		rv = unwrap_key_as(transfer->module, transfer->session, &from, physical->list,
 		                   physical->count, out);
+
 	buf_finish(&wrapped);
 	return rv;
 }
@@ -210,15 +227,18 @@ static CK_RV unwrap_private_key(const struct key_transfer *transfer, const CK_AT
 	CK_ATTRIBUTE_TYPE public_value = transfer->module->traits.ec_public_value;
 	struct attribute_list key = { 0 };
 	struct secret *encoded = NULL;
+
 	CK_RV rv = compute_public_value(list, count, &key);
 	struct bytes point = key_info_point(&key);
 	if (public_value && point.size && !template_find(list, count, public_value).size)
 		physical_bytes(physical, public_value, point.data, point.size);
+
 	if (rv == CKR_OK)
 		rv = pkcs8_encode(list, count, point, &encoded);
 	if (rv == CKR_OK)
 		rv = unwrap_encoded(transfer, (struct bytes){ encoded->data, encoded->size }, 0,
 		                    physical, out);
+
 	secret_destroy(encoded);
 	attribute_list_finish(&key);
 	return rv;
@@ -234,6 +254,7 @@ static CK_RV unwrap_template(const struct key_transfer *transfer, const CK_ATTRI
 	for (CK_ULONG i = 0; i < count; i++)
 		if (!pkcs8_holds(list[i].type))
 			physical_bytes(&physical, list[i].type, list[i].pValue, list[i].ulValueLen);
+
 	if (class.size == sizeof private_class &&
 	    memcmp(class.data, &private_class, class.size) == 0)
 		return unwrap_private_key(transfer, list, count, &physical, out);
@@ -245,11 +266,13 @@ static CK_RV create_wrapped(const struct module *module, CK_SESSION_HANDLE sessi
 {
 	struct key_transfer transfer = { .module = module, .session = session };
 	CK_OBJECT_HANDLE key = 0;
+
 	CK_RV rv = create_public_key(&transfer);
 	if (rv == CKR_OK)
 		rv = make_transfer_key(&transfer, CKA_UNWRAP);
 	if (rv == CKR_OK)
 		rv = unwrap_template(&transfer, list, count, &key);
+
 	bool is_made = rv == CKR_OK;
 	rv = finish_transfer(&transfer, rv);
 	if (rv == CKR_OK)
@@ -259,7 +282,9 @@ static CK_RV create_wrapped(const struct module *module, CK_SESSION_HANDLE sessi
 	return rv;
 }
 
-/* The traits are found with short secret keys; a token's policy may differ for others. */
+/* Returns true if `rv` from C_CreateObject may mean that the token's policy forbids keys in the
+ * clear. That can happen despite traits.takes_clear_keys, which was tested only with short secret
+ * keys. */
 static bool may_be_policy(CK_RV rv)
 {
 	return rv == CKR_FUNCTION_NOT_SUPPORTED || rv == CKR_ACTION_PROHIBITED ||
@@ -276,11 +301,12 @@ CK_RV transfer_create_key(const struct module *module, CK_SESSION_HANDLE session
 	                       : CKR_FUNCTION_NOT_SUPPORTED;
 	if (!may_be_policy(direct))
 		return direct;
+
 	CK_RV rv = create_wrapped(module, session, list, count, out);
 	return rv == CKR_FUNCTION_NOT_SUPPORTED ? direct : rv;
 }
 
-/* ---- out of the token */
+/* ---- Reading a value from the token */
 
 static CK_RV read_in_clear(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                            CK_ATTRIBUTE_TYPE type, struct secret **out)
@@ -292,9 +318,11 @@ static CK_RV read_in_clear(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_
 	if (attribute.ulValueLen > VALUE_SIZE_MAX)
 		return attribute.ulValueLen == CK_UNAVAILABLE_INFORMATION ? CKR_ATTRIBUTE_SENSITIVE
 		                                                          : CKR_DEVICE_ERROR;
+
 	struct secret *value = secret_create(NULL, attribute.ulValueLen);
 	if (!value)
 		return CKR_HOST_MEMORY;
+
 	attribute.pValue = value->data;
 	rv = p11->C_GetAttributeValue(session, key, &attribute, 1);
 	if (rv == CKR_OK && attribute.ulValueLen > value->size)
@@ -303,6 +331,7 @@ static CK_RV read_in_clear(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_
 		secret_destroy(value);
 		return rv;
 	}
+
 	value->size = attribute.ulValueLen;
 	*out = value;
 	return CKR_OK;
@@ -315,13 +344,17 @@ static CK_RV read_by_key_wrap(struct key_transfer *transfer, CK_OBJECT_HANDLE ke
 	CK_MECHANISM key_wrap = { transfer->module->traits.key_wrap, NULL, 0 };
 	CK_ULONG size = 0;
 	struct buf wrapped;
+
 	CK_RV rv = make_transfer_key(transfer, CKA_WRAP);
 	if (rv == CKR_OK)
 		rv = p11->C_WrapKey(transfer->session, &key_wrap, transfer->transfer_key, key, NULL,
 		                    &size);
 	if (rv != CKR_OK)
 		return rv;
-	size += WRAPPING_SIZE_MAX; /* NSS 3.87 tells the size of the key, not of its wrapping */
+
+	/* NSS 3.87 reports the size of the key instead of that of its wrapping, so add some space.
+	 */
+	size += WRAPPING_SIZE_MAX;
 	buf_init(&wrapped, VALUE_SIZE_MAX);
 	rv = buf_extend(&wrapped, size)
 	             ? p11->C_WrapKey(transfer->session, &key_wrap, transfer->transfer_key, key,
@@ -332,6 +365,7 @@ static CK_RV read_by_key_wrap(struct key_transfer *transfer, CK_OBJECT_HANDLE ke
 		             ? rfc5649_unwrap(transfer->transfer_value,
 		                              (struct bytes){ wrapped.data, size }, out)
 		             : CKR_DEVICE_ERROR;
+
 	buf_finish(&wrapped);
 	return rv;
 }
@@ -343,16 +377,20 @@ static CK_RV read_private_key(struct key_transfer *transfer, CK_OBJECT_HANDLE ke
 	CK_RV rv = read_by_key_wrap(transfer, key, &encoded);
 	if (rv != CKR_OK)
 		return rv;
+
 	struct bytes info = { encoded->data, encoded->size }, part = pkcs8_find(info, type);
 	if (!part.size && !pkcs8_find(info, CKA_SEED).size && type != CKA_SEED)
 		rv = CKR_FUNCTION_NOT_SUPPORTED;
 	else if (!(*out = secret_create(part.data, part.size)))
 		rv = CKR_HOST_MEMORY;
+
 	secret_destroy(encoded);
 	return rv;
 }
 
-/* OAEP keeps the length on every token. */
+/* Reads a secret key by wrapping it. RSA-OAEP is tried first, because it keeps the key's exact
+ * length on every token. AES key wrap is the fallback, for example for a key that is too long for
+ * OAEP. */
 static CK_RV read_secret_key(struct key_transfer *transfer, CK_OBJECT_HANDLE key,
                              struct secret **out)
 {
@@ -366,6 +404,7 @@ static CK_RV read_wrapped(const struct module *module, CK_SESSION_HANDLE session
 	struct key_transfer transfer = { .module = module, .session = session };
 	struct secret *value = NULL;
 	CK_OBJECT_CLASS class = CKO_SECRET_KEY;
+
 	CK_RV rv = module->p11->C_GetAttributeValue(
 		session, key, &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1);
 	if (rv == CKR_OK)
@@ -373,6 +412,7 @@ static CK_RV read_wrapped(const struct module *module, CK_SESSION_HANDLE session
 	if (rv == CKR_OK)
 		rv = class == CKO_PRIVATE_KEY ? read_private_key(&transfer, key, type, &value)
 		                              : read_secret_key(&transfer, key, &value);
+
 	rv = finish_transfer(&transfer, rv);
 	if (rv == CKR_OK)
 		*out = value;
@@ -385,7 +425,9 @@ CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session
                           CK_OBJECT_HANDLE key, CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
 	CK_RV rv = read_in_clear(module->p11, session, key, type, out);
-	/* some then deny that the key has the attribute */
+
+	/* A token that hides key values may deny that the key has the attribute, instead of
+	 * returning CKR_ATTRIBUTE_SENSITIVE. So on such a token any refusal leads to wrapping. */
 	bool hides_values = module->traits.hides_secrets || module->traits.hides_private_keys;
 	bool is_hidden = rv == CKR_ATTRIBUTE_SENSITIVE || (hides_values && answer_is_refusal(rv));
 	if (is_hidden)

@@ -47,13 +47,15 @@ const struct trial_key *trial_keys(size_t *count)
 	return keys;
 }
 
-/* With a random id. *out is the caller's, also after an error. */
+/* Creates an object with this class and key type, and a random id. The caller frees `*out`, even
+ * after an error. */
 static enum err create_object(CK_OBJECT_CLASS class, CK_KEY_TYPE type, Craton__Object **out)
 {
 	struct id id = id_random();
 	Craton__Object *object = *out = calloc(1, sizeof *object);
 	if (!object)
 		return ERR_NO_MEMORY;
+
 	craton__object__init(object);
 	bool is_set = wire_set_bytes(&object->id, id.bytes, ID_SIZE) &&
 	              object_set_number(object, CKA_CLASS, class) == CKR_OK &&
@@ -61,7 +63,7 @@ static enum err create_object(CK_OBJECT_CLASS class, CK_KEY_TYPE type, Craton__O
 	return is_set ? ERR_OK : ERR_NO_MEMORY;
 }
 
-/* Groups that everybody knows: RFC 5114's for DSA, RFC 3526's for Diffie-Hellman. */
+/* Copies the number `name` of the OpenSSL `group` to the attribute `type`. */
 static enum err set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
                            const EVP_PKEY *group, const char *name)
 {
@@ -72,6 +74,8 @@ static enum err set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
 	               : ERR_IO;
 }
 
+/* Returns the parameters of a well-known group: one of RFC 5114 for DSA, and one of RFC 3526 for
+ * Diffie-Hellman. */
 static EVP_PKEY *group_create(OSSL_LIB_CTX *library, bool dsa, CK_ULONG size)
 {
 	const char *name = !dsa ? "modp_2048" : size >= 2048 ? "dh_2048_256" : "dh_1024_160";
@@ -80,12 +84,14 @@ static EVP_PKEY *group_create(OSSL_LIB_CTX *library, bool dsa, CK_ULONG size)
 	if (context && EVP_PKEY_paramgen_init(context) == 1 &&
 	    EVP_PKEY_CTX_set_group_name(context, name) == 1)
 		EVP_PKEY_generate(context, &group);
+
 	EVP_PKEY_CTX_free(context);
 	return group;
 }
 
-/* The numbers are constants of OpenSSL's default provider, which a new context has under any
- * policy. Nothing is computed with them here. */
+/* Adds the domain parameters of a well-known group to `list`. They are constants of OpenSSL's
+ * default provider. A new library context has that provider under any policy, even FIPS. Nothing is
+ * computed with that context. */
 static enum err fill_group(struct attribute_list *list, bool dsa, CK_ULONG size)
 {
 	OSSL_LIB_CTX *library = OSSL_LIB_CTX_new();
@@ -95,6 +101,7 @@ static enum err fill_group(struct attribute_list *list, bool dsa, CK_ULONG size)
 		err = set_number(list, CKA_SUBPRIME, group, OSSL_PKEY_PARAM_FFC_Q);
 	if (err == ERR_OK)
 		err = set_number(list, CKA_BASE, group, OSSL_PKEY_PARAM_FFC_G);
+
 	EVP_PKEY_free(group);
 	OSSL_LIB_CTX_free(library);
 	return err;
@@ -103,6 +110,7 @@ static enum err fill_group(struct attribute_list *list, bool dsa, CK_ULONG size)
 static enum err fill_public(struct attribute_list *list, const struct trial_key *key, CK_ULONG size)
 {
 	static const CK_BYTE f4[] = { 1, 0, 1 };
+
 	switch (key_type_find(key->key_type)->layout) {
 	case KEY_LAYOUT_CURVE:
 		return attribute_list_set(list, CKA_EC_PARAMS, key->curve, key->curve_size);
@@ -138,13 +146,16 @@ static enum err create_filled(const struct trial_key *key, CK_OBJECT_CLASS class
 	enum err err = create_object(class, key->key_type, out);
 	if (err != ERR_OK)
 		return err;
+
 	struct attribute_list list = object_list(*out);
 	for (size_t i = 0; err == ERR_OK && i < KEY_USE_FLAG_COUNT; i++)
 		if (uses & key_use_flags[i].use)
 			err = attribute_list_set_bool(&list, key_use_flags[i].type, true);
+
 	if (err == ERR_OK)
 		err = class == CKO_PUBLIC_KEY ? fill_public(&list, key, size)
 		                              : fill_guarded(&list, class, size);
+
 	object_take_list(*out, &list);
 	return err;
 }

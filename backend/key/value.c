@@ -1,6 +1,7 @@
-/* Seals a plain value as a generic secret under the open domain key. The value is prefixed with its
- * length, because a secret cannot be empty and not every token returns the length that it was given
- * (traits.keeps_length). */
+/* Seals plain values: those of private data objects, and of keys that the token cannot wrap
+ * unchanged. A value is either wrapped as a generic secret under the domain key DOMAIN_OPEN, or
+ * encrypted by the node. It is prefixed with its length, because a secret cannot be empty and some
+ * tokens pad it (traits.keeps_length). */
 #include "backend/domain/domain_private.h"
 #include "backend/key/check/opening.h"
 #include "backend/key/format/expansion.h"
@@ -16,7 +17,9 @@
 
 #define LENGTH_SIZE 8
 
-/* If the token refuses a value, mostly for its length, the request is left to other members. */
+/* Turns the token's refusal of a value, which is usually about its length, into
+ * CKR_FUNCTION_NOT_SUPPORTED. The request is then left to other members, whose tokens may accept
+ * the value. */
 static CK_RV decline_refused(CK_RV rv)
 {
 	if (rv == CKR_OK || rv == CKR_ENCRYPTED_DATA_INVALID)
@@ -49,11 +52,13 @@ static CK_RV create_readable(const struct module *module, CK_SESSION_HANDLE sess
 	physical_secret(&physical, CKK_GENERIC_SECRET, false);
 	physical_bytes(&physical, CKA_VALUE, framed->data, framed->size);
 	CK_RV rv = transfer_create_key(module, session, physical.list, physical.count, out);
+
 	secret_destroy(framed);
 	return rv;
 }
 
-/* Returns CKR_WRONG_RESULT if the new seal is damaged or has another value. */
+/* Opens the new seal of `object` again. Returns CKR_WRONG_RESULT if it is damaged or does not hold
+ * `value`. */
 static CK_RV confirm_value(struct domain *domain, CK_SESSION_HANDLE session,
                            const struct bytes *value, const Craton__Object *object)
 {
@@ -88,8 +93,8 @@ CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kin
 	return rv;
 }
 
-/* The value can be read: the application asked for a key that may leave the token, and the token's
- * key was made extractable (plan_new_key). */
+/* The node is allowed and able to read this value. The application has asked for a key that may
+ * leave the token, and plan_new_key has made the token's key extractable. */
 CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                     Craton__Object *object)
 {
@@ -102,6 +107,7 @@ CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_
 	uint64_t length = object_number(object, CKA_VALUE_LEN, secret->size);
 	struct bytes value = { secret->data, length < secret->size ? length : secret->size };
 	rv = seal_value(domain, session, SEAL_VALUE, &value, object);
+
 	secret_destroy(secret);
 	return rv;
 }
@@ -151,8 +157,9 @@ static void add_curve(struct physical *physical, const Craton__Object *object)
 		physical_bytes(physical, CKA_EC_PARAMS, oid.data, oid.size);
 }
 
-/* A held key with a parameter set may be sealed as its seed (held.c). PKCS#11 3.2 lets a token
- * refuse a key that has only its seed or only its value, so it gets both where possible. */
+/* Creates a key in the token from its unsealed `value`. A post-quantum key may be sealed as its
+ * seed (held.c). PKCS#11 3.2 lets a token refuse a key that has only its seed or only its expanded
+ * value, so the template gets both where possible. */
 static CK_RV create_from_value(struct domain *domain, CK_SESSION_HANDLE session,
                                const Craton__Object *object, const struct secret *value,
                                struct physical *physical, CK_OBJECT_HANDLE *out)
@@ -193,19 +200,23 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 	CK_RV rv = unseal_data_confirmed(domain, session, object, &value);
 	if (rv == CKR_OK)
 		rv = create_from_value(domain, session, object, value, physical, out);
+
 	secret_destroy(value);
 	return rv;
 }
 
 /* ---- The value of a private data object. Tokens limit a secret key to a few hundred bytes, and
- * some show none, so the node encrypts the value itself, under a key for this value alone: the
- * domain's HMAC of a random salt. Like the open domain key, that takes a token and its user PIN,
- * and it opens no closed key. */
+ * some never reveal one, so the node encrypts the value itself. Each value has its own key, which
+ * is the domain's HMAC of a random salt. Decrypting thus needs a token and its user PIN, as with
+ * the domain key DOMAIN_OPEN, and gives no access to non-extractable keys. */
 
 #define KEY_PURPOSE "data key"
 #define SALT_SIZE 32
 #define ENCRYPTED_SIZE_MAX (ATTRIBUTE_SIZE_MAX + 2 * SALT_SIZE)
-#define SURE_SIZE_MAX 56 /* bytes that every token unwraps, with the length before them */
+
+/* The size in bytes of the longest value that every token unwraps together with its length prefix.
+ */
+#define SURE_SIZE_MAX 56
 
 static CK_RV derive_data_key(struct domain *domain, CK_SESSION_HANDLE session, const uint8_t *salt,
                              bool must_confirm, struct secret **out)
@@ -264,7 +275,9 @@ CK_RV seal_encrypted(struct domain *domain, CK_SESSION_HANDLE session, const str
 	return rv;
 }
 
-/* Some tokens wrap longer secrets than they unwrap (NSS: 256 bytes). */
+/* Seals the value as a generic secret, and makes sure that it can be unsealed. Some tokens wrap
+ * longer secrets than they unwrap (NSS unwraps at most 256 bytes). seal_value tests that only for a
+ * stored object, so a session object's long value is tested here. */
 static CK_RV seal_as_secret(struct domain *domain, CK_SESSION_HANDLE session,
                             const struct bytes *value, Craton__Object *object)
 {
@@ -324,7 +337,9 @@ CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 CK_RV unseal_data_confirmed(struct domain *domain, CK_SESSION_HANDLE session,
                             const Craton__Object *object, struct secret **out)
 {
-	/* The node itself checks the integrity of a value that it decrypts. */
+	/* A stored value that the token unwraps is read twice, to detect a wrong result. One that
+	 * the node decrypts (SEAL_ENCRYPTED) is not, because the node checks its integrity itself.
+	 */
 	CK_RV rv = unseal_data(domain, session, object->sealed, out);
 	if (object->sealed->format == SEAL_ENCRYPTED || !object_is_stored(object) ||
 	    answer_is_transient(rv))

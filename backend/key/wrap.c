@@ -24,6 +24,7 @@ CK_RV wrap_into(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_MECHANISM *
 	CK_BYTE *wrapped = buf_extend(out, room);
 	if (!wrapped)
 		return CKR_HOST_MEMORY;
+
 	CK_RV rv = p11->C_WrapKey(session, mechanism, wrapping, key, wrapped, size);
 	token_note_step();
 	if (rv == CKR_OK && *size > room)
@@ -42,7 +43,8 @@ CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct load
 	if (wrapping->generation != key->generation)
 		return CKR_SESSION_CLOSED;
 
-	/* The node has read such a key to load it, perhaps for an earlier request. */
+	/* A key that is sealed as a plain value has been in the node's memory when it was loaded,
+	 * perhaps for an earlier request. Record that for this request too (transfer.h). */
 	if (key->object->sealed->kind == SEAL_VALUE)
 		transfer_note_exposure();
 
@@ -50,17 +52,19 @@ CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct load
 	                            &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = wrap_into(p11, session, mechanism, wrapping->handle, key->handle, &size, out);
 	if (rv == CKR_BUFFER_TOO_SMALL && size > WRAPPED_FIRST_TRY)
 		rv = wrap_into(p11, session, mechanism, wrapping->handle, key->handle, &size, out);
 	if (rv == CKR_OK)
 		rv = wrap_make_exact(domain, session, mechanism, wrapping, key,
 		                     out->data + out->size - size, size);
+
 	token_return(token, session, rv);
 	return rv;
 }
 
-/* How a key is made of another: by C_UnwrapKey, or by C_DeriveKey. */
+/* The state of creating a key from another key, with C_UnwrapKey or C_DeriveKey. */
 struct making {
 	const struct module *module;
 	CK_FUNCTION_LIST *p11;
@@ -69,10 +73,17 @@ struct making {
 	const struct loaded_key *from;
 	bool by_unwrapping;
 	struct bytes wrapped;
-	uint64_t length;                  /* CKA_VALUE_LEN as it was asked for; 0: not at all */
-	struct attribute_list public_key; /* of an unwrapped EC key */
+
+	/* The CKA_VALUE_LEN in the application's template, or 0 if it has none. */
+	uint64_t length;
+
+	/* The attributes of the public key, if an EC private key is unwrapped. */
+	struct attribute_list public_key;
+
 	struct made_key key;
-	bool is_readable; /* the new key, as it is made */
+
+	/* True if the new key is created in the token with a readable value. */
+	bool is_readable;
 };
 
 static CK_RV make_with_length(const struct making *making, const struct physical *physical,
@@ -83,6 +94,7 @@ static CK_RV make_with_length(const struct making *making, const struct physical
 	struct physical sized = *physical;
 	if (length)
 		physical_number(&sized, CKA_VALUE_LEN, length);
+
 	if (making->by_unwrapping)
 		return unwrap_key_as(making->module, making->session, &from, sized.list,
 		                     sized.count, out);
@@ -95,13 +107,16 @@ static bool may_be_padded(const struct making *making)
 	return making->by_unwrapping && making->length % 8 != 0;
 }
 
-/* A token may insist on the length that it finds in what it unwraps. */
+/* Unwraps or derives the key with the requested length. The wrapped key may have been padded to a
+ * multiple of eight bytes, and a token may insist on the length that it finds. So a refusal is
+ * retried with the padded length. */
 static CK_RV make(const struct making *making, const struct physical *physical,
                   CK_OBJECT_HANDLE *out)
 {
 	CK_RV rv = make_with_length(making, physical, making->length, out);
 	if (rv == CKR_OK || answer_is_transient(rv) || !may_be_padded(making))
 		return rv;
+
 	return make_with_length(making, physical, rfc5649_pad_size(making->length), out) == CKR_OK
 	               ? CKR_OK
 	               : rv;
@@ -113,6 +128,7 @@ static CK_RV add_public_point(struct making *making, struct physical *physical)
 		                            making->wrapped, 0 };
 	CK_RV rv = public_point_recover(making->module, making->session, &from, physical,
 	                                &making->public_key);
+
 	struct bytes point = key_info_point(&making->public_key);
 	if (point.size && making->module->traits.ec_public_value)
 		physical_bytes(physical, making->module->traits.ec_public_value, point.data,
@@ -120,21 +136,24 @@ static CK_RV add_public_point(struct making *making, struct physical *physical)
 	return rv;
 }
 
-/* What is made is guarded from its first moment as a key that is about to be sealed. */
+/* Unwraps or derives the application's key. It gets the template of plan_new_key, so it has its
+ * protection from the first moment, and can be sealed. */
 static CK_RV make_guarded(struct domain *domain, struct making *making,
                           const Craton__Object *object, CK_OBJECT_HANDLE *out)
 {
 	struct plan_token token = seal_token(domain);
 	struct physical physical = { .count = 0 };
 	plan_new_key(&physical, &token, object);
+
 	bool has_point = making->by_unwrapping && object_class(object) == CKO_PRIVATE_KEY &&
 	                 object_key_type(object) == CKK_EC;
 	CK_RV rv = has_point ? add_public_point(making, &physical) : CKR_OK;
 	return rv == CKR_OK ? make(making, &physical, out) : rv;
 }
 
-/* The same secret made once more, readable if the token allows it. A holder of the token's PIN
- * could make it as well. */
+/* Unwraps or derives the same secret a second time, as a temporary key (the twin) that is readable
+ * if the token allows it. This opens no new way to the key, because a holder of the token's PIN
+ * could do the same. */
 static CK_RV make_twin(const struct making *making, CK_KEY_TYPE type, CK_OBJECT_HANDLE *out)
 {
 	struct physical physical = { .count = 0 };
@@ -142,7 +161,8 @@ static CK_RV make_twin(const struct making *making, CK_KEY_TYPE type, CK_OBJECT_
 	return make(making, &physical, out);
 }
 
-/* RFC 5649 shows a key's length, rounded up to a multiple of eight bytes. 0: not known. */
+/* Returns the length of the temporary key `twin`, rounded up to a multiple of eight bytes, as the
+ * size of its RFC 5649 wrapping shows it. Returns 0 if that fails. */
 static CK_ULONG measure_by_wrapping(struct domain *domain, const struct making *making,
                                     CK_OBJECT_HANDLE twin)
 {
@@ -154,11 +174,15 @@ static CK_ULONG measure_by_wrapping(struct domain *domain, const struct making *
 	if (rv == CKR_OK)
 		rv = making->p11->C_WrapKey(making->session, &mechanism, wrapping, twin, wrapped,
 		                            &size);
-	secret_wipe(wrapped, sizeof wrapped); /* the key may be a closed one */
+
+	/* The twin may equal a non-extractable key, which must not stay wrapped under DOMAIN_OPEN.
+	 */
+	secret_wipe(wrapped, sizeof wrapped);
 	return rv == CKR_OK && size > 8 && size <= sizeof wrapped ? size - 8 : 0;
 }
 
-/* Of a readable secret's value. 0: not known. */
+/* Returns the size of the CKA_VALUE of a readable secret key, without reading the value. Returns 0
+ * if the token does not report it. */
 static CK_ULONG read_size(const struct making *making, CK_SESSION_HANDLE session,
                           CK_OBJECT_HANDLE key)
 {
@@ -169,7 +193,8 @@ static CK_ULONG read_size(const struct making *making, CK_SESSION_HANDLE session
 	               : 0;
 }
 
-/* 0: not known. The value stays in the token, unless that tells its length in no other way. */
+/* Returns the length of the temporary key `twin`, or 0 if it cannot be found. The key's value is
+ * read out of the token only if there is no other way to learn its length. */
 static CK_ULONG measure_twin(struct domain *domain, const struct making *making, CK_KEY_TYPE type,
                              CK_OBJECT_HANDLE twin)
 {
@@ -179,8 +204,11 @@ static CK_ULONG measure_twin(struct domain *domain, const struct making *making,
 	domain_observe(domain, OBSERVED_UNTOLD_LENGTH, size != 0);
 	if (size)
 		return size;
-	if (row && row->sizes[0]) /* whole blocks */
+
+	/* The valid lengths of a cipher's key are multiples of eight, so wrapping shows them. */
+	if (row && row->sizes[0])
 		return measure_by_wrapping(domain, making, twin);
+
 	if ((making->length && !making->by_unwrapping) ||
 	    transfer_read_value(making->module, making->session, twin, CKA_VALUE, &value) != CKR_OK)
 		return 0;
@@ -189,8 +217,9 @@ static CK_ULONG measure_twin(struct domain *domain, const struct making *making,
 	return size;
 }
 
-/* SoftHSM 2.6.1 says 0 for the length of what it unwrapped or derived. It is no failure to learn
- * nothing from the twin; not to get rid of it is one. */
+/* Finds the length of the new secret key by measuring a temporary second copy, because SoftHSM
+ * 2.6.1 reports 0 for a key that it has unwrapped or derived. It is no error if `*size` stays
+ * unknown. Only a failure to destroy the copy is returned. */
 static CK_RV ask_twin(struct domain *domain, const struct making *making,
                       const Craton__Object *object, CK_ULONG *size)
 {
@@ -198,13 +227,16 @@ static CK_RV ask_twin(struct domain *domain, const struct making *making,
 	CK_OBJECT_HANDLE twin;
 	if (make_twin(making, type, &twin) != CKR_OK)
 		return CKR_OK;
+
 	*size = measure_twin(domain, making, type, twin);
 	return making->p11->C_DestroyObject(making->session, twin);
 }
 
-/* ask_twin beside the making of the key, on a token that has needed it before. */
+/* A background job that measures the key's length on a temporary second copy, as ask_twin does,
+ * while the key itself is being created. It runs only on a token that has needed ask_twin before.
+ */
 struct early_twin {
-	struct making making; /* a copy, for the session */
+	struct making making; /* a copy, because the job has its own session */
 	CK_KEY_TYPE type;
 	struct overlap overlap;
 	bool is_begun, is_made;
@@ -220,12 +252,14 @@ static CK_RV measure_early_twin(void *context, CK_SESSION_HANDLE session,
 	CK_RV rv = make_twin(&twin->making, twin->type, &handle);
 	if (rv != CKR_OK)
 		return rv;
+
 	twin->is_made = true;
 	twin->size = read_size(&twin->making, session, *temporary = handle);
 	return CKR_OK;
 }
 
-/* RFC 3394 adds eight bytes, and no padding. 0: the mechanism does not show the length. */
+/* Returns the length of a key that is unwrapped by RFC 3394, which adds exactly eight bytes and no
+ * padding. Returns 0 for other mechanisms, and if the template asks for another length. */
 static CK_ULONG infer_length(const struct making *making)
 {
 	const struct traits *traits = &making->module->traits;
@@ -253,6 +287,7 @@ static void begin_twin(struct domain *domain, const struct making *making,
 	twin->is_begun = is_needed && domain_has_observed(domain, OBSERVED_UNTOLD_LENGTH, true);
 	if (!twin->is_begun)
 		return;
+
 	twin->making = *making;
 	twin->type = object_key_type(object);
 	twin->overlap =
@@ -260,13 +295,15 @@ static void begin_twin(struct domain *domain, const struct making *making,
 	overlap_begin(domain_background(domain), &twin->overlap);
 }
 
-/* Of a secret whose length the token has not told. */
+/* Finds the length of a new secret key for which the token reports none. It uses the size of the
+ * wrapped key, or the result of the background job `twin`, or else a new temporary copy. */
 static CK_RV measure_secret(struct domain *domain, const struct making *making,
                             struct early_twin *twin, const Craton__Object *object, CK_ULONG *size)
 {
 	if (domain_has_observed(domain, OBSERVED_UNTOLD_LENGTH, true) &&
 	    (*size = infer_length(making)))
 		return CKR_OK;
+
 	CK_RV rv = twin->is_begun ? overlap_end(&twin->overlap, making->session) : CKR_OK;
 	if (!twin->size)
 		return rv != CKR_OK && twin->is_made ? rv : ask_twin(domain, making, object, size);
@@ -274,7 +311,9 @@ static CK_RV measure_secret(struct domain *domain, const struct making *making,
 	return rv;
 }
 
-/* The value passes through the node's locked memory. */
+/* Replaces the padded `*key` with a key of the requested length, on a token that cannot shorten
+ * keys itself. The node reads the value into its locked memory, and imports the first bytes again.
+ */
 static CK_RV cut_in_node(const struct making *making, CK_KEY_TYPE type, struct physical *physical,
                          CK_OBJECT_HANDLE *key)
 {
@@ -283,20 +322,24 @@ static CK_RV cut_in_node(const struct making *making, CK_KEY_TYPE type, struct p
 	CK_RV rv = make_twin(making, type, &twin);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = transfer_read_value(making->module, making->session, twin, CKA_VALUE, &value);
 	CK_RV destroyed = making->p11->C_DestroyObject(making->session, twin);
 	if (rv == CKR_OK)
 		rv = value->size < making->length ? CKR_TEMPLATE_INCONSISTENT : destroyed;
+
 	if (rv == CKR_OK) {
 		physical_bytes(physical, CKA_VALUE, value->data, making->length);
 		rv = transfer_create_key(making->module, making->session, physical->list,
 		                         physical->count, &exact);
 	}
+
 	secret_destroy(value);
 	return rv == CKR_OK ? length_replace_key(making->module, making->session, exact, key) : rv;
 }
 
-/* A secret that was wrapped with padding gets the length that the template names. */
+/* If the unwrapped `*key` has the requested length plus padding, replaces it with a key of exactly
+ * the requested length. */
 static CK_RV cut_padding(struct domain *domain, const struct making *making,
                          const Craton__Object *object, CK_OBJECT_HANDLE *key)
 {
@@ -304,23 +347,27 @@ static CK_RV cut_padding(struct domain *domain, const struct making *making,
 	CK_RV rv = found ? CKR_OK : ask_twin(domain, making, object, &found);
 	if (rv != CKR_OK || found != rfc5649_pad_size(making->length))
 		return rv;
+
 	const struct unwrap_source from = { making->mechanism, making->from->handle,
 		                            making->wrapped, found };
 	struct plan_token token = seal_token(domain);
 	struct physical physical = { .count = 0 };
 	plan_new_key(&physical, &token, object);
+
 	rv = length_cut(making->module, making->session, &from, &physical, making->length, key);
 	return rv == CKR_FUNCTION_NOT_SUPPORTED
 	               ? cut_in_node(making, object_key_type(object), &physical, key)
 	               : rv;
 }
 
-/* The length that was asked for, if this is it, or the twin has the padding that was cut off. */
+/* Sets CKA_VALUE_LEN from the requested length and the measured length `found`, either of which may
+ * be 0 for unknown. Returns CKR_TEMPLATE_INCONSISTENT if they differ, unless `found` just includes
+ * the padding that cut_padding has removed. */
 static CK_RV settle_length(const struct making *making, uint64_t found, Craton__Object *object)
 {
 	uint64_t asked = making->length ? making->length : found;
 	if (!found && !(found = asked))
-		return CKR_OK; /* nobody knows */
+		return CKR_OK; /* the length stays unknown */
 	bool grown = may_be_padded(making) && found == rfc5649_pad_size(asked);
 	if (asked != found && !grown)
 		return CKR_TEMPLATE_INCONSISTENT;
@@ -339,7 +386,8 @@ static CK_RV learn_length(struct domain *domain, const struct making *making,
 	return rv == CKR_OK ? settle_length(making, size, object) : rv;
 }
 
-/* An empty CKA_PUBLIC_KEY_INFO in the template stays. */
+/* Gives an unwrapped EC private key the CKA_PUBLIC_KEY_INFO that was recovered for it. A value from
+ * the application's template is kept, even an empty one. */
 static CK_RV learn_key_info(const struct making *making, Craton__Object *object)
 {
 	const Craton__Attribute *info = attribute_list_get(&making->public_key,
@@ -349,15 +397,16 @@ static CK_RV learn_key_info(const struct making *making, Craton__Object *object)
 	               : CKR_OK;
 }
 
-/* The length that stands in the template is a wish; what is learned is how it came. */
+/* Moves the requested CKA_VALUE_LEN from `object` to making->length. The token need not obey it, so
+ * the object later gets the length that the new key really has. */
 static void take_length(struct making *making, Craton__Object *object)
 {
 	making->length = object_number(object, CKA_VALUE_LEN, 0);
 	object_remove(object, CKA_VALUE_LEN);
 }
 
-/* Of a derived secret, only the length: SoftHSM gives an AES key the check value of a generic
- * secret. */
+/* Reads the new key's attributes from the token. Of a derived secret key only the length is read,
+ * because SoftHSM reports the check value of a generic secret even for a derived AES key. */
 static CK_RV learn_made(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
 {
 	const struct making *making = context;
@@ -367,10 +416,12 @@ static CK_RV learn_made(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	                          ? read_size(making, session, making->key.handle)
 	                          : 0;
 	*temporary = 0;
+
 	if (!length && is_derived_secret && has_length(object))
 		length = module_read_length(making->module, session, making->key.handle);
 	if (length && object_set_number(object, CKA_VALUE_LEN, length) != CKR_OK)
 		return CKR_HOST_MEMORY;
+
 	return is_derived_secret ? CKR_OK : learn(making->p11, session, making->key.handle, object);
 }
 
@@ -384,8 +435,10 @@ static CK_RV make_and_learn(struct domain *domain, struct making *making, struct
 	if (rv == CKR_OK && post_quantum_is_private_key(object))
 		rv = post_quantum_learn_unwrapped(making->module, making->session,
 		                                  making->key.handle, object);
+
 	if (rv == CKR_OK && may_be_padded(making))
 		rv = cut_padding(domain, making, object, &making->key.handle);
+
 	if (rv == CKR_OK)
 		rv = made_key_wrap(
 			&making->key,
@@ -395,8 +448,9 @@ static CK_RV make_and_learn(struct domain *domain, struct making *making, struct
 	return rv == CKR_OK ? learn_key_info(making, object) : rv;
 }
 
-/* Not on the keeper's session: the input is the client's, and a call that fails half way may leave
- * an operation behind. */
+/* Unwraps or derives the key once, and seals it. This uses a session of the pool and not a keeper
+ * session, which is never closed. The input comes from the client, and a call that fails half way
+ * may leave an operation open on the session. */
 static CK_RV make_once(struct domain *domain, const void *input, enum key_keeping keeping,
                        Craton__Object *object)
 {
@@ -404,6 +458,7 @@ static CK_RV make_once(struct domain *domain, const void *input, enum key_keepin
 	struct token *token = domain_token(domain);
 	struct plan_token plan = seal_token(domain);
 	struct early_twin twin = { .is_begun = false };
+
 	making->module = token_module(token);
 	making->p11 = token_functions(token);
 	take_length(making, object);
@@ -411,20 +466,25 @@ static CK_RV make_once(struct domain *domain, const void *input, enum key_keepin
 	made_key_begin(&making->key, domain, object, keeping);
 	if (making->by_unwrapping)
 		making->key.unopened_rv = CKR_WRAPPED_KEY_INVALID;
+
 	CK_RV rv = token_borrow_for(token,
 	                            &(struct token_need){ .generation = making->from->generation },
 	                            &making->session);
 	if (rv != CKR_OK)
 		return rv;
+
 	making->key.session = making->session;
 	begin_twin(domain, making, object, &twin);
 	rv = make_and_learn(domain, making, &twin, object);
+
 	overlap_cancel(&twin.overlap);
 	attribute_list_finish(&making->public_key);
 	return made_key_end(&making->key, rv);
 }
 
-/* Some tokens answer a wrong PKCS #1 v1.5 padding with a random key. */
+/* Creates and seals the key. A key that will be stored is created twice and compared
+ * (repetition.h). The two may differ with CKM_RSA_PKCS, because some tokens answer a wrong padding
+ * with a random key, and with a mechanism that the node does not know. */
 static CK_RV make_sealed(struct domain *domain, const struct making *making, Craton__Object *object)
 {
 	CK_MECHANISM_TYPE type = making->mechanism->mechanism;
@@ -450,8 +510,9 @@ CK_RV unwrap_key(struct domain *domain, CK_MECHANISM *mechanism,
 	return make_sealed(domain, &making, object);
 }
 
-/* Of a generic secret that Diffie-Hellman gives, where no length is asked for: all of it, which is
- * as long as the prime. SoftHSM wants to be told. */
+/* Sets the default length of a generic secret from CKM_DH_PKCS_DERIVE, if the template has none.
+ * The key is then the whole shared secret, which is as long as the prime. SoftHSM needs that length
+ * in the template. */
 static CK_RV set_whole_length(const CK_MECHANISM *mechanism, const Craton__Object *base,
                               Craton__Object *object)
 {
@@ -473,6 +534,7 @@ CK_RV derive_key(struct domain *domain, CK_MECHANISM *mechanism, const struct lo
 		rv = set_whole_length(mechanism, base->object, object);
 	if (rv == CKR_OK)
 		rv = make_sealed(domain, &making, object);
+
 	peer_value_finish(&peer);
 	return rv;
 }

@@ -1,6 +1,7 @@
-/* RFC 5649 for an application's secret that the token would wrap with zeros behind it, so that it
- * would come back longer. The node computes the wrapping, and the token encrypts the blocks. The
- * secret is open; the wrapping key stays in the token. */
+/* Wraps an application's secret key by RFC 5649 in its exact length, on a token that would pad the
+ * key with zeros so that it comes back longer. The node runs the algorithm, and the token encrypts
+ * each block. The node reads the secret key for that, which is allowed because it is extractable.
+ * The wrapping key stays in the token. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/seal_private.h"
@@ -8,15 +9,22 @@
 #include "backend/token/answer.h"
 #include <string.h>
 
-#define EXACT_SIZE_MAX 4096 /* bytes; the token is called three times for each */
+/* The length in bytes of the longest key that is corrected. Each byte costs three token calls. */
+#define EXACT_SIZE_MAX 4096
 
 struct exact_wrap {
 	struct domain *domain;
 	const struct module *module;
 	CK_SESSION_HANDLE session;
-	CK_OBJECT_HANDLE cipher_key; /* the wrapping key once more, with CKA_ENCRYPT */
-	struct secret *padded;       /* the secret as the token has wrapped it */
-	size_t size;                 /* without the zeros */
+
+	/* A handle of the wrapping key that has CKA_ENCRYPT. */
+	CK_OBJECT_HANDLE cipher_key;
+
+	/* The secret key's value with the zeros that the token has appended when wrapping it. */
+	struct secret *padded;
+
+	/* The length of the secret key without those zeros. */
+	size_t size;
 };
 
 static CK_RV read_padded(struct exact_wrap *wrap, const struct loaded_key *key)
@@ -26,12 +34,14 @@ static CK_RV read_padded(struct exact_wrap *wrap, const struct loaded_key *key)
 	                   ? unseal_bare(wrap->domain, wrap->session, key->object->sealed, &value)
 	                   : transfer_read_value(wrap->module, wrap->session, key->handle,
 	                                         CKA_VALUE, &value);
+
 	if (rv == CKR_OK && value->size < wrap->size)
 		rv = CKR_KEY_SIZE_RANGE;
 	if (rv == CKR_OK && !(wrap->padded = secret_create(NULL, rfc5649_pad_size(wrap->size))))
 		rv = CKR_HOST_MEMORY;
 	if (rv == CKR_OK)
 		memcpy(wrap->padded->data, value->data, wrap->size);
+
 	secret_destroy(value);
 	return rv;
 }
@@ -43,17 +53,21 @@ static CK_RV wrap_first_bytes(const struct exact_wrap *wrap, size_t size, struct
 	                           (struct bytes){ wrap->padded->data, size }, out);
 }
 
-/* The token's result shows whether the mechanism is RFC 5649, whatever its number. */
+/* Replaces the token's result `wrapped` with the wrapping of the exact key. The node first wraps
+ * the padded key itself, and goes on only if that gives the same bytes. This shows that the token's
+ * mechanism is RFC 5649, whatever its number. */
 static CK_RV replace_if_padded(const struct exact_wrap *wrap, uint8_t *wrapped, size_t size)
 {
 	struct buf ours;
 	buf_init(&ours, size);
 	CK_RV rv = wrap_first_bytes(wrap, wrap->padded->size, &ours);
 	bool is_padded = rv == CKR_OK && secret_equal(ours.data, ours.size, wrapped, size);
+
 	if (is_padded)
 		rv = wrap_first_bytes(wrap, wrap->size, &ours);
 	if (is_padded && rv == CKR_OK)
 		memcpy(wrapped, ours.data, size);
+
 	buf_finish(&ours);
 	return rv;
 }
@@ -81,7 +95,9 @@ CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session,
 	    key->object->sealed->kind == SEAL_CLOSED)
 		return CKR_OK;
 
-	/* A resident key has no copy that may encrypt, so its own attributes must allow that. */
+	/* The wrapping key must encrypt single blocks, so unseal a copy with CKA_ENCRYPT. A
+	 * resident key cannot be copied. It is used directly, which works only if its own
+	 * attributes allow encryption. */
 	CK_OBJECT_HANDLE copy = 0;
 	CK_RV rv = CKR_OK;
 	if (!wrapping->resident)
@@ -92,6 +108,7 @@ CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session,
 		rv = read_padded(&wrap, key);
 	if (rv == CKR_OK)
 		rv = replace_if_padded(&wrap, wrapped, size);
+
 	secret_destroy(wrap.padded);
 	CK_RV destroyed = copy ? wrap.module->p11->C_DestroyObject(session, copy) : CKR_OK;
 	return answer_classify(rv) == ANSWER_CALL ? destroyed : rv;

@@ -1,32 +1,38 @@
 #include "backend/queue/depth.h"
 
-/* A measurement takes this many calls, and at least as many as overlap. It also takes this long, so
+/* A measurement of the token's pace (its busy time per call) covers at least this many calls, and
+ * at least as many as are in the token at once. It also covers at least this much busy time, so
  * that a pause of the machine does not make a fast token seem slow. */
 #define MEASURED_CALLS_MIN 16
 #define MEASURED_US_MIN 100000
 
-/* A limit may slow the pace by one part in this many, with and without competing processes. */
+/* A limit on concurrent calls may raise the token's time per call by 1/8 while several processes
+ * compete for the token, and by 1/32 otherwise. */
 #define TOLERANCE_SHARED 8
 #define TOLERANCE_ALONE 32
 
-/* The first and the greatest slack, in calls at the usual pace. */
+/* The slack is the time that a limit may cost beyond that tolerance before it is raised. These are
+ * its initial and its greatest value, as multiples of the usual time per call. */
 #define SLACK_FIRST 8
 #define SLACK_MAX 32
 
-/* The first and the greatest backoff, in calls. */
+/* After a limit has slowed the token too much, the limit of 1 is tried again only after a backoff.
+ * These are the initial and the greatest backoff, in calls. */
 #define BACKOFF_FIRST 32
 #define BACKOFF_MAX 4096
 
-/* The backoff is reset after this many calls at the least limit. A limit that costs only a few
- * percent of the rate needs that long to use up its slack. */
+/* The backoff is reset once the limit of 1 has lasted for this many calls. A limit that costs only
+ * a few percent of the throughput needs that long to use up its slack and fail. */
 #define BACKOFF_RESET_CALLS 512
 
-/* A pace that is this many times faster or slower shows that the kind of work has changed. */
+/* If the time per call rises or falls by this factor, the token is taken to do another kind of
+ * work. */
 #define OTHER_WORK_FACTOR 4
 
-/* The weight of one call in the recent pace is one part in this many. */
+/* The recent time per call is a moving average, in which each new call has the weight 1/32. */
 #define RECENT_CALLS 32
 
+/* Returns true if several processes have recently competed for the token. */
 static bool is_shared(const struct call_depth *depth, int64_t now_us)
 {
 	return now_us < depth->shared_until_us;
@@ -40,8 +46,9 @@ static void set_limit(struct call_depth *depth, size_t limit)
 	depth->slack_us = SLACK_FIRST * depth->usual_us;
 }
 
-/* Returns twice the number of calls that the token works on at once, if one of them takes `call_us`
- * without any wait. */
+/* Returns a limit that keeps the token busy: twice the number of calls that it works on at once.
+ * That number is estimated from `call_us`, the duration of a call that did not wait in the token.
+ */
 static size_t estimate_limit(const struct call_depth *depth, int64_t call_us)
 {
 	int64_t parallel = (call_us + (depth->usual_us / 2)) / depth->usual_us;
@@ -50,10 +57,12 @@ static size_t estimate_limit(const struct call_depth *depth, int64_t call_us)
 
 /* ---- without a limit */
 
-/* Returns true if a new measurement shows that the last failure of a limit no longer applies. */
+/* Returns true if the newly measured time per call, `pace_us`, shows that the last failure of a
+ * limit no longer applies, so that a limit may be tried again without a backoff. */
 static bool is_backoff_stale(const struct call_depth *depth, int64_t pace_us)
 {
-	/* If the token is slower without a limit too, the limit was not the reason. */
+	/* If the token stays slow after the limit was lifted, the limit has not caused the
+	 * slowdown. */
 	if (depth->age && pace_us > depth->usual_us + (depth->usual_us / TOLERANCE_SHARED))
 		return true;
 
@@ -61,6 +70,8 @@ static bool is_backoff_stale(const struct call_depth *depth, int64_t pace_us)
 	       OTHER_WORK_FACTOR * pace_us < depth->backoff_pace_us;
 }
 
+/* Adds a finished call to the measurement of the token's time per call. Once the measurement is
+ * complete, the limit of 1 is tried if calls seem to queue inside the token. */
 static void measure_call(struct call_depth *depth, size_t inside, int64_t busy_us)
 {
 	depth->busy_us += busy_us;
@@ -86,6 +97,8 @@ static void measure_call(struct call_depth *depth, size_t inside, int64_t busy_u
 
 /* ---- under a limit */
 
+/* Raises a limit that has slowed the token too much, and doubles the backoff. The limit is lifted
+ * if the new value would not restrict the usual number of calls. */
 static void raise_limit(struct call_depth *depth, const struct depth_call *call)
 {
 	size_t limit = estimate_limit(depth, call->ended_us - call->begun_us);
@@ -101,13 +114,17 @@ static void raise_limit(struct call_depth *depth, const struct depth_call *call)
 	set_limit(depth, limit < depth->usual_inside ? limit : 0);
 }
 
+/* Takes the time that a call has needed beyond the tolerated time per call from the limit's slack.
+ * A faster call adds to the slack. */
 static void charge_call(struct call_depth *depth, int64_t busy_us, int64_t now_us)
 {
 	int64_t usual_us = depth->usual_us;
 	int64_t tolerance = is_shared(depth, now_us) ? TOLERANCE_SHARED : TOLERANCE_ALONE;
 
-	/* After the trial, one pause of the machine does not raise the limit. All calls in the
-	 * token may end together, so the first of them can take the time of the others. */
+	/* Once the limit has passed its trial, the time charged for one call is capped, so that a
+	 * single pause of the machine does not raise the limit. The cap grows with the limit,
+	 * because all calls in the token may end together, and the first of them is then charged
+	 * the time of all. */
 	int64_t most_us = 2 * ((int64_t)depth->limit + 2) * usual_us;
 	if (depth_is_proved(depth) && busy_us > most_us)
 		busy_us = most_us;
@@ -122,7 +139,8 @@ static void charge_call(struct call_depth *depth, int64_t busy_us, int64_t now_u
 
 static void judge_limit(struct call_depth *depth, const struct depth_call *call)
 {
-	/* A much faster pace shows other work, which the token may do in parallel. */
+	/* If calls have become much faster, the kind of work has changed. The token may do the new
+	 * work in parallel, so the limit is lifted for a new measurement. */
 	bool is_faster = 5 * depth->recent_us < 3 * depth->usual_us;
 
 	if (depth->slack_us < 0) {
@@ -167,7 +185,9 @@ void depth_note_process(struct call_depth *depth, uint64_t process, int64_t now_
 	if (!has_met)
 		return;
 
-	/* A limit that has cost a lone process too much may be acceptable now. */
+	/* Competing processes tolerate a greater slowdown than a single process. So when
+	 * competition begins, the backoff is dropped, and a limit that has failed before is tried
+	 * again. */
 	if (!is_shared(depth, now_us))
 		depth->backoff = depth->backoff_left = 0;
 	depth->shared_until_us = now_us + DEPTH_SHARED_US;

@@ -1,6 +1,8 @@
 #include "backend/queue/fair_queue.h"
 #include <stddef.h>
 
+/* Returns the sort key of a new entry of `caller` (see fair_entry.order). The entry joins the round
+ * after its process's last entry, or the queue's next round if the process has none. */
 static uint64_t find_order(const struct fair_queue *queue, struct queue_caller caller)
 {
 	for (const struct fair_entry *other = queue->last; other; other = other->previous)

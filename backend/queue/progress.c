@@ -1,5 +1,7 @@
 #include "backend/queue/progress.h"
 
+/* Records the turn of a slow call: the part of its time after the previous slow call ended. Returns
+ * the length of that turn in milliseconds. */
 static int64_t count_turn(struct queue_progress *progress, int64_t begun_us, int64_t now_us)
 {
 	if (begun_us < progress->last_turn_us)
@@ -26,6 +28,8 @@ void progress_advance(struct queue_progress *progress, int64_t begun_us, int64_t
 	}
 }
 
+/* Returns the time at which this one queue counts as stuck. Returns 0 if the queue has never
+ * advanced, or if its oldest call has already taken too long. */
 static deadline_ms get_own_deadline(const struct queue_progress *progress, int64_t patience_ms)
 {
 	int64_t allowed_ms = 2 * progress->turn_ms;

@@ -52,7 +52,8 @@ enum err token_channel_send(const struct token_channel *channel, const struct bu
 	return err;
 }
 
-/* Reads on into `data` until `*filled` is at least `size_min`. */
+/* Appends received bytes to the `*filled` bytes in `data`, until there are at least `size_min` and
+ * at most `size_max` of them. */
 static enum err receive_bytes(const struct token_channel *channel, uint8_t *data, size_t size_min,
                               size_t size_max, size_t *filled)
 {
@@ -70,6 +71,8 @@ static enum err receive_bytes(const struct token_channel *channel, uint8_t *data
 	return ERR_OK;
 }
 
+/* Receives the rest of a message into `out`. `start` holds the bytes that have arrived so far,
+ * beginning with the message's size. */
 static enum err complete_message(const struct token_channel *channel, struct cursor start,
                                  struct buf *out)
 {

@@ -31,7 +31,9 @@ static size_t count_operations_locked(const struct channel_pool *pool, uint64_t 
 	return count;
 }
 
-/* The client with the fewest channels is next, and clients with equally many take turns. */
+/* Returns the waiting operation that gets the next channel, or NULL. It belongs to the client that
+ * has borrowed the fewest channels, and clients with equally many take turns. A client that has
+ * reached its limit of concurrent calls is skipped. */
 static struct fair_entry *find_next_operation_locked(const struct channel_pool *pool)
 {
 	struct fair_entry *entry = pool->waiters[CHANNEL_FOR_OPERATION].first;
@@ -65,6 +67,8 @@ static struct channel_waiter *find_first_locked(const struct channel_pool *pool)
 	return (struct channel_waiter *)entry;
 }
 
+/* No channel is lent while a call has exceeded its time limit. Further calls would hide whether the
+ * token hangs or is only busy. */
 static bool may_lend_locked(const struct channel_pool *pool)
 {
 	return pool->idle_count && !pool->late_count;
@@ -127,12 +131,16 @@ static CK_RV await_turn_locked(struct channel_pool *pool, uint64_t generation,
 		if (may_lend_locked(pool) && find_first_locked(pool) == waiter)
 			return CKR_OK;
 
-		/* The depth limit changes with time, so another waiter may be first now. */
+		/* The limit on each client's concurrent calls (depth.h) changes with time, so
+		 * another waiter may have become first in turn. Wake that waiter before sleeping.
+		 */
 		wake_first_locked(pool);
 		pthread_cond_wait(&waiter->woken, &pool->lock);
 	}
 }
 
+/* Queues the calling thread, and waits until it may take a channel. Returns CKR_SESSION_COUNT at
+ * once if the queue is full and already has a thread of the same process. */
 static CK_RV pass_queue_locked(struct channel_pool *pool, uint64_t generation,
                                enum channel_priority priority)
 {

@@ -1,5 +1,6 @@
-/* The main function of the second token's child process. It opens the token in three steps, on the
- * node's requests, and then serves until the node closes the channels. */
+/* The main function of the second token's child process. On the node's requests, the process opens
+ * the token, logs in, and describes the token. It then serves calls until the node closes the
+ * channels. */
 #include "backend/second/child_session.h"
 #include "backend/second/protocol.h"
 #include "backend/second/second_private.h"
@@ -16,11 +17,12 @@ struct child_process {
 	struct child_session sessions[WORKER_FDS_MAX];
 	size_t channel_count;
 
-	/* The description is set by the last step of opening. */
+	/* The facts about the token that the node gets. The step CHILD_DESCRIBE sets them. */
 	struct source_description description;
 };
 
-/* The module keeps pointers into `request`. */
+/* Loads the module, finds the token and opens the first session. The module's settings point into
+ * `request`, so the caller must keep that message for as long as the module is used. */
 static enum err open_token(struct child_process *child, struct cursor request,
                            struct complaint *complaint)
 {
@@ -44,6 +46,7 @@ static enum err open_token(struct child_process *child, struct cursor request,
 		err = module_choose(module, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	tpm_store_find(begun_ms, &child->token.store);
 
 	const char *obstacle = module_find_pin_obstacle(&module->info, CKU_USER);
@@ -59,6 +62,8 @@ static enum err open_token(struct child_process *child, struct cursor request,
 	return ERR_OK;
 }
 
+/* Takes ownership of the accepted PIN for later logins. tpm2-pkcs11 needs it to unload its keys
+ * (tpm_keys.h), and other modules may need it for each further session (child_login.h). */
 static void keep_pin(struct child_token *token, struct secret *pin)
 {
 	token->is_tpm = pin && *token->store.path;
@@ -88,7 +93,8 @@ static void log_in(struct child_process *child, struct cursor request, struct ch
 	else
 		secret_destroy(pin);
 
-	/* tpm2-pkcs11 logs in to a token without a PIN by itself, and takes an empty one too. */
+	/* If a token has no PIN, tpm2-pkcs11 logs in by itself, but also accepts an empty PIN. Keep
+	 * an empty PIN, so that tpm_keys.c can log out and in again. */
 	if (!pin && !(flags & CKF_LOGIN_REQUIRED) && *child->token.store.path)
 		keep_pin(&child->token, secret_create("", 0));
 }
@@ -125,8 +131,8 @@ static enum err describe_token(struct child_process *child, struct complaint *co
 	return ERR_OK;
 }
 
-/* Receives the request for the step `kind` into `message`, and answers it. Returns true if the step
- * has succeeded. */
+/* Receives the node's request for the opening step `kind` into `message`, performs the step and
+ * replies. Returns true if the step has succeeded. */
 static bool serve_step(struct child_process *child, enum child_request kind, struct buf *message)
 {
 	const struct token_channel *channel = &child->sessions[0].channel;
@@ -156,7 +162,8 @@ static bool serve_step(struct child_process *child, enum child_request kind, str
 	return is_sent && step.err == ERR_OK;
 }
 
-/* Serves a step, and wipes its request. */
+/* Works like serve_step for a step whose request is not needed afterwards. The request may contain
+ * the PIN, and is wiped. */
 static bool serve_later_step(struct child_process *child, enum child_request kind)
 {
 	struct buf message;
@@ -166,7 +173,9 @@ static bool serve_later_step(struct child_process *child, enum child_request kin
 	return has_succeeded;
 }
 
-/* The main thread serves the first session, so a module without locking sees only one thread. */
+/* Serves each session in a thread of its own, until the node closes the channels. The main thread
+ * takes the first session. A module without locking has only that session, and so sees only one
+ * thread. */
 static void serve_sessions(struct child_process *child)
 {
 	struct child_session *sessions = child->sessions;
@@ -181,7 +190,8 @@ static void serve_sessions(struct child_process *child)
 		pthread_join(sessions[i].thread, NULL);
 }
 
-/* Takes over the channels. A command's standard input may hold secrets, so it is replaced. */
+/* Takes over the channels that the node has passed to this process. It also replaces the inherited
+ * standard input with /dev/null, because a command's standard input may hold secrets. */
 static bool attach_to_node(struct child_process *child)
 {
 	struct buf request;
@@ -224,13 +234,15 @@ int second_token_serve(void)
 	    serve_later_step(&child, CHILD_DESCRIBE))
 		serve_sessions(&child);
 
-	/* An HSM on the network keeps the sessions of a vanished process for a while. */
+	/* Close the sessions explicitly, because a network HSM keeps the sessions of a vanished
+	 * process for a while. */
 	for (size_t i = 0; i < child.token.session_count; i++)
 		child.token.module.p11->C_CloseSession(child.sessions[i].handle);
 	module_stop(&child.token.module);
 	secret_destroy(child.token.tpm_keys.pin);
 	secret_destroy(child.token.login.pin);
 
-	/* The module's exit handlers could hang or crash, and have nothing left to do. */
+	/* _exit skips the module's exit handlers, which could hang or crash, and have nothing left
+	 * to do. */
 	_exit(EX_OK);
 }

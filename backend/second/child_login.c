@@ -6,8 +6,10 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* Some modules report a device that they cannot reach as a wrong PIN. NetHSM's gives
- * CKR_USER_TYPE_INVALID both for a locked device and for a wrong password. */
+/* Decides what a failed login may have done to the token's count of wrong PINs. The slot is checked
+ * too, because the code alone can mislead: some modules report an unreachable device as a wrong
+ * PIN, and NetHSM's module gives CKR_USER_TYPE_INVALID both for a locked device and for a wrong
+ * password. */
 static enum login_outcome judge_failure(const struct module *module, CK_RV rv, bool is_refusal)
 {
 	if (rv == CKR_PIN_LOCKED)
@@ -23,8 +25,8 @@ static enum login_outcome judge_failure(const struct module *module, CK_RV rv, b
 	return LOGIN_OUTCOME_UNKNOWN;
 }
 
-/* A kill during a login can cost the token, because SoftHSM rewrites the token's file then. So a
- * login is the only call that may finish after the node has ended. */
+/* This process is normally killed when the node ends, but it may finish a login first. SoftHSM
+ * rewrites the token's file during a login, so a kill at that moment could destroy the token. */
 void child_login_send(const struct module *module, CK_SESSION_HANDLE session,
                       const struct secret *pin, struct child_step *step)
 {
@@ -46,8 +48,10 @@ void child_login_send(const struct module *module, CK_SESSION_HANDLE session,
 		                     "token's own tool");
 }
 
-/* The first further login follows the accepted one at once. It leaves out C_GetTokenInfo, for which
- * a smart card's module may end the card's login to count the remaining tries. */
+/* Sends the accepted PIN again, on a further session. Until the token has shown that each session
+ * needs a login, the PIN's remaining tries are not checked first: this login directly follows the
+ * accepted one, and a smart card's module may end the card's login when C_GetTokenInfo counts the
+ * tries. */
 static enum login_outcome send_again(const struct child_login *login, const struct module *module,
                                      CK_SESSION_HANDLE session, CK_RV *rv)
 {
@@ -91,7 +95,9 @@ static CK_RV extend_locked(struct child_login *login, const struct module *modul
 	if (outcome == LOGIN_OUTCOME_ACCEPTED)
 		login->is_per_session = true;
 
-	/* A token that answers the first further login vaguely keeps its one session. */
+	/* Discard the PIN if the first login counts for all sessions. Also discard it if the token
+	 * has given no clear answer to the second login. The error then leaves the token with its
+	 * one session. */
 	bool is_shared = rv == CKR_USER_ALREADY_LOGGED_IN ||
 	                 rv == CKR_USER_ANOTHER_ALREADY_LOGGED_IN;
 	if (is_shared || outcome == LOGIN_OUTCOME_UNKNOWN) {

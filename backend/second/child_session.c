@@ -46,6 +46,8 @@ bool child_session_replace(struct child_session *session)
 	return rv == CKR_OK;
 }
 
+/* Ends a series of signatures with one key (sign_ahead.h). If the next signature was initialised in
+ * advance, the session is replaced to get rid of that operation. */
 static void end_streak(struct child_session *session)
 {
 	if (session->ahead.is_begun)
@@ -53,7 +55,9 @@ static void end_streak(struct child_session *session)
 	session->ahead = (struct sign_ahead){ .streak = 0 };
 }
 
-/* tpm2-pkcs11 gains nothing from an early C_SignInit, which does not reach the TPM. */
+/* Performs `operation`, and uses a signature that was initialised in advance if that fits
+ * (sign_ahead.h). This is not done with tpm2-pkcs11, whose C_SignInit does not reach the TPM and so
+ * takes no time worth saving. */
 static CK_RV use_key(struct child_session *session, CK_OBJECT_HANDLE key,
                      const struct source_operation *operation, struct buf *out)
 {
@@ -70,8 +74,9 @@ static CK_RV use_key(struct child_session *session, CK_OBJECT_HANDLE key,
 		rv = child_session_operate(session, key, operation, out);
 	session->ahead.is_begun = false;
 
-	/* The end of a streak takes a new session. So a token that would need a login for it gets
-	 * no streaks. */
+	/* A signature that was initialised in advance and is not needed can only be dropped by
+	 * replacing the session. So signatures are counted towards a streak only if the token has
+	 * several sessions, and a new one needs no login. */
 	if (rv == CKR_OK && token->session_count > 1 && !token->login.is_per_session)
 		sign_ahead_count(&session->ahead, key, operation);
 	else
@@ -92,7 +97,8 @@ static CK_RV check_login(const struct child_token *token, CK_SESSION_HANDLE sess
 	return is_user ? CKR_OK : CKR_USER_NOT_LOGGED_IN;
 }
 
-/* Most modules take random bytes from the device, but ykcs11 does not. */
+/* Asks for random bytes, as a test of the device. Most modules take them from the device, but
+ * ykcs11 (the YubiKey's module) does not. */
 static CK_RV draw_random(const struct child_token *token, CK_SESSION_HANDLE session)
 {
 	CK_BYTE bytes[8];
@@ -133,7 +139,8 @@ CK_RV child_session_check_token(const struct child_session *session)
 	return rv == CKR_OPERATION_ACTIVE ? CKR_OK : rv;
 }
 
-/* Finds out whether `rv` concerns only the call that has returned it. */
+/* Returns the status to report for a call that has failed with `rv`. Unless the code itself tells
+ * whether the call or the token is at fault, the token's health is checked. */
 static struct child_status diagnose_failure(const struct child_session *session, CK_RV rv)
 {
 	enum answer_class class = answer_classify(rv);
@@ -148,7 +155,8 @@ static struct child_status diagnose_failure(const struct child_session *session,
 	return (struct child_status){ CHILD_HEALTHY, rv };
 }
 
-/* Some modules look for their devices only when the slots are listed. */
+/* Performs the health check that the node has requested. It lists the slots first, because some
+ * modules look for their devices only then. */
 static struct child_status check_health(const struct child_session *session, uint8_t check)
 {
 	CK_ULONG count = 0;
@@ -179,7 +187,8 @@ static CK_RV serve_find(const struct child_session *session, struct cursor reque
 	CK_RV rv = session_find_objects(session->token->module.p11, session->handle, &match,
 	                                &handles, &count);
 
-	/* Without the login a search succeeds, but misses the private objects. */
+	/* If the session has lost its login, the search succeeds but misses the private objects. So
+	 * check that the login is still there. */
 	if (rv == CKR_OK)
 		rv = check_session(session);
 	if (rv == CKR_OK)
@@ -209,7 +218,8 @@ static CK_RV serve_read(const struct child_session *session, struct cursor reque
 	return rv;
 }
 
-/* The node has already decided whether a vendor's mechanism may have a parameter. */
+/* Unpacks the mechanism of an operation. A parameter of raw bytes is accepted here, because the
+ * node has already decided whether a vendor's mechanism may have one. */
 static CK_RV read_mechanism(struct cursor request, CK_MECHANISM **out)
 {
 	Craton__Mechanism *wire = craton__mechanism__unpack(&unpack_wiping, request.size,

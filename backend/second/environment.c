@@ -4,7 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* The program itself may need the library path and the sanitizers' options in order to start. */
+/* The variables that the child process inherits from the node. They include the library path and
+ * the sanitizers' options, because this program itself may need them in order to start. */
 static const char *const inherited[] = {
 	"PATH=",         "HOME=",         "USER=",          "LOGNAME=",
 	"LANG=",         "TZ=",           "TMPDIR=",        "LD_LIBRARY_PATH=",

@@ -6,7 +6,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The contents of the file, in big-endian order. The file is empty before the first login. */
+/* The contents of the record's file. The numbers are big-endian. The file is empty before the first
+ * login. */
 struct stored_login {
 	uint64_t inode, modified_ns, state;
 };
@@ -29,6 +30,8 @@ static void close_record(struct login_record *record)
 	record->fd = -1;
 }
 
+/* Opens the record's file, and reads the state of the PIN. A state that was recorded for another
+ * version of the PIN's file is ignored. Returns false and sets errno on failure. */
 static bool open_record(struct login_record *record)
 {
 	struct stored_login stored;
@@ -94,7 +97,8 @@ static enum err complain_of_pin(const struct login_record *record, struct compla
 	                event, record->pin_file);
 }
 
-/* The caller closes the record, even after a failure. */
+/* Opens the record, and returns ERR_OK if it allows the PIN to be sent. The caller closes the
+ * record, even after a failure. */
 static enum err consult_record(struct login_record *record, struct complaint *complaint)
 {
 	record->fd = -1;
@@ -115,6 +119,8 @@ enum err login_record_check(struct login_record *record, struct complaint *compl
 	return err;
 }
 
+/* Stores the state that remains if the login gets no answer. A PIN that was accepted last time
+ * keeps one further try, and any other PIN keeps none. */
 static bool write_beginning(struct login_record *record)
 {
 	if (record->state == LOGIN_STATE_ACCEPTED)
@@ -136,7 +142,8 @@ enum err login_record_begin(struct login_record *record, struct complaint *compl
 	return err;
 }
 
-/* If the write fails, the login stays unanswered in the record. */
+/* A failure to write the outcome is ignored. The record then keeps the state from
+ * login_record_begin, as if the login had had no answer. */
 void login_record_end(struct login_record *record, enum login_outcome outcome)
 {
 	if (!record->path)
@@ -153,7 +160,9 @@ void login_record_end(struct login_record *record, enum login_outcome outcome)
 		write_state(record, record->state);
 		break;
 	case LOGIN_OUTCOME_LOCKED:
-		/* Any other PIN may itself have caused the lock. */
+		/* The token is locked. Only a PIN that it has accepted before gets its earlier
+		 * state back. Any other PIN may itself have caused the lock, so its login stays
+		 * recorded as unanswered. */
 		if (record->state == LOGIN_STATE_ACCEPTED)
 			write_state(record, record->state);
 		break;

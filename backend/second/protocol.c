@@ -156,7 +156,7 @@ static enum err read_attribute(struct cursor *message, const CK_ATTRIBUTE_TYPE *
 	if (types && (!is_listed(type, types, count) || value.size > KEY_SOURCE_VALUE_SIZE_MAX))
 		return ERR_MALFORMED;
 
-	/* The list checks that the value has the form which its type demands. */
+	/* attribute_list_set rejects a value that does not have the form which its type demands. */
 	return attribute_list_set(out, type, value.data, value.size);
 }
 

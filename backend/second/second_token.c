@@ -73,6 +73,8 @@ void second_token_begin_service(struct second_token *token, const int *fds, size
 		notify_owner(token);
 }
 
+/* Takes the token out of service for the reason `why`. Returns false, and does nothing, if
+ * `generation` has ended already. */
 static bool end_generation_locked(struct second_token *token, uint64_t generation, const char *why)
 {
 	if (channel_pool_check(&token->pool, generation) != CKR_OK)
@@ -183,7 +185,8 @@ static void run_attempt(struct second_token *token)
 	second_token_report(token);
 }
 
-/* A token that was only reloaded needs no step, and is opened at once. */
+/* Waits until the next attempt to open the token is due, or another thread asks for one. There is
+ * no wait if the token has not failed, but was closed only to read its store again. */
 static void await_next_attempt(struct second_token *token)
 {
 	pthread_mutex_lock(&token->lock);
@@ -194,7 +197,9 @@ static void await_next_attempt(struct second_token *token)
 	pthread_mutex_unlock(&token->lock);
 }
 
-/* The kernel kills a child when this thread ends, which it also does in an execve of the node. */
+/* The token's thread, which starts a new child process whenever the previous one has ended. The
+ * kernel kills the child when this thread ends, which also happens when the node restarts itself
+ * with execve. */
 static void *keep_token_open(void *argument)
 {
 	struct second_token *token = argument;
@@ -211,7 +216,8 @@ static void *keep_token_open(void *argument)
 
 /* ---- Creating and destroying */
 
-/* The PIN is copied separately, into locked memory. */
+/* Copies the settings into `token`. The strings are written to token->texts and read back from
+ * there. The PIN is copied separately, into locked memory. */
 static bool copy_config(struct second_token *token, const struct second_token_config *config)
 {
 	struct token_config settings = config->token;
@@ -234,6 +240,7 @@ static bool copy_config(struct second_token *token, const struct second_token_co
 	worker_read_token(&texts, &token->config.token);
 	token->config.pin_file = worker_read_text(&texts);
 	token->config.refusal_file = worker_read_text(&texts);
+
 	if (!config->token.pin)
 		return true;
 

@@ -1,4 +1,5 @@
-/* The second token as a key source. Each function sends one request to the child process. */
+/* Implements the key source interface (key_source.h) for the second token. Each search, reading or
+ * operation is one request to the child process. */
 #include "backend/second/channel.h"
 #include "backend/second/protocol.h"
 #include "backend/second/second_private.h"
@@ -55,6 +56,8 @@ static void finish_call(struct child_call *call)
 	buf_finish(&call->reply);
 }
 
+/* Takes the token out of service, so that a new child process is started. Returns the code for the
+ * failed call. */
 static CK_RV abandon_child(const struct child_call *call, const char *why)
 {
 	second_token_restart(call->token, call->generation, why);
@@ -96,7 +99,9 @@ static CK_RV call_child(struct child_call *call, enum channel_priority priority)
 	return rv;
 }
 
-/* A call may queue inside the token too, so all of it counts as a wait. */
+/* Sends the call's request and waits for the reply. A call may wait for others inside the token as
+ * well as in the node, so its whole duration counts as waiting in a queue: the client gets
+ * heartbeats, and the request's deadline is extended. */
 static CK_RV perform_call(struct child_call *call, enum channel_priority priority)
 {
 	if (call->request.failed)
@@ -108,7 +113,8 @@ static CK_RV perform_call(struct child_call *call, enum channel_priority priorit
 	return rv;
 }
 
-/* Turns the result of reading a reply's body into the result of the call. */
+/* Returns the call's result, given the result `err` of parsing the reply's body. A malformed body
+ * also restarts the child process. */
 static CK_RV accept_body(const struct child_call *call, enum err err)
 {
 	if (err == ERR_MALFORMED)

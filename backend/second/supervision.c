@@ -1,4 +1,5 @@
-/* The life of one child process of the second token, as the token's thread sees it. */
+/* Starts one child process for the second token, opens the token in it, and waits for its end. This
+ * code runs in the node, in the second token's thread. */
 #include "backend/second/channel.h"
 #include "backend/second/child_login.h"
 #include "backend/second/login_record.h"
@@ -11,14 +12,16 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* A step of opening makes many calls, so it has this multiple of the limit for one call. */
+/* Each step of opening the token makes many calls, so its time limit is this multiple of the limit
+ * for one call. */
 #define STEP_LIMIT_FACTOR 6
 
-/* The time for which a stopping node waits for the answer to a login, in order to record it. */
+/* The time for which a stopping node still waits for the token's answer to a login, in order to
+ * record whether the PIN was accepted. */
 #define LOGIN_GRACE_MS 5000
 
-/* After a login without a clear answer, a PIN has at most one try left (login_record.h). The node
- * waits this long, so that the try does not meet the same outage. */
+/* After a login without a clear answer, the PIN may be sent at most once more (login_record.h). The
+ * node waits this long first, so that it does not waste that try on the same outage. */
 #define LOGIN_HOLD_MS 60000
 
 struct supervision {
@@ -30,19 +33,20 @@ struct supervision {
 	int fds[WORKER_FDS_MAX], child_fds[WORKER_FDS_MAX];
 	size_t count;
 
-	/* True once the child has announced itself. */
+	/* True once the child has sent its first message, which shows that it is running. */
 	bool has_started;
 
-	/* The current step of opening. */
+	/* The step of opening the token that is in progress, and the deadline for its reply. */
 	enum child_request step;
 	deadline_ms deadline;
 
-	/* The result of opening. */
+	/* The result of opening the token, and the message for a failure. */
 	enum err err;
 	struct complaint *complaint;
 };
 
-/* The file's version is taken before and after reading, so that it belongs to the PIN. */
+/* Reads the PIN's file, if there is one. The login record identifies a PIN by the version of that
+ * file, so the version is taken before and after reading, and must not have changed. */
 static enum err load_pin(struct supervision *run)
 {
 	const struct second_token_config *config = &run->token->config;
@@ -51,6 +55,7 @@ static enum err load_pin(struct supervision *run)
 		.pin_file = config->pin_file,
 		.version = pin_version_take(config->pin_file),
 	};
+
 	if (!config->pin_file)
 		return ERR_OK;
 
@@ -102,7 +107,8 @@ static bool keep_waiting_for_step(void *context)
 	return !deadline_passed(run->deadline);
 }
 
-/* Only the login's request has the PIN. */
+/* Sends the request for the current step of opening the token, and receives the reply. Each request
+ * carries the token's settings, but only the one for CHILD_LOGIN includes the PIN. */
 static enum err call_step(struct supervision *run, struct buf *reply)
 {
 	struct token_config settings = run->token->config.token;
@@ -196,7 +202,8 @@ static void write_channel_count(void *context, struct buf *out)
 	buf_add_u8(out, (uint8_t)run->count);
 }
 
-/* The child sends its only message of this kind before it loads the module. */
+/* Opens the token when the child reports that it has started. The child sends this one worker
+ * message before it loads the module. All later messages use the channels. */
 static void open_token(void *context, struct cursor message)
 {
 	struct supervision *run = context;
@@ -207,7 +214,8 @@ static void open_token(void *context, struct cursor message)
 	run->has_started = true;
 	close_sockets(run->child_fds, run->count);
 
-	/* If an outage shows before the login, so will its end. The PIN then need not wait. */
+	/* If the token cannot even be opened, a later successful opening will show that the outage
+	 * is over. The PIN then need not be held back for LOGIN_HOLD_MS. */
 	run->err = perform_step(run, CHILD_OPEN).err;
 	if (run->err == ERR_OK)
 		run->err = log_in(run);
@@ -221,8 +229,9 @@ static void open_token(void *context, struct cursor message)
 		shutdown(run->fds[0], SHUT_RDWR);
 }
 
-/* A failure is reported before the child has ended, because a process that is stuck in a device's
- * driver may take long to die. */
+/* Returns false once the child process is no longer wanted. A failure of the token is reported
+ * here, before the child has ended, because a process that is stuck in a device's driver may take
+ * long to die. */
 static bool follow_service(void *context)
 {
 	struct supervision *run = context;
@@ -238,7 +247,8 @@ static bool follow_service(void *context)
 	return false;
 }
 
-/* Returns true unless the child has exited in good order, or the node has killed it. */
+/* Returns true if the child has ended with a signal or a nonzero status, unless the node itself has
+ * killed it. */
 static bool has_crashed(const struct worker_end *end)
 {
 	if (end->outcome == WORKER_CANCELLED && end->signal == SIGKILL)
@@ -246,8 +256,8 @@ static bool has_crashed(const struct worker_end *end)
 	return end->signal || end->status;
 }
 
-/* Records the failed login on a further session if the child has exited for that reason, and then
- * returns true. */
+/* The child exits with a special status if its login on a further session fails. In that case, this
+ * function writes the failure to the login record and returns true. */
 static bool record_further_login(struct supervision *run, const struct worker_end *end)
 {
 	bool is_refused = end->status == CHILD_EXIT_PIN_REFUSED;
@@ -289,7 +299,9 @@ static enum err run_child(struct supervision *run)
 	if (record_further_login(run, &end))
 		return run->err;
 
-	/* A wrong setting or PIN matters more than a crash in the module's shutdown. */
+	/* Report how the process has ended if it never started, or has crashed. But keep the
+	 * message about a wrong setting or PIN, which matters more than a crash in the module's
+	 * shutdown. */
 	if (!run->has_started || (has_crashed(&end) && run->err != ERR_CONFIG))
 		complain(run->complaint, ERR_TOKEN,
 		         "the second token's process has ended with %s; check the device and the "

@@ -2,6 +2,7 @@
 #include "backend/second/child_session.h"
 #include <stdatomic.h>
 
+/* The least time after a login before the failure of an already loaded key may cause another. */
 #define LOGIN_PAUSE_MS 2000
 
 static bool is_loaded(const struct tpm_keys *keys, CK_OBJECT_HANDLE key)
@@ -13,6 +14,7 @@ static bool is_loaded(const struct tpm_keys *keys, CK_OBJECT_HANDLE key)
 	return false;
 }
 
+/* Returns true if CKR_GENERAL_ERROR for `key` is a reason to log out and in again. */
 static bool may_need_login(const struct tpm_keys *keys, CK_OBJECT_HANDLE key)
 {
 	return !is_loaded(keys, key) || clock_ms() >= keys->next_login_ms;
@@ -27,7 +29,9 @@ static void note_loaded(struct tpm_keys *keys, CK_OBJECT_HANDLE key)
 	}
 }
 
-/* This login needs no record. A change of the PIN changes the store, so the PIN is still right. */
+/* Logs out and in again, which makes tpm2-pkcs11 unload all keys from the TPM. This login need not
+ * go into the login record (login_record.h): a new PIN would have changed the module's store, so
+ * with an unchanged store the PIN is still right. */
 static CK_RV unload_keys(const struct child_session *session)
 {
 	struct tpm_keys *keys = &session->token->tpm_keys;
@@ -50,7 +54,9 @@ static CK_RV unload_keys(const struct child_session *session)
 	return CKR_SESSION_CLOSED;
 }
 
-/* Another session may have loaded the key while this one waited for the lock. */
+/* Unloads the TPM's keys, and repeats the failed operation. The caller holds the login lock for
+ * writing. The need for unloading is checked again, because another session may have loaded the key
+ * while the caller waited for that lock. */
 static CK_RV repeat_alone(const struct child_session *session, CK_OBJECT_HANDLE key,
                           const struct source_operation *operation, struct buf *out)
 {
@@ -59,7 +65,8 @@ static CK_RV repeat_alone(const struct child_session *session, CK_OBJECT_HANDLE 
 	if (rv != CKR_OK)
 		return rv;
 
-	/* The TPM has space now, so CKR_GENERAL_ERROR concerns the input. */
+	/* The TPM has space for the key now. So CKR_GENERAL_ERROR means that the input is wrong,
+	 * and the key counts as loaded after that code too. */
 	rv = child_session_operate(session, key, operation, out);
 	if (rv == CKR_OK || rv == CKR_GENERAL_ERROR)
 		note_loaded(keys, key);

@@ -6,7 +6,7 @@
 
 #define STORE_NAME "tpm2_pkcs11.sqlite3"
 
-/* The time of a file can lag behind the clock by one tick of the kernel. */
+/* A file's timestamp can lag behind the wall clock by one tick of the kernel's timer. */
 #define TICK_MS 10
 
 static bool find_open_store(char path[PATH_MAX])
@@ -38,7 +38,8 @@ void tpm_store_find(int64_t begun_ms, struct tpm_store *out)
 
 	out->stamp = file_stamp_take(out->path);
 
-	/* The module may have missed a change that was made while it read the store. */
+	/* The module may have missed a change that was made while it read the store. In that case,
+	 * give the stamp an impossible size, so that the next check reports a change. */
 	int64_t changed_ms = ((int64_t)out->stamp.changed.tv_sec * 1000) +
 	                     (out->stamp.changed.tv_nsec / 1000000);
 	if (changed_ms >= begun_ms - TICK_MS && changed_ms <= clock_wall_ms())

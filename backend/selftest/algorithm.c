@@ -7,7 +7,8 @@
 #define ENCRYPTION (CKF_ENCRYPT | CKF_DECRYPT)
 #define WRAPPING (CKF_WRAP | CKF_UNWRAP)
 
-/* The first row that fits a call counts, and the last one takes all remaining calls. */
+/* A call belongs to the first row that matches its key type and use. The last row takes all calls
+ * that match no other. */
 static const struct algorithm_row {
 	const char *name;
 	CK_KEY_TYPE key_type;

@@ -1,13 +1,16 @@
-/* The tests that repeat a question of the survey. */
+/* The known-answer tests of the self-test. Each repeats a question of the survey, which is a test
+ * call with a fixed key and input, and checks the token's result. */
 #include "backend/selftest/selftest_private.h"
 #include "backend/token/answer.h"
 #include "common/base/array.h"
 #include <string.h>
 
+/* The operations with which a test can begin. find_back_use gives the opposite operation, which
+ * checks or undoes the result. */
 #define FIRST_USES \
 	(CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_DERIVE | CKF_ENCAPSULATE)
 
-/* The last byte of the curve's object identifier. */
+/* Questions identify a curve by the last byte of its object identifier. */
 #define CURVE_P256 7
 
 /* ---- Choosing */
@@ -36,7 +39,8 @@ static const struct question_answer *find_answer(const struct capabilities *foun
 	return question_answers_find(&found->answers, question_id(question));
 }
 
-/* Returns true if the question differs from another one only by a hash. */
+/* Returns true if `question` needs no test, because it differs from another tested question only in
+ * its hash or in the length of its MAC. */
 static bool is_redundant(const struct capabilities *found, struct mechanism_row row,
                          struct question question)
 {
@@ -80,8 +84,8 @@ bool known_answer_choose(const struct capabilities *found, const struct question
 
 /* ---- Faults that began before the survey */
 
-/* Sound tokens never differ in these calls, so they are tested even if the survey has dropped them
- * for a wrong result. */
+/* Correct tokens all agree in these basic calls. So the self-test makes them even if the survey has
+ * dropped their mechanism for a wrong result, because the token may have been faulty then. */
 static const struct question basic_questions[] = {
 	{ .mechanism = CKM_AES_ECB, .use = CKF_ENCRYPT, .key_type = CKK_AES },
 	{ .mechanism = CKM_AES_CBC, .use = CKF_ENCRYPT, .key_type = CKK_AES },
@@ -99,8 +103,8 @@ static bool is_basic(const struct question *question)
 	return false;
 }
 
-/* Returns true if the survey has dropped the mechanism, although the token neither refused it nor
- * crashed in it. */
+/* Returns true if the survey does not offer the mechanism of `question` for that use, although the
+ * token neither refused the call nor crashed in it. The likely reason is a wrong result. */
 static bool is_dropped(const struct capabilities *found, const struct question *question)
 {
 	const Craton__MechanismInfo *offered = capabilities_find(found, question->mechanism);
@@ -110,10 +114,12 @@ static bool is_dropped(const struct capabilities *found, const struct question *
 	for (size_t i = 0; i < found->exclusion_count; i++)
 		if (found->exclusions[i].mechanism == question->mechanism)
 			return false;
+
 	const struct question_answer *answer = find_answer(found, question);
 	return !answer || question_is_answered(answer);
 }
 
+/* Records that the token has answered `question` for `use`, so that the call gets a test. */
 static enum err assume_answer(struct capabilities *found, struct question question, CK_FLAGS use)
 {
 	question.use = use;
@@ -143,6 +149,8 @@ enum err known_answer_add_basic(struct self_test *self)
 
 /* ---- Judging the usual call */
 
+/* Judges the result of the test's first operation, such as signing. `then` is the token's answer in
+ * the survey, and `now` is its answer in this run. */
 static CK_RV judge_forth(const struct token_test *test, const struct exchange *exchange)
 {
 	const struct question_answer *then = test->answers[FORTH], *now = &exchange->answers[FORTH];
@@ -150,18 +158,23 @@ static CK_RV judge_forth(const struct token_test *test, const struct exchange *e
 	if (reply->rv != CKR_OK || reply->is_sealed || now->outcome == OUTCOME_STANDARD)
 		return reply->rv;
 
-	/* A wrong derived key that also changes with each call has OUTCOME_REFUSED. */
+	/* The result should have been the standard's. OUTCOME_REFUSED also counts as wrong here,
+	 * although the call has succeeded: it marks a wrong derived key that changes with each
+	 * call. */
 	if (then->outcome == OUTCOME_STANDARD || is_basic(&exchange->question)) {
 		bool is_wrong = now->outcome == OUTCOME_OTHER || now->outcome == OUTCOME_REFUSED;
 		return is_wrong && !exchange->has_own_iv ? CKR_WRONG_RESULT : CKR_OK;
 	}
 
-	/* Without a reference, the survey's result counts once the token has repeated it. */
+	/* There is no standard result to compare with, so compare with the survey's result. That
+	 * may itself have been wrong, so a difference counts as a wrong result only if this test
+	 * has passed before. */
 	if (!question_is_answered(now) || !question_meanings_differ(then, now))
 		return CKR_OK;
 	return test->has_passed ? CKR_WRONG_RESULT : CKR_FUNCTION_FAILED;
 }
 
+/* Judges the result of the test's second operation, such as verifying or decrypting. */
 static CK_RV judge_back(const struct token_test *test, const struct exchange *exchange)
 {
 	const struct token_reply *reply = &exchange->replies[BACK];
@@ -183,6 +196,8 @@ static CK_RV judge_back(const struct token_test *test, const struct exchange *ex
 
 /* ---- Further calls */
 
+/* Returns true if the token now verifies a signature over other data, although it rejected such a
+ * signature in the survey. */
 static bool accepts_forgery(struct self_test *self)
 {
 	const struct exchange *plain = &self->plain;
@@ -209,7 +224,9 @@ static bool accepts_forgery(struct self_test *self)
 	return self->forged.answers[BACK].outcome == OUTCOME_OTHER;
 }
 
-/* Two signatures of different data with the same first half reveal the key. */
+/* Signs other data with the same EC or DSA key. Returns true if both signatures have the same first
+ * half (r), which shows that the token has reused its nonce. Two such signatures reveal the private
+ * key. */
 static bool repeats_nonce(struct exchange *exchange)
 {
 	if (exchange->question.key_type != CKK_EC && exchange->question.key_type != CKK_DSA)
@@ -218,12 +235,14 @@ static bool repeats_nonce(struct exchange *exchange)
 	const struct blob *first = &exchange->replies[FORTH].output;
 	struct blob other = exchange->input.data;
 	struct token_reply second;
+
 	other.data[1] ^= 0x01;
 	exchange_call(exchange, CKF_SIGN, &other, &second);
 	return second.rv == CKR_OK && memcmp(first->data, second.output.data, first->size / 2) == 0;
 }
 
-/* Each part is a call to the token, so one cipher and one MAC stand for all. */
+/* Returns true if the multi-part form of the call gives another result than the single-part form.
+ * Each part costs a token call, so only AES-GCM and HMAC-SHA256 are tested in this way. */
 static bool differs_in_parts(const struct token_test *test, struct exchange *exchange)
 {
 	if (exchange->row.type != CKM_AES_GCM && exchange->row.type != CKM_SHA256_HMAC)

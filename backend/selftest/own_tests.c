@@ -1,4 +1,5 @@
-/* The tests for which the survey has no question: random bytes, new keys, and the domain keys. */
+/* The parts of the self-test that repeat no test call of the survey. They check random bytes, key
+ * generation, and the seals and MACs of the domain keys. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/physical.h"
 #include "backend/selftest/result_check.h"
@@ -9,7 +10,8 @@
 #define RANDOM_SIZE 32
 #define SIGNATURE_SIZE_MAX 256
 
-/* Returns the first kind of key of this `type` that the token generates, or SAMPLE_KIND_NONE. */
+/* Returns the index in trial_keys() of the first kind of key of this `type` that the token
+ * generates, or SAMPLE_KIND_NONE. */
 static size_t find_kind(const struct capabilities *found, CK_KEY_TYPE type)
 {
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++) {
@@ -34,7 +36,8 @@ static CK_RV test_random(struct self_test *self)
 	return rv;
 }
 
-/* Checks a signature of the private EC key `object` with its CKA_PUBLIC_KEY_INFO. */
+/* Signs with the private EC key `object`, and verifies the signature in software with the key's
+ * CKA_PUBLIC_KEY_INFO. */
 static CK_RV sign_and_verify(struct self_test *self, const Craton__Object *object)
 {
 	static const uint8_t digest[SHA256_SIZE] = { 1 };
@@ -65,7 +68,9 @@ static CK_RV sign_and_verify(struct self_test *self, const Craton__Object *objec
 	return rv;
 }
 
-/* If the survey's sample fails too, the fault is in signing, which has its own test. */
+/* Returns true if the new private `key` does not match its public key. Its signature must be wrong
+ * twice, while the survey's sample key signs correctly in between. If that key fails too, the fault
+ * is in signing, which has its own test. */
 static bool is_pair_mismatched(struct self_test *self, size_t kind, const Craton__Object *key)
 {
 	return capabilities_find(&self->found, CKM_ECDSA) &&
@@ -74,8 +79,8 @@ static bool is_pair_mismatched(struct self_test *self, size_t kind, const Craton
 	       sign_and_verify(self, key) == CKR_WRONG_RESULT;
 }
 
-/* Sets *out to a new secret key, or to the public key of a new pair. The caller frees it, also
- * after a failure. */
+/* Generates a key of this `type`. Sets *out to the secret key, or to the public key of a pair. The
+ * caller frees *out, also after a failure. */
 static CK_RV generate_of_type(struct self_test *self, CK_KEY_TYPE type, Craton__Object **out)
 {
 	size_t kind = find_kind(&self->found, type);
@@ -96,6 +101,7 @@ static CK_RV generate_of_type(struct self_test *self, CK_KEY_TYPE type, Craton__
 	return rv;
 }
 
+/* Generates two keys of this `type`, and checks that neither repeats an earlier key. */
 static CK_RV test_generation(struct self_test *self, CK_KEY_TYPE type)
 {
 	static const CK_MECHANISM without_parameter;
@@ -117,8 +123,9 @@ static CK_RV test_secret_generation(struct self_test *self)
 	return rv == CKR_WRONG_RESULT ? rv : test_generation(self, CKK_AES);
 }
 
-/* Tokens reject a damaged seal with all kinds of codes. So a new seal is wrong if it fails twice
- * alike, and the survey's sample opens in between. */
+/* Checks that the newly sealed `key` can be unsealed. Tokens reject a damaged seal with all kinds
+ * of codes. So the seal counts as wrong if it fails twice with the same code, while the survey's
+ * sample key can be unsealed in between. */
 static CK_RV open_new_seal(struct self_test *self, const Craton__Object *key)
 {
 	struct domain *domain = self->survey.domain;
@@ -143,7 +150,8 @@ static CK_RV test_seals(struct self_test *self)
 	return rv;
 }
 
-/* One sample with a right MAC is enough, because another's may have been wrong in the survey. */
+/* Verifies the MACs of up to two of the survey's sample keys. One correct MAC is enough to pass,
+ * because the token may have computed the other one wrongly during the survey. */
 static CK_RV test_domain_mac(struct self_test *self)
 {
 	CK_RV rv = CKR_KEY_NEEDED;

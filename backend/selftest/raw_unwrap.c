@@ -16,7 +16,9 @@ static CK_RV unwrap_once(struct domain *domain, const struct loaded_key *key, st
 	return unwrap_key(domain, &mechanism, key, wrapped.data, wrapped.size, object);
 }
 
-/* This finds a fault that gives the same wrong result each time. A token may refuse the test. */
+/* Encrypts a random secret in software, lets the token unwrap it with `key`, and compares the
+ * value. This finds a fault that gives the same wrong result each time, which repeating the call
+ * would miss. A token that refuses this test passes. */
 static CK_RV unwrap_known_secret(struct domain *domain, struct key_cache *cache,
                                  const struct loaded_key *key)
 {
@@ -38,7 +40,8 @@ static CK_RV unwrap_known_secret(struct domain *domain, struct key_cache *cache,
 	if (rv == CKR_OK)
 		rv = unseal_value(domain, object, CKA_VALUE, &value);
 
-	/* Some tokens take the key from the beginning of the block, which is all zeros. */
+	/* The secret is at the end of the RSA block. Some tokens take the key from the beginning of
+	 * the block instead, which is all zeros, so that value is accepted too. */
 	struct bytes number = bytes_skip_zeros(bytes_of_buf(&value));
 	if (rv == CKR_OK && number.size &&
 	    !bytes_equal(number, bytes_skip_zeros((struct bytes){ secret.bytes, ID_SIZE })))
@@ -50,7 +53,9 @@ static CK_RV unwrap_known_secret(struct domain *domain, struct key_cache *cache,
 	return answer_ignore_refusal(rv);
 }
 
-/* Only closed keys, which no client can read, have randomised seals. */
+/* Returns true if the seals show that two unwrapped keys differ. Only seals made by AES key wrap
+ * can be compared. The other formats are randomised, but are used only for non-extractable keys,
+ * which no client can read. */
 static bool do_seals_differ(const Craton__Sealed *a, const Craton__Sealed *b)
 {
 	return a->format == SEAL_KEY_WRAP &&

@@ -18,6 +18,7 @@ static bool is_constant(const uint8_t bytes[FINGERPRINT_SIZE])
 	return word == bytes[0] * (UINT64_MAX / UINT8_MAX);
 }
 
+/* Remembers a fingerprint. Returns CKR_WRONG_RESULT if the same one is remembered already. */
 static CK_RV add_fingerprint(struct repeats *repeats, const uint8_t bytes[FINGERPRINT_SIZE])
 {
 	uint64_t fingerprint;
@@ -27,8 +28,9 @@ static CK_RV add_fingerprint(struct repeats *repeats, const uint8_t bytes[FINGER
 	return atomic_exchange(entry, fingerprint) == fingerprint ? CKR_WRONG_RESULT : CKR_OK;
 }
 
-/* The fingerprint is eight further bytes that the caller never sees. That is cheaper than a digest,
- * and also works for a single byte. */
+/* Draws eight more bytes than the caller wants, and uses them as the fingerprint. The caller never
+ * sees those bytes. That is cheaper than a digest of the output, and also works if the output is a
+ * single byte. */
 static CK_RV draw_short(struct repeats *repeats, struct token *token, uint8_t *out, size_t size)
 {
 	uint8_t drawn[FINGERPRINT_SIZE + SHORT_DRAW_SIZE_MAX] = { 0 };
@@ -74,8 +76,8 @@ static struct bytes find_public_value(const Craton__Object *key)
 	return attribute_list_bytes(&list, CKA_MODULUS);
 }
 
-/* AES key wrap gives equal seals for equal keys, and each byte of a seal depends on the whole key.
- */
+/* The fingerprint of a secret key is the start of its seal. That works because AES key wrap gives
+ * equal seals for equal keys, and each byte of a seal depends on the whole key. */
 CK_RV repeats_check_key(struct repeats *repeats, const CK_MECHANISM *mechanism,
                         const Craton__Object *key)
 {

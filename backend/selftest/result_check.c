@@ -13,10 +13,11 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
-/* The code of a way of checking that does not apply to the result. */
+/* The checks in this file return this code if they cannot tell whether the result is right. */
 #define UNCHECKED CKR_FUNCTION_NOT_SUPPORTED
 
-/* The bytes by which a token may want its output buffer to be larger than the result. */
+/* An output buffer gets this many extra bytes, because a token may want it to be larger than the
+ * result. */
 #define OUTPUT_MARGIN 4096
 #define DSA_SIZE_MAX 2048
 
@@ -25,12 +26,13 @@ static CK_RV translate_verdict(enum signature_verdict verdict)
 	if (verdict == SIGNATURE_RIGHT)
 		return CKR_OK;
 
-	/* The thread's TLS connection shares OpenSSL's error queue. */
+	/* Clear OpenSSL's error queue, because this thread's TLS connection uses the same queue. */
 	ERR_clear_error();
 	return verdict == SIGNATURE_WRONG ? CKR_WRONG_RESULT : UNCHECKED;
 }
 
-/* Translates the code with which the token has verified or decrypted its own result. */
+/* Translates `rv`, the token's code for verifying or decrypting its own result, into the result of
+ * the check. A rejection of that input means that the result was wrong. */
 static CK_RV translate_code(CK_RV rv)
 {
 	if (rv == CKR_OK || answer_is_transient(rv))
@@ -44,7 +46,8 @@ static CK_RV translate_code(CK_RV rv)
 
 /* ---- Computing again */
 
-/* The caller finishes `out`. */
+/* Repeats the call that has given `result`. This function initialises `out`, and the caller frees
+ * it with buf_finish. */
 static CK_RV compute_again(struct token *token, const struct token_result *result, struct buf *out)
 {
 	buf_init(out, result->output.size + OUTPUT_MARGIN);
@@ -64,8 +67,9 @@ static CK_RV check_by_repeating(struct token *token, const struct token_result *
 	return rv;
 }
 
-/* A mechanism that may be randomised has failed only if two further results agree with each other,
- * and not with the first. */
+/* Checks the result of a mechanism that may be randomised, by repeating the call. A different
+ * second result proves nothing. The first result counts as wrong only if a third one equals the
+ * second. */
 static CK_RV check_by_majority(struct token *token, const struct token_result *result)
 {
 	struct buf again;
@@ -85,7 +89,7 @@ static CK_RV check_by_majority(struct token *token, const struct token_result *r
 	return rv;
 }
 
-/* ---- Verifying in the token, with a public key that is made for the purpose */
+/* ---- Verifying in the token, with a temporary public key object */
 
 static CK_RV add_public_value(const struct attribute_list *key, Craton__Object *out)
 {
@@ -151,8 +155,9 @@ static CK_RV verify_with(struct token *token, const Craton__Object *public_key,
 	return translate_code(rv);
 }
 
-/* A second token gets no objects, so the node's own token verifies for it. A vendor's number may
- * mean another mechanism there. */
+/* Lets the node's own token verify a signature. It also does so for a key in the second token,
+ * because the node creates no objects there. A vendor-defined mechanism of the second token is left
+ * unchecked, because its number may mean another mechanism in the node's own token. */
 static CK_RV verify_in_token(struct token *token, const struct token_result *result)
 {
 	if (result->kind != CRATON__CRYPT_KIND__SIGN ||
@@ -204,7 +209,9 @@ static CK_RV check_rsa(struct token *token, const struct token_result *result)
 	if (rv != UNCHECKED)
 		return rv;
 
-	/* A signature that cannot be checked at all must not leave the node. */
+	/* The input was not kept, so only the signature's padding can be checked. If even that
+	 * fails, the signature must not leave the node, because a faulty RSA signature can reveal
+	 * the key. */
 	if (result->lacks_input) {
 		struct attribute_list key = object_list(result->key->object);
 		return rsa_result_has_padding(&key, result->output) ? CKR_OK : CKR_DATA_LEN_RANGE;
@@ -247,7 +254,8 @@ static CK_RV verify_mac(struct token *token, const struct token_result *result)
 	if (!object_flag(result->key->object, CKA_VERIFY, false))
 		return UNCHECKED;
 
-	/* A MAC of the wrong length crashes some modules. */
+	/* Do not let the token verify a MAC of the wrong length, because that crashes some modules.
+	 */
 	const struct mechanism_facts *facts = mechanism_facts(result->mechanism->mechanism);
 	if (facts && facts->result == RESULT_FIXED && facts->result_size != result->output.size)
 		return UNCHECKED;
@@ -261,7 +269,9 @@ static CK_RV verify_mac(struct token *token, const struct token_result *result)
 	return translate_code(rv);
 }
 
-/* Some tokens cannot decrypt to an empty plaintext, and some leave padding behind it. */
+/* Lets the token decrypt its own ciphertext, and compares the plaintext with the input. An empty
+ * input is not checked, because some tokens cannot decrypt to an empty plaintext. Extra bytes at
+ * the end are ignored, because some tokens leave the padding there. */
 static CK_RV decrypt_ciphertext(struct token *token, const struct token_result *result)
 {
 	struct bytes input = result->input;
@@ -288,7 +298,9 @@ static CK_RV check_secret_key(struct token *token, const struct token_result *re
 	else
 		rv = decrypt_ciphertext(token, result);
 
-	/* A further call would replace an IV that the token has chosen. */
+	/* If the token could not verify or decrypt the result, compute it again. That is not done
+	 * for an unknown mechanism, nor if the token has chosen the IV, because a further call
+	 * would overwrite that IV. */
 	struct bytes iv;
 	if (rv != UNCHECKED || mechanism_new_iv(result->mechanism, &iv) ||
 	    !mechanism_facts(result->mechanism->mechanism))

@@ -18,7 +18,7 @@ struct rsa_check {
 	const CK_MECHANISM *mechanism;
 	struct bytes modulus, input;
 
-	/* `numbers` owns the numbers below, and wipes them at its end. */
+	/* The context `numbers` owns the BIGNUMs below, and wipes them when it is freed. */
 	BN_CTX *numbers;
 	BIGNUM *n, *e, *result, *raised, *expected;
 };
@@ -28,8 +28,9 @@ static bool read_number(struct bytes bytes, BIGNUM *out)
 	return BN_bin2bn(bytes.data, (int)bytes.size, out) != NULL;
 }
 
-/* A decrypted block is secret. With the modulus in front, the number stays the same modulo n, and
- * the time does not show its leading zeros. */
+/* Reads the token's result into check->result, with the bytes of the modulus in front of it. That
+ * does not change the number modulo n. It keeps the running time from revealing the leading zeros
+ * of a decrypted block, which is secret. */
 static bool read_result(struct rsa_check *check, struct bytes result)
 {
 	uint8_t joined[2 * BLOCK_SIZE_MAX];
@@ -46,6 +47,7 @@ static bool read_result(struct rsa_check *check, struct bytes result)
 
 /* ---- Raw RSA, and PKCS #1 v1.5 (RFC 8017, 9.2) */
 
+/* Sets check->expected to the block that a correct result gives under the public key. */
 static bool encode_input(struct rsa_check *check)
 {
 	if (check->facts->type == CKM_RSA_X_509)
@@ -67,7 +69,8 @@ static bool encode_input(struct rsa_check *check)
 	return read_number((struct bytes){ block, size }, check->expected);
 }
 
-/* Returns true if the result is right modulo only one prime, or if memory runs out. */
+/* Returns true if the result is right modulo one of the key's primes, so that a wrong result would
+ * reveal that prime. Also returns true if memory runs out. */
 static bool reveals_prime(const struct rsa_check *check)
 {
 	BIGNUM *divisor = BN_CTX_get(check->numbers);
@@ -116,7 +119,8 @@ static bool remove_mask(const EVP_MD *digest, struct bytes seed, uint8_t *block,
 	return true;
 }
 
-/* A salt of any length is accepted, because some TPMs choose the length themselves. */
+/* Returns true if check->raised is a valid PSS encoding of the input. A salt of any length is
+ * accepted, because some TPMs choose the length themselves. */
 static bool is_pss_right(const struct rsa_check *check, const EVP_MD *digest, const EVP_MD *mask)
 {
 	uint8_t block[BLOCK_SIZE_MAX];
@@ -177,6 +181,9 @@ static enum signature_verdict check_with_exponent(struct rsa_check *check, struc
 	return is_right ? SIGNATURE_RIGHT : SIGNATURE_WRONG;
 }
 
+/* Checks the result of a key whose public exponent is unknown, with the exponents 65537, 3 and 17.
+ * A mismatch may only mean another exponent, so the result counts as wrong only if it reveals a
+ * prime. */
 static enum signature_verdict check_with_usual_exponents(struct rsa_check *check)
 {
 	static const struct bytes usual[] = { { "\x01\x00\x01", 3 }, { "\x03", 1 }, { "\x11", 1 } };
@@ -252,7 +259,8 @@ bool rsa_result_has_padding(const struct attribute_list *key, struct bytes signa
 	if (begins_with_padding(block))
 		return true;
 
-	/* Half of all X9.31 signatures give the modulus minus the block. */
+	/* Half of all X9.31 signatures yield the modulus minus the padded block. So subtract from
+	 * the modulus, and look for the padding again. */
 	int borrow = 0;
 	for (size_t i = modulus.size; i-- > 0;) {
 		int difference = ((const uint8_t *)modulus.data)[i] - block[i] - borrow;

@@ -4,11 +4,13 @@
 #include <openssl/err.h>
 #include <stdlib.h>
 
-/* The runs of a test in one step if it has had a wrong result, and if only its algorithm has. */
+/* A test normally runs once in a round. It runs up to RUNS_IN_DOUBT times if it has given a wrong
+ * result, and RUNS_WHILE_FAILING times if only other tests have made its algorithm fail. */
 #define RUNS_IN_DOUBT 16
 #define RUNS_WHILE_FAILING 4
 
-/* A mechanism is tested in each round. Its further curves and kinds of keys take turns. */
+/* Each mechanism is tested in every round with one kind of key. Its other curves and kinds of keys
+ * are tested only once in this many rounds. */
 #define ROUNDS_PER_TURN 8
 
 /* Writes the known-answer tests to `out`, unless that is NULL, and returns their number. */
@@ -84,12 +86,15 @@ static CK_RV run_once(struct self_test *self, const struct token_test *test)
 		log_debug("backend", "self-test call failed question=%s rv=%s",
 		          question_name(test->answers[FORTH]->id).text, answer_name(rv).text);
 
-	/* One passing fault may have damaged a key, which must not spoil the later runs. */
+	/* A transient fault may have damaged a test key. Discard the keys, so that a damaged one
+	 * does not make the later runs fail too. */
 	if (rv == CKR_WRONG_RESULT)
 		test_keys_discard(&self->keys[test->kind]);
 	return rv;
 }
 
+/* Runs `test` once. If the token is out of memory, this evicts some of the applications' keys and
+ * runs the test again. */
 static CK_RV run_with_memory(struct self_test *self, const struct token_test *test)
 {
 	CK_RV rv = run_once(self, test);
@@ -98,7 +103,8 @@ static CK_RV run_with_memory(struct self_test *self, const struct token_test *te
 	return rv;
 }
 
-/* Returns the number of wrong results. */
+/* Runs `test` as often as its history requires, and updates the record of its algorithm. Returns
+ * the number of wrong results. */
 static unsigned run_test(struct self_test *self, struct token_test *test, int64_t now_ms)
 {
 	struct test_record *record = &self->records[test->algorithm];
@@ -118,7 +124,8 @@ static unsigned run_test(struct self_test *self, struct token_test *test, int64_
 			break;
 	}
 
-	/* The token may be too broken to take the test's keys again. */
+	/* If no run has given a right result, the algorithm fails at once. Further wrong results
+	 * may never come, because the token may be too broken to import the test's keys again. */
 	if (wrong && !right)
 		test_record_fail(record);
 
@@ -151,6 +158,8 @@ static void end_round(struct self_test *self)
 			test_record_add_pass(&self->records[i]);
 }
 
+/* Returns true if `test` runs in this round. Outside its turn (ROUNDS_PER_TURN), a test is skipped
+ * if an earlier test of the same mechanism and use has passed. */
 static bool is_due(const struct self_test *self, const struct token_test *test)
 {
 	if (!(self->chosen & ALGORITHM_BIT(test->algorithm)))
@@ -176,7 +185,7 @@ bool self_test_step(struct self_test *test, int64_t now_ms, unsigned *wrong_coun
 		unsigned wrong = run_test(test, current, now_ms);
 		*wrong_count += wrong;
 
-		/* The algorithm's other tests could not change the outcome of this round. */
+		/* The algorithm fails in this round whatever its other tests give, so skip them. */
 		if (wrong && test->records[current->algorithm].is_failing)
 			test->chosen &= ~ALGORITHM_BIT(current->algorithm);
 	}

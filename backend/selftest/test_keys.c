@@ -1,5 +1,5 @@
-/* The keys of the self-test. They are the survey's fixed keys, or generated ones if the token
- * imports none. */
+/* The keys of the self-test. They are the survey's fixed keys, whose values are known, or generated
+ * keys if the token refuses to import those. */
 #include "backend/key/physical.h"
 #include "backend/selftest/selftest_private.h"
 #include "backend/survey/sample.h"
@@ -46,13 +46,15 @@ CK_RV test_keys_generate(struct self_test *self, size_t kind, CK_FLAGS uses,
 	else
 		rv = generate_key(self->survey.domain, &mechanism, *object);
 
-	/* A new key would wait in the token for its first use. */
+	/* Generation leaves a copy of the key in the token for its first use (new_keys.h). Destroy
+	 * that copy, because the self-test leaves no key in the token. */
 	question_keys_unload(self->own_cache, *object);
 	return rv;
 }
 
-/* Returns the uses that the tests of this `kind` need. Sets *is_generated if the survey had to do
- * without a fixed key in all of them. */
+/* Returns the operations (CKF_ flags) that the tests with this `kind` of key need. Sets
+ * *is_generated if the survey could use no fixed key in any of these tests, so that the token must
+ * generate the key. */
 static CK_FLAGS gather_uses(const struct self_test *self, size_t kind, bool *is_generated)
 {
 	CK_FLAGS uses = 0;
@@ -71,7 +73,9 @@ static CK_FLAGS gather_uses(const struct self_test *self, size_t kind, bool *is_
 	return uses;
 }
 
-/* A fixed key takes only its group and its way of sealing from the sample, which is never used. */
+/* Prepares the keys of this `kind`. If fixed keys are used, the survey's sample key only tells
+ * their domain parameters and how they are sealed. It is marked with CKR_KEY_NEEDED, so that no
+ * test uses it. */
 static CK_RV init_keys(struct self_test *self, size_t kind)
 {
 	Craton__Object *object = NULL, *public_object = NULL;

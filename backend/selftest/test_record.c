@@ -5,7 +5,8 @@
 #define NEEDED_ROUNDS_MAX 192
 #define RELAPSE_FACTOR 4
 
-/* After these times without a wrong result, earlier ones and earlier failures are forgotten. */
+/* Earlier wrong results are forgotten after WRONG_MEMORY_MS without a new one. Earlier failures of
+ * the algorithm, which lengthen the next one, are forgotten after FAILURE_MEMORY_MS. */
 #define WRONG_MEMORY_MS INT64_C(600000)
 #define FAILURE_MEMORY_MS INT64_C(86400000)
 

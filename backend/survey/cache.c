@@ -13,30 +13,38 @@
 #include <unistd.h>
 
 #define FILE_NAME "probe"
-#define OLD_FILE_NAME "proofs" /* had the verdicts in release 0.2.0 */
+#define OLD_FILE_NAME "proofs" /* Release 0.2.0 kept the verdicts in this file. */
 #define MAGIC "CRATPRB3"
 #define MAGIC_SIZE (sizeof MAGIC - 1)
 #define HEAD_SIZE (MAGIC_SIZE + SHA256_SIZE)
 #define VERDICT_SIZE (SHA256_SIZE + 8)
 #define VERDICTS_SIZE_MAX (4096 * VERDICT_SIZE)
 #define FILE_SIZE_MAX (HEAD_SIZE + WORKER_MESSAGE_SIZE_MAX + VERDICTS_SIZE_MAX + SHA256_SIZE)
-#define VERDICT_BEGUN UINT64_MAX /* the process ended while it opened the sample */
-#define BEGUN_MAX 2              /* one may have been a power failure */
+
+/* The verdict that is saved before a sample is loaded. It remains if the process ends then. */
+#define VERDICT_BEGUN UINT64_MAX
+
+/* A sample is given up after this many unfinished tests. A single one may have been cut short by a
+ * power failure, and not by a crash of the module. */
+#define BEGUN_MAX 2
+
 #define MAC_PURPOSE "probe"
 
-#define PROGRAM_FILE "/proc/self/exe" /* the file that runs, whatever is at its path by now */
+/* This is the file of the running program, even if another file has replaced it at its path. */
+#define PROGRAM_FILE "/proc/self/exe"
 #define BOOT_FILE "/proc/sys/kernel/random/boot_id"
 
 struct survey_cache {
 	struct domain *domain;
 	struct path path;
 	uint8_t head[HEAD_SIZE];
-	struct buf verdicts; /* as in the file */
+	struct buf verdicts; /* the verdicts, in the file's format */
 	bool has_new_verdicts;
 };
 
-/* The program stands for the steps of the survey. The boot stands for the module's configuration
- * and drivers, which the node does not see. */
+/* Computes a digest of everything that the survey's results depend on. The program's file is
+ * included because it defines the survey's tests. The boot id is included because the module's
+ * configuration and drivers, which the node cannot see, may differ after a reboot. */
 static void digest_subject(struct domain *domain, const uint8_t identity[SHA256_SIZE],
                            const struct survey_settings *settings, uint8_t out[SHA256_SIZE])
 {
@@ -44,12 +52,17 @@ static void digest_subject(struct domain *domain, const uint8_t identity[SHA256_
 	struct buf boot;
 	const struct module *module = token_module(domain_token(domain));
 	const char *arguments = module->init_arguments ? module->init_arguments : "";
-	bool follows_host = digest_host_policy(); /* OpenSSL judges fewer answers then */
-	/* changes when OpenSSL is upgraded */
+
+	/* Under the host's crypto policy, OpenSSL can check fewer of the token's results. */
+	bool follows_host = digest_host_policy();
+
+	/* The kinds of keys that OpenSSL cannot generate. An upgrade of OpenSSL may change them. */
 	unsigned lacking = held_find_lacking(settings->node_generated);
+
 	file_identify(PROGRAM_FILE, program);
 	buf_init(&boot, 64);
 	file_read(BOOT_FILE, &boot);
+
 	struct bytes parts[] = {
 		{ identity, SHA256_SIZE },
 		{ program, sizeof program },
@@ -72,11 +85,13 @@ struct survey_cache *survey_cache_create(struct domain *domain, const uint8_t id
 	struct survey_cache *cache = calloc(1, sizeof *cache);
 	if (!cache)
 		return NULL;
+
 	cache->path = path_join(folder, FILE_NAME);
 	cache->domain = domain;
 	buf_init(&cache->verdicts, VERDICTS_SIZE_MAX);
 	memcpy(cache->head, MAGIC, MAGIC_SIZE);
 	digest_subject(domain, identity, settings, cache->head + MAGIC_SIZE);
+
 	unlink(path_join(folder, OLD_FILE_NAME).text);
 	return cache;
 }
@@ -85,6 +100,7 @@ void survey_cache_destroy(struct survey_cache *cache)
 {
 	if (!cache)
 		return;
+
 	buf_finish(&cache->verdicts);
 	free(cache);
 }
@@ -102,6 +118,7 @@ bool survey_cache_find_verdict(const struct survey_cache *cache, const Craton__K
 	const ProtobufCBinaryData *mac = &sample->object->sealed->mac;
 	struct cursor verdicts = cursor_over(cache->verdicts.data, cache->verdicts.size);
 	unsigned begun = 0;
+
 	while (verdicts.size >= VERDICT_SIZE && mac->len == SHA256_SIZE) {
 		bool is_found = memcmp(cursor_bytes(&verdicts, SHA256_SIZE), mac->data,
 		                       SHA256_SIZE) == 0;
@@ -120,11 +137,13 @@ enum err survey_cache_add_verdict(struct survey_cache *cache, const Craton__KeyS
 	const ProtobufCBinaryData *mac = &sample->object->sealed->mac;
 	if (mac->len != SHA256_SIZE)
 		return ERR_MALFORMED;
+
 	if (cache->verdicts.size == VERDICTS_SIZE_MAX)
-		buf_consume(&cache->verdicts, VERDICT_SIZE); /* the oldest */
+		buf_consume(&cache->verdicts, VERDICT_SIZE); /* drop the oldest verdict */
 	buf_add(&cache->verdicts, mac->data, SHA256_SIZE);
 	buf_add_u64(&cache->verdicts, rv);
 	cache->has_new_verdicts = true;
+
 	if (!cache->verdicts.failed)
 		return ERR_OK;
 	buf_reset(&cache->verdicts);
@@ -133,12 +152,14 @@ enum err survey_cache_add_verdict(struct survey_cache *cache, const Craton__KeyS
 
 /* ---- writing */
 
+/* Returns true if the survey's results are reliable enough to be used at the next start. */
 static bool is_lasting(const struct capabilities *found)
 {
 	return !found->is_doubtful && capabilities_have_keys(found);
 }
 
-/* Returns the reason for a failure, or NULL. */
+/* Writes the cache file. Of results that are not reliable, it saves only the steps in which the
+ * module crashed or hung. Returns the reason for a failure, or NULL on success. */
 static const char *write_file(struct survey_cache *cache, const struct capabilities *found,
                               CK_RV *rv)
 {
@@ -146,19 +167,23 @@ static const char *write_file(struct survey_cache *cache, const struct capabilit
 	uint8_t mac[SHA256_SIZE] = { 0 };
 	struct buf file;
 	memcpy(excluded.exclusions, found->exclusions, sizeof excluded.exclusions);
+
 	buf_init(&file, FILE_SIZE_MAX);
 	buf_add(&file, cache->head, sizeof cache->head);
 	capabilities_write(is_lasting(found) ? found : &excluded, &file);
 	buf_add(&file, cache->verdicts.data, cache->verdicts.size);
+
 	*rv = file.failed ? CKR_HOST_MEMORY
 	                  : domain_mac(cache->domain, MAC_PURPOSE,
 	                               &(struct bytes){ file.data, file.size }, 1, mac);
 	buf_add(&file, mac, sizeof mac);
+
 	const char *reason = *rv != CKR_OK || file.failed ? "no HMAC"
 	                     : file_write(cache->path.text, file.data, file.size, 0600) != ERR_OK
 	                             ? strerror(errno)
 	                             : NULL;
 	cache->has_new_verdicts = cache->has_new_verdicts && reason;
+
 	buf_finish(&file);
 	return reason;
 }
@@ -183,12 +208,14 @@ void survey_cache_save_verdicts(struct survey_cache *cache, const struct capabil
 		         cache->path.text, rv, reason);
 }
 
-/* Only the file gets the mark, and the next save removes it. */
+/* The VERDICT_BEGUN entry is written to the file, and then removed from memory. So the next save
+ * removes it from the file too, and it remains only if the process ends before that. */
 void survey_cache_begin_verdict(struct survey_cache *cache, const struct capabilities *found,
                                 const Craton__KeySample *sample)
 {
 	if (survey_cache_add_verdict(cache, sample, VERDICT_BEGUN) != ERR_OK)
 		return;
+
 	survey_cache_save_verdicts(cache, found);
 	cache->verdicts.size -= VERDICT_SIZE;
 	cache->has_new_verdicts = true;
@@ -211,6 +238,7 @@ static enum err parse_file(struct survey_cache *cache, const struct buf *file,
 		log_info("backend", "saved probe results outdated file=%s", cache->path.text);
 		return ERR_NOT_FOUND;
 	}
+
 	const struct bytes covered = { file->data, file->size - SHA256_SIZE };
 	struct cursor body = cursor_over(file->data + HEAD_SIZE, covered.size - HEAD_SIZE);
 	CK_RV rv = domain_mac_check(cache->domain, MAC_PURPOSE, &covered, 1,
@@ -219,6 +247,7 @@ static enum err parse_file(struct survey_cache *cache, const struct buf *file,
 		return ERR_IO;
 	if (rv != CKR_OK || capabilities_read(&body, out) != ERR_OK)
 		return ignore_file(cache, "damaged, or of another domain");
+
 	buf_reset(&cache->verdicts);
 	buf_add(&cache->verdicts, body.data, body.size);
 	return out->keys_tried == TRIED_ALL ? ERR_OK : ERR_NOT_FOUND;
@@ -228,12 +257,14 @@ enum err survey_cache_load(struct survey_cache *cache, struct capabilities *out)
 {
 	struct buf file;
 	*out = (struct capabilities){ 0 };
+
 	buf_init(&file, FILE_SIZE_MAX);
 	enum err err = file_read(cache->path.text, &file);
 	if (err == ERR_OK)
 		err = parse_file(cache, &file, out);
 	else if (err == ERR_IO || err == ERR_TOO_BIG)
 		err = ignore_file(cache, err == ERR_IO ? strerror(errno) : "wrong size");
+
 	buf_finish(&file);
 	return err;
 }

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* A step that has crashed or hung with this many kinds of keys is skipped for all other kinds too.
+ */
 #define KEYS_EXCLUDED 2
 
 const char *key_stage_name(enum key_stage stage)
@@ -67,6 +69,7 @@ bool capabilities_exclude(const struct capabilities *capabilities, const struct 
 			return true;
 		other_keys++;
 	}
+
 	return other_keys >= KEYS_EXCLUDED && step->uses &&
 	       !(step->uses & (CKF_GENERATE | CKF_GENERATE_KEY_PAIR));
 }
@@ -76,6 +79,7 @@ void capabilities_set(struct capabilities *capabilities, const Craton__Mechanism
 	size_t at = 0;
 	while (at < capabilities->count && capabilities->list[at].type < info->type)
 		at++;
+
 	if (at == capabilities->count || capabilities->list[at].type != info->type) {
 		if (!ARRAY_RESERVE(capabilities->list, capabilities->count + 1)) {
 			capabilities->is_doubtful = true;
@@ -87,7 +91,7 @@ void capabilities_set(struct capabilities *capabilities, const Craton__Mechanism
 	capabilities->list[at] = *info;
 }
 
-/* ---- as bytes */
+/* ---- serialisation */
 
 static void write_message(const ProtobufCMessage *message, struct buf *out)
 {
@@ -95,7 +99,8 @@ static void write_message(const ProtobufCMessage *message, struct buf *out)
 	wire_pack_into(message, out);
 }
 
-/* NULL fails the cursor. */
+/* Reads and unpacks a message that write_message has written. On failure, it returns NULL and marks
+ * the cursor as failed. */
 static void *read_message(struct cursor *cursor, const ProtobufCMessageDescriptor *descriptor)
 {
 	size_t size;
@@ -125,19 +130,23 @@ void capabilities_write(const struct capabilities *capabilities, struct buf *out
 		buf_add_u8(out, (uint8_t)capabilities->shortfalls[i].stage);
 		buf_add_u64(out, capabilities->shortfalls[i].why);
 	}
+
 	buf_add_u32(out, (uint32_t)capabilities->exclusion_count);
 	buf_add(out, capabilities->exclusions,
 	        capabilities->exclusion_count * sizeof *capabilities->exclusions);
+
 	buf_add_u32(out, (uint32_t)capabilities->count);
 	for (size_t i = 0; i < capabilities->count; i++)
 		write_message(&capabilities->list[i].base, out);
+
 	buf_add_u32(out, (uint32_t)capabilities->sample_count);
 	for (size_t i = 0; i < capabilities->sample_count; i++)
 		write_message(&capabilities->samples[i]->base, out);
+
 	write_answers(&capabilities->answers, out);
 }
 
-/* 0 if it is more than `count_max`, which fails the cursor. */
+/* Reads a count. If it exceeds `count_max`, this returns 0 and marks the cursor as failed. */
 static size_t read_count(struct cursor *cursor, size_t count_max)
 {
 	uint32_t count = cursor_u32(cursor);
@@ -178,17 +187,21 @@ enum err capabilities_read(struct cursor *cursor, struct capabilities *out)
 		out->shortfalls[i].stage = (enum key_stage)cursor_u8(cursor);
 		out->shortfalls[i].why = cursor_u64(cursor);
 	}
+
 	out->exclusion_count = read_count(cursor, EXCLUSIONS_MAX);
 	const uint8_t *exclusions = cursor_bytes(cursor,
 	                                         out->exclusion_count * sizeof *out->exclusions);
 	if (exclusions)
 		memcpy(out->exclusions, exclusions, out->exclusion_count * sizeof *out->exclusions);
+
 	read_mechanisms(cursor, out);
 	read_samples(cursor, out);
+
 	size_t size;
 	const uint8_t *answers = cursor_block(cursor, &size);
 	if (!cursor->failed && question_answers_unpack(answers, size, &out->answers) == ERR_OK)
 		return ERR_OK;
+
 	capabilities_finish(out);
 	return ERR_DAMAGED;
 }

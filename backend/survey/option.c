@@ -2,13 +2,15 @@
 #include "backend/survey/question/question_private.h"
 #include "common/base/array.h"
 
-/* The meanings of the fixed keys' signatures without a context or prehashing. Releases up to 0.5.0
- * have published and recorded them for those two cases as well, without judging them. */
+/* The digests (question_answer.meaning) of the fixed keys' EdDSA signatures without a context or
+ * prehashing. A token that ignores these options gives the same digests in their tests. Releases up
+ * to 0.5.0 have published and recorded such answers without marking them as wrong. */
 #define MEANING_PLAIN_ED25519 0x2c3f73c2
 #define MEANING_PLAIN_ED448 0x482120e4
 
-/* The meanings of the plain CBC wraps on a token that replaces the given IV with zeros, as SoftHSM
- * 2.7 does in CKM_AES_CBC. Each row has CBC, and then CBC_PAD. */
+/* The digests (question_answer.meaning) of the usual CBC wrapping tests on a token that replaces
+ * the given IV with zeros, as SoftHSM 2.7 does in CKM_AES_CBC. Each row has the digest for CBC, and
+ * then the one for CBC_PAD. */
 static const uint32_t meanings_without_iv[] = {
 	0xe7a1b787, 0x170cafbb, /* AES */
 	0x69e097f2, 0x9d3d430b, /* DES3 */
@@ -70,7 +72,7 @@ bool option_wraps_by_cbc(CK_MECHANISM_TYPE mechanism, CK_FLAGS use)
 
 unsigned option_list_for_use(const Craton__Mechanism *mechanism, CK_FLAGS use)
 {
-	/* RFC 3394, 2.2.3.1, and RFC 5649, 3. */
+	/* The default IVs of RFC 3394, 2.2.3.1, and RFC 5649, 3. */
 	static const struct bytes kw_default = { "\xa6\xa6\xa6\xa6\xa6\xa6\xa6\xa6", 8 };
 	static const struct bytes kwp_default = { "\xa6\x59\x59\xa6", 4 };
 
@@ -142,16 +144,18 @@ static const struct question_answer *find_plain_answer(uint64_t id,
 	return question_answers_find(answers, question_id(&question));
 }
 
-/* If the call without any option departs from the standard too, the token has a format of its own,
- * and the option is not the reason. */
+/* Returns true if the token's result differs from the standard's even in the call without any
+ * option. The token then has a format of its own, and a wrong result for `id` does not show that it
+ * ignores the option. */
 static bool has_own_format(uint64_t id, const struct question_answers *answers)
 {
 	const struct question_answer *plain = find_plain_answer(id, answers);
 	return plain && plain->outcome == OUTCOME_OTHER;
 }
 
-/* CBC has no test call without an IV to compare with. A token ignores the IV in all cases if its
- * plain case gives one of meanings_without_iv. */
+/* Returns true if the token ignores the IV when it wraps with CBC. There is no test call without an
+ * IV to compare with. Instead, the result of the usual call is compared with the known results for
+ * an IV of zeros, and this decides for all cases of the mechanism. */
 static bool ignores_cbc_iv(const struct question_answer *answer,
                            const struct question_answers *others)
 {

@@ -11,14 +11,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The prefix keeps a signature of the test value from meaning anything elsewhere. */
+/* The random test value begins with this text, so that its signature cannot be valid for any real
+ * message. */
 #define TEST_PREFIX "craton option"
 #define TEST_SIZE 32
 
-/* The test value of OAEP must fit a short modulus, and serves as an AES key to unwrap. */
+/* The test value for OAEP is shorter, because it must fit a short modulus, and also serves as an
+ * AES key to unwrap. */
 #define OAEP_TEST_SIZE 16
 
-/* One call with options and one without some of them, and the key for the token and for OpenSSL. */
+/* The two calls that a trial compares. `with` has the application's options, and `without` lacks
+ * the ones under test. `key` is the key in the token, and `known` is the same key for OpenSSL. */
 struct option_calls {
 	struct option_trial *trial;
 	struct question_input with, without;
@@ -66,8 +69,8 @@ static void remove_options(struct option_calls *calls, unsigned options)
 	if (options & OPTION_PSS_MASK)
 		without->parameter.pss.mgf = question_mgf_of_hash(without->parameter.pss.hash);
 
-	/* OpenSSL 3.0 has only plain EdDSA, so `without` has neither option. `with` keeps only the
-	 * one under trial. */
+	/* OpenSSL 3.0 has only plain EdDSA, so `without` gets neither a context nor prehashing.
+	 * `with` keeps only the option under test, so that the calls differ in nothing else. */
 	if (options & (OPTION_CONTEXT | OPTION_PREHASH))
 		without->mechanism.parameter_case = CRATON__MECHANISM__PARAMETER__NOT_SET;
 	if (options == OPTION_CONTEXT)
@@ -76,7 +79,8 @@ static void remove_options(struct option_calls *calls, unsigned options)
 		calls->with.parameter.eddsa.context.len = 0;
 }
 
-/* Makes two calls that have the same fresh test value, and differ only in the set `options`. */
+/* Prepares calls->with and calls->without. Both get the same new random test value, and they differ
+ * only in the set `options`. */
 static void prepare_calls(struct option_calls *calls, unsigned options)
 {
 	const Craton__Mechanism *mechanism = calls->trial->mechanism;
@@ -89,7 +93,8 @@ static void prepare_calls(struct option_calls *calls, unsigned options)
 	if (calls->with.oaep.hash)
 		text.size = OAEP_TEST_SIZE;
 
-	/* Raw PSS takes a digest, and so does EdDSA with prehashing on some tokens. */
+	/* The input must have the size of a digest for raw PSS, and on some tokens also for EdDSA
+	 * with prehashing. */
 	calls->with.data = text;
 	if (mechanism->type == CKM_RSA_PKCS_PSS)
 		reference_compute_hash(mechanism->pss->hash, &text, &calls->with.data);
@@ -98,8 +103,8 @@ static void prepare_calls(struct option_calls *calls, unsigned options)
 	calls->without.data = calls->with.data;
 }
 
-/* The token always gets the options. `result` is the signature to verify, or receives the output.
- */
+/* Calls the token with the mechanism that has the options (calls->with). `result` is the signature
+ * to verify, or else receives the output. */
 static CK_RV call_token(const struct option_calls *calls, Craton__CryptKind kind,
                         const struct blob *data, struct blob *result)
 {
@@ -123,6 +128,8 @@ static CK_RV call_token(const struct option_calls *calls, Craton__CryptKind kind
 
 /* ---- Signatures */
 
+/* Lets the token sign with the option. It has ignored the option if the signature verifies without
+ * it. */
 static CK_RV try_signing(struct option_calls *calls, bool *is_ignored)
 {
 	struct blob signature = { 0 };
@@ -135,6 +142,8 @@ static CK_RV try_signing(struct option_calls *calls, bool *is_ignored)
 	return CKR_OK;
 }
 
+/* Signs in software without the option. The token has ignored the option if it accepts that
+ * signature. */
 static CK_RV try_verifying(struct option_calls *calls, bool *is_ignored)
 {
 	struct blob signature;
@@ -199,8 +208,8 @@ static CK_RV unwrap_test_key(const struct option_calls *calls, const struct blob
 	return rv;
 }
 
-/* Encrypts in software without the options `removed`, and lets the token open the result with all
- * options. */
+/* Encrypts in software without the options `removed`, and lets the token decrypt or unwrap the
+ * result with all options. Returns the token's code. */
 static CK_RV open_ciphertext(struct option_calls *calls, unsigned removed)
 {
 	struct blob encrypted, decrypted = { 0 };
@@ -213,22 +222,25 @@ static CK_RV open_ciphertext(struct option_calls *calls, unsigned removed)
 	return call_token(calls, CRATON__CRYPT_KIND__DECRYPT, &encrypted, &decrypted);
 }
 
-/* OpenSSL's policy may forbid the hash, and the key may be too short for the test value. */
+/* Returns true if OpenSSL can encrypt the test value with the application's parameter. Its policy
+ * may forbid the hash, or the key may be too short for the test value. */
 static bool can_reference_encrypt(const struct option_calls *calls)
 {
 	struct blob encrypted;
 	return reference_encrypt(&calls->with, &calls->known, &calls->with.data, &encrypted);
 }
 
-/* Some tokens give CKR_DEVICE_ERROR for an invalid ciphertext. */
+/* Returns true if `rv` may mean that the token has found the ciphertext invalid. Some tokens say
+ * that with CKR_DEVICE_ERROR. */
 static bool may_reject_ciphertext(CK_RV rv)
 {
 	return rv == CKR_DEVICE_ERROR ||
 	       (answer_is_refusal(rv) && rv != CKR_MECHANISM_PARAM_INVALID);
 }
 
-/* A token that opens the right ciphertext has used the hash and the mask. But it may have skipped
- * the comparison of the label, so a label is first tried with a ciphertext that lacks it. */
+/* Finds the OAEP options that the token ignores when it decrypts or unwraps. If it accepts a
+ * correct ciphertext, it has used the right hash and mask. But it may have skipped the comparison
+ * of the label, so it first gets a ciphertext without the label, which it must reject. */
 static CK_RV try_opening(struct option_calls *calls)
 {
 	unsigned options = option_list(calls->trial->mechanism);
@@ -257,7 +269,9 @@ static CK_RV try_opening(struct option_calls *calls)
 	return rv;
 }
 
-/* If no subset explains a wrong ciphertext, all options of this call count as ignored. */
+/* Lets the token encrypt with OAEP. If software cannot decrypt the result, this looks for the
+ * subset of options without which it can. If there is no such subset, all options count as ignored,
+ * but only for this call. */
 static CK_RV try_encrypting(struct option_calls *calls)
 {
 	if (!can_reference_encrypt(calls))
@@ -283,7 +297,8 @@ static CK_RV try_encrypting(struct option_calls *calls)
 
 /* ---- Secret keys */
 
-/* Two IVs must give two ciphertexts. */
+/* Encrypts the same data with two different IVs. If the ciphertexts are equal, the token ignores
+ * the IV. */
 static CK_RV try_iv(struct option_calls *calls)
 {
 	struct question_input *with = &calls->with;
@@ -302,7 +317,9 @@ static CK_RV try_iv(struct option_calls *calls)
 	return rv;
 }
 
-/* The application's IV must not be used twice. An IV of zeros asks some tokens for their own. */
+/* Encrypts with GCM, and checks that the tag has the requested length. The trial uses a random IV,
+ * because the application's IV must not be used twice. An IV of zeros is kept, because it asks some
+ * tokens to choose the IV themselves. */
 static CK_RV try_tag_length(struct option_calls *calls)
 {
 	struct question_input *with = &calls->with;
@@ -343,12 +360,13 @@ CK_RV option_try_resident_key(struct option_trial *trial, const struct loaded_ke
 	else
 		rv = try_opening(&calls);
 
-	/* The thread's TLS connection shares OpenSSL's error queue. */
+	/* Clear OpenSSL's error queue, because this thread's TLS connection uses the same queue. */
 	ERR_clear_error();
 	return rv;
 }
 
-/* Takes ownership of `object`. */
+/* Loads the public key `object` into the token, runs the trial with it, and removes it again. Takes
+ * ownership of `object`. */
 static CK_RV try_public_object(struct option_calls *calls, Craton__Object *object)
 {
 	struct key_cache *cache = calls->trial->cache;

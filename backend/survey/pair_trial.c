@@ -8,7 +8,8 @@
 
 #define RSA_BITS 3072
 
-/* Generates and seals the first example of the key type that `generation` makes. */
+/* Generates and seals a key pair of the first kind in trial_keys() that uses the mechanism
+ * `generation`. */
 static CK_RV seal_example(struct domain *domain, CK_MECHANISM_TYPE generation, CK_ULONG bits)
 {
 	size_t count;
@@ -64,7 +65,8 @@ enum err pair_trial_run(const struct token_config *config, struct complaint *war
 
 /* ---- In a worker */
 
-/* The worker sends this structure as it is, because both sides are the same program. */
+/* The input and the results of the trial. The worker sends this structure back as raw bytes, which
+ * is safe because both processes run the same program. */
 struct pair_trial {
 	struct token_config config;
 	enum err err;

@@ -116,6 +116,7 @@ void requirements_note_end(struct requirements_report *report, const char *how, 
 	finding->advice = advice;
 }
 
+/* Combines two results into that of meeting both requirements. */
 static enum finding_result weaker(enum finding_result a, enum finding_result b)
 {
 	return a == FINDING_MISSED || b == FINDING_MISSED ? FINDING_MISSED
@@ -131,19 +132,23 @@ enum finding_result requirements_level(const struct requirements_report *report,
 	                                    findings[REQUIREMENT_KEYS].result);
 	if (report->has_domain && report->level == level)
 		return result;
+
 	result = weaker(result, findings[REQUIREMENT_STORAGE].result);
 	if (level == DOMAIN_ADOPTED)
 		return result;
+
 	result = weaker(result, findings[REQUIREMENT_TRANSPORT].result);
 	return weaker(result, findings[level == DOMAIN_TRUSTED ? REQUIREMENT_TRUSTED_LEVEL
 	                                                       : REQUIREMENT_USER_LEVEL]
 	                              .result);
 }
 
-/* ---- The gaps of a token that can be a member, and yet fails at what most clusters need. */
+/* ---- Serious limitations of a token that can be a member */
 
-/* CKR_OK: the type is served, or the token does not list it. One curve stands for all: tokens list
- * EC generation whatever curves they have. */
+/* Returns the code with which the token has failed the first kind of key that `generation` makes,
+ * and sets *name to that kind. Returns CKR_OK if the kind works, or if the token does not list it.
+ * Of the curves, only the first is looked at, because a token lists EC generation whichever curves
+ * it has. */
 static CK_RV find_failure(const struct requirements_report *report, CK_MECHANISM_TYPE generation,
                           const char **name)
 {
@@ -151,6 +156,7 @@ static CK_RV find_failure(const struct requirements_report *report, CK_MECHANISM
 	const struct trial_key *keys = trial_keys(&count);
 	while (row < count && keys[row].generation != generation)
 		row++;
+
 	for (size_t i = 0; row < count && i < report->unserved_count; i++)
 		if (strcmp(report->unserved[i], keys[row].name) == 0) {
 			*name = keys[row].name;
@@ -172,12 +178,14 @@ bool requirements_find_gap(const struct requirements_report *report, char *text,
 		                                         CKM_EC_KEY_PAIR_GEN };
 	const char *name = "";
 	*text = '\0';
+
 	for (size_t i = 0; !*text && i < sizeof generations / sizeof *generations; i++) {
 		CK_RV rv = find_failure(report, generations[i], &name);
 		if (rv != CKR_OK)
 			snprintf(text, size, "it lists %s keys but serves none: %s", name,
 			         answer_describe(rv).text);
 	}
+
 	bool is_adopted = report->has_domain && report->level == DOMAIN_ADOPTED;
 	if (!*text && !is_adopted &&
 	    report->findings[REQUIREMENT_TRANSPORT].result == FINDING_MISSED)

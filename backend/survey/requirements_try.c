@@ -1,4 +1,4 @@
-/* How each requirement is tried. */
+/* The test of each requirement on a token, for `cratond domain check`. */
 #include "backend/survey/requirements.h"
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain.h"
@@ -14,11 +14,15 @@
 #define ADVICE_IN_USE "If the node runs, it may have the token to itself: stop it and check again."
 #define SESSIONS_MAX 256
 
-/* A token in the hands of this process. */
+/* The state of the tests of one token, which this process opens itself. */
 struct examination {
 	const struct requirements_task *task;
 	struct requirements_report *report;
-	struct token_config config; /* with the number that was found */
+
+	/* The token's settings, with the vendor's number for AES key wrap if the tests have found
+	 * one. */
+	struct token_config config;
+
 	struct ceremony ceremony;
 };
 
@@ -36,7 +40,8 @@ static void note(struct finding *finding, enum finding_result result, const char
 	va_end(args);
 }
 
-/* What may pass says nothing about what the token can do. */
+/* Records `err` as the result of a test, with the text `met` for success. An error that may be
+ * transient says nothing about what the token can do, so it gives FINDING_UNKNOWN. */
 static void note_err(struct finding *finding, enum err err, const char *met,
                      const struct complaint *why)
 {
@@ -50,26 +55,29 @@ static void note_err(struct finding *finding, enum err err, const char *met,
 	finding->err = may_pass ? err : ERR_OK;
 }
 
-/* ---- the token is opened */
+/* ---- opening the token */
 
 static enum err open_token(struct examination *exam, struct complaint *why)
 {
 	if (module_is_loaded(&exam->ceremony.module))
 		return ERR_OK;
+
 	enum err err = ceremony_begin(&exam->config, exam->task->so_pin, &exam->ceremony, why);
 	exam->ceremony.module.is_brief = true;
 	exam->ceremony.level = DOMAIN_USER;
 	return err;
 }
 
-/* As the user, who has logged in before. */
+/* Opens the token if necessary, and logs in as the user. The test of the login has already shown
+ * that the PIN is right. */
 static enum err enter_token(struct examination *exam, struct complaint *why)
 {
 	enum err err = open_token(exam, why);
 	return err == ERR_OK ? ceremony_be_user(&exam->ceremony, why) : err;
 }
 
-/* All but the traits. Needs no login. A part that the module does not tell stays zero. */
+/* Fills in the token's description, except for its traits. This needs no login. A part that the
+ * module does not report is zero. */
 static void read_description(const struct module *module, struct token_description *out)
 {
 	CK_MECHANISM_TYPE types[MECHANISMS_MAX];
@@ -77,9 +85,11 @@ static void read_description(const struct module *module, struct token_descripti
 	if (module->p11->C_GetInfo(&out->library) != CKR_OK)
 		out->library = (CK_INFO){ .flags = 0 };
 	out->is_hardware = module->is_hardware;
+
 	bool is_listed = module->p11->C_GetMechanismList(module->slot, types, &count) == CKR_OK &&
 	                 count <= MECHANISMS_MAX;
 	out->mechanism_count = is_listed ? count : 0;
+
 	for (size_t i = 0; i < out->mechanism_count; i++) {
 		struct mechanism *mechanism = &out->mechanisms[i];
 		mechanism->type = types[i];
@@ -89,6 +99,7 @@ static void read_description(const struct module *module, struct token_descripti
 	}
 }
 
+/* Opens the token twice, because a node must be able to restart the module. */
 static void try_module(struct examination *exam, struct finding *finding)
 {
 	struct complaint why = { "" };
@@ -100,6 +111,7 @@ static void try_module(struct examination *exam, struct finding *finding)
 		exam->report->token = exam->ceremony.module.info;
 		read_description(&exam->ceremony.module, &exam->report->description);
 	}
+
 	note_err(finding, err, "", &why);
 	if (finding->result == FINDING_UNKNOWN)
 		finding->advice = ADVICE_IN_USE;
@@ -115,6 +127,7 @@ static void try_login(struct examination *exam, struct finding *finding)
 		                   &why);
 	if (err == ERR_OK)
 		ceremony->user = CKU_USER;
+
 	note_err(finding, err, "", &why);
 	if (finding->result == FINDING_UNKNOWN)
 		finding->advice = ADVICE_IN_USE;
@@ -127,16 +140,20 @@ static void try_sessions(struct examination *exam, struct finding *finding)
 	size_t wanted = exam->task->token->sessions_max, count = 0;
 	struct complaint why = { "" };
 	CK_RV rv = enter_token(exam, &why) == ERR_TOKEN ? CKR_DEVICE_ERROR : CKR_OK;
+
 	if (wanted > SESSIONS_MAX)
 		wanted = SESSIONS_MAX;
+
 	while (rv == CKR_OK && count + 1 < wanted)
 		if ((rv = module->p11->C_OpenSession(module->slot,
 		                                     CKF_SERIAL_SESSION | CKF_RW_SESSION, NULL,
 		                                     NULL, &sessions[count])) == CKR_OK)
 			count++;
+
 	for (size_t i = 0; i < count; i++)
 		module->p11->C_CloseSession(sessions[i]);
-	exam->report->sessions = count + 1; /* with the ceremony's own */
+
+	exam->report->sessions = count + 1; /* including exam->ceremony.session */
 	if (rv == CKR_OK)
 		note(finding, FINDING_MET, "%zu", count + 1);
 	else
@@ -155,7 +172,8 @@ static void look_for_domain(struct examination *exam)
 	exam->report->level = keys.level;
 }
 
-/* Among the mechanisms of the maker's own. */
+/* Looks for a vendor-defined mechanism that implements AES key wrap with padding (RFC 5649).
+ * Returns its number, and the token's traits in `out`, or 0 if there is none. */
 static CK_MECHANISM_TYPE find_wrap_mechanism(const struct ceremony *ceremony, struct traits *out)
 {
 	const struct module *module = &ceremony->module;
@@ -165,6 +183,7 @@ static CK_MECHANISM_TYPE find_wrap_mechanism(const struct ceremony *ceremony, st
 	CK_ULONG count = MECHANISMS_MAX;
 	if (module->p11->C_GetMechanismList(module->slot, list, &count) != CKR_OK)
 		return 0;
+
 	for (CK_ULONG i = 0; i < count; i++)
 		if (list[i] & CKM_VENDOR_DEFINED &&
 		    module->p11->C_GetMechanismInfo(module->slot, list[i], &info) == CKR_OK &&
@@ -195,10 +214,12 @@ static void try_key_wrap(struct examination *exam, struct finding *finding)
 	CK_MECHANISM_TYPE own = err == ERR_CONFIG && !exam->config.wrap_mechanism
 	                                ? find_wrap_mechanism(&exam->ceremony, traits)
 	                                : 0;
+
 	snprintf(name, sizeof name, "as mechanism 0x%lx", traits->key_wrap);
 	note_err(finding, err, name, &why);
 	if (own)
 		note_wrap_mechanism(exam, finding, own);
+
 	exam->report->description.traits = *traits;
 	exam->report->description.has_traits = finding_is_met(finding->result);
 	if (finding->result != FINDING_MISSED)
@@ -214,6 +235,7 @@ static void try_trait(struct examination *exam, struct finding *finding)
 	bool does = id == REQUIREMENT_LENGTH      ? traits->keeps_length
 	            : id == REQUIREMENT_SENSITIVE ? traits->unwraps_sensitive
 	                                          : traits->shares_objects;
+
 	if (err != ERR_OK)
 		note_err(finding, err, "", &why);
 	else
@@ -231,6 +253,7 @@ static void try_storage(struct examination *exam, struct finding *finding)
 	note_err(finding, err, "", &why);
 	if (err != ERR_OK || !*lack.text)
 		return;
+
 	note(finding, FINDING_LIMITED, "%s", lack.text);
 	finding->consequence = "The node can't tell from the token that its state folder was lost "
 			       "or replaced by an older copy.";
@@ -248,8 +271,9 @@ static void try_as_user(struct examination *exam, struct finding *finding)
 	note_err(finding, err, "", &why);
 }
 
-/* For a token that holds keys at level trusted. An exposure is only a limit, because its node goes
- * on serving. */
+/* Tests a token that already holds domain keys at the protection level trusted, by searching for
+ * other keys that expose them. Such an exposure gives only FINDING_LIMITED, because the token's
+ * node goes on serving. */
 static void try_held_keys(struct examination *exam, struct finding *finding)
 {
 	const struct ceremony *ceremony = &exam->ceremony;
@@ -286,16 +310,19 @@ static void try_trusted_level(struct examination *exam, struct finding *finding)
 		if (!exam->task->so_pin || finding->result != FINDING_MET)
 			return;
 	}
+
 	if (!exam->task->so_pin) {
 		note(finding, FINDING_UNKNOWN, "not tried, because that needs the SO PIN");
 		finding->advice = "Check again with --so-pin-file FILE.";
 		return;
 	}
+
 	enum err err = enter_token(exam, &why);
 	exam->ceremony.level = DOMAIN_TRUSTED;
 	if (err == ERR_OK)
 		err = ceremony_try_keys(&exam->ceremony, &why);
 	exam->ceremony.level = DOMAIN_USER;
+
 	note_err(finding, err, "", &why);
 	if (exam->ceremony.is_pin_refused) {
 		finding->result = FINDING_UNKNOWN;
@@ -303,7 +330,8 @@ static void try_trusted_level(struct examination *exam, struct finding *finding)
 	}
 }
 
-/* A token without a domain gets temporary keys. */
+/* Finds and checks the token's domain keys. If the token has none, this creates temporary ones,
+ * which the caller destroys. */
 static enum err obtain_keys(struct examination *exam, struct domain_keys *keys,
                             struct complaint *why)
 {
@@ -355,7 +383,8 @@ static bool is_named(const char *const names[], size_t count, const char *name)
 	return count > 0;
 }
 
-/* CKR_OK: it is none. */
+/* Returns the code with which the kind of key `name` has failed in the survey, or CKR_OK if it has
+ * not failed. */
 static CK_RV find_shortfall(const struct capabilities *found, const char *name)
 {
 	size_t count;
@@ -366,7 +395,9 @@ static CK_RV find_shortfall(const struct capabilities *found, const char *name)
 	return CKR_OK;
 }
 
-/* X25519 and X448 have two rows, of which one is enough. */
+/* Sorts the kinds of keys into the report's lists `served` and `unserved`, each name once. X25519
+ * and X448 have two entries in trial_keys(), one for each key type, and count as served if the
+ * token generates either and neither has failed. */
 static void sort_kinds(const struct capabilities *found, struct requirements_report *report)
 {
 	size_t count;
@@ -377,6 +408,7 @@ static void sort_kinds(const struct capabilities *found, struct requirements_rep
 		    report->served_count < REPORT_KINDS_MAX &&
 		    !is_named(report->served, report->served_count, keys[i].name))
 			report->served[report->served_count++] = keys[i].name;
+
 	for (size_t i = 0; i < count; i++)
 		if (!is_named(report->served, report->served_count, keys[i].name) &&
 		    report->unserved_count < REPORT_KINDS_MAX &&
@@ -397,7 +429,8 @@ static void describe_first_shortfall(const struct capabilities *found,
 			         answer_describe(found->shortfalls[i].why).text);
 }
 
-/* One mechanism may be left out with several kinds of keys. */
+/* Reports the mechanisms in which the module has crashed or hung. Each is named once, although it
+ * may have done so with several kinds of keys. */
 static void note_exclusions(const struct capabilities *found,
                             const struct requirements_report *report, struct finding *finding)
 {
@@ -409,6 +442,7 @@ static void note_exclusions(const struct capabilities *found,
 			snprintf(names + used, sizeof names - used, "%s%s", used ? ", " : "",
 			         name ? name : "a mechanism of the maker's own");
 	}
+
 	note(finding, FINDING_LIMITED, "%zu kinds, listed below; the module crashes or hangs at %s",
 	     report->served_count, names);
 	finding->consequence = "The node does not offer that.";
@@ -424,13 +458,17 @@ static void try_keys(struct examination *exam, struct finding *finding)
 		     "not tried, because the token has no domain keys and the user can't make any");
 		return;
 	}
-	ceremony_end(&exam->ceremony); /* the login of one is the other's, too */
+
+	/* The survey opens the token itself. End this session first, because all sessions of a
+	 * process share one login. */
+	ceremony_end(&exam->ceremony);
 	enum err err = survey_open_and_run(&exam->config, exam->report->has_domain,
 	                                   exam->task->settings, exam->task->found, &why);
 	if (err == ERR_OK) {
 		sort_kinds(exam->task->found, exam->report);
 		describe_first_shortfall(exam->task->found, exam->report);
 	}
+
 	size_t served = exam->report->served_count;
 	snprintf(text, sizeof text, "%zu kind%s, listed below", served, served == 1 ? "" : "s");
 	note_err(finding, err, text, &why);
@@ -440,7 +478,7 @@ static void try_keys(struct examination *exam, struct finding *finding)
 		note_exclusions(exam->task->found, exam->report, finding);
 }
 
-/* ---- all of them */
+/* ---- all requirements */
 
 static void (*const trials[REQUIREMENT_COUNT])(struct examination *exam,
                                                struct finding *finding) = {
@@ -465,8 +503,9 @@ static bool can_be_tried(const struct requirements_report *report, enum requirem
 	return needs == id || finding_is_met(report->findings[needs].result);
 }
 
-/* "General error" is what some tokens say of what they can't do, and others when they fail: what
- * comes twice from a token that is well is meant. */
+/* Tests one requirement, and repeats the test if the token fails. Some tokens give a code such as
+ * CKR_GENERAL_ERROR for a call that they do not support, and others for a real failure. If the test
+ * fails twice while the token still responds, the requirement counts as missed. */
 static void try_requirement(struct examination *exam, enum requirement_id id,
                             struct finding *finding)
 {
@@ -475,6 +514,7 @@ static void try_requirement(struct examination *exam, enum requirement_id id,
 	trials[id](exam, finding);
 	if (finding->err != ERR_TOKEN || requirement_get(id)->needs == REQUIREMENT_MODULE)
 		return;
+
 	*finding = (struct finding){ .result = FINDING_NONE };
 	trials[id](exam, finding);
 	if (finding->err == ERR_TOKEN && enter_token(exam, &why) == ERR_OK &&
@@ -489,10 +529,12 @@ void requirements_try(const struct requirements_task *task, struct requirements_
 	struct examination exam = { .task = task, .report = report, .config = *task->token };
 	if (report->wrap_mechanism)
 		exam.config.wrap_mechanism = report->wrap_mechanism;
+
 	for (int i = 0; i < REQUIREMENT_COUNT; i++) {
 		struct finding finding = { .result = FINDING_NONE };
 		if (report->findings[i].result != FINDING_NONE)
 			continue;
+
 		report->at = (enum requirement_id)i;
 		if (can_be_tried(report, report->at))
 			try_requirement(&exam, report->at, &finding);
@@ -500,8 +542,10 @@ void requirements_try(const struct requirements_task *task, struct requirements_
 			note(&finding, FINDING_SKIPPED, "needs %s",
 			     requirement_get(requirement_get(report->at)->needs)->name);
 		report->findings[i] = finding;
+
 		if (!worker_try_send(TOKEN_WORK_LONG, NULL, 0))
 			break;
 	}
+
 	ceremony_end(&exam.ceremony);
 }

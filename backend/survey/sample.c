@@ -47,7 +47,9 @@ unsigned sample_kind_held(size_t kind)
 	return held_named(sample_kind_name(kind));
 }
 
-/* The curves that a node may hold have a name besides their object identifier. */
+/* Returns true if `object` is on the curve of the trial key `key`. The curves whose keys the node
+ * may generate itself (held.h) are compared by held_kind, because CKA_EC_PARAMS can give them by
+ * name as well as by object identifier. */
 static bool has_curve(const struct trial_key *key, const Craton__Object *object,
                       const struct attribute_list *list)
 {
@@ -55,6 +57,7 @@ static bool has_curve(const struct trial_key *key, const Craton__Object *object,
 	unsigned held = held_kind(object);
 	if (held || !params)
 		return held && held == held_named(key->name);
+
 	struct curve_oid oid = curve_find_oid(attribute_bytes(params));
 	return oid.size == key->curve_size && memcmp(oid.der, key->curve, key->curve_size) == 0;
 }
@@ -65,11 +68,13 @@ static bool is_like(const struct trial_key *key, const Craton__Object *object)
 	if (key->key_type != object_key_type(object) ||
 	    key->is_pair != (object_class(object) != CKO_SECRET_KEY))
 		return false;
+
 	if (key->parameter_set)
 		return question_find_set(&list) == key->parameter_set;
 	if (key->curve_size)
 		return has_curve(key, object, &list);
-	/* Of a type with several examples and no curve, the length tells. */
+
+	/* If the key type has several example keys, such as AES, the key's length selects one. */
 	return !key_type_find(key->key_type)->examples[1].name ||
 	       attribute_list_ulong(&list, CKA_VALUE_LEN, 0) == key->size;
 }
@@ -81,6 +86,7 @@ size_t sample_kind(const Craton__Object *object)
 	CK_OBJECT_CLASS class = object_class(object);
 	if (class != CKO_PRIVATE_KEY && class != CKO_PUBLIC_KEY && class != CKO_SECRET_KEY)
 		return SAMPLE_KIND_NONE;
+
 	for (size_t i = 0; i < count && i < SAMPLE_KINDS_MAX; i++)
 		if (is_like(&keys[i], object))
 			return i;
@@ -93,6 +99,7 @@ uint64_t sample_possible_kinds(const Craton__Object *object)
 	size_t kind = sample_kind(object), count;
 	const struct trial_key *keys = trial_keys(&count);
 	uint64_t kinds = kind == SAMPLE_KIND_NONE ? 0 : UINT64_C(1) << kind;
+
 	for (size_t i = 0;
 	     object_class(object) == CKO_PRIVATE_KEY && !question_find_set(&list) && i < count; i++)
 		if (keys[i].parameter_set && keys[i].key_type == object_key_type(object))
@@ -115,7 +122,8 @@ enum sample_way sample_way(const Craton__Object *sealed)
 
 /* ---- steps */
 
-/* The token generates no key that the node holds. */
+/* The step for SAMPLE_HELD has no generation flag, because the node generates that key in place of
+ * the token. */
 struct survey_step sample_make_step(size_t kind, enum sample_way way)
 {
 	const struct trial_key *key = find_kind(kind);
@@ -132,6 +140,7 @@ struct survey_step sample_unseal_step(size_t kind, enum sample_way way)
 	return step;
 }
 
+/* Returns a mechanism for this key type that can give the same output each time, or 0. */
 static CK_MECHANISM_TYPE find_repeatable(const struct key_type *type)
 {
 	switch (type->type) {
@@ -155,8 +164,9 @@ struct survey_step sample_use_step(size_t kind)
 
 /* ---- making */
 
-/* Other members would take one wrong result for a key that their tokens cannot open. So a second
- * copy from the seal must give the same result. */
+/* Computes the sample's result, and returns true if a second copy of the key, unsealed from the
+ * same seal, gives the same one. A wrong result must not be published, because other members would
+ * conclude that their tokens cannot load such keys. */
 static bool use_key_twice(const struct sample_use *use, struct buf *result)
 {
 	struct sample_use second = *use;
@@ -185,6 +195,7 @@ Craton__KeySample *sample_create(struct domain *domain, const struct capabilitie
 	if (use_key_twice(&(struct sample_use){ domain, capabilities, session, object, key },
 	                  &result))
 		sample.result = (ProtobufCBinaryData){ result.size, result.data };
+
 	Craton__KeySample *copy = wire_copy(&sample.base);
 	buf_finish(&result);
 	return copy;
@@ -199,8 +210,9 @@ static void remove_other_uses(Craton__Object *object)
 			object_remove(object, key_use_flags[i].type);
 }
 
-/* A member's samples must fit into one setting, and these public keys would take a third of it. No
- * token needs them to unseal. */
+/* Removes the CKA_PUBLIC_KEY_INFO of a post-quantum key, which no token needs for unsealing. All of
+ * a member's samples must fit into one setting of the directory, and these public keys would take a
+ * third of it. */
 static void remove_long_public_key(Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
@@ -214,18 +226,21 @@ CK_RV sample_restrict(struct domain *domain, Craton__KeySample *sample)
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	remove_other_uses(sample->object);
 	remove_long_public_key(sample->object);
 	rv = seal_set_mac(domain, session, sample->object);
 	if (rv == CKR_OK)
 		rv = seal_check_on(domain, session, sample->object);
+
 	token_return(domain_token(domain), session, rv);
 	return rv;
 }
 
 /* ---- opening */
 
-/* *used: how the use ended, after CKR_OK. Without `result` the key is not used. */
+/* Unseals `object`, uses the key once if `result` is not NULL, and destroys it again. Returns the
+ * code of the unsealing. If that is CKR_OK, *used has the code of the use. */
 static CK_RV open_and_use(struct domain *domain, const struct capabilities *capabilities,
                           const Craton__Object *object, struct buf *result, CK_RV *used)
 {
@@ -234,17 +249,20 @@ static CK_RV open_and_use(struct domain *domain, const struct capabilities *capa
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = unseal_key(domain, session, object, &key);
 	*used = rv == CKR_OK && result
 	                ? sample_use_key(&(struct sample_use){ domain, capabilities, session,
 	                                                       object, key },
 	                                 result)
 	                : rv;
+
 	seal_session_return(domain, session, *used, &key, 1);
 	return rv;
 }
 
-/* A token that opens the key and has not the mechanism for its use has nothing to compare. */
+/* Unseals the sample, and compares the output of one use with the output that the other token has
+ * published. If this token lacks the mechanism for that use, a successful unsealing is enough. */
 static CK_RV open_once(struct domain *domain, const struct capabilities *capabilities,
                        const Craton__KeySample *sample)
 {
@@ -257,12 +275,13 @@ static CK_RV open_once(struct domain *domain, const struct capabilities *capabil
 	if (rv == CKR_OK && sample->result.len && used == CKR_OK &&
 	    !secret_equal(result.data, result.size, sample->result.data, sample->result.len))
 		rv = CKR_WRAPPED_KEY_INVALID;
+
 	buf_finish(&result);
 	return rv;
 }
 
-/* Most tokens have no post-quantum keys, and their modules are not given a key type that they may
- * not survive. */
+/* Returns true if `kind` is a post-quantum key that the token does not list. Most tokens have no
+ * such keys, and their modules might crash on the unknown key type, so the sample is not tried. */
 static bool is_unknown_to_token(const struct capabilities *capabilities, size_t kind)
 {
 	return sample_kind_is_post_quantum(kind) &&
@@ -278,11 +297,13 @@ CK_RV sample_open(struct domain *domain, const struct capabilities *capabilities
 	*is_final = is_unknown_to_token(capabilities, step.key);
 	if (*is_final)
 		return CKR_MECHANISM_INVALID;
+
 	CK_RV rv = capabilities_exclude(capabilities, &step)
 	                   ? CKR_FUNCTION_NOT_SUPPORTED
 	                   : open_once(domain, capabilities, sample);
 	if (answer_classify(rv) == ANSWER_AMBIGUOUS || rv == CKR_WRAPPED_KEY_INVALID)
 		rv = open_once(domain, capabilities, sample);
+
 	*is_final = rv == CKR_OK || (!answer_is_inconclusive(rv) && domain_probe(domain) == CKR_OK);
 	return rv;
 }
@@ -308,6 +329,7 @@ void sample_model(struct token *token, const struct capabilities *capabilities,
 		buf_add_u64(&offered, capabilities->list[i].type);
 		buf_add_u64(&offered, capabilities->list[i].flags);
 	}
+
 	struct bytes parts[] = {
 		{ info.manufacturerID, sizeof info.manufacturerID },
 		{ info.model, sizeof info.model },

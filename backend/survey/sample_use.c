@@ -1,5 +1,5 @@
-/* One use of a sample key whose result is the same each time, and on every token that has unsealed
- * the key correctly. */
+/* Uses a sample key in an operation whose result is the same each time, and on every token that has
+ * unsealed the key correctly. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/use/operate_private.h"
 #include "backend/key/physical.h"
@@ -36,12 +36,15 @@ static CK_RV digest_signature(const struct sample_use *use, CK_MECHANISM_TYPE ty
 	                       &signature);
 	if (rv == CKR_OK)
 		sha256(&(struct bytes){ signature.data, signature.size }, 1, digest);
+
 	buf_finish(&signature);
 	return rv;
 }
 
-/* A token that refuses or ignores the parameter has no result to compare. The survey's questions
- * keep such calls away from it. */
+/* Signs twice with a parameter that demands a deterministic signature, and appends the signature's
+ * digest to `result`. A token that refuses or ignores the parameter has no result to compare, which
+ * gives CKR_MECHANISM_INVALID. The survey tests that parameter separately, and keeps applications'
+ * calls with it away from such a token. */
 static CK_RV sign_deterministically(const struct sample_use *use, CK_MECHANISM_TYPE type,
                                     struct buf *result)
 {
@@ -53,6 +56,7 @@ static CK_RV sign_deterministically(const struct sample_use *use, CK_MECHANISM_T
 		return answer_classify(rv) == ANSWER_CALL ? CKR_MECHANISM_INVALID : rv;
 	if (memcmp(first, second, sizeof first) != 0)
 		return CKR_MECHANISM_INVALID;
+
 	buf_add(result, first, sizeof first);
 	return result->failed ? CKR_HOST_MEMORY : CKR_OK;
 }
@@ -77,6 +81,7 @@ static CK_RV decapsulate_to_aes(const struct sample_use *use, const struct param
 	struct adapted template_;
 	if (!module->p11_3_2)
 		return CKR_MECHANISM_INVALID;
+
 	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, list,
 	               sizeof list / sizeof *list);
 	return module->p11_3_2->C_DecapsulateKey(
@@ -84,8 +89,9 @@ static CK_RV decapsulate_to_aes(const struct sample_use *use, const struct param
 		template_.count, ciphertext, set->ciphertext_size, out);
 }
 
-/* Any ciphertext gives a secret that depends on the private key (FIPS 203, 6.3). The secret
- * encrypts, because some tokens reveal none. */
+/* Decapsulates a fixed ciphertext. ML-KEM turns any ciphertext into a secret that depends on the
+ * private key (FIPS 203, 6.3). Some tokens do not reveal that secret, so the result is fixed data
+ * that is encrypted with it. */
 static CK_RV decapsulate_fixed(const struct sample_use *use, const struct parameter_set *set,
                                struct buf *result)
 {
@@ -109,9 +115,11 @@ CK_RV sample_use_key(const struct sample_use *use, struct buf *result)
 	if (!step.mechanism || !capabilities_find(use->capabilities, step.mechanism) ||
 	    capabilities_exclude(use->capabilities, &step))
 		return CKR_MECHANISM_INVALID;
+
 	if (set)
 		return set->ciphertext_size ? decapsulate_fixed(use, set, result)
 		                            : sign_deterministically(use, step.mechanism, result);
+
 	Craton__CryptKind kind = step.uses & CKF_SIGN ? CRATON__CRYPT_KIND__SIGN
 	                                              : CRATON__CRYPT_KIND__ENCRYPT;
 	return run_on_data(use, kind, &(CK_MECHANISM){ step.mechanism, NULL, 0 }, use->key, result);

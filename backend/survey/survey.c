@@ -9,9 +9,12 @@
 #include "common/cryptoki/key/parameter_set.h"
 #include <stdlib.h>
 
-/* The token's flags that also hold for the slot. */
+/* The flags of a token's mechanism that the cluster's slot reports too, without a test. */
 #define PASSED_ON (CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS | CKF_EC_COMPRESS)
-#define PARAMETER_BITS_MIN 512 /* larger domain parameters take long */
+
+/* The survey generates DSA and DH parameters of this size, or of the token's minimum if that is
+ * greater. Larger ones would take long. */
+#define PARAMETER_BITS_MIN 512
 
 /* ---- the token's list */
 
@@ -43,8 +46,9 @@ static bool is_declared(const struct survey *survey, CK_MECHANISM_TYPE type)
 	return false;
 }
 
-/* A standard mechanism that is in no table may need a parameter, and some modules crash without it.
- * The parameter of a declared one is unknown. */
+/* Returns true if the survey may call the mechanism `type`. A standard mechanism that is in none of
+ * the node's tables may need a parameter, and some modules crash without it. A mechanism that the
+ * operator has declared is not called either, because the contents of its parameter are unknown. */
 static bool can_be_tried(const struct survey *survey, CK_MECHANISM_TYPE type)
 {
 	struct mechanism_row known = mechanism_find(type);
@@ -52,8 +56,8 @@ static bool can_be_tried(const struct survey *survey, CK_MECHANISM_TYPE type)
 	       (known.facts || known.form || type >= CKM_VENDOR_DEFINED);
 }
 
-/* A mechanism that takes any key takes secrets only. One without a row is not tried with
- * post-quantum keys. */
+/* A mechanism without a fixed key type is tried only with secret keys. A mechanism that is not in
+ * the table of mechanisms is not tried with post-quantum keys. */
 CK_FLAGS survey_uses(const struct survey *survey, CK_MECHANISM_TYPE type,
                      const struct trial_key *key)
 {
@@ -63,6 +67,7 @@ CK_FLAGS survey_uses(const struct survey *survey, CK_MECHANISM_TYPE type,
 		return 0;
 	if (!facts && key->parameter_set)
 		return 0;
+
 	return survey_listed(survey, type).flags &
 	       (facts ? facts->uses & QUESTION_USES : SURVEY_USES);
 }
@@ -80,8 +85,9 @@ static Craton__MechanismInfo make_info(CK_MECHANISM_TYPE type, uint64_t size_min
 	return info;
 }
 
-/* A token's range of sizes says little about curves, so their range is that of the keys that
- * worked. A range of parameter sets is widened to those that worked: NSS leaves out ML-KEM-512. */
+/* The key sizes that a token lists say little about its curves. So for curves, the offered range is
+ * that of the keys that have worked. For parameter sets, the listed range is widened to include
+ * those that have worked, because NSS leaves out ML-KEM-512. */
 void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags,
                   const struct trial_key *key)
 {
@@ -92,6 +98,7 @@ void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags,
 		before ? *before
 		       : make_info(type, is_curve ? key->size : listed.ulMinKeySize,
 	                           is_curve ? key->size : listed.ulMaxKeySize, 0);
+
 	const struct parameter_set *set =
 		key ? parameter_set_find(key->key_type, key->parameter_set) : NULL;
 	CK_ULONG size = is_curve ? key->size : set ? set->public_size : 0;
@@ -99,12 +106,13 @@ void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags,
 		info.key_size_min = size;
 	if (size > info.key_size_max)
 		info.key_size_max = size;
+
 	info.flags |= flags | (listed.flags & PASSED_ON);
 	info.takes_bytes = is_declared(survey, type);
 	capabilities_set(survey->out, &info);
 }
 
-/* The findings become doubtful if this failure may be transient. */
+/* Marks the survey's results as doubtful if the failure `rv` may be transient. */
 static void survey_note_failure(struct survey *survey, CK_RV rv)
 {
 	survey->out->is_doubtful = survey->out->is_doubtful || answer_is_inconclusive(rv);
@@ -128,17 +136,21 @@ static void survey_keys(struct survey *survey)
 	survey->part.count = 1;
 	for (size_t i = 0; i < count && i < SAMPLE_KINDS_MAX; i++)
 		survey->part.count += find_listed(survey, keys[i].generation) != NULL;
+
 	for (size_t i = 0; i < count && i < SAMPLE_KINDS_MAX; i++) {
 		if (!find_listed(survey, keys[i].generation))
 			continue;
+
 		known |= held_named(keys[i].name);
 		survey_begin_part(survey, (uint32_t)i);
 		if (i < survey->out->keys_tried)
 			continue;
+
 		survey_key(survey, &keys[i]);
 		survey->out->keys_tried = (uint32_t)i + 1;
 		survey_save(survey);
 	}
+
 	if (survey->settings->node_generated & ~known)
 		log_info("backend", "key type unknown to token setting=\"[token] node_generated\"");
 }
@@ -152,6 +164,7 @@ static void survey_parameters(struct survey *survey, CK_MECHANISM_TYPE type, CK_
 	    !survey_begin_step(survey, &(struct survey_step){ type, CKF_GENERATE, NO_TRIAL_KEY, 0 },
 	                       TOKEN_WORK_LONG))
 		return;
+
 	CK_RV rv = trial_parameters(key_type, bits > PARAMETER_BITS_MIN ? bits : PARAMETER_BITS_MIN,
 	                            &object) == ERR_OK
 	                   ? CKR_OK
@@ -160,17 +173,20 @@ static void survey_parameters(struct survey *survey, CK_MECHANISM_TYPE type, CK_
 		rv = generate_parameters(survey->domain, &mechanism, object);
 	if (answer_classify(rv) == ANSWER_AMBIGUOUS)
 		rv = generate_parameters(survey->domain, &mechanism, object);
+
 	if (rv == CKR_OK)
 		survey_offer(survey, type, CKF_GENERATE, NULL);
 	else
 		log_info("backend", "parameter generation not offered mechanism=%s reason=\"%s\"",
 		         mechanism_name(type) ? mechanism_name(type) : "?",
 		         answer_describe(rv).text);
+
 	survey_note_failure(survey, rv);
 	craton__object__free_unpacked(object, NULL);
 }
 
-/* Without a try: only the vendor and the operator know their parameters. */
+/* Offers the vendor's mechanisms that the operator has declared, if the token lists them. They are
+ * not tested, because only the vendor and the operator know their parameters. */
 static void offer_declared(struct survey *survey)
 {
 	for (size_t i = 0; i < survey->settings->bytes_count; i++) {
@@ -184,7 +200,8 @@ static void offer_declared(struct survey *survey)
 	}
 }
 
-/* Hash-and-sign needs only the raw signature, because the library hashes. */
+/* Offers each hash-and-sign mechanism, such as CKM_SHA256_RSA_PKCS, whose raw mechanism works. The
+ * token need not have the former, because the library computes the hash. */
 static void offer_split(struct capabilities *out)
 {
 	size_t count;
@@ -195,6 +212,7 @@ static void offer_split(struct capabilities *out)
 		                                           : NULL;
 		if (!raw || !(raw->flags & CKF_SIGN) || capabilities_find(out, all[i].type))
 			continue;
+
 		Craton__MechanismInfo info =
 			make_info(all[i].type, raw->key_size_min, raw->key_size_max,
 		                  raw->flags & (CKF_SIGN | CKF_VERIFY | PASSED_ON));
@@ -210,6 +228,7 @@ enum err survey_token(struct domain *domain, const struct survey_settings *setti
 		                 .settings = settings ? settings : &none,
 		                 .out = found };
 	domain_set_held(domain, survey.settings->node_generated, found->held);
+
 	CK_RV rv = token_mechanisms(domain_token(domain), &survey.offered, &survey.offered_count);
 	if (rv == CKR_OK) {
 		survey_keys(&survey);
@@ -221,6 +240,7 @@ enum err survey_token(struct domain *domain, const struct survey_settings *setti
 		found->keys_tried = TRIED_ALL;
 		survey_save(&survey);
 	}
+
 	free(survey.offered);
 	if (survey.is_abandoned)
 		return ERR_CLOSED;
@@ -236,12 +256,14 @@ enum err survey_open_and_run(const struct token_config *config, bool has_domain,
 	enum err err = token_open(config, &token, why);
 	if (err != ERR_OK)
 		return err;
+
 	if (has_domain)
 		err = domain_open_preferred(token, config->preferred_domain, &domain, why);
 	else
 		err = domain_open_trial(token, &domain, why);
 	if (err == ERR_OK)
 		err = survey_token(domain, settings, found);
+
 	domain_close(domain);
 	token_close(token);
 	return err;

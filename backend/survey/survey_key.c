@@ -1,4 +1,5 @@
-/* One kind of key: made, sealed, unsealed, used, and kept as a sample. */
+/* The survey's test of one kind of key. The key is generated, sealed, unsealed and used, and is
+ * then kept as a sample for the other members. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/held.h"
 #include "backend/key/physical.h"
@@ -16,14 +17,22 @@
 struct key_trial {
 	const struct trial_key *key;
 	enum sample_way way;
-	bool tries_mechanisms; /* false: the key is only made for its sample */
-	bool is_usable;        /* a mechanism works with it */
-	enum key_stage stage;  /* the last one that began */
-	/* once the key was unsealed, also if no mechanism works with it */
+
+	/* True if each mechanism is tested with the key. Otherwise the key is only a sample. */
+	bool tries_mechanisms;
+
+	/* True if at least one mechanism works with the key. */
+	bool is_usable;
+
+	/* The stage of the test that has last begun. */
+	enum key_stage stage;
+
+	/* The sample, which is set once the key was unsealed, even if no mechanism works. */
 	Craton__KeySample *sample;
 };
 
-/* The smallest useful size. Curves and secrets have only one. */
+/* Returns the size of the test key. For RSA and DSA, that is the smallest useful size that the
+ * token supports. The other kinds of keys have a fixed size. */
 static CK_ULONG choose_size(const struct survey *survey, const struct trial_key *key)
 {
 	CK_ULONG size_min = survey_listed(survey, key->generation).ulMinKeySize;
@@ -33,14 +42,18 @@ static CK_ULONG choose_size(const struct survey *survey, const struct trial_key 
 	return key->key_type == CKK_DSA && size_min > key->size ? 2048 : key->size;
 }
 
+/* Returns the operations (CKF_ flags) that the test key must allow. */
 static CK_FLAGS gather_uses(const struct survey *survey, const struct trial_key *key)
 {
-	/* Camellia's mechanisms have no rows */
+	/* A secret key always gets its type's main uses. The loop would find none for Camellia,
+	 * whose mechanisms are not in the table of mechanisms. */
 	CK_FLAGS uses = key->is_pair ? 0 : key_type_find(key->key_type)->main_uses;
 	for (size_t i = 0; i < survey->offered_count; i++)
 		if (mechanism_facts(survey->offered[i].type))
 			uses |= survey_uses(survey, survey->offered[i].type, key);
-	/* every token wraps with these, some only under a number of the vendor's */
+
+	/* Every member's token wraps with AES keys, but some do so only under a vendor's mechanism
+	 * number, which the loop skips. */
 	if (key->key_type == CKK_AES)
 		uses |= CKF_WRAP | CKF_UNWRAP;
 	return uses;
@@ -54,10 +67,12 @@ static CK_RV make_key(struct survey *survey, const struct key_trial *trial, Crat
 	const struct survey_step step = sample_make_step(survey_key_place(key), trial->way);
 	if (!survey_begin_step(survey, &step, TOKEN_WORK_LONG))
 		return CKR_FUNCTION_NOT_SUPPORTED;
+
 	if (trial_objects(key, choose_size(survey, key), gather_uses(survey, key), object,
 	                  public_object) != ERR_OK ||
 	    (trial->way == SAMPLE_OPEN && !trial_make_extractable(*object, false)))
 		return CKR_HOST_MEMORY;
+
 	if (trial->way == SAMPLE_HELD)
 		return held_generate(survey->domain, *public_object, *object);
 	return key->is_pair ? generate_key_pair(survey->domain, &mechanism, *public_object, *object)
@@ -88,9 +103,12 @@ static CK_RV use_loaded(struct survey *survey, struct key_trial *trial,
 	const struct survey_step step = sample_use_step(survey_key_place(trial->key));
 	CK_RV rv = trial->is_usable || !trial->tries_mechanisms ? CKR_OK : CKR_MECHANISM_INVALID;
 	trial->stage = KEY_STAGE_USE;
+
 	if (step.mechanism)
-		/* sample_create heeds the exclusion */
+		/* The result is not needed, because sample_create itself skips a step that has
+		 * crashed before. */
 		survey_begin_step(survey, &step, TOKEN_WORK_SHORT);
+
 	trial->sample = sample_create(survey->domain, survey->out, session, object, key);
 	return trial->sample ? rv : CKR_HOST_MEMORY;
 }
@@ -105,12 +123,14 @@ static CK_RV load_and_use(struct survey *survey, struct key_trial *trial,
 	                            &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = begin_unsealing(survey, trial) ? unseal_key(survey->domain, session, object, &key)
 	                                    : CKR_FUNCTION_NOT_SUPPORTED;
 	if (rv == CKR_OK && public_object)
 		rv = load_public_key(token_module(token), session, public_object, &public_key);
 	if (rv == CKR_OK)
 		rv = use_loaded(survey, trial, object, session, key);
+
 	if (public_key)
 		token_functions(token)->C_DestroyObject(session, public_key);
 	if (key)
@@ -125,24 +145,30 @@ static CK_RV try_once(struct survey *survey, struct key_trial *trial)
 	craton__key_sample__free_unpacked(trial->sample, NULL);
 	trial->sample = NULL;
 	trial->stage = KEY_STAGE_MAKE;
+
 	CK_RV rv = make_key(survey, trial, &object, &public_object);
 	if (rv == CKR_OK && trial->tries_mechanisms)
 		rv = ask_questions(survey, trial, object, public_object);
 	if (rv == CKR_OK)
 		rv = load_and_use(survey, trial, object, public_object);
+
 	craton__object__free_unpacked(object, NULL);
 	craton__object__free_unpacked(public_object, NULL);
 	return rv;
 }
 
+/* Tests the key, and repeats the test once with a new key if the failure may be transient, or if
+ * the first key may have been damaged. */
 static CK_RV try_key(struct survey *survey, struct key_trial *trial)
 {
 	survey->doubts_pair = false;
 	CK_RV rv = try_once(survey, trial);
+
 	bool may_be_damaged = survey->doubts_pair ||
 	                      (rv != CKR_OK && trial->stage != KEY_STAGE_MAKE);
 	if (may_be_damaged || answer_classify(rv) == ANSWER_AMBIGUOUS || answer_is_transient(rv))
 		rv = try_once(survey, trial);
+
 	survey_note_repeated_failure(survey, rv);
 	return rv;
 }
@@ -165,13 +191,16 @@ static void add_sample(struct survey *survey, const struct trial_key *key, enum 
 	keep_sample(survey, trial.sample);
 }
 
-/* The node makes the keys that the token can't seal, if the operator allows it. */
+/* Repeats the test with a key that the node generates itself. If that works, the node generates all
+ * keys of this kind. This is for keys that the token cannot seal, and needs the operator's
+ * permission. */
 static CK_RV try_held(struct survey *survey, struct key_trial *trial)
 {
 	trial->way = SAMPLE_HELD;
 	CK_RV rv = try_key(survey, trial);
 	if (rv != CKR_OK)
 		return rv;
+
 	log_info("backend", "key type generated by node key=\"%s\"", trial->key->name);
 	survey->out->held |= held_named(trial->key->name);
 	domain_set_held(survey->domain, survey->settings->node_generated, survey->out->held);
@@ -193,17 +222,22 @@ void survey_key(struct survey *survey, const struct trial_key *key)
 	struct key_trial trial = { .key = key,
 		                   .way = held & survey->out->held ? SAMPLE_HELD : SAMPLE_CLOSED,
 		                   .tries_mechanisms = true };
+
 	CK_RV rv = try_key(survey, &trial);
 	if (rv != CKR_OK && held && trial.way != SAMPLE_HELD)
 		rv = try_held(survey, &trial);
+
 	if (rv == CKR_OK)
 		survey_offer(survey, key->generation,
 		             key->is_pair ? CKF_GENERATE_KEY_PAIR : CKF_GENERATE, key);
 	else if (!survey->is_abandoned)
 		note_shortfall(survey, &trial, rv);
 	keep_sample(survey, trial.sample);
+
+	/* Also keep a sample that the node generates in place of the token, because other members'
+	 * tokens may be able to load such keys only in that form. */
 	if (held && trial.way != SAMPLE_HELD)
-		add_sample(survey, key, SAMPLE_HELD); /* other members' tokens may need this way */
+		add_sample(survey, key, SAMPLE_HELD);
 	if (sample_proves_domain_keys(survey_key_place(key)))
 		add_sample(survey, key, SAMPLE_OPEN);
 }

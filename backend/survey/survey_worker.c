@@ -11,7 +11,8 @@
 
 #define WORKER_VERB "probe" /* the worker's only argument */
 
-/* The first byte of a message. Both sides are the same program, so structures go as they are. */
+/* The first byte of a worker's message gives its kind. Both processes run the same program, so
+ * structures are sent as raw bytes. */
 enum survey_message_kind { MESSAGE_STEP = 1, MESSAGE_FINDINGS, MESSAGE_FAILURE, MESSAGE_PART };
 
 struct survey_failure {
@@ -32,7 +33,8 @@ static bool read_struct(struct cursor *cursor, void *out, size_t size)
 static bool send_struct(enum token_work work, enum survey_message_kind kind, const void *data,
                         size_t size)
 {
-	uint8_t message[1 + sizeof(struct survey_failure)] = { (uint8_t)kind }; /* the largest */
+	/* A struct survey_failure is the largest structure that is sent. */
+	uint8_t message[1 + sizeof(struct survey_failure)] = { (uint8_t)kind };
 	memcpy(message + 1, data, size);
 	return worker_try_send(work, message, 1 + size);
 }
@@ -52,6 +54,7 @@ bool survey_begin_step(struct survey *survey, const struct survey_step *step, en
 		return false;
 	if (survey->is_self_test)
 		return true;
+
 	survey->is_abandoned = survey->is_abandoned ||
 	                       !send_struct(work, MESSAGE_STEP, step, sizeof *step);
 	return !survey->is_abandoned;
@@ -63,6 +66,7 @@ void survey_save(struct survey *survey)
 	buf_init(&message, WORKER_MESSAGE_SIZE_MAX);
 	buf_add_u8(&message, MESSAGE_FINDINGS);
 	capabilities_write(survey->out, &message);
+
 	survey->is_abandoned = survey->is_abandoned ||
 	                       !worker_try_send(TOKEN_WORK_LONG, message.data, message.size);
 	buf_finish(&message);
@@ -73,16 +77,19 @@ static enum err serve_request(struct cursor request, struct complaint *why)
 	struct token_config token;
 	struct survey_settings settings;
 	struct capabilities found;
+
 	log_to_stderr((enum log_level)cursor_u8(&request));
 	log_drop_when_stuck();
 	enum err err = cursor_u8(&request) == CRYPTO_POLICY_HOST ? digest_follow_host(why) : ERR_OK;
 	if (err != ERR_OK)
 		return err;
+
 	struct secret *pin = worker_read_token(&request, &token);
 	read_struct(&request, &settings, sizeof settings);
 	err = capabilities_read(&request, &found);
 	if (err == ERR_OK)
 		err = survey_open_and_run(&token, true, &settings, &found, why);
+
 	capabilities_finish(&found);
 	secret_destroy(pin);
 	return err;
@@ -99,11 +106,13 @@ int survey_worker_main(void)
 	struct buf request;
 	prctl(PR_SET_NAME, "cratond-probe");
 	worker_outlive_supervisor();
+
 	buf_init(&request, WORKER_MESSAGE_SIZE_MAX);
 	failure.err = worker_attach(&request);
 	if (failure.err == ERR_OK)
 		failure.err = serve_request(cursor_over(request.data, request.size), &failure.why);
 	buf_finish(&request);
+
 	if (failure.err != ERR_OK)
 		send_struct(TOKEN_WORK_LONG, MESSAGE_FAILURE, &failure, sizeof failure);
 	return failure.err == ERR_OK ? EX_OK : EX_UNAVAILABLE;
@@ -119,8 +128,10 @@ void survey_progress_update(struct survey_progress *progress, struct cursor mess
 	                       read_struct(&message, &progress->step, sizeof progress->step);
 	if (kind == MESSAGE_PART)
 		read_struct(&message, &progress->part, sizeof progress->part);
+
 	if (kind != MESSAGE_FINDINGS || capabilities_read(&message, &found) != ERR_OK)
 		return;
+
 	capabilities_finish(&progress->found);
 	progress->found = found;
 }
@@ -152,7 +163,7 @@ bool survey_progress_exclude(struct survey_progress *progress)
 struct survey_supervisor {
 	const struct survey_job *job;
 	struct survey_progress progress;
-	struct survey_failure failure; /* as the worker reported it */
+	struct survey_failure failure; /* the failure that the worker has reported, if any */
 };
 
 struct step_names {
@@ -199,12 +210,15 @@ static bool is_wanted(void *context)
 	return job->is_wanted(job->context);
 }
 
+/* Called when a worker has ended. If the module has crashed or hung in a step, this excludes that
+ * step and returns true, so that a new worker continues the survey. */
 static bool resume_survey(void *context, const struct worker_end *end)
 {
 	struct survey_progress *progress = &((struct survey_supervisor *)context)->progress;
 	if (end->outcome == WORKER_CANCELLED || end->outcome == WORKER_KILLED ||
 	    !survey_progress_exclude(progress))
 		return false;
+
 	struct step_names names = name_step(&progress->step);
 	if (end->outcome == WORKER_HUNG)
 		log_error("backend",
@@ -229,6 +243,7 @@ static enum err explain_failure(const struct survey_supervisor *supervisor,
 	if (failure->err != ERR_OK)
 		return complain(why, failure->err, "%.*s", (int)sizeof failure->why.text,
 		                *failure->why.text ? failure->why.text : err_name(failure->err));
+
 	if (supervisor->progress.found.exclusion_count == EXCLUSIONS_MAX)
 		return complain(why, ERR_TOKEN,
 		                "its module crashed or hung %d times during the probe; the log "
@@ -255,8 +270,10 @@ enum err survey_run(const struct survey_job *job, struct capabilities *found, st
 	};
 	struct worker_end end;
 	memcpy(worker.limits_ms, job->settings->limits_ms, sizeof worker.limits_ms);
+
 	enum err err = worker_run(&worker, &end, why);
 	*found = supervisor.progress.found;
+
 	return err != ERR_OK || found->keys_tried == TRIED_ALL
 	               ? err
 	               : explain_failure(&supervisor, &end, why);

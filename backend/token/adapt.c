@@ -44,7 +44,8 @@ void adapted_remove(struct adapted *template_, CK_ATTRIBUTE_TYPE type)
 	template_->count = kept;
 }
 
-/* An attribute keeps its place, because some tokens apply a template in order. */
+/* Sets a boolean attribute. If the template has it already, it keeps its position, because some
+ * tokens apply a template's attributes in order. */
 static void set_flag(struct adapted *template_, CK_ATTRIBUTE_TYPE type, bool value)
 {
 	const CK_ATTRIBUTE *old = find_attribute(template_, type);
@@ -57,8 +58,8 @@ static void set_flag(struct adapted *template_, CK_ATTRIBUTE_TYPE type, bool val
 	template_->list[place] = (CK_ATTRIBUTE){ type, value ? &yes : &no, sizeof yes };
 }
 
-/* A flag that the token takes with one value only is named also where the caller left it out: the
- * token's default may be the other value. */
+/* If the token accepts only one value for a flag, that value is set even where the caller has left
+ * the flag out, because the token's default may be the other value. */
 void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_CLASS class,
                     const CK_ATTRIBUTE *list, CK_ULONG count)
 {
@@ -86,10 +87,11 @@ void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_
 
 /* ---- calls */
 
-/* Some tokens have their rule for CKA_PRIVATE only where they generate a public key, which is too
- * slow to try when the token is opened, or do not take the key that is tried then. So a refused
- * template is tried once with the other value: a public key has nothing to hide. False: there is
- * nothing to try. */
+/* Inverts CKA_PRIVATE in a public key's template that the token has refused with `rv`. Returns true
+ * if the caller should then retry. That is harmless, because a public key has nothing to hide. The
+ * traits do not always show which value a token demands: some tokens apply their rule only when
+ * they generate a pair, which is too slow to try at each opening, and others refuse the test key.
+ */
 static bool flip_private(struct adapted *public_half, const struct traits *traits, CK_RV rv)
 {
 	bool is_refused = rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT ||
@@ -176,7 +178,9 @@ CK_RV module_copy_object(const struct module *module, CK_SESSION_HANDLE session,
 {
 	struct adapted template_;
 	bool is_public = class == CKO_PUBLIC_KEY;
-	/* another key has the flags that the token wants already */
+
+	/* Only a public key's flags are adapted. Any other key already has the flags that the token
+	 * demands, and its copy inherits them. */
 	adapt_template(&template_, &module->traits, is_public ? class : CKO_DATA, list, count);
 
 	CK_RV rv = module->p11->C_CopyObject(session, object, template_.list, template_.count, out);

@@ -15,7 +15,8 @@ static const struct code {
 	CODE(CKR_CANCEL, ANSWER_CALL, "cancelled"),
 	CODE(CKR_HOST_MEMORY, ANSWER_MEMORY, "the host is out of memory"),
 	CODE(CKR_SLOT_ID_INVALID, ANSWER_TOKEN, "the token's slot is gone"),
-	/* Some tokens give these two for what they can't do, others when their device failed. */
+	/* Some tokens give the next two codes for a call that they do not support, and others when
+	 * their device has failed. */
 	CODE(CKR_GENERAL_ERROR, ANSWER_AMBIGUOUS, "no reason given"),
 	CODE(CKR_FUNCTION_FAILED, ANSWER_AMBIGUOUS, "no reason given"),
 	CODE(CKR_ARGUMENTS_BAD, ANSWER_CALL, "an argument of the call is not accepted"),
@@ -142,7 +143,7 @@ static const struct code {
 	CODE(CKR_CRATON_ID_TAKEN, ANSWER_CALL, "another object of the slot has this identifier"),
 };
 
-/* NULL for a code that is not in the standard. */
+/* Returns the entry for `rv` in `codes`, or NULL if there is none. */
 static const struct code *find_code(CK_RV rv)
 {
 	for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)

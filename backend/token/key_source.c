@@ -8,8 +8,9 @@
 /* The number of handles that one C_FindObjects asks for. */
 #define FIND_BATCH 256
 
-/* The size in bytes of the buffer for an attribute other than CKA_VALUE. It holds the public key of
- * RSA-16384. Small buffers matter, because a network HSM may transfer them. */
+/* The size in bytes of the buffer for an attribute other than CKA_VALUE. It is just enough for the
+ * public key of RSA-16384. The buffers are kept small, because a network HSM may transfer them
+ * whole. */
 #define USUAL_VALUE_SIZE 2304
 
 static CK_RV collect_handles(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
@@ -64,7 +65,8 @@ CK_RV session_find_objects(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 
 /* ---- Reading attributes */
 
-/* Every size is a multiple of eight, so that the buffers stay aligned. */
+/* Returns the size of the buffer for an attribute. Every size is a multiple of eight, so that the
+ * buffers stay aligned within their common allocation. */
 static size_t choose_buffer_size(CK_ATTRIBUTE_TYPE type)
 {
 	enum attribute_shape shape = attribute_shape(type);
@@ -73,15 +75,17 @@ static size_t choose_buffer_size(CK_ATTRIBUTE_TYPE type)
 	return type == CKA_VALUE ? KEY_SOURCE_VALUE_SIZE_MAX : USUAL_VALUE_SIZE;
 }
 
-/* These codes concern single attributes. The standard demands that the others are filled in all the
- * same (PKCS#11 3.1, 5.7.5), but not every token does that. */
+/* Returns true if `rv` from C_GetAttributeValue concerns only some of the attributes. The standard
+ * demands that the token still fills in the others (PKCS#11 3.1, 5.7.5), but not every token does.
+ */
 static bool is_partial_result(CK_RV rv)
 {
 	return rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_SENSITIVE ||
 	       rv == CKR_BUFFER_TOO_SMALL;
 }
 
-/* A value of the wrong form is left out like a missing one. */
+/* Adds an attribute that the token has returned to `out`. An attribute that is unavailable, or
+ * whose value has the wrong form, is left out without an error. */
 static CK_RV keep_attribute(const CK_ATTRIBUTE *attribute, struct attribute_list *out)
 {
 	if (attribute->ulValueLen > choose_buffer_size(attribute->type))
@@ -95,8 +99,9 @@ static CK_RV keep_attribute(const CK_ATTRIBUTE *attribute, struct attribute_list
 	return rv == CKR_HOST_MEMORY ? rv : CKR_OK;
 }
 
-/* Returns true if the token has not touched this attribute. A number or a boolean then still has
- * the buffer's filling, and any other attribute still has the buffer's length. */
+/* Returns true if the token has not filled in this attribute. A number or a boolean then still has
+ * the 0xa5 bytes from prepare_template, and any other attribute still has the length of its whole
+ * buffer. */
 static bool was_skipped(const CK_ATTRIBUTE *attribute)
 {
 	static const uint8_t filling[sizeof(uint64_t)] = { 0xa5, 0xa5, 0xa5, 0xa5,
@@ -113,7 +118,8 @@ static bool was_skipped(const CK_ATTRIBUTE *attribute)
 	return attribute->ulValueLen == choose_buffer_size(attribute->type);
 }
 
-/* Some tokens insist on the exact size of a boolean or a number. */
+/* Returns the ulValueLen to pass to the token. Some tokens insist on the exact size of a boolean or
+ * a number. */
 static CK_ULONG choose_stated_size(CK_ATTRIBUTE_TYPE type)
 {
 	if (attribute_shape(type) == SHAPE_BOOL)
@@ -123,7 +129,9 @@ static CK_ULONG choose_stated_size(CK_ATTRIBUTE_TYPE type)
 	return choose_buffer_size(type);
 }
 
-/* Gives each attribute its buffer in one allocation, which the caller frees. */
+/* Fills the template `out` for reading the attributes `types`. Their buffers are parts of one
+ * allocation, which is returned, and which the caller frees. It is filled with 0xa5 for
+ * was_skipped. */
 static uint8_t *prepare_template(const CK_ATTRIBUTE_TYPE *types, size_t count, CK_ATTRIBUTE *out)
 {
 	size_t total = 1;
@@ -140,15 +148,18 @@ static uint8_t *prepare_template(const CK_ATTRIBUTE_TYPE *types, size_t count, C
 		out[i] = (CK_ATTRIBUTE){ types[i], next, choose_stated_size(types[i]) };
 		next += choose_buffer_size(types[i]);
 
-		/* The token would follow the filling as the pointers of a nested template. */
+		/* The buffer for a nested template must be zeroed, because the token would take the
+		 * 0xa5 bytes for pointers. */
 		if (attribute_shape(types[i]) == SHAPE_TEMPLATE)
 			memset(out[i].pValue, 0, out[i].ulValueLen);
 	}
 	return memory;
 }
 
-/* Some tokens answer an attribute that they do not know with a vague code. Such a code must not
- * hide the attributes by which the node recognises its own keys. */
+/* Returns true if `rv`, from reading one attribute, means that the object lacks or hides it. Some
+ * tokens give a vague code for an attribute that they do not know, so any refusal counts. CKA_LABEL
+ * and CKA_CLASS are exceptions, because the node recognises its own keys by them, and must not
+ * overlook them. */
 static bool means_absent(CK_ATTRIBUTE_TYPE type, CK_RV rv)
 {
 	if (is_partial_result(rv))
@@ -166,8 +177,9 @@ static CK_RV read_alone(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJ
 	return rv == CKR_OK ? keep_attribute(attribute, out) : rv;
 }
 
-/* A token that limits the rate of reads may give the same vague code as for an unknown attribute.
- * Such a token also refuses an attribute that it has just given. */
+/* Reads one attribute of the list `read` again, to confirm that the missing ones are really absent.
+ * A token that limits the rate of reads may give the same vague code as for an unknown attribute,
+ * but it then refuses this attribute too. */
 static CK_RV confirm_reading(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                              CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template_,
                              const struct attribute_list *read)
@@ -202,7 +214,8 @@ CK_RV session_read_attributes(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 			rv = keep_attribute(&template_[i], out);
 	}
 
-	/* If no attribute can be read, the code concerns the object or the token. */
+	/* If no attribute could be read singly either, the first code concerns the object or the
+	 * token, and is returned. */
 	if (rv == CKR_OK && is_refused && out->count == 0)
 		rv = first_rv;
 	if (rv == CKR_OK && is_refused)

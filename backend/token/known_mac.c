@@ -3,7 +3,8 @@
 #include "common/base/array.h"
 #include <string.h>
 
-/* Test case 2 of RFC 4231. HMAC ignores the zeros that bring the key to a usual size. */
+/* The key, text and result of test case 2 in RFC 4231. The key is padded with zeros to a size that
+ * tokens accept, which does not change the HMAC. */
 static CK_BYTE value[32] = "Jefe";
 static CK_BYTE text[] = "what do ya want for nothing?";
 static const CK_BYTE expected[SHA256_SIZE] = { 0x5b, 0xdc, 0xc1, 0x46, 0xbf, 0x60, 0x75, 0x4e,

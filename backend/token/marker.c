@@ -10,7 +10,8 @@ static CK_OBJECT_CLASS class_data = CKO_DATA;
 static CK_BBOOL yes = CK_TRUE;
 static char application[] = "Craton HA";
 
-/* The first attributes of each template: what it is found by. */
+/* NAME gives the first FIND_COUNT attributes of each marker's template, by which the marker is
+ * found again. */
 #define FIND_COUNT 2
 #define NAME(label) \
 	{ CKA_TOKEN, &yes, sizeof yes }, \
@@ -26,6 +27,7 @@ static CK_RV find_objects(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, cons
 	CK_RV rv = p11->C_FindObjectsInit(session, name, FIND_COUNT);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = p11->C_FindObjects(session, found, FOUND_MAX, count);
 	CK_RV rv_final = p11->C_FindObjectsFinal(session);
 	return rv == CKR_OK ? rv_final : rv;
@@ -38,7 +40,8 @@ static bool read_value(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJE
 	       wanted.ulValueLen == VALUE_SIZE;
 }
 
-/* One that is not ours, or was left half-written, is as good as none. */
+/* Reads the marker in `object` into `out`, unless `out` has a higher number already. An object
+ * without a value of the right size is ignored: it is not a marker, or was left half-written. */
 static void read_one(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
                      struct marker *out)
 {
@@ -46,10 +49,12 @@ static void read_one(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT
 	if (!read_value(p11, session, object, (CK_ATTRIBUTE){ CKA_ID, value, sizeof value }) &&
 	    !read_value(p11, session, object, (CK_ATTRIBUTE){ CKA_VALUE, value, sizeof value }))
 		return;
+
 	struct cursor cursor = cursor_over(value + ID_SIZE, sizeof value - ID_SIZE);
 	uint64_t number = cursor_u64(&cursor);
 	if (number < out->number)
 		return;
+
 	memcpy(out->id.bytes, value, ID_SIZE);
 	out->number = number;
 }
@@ -66,8 +71,8 @@ CK_RV marker_read(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, const char *
 	return rv;
 }
 
-/* A data object, or else a key that is used for nothing and has the value as its id: some tokens
- * keep only keys. */
+/* Stores `value` in a new data object. Some tokens store only keys, so if that fails, it generates
+ * an AES key that is never used and has `value` as its CKA_ID. */
 static CK_RV make_object(const struct module *module, CK_SESSION_HANDLE session, const char *label,
                          uint8_t value[VALUE_SIZE])
 {
@@ -88,6 +93,7 @@ static CK_RV make_object(const struct module *module, CK_SESSION_HANDLE session,
 		{ CKA_VALUE_LEN, &size, sizeof size },
 		{ CKA_ID, value, VALUE_SIZE },
 	};
+
 	if (module_create_object(module, session, data, sizeof data / sizeof *data, &made) ==
 	    CKR_OK)
 		return CKR_OK;
@@ -95,7 +101,8 @@ static CK_RV make_object(const struct module *module, CK_SESSION_HANDLE session,
 	                           &made);
 }
 
-/* The new one first: a process that is killed in between leaves two, of which the higher counts. */
+/* The new marker is created before the old ones are destroyed. If the process is killed in between,
+ * both remain, and marker_read takes the one with the higher number. */
 CK_RV marker_write(const struct module *module, CK_SESSION_HANDLE session, const char *label,
                    const struct marker *marker)
 {
@@ -106,9 +113,11 @@ CK_RV marker_write(const struct module *module, CK_SESSION_HANDLE session, const
 	memcpy(value, marker->id.bytes, ID_SIZE);
 	for (unsigned i = 0; i < 8; i++)
 		value[ID_SIZE + i] = (uint8_t)(marker->number >> (56 - 8 * i));
+
 	CK_RV rv = find_objects(p11, session, label, found, &count);
 	if (rv == CKR_OK)
 		rv = make_object(module, session, label, value);
+
 	for (CK_ULONG i = 0; rv == CKR_OK && i < count; i++)
 		rv = p11->C_DestroyObject(session, found[i]);
 	return rv;

@@ -17,7 +17,8 @@
 #define SYMBOL_SIZE 320
 #define GET_LIST "GetFunctionList"
 
-/* Token fields are padded with blanks and not terminated. */
+/* Returns the length of a text field of CK_TOKEN_INFO, for "%.*s". Such fields are padded with
+ * blanks, and have no terminating zero. */
 static int width(const unsigned char *text, size_t size_max)
 {
 	return (int)token_text_size(text, size_max);
@@ -29,10 +30,10 @@ static const char *name_section(const struct module *module)
 	return module->is_second ? "[resident]" : "[token]";
 }
 
-/* Computes a digest of the module's files. If the file has changed since `before` was taken, it is
- * unknown which version was loaded, so random bytes make the digest match no other. If the module
- * is not named by its path, p11-kit finds it in a folder of its own, and only the file's state
- * after loading is known. */
+/* Sets module->files to a digest of the module's files. `before` identifies the module's file
+ * before loading. If the file has changed since, it is unknown which version was loaded, so random
+ * bytes make the digest match no other. If the settings give no full path, p11-kit finds the file
+ * in a folder of its own, and only its state after loading is known. */
 static void identify_files(struct module *module, const uint8_t before[SHA256_SIZE])
 {
 	uint8_t now[SHA256_SIZE], found[SHA256_SIZE], objects[SHA256_SIZE];
@@ -63,8 +64,9 @@ static bool are_in_one_file(const void *symbol, const void *other)
 	return first.dli_fbase == second.dli_fbase;
 }
 
-/* The C_GetInterface that belongs to the module's function list: FC_GetInterface for
- * FC_GetFunctionList. A module that wraps another may link one, which would bypass the wrapper. */
+/* Returns the C_GetInterface that belongs to the module's entry point, such as FC_GetInterface for
+ * FC_GetFunctionList, or NULL. Both must be in the same file. A module that wraps another may be
+ * linked with that module's C_GetInterface, and calling it would bypass the wrapper. */
 static CK_C_GetInterface find_get_interface(const struct module *module, void *file)
 {
 	const char *entry_point = "C_" GET_LIST;
@@ -85,7 +87,8 @@ static CK_C_GetInterface find_get_interface(const struct module *module, void *f
 	return get_interface;
 }
 
-/* Some modules ignore the version that is asked for. */
+/* Returns the module's PKCS#11 3.2 function list, or NULL if it has none. The list's version is
+ * checked, because some modules ignore the version that is requested. */
 static const CK_FUNCTION_LIST_3_2 *find_3_2_functions(const struct module *module, void *file)
 {
 	CK_C_GetInterface get_interface = find_get_interface(module, file);
@@ -109,8 +112,9 @@ static const CK_FUNCTION_LIST_3_2 *find_3_2_functions(const struct module *modul
 	return list;
 }
 
-/* p11-kit knows only C_GetFunctionList. It does not manage another function list of the same file,
- * so a process can have such a list initialised only once at a time. */
+/* Finds the function list of a configured entry point, and the PKCS#11 3.2 functions. p11-kit knows
+ * only C_GetFunctionList. It does not count the users of another function list in the same file, so
+ * only one user in a process can have such a list initialised at a time. */
 static enum err find_functions(struct module *module, struct complaint *complaint)
 {
 	struct token_library library;
@@ -132,7 +136,7 @@ static enum err find_functions(struct module *module, struct complaint *complain
 	}
 	module->p11_3_2 = find_3_2_functions(module, library.file);
 
-	/* p11-kit keeps the file loaded. */
+	/* This drops only the second reference to the file. p11-kit keeps the file loaded. */
 	token_library_unload(&library);
 	return ERR_OK;
 }
@@ -147,8 +151,9 @@ enum err module_load_file(struct module *module, struct complaint *complaint)
 
 	p11_kit_be_quiet();
 	file_identify(module->path, before);
-	/* p11-kit manages the module. It initialises it with CKF_OS_LOCKING_OK, once for all its
-	 * users in this process. */
+
+	/* p11-kit manages the module: it initialises the module with CKF_OS_LOCKING_OK, and only
+	 * once for all users in this process. */
 	module->p11 = p11_kit_module_load(module->path, P11_KIT_MODULE_CRITICAL);
 	if (!module->p11) {
 		const char *why = p11_kit_message();
@@ -162,15 +167,16 @@ enum err module_load_file(struct module *module, struct complaint *complaint)
 	return find_functions(module, complaint);
 }
 
-/* A module may report in C_Initialize that its device is unavailable. Any other failure of a module
- * that has never started is taken for an error in its configuration. */
+/* Returns true if `rv` from C_Initialize says that the module's device is unavailable. Any other
+ * failure of a module that has never started is taken for an error in its configuration. */
 static bool is_device(CK_RV rv)
 {
 	return rv == CKR_DEVICE_ERROR || rv == CKR_DEVICE_REMOVED || rv == CKR_TOKEN_NOT_PRESENT;
 }
 
-/* A proxy may give each function list a state of its own. Sessions of the started list mean nothing
- * to the other then. */
+/* Returns true if the 3.2 function list is still uninitialised after the main list was initialised.
+ * A proxy module may keep a separate state for each list. The 3.2 functions would then not know the
+ * node's sessions, and cannot be used. */
 static bool has_separate_3_2_state(const struct module *module)
 {
 	CK_INFO info;
@@ -313,7 +319,9 @@ enum err module_restart(struct module *module, struct complaint *complaint)
 {
 	module_stop(module);
 
-	/* In place of NULL, p11-kit gives its own arguments, which allow threads. */
+	/* The standard function list needs no explicit request for locking: p11-kit replaces NULL
+	 * with its own arguments, which allow threads. The list of another entry point bypasses
+	 * p11-kit, so it needs one. */
 	enum token_locking locking = module->standard ? TOKEN_LOCKING_THREADS
 	                                              : TOKEN_LOCKING_DEFAULT;
 	CK_RV rv = token_library_start(module->p11, module->init_arguments, locking);
@@ -376,7 +384,8 @@ enum err module_complain(const struct module *module, struct complaint *complain
 enum err module_complain_unfit(const struct module *module, struct complaint *complaint,
                                const char *what, CK_RV rv)
 {
-	/* Right after a login, CKR_USER_NOT_LOGGED_IN means that this user may not do it. */
+	/* The user has just logged in, so CKR_USER_NOT_LOGGED_IN means that the token does not
+	 * allow this user to make the call. */
 	bool is_permanent = answer_classify(rv) == ANSWER_CALL || rv == CKR_USER_NOT_LOGGED_IN;
 	if (module->has_worked || !is_permanent)
 		return module_complain(module, complaint, what, rv);
@@ -430,7 +439,8 @@ const char *module_find_pin_obstacle(const CK_TOKEN_INFO *info, CK_USER_TYPE use
 	return NULL;
 }
 
-/* The PIN is tried as it was given: a token's PIN may really have such bytes. */
+/* Reports a wrong PIN that has extra bytes, which were probably saved with it by mistake. They were
+ * not removed before the login, because a token's PIN may really contain such bytes. */
 static enum err complain_of_addition(const struct module *module, CK_USER_TYPE user, CK_RV rv,
                                      const struct secret *pin, struct complaint *complaint)
 {
@@ -461,7 +471,8 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 		                "the token does not lock (%s)",
 		                label_width, label, whose, secret_name_origin(pin).text,
 		                answer_name(rv).text);
-	/* CKF_USER_PIN_INITIALIZED does not tell: some tokens never set it */
+	/* Only this code shows reliably that there is no PIN yet. Some tokens never set
+	 * CKF_USER_PIN_INITIALIZED. */
 	case CKR_USER_PIN_NOT_INITIALIZED:
 		return complain(complaint, ERR_NOT_FOUND,
 		                "token \"%.*s\": it has no %s PIN yet: set one with its own tool",
@@ -491,9 +502,10 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 	}
 }
 
-/* The caller fills in the session, the user and the PIN. login->rv is the answer of C_Login, or
- * CKR_PIN_LOCKED if the token's flags forbid the call. It is CKR_TOKEN_NOT_PRESENT if the PIN was
- * not sent because the token is absent or does not answer. */
+/* Logs in once, unless the token's flags forbid that. The caller fills in the session, the user and
+ * the PIN. login->rv receives the code of C_Login. If the PIN is not sent, it receives
+ * CKR_PIN_LOCKED for the flags, CKR_ARGUMENTS_BAD for a missing PIN, or CKR_TOKEN_NOT_PRESENT for a
+ * token that is absent or does not answer. */
 static enum err log_in(const struct module *module, struct token_login *login,
                        struct complaint *complaint)
 {

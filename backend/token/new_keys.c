@@ -8,7 +8,7 @@
 #define NEW_KEYS_MAX 32
 
 struct new_key {
-	struct token_key key; /* handle 0: an empty place */
+	struct token_key key; /* the handle is 0 in an unused entry */
 	bool is_removed;
 	uint32_t slot;
 	struct id id;
@@ -18,14 +18,15 @@ struct new_key {
 struct new_keys {
 	struct token *token;
 	struct background *background;
-	pthread_mutex_t lock; /* guards all below */
+	pthread_mutex_t lock; /* guards the following fields */
 	struct new_key list[NEW_KEYS_MAX];
-	size_t next; /* the oldest */
+	size_t next; /* the index of the oldest entry, which is replaced next */
 	_Atomic bool has_removed;
 };
 
-/* The keeper's session stays free for the next request. False if there is no other session, or it
- * has failed before the token looked at the key. */
+/* Destroys `key` on a spare session of the pool, so that the keeper session (token.h) stays free
+ * for the next request. Returns false if there is no spare session, or if that session has failed
+ * before the token looked at the key. */
 static bool destroy_on_spare_session(struct token *token, const struct token_key *key, CK_RV *out)
 {
 	CK_SESSION_HANDLE session;

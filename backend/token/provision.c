@@ -3,7 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Starts the module without choosing a token. The caller frees *slots. */
+/* Loads and initialises the module without choosing a token, and lists its slots. The caller frees
+ * *slots and closes the module. */
 static enum err list_slots(const struct token_config *config, struct module *module,
                            CK_SLOT_ID **slots, CK_ULONG *count, struct complaint *complaint)
 {
@@ -12,6 +13,7 @@ static enum err list_slots(const struct token_config *config, struct module *mod
 		err = module_restart(module, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	CK_RV rv = token_list_slots(module->p11, slots, count);
 	if (rv == CKR_OK && *count > PROVISION_TOKENS_MAX)
 		return complain(
@@ -35,6 +37,7 @@ enum err provision_list_tokens(const struct token_config *config, struct token_l
 		    (token.info.flags & CKF_TOKEN_INITIALIZED))
 			list->entries[list->count++] = token;
 	}
+
 	free(slots);
 	module_close(&module);
 	return err;
@@ -58,7 +61,8 @@ static CK_RV initialise_token(const struct module *module, CK_SLOT_ID slot, CK_U
 	return module->p11->C_InitPIN(login.session, pin->data, pin->size);
 }
 
-/* SoftHSM lists its free slot last. */
+/* The first suitable slot is taken. SoftHSM lists its free slot last, so a half-created token with
+ * this label is found before it. */
 enum err provision_create_token(const struct token_config *config, const char *name,
                                 const struct secret *so_pin, struct complaint *complaint)
 {
@@ -70,6 +74,7 @@ enum err provision_create_token(const struct token_config *config, const char *n
 	CK_RV rv = CKR_TOKEN_NOT_PRESENT;
 	memset(label, ' ', sizeof label);
 	memcpy(label, name, strnlen(name, sizeof label));
+
 	enum err err = list_slots(config, &module, &slots, &count, complaint);
 	for (CK_ULONG i = 0; err == ERR_OK && rv == CKR_TOKEN_NOT_PRESENT && i < count; i++)
 		if (module.p11->C_GetTokenInfo(slots[i], info) == CKR_OK &&
@@ -77,9 +82,11 @@ enum err provision_create_token(const struct token_config *config, const char *n
 		     (!(info->flags & CKF_USER_PIN_INITIALIZED) &&
 		      memcmp(info->label, label, sizeof label) == 0)))
 			rv = initialise_token(&module, slots[i], label, so_pin, config->pin);
+
 	memcpy(info->label, label, sizeof label);
 	if (err == ERR_OK && rv != CKR_OK)
 		err = module_complain(&module, complaint, "it cannot be initialised", rv);
+
 	free(slots);
 	module_close(&module);
 	return err;

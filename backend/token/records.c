@@ -16,6 +16,7 @@ enum err run_count_read(struct token *token, struct run_count *out, struct compl
 	token_service_begin(token, TOKEN_WORK_SHORT);
 	CK_RV rv = marker_read(token_functions(token), token_keeper(token), RUNS_LABEL, &marker);
 	token_service_end(token);
+
 	*out = (struct run_count){ marker.id, marker.number };
 	return rv == CKR_OK ? ERR_OK
 	                    : module_complain(token_module(token), complaint,
@@ -29,6 +30,7 @@ enum err run_count_write(struct token *token, const struct run_count *count,
 	CK_RV rv = marker_write(token_module(token), token_keeper(token), RUNS_LABEL,
 	                        &(struct marker){ count->folder, count->runs });
 	token_service_end(token);
+
 	return rv == CKR_OK ? ERR_OK
 	                    : module_complain(token_module(token), complaint,
 	                                      "it can't store the node's run counter", rv);
@@ -36,7 +38,8 @@ enum err run_count_write(struct token *token, const struct run_count *count,
 
 /* ---- the cluster */
 
-#define CLUSTER_LABEL RESERVED_LABEL_CLUSTER /* the marker's number counts the records, from 1 */
+/* The number in this marker starts at 1, and rises each time the record is replaced. */
+#define CLUSTER_LABEL RESERVED_LABEL_CLUSTER
 
 static const struct id unknown_cluster = { { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
 	                                     0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff } };
@@ -48,14 +51,16 @@ static enum err judge_result(struct token *token, CK_RV rv, struct complaint *co
 	                                      "it can't keep the record of its cluster", rv);
 }
 
-/* A first start writes an empty record before its count. So the count of a founding that was killed
- * is not taken for one of 0.2.0. */
+/* A first start writes a cluster record with an id of zero before it writes the count of starts. If
+ * the node is then killed while it founds a cluster, its count is not mistaken for one of release
+ * 0.2.0, which had no cluster record. */
 enum err cluster_record_open(struct token *token, bool is_fresh, struct id *cluster,
                              struct complaint *complaint)
 {
 	struct run_count count = { .runs = 0 };
 	struct marker record;
 	bool has_run = is_fresh && run_count_read(token, &count, complaint) == ERR_OK && count.runs;
+
 	token_service_begin(token, TOKEN_WORK_SHORT);
 	CK_RV rv = marker_read(token_functions(token), token_keeper(token), CLUSTER_LABEL, &record);
 	if (rv == CKR_OK && is_fresh && !record.number) {
@@ -64,6 +69,7 @@ enum err cluster_record_open(struct token *token, bool is_fresh, struct id *clus
 		rv = marker_write(token_module(token), token_keeper(token), CLUSTER_LABEL, &record);
 	}
 	token_service_end(token);
+
 	*cluster = rv == CKR_OK ? record.id : (struct id){ { 0 } };
 	return judge_result(token, rv, complaint);
 }
@@ -76,6 +82,7 @@ enum err cluster_record_write(struct token *token, const struct id *cluster,
 	CK_RV rv = token_keeper_enter(token, &session);
 	if (rv != CKR_OK)
 		return judge_result(token, rv, complaint);
+
 	rv = marker_read(token_functions(token), session, CLUSTER_LABEL, &record);
 	if (rv == CKR_OK && (!record.number || !id_equal(&record.id, cluster)))
 		rv = marker_write(token_module(token), session, CLUSTER_LABEL,
@@ -95,10 +102,11 @@ void cluster_record_text(const struct id *cluster, char text[ID_TEXT_SIZE])
 /* ---- the era */
 
 #define ERA_LABEL RESERVED_LABEL_ERA
-/* a record above it is damaged, and would leave no room for the log */
+/* A recorded era above this value is ignored as damaged. It would leave too few numbers for the
+ * Raft log. */
 #define ERA_MAX (INT64_MAX / 4)
 
-/* Reads the record, and replaces it if `least` is higher. */
+/* Reads the token's era into *before, and replaces the record if `least` is higher. */
 static enum err update_era(struct token *token, uint64_t least, uint64_t *before,
                            struct complaint *complaint)
 {
@@ -114,6 +122,7 @@ static enum err update_era(struct token *token, uint64_t least, uint64_t *before
 			                  &(struct marker){ .number = least });
 		token_keeper_leave(token);
 	}
+
 	return rv == CKR_OK ? ERR_OK
 	                    : module_complain(token_module(token), complaint,
 	                                      "it can't keep the record of its era", rv);
@@ -144,7 +153,8 @@ CK_RV token_records_find_service(struct token *token, CK_SESSION_HANDLE session,
 	if (rv == CKR_OK)
 		rv = marker_read(token_functions(token), session, ERA_LABEL, &era);
 
-	/* A repeated `craton spare create` leaves a record without a cluster in a spare. */
+	/* A cluster record with an id of zero does not count as service. A repeated `craton spare
+	 * create` leaves such a record in a spare token. */
 	*has_served = rv == CKR_OK && (runs.number || era.number || !id_is_zero(&cluster.id));
 	return rv;
 }

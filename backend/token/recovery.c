@@ -1,8 +1,9 @@
 #include "backend/token/recovery.h"
 #include "common/base/array.h"
 
-/* The step after the first, second and each further failure, and the pause before it. The last row
- * is repeated for ever. A new process comes late, because it may cost the node's vote. */
+/* Row n gives the recovery step after the nth failure in a row, and the pause before that step. The
+ * last row applies to all further failures. A new process comes late, because the cluster may lose
+ * the node's vote while it restarts. */
 static const struct {
 	enum recovery_step step;
 	int64_t pause_ms;

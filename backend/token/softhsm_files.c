@@ -27,7 +27,8 @@ struct path softhsm_find_conf(const char *named)
 	return path_exists(debian) ? debian : path_format("/etc/softhsm2.conf");
 }
 
-/* As in SoftHSM, the last line with this name and a value counts. */
+/* Returns the value of the setting `name` in the SoftHSM settings file `conf`, or an empty text. As
+ * in SoftHSM, the last line with this name and a value counts. */
 static struct path read_setting(const char *conf, const char *name)
 {
 	struct path value = { "" };
@@ -77,7 +78,10 @@ static enum err append_line(const char *conf, const char *line, struct complaint
 	return ERR_OK;
 }
 
-/* SoftHSM splits the list only at commas, and ignores a name with a blank beside it. */
+/* Returns true if the mechanism list from SoftHSM's settings leaves the mechanisms enabled that
+ * copy a key's bytes into a derived key. A list that begins with '-' names disabled mechanisms. It
+ * must name them without blanks, because SoftHSM splits the list only at commas, and ignores a name
+ * with a blank beside it. */
 static bool list_allows_copying(const char *list)
 {
 	if (*list != '-')
@@ -134,11 +138,13 @@ static enum err sync_entries(const char *folder,
 			err = sync_entry(path_join(folder, entry->d_name).text, complaint);
 	closedir(entries);
 
-	/* The dot lets the folder be a symbolic link. */
+	/* sync_path does not follow a symbolic link. Appending "." makes it work even if `folder`
+	 * is one. */
 	return err == ERR_OK ? sync_path(path_join(folder, ".").text, complaint) : err;
 }
 
-/* A token without token.object is an SQLite database, which syncs itself. */
+/* Syncs the files of one token. A token without token.object is skipped, because it is an SQLite
+ * database, which syncs itself. */
 static enum err sync_token(const char *folder, struct complaint *complaint)
 {
 	if (!path_exists(path_join(folder, "token.object")))

@@ -162,8 +162,8 @@ static void close_lease(struct token *token, struct pool_entry *lease)
 		token->module.p11->C_CloseSession(lease->session);
 }
 
-/* A token that is shut may hang, so its sessions are not closed one by one. They end when the
- * module is finalised. */
+/* A suspended token may hang, so its sessions are not closed one by one. They end when the module
+ * is finalised. */
 void token_close(struct token *token)
 {
 	if (!token)
@@ -221,7 +221,8 @@ bool token_is_left(struct token *token, deadline_ms deadline)
 	return is_left;
 }
 
-/* A token that takes longer is slow or hangs, and that must not stop the login. */
+/* The longest time for which another process's login waits for a running C_GetTokenInfo. A call
+ * that takes longer is slow or hangs, and must not block the login. */
 #define INFO_READER_WAIT_MS 1000
 
 CK_RV token_recognize(struct token *token)
@@ -266,8 +267,8 @@ void token_end_outside_login(struct token *token)
 	token_end_use(token, TOKEN_USE_LONG);
 }
 
-/* Starts a new generation with an empty pool, so the tickets of sessions that were set aside become
- * invalid. Returns false, and changes nothing, while a session is borrowed. */
+/* Starts a new generation with an empty pool, so that sessions which were set aside can no longer
+ * be taken up. Returns false, and changes nothing, while a session is borrowed. */
 static bool forget_sessions(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
@@ -283,8 +284,9 @@ static bool forget_sessions(struct token *token)
 	return is_left;
 }
 
-/* Sets up an empty pool, whose sessions are opened on demand. If the token is used through a single
- * session, the keeper is also the pool's only session. */
+/* Sets up an empty pool, whose sessions are opened on demand. `keeper` is the permanent session
+ * that holds the login. If the token is used through a single session, `keeper` is also the pool's
+ * only session. */
 static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struct traits *traits)
 {
 	pthread_mutex_lock(&token->lock);
@@ -304,6 +306,7 @@ static void share_out(struct token *token, CK_SESSION_HANDLE keeper, const struc
 		         "one, or its sessions do not share session objects or the login\"");
 }
 
+/* Opens the first permanent session, logs in on it, and finds the token's traits. */
 static enum err open_keeper(struct token *token, struct complaint *complaint)
 {
 	CK_SESSION_HANDLE keeper;
@@ -332,12 +335,16 @@ static enum err open_keeper(struct token *token, struct complaint *complaint)
 	return ERR_OK;
 }
 
-/* Copies the module's new state into the token. A module that was loaded stays loaded. No thread is
- * inside the token now, but other threads read these fields under the lock. */
+/* Copies the module's state after a restart or stop into the token. A module that was loaded stays
+ * loaded. No thread is calling the token now, but the lock is needed because other threads read
+ * these fields. */
 static void take_over(struct token *token, const struct module *now)
 {
 	pthread_mutex_lock(&token->lock);
-	if (token->module.p11 != now->p11) /* set once: token_functions takes no lock */
+
+	/* token_functions reads this pointer without the lock, so it is written only once, when the
+	 * module is first loaded. */
+	if (token->module.p11 != now->p11)
 		token->module.p11 = now->p11;
 	token->module.standard = now->standard;
 	token->module.p11_3_2 = now->p11_3_2;
@@ -354,7 +361,8 @@ static enum err restart(struct token *token, struct complaint *complaint)
 {
 	struct module module = token->module;
 
-	token_service_begin(token, TOKEN_WORK_LONG); /* C_Initialize may look for devices */
+	/* C_Initialize counts as long work, because it may search for devices. */
+	token_service_begin(token, TOKEN_WORK_LONG);
 	enum err err = ERR_OK;
 	if (!module_is_loaded(&module))
 		err = module_load_file(&module, complaint);

@@ -1,6 +1,9 @@
-/* How long calls have been in the token. */
+/* Measures how long calls have been running in the token, to detect a token that hangs and to
+ * report its load. */
 #include "backend/token/token_private.h"
 
+/* Returns entry `i` of all that can have a running call: first the pool's entries, then the keeper
+ * sessions, and last token->service. */
 static const struct pool_entry *lease_at_locked(const struct token *token, size_t i)
 {
 	if (i < token->lease_count)
@@ -9,10 +12,12 @@ static const struct pool_entry *lease_at_locked(const struct token *token, size_
 	                                                  : &token->service;
 }
 
-#define WAITS_LIMITS 2 /* of a call's own may be spent on waiting for a longer one */
+/* A short call's wait for a long call is excused for at most this multiple of the short call's time
+ * limit. */
+#define WAITS_LIMITS 2
 
-/* A token may do one thing at a time: while a long call is at work in it, and not overdue itself,
- * others may be waiting for their turn. */
+/* Sets token->long_work_ms to now if a long call is running within its time limit. A token may do
+ * one thing at a time, so short calls may be waiting for that call, and need not be hanging. */
 static void note_long_work_locked(struct token *token, int64_t limit_ms, int64_t now_ms)
 {
 	for (size_t i = 0; i <= token->lease_count + TOKEN_KEEPERS_MAX; i++) {
@@ -23,11 +28,13 @@ static void note_long_work_locked(struct token *token, int64_t limit_ms, int64_t
 	}
 }
 
-/* A call may wait for this many rounds of the others. Some calls are not followed by
- * token_note_step, such as Init functions, and a token need not keep their order. */
+/* A call's wait inside the token is excused for up to this many turns of each other session. One
+ * turn is not enough: some calls, such as Init functions, are not followed by token_note_step, and
+ * a token need not serve calls in order. */
 #define WAITS_ROUNDS 4
 
-/* Returns the time of the stay's present call, without its wait for calls that have ended. */
+/* Returns for how many milliseconds the current call of `stay` has been running. For a short call,
+ * the time that it may have waited for calls that have ended since is subtracted. */
 static int64_t find_own_age_locked(const struct token *token, const struct stay *stay,
                                    int64_t now_ms)
 {
@@ -40,19 +47,21 @@ static int64_t find_own_age_locked(const struct token *token, const struct stay 
 	if (!waited_us)
 		return now_ms - (begun_us / 1000);
 
-	/* The first of those calls may have begun long before this one. */
+	/* The first of the calls that have ended may have begun long before this one, so the wait
+	 * can be overestimated. It lasted at most until the last of them ended. */
 	int64_t served_from_us = begun_us + waited_us;
 	if (served_from_us > token->progress.last_turn_us)
 		served_from_us = token->progress.last_turn_us;
 	return now_ms - (served_from_us / 1000);
 }
 
-/* A call's wait for calls that have ended is excused for at most this multiple of its limit. They
- * may have run beside it, while it hangs. */
+/* A call's wait for calls that have ended is excused for at most this multiple of its time limit.
+ * The call may not have waited at all, but may hang while the others run beside it. */
 #define QUEUED_LIMITS 10
 
-/* How long it is at work, for all that can be known: it may have waited, but not for ever, or a
- * token that hangs in a long call would be found out late. */
+/* Returns the age of a call that is compared with its time limit. The time that a short call may
+ * have waited for other calls is subtracted, but only up to a bound. Otherwise a token that hangs
+ * in a long call would be detected late. */
 static int64_t age_locked(const struct token *token, const struct stay *stay, int64_t limit_ms,
                           int64_t now_ms)
 {
@@ -75,7 +84,8 @@ static int64_t age_locked(const struct token *token, const struct stay *stay, in
 	return age_ms < own_ms ? age_ms : own_ms;
 }
 
-/* A thread may keep its session while it waits for another thread's call, which is timed itself. */
+/* Returns true if the thread keeps its session while it waits in the node for another thread's
+ * call. Such a thread cannot be overdue, because the other call is timed itself. */
 static bool is_waiting_in_node(const struct stay *stay)
 {
 	return stay->work == TOKEN_WORK_SHORT && stay->borrower && stay->borrower->queue;
@@ -135,7 +145,9 @@ const struct queue_progress *token_get_progress(const struct token *token)
 	return &token->progress;
 }
 
-/* A thread may use a session and a keeper at once. The end of its call counts only once. */
+/* Starts timing the next call for each of `leases` that the calling thread uses. A thread may use a
+ * pool session and a keeper session at once, but the end of its call counts as only one turn in
+ * token->progress. */
 static void note_steps_locked(struct token *token, struct pool_entry *leases, size_t count,
                               int64_t now_us)
 {
@@ -186,15 +198,18 @@ struct token_usage token_get_usage(struct token *token)
 	struct token_usage usage = { .busy_us = token->busy_us,
 		                     .sessions_max = token->lease_count };
 	int64_t now_us = clock_us();
+
 	for (size_t i = 0; i <= token->lease_count + TOKEN_KEEPERS_MAX; i++) {
 		const struct pool_entry *lease = lease_at_locked(token, i);
 		usage.sessions_max -= i < token->lease_count && lease->state == LEASE_ABSENT &&
 		                      usage.sessions_max > 1;
 		if (lease->state != LEASE_OUT)
 			continue;
+
 		usage.sessions_busy++;
 		usage.busy_us += (uint64_t)(now_us - lease->stay.since_us);
 	}
+
 	if (usage.sessions_max > token->size.limit)
 		usage.sessions_max = token->size.limit;
 	pthread_mutex_unlock(&token->lock);

@@ -6,13 +6,20 @@
 #include <string.h>
 
 #define KEY_SIZE KNOWN_KEY_SIZE
-#define WRAPPED_SIZE (KEY_SIZE + 8) /* by RFC 5649 */
-/* RFC 3394 can't wrap it; of RFC 5649 it takes 32 bytes, of PKCS#7 padding too */
+
+/* The size of a key of KEY_SIZE bytes after wrapping by RFC 5649. */
+#define WRAPPED_SIZE (KEY_SIZE + 8)
+
+/* A key size that is no multiple of eight. RFC 3394 cannot wrap such a key. RFC 5649 wraps it into
+ * 32 bytes, and so does AES key wrap with the padding of PKCS#7. */
 #define ODD_SIZE 20
+
+/* The sizes of the output buffers for a secret key, and for a wrapped EC key. */
 #define ROOM 128
 #define ROOM_EC 512
 
-/* Among this many runs of the experiments, two in a row agree even if one run is wrong. */
+/* The experiments are repeated until two runs in a row agree. With this many runs, that happens
+ * even if one run gives a wrong result. */
 #define RUNS_MAX 4
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
@@ -20,7 +27,7 @@ static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVAT
 		       public_class = CKO_PUBLIC_KEY;
 static CK_KEY_TYPE key_aes = CKK_AES, key_ec = CKK_EC, key_rsa = CKK_RSA;
 
-/* Public, and used for nothing else. */
+/* The values of the two AES test keys. They are public, and are used for nothing else. */
 static CK_BYTE wrapping_value[KEY_SIZE] = "a wrapping key that is no secret",
 	       sample_value[KEY_SIZE] = "a sample that is not one either.";
 
@@ -28,16 +35,18 @@ static CK_BYTE wrapping_value[KEY_SIZE] = "a wrapping key that is no secret",
 #define NO(type) { type, &no, sizeof no }
 #define FLAG(type, value) { type, (value) ? &yes : &no, sizeof yes }
 
-/* Session objects to try with. */
+/* The state of one run of the experiments. Its test keys are session objects. */
 struct trying {
-	/* with the traits found so far, to which the later trials are adapted */
+	/* A copy of the module with the traits found so far, to which the later experiments adapt
+	 * their templates. */
 	struct module module;
+
 	CK_SESSION_HANDLE session;
-	CK_OBJECT_HANDLE wrapping, sample; /* AES keys */
+	CK_OBJECT_HANDLE wrapping, sample; /* the AES test keys: `wrapping` wraps `sample` */
 	CK_BYTE wrapping_value[KEY_SIZE];
 	CK_BYTE modulus[KNOWN_MODULUS_SIZE];
-	bool is_known; /* the value of the wrapping key */
-	CK_RV failure; /* the last that may pass */
+	bool is_known; /* true if `wrapping_value` is the value of the key `wrapping` */
+	CK_RV failure; /* the last transient failure, or CKR_OK */
 };
 
 static CK_RV note(struct trying *trying, CK_RV rv)
@@ -47,8 +56,8 @@ static CK_RV note(struct trying *trying, CK_RV rv)
 	return rv;
 }
 
-/* Some tokens refuse with a code that others give when they fail. Such a refusal counts if it comes
- * twice. */
+/* Returns true if `rv` may be a refusal or a failure, because some tokens refuse a call with a code
+ * that others give when they fail. CONFIRM repeats such a call, and takes the second code. */
 static bool is_ambiguous(CK_RV rv)
 {
 	return answer_classify(rv) == ANSWER_AMBIGUOUS || answer_classify(rv) == ANSWER_VENDOR;
@@ -69,7 +78,7 @@ static CK_RV read_value(const struct trying *trying, CK_OBJECT_HANDLE key, void 
 	return trying->module.p11->C_GetAttributeValue(trying->session, key, out, 1);
 }
 
-/* 0: it can't be read. */
+/* Returns the length of the value of `key`, or 0 if the value cannot be read. */
 static CK_ULONG read_size(const struct trying *trying, CK_OBJECT_HANDLE key)
 {
 	CK_BYTE bytes[ROOM];
@@ -79,15 +88,18 @@ static CK_ULONG read_size(const struct trying *trying, CK_OBJECT_HANDLE key)
 	               : 0;
 }
 
-/* Of a key that was asked for as readable, with the answer `rv`. Destroys it. */
+/* Returns true if the token has refused to create a readable key, or does not reveal that key's
+ * value. `rv` is the code of the call that was to create `key`. The key is destroyed. */
 static bool stays_hidden(const struct trying *trying, CK_RV rv, CK_OBJECT_HANDLE key)
 {
 	if (rv != CKR_OK)
 		return answer_is_refusal(rv);
+
 	CK_BYTE bytes[ROOM];
 	CK_ATTRIBUTE value;
 	CONFIRM(rv, read_value(trying, key, bytes, &value));
 	destroy(trying, key);
+
 	return rv == CKR_OK ? value.ulValueLen == 0 || value.ulValueLen > ROOM
 	                    : answer_is_refusal(rv);
 }
@@ -99,7 +111,8 @@ struct public_wish {
 	bool recovers;
 };
 
-/* Without the fallbacks of adapt.h and unwrap.h, so that the token's answer is to this template. */
+/* Creates the RSA test key as a public key. It calls C_CreateObject directly, without the retry of
+ * module_create_object, so that the token's code concerns exactly this template. */
 static CK_RV create_public(struct trying *trying, struct public_wish wish, CK_OBJECT_HANDLE *out)
 {
 	static CK_BYTE exponent[] = { 1, 0, 1 };
@@ -116,6 +129,7 @@ static CK_RV create_public(struct trying *trying, struct public_wish wish, CK_OB
 		{ CKA_PUBLIC_EXPONENT, exponent, sizeof exponent },
 		YES(CKA_VERIFY_RECOVER),
 	};
+
 	adapt_template(&adapted, &trying->module.traits, CKO_PUBLIC_KEY, template_,
 	               COUNT(template_) - (wish.recovers ? 0 : 1));
 	return trying->module.p11->C_CreateObject(trying->session, adapted.list, adapted.count,
@@ -136,10 +150,12 @@ static void find_public_key_rules(struct trying *trying)
 	struct traits *traits = &trying->module.traits;
 	CK_RV as_public = try_public(trying, (struct public_wish){ .is_private = false });
 	CK_RV as_private = try_public(trying, (struct public_wish){ .is_private = true });
+
 	if (as_private == CKR_OK && answer_is_refusal(as_public))
 		traits->public_keys = PUBLIC_KEYS_PRIVATE;
 	else if (as_public == CKR_OK && answer_is_refusal(as_private))
 		traits->public_keys = PUBLIC_KEYS_PUBLIC;
+
 	traits->refuses_recovery =
 		(as_public == CKR_OK || as_private == CKR_OK) &&
 		answer_is_refusal(try_public(trying, (struct public_wish){ .recovers = true }));
@@ -168,7 +184,7 @@ static CK_RV create(struct trying *trying, CK_BYTE *value, bool wraps, CK_OBJECT
 
 enum trial_key_purpose { FOR_SAMPLE, FOR_READING, FOR_WRAPPING };
 
-/* An AES key, or a generic secret of another size. */
+/* Generates an AES key if `size` is KEY_SIZE, and otherwise a generic secret of that size. */
 static CK_RV generate(struct trying *trying, CK_ULONG size, enum trial_key_purpose purpose,
                       CK_OBJECT_HANDLE *out)
 {
@@ -190,7 +206,9 @@ static CK_RV generate(struct trying *trying, CK_ULONG size, enum trial_key_purpo
 	                                COUNT(template_) - (purpose == FOR_WRAPPING ? 0 : 4), out));
 }
 
-/* As an enrolment exports the domain keys. */
+/* Learns the value of the generated wrapping key. The token wraps it by RSA-OAEP under the fixed
+ * RSA test key, in the way that an enrolment exports the domain keys. Returns false if that fails.
+ */
 static bool export_wrapping_key(struct trying *trying)
 {
 	CK_RSA_PKCS_OAEP_PARAMS parameter = { CKM_SHA_1, CKG_MGF1_SHA1, CKZ_DATA_SPECIFIED, NULL,
@@ -201,14 +219,17 @@ static bool export_wrapping_key(struct trying *trying)
 	CK_OBJECT_HANDLE key;
 	if (create_public(trying, (struct public_wish){ .is_private = false }, &key) != CKR_OK)
 		return false;
+
 	CK_RV rv = trying->module.p11->C_WrapKey(trying->session, &oaep, key, trying->wrapping,
 	                                         wrapped, &size);
 	destroy(trying, key);
+
 	return rv == CKR_OK && size == sizeof wrapped &&
 	       known_key_decrypt(wrapped, trying->wrapping_value);
 }
 
-/* A token in FIPS mode takes no key in the clear. */
+/* Creates the two AES test keys from known values. A token in FIPS mode accepts no plaintext key,
+ * so they are generated if that fails. */
 static CK_RV make_keys(struct trying *trying)
 {
 	memcpy(trying->wrapping_value, wrapping_value, KEY_SIZE);
@@ -217,6 +238,7 @@ static CK_RV make_keys(struct trying *trying)
 	trying->module.traits.takes_clear_keys = trying->is_known;
 	if (trying->is_known)
 		return CKR_OK;
+
 	destroy(trying, trying->wrapping);
 	trying->wrapping = 0;
 	CK_RV rv = generate(trying, KEY_SIZE, FOR_WRAPPING, &trying->wrapping);
@@ -228,7 +250,7 @@ static CK_RV make_keys(struct trying *trying)
 
 struct wrapped {
 	CK_BYTE bytes[ROOM];
-	CK_ULONG size; /* 0: the token did not wrap it */
+	CK_ULONG size; /* 0 if the token has not wrapped the key */
 };
 
 static struct wrapped wrap(struct trying *trying, CK_MECHANISM_TYPE type, CK_OBJECT_HANDLE key)
@@ -248,6 +270,7 @@ static struct wrapped wrap_odd_key(struct trying *trying, CK_MECHANISM_TYPE type
 	CK_OBJECT_HANDLE odd;
 	if (generate(trying, ODD_SIZE, FOR_SAMPLE, &odd) != CKR_OK)
 		return (struct wrapped){ .size = 0 };
+
 	struct wrapped out = wrap(trying, type, odd);
 	destroy(trying, odd);
 	return out;
@@ -258,20 +281,24 @@ static bool is_same_wrapping(const struct wrapped *a, const struct wrapped *b)
 	return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
 }
 
-/* With a known key, the integrity check of RFC 5649 decides. Otherwise lengths tell it from the
- * variant with the padding of PKCS#7, and a comparison from RFC 3394, for which some tokens fill a
- * key up with zeros. */
+/* Returns true if the mechanism `type` is AES key wrap with padding (RFC 5649). If the wrapping key
+ * is known, software unwraps the result, and the RFC's integrity check decides. Otherwise the
+ * result's length rules out the variant with the padding of PKCS#7. A comparison with
+ * CKM_AES_KEY_WRAP rules out RFC 3394, which lengths cannot do, because some tokens pad a key with
+ * zeros for it. */
 static bool is_key_wrap(struct trying *trying, CK_MECHANISM_TYPE type)
 {
 	CK_BYTE value[ROOM + 16];
 	struct wrapped sample = wrap(trying, type, trying->sample);
 	if (sample.size != WRAPPED_SIZE)
 		return false;
+
 	if (trying->is_known)
 		return known_key_unwrap(trying->wrapping_value, sample.bytes, sample.size, value) ==
 		               KEY_SIZE &&
 		       (!trying->module.traits.takes_clear_keys ||
 		        memcmp(value, sample_value, KEY_SIZE) == 0);
+
 	struct wrapped unpadded = wrap(trying, CKM_AES_KEY_WRAP, trying->sample);
 	return !is_same_wrapping(&sample, &unpadded) &&
 	       wrap_odd_key(trying, type).size == (ODD_SIZE + 7) / 8 * 8 + 8;
@@ -288,15 +315,16 @@ static CK_MECHANISM_TYPE find_key_wrap(struct trying *trying, CK_MECHANISM_TYPE 
 	return 0;
 }
 
-/* ---- what comes back */
+/* ---- unwrapping secret keys */
 
 struct secret_wish {
 	CK_KEY_TYPE type;
 	bool is_readable;
-	CK_ULONG length; /* 0: the template names none */
+	CK_ULONG length; /* the CKA_VALUE_LEN for the template, or 0 for none */
 };
 
-/* Without the fallbacks of adapt.h and unwrap.h, so that the token's answer is to this template. */
+/* Unwraps a secret key. It calls C_UnwrapKey directly, without the fallbacks of unwrap_key_as, so
+ * that the token's code concerns exactly this template. */
 static CK_RV unwrap(struct trying *trying, struct wrapped *wrapped, struct secret_wish wish,
                     CK_OBJECT_HANDLE *out)
 {
@@ -313,6 +341,7 @@ static CK_RV unwrap(struct trying *trying, struct wrapped *wrapped, struct secre
 	};
 	unwrap_adapt_template(&adapted, &trying->module.traits, template_,
 	                      COUNT(template_) - (wish.length ? 0 : 1));
+
 	CK_RV rv;
 	if (CONFIRM(rv, trying->module.p11->C_UnwrapKey(
 				trying->session, &mechanism, trying->wrapping, wrapped->bytes,
@@ -326,8 +355,8 @@ static CK_ULONG name_length(const struct trying *trying, CK_ULONG length)
 	return trying->module.traits.unwrap_needs_length ? length : 0;
 }
 
-/* Tries the templates for a sensitive key, the most usual first, and leaves the traits at the one
- * that works. Returns the key, or 0. */
+/* Finds a template with which the token unwraps a sensitive key, trying the most usual one first,
+ * and sets the traits to match it. Returns the unwrapped key, or 0 if no template works. */
 static CK_OBJECT_HANDLE find_unwrap_template(struct trying *trying, struct wrapped *sample)
 {
 	struct traits *traits = &trying->module.traits;
@@ -340,6 +369,7 @@ static CK_OBJECT_HANDLE find_unwrap_template(struct trying *trying, struct wrapp
 		            (struct secret_wish){ CKK_AES, false, name_length(trying, KEY_SIZE) },
 		            &back);
 	}
+
 	if (rv != CKR_OK) {
 		traits->unwraps_named_open = true;
 		traits->unwrap_needs_length = false;
@@ -353,13 +383,16 @@ static bool extends_secrets(struct trying *trying, struct wrapped *sample)
 	if (unwrap(trying, sample, (struct secret_wish){ CKK_GENERIC_SECRET, false, KEY_SIZE + 8 },
 	           &back) != CKR_OK)
 		return false;
+
 	bool does = module_read_length(&trying->module, trying->session, back) > KEY_SIZE ||
 	            wrap(trying, trying->module.traits.key_wrap, back).size > WRAPPED_SIZE;
 	destroy(trying, back);
 	return does;
 }
 
-/* A token that refuses to hear CKA_SENSITIVE false may unwrap readable keys by itself. */
+/* Returns true if the token cannot unwrap a secret key so that it is readable. A token that refuses
+ * CKA_SENSITIVE false in the template may still make readable keys by default, so the call is then
+ * repeated without that attribute. */
 static bool hides_unwrapped(struct trying *trying, struct wrapped *sample)
 {
 	struct traits *traits = &trying->module.traits;
@@ -368,6 +401,7 @@ static bool hides_unwrapped(struct trying *trying, struct wrapped *sample)
 	CK_RV rv = unwrap(trying, sample, wish, &back);
 	if (rv != CKR_ATTRIBUTE_READ_ONLY || !traits->unwraps_named_open)
 		return stays_hidden(trying, rv, back);
+
 	traits->unwraps_named_open = false;
 	rv = unwrap(trying, sample, wish, &back);
 	traits->unwraps_named_open = stays_hidden(trying, rv, back);
@@ -389,13 +423,15 @@ static void find_secret_rules(struct trying *trying)
 	CK_OBJECT_HANDLE back = sample.size ? find_unwrap_template(trying, &sample) : 0;
 	traits->unwraps_sensitive = back && read_size(trying, back) == 0;
 	destroy(trying, back);
+
 	traits->extends_secrets = traits->unwrap_needs_length && extends_secrets(trying, &sample);
 	traits->hides_secrets = (back && hides_unwrapped(trying, &sample)) ||
 	                        hides_generated(trying);
 }
 
-/* The length of a key that can't be read shows when it is wrapped again, or else in what the token
- * says. 0: not known. */
+/* Returns the length of the secret `key`, or 0 if it is unknown. If the value cannot be read, the
+ * key is wrapped again and unwrapped in software. If that is not possible either, the token's
+ * CKA_VALUE_LEN is used. */
 static CK_ULONG measure_secret(struct trying *trying, CK_OBJECT_HANDLE key)
 {
 	CK_BYTE value[ROOM + 16];
@@ -424,8 +460,8 @@ static bool keeps_length(struct trying *trying)
 
 /* ---- EC private keys */
 
-/* PKCS #8 of a P-256 key that is no secret: id-ecPublicKey, prime256v1, and an ECPrivateKey without
- * its public half. */
+/* A P-256 test key in PKCS #8 form, which is not secret. It consists of id-ecPublicKey, prime256v1,
+ * and an ECPrivateKey without the public key. */
 static const CK_BYTE ec_sample[] = {
 	0x30, 0x41, 0x02, 0x01, 0x00, 0x30, 0x13, 0x06, 0x07, 0x2a, 0x86, 0x48, 0xce, 0x3d,
 	0x02, 0x01, 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07, 0x04, 0x27,
@@ -434,7 +470,8 @@ static const CK_BYTE ec_sample[] = {
 	0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11,
 };
 
-/* The same of a key of the token's own, where the wrapping key is not known. */
+/* Lets the token generate and wrap a P-256 key. This replaces ec_sample if the wrapping key's value
+ * is unknown, so that software cannot wrap. Returns the size of the result, or 0 on failure. */
 static CK_ULONG wrap_own_ec_key(struct trying *trying, CK_BYTE out[ROOM_EC])
 {
 	static CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
@@ -444,10 +481,12 @@ static CK_ULONG wrap_own_ec_key(struct trying *trying, CK_BYTE out[ROOM_EC])
 		     private_half[] = { NO(CKA_TOKEN), YES(CKA_PRIVATE), YES(CKA_EXTRACTABLE) };
 	CK_OBJECT_HANDLE public_key = 0, private_key = 0;
 	CK_ULONG size = ROOM_EC;
+
 	if (module_generate_pair(&trying->module, trying->session, &generation, public_half,
 	                         COUNT(public_half), private_half, COUNT(private_half), &public_key,
 	                         &private_key) != CKR_OK)
 		return 0;
+
 	CK_RV rv = trying->module.p11->C_WrapKey(trying->session, &mechanism, trying->wrapping,
 	                                         private_key, out, &size);
 	destroy(trying, public_key);
@@ -474,7 +513,9 @@ static CK_RV unwrap_ec_key(struct trying *trying, struct bytes wrapped,
 	                     COUNT(template_) - (public_value ? 0 : 1), out);
 }
 
-/* A token that unwraps no P-256 key is taken to treat private keys as it treats secrets. */
+/* Finds out whether the token needs the public point to unwrap an EC private key, and whether it
+ * reveals private keys. If it unwraps no P-256 key, it is assumed to hide private keys exactly if
+ * it hides secret keys. */
 static void find_private_key_rules(struct trying *trying)
 {
 	struct traits *traits = &trying->module.traits;
@@ -485,16 +526,19 @@ static void find_private_key_rules(struct trying *trying)
 		                               ? known_key_wrap(trying->wrapping_value, ec_sample,
 		                                                sizeof ec_sample, bytes)
 		                               : wrap_own_ec_key(trying, bytes) };
+
 	CK_RV rv = wrapped.size ? unwrap_ec_key(trying, wrapped, 0, false, &back)
 	                        : CKR_KEY_NOT_WRAPPABLE;
 	if (rv == CKR_TEMPLATE_INCOMPLETE &&
 	    (rv = unwrap_ec_key(trying, wrapped, CKA_PUBLIC_VALUE_VENDOR, false, &back)) == CKR_OK)
 		traits->ec_public_value = CKA_PUBLIC_VALUE_VENDOR;
 	destroy(trying, back);
+
 	if (rv != CKR_OK) {
 		traits->hides_private_keys = traits->hides_secrets;
 		return;
 	}
+
 	CONFIRM(rv, unwrap_ec_key(trying, wrapped, traits->ec_public_value, true, &back));
 	traits->hides_private_keys = stays_hidden(trying, rv, back);
 }
@@ -518,7 +562,9 @@ static bool copies(struct trying *trying)
 	return does;
 }
 
-/* Some modules show the user's state in all sessions, although a login counts only in its own. */
+/* Returns true if the user's login does not count in `session`. This is tested with a search,
+ * because some modules report the logged-in state for all sessions, although a login counts only in
+ * its own. */
 static bool lacks_login(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session)
 {
 	CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
@@ -529,7 +575,8 @@ static bool lacks_login(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session)
 	return rv == CKR_USER_NOT_LOGGED_IN;
 }
 
-/* A token with a single session shares nothing. */
+/* Returns true if a second session sees the first session's objects, and shares its login. Returns
+ * false if the token allows only one session. */
 static bool shares_objects(struct trying *trying)
 {
 	CK_FUNCTION_LIST *p11 = trying->module.p11;
@@ -539,14 +586,15 @@ static bool shares_objects(struct trying *trying)
 	CK_RV rv = p11->C_OpenSession(trying->module.slot, CKF_SERIAL_SESSION | CKF_RW_SESSION,
 	                              NULL, NULL, &other);
 	if (rv != CKR_OK)
-		return rv != CKR_SESSION_COUNT; /* a moment's failure says nothing */
+		return rv != CKR_SESSION_COUNT; /* other errors may be transient */
+
 	bool does = p11->C_GetAttributeValue(other, trying->sample, &attribute, 1) == CKR_OK &&
 	            !lacks_login(p11, other);
 	p11->C_CloseSession(other);
 	return does;
 }
 
-/* ---- */
+/* ---- all traits */
 
 static enum err complain_key_wrap(const struct trying *trying, CK_MECHANISM_TYPE named,
                                   struct complaint *complaint)
@@ -572,14 +620,17 @@ static enum err find(struct trying *trying, CK_MECHANISM_TYPE named, struct comp
 	struct traits *traits = &trying->module.traits;
 	if (!known_key_get_modulus(trying->modulus))
 		return complain(complaint, ERR_NO_MEMORY, "no memory to open a token");
+
 	find_public_key_rules(trying);
 	CK_RV rv = make_keys(trying);
 	if (rv != CKR_OK)
 		return module_complain_unfit(&trying->module, complaint, "it can't make an AES key",
 		                             rv);
+
 	traits->key_wrap = find_key_wrap(trying, named);
 	if (!traits->key_wrap)
 		return complain_key_wrap(trying, named, complaint);
+
 	find_secret_rules(trying);
 	traits->keeps_length = keeps_length(trying);
 	find_private_key_rules(trying);
@@ -595,6 +646,7 @@ static enum err find_once(const struct module *module, CK_SESSION_HANDLE session
 	struct trying trying = { .module = *module, .session = session };
 	trying.module.traits = (struct traits){ .unwraps_named_open = true };
 	enum err err = find(&trying, named, complaint);
+
 	destroy(&trying, trying.wrapping);
 	destroy(&trying, trying.sample);
 	*out = err == ERR_OK ? trying.module.traits : (struct traits){ 0 };
@@ -615,8 +667,8 @@ bool traits_are_equal(const struct traits *a, const struct traits *b)
 	       a->refuses_recovery == b->refuses_recovery && a->public_keys == b->public_keys;
 }
 
-/* One wrong result would give a wrong trait, which spoils every call until the token is reopened.
- */
+/* The experiments run at least twice, because one wrong result of the token would give a wrong
+ * trait. That would spoil every call until the token is reopened. */
 enum err traits_find(const struct module *module, CK_SESSION_HANDLE session,
                      CK_MECHANISM_TYPE named, struct traits *out, struct complaint *complaint)
 {

@@ -4,8 +4,13 @@
 
 #define AES_LENGTH_MAX 32
 #define AES_LENGTH_MIN 16
-#define OVERHEAD_MAX 32 /* bytes that a symmetric mechanism adds to a secret */
-#define GUESSES_MAX 512 /* a secret under RSA-4096 may be that much shorter than its wrapping */
+
+/* The most bytes that a symmetric wrapping mechanism adds to a secret. */
+#define OVERHEAD_MAX 32
+
+/* The most lengths that are tried for a secret. One that is wrapped under RSA-4096 may be this
+ * many bytes shorter than its wrapped form. */
+#define GUESSES_MAX 512
 
 bool unwrap_adapt_template(struct adapted *out, const struct traits *traits,
                            const CK_ATTRIBUTE *list, CK_ULONG count)
@@ -28,11 +33,12 @@ struct unwrapping {
 	CK_OBJECT_HANDLE key;
 };
 
-/* If `length` is 0, the template names no length. */
+/* Calls C_UnwrapKey with `length` as CKA_VALUE_LEN, or without that attribute if `length` is 0. */
 static CK_RV call_unwrap(struct unwrapping *it, CK_ULONG length)
 {
 	struct adapted template_ = it->template_;
-	/* PKCS#11 knows no const */
+
+	/* C_UnwrapKey only reads the wrapped key, but its parameter is not const. */
 	CK_BYTE *wrapped = (CK_BYTE *)(uintptr_t)it->from->wrapped.data;
 
 	if (length)
@@ -52,7 +58,9 @@ static bool is_template_refused(CK_RV rv)
 	       rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-/* Whether a token needs the length or refuses it may depend on mechanism and key type. */
+/* Unwraps with CKA_VALUE_LEN, and again without it if the token refuses the template. The traits
+ * cannot decide this, because whether a token needs or refuses the length may depend on the
+ * mechanism and the key type. */
 static CK_RV unwrap_with_length(struct unwrapping *it, CK_ULONG length)
 {
 	CK_RV rv = call_unwrap(it, length);
@@ -65,9 +73,11 @@ static CK_RV unwrap_with_length(struct unwrapping *it, CK_ULONG length)
 	return without;
 }
 
-/* The longest first, because a token may cut a secret to the length that it is given. A symmetric
- * mechanism adds few bytes. The many lengths that RSA may hide are tried only while the token's
- * code blames the length. A code that blames something else is the result if no length works. */
+/* Unwraps a secret of unknown length on a token that needs the length, by trying lengths. The
+ * longest comes first, because a token may truncate a secret to the length that it is given. A
+ * symmetric mechanism adds at most OVERHEAD_MAX bytes. The many shorter lengths that RSA allows are
+ * tried only while the token's code blames the length. If no length works, a code that blames
+ * something else is preferred as the result. */
 static CK_RV guess_length(struct unwrapping *it, CK_RV rv)
 {
 	bool is_aes = adapted_get_number(&it->template_, CKA_KEY_TYPE, CKK_GENERIC_SECRET) ==
@@ -88,8 +98,9 @@ static CK_RV guess_length(struct unwrapping *it, CK_RV rv)
 	return rv;
 }
 
-/* The source's length may be wrong for this token: another one may have wrapped the secret with
- * zeros up to a multiple of eight bytes. */
+/* Unwraps a secret whose template has no CKA_VALUE_LEN, and supplies the length if the token needs
+ * it. If the token refuses that length, it is rounded up to a multiple of eight bytes, because
+ * another token may have padded the secret with zeros when it wrapped it. */
 static CK_RV unwrap_secret(struct unwrapping *it)
 {
 	const struct traits *traits = &it->module->traits;
@@ -113,8 +124,9 @@ static CK_RV unwrap_secret(struct unwrapping *it)
 	return rv;
 }
 
-/* DES keys have no CKA_VALUE_LEN in the standard. Some tokens refuse it for them, and others want
- * it for every secret. */
+/* Unwraps a key whose template has no CKA_VALUE_LEN. In the standard, DES keys do not have that
+ * attribute. Some tokens refuse it for them, and others need it for every secret, so a DES key is
+ * tried without it first. */
 static CK_RV unwrap_without_demand(struct unwrapping *it)
 {
 	const struct key_type *type =
@@ -135,6 +147,7 @@ static CK_RV unwrap_without_demand(struct unwrapping *it)
 	return rv;
 }
 
+/* Makes the unwrapped key sensitive, or destroys it if that fails. */
 static CK_RV close_key(const struct unwrapping *it)
 {
 	CK_BBOOL yes = CK_TRUE;

@@ -14,18 +14,27 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#define LINK_FD 3      /* in a worker that is a new program */
-#define LOOK_MS 100    /* between calls of is_wanted */
-#define CANCEL_MS 1000 /* for the step of a cancelled worker */
-#define ORPHAN_S 10    /* for the step of a worker whose supervisor has ended */
+/* The descriptor of the link to the supervisor, in a worker that executes a new program. */
+#define LINK_FD 3
 
-/* The link is a pair of packet sockets. A packet from the worker is an enum token_work in one byte,
- * and the message. */
+/* The longest time between two calls of worker_job.is_wanted. */
+#define LOOK_MS 100
+
+/* The time that a cancelled worker gets to finish its current step before it is killed. */
+#define CANCEL_MS 1000
+
+/* The time in seconds that a worker gets to finish after its supervisor has ended. */
+#define ORPHAN_S 10
+
+/* Appends the next packet from the link to `out`. The link is a pair of packet sockets between the
+ * supervisor and its worker. A packet from the worker has an enum token_work in its first byte,
+ * followed by the message. */
 static enum err receive_packet(int fd, struct buf *out)
 {
 	ssize_t size = recv(fd, NULL, 0, MSG_PEEK | MSG_TRUNC);
 	if (size <= 0)
 		return size == 0 || errno == ECONNRESET ? ERR_CLOSED : ERR_IO;
+
 	uint8_t *data = buf_extend(out, (size_t)size);
 	return data && recv(fd, data, (size_t)size, 0) == size ? ERR_OK : ERR_IO;
 }
@@ -83,13 +92,16 @@ struct secret *worker_read_token(struct cursor *cursor, struct token_config *out
 
 static int supervisor_fd = -1;
 
-/* Signals to the whole group or service are left to the supervisor: a token in files can be damaged
- * by half a write. A crash must not write the module's memory into a file. */
+/* Prepares this process as a worker whose link to the supervisor is `fd`. It ignores the signals
+ * that stop a whole process group or service, and leaves them to the supervisor, because an
+ * interrupted write can damage a token that is kept in files. Core dumps are disabled, so that a
+ * crash does not write the module's memory to a file. */
 static void become_worker(int fd)
 {
 	static const int ignored[] = { SIGINT, SIGQUIT, SIGTERM, SIGHUP, SIGPIPE };
 	for (size_t i = 0; i < COUNT(ignored); i++)
 		signal(ignored[i], SIG_IGN);
+
 	setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 });
 	fcntl(fd, F_SETFD, FD_CLOEXEC);
 	supervisor_fd = fd;
@@ -106,6 +118,7 @@ bool worker_try_send(enum token_work work, const void *message, size_t size)
 	uint8_t head = (uint8_t)work;
 	struct iovec parts[] = { { &head, sizeof head }, { (void *)(uintptr_t)message, size } };
 	const struct msghdr packet = { .msg_iov = parts, .msg_iovlen = COUNT(parts) };
+
 	while (supervisor_fd >= 0 && sendmsg(supervisor_fd, &packet, MSG_NOSIGNAL) < 0)
 		if (errno != EINTR)
 			return false;
@@ -151,7 +164,7 @@ struct worker {
 	const struct worker_job *job;
 	pid_t pid;
 	int link;
-	deadline_ms deadline; /* of the step */
+	deadline_ms deadline; /* The time at which the worker's current step counts as hanging. */
 };
 
 static void start_step(struct worker *worker, enum token_work work)
@@ -160,7 +173,7 @@ static void start_step(struct worker *worker, enum token_work work)
 	worker->deadline = limit_ms > 0 ? deadline_in(limit_ms) : DEADLINE_NEVER;
 }
 
-/* -1 with errno. */
+/* Starts the worker's process, and returns its id. Returns -1 and sets errno on failure. */
 static pid_t spawn_worker(const struct worker_job *job, const int ends[2])
 {
 	if (job->run)
@@ -185,16 +198,19 @@ static pid_t spawn_worker(const struct worker_job *job, const int ends[2])
 	});
 }
 
-/* The packet waits in the socket until the worker reads it. */
+/* Sends the job's request, if it has one. The worker need not be running yet, because the packet
+ * waits in the socket until the worker reads it. */
 static bool send_request(const struct worker_job *job, int link)
 {
 	struct buf request;
 	if (!job->write_request)
 		return true;
+
 	buf_init(&request, WORKER_MESSAGE_SIZE_MAX);
 	job->write_request(job->context, &request);
 	errno = ENOMEM;
 	bool is_sent = !request.failed && send(link, request.data, request.size, MSG_NOSIGNAL) >= 0;
+
 	buf_finish(&request);
 	return is_sent;
 }
@@ -206,6 +222,7 @@ static enum err start_worker(struct worker *worker, struct complaint *complaint)
 		return complain(complaint, ERR_IO,
 		                "no process for the token's module can be started: socketpair: %s",
 		                strerror(errno));
+
 	worker->link = ends[0];
 	worker->pid = send_request(worker->job, ends[0]) ? spawn_worker(worker->job, ends) : -1;
 	enum err err = worker->pid > 0
@@ -213,6 +230,7 @@ static enum err start_worker(struct worker *worker, struct complaint *complaint)
 	                       : complain(complaint, ERR_IO,
 	                                  "no process for the token's module can be started: %s",
 	                                  strerror(errno));
+
 	close(ends[1]);
 	if (err != ERR_OK)
 		close(ends[0]);
@@ -231,12 +249,14 @@ static enum err receive_step(struct worker *worker)
 	if (err == ERR_OK && worker->job->receive)
 		worker->job->receive(worker->job->context,
 		                     cursor_over(packet.data + 1, packet.size - 1));
+
 	buf_finish(&packet);
 	return err;
 }
 
-/* WORKER_DONE: it has ended by itself, in whatever way. The link does not show that while a
- * process that the module has forked lives on. */
+/* Receives the worker's messages until it ends, hangs or is cancelled. Returns WORKER_DONE if it
+ * has ended by itself, even by a crash. The process is checked as well as the link, because the
+ * link stays open while a process that the module has forked is alive. */
 static enum worker_outcome follow_worker(struct worker *worker)
 {
 	const struct worker_job *job = worker->job;
@@ -245,31 +265,36 @@ static enum worker_outcome follow_worker(struct worker *worker)
 		int left_ms = deadline_left(worker->deadline);
 		bool had_exited = child_has_ended(worker->pid, NULL);
 		int ready = poll(&link, 1, left_ms >= 0 && left_ms < LOOK_MS ? left_ms : LOOK_MS);
+
 		enum err err = ready > 0 ? receive_step(worker) : ERR_OK;
 		if (err != ERR_OK)
 			return err == ERR_CLOSED ? WORKER_DONE : WORKER_KILLED;
+
 		if (ready == 0 && (had_exited || deadline_passed(worker->deadline)))
 			return had_exited ? WORKER_DONE : WORKER_HUNG;
 	}
 	return WORKER_CANCELLED;
 }
 
-/* Its next message fails, so it ends between two calls. A kill during a call can cost the token:
- * SoftHSM rewrites the token's file at each login. */
+/* Makes the worker's next message fail, so that it exits between two token calls, and waits up to
+ * CANCEL_MS for that. A kill during a call could destroy the token, because SoftHSM rewrites the
+ * token's file at each login. */
 static void cancel_worker(const struct worker *worker)
 {
-	struct pollfd closed = { .fd = worker->link }; /* POLLHUP */
+	struct pollfd closed = { .fd = worker->link }; /* waits only for POLLHUP */
 	shutdown(worker->link, SHUT_RD);
 	poll(&closed, 1, CANCEL_MS);
 }
 
-/* A module in this process may take the status with a handler for SIGCHLD. The worker's messages
- * then show how far it came. */
+/* Classifies the end of a worker by its signal or exit status. The status may be unknown, because a
+ * module in this process may have collected it in a handler for SIGCHLD. That gives WORKER_DONE,
+ * and only the worker's messages show how far it came. */
 static enum worker_outcome classify_exit(const struct child_end *ended)
 {
 	static const int crashes[] = { SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGTRAP, SIGSYS };
 	if (!ended->signal)
 		return ended->status > 0 ? WORKER_FAILED : WORKER_DONE;
+
 	for (size_t i = 0; i < COUNT(crashes); i++)
 		if (ended->signal == crashes[i])
 			return WORKER_FAILED;
@@ -284,6 +309,7 @@ static struct worker_end end_worker(const struct worker *worker, enum worker_out
 		kill(worker->pid, SIGKILL);
 	struct child_end ended = child_wait(worker->pid);
 	close(worker->link);
+
 	struct worker_end end = {
 		.outcome = outcome == WORKER_DONE ? classify_exit(&ended) : outcome,
 		.signal = ended.signal,

@@ -4,19 +4,25 @@
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
 
-/* The parts of an imported or unwrapped key need not fit together. */
+/* Returns true if the pairwise consistency test can prove this key. Only generated keys qualify. An
+ * imported or unwrapped key may have parts that do not fit together, so its failure would not show
+ * a faulty seal. */
 static bool is_testable_pair(const Craton__Object *object)
 {
 	return object_flag(object, CKA_LOCAL, false) && pair_test_applies(object);
 }
 
-/* An RSA key has redundant parts, and one token may sign without the part that another needs. */
+/* Returns true if the result `match` of a test proves the seal, so that no further check is needed.
+ * A test never suffices for RSA. Such a key has redundant parts, and this token may sign without
+ * using a damaged part that another token needs. */
 static bool is_conclusive(const Craton__Object *object, enum key_match match)
 {
 	return match == KEY_MATCHES && object_key_type(object) != CKK_RSA;
 }
 
-/* Returns CKR_WRONG_RESULT unless the original wraps to the seal again, or like the seal's copy. */
+/* Wraps the original key again, and returns CKR_WRONG_RESULT if the result differs from the seal.
+ * If the seal's format allows no such comparison, the original must wrap to the same bytes as the
+ * copy that was unwrapped from the seal. */
 static CK_RV compare_original(const struct new_seal *seal)
 {
 	struct key_print print, expected = key_print_of_seal(seal->sealed.object);
@@ -29,12 +35,15 @@ static CK_RV compare_original(const struct new_seal *seal)
 	return rv;
 }
 
+/* Decides why the token has refused to unwrap the new seal. Returns CKR_WRONG_RESULT if the token
+ * has made a faulty seal, and `refusal` if it simply cannot unwrap such a key. */
 static CK_RV explain_unopened(const struct new_seal *seal, CK_RV refusal)
 {
 	if (!seal->original)
 		return refusal;
 
-	/* A token has the RSA pair only if it has opened a secret with it. */
+	/* The seal is faulty if it is damaged. It is also faulty if it uses the domain's RSA pair,
+	 * because a token keeps that pair only after it has shown that it can unwrap with it. */
 	if (refusal == CKR_ENCRYPTED_DATA_INVALID ||
 	    seal->sealed.object->sealed->format != SEAL_KEY_WRAP)
 		return CKR_WRONG_RESULT;
@@ -43,7 +52,9 @@ static CK_RV explain_unopened(const struct new_seal *seal, CK_RV refusal)
 	return rv == CKR_OK ? refusal : rv;
 }
 
-/* A check value that the copy does not give may be a quirk of the token, if it reports it again. */
+/* Proves the seal by wrapping the keys again, when no test of the copy was conclusive. A check
+ * value that the copy has not reproduced is tolerated as a quirk of the token, provided that the
+ * original gives the same check value again. */
 static CK_RV prove_by_wrapping(const struct new_seal *seal)
 {
 	const struct sealed_key *sealed = &seal->sealed;
@@ -81,8 +92,9 @@ static CK_RV prove_copy(const struct new_seal *seal, bool is_padded)
 	return prove_by_wrapping(seal);
 }
 
-/* Opens one part of a seal that has two, and compares it with the first. Only a token that pads
- * makes such seals, and it wraps both copies alike. */
+/* Unwraps one part of a SEAL_KEY_WRAP_AND_OAEP seal, and checks that the key wraps to the bytes of
+ * the first part. The comparison is made only on a token that pads keys. Only such tokens create
+ * these seals, and they wrap the exact and the padded key to the same bytes. */
 static CK_RV prove_part(const struct sealed_key *sealed, bool is_exact)
 {
 	struct key_print print, expected = key_print_of_seal(sealed->object);
@@ -101,7 +113,8 @@ static CK_RV prove_part(const struct sealed_key *sealed, bool is_exact)
 	return rv == CKR_OK ? destroyed : rv;
 }
 
-/* Another member may have made the seal with another RSA pair. */
+/* Tests both parts of a SEAL_KEY_WRAP_AND_OAEP seal. The RSA-OAEP part is skipped if another member
+ * has made the seal and may have used a different RSA pair. */
 static CK_RV prove_parts(const struct new_seal *seal)
 {
 	if (seal->sealed.object->sealed->format != SEAL_KEY_WRAP_AND_OAEP)
@@ -124,7 +137,8 @@ static CK_RV open_and_prove(struct new_seal *seal)
 	if (rv == CKR_OK)
 		rv = prove_parts(seal);
 
-	/* The key cache knows of padding only if it has loaded the key itself. */
+	/* A padded copy is not handed to the caller either. The key cache must know that a key is
+	 * padded, and learns that only when it loads the key itself. */
 	if (rv != CKR_OK || is_padded) {
 		token_key_destroy(domain_token(seal->sealed.domain), &seal->copy);
 		seal->copy.handle = 0;

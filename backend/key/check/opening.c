@@ -8,7 +8,7 @@
 #include "common/messages/bytes.h"
 #include <string.h>
 
-/* Sizes in bytes. */
+/* The bytes that AES key wrap adds to a padded key, and the size in bytes of the AES test key. */
 #define WRAP_OVERHEAD 8
 #define CONTROL_KEY_SIZE 32
 
@@ -17,14 +17,16 @@ static const struct module *get_module(const struct sealed_key *sealed)
 	return token_module(domain_token(sealed->domain));
 }
 
-/* Returns `rv`, or else a failure to destroy the key. */
+/* Destroys `key` after a step whose result was `rv`. Returns `rv` if that step has failed, and
+ * otherwise the result of C_DestroyObject. */
 static CK_RV destroy_after(const struct sealed_key *sealed, CK_OBJECT_HANDLE key, CK_RV rv)
 {
 	CK_RV destroyed = get_module(sealed)->p11->C_DestroyObject(sealed->session, key);
 	return rv == CKR_OK ? destroyed : rv;
 }
 
-/* Returns the part of a seal that the token's AES key wrap has made. It may be empty. */
+/* Returns the part of the object's seal that was made by AES key wrap. The result is empty if the
+ * seal's format has no such part, as with RSA-OAEP alone. */
 static struct bytes find_key_wrap(const Craton__Object *object)
 {
 	struct bytes part = bytes_of_field(object->sealed->wrapped);
@@ -43,7 +45,7 @@ static CK_RV wrap_like_seal(const struct sealed_key *sealed, CK_OBJECT_HANDLE ke
 	return seal_wrap(sealed->domain, sealed->session, way, key, out);
 }
 
-/* ---- Prints */
+/* ---- Prints. A key's print is the hash of its wrapping, so equal keys have equal prints. */
 
 static struct key_print hash_wrapping(struct bytes wrapped)
 {
@@ -59,7 +61,8 @@ bool key_prints_differ(const struct key_print *first, const struct key_print *se
 	       memcmp(first->hash, second->hash, SHA256_SIZE) != 0;
 }
 
-/* The node holds such a key because tokens fail to wrap it. */
+/* Returns true for a private key that the node seals as a plain value (held.h). That is done
+ * because tokens cannot wrap such a key, so it has no print. */
 static bool is_held(const Craton__Object *object)
 {
 	return object->sealed->kind == SEAL_VALUE && object_class(object) == CKO_PRIVATE_KEY;
@@ -109,7 +112,8 @@ CK_RV key_print_unseal(const struct sealed_key *sealed, struct key_print *out)
 
 /* ---- Seals that do not open */
 
-/* Unwraps `wrapped` as a secret without uses, which needs no support for the key's own type. */
+/* Tests whether `wrapped` passes the integrity check of AES key wrap. It is unwrapped as a secret
+ * key without uses, so the token need not support the sealed key's real type. */
 static CK_RV try_unwrapping(const struct sealed_key *sealed, CK_KEY_TYPE type, struct bytes wrapped)
 {
 	const Craton__Sealed part = {
@@ -125,7 +129,8 @@ static CK_RV try_unwrapping(const struct sealed_key *sealed, CK_KEY_TYPE type, s
 	return rv == CKR_OK ? destroy_after(sealed, key, rv) : rv;
 }
 
-/* Wraps and unwraps a random AES key or generic secret of `size` bytes. */
+/* Tests that the token can seal and unseal a key at all: generates an AES key or generic secret of
+ * `size` bytes, wraps it and unwraps it. */
 static CK_RV try_control_key(const struct sealed_key *sealed, CK_KEY_TYPE type, CK_ULONG size)
 {
 	CK_MECHANISM mechanism = { CKM_GENERIC_SECRET_KEY_GEN, NULL, 0 };
@@ -153,8 +158,9 @@ static CK_RV try_control_key(const struct sealed_key *sealed, CK_KEY_TYPE type, 
 	return rv;
 }
 
-/* Tokens give the same codes for a damaged wrapping as for a key that they do not support. A seal
- * is damaged if it does not even unwrap as plain bytes, although a control of its size does. */
+/* Tokens return the same codes for a damaged seal as for a key that they do not support. To tell
+ * the two apart, the seal is unwrapped as a generic secret. It is damaged if that fails too,
+ * although a new test key of the same size can be wrapped and unwrapped. */
 CK_RV opening_explain_refusal(const struct sealed_key *sealed, CK_RV refusal)
 {
 	if (sealed->object->sealed->format == SEAL_ENCRYPTED)
@@ -168,14 +174,16 @@ CK_RV opening_explain_refusal(const struct sealed_key *sealed, CK_RV refusal)
 	if (!answer_is_refusal(try_unwrapping(sealed, CKK_GENERIC_SECRET, wrapped)))
 		return refusal;
 
-	/* A token may have a least length for secrets, which the padded control would reach. */
+	/* Give the test key the sealed key's real length, not its padded length. A token may refuse
+	 * short secrets, and a longer test key would then pass and make a sound seal look damaged.
+	 */
 	CK_ULONG size = wrapped.size - WRAP_OVERHEAD;
 	if (sealed->object->sealed->kind != SEAL_VALUE)
 		size = object_number(sealed->object, CKA_VALUE_LEN, size);
 	if (try_control_key(sealed, CKK_GENERIC_SECRET, size) == CKR_OK)
 		return CKR_ENCRYPTED_DATA_INVALID;
 
-	/* Every token of a domain seals AES keys. */
+	/* Every token of a domain can seal AES keys. If even that fails, the token is at fault. */
 	CK_RV rv = try_control_key(sealed, CKK_AES, CONTROL_KEY_SIZE);
 	if (rv == CKR_OK)
 		return refusal;
@@ -221,7 +229,9 @@ CK_RV opening_confirm(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
 	if (rv != CKR_OK || match == KEY_MATCHES)
 		return rv;
 
-	/* An AES key has only one encoding. */
+	/* An AES key has only one encoding, so different prints mean a wrong key. Another kind of
+	 * key may just be encoded differently by this token, and is compared with a second copy
+	 * below. */
 	if (has_both && object_key_type(sealed->object) == CKK_AES)
 		return CKR_WRONG_RESULT;
 	if (!print.is_known && match == KEY_UNTESTED)
@@ -263,8 +273,9 @@ CK_RV opening_load(const struct sealed_key *sealed, struct token_key *out, bool 
 
 /* ---- Attributes */
 
-/* Early releases stored the token's check value of a derived key, which can be wrong, and tokens
- * disagree about those of other types than AES. */
+/* Returns CKR_WRONG_RESULT if `key` contradicts the modulus or the check value in its object. Only
+ * the check value of a generated AES key is compared. For derived keys, early releases stored a
+ * value from the token that can be wrong, and for other key types the tokens disagree. */
 static CK_RV compare_attributes(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
 {
 	const Craton__Object *object = sealed->object;

@@ -30,7 +30,7 @@ struct pair_exchange {
 	const struct module *module;
 	CK_SESSION_HANDLE session;
 
-	/* The test's session objects, or 0. */
+	/* The handles of the session objects that the test has created so far. The others are 0. */
 	CK_OBJECT_HANDLE objects[TEST_OBJECT_COUNT];
 };
 
@@ -63,7 +63,8 @@ static CK_RV test_signature(struct pair_exchange *test, CK_MECHANISM_TYPE type)
 	if (rv != CKR_OK)
 		return rv;
 
-	/* PKCS#11 specifies a digest of 20 bytes for CKM_DSA. */
+	/* SHA-1 gives the test input, because PKCS#11 specifies a digest of 20 bytes for CKM_DSA.
+	 */
 	const struct proof_method method = { type, CKA_SIGN, KEY_TEST_ANY, CKM_SHA_1 };
 	struct attribute_list list = object_list(test->sealed->object);
 	struct proof_call call;
@@ -95,6 +96,8 @@ static void plan_secret(const struct pair_exchange *test, struct physical *out)
 	physical_number(out, CKA_VALUE_LEN, SECRET_SIZE);
 }
 
+/* Returns CKR_WRONG_RESULT if the two sides have different shared secrets. The secrets are not read
+ * from the token; their wrappings under a domain key are compared. */
 static CK_RV compare_secrets(const struct pair_exchange *test)
 {
 	struct key_print own, peer;
@@ -112,6 +115,7 @@ static CK_RV test_encapsulation(struct pair_exchange *test)
 	const CK_FUNCTION_LIST_3_2 *p11 = test->module->p11_3_2;
 	if (!p11)
 		return CKR_FUNCTION_NOT_SUPPORTED;
+
 	CK_RV rv = load_pair(test, CKA_DECAPSULATE, CKA_ENCAPSULATE);
 	if (rv != CKR_OK)
 		return rv;
@@ -141,7 +145,9 @@ static CK_RV test_encapsulation(struct pair_exchange *test)
 	return compare_secrets(test);
 }
 
-/* `peer` is a copy of the tested public key, and gets the value of the new one. */
+/* Generates a second key pair as the other party of the key agreement. The caller passes a copy of
+ * the tested public key's object in `peer`, and this function replaces its value with that of the
+ * new public key. */
 static CK_RV generate_peer(struct pair_exchange *test, Craton__Object *peer)
 {
 	struct plan_token token = seal_token(test->sealed->domain);

@@ -10,12 +10,16 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
-/* Sizes in bytes. OpenSSL verifies with no longer exponent, and tokens differ in how they cut a
- * digest that is longer than the curve's order. */
+/* The size in bytes of the longest RSA public exponent with which OpenSSL verifies. */
 #define EXPONENT_SIZE_MAX 8
+
+/* The size in bytes of the digest that is signed on a curve of fewer than 256 bits. It is this
+ * short because tokens differ in how they truncate a digest that is longer than the curve's order.
+ */
 #define SHORT_DIGEST_SIZE 12
 
-/* Returns 0 if the test does not apply. */
+/* Returns the signature mechanism with which the private key `object` is tested, or 0 if the test
+ * does not apply to this key. */
 static CK_MECHANISM_TYPE choose_mechanism(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
@@ -28,7 +32,8 @@ static CK_MECHANISM_TYPE choose_mechanism(const Craton__Object *object)
 	if (!attribute_list_bytes(&list, CKA_PUBLIC_KEY_INFO).size)
 		return 0;
 
-	/* OpenSSL takes no ECDSA signature for a key on the curve SM2. */
+	/* Keys on the curve SM2 are not tested, because OpenSSL verifies no ECDSA signature with
+	 * them. */
 	int curve = openssl_key_find_curve(attribute_list_bytes(&list, CKA_EC_PARAMS));
 	if (object_key_type(object) == CKK_EC && curve != NID_undef && curve != NID_sm2 &&
 	    key_info_point(&list).size)
@@ -41,7 +46,8 @@ bool pair_test_applies(const Craton__Object *object)
 	return choose_mechanism(object) != 0;
 }
 
-/* Returns NULL if OpenSSL refuses the key. Decoding an EC key's SubjectPublicKeyInfo would take
+/* Builds the OpenSSL public key from the attributes of `object`. Returns NULL if OpenSSL refuses
+ * it. An EC key is built from its point, because decoding its SubjectPublicKeyInfo would take
  * longer than the whole test. */
 static EVP_PKEY *make_public_key(const Craton__Object *object)
 {
@@ -68,7 +74,8 @@ static CK_RV sign_and_verify(const struct sealed_key *sealed, CK_OBJECT_HANDLE k
 	if (method.mechanism == CKM_ECDSA && EVP_PKEY_get_bits(public_key) < 8 * SHA256_SIZE)
 		call.input_size = SHORT_DIGEST_SIZE;
 
-	/* Each new pair pays for this test, so a refusal is followed by no other method. */
+	/* This test delays the creation of every key pair. So if the token refuses to sign, no
+	 * other mechanism is tried, and the key stays untested. */
 	const struct bytes data = { call.input, call.input_size };
 	struct buf signature;
 	buf_init(&signature, ATTRIBUTE_SIZE_MAX);
@@ -134,7 +141,8 @@ CK_RV pair_test_confirm_loaded(const struct sealed_key *sealed, CK_OBJECT_HANDLE
 	    !pair_test_applies(object))
 		return CKR_OK;
 
-	/* The parts of an imported RSA key need not fit together. */
+	/* An imported RSA key is not tested. Its parts need not fit together, so it may fail
+	 * although the token has loaded it correctly. */
 	if (object_key_type(object) == CKK_RSA && !object_flag(object, CKA_LOCAL, false))
 		return CKR_OK;
 
@@ -143,6 +151,7 @@ CK_RV pair_test_confirm_loaded(const struct sealed_key *sealed, CK_OBJECT_HANDLE
 	if (match != KEY_DIFFERS)
 		return rv;
 
+	/* The key has failed. Blame the loading only if a second copy from the same seal passes. */
 	rv = pair_test_run_on_copy(sealed, &match);
 	return match == KEY_MATCHES ? CKR_WRONG_RESULT : rv;
 }

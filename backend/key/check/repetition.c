@@ -4,13 +4,14 @@
 #include "common/base/array.h"
 #include <string.h>
 
-/* The value and the attributes of a key that one attempt has made. */
+/* Hashes of the value and of the attributes of a new key, by which two creations are compared. */
 struct made_print {
 	struct key_print key;
 	uint8_t attributes[SHA256_SIZE];
 };
 
-/* The repetition lacks these, so that it is made as an ordinary session key. */
+/* Returns true for the attributes that are left out of the comparison. The second key is created
+ * without them, so that it is treated as an ordinary session key. */
 static bool is_omitted(uint64_t type)
 {
 	return type == CKA_TOKEN || type == CKA_ID;
@@ -75,10 +76,14 @@ static CK_RV make_again(struct domain *domain, const struct key_recipe *recipe,
 	return rv;
 }
 
+/* Creates the key a second time from `blank`, the object as it was before the first creation.
+ * Returns CKR_WRONG_RESULT if the result differs from `object`. */
 static CK_RV confirm_key(struct domain *domain, const struct key_recipe *recipe,
                          const Craton__Object *blank, const Craton__Object *object)
 {
-	/* A check value from the template is no evidence, because a token may not compute any. */
+	/* A matching check value saves the second creation, but only if the token has computed it.
+	 * One from the application's template proves nothing, because the token may not have
+	 * verified it. */
 	if (recipe->is_evident && !object_get(blank, CKA_CHECK_VALUE) &&
 	    recipe->is_evident(recipe->input, object))
 		return CKR_OK;
@@ -92,13 +97,17 @@ static CK_RV confirm_key(struct domain *domain, const struct key_recipe *recipe,
 	if (is_same_key(&first, &second))
 		return CKR_OK;
 
+	/* If the mechanism may be randomised, the difference is accepted when a third key differs
+	 * from both. */
 	bool is_random = recipe->may_be_random &&
 	                 make_again(domain, recipe, blank, &third) == CKR_OK &&
 	                 !is_same_key(&first, &third) && !is_same_key(&second, &third);
 	return is_random ? CKR_OK : CKR_WRONG_RESULT;
 }
 
-/* The node itself gives these codes if the token's result contradicts the template. */
+/* Returns true for the codes that the node itself gives when the token's result contradicts the
+ * template. A wrong result of the token could cause them too, so the caller repeats the creation to
+ * find out. */
 static bool may_follow_wrong_result(CK_RV rv)
 {
 	return rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT ||

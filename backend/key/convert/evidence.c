@@ -1,4 +1,5 @@
-/* The comparisons and tests from which the proof of a conversion is built. */
+/* The comparisons and tests which prove that an object still holds the same key after its seal has
+ * been converted to new domain keys (seal_conversion.h). */
 #include "backend/domain/domain_private.h"
 #include "backend/key/check_value.h"
 #include "backend/key/convert/conversion_private.h"
@@ -37,7 +38,7 @@ CK_RV evidence_generate_key(struct seal_conversion *conversion, CK_KEY_TYPE type
 	return conversion_explain(conversion, rv, "this token cannot generate a test key");
 }
 
-/* ---- Two keys */
+/* ---- Comparing two keys */
 
 CK_RV evidence_hash_wrapping(struct seal_conversion *conversion, struct domain *domain,
                              enum seal_kind kind, CK_OBJECT_HANDLE key, uint8_t out[SHA256_SIZE])
@@ -54,8 +55,10 @@ CK_RV evidence_hash_wrapping(struct seal_conversion *conversion, struct domain *
 	return conversion_explain(conversion, rv, "this token cannot wrap such a key");
 }
 
-/* The old domain makes the comparison, so that a fault in wrapping under the new keys cannot hide
- * itself. The exception is an owner's first trusted key, whose keys no other key may wrap. */
+/* Returns the domain under whose key two keys are wrapped to compare them. That is normally the old
+ * domain, so that a fault in wrapping under the new keys cannot hide itself. But if only the new
+ * domain is trusted, the keys that it unwraps have CKA_WRAP_WITH_TRUSTED, and the old domain cannot
+ * wrap them. */
 static struct domain *choose_comparing_domain(const struct seal_conversion *conversion)
 {
 	if (conversion->new_domain && domain_is_trusted(conversion->new_domain) &&
@@ -109,7 +112,7 @@ CK_RV evidence_compare_value(struct seal_conversion *conversion, struct bytes va
 	return is_same ? CKR_OK : conversion_refuse(conversion, REASON_DIFFERS);
 }
 
-/* ---- A key and its public attributes */
+/* ---- Comparing a key with its public attributes */
 
 CK_RV evidence_test_check_value(struct seal_conversion *conversion, CK_OBJECT_HANDLE key,
                                 bool *is_confirmed)
@@ -131,7 +134,8 @@ CK_RV evidence_test_check_value(struct seal_conversion *conversion, CK_OBJECT_HA
 	                                     "with another check value");
 }
 
-/* Returns a copy of `object` that can only sign, with any mechanism, or NULL without memory. */
+/* Returns a copy of `object` whose only use is signing, with any mechanism. Returns NULL if memory
+ * runs out. */
 static Craton__Object *copy_for_signing(const Craton__Object *object)
 {
 	Craton__Object *copy = object_copy(object);
@@ -148,7 +152,8 @@ static Craton__Object *copy_for_signing(const Craton__Object *object)
 	return NULL;
 }
 
-/* Returns CKR_SIGNATURE_INVALID if the signature of a test value does not fit `expected`. */
+/* Unseals the private key `signer` and signs a test value. Returns CKR_SIGNATURE_INVALID if the
+ * signature does not fit the public key `expected`. */
 static CK_RV test_signature(struct seal_conversion *conversion, const Craton__Object *signer,
                             EVP_PKEY *expected)
 {
@@ -173,7 +178,8 @@ static CK_RV test_signature(struct seal_conversion *conversion, const Craton__Ob
 
 CK_RV evidence_test_public_key(struct seal_conversion *conversion)
 {
-	/* Keys of X25519 and X448 may have the Edwards type, but do not sign. */
+	/* Skip keys that cannot sign. OpenSSL decides that, because X25519 and X448 keys may have
+	 * the type CKK_EC_EDWARDS although they cannot sign. */
 	struct attribute_list attributes = object_list(conversion->object);
 	EVP_PKEY *expected = owner_object_make_public_key(&attributes);
 	if (!expected || !EVP_PKEY_can_sign(expected)) {

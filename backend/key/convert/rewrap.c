@@ -1,13 +1,14 @@
-/* Moves a key from the old domain to the new one inside the token.
+/* Converts a key's seal from the old domain keys to the new ones, inside the token.
  *
- * The proof has two halves. First, the key in the token is the sealed one: wrapping it under the
- * old domain gives the old seal again, byte for byte. Second, the new seal unwraps to an equal key.
- * The new seal then holds the very bytes of the old one, so the same tokens can open it.
+ * Each conversion is proved in two steps. First, the unwrapped key is the sealed one: wrapping it
+ * under the old domain gives the old seal again, byte for byte. Second, the new seal unwraps to an
+ * equal key. The new seal then holds the same bytes as the old one, so the same tokens can open it.
  *
- * The check has made the first half already, so the conversion usually makes one round trip.
+ * seal_conversion_check has already performed the first step. So the conversion itself usually just
+ * makes the new seal, converts it back, and compares the result with the old seal.
  *
- * The first half needs other evidence for RSA-OAEP, which is randomised, and for a seal that
- * another maker's token has encoded in a way that this token cannot reproduce. */
+ * The first step needs other evidence for RSA-OAEP, which is randomised, and for a seal that
+ * another vendor's token has encoded in a way that this token cannot reproduce. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/convert/conversion_private.h"
 #include "backend/key/format/rfc5649.h"
@@ -63,7 +64,8 @@ static enum rewrap_form get_form(const struct seal_conversion *conversion)
 	return FORM_KEY;
 }
 
-/* A check assumes that the new domain will have an RSA pair if the old one has. */
+/* Returns true if the new domain has an RSA pair. During seal_conversion_check there is no new
+ * domain yet, and it is assumed to get a pair if the old domain has one. */
 static bool has_new_pair(const struct seal_conversion *conversion)
 {
 	if (conversion->new_domain)
@@ -73,7 +75,9 @@ static bool has_new_pair(const struct seal_conversion *conversion)
 
 /* ---- Unwrapping and wrapping */
 
-/* A closed key gets exactly the protection that it has in a running node. */
+/* Builds the template with which a seal is unwrapped in this `form`. The key is sensitive and can
+ * be wrapped again, so a non-extractable key gets exactly the protection that it has in a running
+ * node. */
 static CK_RV build_template(const struct seal_conversion *conversion, struct domain *domain,
                             enum rewrap_form form, struct physical *out)
 {
@@ -89,7 +93,8 @@ static CK_RV build_template(const struct seal_conversion *conversion, struct dom
 	return CKR_OK;
 }
 
-/* Unwraps `part` in the form `key->form`. Padding stays, so that the new seal has it too. */
+/* Unwraps `part` in the form `key->form`. Any padding stays on the key, so that the new seal
+ * contains the same bytes as the old one. */
 static CK_RV unwrap_part(struct seal_conversion *conversion, struct domain *domain,
                          const Craton__Sealed *part, struct rewrap_key *key)
 {
@@ -106,7 +111,8 @@ static CK_RV unwrap_part(struct seal_conversion *conversion, struct domain *doma
 	return conversion_explain(conversion, rv, REASON_UNWRAP);
 }
 
-/* Unwraps the old seal a second time, where no wrapping can show that `key` is the sealed one. */
+/* Unwraps the old seal a second time, and compares the result with `key`. This check is for seals
+ * that wrapping `key` again cannot reproduce. */
 static CK_RV confirm_unwrapped(struct seal_conversion *conversion, struct rewrap_key key)
 {
 	struct rewrap_key again = { .form = key.form };
@@ -115,7 +121,8 @@ static CK_RV confirm_unwrapped(struct seal_conversion *conversion, struct rewrap
 	return rv == CKR_OK ? evidence_compare_keys(conversion, key.handle, again.handle) : rv;
 }
 
-/* Appends one wrapping of `key` under `domain` to `out`, and proves that it holds that key. */
+/* Wraps `key` under `domain` and appends the result to `out`. It then unwraps those bytes again, to
+ * prove that they hold the same key. */
 static CK_RV add_part(struct seal_conversion *conversion, struct domain *domain,
                       enum seal_format format, struct rewrap_key key, struct buf *out)
 {
@@ -141,7 +148,9 @@ static CK_RV add_part(struct seal_conversion *conversion, struct domain *domain,
 	return rv;
 }
 
-/* Makes and proves the new seal. AES key wrap takes `key`, and RSA-OAEP takes `exact`. */
+/* Makes the new seal in this `format`, and proves it. Its AES key wrap part holds `key`, and its
+ * RSA-OAEP part holds `exact`, the key without padding. Does nothing during seal_conversion_check.
+ */
 static CK_RV make_seal(struct seal_conversion *conversion, enum seal_format format,
                        struct rewrap_key key, struct rewrap_key exact)
 {
@@ -195,8 +204,10 @@ static CK_RV try_form(struct seal_conversion *conversion, const Craton__Sealed *
 	return compare_with_old(conversion, part, key->handle, is_faithful);
 }
 
-/* Unwraps an old AES key wrap, in a form that keeps its bytes if there is one. The token must first
- * unwrap and wrap a key as such, so the opaque form never evades a token's policy. */
+/* Unwraps `part`, an AES key wrap from the old seal. `*is_faithful` says whether wrapping the
+ * result gives the same bytes again. If the key's own type does not, a generic secret is tried.
+ * That happens only after the token has unwrapped and wrapped the key as its own type, so that it
+ * never evades the token's policy. */
 static CK_RV load_old_part(struct seal_conversion *conversion, const Craton__Sealed *part,
                            struct rewrap_key *key, bool *is_faithful)
 {
@@ -222,7 +233,8 @@ static CK_RV refuse_changed(struct seal_conversion *conversion)
 	return conversion_refuse(conversion, REASON_DIFFERS);
 }
 
-/* Returns true if padding can explain that this token wraps a secret or a value differently. */
+/* Returns true if this token may append zeros to the object's secret. That would explain why
+ * wrapping it again does not give the old seal. */
 static bool may_get_padded(const struct seal_conversion *conversion)
 {
 	const struct traits *traits = &conversion->module->traits;
@@ -233,7 +245,8 @@ static bool may_get_padded(const struct seal_conversion *conversion)
 	       held_kind(conversion->object) == HELD_ED448 || get_length(conversion) % 8 != 0;
 }
 
-/* Reads the value of an open secret key, from a readable copy of `key`. */
+/* Reads the value of a secret key that may leave the token (SEAL_OPEN). It unseals a readable copy
+ * for that, and checks that the copy equals `key`. */
 static CK_RV read_open_secret(struct seal_conversion *conversion, struct rewrap_key key,
                               struct secret **out)
 {
@@ -255,9 +268,12 @@ static CK_RV read_open_secret(struct seal_conversion *conversion, struct rewrap_
 	return evidence_compare_keys(conversion, key.handle, readable);
 }
 
+/* Seals a secret key as a plain value with a length prefix, so that this token's padding cannot
+ * change the key. */
 static CK_RV reseal_as_value(struct seal_conversion *conversion, struct rewrap_key key)
 {
-	/* With its length before it, the value must still fit the tokens that have opened it. */
+	/* Refuse if the length prefix would make the secret longer than all tokens can unwrap.
+	 * Tokens that open the old seal might then fail to open the new one. */
 	size_t length = get_length(conversion);
 	if (length <= COMMON_SECRET_MAX && length + VALUE_OVERHEAD > COMMON_SECRET_MAX)
 		return conversion_refuse(conversion, REASON_LENGTH);
@@ -276,8 +292,9 @@ static CK_RV reseal_as_value(struct seal_conversion *conversion, struct rewrap_k
 	return rv;
 }
 
-/* Another token has kept the odd length of this secret key, which this token would pad. So the key
- * gets the seal that it would have if this token had created it. */
+/* Converts a secret key whose length is no multiple of 8 bytes. Another token has sealed it in its
+ * exact length, but this token's AES key wrap would pad it. So the key gets the kind of seal that
+ * it would have if this token had created it. */
 static CK_RV reseal_odd_secret(struct seal_conversion *conversion, struct rewrap_key key)
 {
 	bool is_confirmed;
@@ -302,6 +319,8 @@ static CK_RV reseal_odd_secret(struct seal_conversion *conversion, struct rewrap
 	return make_seal(conversion, way.format, key, key);
 }
 
+/* Converts a seal that this token can unwrap, but cannot reproduce. That is acceptable for a
+ * private key in another vendor's encoding, and for a secret that this token pads. */
 static CK_RV reseal_foreign(struct seal_conversion *conversion, struct rewrap_key key)
 {
 	if (key.form == FORM_KEY && object_class(conversion->object) == CKO_PRIVATE_KEY) {
@@ -315,13 +334,16 @@ static CK_RV reseal_foreign(struct seal_conversion *conversion, struct rewrap_ke
 	if (key.form == FORM_KEY)
 		return reseal_odd_secret(conversion, key);
 
-	/* A value has its length before it, so the padding does no harm. */
+	/* The secret is a sealed value, which begins with its length. So padding at its end does no
+	 * harm. */
 	return make_seal(conversion, SEAL_KEY_WRAP, key, key);
 }
 
-/* ---- The three formats */
+/* ---- Converting each of the three seal formats */
 
-/* Makes the new seal, and sets `*is_proved` if converting it back gives the old seal. */
+/* Tries the usual, quick conversion: makes the new seal, and sets `*is_proved` if converting it
+ * back gives the old seal. Only a transient failure is returned, because after any other the caller
+ * takes the slower path. */
 static CK_RV try_round_trip(struct seal_conversion *conversion, bool *is_proved)
 {
 	const Craton__Sealed *old = conversion->object->sealed;
@@ -364,7 +386,8 @@ static CK_RV convert_key_wrap(struct seal_conversion *conversion)
 	return rv == CKR_OK ? reseal_foreign(conversion, key) : rv;
 }
 
-/* Tests that a random key of the object's length passes through the old pair unchanged. */
+/* Tests that a random key of the object's length is unchanged after wrapping and unwrapping with
+ * the old domain's RSA pair. */
 static CK_RV test_old_pair(struct seal_conversion *conversion)
 {
 	struct rewrap_key key = { .form = FORM_KEY };
@@ -392,7 +415,8 @@ static CK_RV convert_oaep(struct seal_conversion *conversion)
 	if (rv != CKR_OK)
 		return conversion_explain(conversion, rv, REASON_OTHER_PAIR);
 
-	/* Early releases stored the token's check value of a derived key, which can be wrong. */
+	/* A mismatch of the check value is fatal only for a generated key. For derived keys, early
+	 * releases stored a value from the token that can be wrong. */
 	bool is_confirmed;
 	rv = evidence_test_check_value(conversion, key.handle, &is_confirmed);
 	if (rv == CONVERSION_REFUSED && !object_flag(conversion->object, CKA_LOCAL, false))
@@ -407,8 +431,9 @@ static CK_RV convert_oaep(struct seal_conversion *conversion)
 	return make_seal(conversion, SEAL_OAEP, key, key);
 }
 
-/* Loads the key of a seal with both formats in its exact length, by the RSA pair or by cutting the
- * `padded` key. `exact->handle` is 0 if this token can do neither. */
+/* Loads the key of a SEAL_KEY_WRAP_AND_OAEP seal in its exact length, either with the RSA pair or
+ * by cutting off the padding. The result is checked against `padded`, or against the check value.
+ * `exact->handle` is 0 if this token can do neither. */
 static CK_RV load_exact(struct seal_conversion *conversion, struct rewrap_key padded,
                         struct rewrap_key *exact)
 {
@@ -426,7 +451,8 @@ static CK_RV load_exact(struct seal_conversion *conversion, struct rewrap_key pa
 		return CKR_OK;
 	}
 
-	/* A token that pads gives both keys the same wrapping. */
+	/* A token that pads when it wraps gives the exact and the padded key the same wrapping, so
+	 * the two can be compared directly. */
 	if (!conversion->module->traits.keeps_length)
 		return evidence_compare_keys(conversion, padded.handle, exact->handle);
 
@@ -455,8 +481,9 @@ static CK_RV convert_both(struct seal_conversion *conversion)
 	if (exact.handle && (has_new_pair(conversion) || domain_has_pair(conversion->old_domain)))
 		return make_seal(conversion, SEAL_KEY_WRAP_AND_OAEP, padded, exact);
 
-	/* The padded part has the whole value, and gives the same HMAC. A derivation would need a
-	 * token that can cut it. */
+	/* The new seal can only have the padded part. That contains the whole value, and gives the
+	 * same HMAC. But a derivation needs the exact key, so refuse if this token cannot recover
+	 * it. */
 	if (!exact.handle && object_flag(conversion->object, CKA_DERIVE, false))
 		return conversion_refuse(conversion, "its exact length is sealed under an RSA pair "
 		                                     "that this token lacks");

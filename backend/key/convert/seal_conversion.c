@@ -54,7 +54,8 @@ static enum err conversion_end(struct seal_conversion *conversion, CK_RV rv,
 	CK_FUNCTION_LIST *p11 = conversion->module->p11;
 	CK_RV session_rv = rv == CONVERSION_REFUSED ? CKR_OK : rv;
 
-	/* After a failure the pool closes the session, which destroys the key too. */
+	/* If a key cannot be destroyed, the failure code makes token_return close the session,
+	 * which destroys the key too. */
 	for (size_t i = 0; i < conversion->key_count; i++)
 		if (p11->C_DestroyObject(conversion->session, conversion->keys[i]) != CKR_OK)
 			session_rv = CKR_FUNCTION_FAILED;
@@ -109,7 +110,8 @@ static CK_RV follow_route(struct seal_conversion *conversion)
 	}
 }
 
-/* A key whose new MAC is wrong would be lost as well, so the MAC is computed a second time. */
+/* Converts an object whose old MAC has been verified, and then verifies the new MAC. A key with a
+ * wrong MAC would be lost just like one that is wrongly wrapped. */
 static CK_RV convert_verified(struct seal_conversion *conversion)
 {
 	CK_RV rv = follow_route(conversion);
@@ -176,8 +178,9 @@ enum err seal_convert(struct domain *old_domain, struct domain *new_domain, Crat
 
 /* ---- The two domains */
 
-/* An owner who adopts keys may have copied an old key to a new label. Equal wrapping keys give a
- * test key the same wrapping. */
+/* Refuses a new wrapping key that equals an old one, or the other new one. That can happen if the
+ * operator has copied an old key to a new label for adoption. Equal keys are recognised because
+ * they wrap a test key to the same bytes. */
 static CK_RV compare_wrapping_keys(struct seal_conversion *conversion)
 {
 	enum { OLD_CLOSED, OLD_OPEN, NEW_CLOSED, NEW_OPEN, KEY_COUNT };

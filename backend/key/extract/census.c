@@ -1,4 +1,6 @@
-/* The token is searched once, because many tokens look at every object in each search. */
+/* The census is an index in memory of the objects that the target token of `cratond extract`
+ * already has. It is built with a single search, because many tokens scan all objects in each
+ * search. */
 #include "backend/domain/ceremony.h"
 #include "common/cryptoki/attribute/reserved_labels.h"
 #include "backend/domain/template.h"
@@ -7,7 +9,7 @@
 #include <search.h>
 #include <stdlib.h>
 
-/* ---- Names */
+/* ---- Groups of objects with the same name, which is a hash of class, key type, label and id */
 
 static int compare_names(const void *first, const void *second)
 {
@@ -27,6 +29,8 @@ static void digest_name(const struct attribute_list *object, const CK_ATTRIBUTE_
 	}
 }
 
+/* Returns the group with this `name`, and adds an empty one if there is none. Returns NULL if
+ * memory runs out. */
 static struct namesakes *obtain_group(struct placement *placement, const uint8_t name[SHA256_SIZE])
 {
 	struct namesakes *group = calloc(1, sizeof *group);
@@ -61,9 +65,11 @@ void census_free(struct placement *placement)
 	tdestroy(placement->census, free_group);
 }
 
-/* ---- Tokens that overwrite objects. An empty group in the census marks an id as taken. */
+/* ---- Tokens that overwrite an object when another with the same id is stored. Each id that is in
+ * use is recorded in the census as an empty group. */
 
-/* Returns false if the object has no id. */
+/* Hashes the attributes by which such a token identifies an object: its class and CKA_ID, or a
+ * certificate's issuer and serial number. Returns false if the id or serial number is empty. */
 static bool digest_id(const struct attribute_list *object, uint8_t out[SHA256_SIZE])
 {
 	CK_ATTRIBUTE_TYPE types[] = { CKA_ID, CKA_CLASS, CKA_ISSUER };
@@ -82,8 +88,9 @@ CK_RV census_note_id(struct placement *placement, const struct attribute_list *o
 	return CKR_OK;
 }
 
-/* Stores two keys with one id, to find out whether the second replaces the first. If the process
- * is killed, they are later removed with Craton's other objects. */
+/* Stores two test keys with the same id, to find out whether the second replaces the first. If the
+ * process is killed here, the keys are later removed by their label, with Craton's other objects.
+ */
 static CK_RV try_overwriting(struct placement *placement)
 {
 	CK_MECHANISM generation = { CKM_AES_KEY_GEN, NULL, 0 };
@@ -125,8 +132,9 @@ CK_RV census_check_overwriting(struct placement *placement, const struct attribu
 
 /* ---- Reading the token */
 
-/* SoftHSM writes an object in several steps. Until the last one, the object has no valid class or
- * type, or is marked as a session object. This process has no session objects yet. */
+/* Returns true for an object that a killed process has left half-written. SoftHSM writes an object
+ * in several steps. Until the last one, the object has no valid class or type, or is marked as a
+ * session object. It cannot be a real session object, because this process has created none yet. */
 static bool is_fragment(const struct placement *placement, CK_OBJECT_HANDLE handle)
 {
 	CK_BBOOL is_stored = CK_TRUE;
@@ -151,7 +159,8 @@ static CK_RV add_namesake(struct placement *placement, const struct attribute_li
 	return census_note_id(placement, object);
 }
 
-/* An object of the owner that cannot be read does not stop the run. */
+/* Adds the token's object `handle` to the census. It is no error if the token refuses to read the
+ * object, so that an unreadable object of the token's owner does not stop the run. */
 static CK_RV count_object(struct placement *placement, CK_OBJECT_HANDLE handle)
 {
 	const struct portable_source source = { placement->module->p11, placement->session,
@@ -172,7 +181,8 @@ enum err census_take(struct placement *placement, struct complaint *complaint)
 	struct journal_entry fragments = { JOURNAL_FRAGMENTS, JOURNAL_BEGUN, 0 };
 	struct handle_list all;
 
-	/* If the token had fragments before the first run, they may be the owner's, so all stay. */
+	/* Half-written objects are removed only if an earlier run has recorded that the token had
+	 * none. Otherwise they may belong to the token's owner, and all of them stay. */
 	bool removes = earlier.step == JOURNAL_BEGUN && !earlier.number && !placement->is_dry;
 
 	CK_RV rv = template_find_all(placement->module, placement->session, NULL, 0, &all);

@@ -5,7 +5,8 @@
 #include "common/cryptoki/key/key_types.h"
 #include <stdlib.h>
 
-/* A lock is one of these flags set to false. The least important one comes first. */
+/* The flags that lock an object when they are false. The least important comes first, and is the
+ * first to be given up if the token refuses a lock. */
 static const CK_ATTRIBUTE_TYPE locks[] = { CKA_COPYABLE, CKA_DESTROYABLE, CKA_MODIFIABLE };
 
 bool draft_omits(CK_ATTRIBUTE_TYPE type)
@@ -45,6 +46,8 @@ static void set_attribute(struct physical *template_, const CK_ATTRIBUTE *attrib
 
 enum attribute_need { NEED_NONE, NEED_OPTIONAL, NEED_REQUIRED };
 
+/* Says whether the draft's template must contain the attribute `type`, may lose it if the token
+ * refuses it, or leaves it out. */
 static enum attribute_need find_need(const struct object_draft *draft, CK_ATTRIBUTE_TYPE type)
 {
 	struct attribute_list list = object_list(draft->object);
@@ -52,7 +55,8 @@ static enum attribute_need find_need(const struct object_draft *draft, CK_ATTRIB
 	bool is_key = is_sealed_key(draft) || class == CKO_PUBLIC_KEY;
 	bool is_part = key_type_find_part(key_type_of(&list), class, type);
 
-	/* The functions that load a key add its parts. */
+	/* A key's parts, such as its modulus, stay out of the template, because the functions that
+	 * load the key supply them. */
 	if (draft_omits(type) || (is_key && is_part))
 		return NEED_NONE;
 
@@ -122,7 +126,8 @@ static CK_RV plan_required(struct object_draft *draft)
 
 /* ---- The session object */
 
-/* The template is passed by value, because loading a key adds to it. */
+/* Creates the draft's object in the token with this template. The template is passed by value,
+ * because the functions that load a key append attributes to it. */
 static CK_RV create_object(struct object_draft *draft, struct physical template_,
                            CK_OBJECT_HANDLE *out)
 {
@@ -144,8 +149,10 @@ static CK_RV create_object(struct object_draft *draft, struct physical template_
 	return rv;
 }
 
-/* The key is closed before it is copied. SoftHSM writes a copy to its disk first, and applies the
- * copy's template afterwards. */
+/* Gives the draft's key the CKA_SENSITIVE and CKA_EXTRACTABLE of its object, or returns
+ * CKR_KEY_UNEXTRACTABLE. This must happen before the key is copied to a token object. The copy's
+ * template would come too late, because SoftHSM writes a copy to disk before it applies the
+ * template. */
 static CK_RV guard_key(struct object_draft *draft)
 {
 	const struct placement *placement = draft->placement;
@@ -166,7 +173,8 @@ static CK_RV guard_key(struct object_draft *draft)
 	return CKR_OK;
 }
 
-/* NSS lets every EC key derive when it unwraps the key, whatever the template says. */
+/* Clears CKA_DERIVE if the key has it although its object does not. NSS sets that flag on every EC
+ * key that it unwraps, whatever the template says. */
 static void correct_derivation(const struct object_draft *draft)
 {
 	CK_FUNCTION_LIST *p11 = draft->placement->module->p11;
@@ -180,7 +188,9 @@ static void correct_derivation(const struct object_draft *draft)
 	}
 }
 
-/* SoftHSM accepts the dates of a private object, but then fails every call that reads them. */
+/* Reads back each date of the template, and returns the token's code. SoftHSM accepts dates on a
+ * private object, but then fails every call that reads them. Such a template must count as refused.
+ */
 static CK_RV check_dates(const struct object_draft *draft, const struct physical *template_)
 {
 	const struct placement *placement = draft->placement;
@@ -202,7 +212,8 @@ static CK_RV try_template(struct object_draft *draft, struct physical template_)
 	discard_object(draft);
 	CK_RV rv = create_object(draft, template_, &draft->handle);
 
-	/* The unwrap template of a trusted domain key demands an extractable key. */
+	/* The unwrap template of a trusted domain key demands CKA_EXTRACTABLE true. So retry with
+	 * that value; guard_key clears it again below. */
 	if (answer_is_refusal(rv) && is_sealed_key(draft) &&
 	    draft->object->sealed->kind == SEAL_CLOSED) {
 		physical_set_flag(&template_, CKA_EXTRACTABLE, true);
@@ -217,7 +228,8 @@ static CK_RV try_template(struct object_draft *draft, struct physical template_)
 	return guard_key(draft);
 }
 
-/* Finds the optional attributes that the token accepts, one at a time. */
+/* Finds out which optional attributes the token accepts, by adding them to the template one at a
+ * time. The resulting template is left in draft->accepted. */
 static CK_RV try_each_attribute(struct object_draft *draft)
 {
 	CK_RV rv = try_template(draft, draft->accepted);
@@ -264,7 +276,8 @@ CK_RV draft_make(const struct placement *placement, const Craton__Object *object
 
 /* ---- The token object */
 
-/* `mask` has a bit for each element of `locks`. */
+/* Adds the attributes that only the stored object gets: CKA_ID, CKA_TOKEN and the locks. Bit i of
+ * `mask` sets the flag locks[i] to false. */
 static void plan_storage(const struct object_draft *draft, unsigned mask,
                          struct physical *template_)
 {
@@ -288,6 +301,9 @@ static CK_RV store_by_copying(struct object_draft *draft, unsigned mask, CK_OBJE
 	                          changes.count, out);
 }
 
+/* Stores the draft with the locks in `mask`. A private or secret key is copied from the draft. If
+ * the token refuses that, the key is unwrapped again as a token object, unless it would then be
+ * unprotected for a moment. */
 static CK_RV store_with_locks(struct object_draft *draft, unsigned mask, CK_OBJECT_HANDLE *out)
 {
 	if (is_sealed_key(draft)) {
@@ -308,7 +324,8 @@ static CK_RV store_with_most_locks(struct object_draft *draft, CK_OBJECT_HANDLE 
 		if (!object_flag(draft->object, locks[i], true))
 			wanted |= 1u << i;
 
-	/* This loop goes through the subsets of `wanted` in descending order. */
+	/* Try all wanted locks first, and then ever less important subsets of them, down to none.
+	 */
 	for (unsigned mask = wanted;; mask = (mask - 1) & wanted) {
 		CK_RV rv = store_with_locks(draft, mask, out);
 		if (!answer_is_refusal(rv) || !mask)
@@ -316,8 +333,9 @@ static CK_RV store_with_most_locks(struct object_draft *draft, CK_OBJECT_HANDLE 
 	}
 }
 
-/* Returns the template without its optional attribute at `index`, or without all of them if `index`
- * is its length. Flags stay, because a missing flag could permit a use. */
+/* Returns the template `whole` without the attribute at `index`, if that one is optional. An
+ * `index` equal to whole->count removes all optional attributes. Boolean attributes always stay,
+ * because the token's default could permit a use. */
 static struct physical shorten_template(const struct object_draft *draft,
                                         const struct physical *whole, CK_ULONG index)
 {
@@ -335,7 +353,8 @@ static struct physical shorten_template(const struct object_draft *draft,
 	return shorter;
 }
 
-/* NSS accepts attributes for a session object that its database cannot hold. */
+/* NSS accepts some attributes on a session object that its database cannot store. So after a
+ * refusal, each optional attribute is left out in turn, and finally all of them. */
 CK_RV draft_store(struct object_draft *draft, CK_OBJECT_HANDLE *out)
 {
 	const struct physical whole = draft->accepted;

@@ -18,7 +18,7 @@ static CK_RV read_object(const struct placement *placement, CK_OBJECT_HANDLE han
 	return portable_read(&source, out, NULL);
 }
 
-/* ---- Proofs */
+/* ---- Proofs: digests that identify an object's value without revealing it */
 
 void inspection_digest_content(const struct attribute_list *object, struct value_proof *out)
 {
@@ -136,6 +136,8 @@ bool inspection_is_guarded(const struct placement *placement, const Craton__Obje
 	return !is_extractable || object_flag(object, CKA_EXTRACTABLE, false);
 }
 
+/* Returns true if the attribute `type` restricts `object`, so that a copy without it would permit
+ * more. */
 static bool is_restriction(const struct attribute_list *object, CK_ATTRIBUTE_TYPE type)
 {
 	enum attribute_shape shape = attribute_shape(type);
@@ -163,12 +165,14 @@ static bool is_kept(const struct attribute_list *object, const struct attribute_
 {
 	CK_ATTRIBUTE_TYPE type = (CK_ATTRIBUTE_TYPE)attribute->type;
 
-	/* A token may lack the flag of a use that it does not have. */
+	/* A token may omit the flag of a use that it does not support, so a missing flag counts as
+	 * false. */
 	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++)
 		if (key_use_flags[i].type == type)
 			return attribute_is_true(object, type) == attribute_is_true(copy, type);
 
-	/* Tokens sort the mechanisms in their own way. */
+	/* Tokens reorder CKA_ALLOWED_MECHANISMS, so its bytes cannot be compared. The copy must
+	 * have a list, and the list must allow nothing that the object forbids. */
 	if (type == CKA_ALLOWED_MECHANISMS) {
 		struct bytes allowed = attribute_list_bytes(copy, type);
 		const uint8_t *numbers = allowed.data;
@@ -182,7 +186,9 @@ static bool is_kept(const struct attribute_list *object, const struct attribute_
 	return !attribute->value.len || attribute_matches(copy, attribute);
 }
 
-/* No template has CKA_TRUSTED or a vendor's attribute, but their loss is reported too. */
+/* Returns true if the copy is expected to have the attribute `type`, so that its loss is reported.
+ * That includes CKA_TRUSTED and vendor-defined attributes, although they are never put into a
+ * template. */
 static bool is_expected(const struct attribute_list *object, const struct attribute_list *portable,
                         CK_ATTRIBUTE_TYPE type)
 {

@@ -47,7 +47,8 @@ bool journal_parse(struct extract_journal *journal, struct bytes content)
 	return true;
 }
 
-/* A full disk can leave a part of an entry, which the next entry overwrites. */
+/* Reads the journal's file into memory, and moves the file position to the end of the last whole
+ * entry. A full disk can leave a partial entry there, which the next entry then overwrites. */
 static bool read_entries(struct extract_journal *journal)
 {
 	struct buf content;
@@ -87,7 +88,8 @@ enum err journal_open(const char *path, bool is_writable, struct extract_journal
 		return ERR_OK;
 	}
 
-	/* The folder may be unreadable, or on a file system that syncs no folders. */
+	/* Sync the folder, so that a new journal survives a power failure. It is no error if the
+	 * folder is unreadable (EACCES), or if its file system cannot sync folders (EINVAL). */
 	if (!file_sync_folder_of(path) && errno != EACCES && errno != EINVAL)
 		return complain(complaint, ERR_IO, "%s cannot be written: %s", path,
 		                strerror(errno));

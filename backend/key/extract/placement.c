@@ -6,17 +6,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Limits the search among the token's objects that have the same name and value. */
+/* The greatest number of the token's objects with the same name and value whose attributes are
+ * compared with those of one object from the slot. */
 #define COMPARISONS_MAX 8
 
-/* The work on one object. */
+/* The state of placing one object of the slot in the token. */
 struct placement_job {
 	struct placement *placement;
 	const Craton__Object *object;
 	struct attribute_list attributes;
 	struct placement_result *result;
 
-	/* The entry that earlier runs have left. */
+	/* The journal's entry for this object, as earlier runs have left it. */
 	struct journal_entry entry;
 
 	struct object_draft draft;
@@ -24,7 +25,8 @@ struct placement_job {
 	struct namesakes *namesakes;
 	bool has_failed_to_store;
 
-	/* A failure of the journal. */
+	/* The error and its message if the journal could not be written, which ends the whole run.
+	 */
 	enum err err;
 	struct complaint *complaint;
 };
@@ -44,7 +46,9 @@ static CK_RV explain_failure(struct placement_job *job, const char *what, CK_RV 
 	return rv;
 }
 
-/* A key without a proof is recognised only by the journal, so its entries are synced. */
+/* Records the object's progress in the journal. The entry is synced to disk if the object is a key
+ * that cannot be tested, because after a crash only the journal can tell whether that key was
+ * stored. */
 static CK_RV record_step(struct placement_job *job, enum journal_step step, uint32_t number)
 {
 	const struct journal_entry entry = { job->entry.id, step, number };
@@ -86,7 +90,8 @@ static CK_RV check_object(struct placement_job *job)
 	return CKR_OK;
 }
 
-/* Returns the first dropped attribute that makes the copy unacceptable, or NULL. */
+/* Returns the first lost attribute that makes the copy in the token unacceptable, or NULL. A copy
+ * must keep its label, id and value, and the flags that protect its secret. */
 static const struct dropped_attribute *find_vital_loss(const struct placement_job *job,
                                                        const struct dropped_attributes *dropped)
 {
@@ -150,7 +155,9 @@ static bool is_same_value(const struct value_proof *first, const struct value_pr
 	       memcmp(first->check, second->check, sizeof first->check) == 0;
 }
 
-/* Only a public key shows that a draft is the right key. Without one, the key is unsealed twice. */
+/* Guards against a key that the token has unsealed wrongly. A key with a known public key has
+ * already been tested against that. Any other is unsealed a second time, and both drafts must give
+ * the same test result. */
 static CK_RV confirm_draft(struct placement_job *job)
 {
 	if (!portable_is_wrapped(&job->attributes) ||
@@ -169,6 +176,8 @@ static CK_RV confirm_draft(struct placement_job *job)
 
 /* ---- Objects that the token has already */
 
+/* Computes the value proofs of the token's objects that have the same class, key type, label and id
+ * as the job's object. */
 static CK_RV test_namesakes(struct placement_job *job)
 {
 	job->namesakes = census_find(job->placement, &job->attributes);
@@ -185,7 +194,9 @@ static CK_RV test_namesakes(struct placement_job *job)
 		if (answer_is_transient(rv))
 			return rv;
 
-		/* An Edwards key can be tested only against its own public key. */
+		/* An Edwards key can be tested only against the right public key. If it does not
+		 * fit this object's, it stays untested, because a later object with the same name
+		 * may match it. */
 		other->is_tested = other->proof.is_known || rv != CKR_SIGNATURE_INVALID;
 	}
 	return CKR_OK;
@@ -206,8 +217,9 @@ static void forget_namesake(struct placement_job *job, struct namesake *namesake
 		job->placement->other_keys--;
 }
 
-/* A run that was killed while it unwrapped a key may have left the key without its value. That key
- * is destroyed if no other object can be mistaken for it. */
+/* Destroys a key that an earlier run was storing when it was killed, because that key may lack its
+ * value. This is done only if the key is certain to be that one: it cannot be tested, it is the
+ * only such key with this name, and the journal says that there was none before. */
 static void discard_interrupted_key(struct placement_job *job)
 {
 	const struct placement *placement = job->placement;
@@ -225,6 +237,9 @@ static void discard_interrupted_key(struct placement_job *job)
 	}
 }
 
+/* Returns true if the journal shows that an earlier run has, or may have, stored this object. If
+ * that run was interrupted and the key cannot be tested, the token must now have more untestable
+ * keys of this name than it had then. */
 static bool is_in_journal(const struct placement_job *job)
 {
 	if (job->entry.step == JOURNAL_BEGUN)
@@ -242,8 +257,9 @@ static bool is_as_good_as_draft(const struct dropped_attributes *dropped,
 	return shared == dropped->count;
 }
 
-/* An object that no earlier run has placed counts only if it is provably the same. `*out` is NULL
- * if the token lacks the object. */
+/* Sets `*out` to the token's existing copy of the object, and leaves it NULL if there is none.
+ * Unless the journal shows that an earlier run has placed the object, a copy must have the same
+ * tested value, and lack no attribute that the draft has. */
 static CK_RV find_existing(struct placement_job *job, struct namesake **out)
 {
 	const struct dropped_attributes of_draft = job->result->dropped;
@@ -344,8 +360,9 @@ static CK_RV place_object(struct placement_job *job)
 	return record_step(job, JOURNAL_PLACED, 0);
 }
 
-/* The code of a failure does not show whether it concerns one object or the whole token, so the
- * token is tested. If it has failed, the journal leaves open whether the object was stored. */
+/* Decides whether a failure concerns one object or the whole token, which its code does not show.
+ * The token must compute an HMAC. If it cannot, the run ends, and the journal's entry stays as it
+ * is, because the object may or may not have been stored. */
 static enum err judge_failure(struct placement_job *job)
 {
 	const struct placement *placement = job->placement;

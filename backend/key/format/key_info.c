@@ -7,8 +7,12 @@
 #include <openssl/objects.h>
 #include <openssl/x509.h>
 
-#define POINT_SIZE_MAX 160 /* bytes: 1 and twice those of a field of 636 bits */
+/* The size limit in bytes of an uncompressed EC point: a tag byte, and two coordinates of up to 79
+ * bytes. */
+#define POINT_SIZE_MAX 160
 
+/* Returns CKR_ATTRIBUTE_VALUE_INVALID unless `said`, the CKA_PUBLIC_KEY_INFO that the application
+ * has given, describes `key`. */
 static CK_RV check(const Craton__Attribute *said, const EVP_PKEY *key)
 {
 	EVP_PKEY *other = openssl_key_from_info(attribute_bytes(said), true);
@@ -27,7 +31,8 @@ static CK_RV set(struct attribute_list *list, const EVP_PKEY *key)
 	return err == ERR_OK ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* ---- keys with a parameter set, which OpenSSL need not know */
+/* ---- Post-quantum keys. Their SubjectPublicKeyInfo is handled without OpenSSL, which may lack the
+ * algorithms. */
 
 struct bytes key_info_find_public_value(const struct parameter_set *set, struct bytes info)
 {
@@ -45,10 +50,12 @@ CK_RV key_info_set_public_value(struct attribute_list *list, const struct parame
 {
 	const Craton__Attribute *said = attribute_list_get(list, CKA_PUBLIC_KEY_INFO);
 	uint8_t space[DER_KEY_INFO_SIZE_MAX];
+
 	if (said && !said->value.len)
 		return CKR_OK;
 	if (!value.data || value.size != set->public_size)
 		return said ? CKR_ATTRIBUTE_TYPE_INVALID : CKR_OK;
+
 	struct bytes info = der_write_set_info(space, set, value.data);
 	if (said)
 		return bytes_equal(attribute_bytes(said), info) ? CKR_OK
@@ -58,7 +65,7 @@ CK_RV key_info_set_public_value(struct attribute_list *list, const struct parame
 	               : CKR_HOST_MEMORY;
 }
 
-/* ---- any key */
+/* ---- Keys of any type */
 
 CK_RV key_info_set(struct attribute_list *list)
 {
@@ -66,22 +73,26 @@ CK_RV key_info_set(struct attribute_list *list)
 	if (parameter_set && attribute_list_ulong(list, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY)
 		return key_info_set_public_value(list, parameter_set,
 		                                 attribute_list_bytes(list, CKA_VALUE));
+
 	const Craton__Attribute *said = attribute_list_get(list, CKA_PUBLIC_KEY_INFO);
 	if (said && said->value.len == 0)
 		return CKR_OK;
+
 	EVP_PKEY *key = openssl_key_from_parts(list);
 	CK_RV rv = CKR_OK;
 	if (key)
 		rv = said ? check(said, key) : set(list, key);
 	else if (said)
 		rv = CKR_ATTRIBUTE_TYPE_INVALID;
+
 	EVP_PKEY_free(key);
 	return rv;
 }
 
-/* ---- learned */
+/* ---- EC keys, and keys whose attributes were read from the token */
 
-/* The point in CKA_EC_POINT as the directory has it: an OCTET STRING of less than 256 bytes. */
+/* Returns the point in CKA_EC_POINT without the DER OCTET STRING header that it has in the
+ * directory. The result is empty if the attribute is missing, or has 256 bytes or more. */
 static struct bytes point_of(const struct attribute_list *key)
 {
 	struct bytes octets = attribute_list_bytes(key, CKA_EC_POINT);
@@ -92,7 +103,8 @@ static struct bytes point_of(const struct attribute_list *key)
 	                : (struct bytes){ NULL, 0 };
 }
 
-/* RFC 5480, 2: SEQUENCE { SEQUENCE { id-ecPublicKey, the curve's identifier }, BIT STRING }. */
+/* Sets CKA_PUBLIC_KEY_INFO of an EC key without validating the point. The encoding is SEQUENCE {
+ * SEQUENCE { id-ecPublicKey, the curve's identifier }, BIT STRING } (RFC 5480, 2). */
 static CK_RV set_point(struct attribute_list *list, struct bytes curve, struct bytes point)
 {
 	uint8_t space[DER_KEY_INFO_SIZE_MAX];
@@ -102,8 +114,8 @@ static CK_RV set_point(struct attribute_list *list, struct bytes curve, struct b
 	               : CKR_HOST_MEMORY;
 }
 
-/* An imported or unwrapped private key with a parameter set has been through
- * key_info_set_public_value (post_quantum.h). */
+/* Returns true for an imported or unwrapped post-quantum private key. Its CKA_PUBLIC_KEY_INFO has
+ * already been set or checked by key_info_set_public_value (see post_quantum.h). */
 static bool is_checked_already(const struct attribute_list *key)
 {
 	return attribute_list_ulong(key, CKA_CLASS, CKO_DATA) == CKO_PRIVATE_KEY &&
@@ -114,16 +126,19 @@ CK_RV key_info_set_learned(struct attribute_list *list)
 {
 	if (is_checked_already(list))
 		return CKR_OK;
+
 	bool is_ec = attribute_list_ulong(list, CKA_CLASS, CKO_DATA) == CKO_PUBLIC_KEY &&
 	             attribute_list_ulong(list, CKA_KEY_TYPE, CK_UNAVAILABLE_INFORMATION) == CKK_EC;
 	struct bytes curve = attribute_list_bytes(list, CKA_EC_PARAMS), point = point_of(list);
 	bool is_named = curve.size > 2 && curve.size < 0x20 && *(const uint8_t *)curve.data == 0x06;
+
 	if (!is_ec || !is_named || !point.size || point.size > 0xc0 ||
 	    attribute_list_get(list, CKA_PUBLIC_KEY_INFO))
 		return key_info_set(list);
 	return set_point(list, curve, point);
 }
 
+/* Computes the uncompressed public point that belongs to the EC private key `value`. */
 static bool multiply(const EC_GROUP *group, struct bytes value, uint8_t out[POINT_SIZE_MAX],
                      size_t *size)
 {
@@ -133,6 +148,7 @@ static bool multiply(const EC_GROUP *group, struct bytes value, uint8_t out[POIN
 	            EC_POINT_mul(group, point, private, NULL, NULL, NULL) == 1 &&
 	            (*size = EC_POINT_point2oct(group, point, POINT_CONVERSION_UNCOMPRESSED, out,
 	                                        POINT_SIZE_MAX, NULL)) > 0;
+
 	EC_POINT_free(point);
 	BN_clear_free(private);
 	return done;
@@ -146,11 +162,13 @@ CK_RV key_info_set_private(struct attribute_list *list, struct bytes value)
 	if (curve == NID_undef || attribute_list_get(list, CKA_PUBLIC_KEY_INFO) ||
 	    value.size > POINT_SIZE_MAX)
 		return CKR_OK;
+
 	EC_GROUP *group = EC_GROUP_new_by_curve_name_ex(digest_context(), NULL, curve);
 	EVP_PKEY *key = group && multiply(group, value, point, &size)
 	                        ? openssl_key_from_point(curve, (struct bytes){ point, size })
 	                        : NULL;
 	CK_RV rv = key ? set(list, key) : CKR_OK;
+
 	EVP_PKEY_free(key);
 	EC_GROUP_free(group);
 	return rv;
@@ -163,7 +181,9 @@ struct bytes key_info_point(const struct attribute_list *list)
 	struct cursor key = der_take(&all, DER_SEQUENCE);
 	bool has_algorithm = !der_take(&key, DER_SEQUENCE).failed;
 	struct cursor bits = der_take(&key, DER_BITS);
-	bool is_whole = cursor_u8(&bits) == 0; /* no unused bits */
+
+	/* the BIT STRING's first byte counts its unused bits */
+	bool is_whole = cursor_u8(&bits) == 0;
 	bool is_point = has_algorithm && is_whole && !bits.failed && bits.size &&
 	                *bits.data == 0x04;
 	return is_point ? (struct bytes){ bits.data, bits.size } : none;

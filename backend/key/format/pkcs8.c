@@ -4,9 +4,10 @@
 #include "common/cryptoki/der.h"
 #include <string.h>
 
-#define OVERHEAD_MAX 256 /* bytes of all headers and identifiers */
+#define OVERHEAD_MAX 256 /* a bound in bytes for all DER headers and identifiers of a key */
 
-/* RFC 8017, A.1.2. */
+/* The numbers of an RSA private key, in the order in which RSAPrivateKey has them (RFC 8017,
+ * A.1.2). */
 static const CK_ATTRIBUTE_TYPE rsa_numbers[] = {
 	CKA_MODULUS, CKA_PUBLIC_EXPONENT, CKA_PRIVATE_EXPONENT, CKA_PRIME_1,
 	CKA_PRIME_2, CKA_EXPONENT_1,      CKA_EXPONENT_2,       CKA_COEFFICIENT,
@@ -30,15 +31,17 @@ bool pkcs8_holds(CK_ATTRIBUTE_TYPE type)
 	       type == CKA_PARAMETER_SET;
 }
 
-/* ---- writing: from the end to the start, and in locked memory only */
+/* ---- Writing. The encoding is built backwards, so that each DER length is known when its header
+ * is written. It stays in locked memory throughout. */
 
-/* The template of the key. */
+/* The PKCS#11 template that describes the key to be encoded. */
 struct given_key {
 	const CK_ATTRIBUTE *list;
 	CK_ULONG count;
 };
 
-/* No secret part is empty. */
+/* Prepends a secret part of the key as an OCTET STRING. An empty `value` means that the template
+ * lacks this part, so the encoding fails. */
 static void prepend_octets(struct der_writer *writer, struct bytes value)
 {
 	writer->has_failed |= !value.size;
@@ -56,12 +59,15 @@ static struct bytes find_given(struct given_key key, CK_ATTRIBUTE_TYPE type)
 	return template_find(key.list, key.count, type);
 }
 
+/* Prepends an unsigned big-endian number as a DER INTEGER. DER forbids needless leading zeros, but
+ * needs one if the first bit is set. */
 static void prepend_number(struct der_writer *writer, struct bytes number)
 {
 	const uint8_t *digits = number.data;
 	size_t end = writer->at;
 	for (; number.size > 1 && *digits == 0; number.size--)
 		digits++;
+
 	der_prepend_bytes(writer, (struct bytes){ digits, number.size });
 	if (number.size && *digits & 0x80)
 		der_prepend_byte(writer, 0);
@@ -75,8 +81,9 @@ static void prepend_numbers(struct der_writer *writer, struct given_key key,
 		prepend_number(writer, find_given(key, types[--count]));
 }
 
-/* Each of the following writes the privateKey and, before it, the contents of the
- * AlgorithmIdentifier, and returns where these end. */
+/* Each prepend_*_key function below writes the field privateKey, and in front of it the contents of
+ * the AlgorithmIdentifier. It returns the position at which those contents end, which the caller
+ * needs for their SEQUENCE header. */
 
 static size_t prepend_rsa_key(struct der_writer *writer, struct given_key key)
 {
@@ -87,12 +94,13 @@ static size_t prepend_rsa_key(struct der_writer *writer, struct given_key key)
 	prepend_version(writer, 0);
 	der_prepend_header(writer, DER_SEQUENCE, end);
 	der_prepend_header(writer, DER_OCTETS, end);
+
 	end = writer->at;
 	der_prepend_bytes(writer, (struct bytes){ algorithm, sizeof algorithm });
 	return end;
 }
 
-/* RFC 5915. */
+/* Writes an EC key as an ECPrivateKey (RFC 5915), with its public `point` unless that is empty. */
 static size_t prepend_ec_key(struct der_writer *writer, struct given_key key, struct bytes curve,
                              struct bytes point)
 {
@@ -101,29 +109,33 @@ static size_t prepend_ec_key(struct der_writer *writer, struct given_key key, st
 		der_prepend_value(writer, DER_BITS, point);
 		der_prepend_header(writer, DER_PUBLIC_KEY, end);
 	}
+
 	prepend_octets(writer, find_given(key, CKA_VALUE));
 	prepend_version(writer, 1);
 	der_prepend_header(writer, DER_SEQUENCE, end);
 	der_prepend_header(writer, DER_OCTETS, end);
+
 	end = writer->at;
 	der_prepend_bytes(writer, curve);
 	der_prepend_bytes(writer, DER_EC_ALGORITHM);
 	return end;
 }
 
-/* RFC 8410: the curve is the algorithm. */
+/* Writes an Edwards or Montgomery key (RFC 8410). The curve's identifier serves as the algorithm,
+ * and has no parameters. */
 static size_t prepend_raw_key(struct der_writer *writer, struct given_key key, struct bytes curve)
 {
 	size_t end = writer->at;
 	prepend_octets(writer, find_given(key, CKA_VALUE));
 	der_prepend_header(writer, DER_OCTETS, end);
+
 	end = writer->at;
 	der_prepend_bytes(writer, curve);
 	return end;
 }
 
-/* Keys in a group modulo a prime differ in their identifier and in the order of their parameters
- * (RFC 3279, 2.3; PKCS #3). */
+/* The encodings of DSA and Diffie-Hellman keys. They differ only in the algorithm's identifier, and
+ * in the domain parameters and their order (RFC 3279, 2.3; PKCS #3). */
 static const struct group_form {
 	CK_KEY_TYPE type;
 	struct bytes algorithm;
@@ -150,6 +162,7 @@ static size_t prepend_group_key(struct der_writer *writer, struct given_key key,
 	size_t end = writer->at;
 	prepend_number(writer, find_given(key, CKA_VALUE));
 	der_prepend_header(writer, DER_OCTETS, end);
+
 	end = writer->at;
 	prepend_numbers(writer, key, form->parameters, form->count);
 	der_prepend_header(writer, DER_SEQUENCE, end);
@@ -166,13 +179,15 @@ static size_t prepend_curve_key(struct der_writer *writer, struct given_key key,
 	                               : prepend_ec_key(writer, key, curve, point);
 }
 
-/* ML-DSA and ML-KEM have a choice of seed, value or both (RFC 9881, 6). The privateKey of SLH-DSA
- * is its bare value. */
+/* Writes a post-quantum key. The privateKey of ML-DSA and ML-KEM holds the seed, the expanded
+ * value, or a SEQUENCE of both (RFC 9881, 6). That of SLH-DSA, which has no seed, is the bare
+ * value. */
 static size_t prepend_set_key(struct der_writer *writer, struct given_key key,
                               const struct parameter_set *set)
 {
 	struct bytes seed = find_given(key, CKA_SEED), value = find_given(key, CKA_VALUE);
 	size_t end = writer->at;
+
 	if (!set->seed_size) {
 		der_prepend_bytes(writer, value);
 	} else if (!value.size) {
@@ -185,7 +200,9 @@ static size_t prepend_set_key(struct der_writer *writer, struct given_key key,
 		prepend_octets(writer, seed);
 		der_prepend_header(writer, DER_SEQUENCE, end);
 	}
+
 	der_prepend_header(writer, DER_OCTETS, end);
+
 	end = writer->at;
 	der_prepend_bytes(writer, (struct bytes){ set->oid, sizeof set->oid });
 	return end;
@@ -206,6 +223,7 @@ static size_t prepend_key(struct der_writer *writer, struct given_key key, struc
 	const struct parameter_set *set =
 		parameter_set_find(type, find_given_number(key, CKA_PARAMETER_SET));
 	struct bytes params = find_given(key, CKA_EC_PARAMS);
+
 	if (set)
 		return prepend_set_key(writer, key, set);
 	if (params.size)
@@ -213,7 +231,10 @@ static size_t prepend_key(struct der_writer *writer, struct given_key key, struc
 	for (size_t i = 0; i < COUNT(group_forms); i++)
 		if (group_forms[i].type == type)
 			return prepend_group_key(writer, key, &group_forms[i]);
-	return prepend_rsa_key(writer, key); /* fails without its numbers */
+
+	/* Any other key is written as an RSA key. If it is none, the missing numbers make the
+	 * encoding fail. */
+	return prepend_rsa_key(writer, key);
 }
 
 CK_RV pkcs8_encode(const CK_ATTRIBUTE *list, CK_ULONG count, struct bytes point,
@@ -222,14 +243,17 @@ CK_RV pkcs8_encode(const CK_ATTRIBUTE *list, CK_ULONG count, struct bytes point,
 	size_t size = OVERHEAD_MAX + point.size;
 	for (CK_ULONG i = 0; i < count; i++)
 		size += list[i].ulValueLen;
+
 	struct secret *space = secret_create(NULL, size);
 	if (!space)
 		return CKR_HOST_MEMORY;
+
 	struct der_writer writer = { space->data, size, false };
 	der_prepend_header(&writer, DER_SEQUENCE,
 	                   prepend_key(&writer, (struct given_key){ list, count }, point));
 	prepend_version(&writer, 0);
 	der_prepend_header(&writer, DER_SEQUENCE, size);
+
 	*out = writer.has_failed ? NULL : secret_create(writer.data + writer.at, size - writer.at);
 	secret_destroy(space);
 	if (writer.has_failed)
@@ -237,7 +261,7 @@ CK_RV pkcs8_encode(const CK_ATTRIBUTE *list, CK_ULONG count, struct bytes point,
 	return *out ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* ---- reading */
+/* ---- Reading */
 
 static struct cursor find_rsa_number(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 {
@@ -249,8 +273,9 @@ static struct cursor find_rsa_number(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 	return (struct cursor){ .failed = true };
 }
 
-/* The structure tells the kind of key: a number (DSA, DH), bytes (RFC 8410), or a version followed
- * by bytes (EC) or by numbers (RSA). */
+/* Finds the part `type` in the contents of privateKey. The structure alone shows the kind of key.
+ * It is an INTEGER for DSA and DH, and an OCTET STRING for RFC 8410. For EC and RSA it is a
+ * SEQUENCE with a version, followed by an OCTET STRING (EC) or by INTEGERs (RSA). */
 static struct cursor find_in_key(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 {
 	struct cursor fields = *key;
@@ -260,6 +285,7 @@ static struct cursor find_in_key(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 		if (der_is_next(&fields, DER_INTEGER))
 			return find_rsa_number(&fields, type);
 	}
+
 	fields.failed |= type != CKA_VALUE;
 	return der_take(&fields, der_is_next(&fields, DER_INTEGER) ? DER_INTEGER : DER_OCTETS);
 }
@@ -271,6 +297,7 @@ struct bytes pkcs8_find(struct bytes encoded, CK_ATTRIBUTE_TYPE type)
 	der_take(&info, DER_INTEGER);
 	struct cursor algorithm = der_take(&info, DER_SEQUENCE);
 	struct cursor key = der_take(&info, DER_OCTETS);
+
 	const struct parameter_set *set = parameter_set_find_oid(algorithm.data, algorithm.size);
 	if (set) {
 		struct der_set_key parts = der_read_set_key(set, key);
@@ -278,6 +305,7 @@ struct bytes pkcs8_find(struct bytes encoded, CK_ATTRIBUTE_TYPE type)
 		       : type == CKA_VALUE ? parts.value
 		                           : (struct bytes){ NULL, 0 };
 	}
+
 	struct cursor found = find_in_key(&key, type);
 	return (struct bytes){ found.data, found.size };
 }

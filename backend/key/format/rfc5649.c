@@ -12,7 +12,8 @@ size_t rfc5649_pad_size(size_t size)
 	return (size + SEMIBLOCK_SIZE - 1) / SEMIBLOCK_SIZE * SEMIBLOCK_SIZE;
 }
 
-/* The size of the result; 0 on failure. */
+/* Wraps or unwraps `in` with OpenSSL. Returns the number of bytes written to `out`, or 0 on
+ * failure. */
 static size_t run_cipher(const struct secret *key, bool wraps, struct bytes in, uint8_t *out)
 {
 	int size = 0;
@@ -22,6 +23,7 @@ static size_t run_cipher(const struct secret *key, bool wraps, struct bytes in, 
 	               in.size <= INT_MAX - BLOCK_SIZE &&
 	               EVP_CipherInit_ex2(context, cipher, key->data, NULL, wraps, NULL) == 1 &&
 	               EVP_CipherUpdate(context, out, &size, in.data, (int)in.size) == 1;
+
 	EVP_CIPHER_CTX_free(context);
 	EVP_CIPHER_free(cipher);
 	return is_done && size > 0 ? (size_t)size : 0;
@@ -39,20 +41,24 @@ CK_RV rfc5649_unwrap(const struct secret *key, struct bytes wrapped, struct secr
 	struct secret *value = secret_create(NULL, wrapped.size);
 	if (!value)
 		return CKR_HOST_MEMORY;
+
 	value->size = run_cipher(key, false, wrapped, value->data);
 	if (value->size == 0) {
 		secret_destroy(value);
 		return CKR_ENCRYPTED_DATA_INVALID;
 	}
+
 	*out = value;
 	return CKR_OK;
 }
 
+/* The context of encrypt_block, the callback through which OpenSSL's key wrap encrypts in the
+ * token. */
 struct token_cipher {
 	CK_FUNCTION_LIST *p11;
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE key;
-	CK_RV *rv; /* the first failure; the token gets no call after it */
+	CK_RV *rv; /* the first failure, after which the token is not called again */
 };
 
 static void encrypt_block(const unsigned char in[BLOCK_SIZE], unsigned char out[BLOCK_SIZE],
@@ -63,6 +69,7 @@ static void encrypt_block(const unsigned char in[BLOCK_SIZE], unsigned char out[
 	CK_BYTE block[BLOCK_SIZE];
 	CK_ULONG size = BLOCK_SIZE;
 	memcpy(block, in, sizeof block);
+
 	if (*cipher->rv == CKR_OK)
 		*cipher->rv = cipher->p11->C_EncryptInit(cipher->session, &ecb, cipher->key);
 	if (*cipher->rv == CKR_OK)
@@ -70,10 +77,12 @@ static void encrypt_block(const unsigned char in[BLOCK_SIZE], unsigned char out[
 		                                     &size);
 	if (*cipher->rv == CKR_OK && size != BLOCK_SIZE)
 		*cipher->rv = CKR_DEVICE_ERROR;
+
 	secret_wipe(block, sizeof block);
 }
 
-/* OpenSSL works in place, so a failure leaves parts of the value in its output. */
+/* OpenSSL wraps in place, so a failure leaves parts of the plaintext in its output. It therefore
+ * writes into locked memory, and the result is copied to `out` only after a success. */
 CK_RV rfc5649_wrap_by_ecb(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                           struct bytes value, struct buf *out)
 {
@@ -82,11 +91,13 @@ CK_RV rfc5649_wrap_by_ecb(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_O
 	struct secret *wrapped = secret_create(NULL, rfc5649_pad_size(value.size) + SEMIBLOCK_SIZE);
 	if (!wrapped)
 		return CKR_HOST_MEMORY;
+
 	if (CRYPTO_128_wrap_pad(&cipher, NULL, wrapped->data, value.data, value.size,
 	                        encrypt_block) != wrapped->size)
 		rv = CKR_KEY_SIZE_RANGE;
 	if (rv == CKR_OK)
 		buf_add(out, wrapped->data, wrapped->size);
+
 	secret_destroy(wrapped);
 	return rv == CKR_OK && out->failed ? CKR_HOST_MEMORY : rv;
 }

@@ -4,13 +4,15 @@
 
 #define MODULUS_SIZE_MAX 2048 /* bytes; RSA-16384 */
 
-/* All of them in `context`, which wipes them at its end. */
+/* The numbers of an RSA key; 0 stands for one that is not known yet. They all belong to `context`,
+ * which wipes them when it is freed. */
 struct rsa {
 	BN_CTX *context;
 	BIGNUM *n, *e, *d, *p, *q;
 };
 
-/* 0 if it is not there. */
+/* Reads the number `type` into `out`, which becomes 0 if the attribute is missing. Returns false if
+ * the attribute is present but is zero or too long. */
 static bool read_number(const struct attribute_list *list, CK_ATTRIBUTE_TYPE type, BIGNUM *out)
 {
 	const Craton__Attribute *attribute = attribute_list_get(list, type);
@@ -18,24 +20,29 @@ static bool read_number(const struct attribute_list *list, CK_ATTRIBUTE_TYPE typ
 		BN_zero(out);
 		return true;
 	}
+
 	return attribute->value.len <= MODULUS_SIZE_MAX &&
 	       BN_bin2bn(attribute->value.data, (int)attribute->value.len, out) && !BN_is_zero(out);
 }
 
 enum factoring_result { FOUND, NEXT_BASE, NO_KEY };
 
+/* Computes both primes from `root`, a square root of 1 modulo n other than 1 and n - 1. */
 static enum factoring_result split(struct rsa *rsa, BIGNUM *root)
 {
 	bool done = BN_sub_word(root, 1) && BN_gcd(rsa->p, root, rsa->n, rsa->context) &&
 	            BN_div(rsa->q, NULL, rsa->n, rsa->p, rsa->context);
-	if (done && BN_cmp(rsa->p, rsa->q) < 0) /* as nearly all keys have them */
+
+	/* Make p the greater prime, as it is in nearly all keys. */
+	if (done && BN_cmp(rsa->p, rsa->q) < 0)
 		BN_swap(rsa->p, rsa->q);
 	return done ? FOUND : NO_KEY;
 }
 
-/* SP 800-56B, appendix C.2: "while … x is a square root of 1 other than ±1, gcd(x − 1, n) is a
- * prime factor". One base: x^(2^i) for i from 0, where k = d·e − 1 = 2^s · t and x = g^t. If it
- * does not end at 1 these are no exponents of this modulus. */
+/* Tries to factor n with one base g (SP 800-56B, appendix C.2). With d * e - 1 = t * 2^doublings,
+ * the caller passes x = g^t mod n. x is squared until the result is 1. If x itself is neither 1 nor
+ * n - 1 then, gcd(x - 1, n) is a prime factor. If 1 is never reached, d and e do not belong to this
+ * modulus. */
 static enum factoring_result try_base(struct rsa *rsa, BIGNUM *x, BIGNUM *square,
                                       const BIGNUM *n_less_1, int doublings)
 {
@@ -52,6 +59,8 @@ static enum factoring_result try_base(struct rsa *rsa, BIGNUM *x, BIGNUM *square
 	return NO_KEY;
 }
 
+/* Computes the primes p and q from n, e and d. Returns false if these do not form a key, or if no
+ * base succeeds. */
 static bool factor(struct rsa *rsa)
 {
 	static const BN_ULONG bases[] = { 2,  3,  5,  7,  11, 13, 17, 19, 23, 29, 31, 37, 41,
@@ -63,11 +72,14 @@ static bool factor(struct rsa *rsa)
 	    !BN_copy(n_less_1, rsa->n) || !BN_sub_word(n_less_1, 1) || BN_is_zero(k) ||
 	    !BN_is_odd(rsa->n))
 		return false;
+
+	/* Divide k = d * e - 1 by 2 until it is odd. */
 	int doublings = 0;
 	while (!BN_is_bit_set(k, doublings))
 		doublings++;
 	if (!BN_rshift(k, k, doublings))
 		return false;
+
 	BN_set_flags(k, BN_FLG_CONSTTIME);
 	for (size_t i = 0; i < sizeof bases / sizeof *bases; i++) {
 		if (!BN_set_word(base, bases[i]) || !BN_mod_exp(x, base, k, rsa->n, rsa->context))
@@ -79,22 +91,26 @@ static bool factor(struct rsa *rsa)
 	return false;
 }
 
-/* "e … typically 3 or 65537": 2^(e·d) = 2 tells it, and trying an e costs one multiplication. */
+/* The greatest public exponent that find_exponent tries. Real keys typically have 3 or 65537. */
 #define EXPONENT_MAX 65537
 
+/* Finds the public exponent when only n and d are known. The right e gives (2^d)^e = 2 modulo n.
+ * Testing each further odd candidate costs only one multiplication. */
 static bool find_exponent(struct rsa *rsa)
 {
 	BIGNUM *root = BN_CTX_get(rsa->context), *square = BN_CTX_get(rsa->context),
 	       *power = BN_CTX_get(rsa->context);
 	if (!power || !BN_is_odd(rsa->n) || !BN_set_word(power, 2))
 		return false;
+
 	BN_set_flags(rsa->d, BN_FLG_CONSTTIME);
 	if (!BN_mod_exp(root, power, rsa->d, rsa->n, rsa->context) ||
 	    !BN_mod_sqr(square, root, rsa->n, rsa->context) || !BN_set_word(rsa->e, EXPONENT_MAX) ||
 	    !BN_mod_exp(power, root, rsa->e, rsa->n, rsa->context))
 		return false;
-	if (BN_is_word(power, 2)) /* nearly always */
+	if (BN_is_word(power, 2)) /* nearly all keys have e = 65537 */
 		return true;
+
 	if (!BN_copy(power, root))
 		return false;
 	for (BN_ULONG e = 3; e < EXPONENT_MAX; e += 2) {
@@ -106,7 +122,8 @@ static bool find_exponent(struct rsa *rsa)
 	return false;
 }
 
-/* "λ(n) = LCM(p − 1, q − 1)", "e · d ≡ 1 (mod λ(n))": RFC 8017, 3.1 and 3.2. */
+/* Computes the public exponent from d and the primes. It is the inverse of d modulo lcm(p - 1, q -
+ * 1) (RFC 8017, 3.1 and 3.2). */
 static bool exponent_of_primes(struct rsa *rsa)
 {
 	BIGNUM *p_less_1 = BN_CTX_get(rsa->context), *q_less_1 = BN_CTX_get(rsa->context),
@@ -120,7 +137,8 @@ static bool exponent_of_primes(struct rsa *rsa)
 	       BN_mod_inverse(rsa->e, rsa->d, all, rsa->context);
 }
 
-/* One prime tells the other. */
+/* Computes the second prime by dividing n by the one that is given. Returns false if that one is no
+ * proper divisor of n, or if both are given and their product is not n. */
 static bool take_primes(struct rsa *rsa)
 {
 	BIGNUM *rest = BN_CTX_get(rsa->context), *quotient = BN_CTX_get(rsa->context);
@@ -131,20 +149,21 @@ static bool take_primes(struct rsa *rsa)
 	       (BN_is_zero(other) || BN_cmp(other, quotient) == 0) && BN_copy(other, quotient);
 }
 
-/* Replaces a number that was given. */
+/* Stores `number` as the attribute `type`, in place of any value that the application has given. */
 static CK_RV set_number(struct attribute_list *list, CK_ATTRIBUTE_TYPE type, const BIGNUM *number)
 {
 	struct secret *bytes = secret_create(NULL, (size_t)BN_num_bytes(number));
 	if (!bytes)
 		return CKR_HOST_MEMORY;
+
 	BN_bn2bin(number, bytes->data);
 	CK_RV rv = attribute_list_rv(attribute_list_set(list, type, bytes->data, bytes->size));
 	secret_destroy(bytes);
 	return rv;
 }
 
-/* "dP = d mod (p − 1)", and e · dP = 1 there, if the exponents belong to the modulus: RFC 8017,
- * 3.2. */
+/* Stores the CRT exponent d mod (prime - 1) as the attribute `type`. Its product with e must be 1
+ * modulo (prime - 1), or else the exponents do not belong to this modulus (RFC 8017, 3.2). */
 static CK_RV set_exponent(struct rsa *rsa, struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
                           const BIGNUM *prime)
 {
@@ -164,6 +183,7 @@ static CK_RV set_parts(struct rsa *rsa, struct attribute_list *list)
 		return CKR_HOST_MEMORY;
 	if (!BN_mod_inverse(coefficient, rsa->q, rsa->p, rsa->context))
 		return CKR_ATTRIBUTE_VALUE_INVALID;
+
 	CK_RV rv = set_number(list, CKA_PRIME_1, rsa->p);
 	if (rv == CKR_OK)
 		rv = set_number(list, CKA_PRIME_2, rsa->q);
@@ -185,7 +205,9 @@ static bool read_parts(struct rsa *rsa, const struct attribute_list *shown,
 	       !BN_is_zero(rsa->d) && BN_cmp(rsa->e, rsa->n) < 0 && BN_cmp(rsa->d, rsa->n) < 0;
 }
 
-/* CKR_TEMPLATE_INCOMPLETE: the public exponent can't be computed. */
+/* Computes the primes and the public exponent, as far as they are missing. Returns
+ * CKR_TEMPLATE_INCOMPLETE if the public exponent cannot be computed, and
+ * CKR_ATTRIBUTE_VALUE_INVALID if the numbers do not fit together. */
 static CK_RV find_missing(struct rsa *rsa)
 {
 	bool has_primes = !BN_is_zero(rsa->p) || !BN_is_zero(rsa->q),
@@ -206,6 +228,7 @@ static CK_RV complete(struct rsa *rsa, struct attribute_list *shown, struct attr
 	rsa->q = BN_CTX_get(rsa->context);
 	if (!rsa->q)
 		return CKR_HOST_MEMORY;
+
 	CK_RV rv = read_parts(rsa, shown, secret) ? find_missing(rsa) : CKR_ATTRIBUTE_VALUE_INVALID;
 	if (rv == CKR_OK)
 		rv = set_parts(rsa, secret);
@@ -219,13 +242,16 @@ CK_RV rsa_parts_complete(Craton__Object *object, const struct attribute_list *se
 	*out = (struct attribute_list){ 0 };
 	if (attribute_list_copy(out, secret->items, secret->count) != ERR_OK)
 		return CKR_HOST_MEMORY;
+
 	struct rsa rsa = { .context = BN_CTX_secure_new() };
 	if (!rsa.context)
 		return CKR_HOST_MEMORY;
+
 	BN_CTX_start(rsa.context);
 	CK_RV rv = complete(&rsa, &shown, out);
 	BN_CTX_end(rsa.context);
 	BN_CTX_free(rsa.context);
+
 	object_take_list(object, &shown);
 	return rv;
 }

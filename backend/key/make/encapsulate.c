@@ -7,12 +7,12 @@
 #include "backend/token/adapt.h"
 #include "common/cryptoki/key/parameter_set.h"
 
-/* A call of either function. */
+/* The arguments of a call of C_EncapsulateKey or C_DecapsulateKey. */
 struct kem_call {
 	CK_MECHANISM *mechanism;
 	const struct loaded_key *key;
 	struct bytes input; /* the ciphertext of a decapsulation */
-	struct buf *output; /* for the ciphertext of an encapsulation; NULL for a decapsulation */
+	struct buf *output; /* receives an encapsulation's ciphertext; NULL to decapsulate */
 };
 
 static CK_RV run_encapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem_call *call,
@@ -26,9 +26,11 @@ static CK_RV run_encapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem
 	                                 &secret);
 	if (rv != CKR_OK)
 		return rv;
+
 	made->handle = secret;
 	if (!size || size > sizeof ciphertext)
 		return CKR_DEVICE_ERROR;
+
 	buf_add(call->output, ciphertext, size);
 	return call->output->failed ? CKR_HOST_MEMORY : CKR_OK;
 }
@@ -36,7 +38,8 @@ static CK_RV run_encapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem
 static CK_RV run_decapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem_call *call,
                                struct adapted *template_, struct made_key *made)
 {
-	CK_BYTE *ciphertext = (CK_BYTE *)call->input.data; /* PKCS#11 has no const */
+	/* the cast is needed because PKCS#11 does not use const */
+	CK_BYTE *ciphertext = (CK_BYTE *)call->input.data;
 	CK_OBJECT_HANDLE secret = 0;
 	CK_RV rv = p11->C_DecapsulateKey(made->session, call->mechanism, call->key->handle,
 	                                 template_->list, template_->count, ciphertext,
@@ -46,7 +49,8 @@ static CK_RV run_decapsulation(const CK_FUNCTION_LIST_3_2 *p11, const struct kem
 	return rv;
 }
 
-/* The template always has the length: openCryptoki requires it. */
+/* Creates the shared secret in the token, by encapsulation or decapsulation. The template includes
+ * CKA_VALUE_LEN for every key type that has one, because openCryptoki requires it. */
 static CK_RV make_secret(const struct kem_call *call, struct made_key *made)
 {
 	const struct module *module = token_module(domain_token(made->domain));
@@ -55,9 +59,11 @@ static CK_RV make_secret(const struct kem_call *call, struct made_key *made)
 	struct adapted template_;
 	if (!module->p11_3_2)
 		return CKR_FUNCTION_NOT_SUPPORTED;
+
 	plan_new_key(&physical, &token, made->object);
 	physical_from(&physical, made->object, CKA_VALUE_LEN);
 	adapt_template(&template_, &module->traits, CKO_SECRET_KEY, physical.list, physical.count);
+
 	return call->output ? run_encapsulation(module->p11_3_2, call, &template_, made)
 	                    : run_decapsulation(module->p11_3_2, call, &template_, made);
 }
@@ -72,12 +78,14 @@ static CK_RV make_sealed_secret(struct domain *domain, const void *input, enum k
 	                   : object_set_number(object, CKA_VALUE_LEN, ML_KEM_SECRET_SIZE);
 	if (rv != CKR_OK)
 		return rv;
+
 	made_key_begin(&made, domain, object, keeping);
 	rv = token_borrow_for(domain_token(domain),
 	                      &(struct token_need){ .generation = call->key->generation },
 	                      &made.session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = make_secret(call, &made);
 	if (rv == CKR_OK)
 		rv = made_key_learn(&made);

@@ -1,4 +1,4 @@
-/* Keys and domain parameters made by the token. */
+/* Generates secret keys, key pairs and domain parameters in the token. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/held.h"
 #include "backend/key/make/learn.h"
@@ -8,8 +8,9 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 
-/* An empty CKA_CHECK_VALUE saves the token from computing one (PKCS#11 3.1, 4.11). Not every token
- * takes it. */
+/* Calls C_GenerateKey. If the key's check value is deferred, the template gets an empty
+ * CKA_CHECK_VALUE, which saves the token from computing one (PKCS#11 3.1, 4.11). A token that
+ * refuses this is remembered, and does not get it again. */
 static CK_RV call_generate(const struct made_key *key, CK_SESSION_HANDLE session,
                            CK_MECHANISM *mechanism, struct physical *physical,
                            CK_OBJECT_HANDLE *out)
@@ -51,8 +52,9 @@ static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism,
 	return rv;
 }
 
-/* The keeper's session owns the key from its first moment, so that it can wait there for its first
- * use. */
+/* Generates a key that stays in the token for its first use. It is created directly in a keeper
+ * session, a permanent session that owns loaded keys, so it needs no copy. It is then sealed on a
+ * borrowed session. */
 static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
 {
 	struct token *token = domain_token(key->domain);
@@ -75,7 +77,8 @@ static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
 	return rv;
 }
 
-/* The key is made more open than it is used, so that it can be sealed. */
+/* Generates a key in a borrowed session, with attributes that allow it to be sealed. That key is
+ * destroyed afterwards, and at most a copy with the final attributes stays in the token. */
 static CK_RV generate_copied(struct made_key *key, const CK_MECHANISM *mechanism)
 {
 	CK_RV rv = token_borrow(domain_token(key->domain), &key->session);
@@ -105,7 +108,8 @@ struct made_pair {
 	Craton__Object *public_object;
 };
 
-/* A misread point is not on the curve, which learn notices. */
+/* Returns true for an EC key on a curve that the node knows. Its point need not be read twice,
+ * because a wrongly read point would not lie on the curve, which learn() detects. */
 static bool is_point_tested(const Craton__Object *public_object)
 {
 	return object_key_type(public_object) == CKK_EC && !seal_has_untried_curve(public_object);
@@ -117,15 +121,16 @@ static CK_RV learn_public(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	if (pair->key.needs_proof && !is_point_tested(pair->public_object))
 		return learn_twice(p11, session, pair->key.public_handle, pair->public_object);
 
-	/* A failed job is repeated, and must not take a malformed point for a known one. */
+	/* After a failure, remove the point that was read. overlap_end repeats a failed job, and
+	 * learn() would then skip the malformed point as already known. */
 	CK_RV rv = learn(p11, session, pair->key.public_handle, pair->public_object);
 	if (rv != CKR_OK)
 		object_remove(pair->public_object, CKA_EC_POINT);
 	return rv;
 }
 
-/* The public key is read first, because it usually has all the attributes that the private key's
- * object needs. */
+/* Reads the attributes of a new pair from the token. The public key is read first, because it
+ * usually has all the attributes that the private key's object needs, which saves a token call. */
 static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
 {
 	struct made_pair *pair = context;
@@ -144,8 +149,9 @@ static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	return rv;
 }
 
-/* The token lends no spare session during long work. If it was suspended, the session is gone, and
- * the keys with it. */
+/* Ends the session's status as a long call, by setting it aside and taking it up again. The pool
+ * lends no spare sessions during a long call, and the next steps want them. If the token was
+ * suspended in between, the session and its keys are gone, so their handles are cleared. */
 static CK_RV end_long_work(struct made_key *key)
 {
 	struct token *token = domain_token(key->domain);
@@ -156,7 +162,8 @@ static CK_RV end_long_work(struct made_key *key)
 	return rv;
 }
 
-/* Lattice keys take no longer than keys on a curve. */
+/* Returns true for keys on a curve, and for ML-DSA and ML-KEM keys, which take no longer to
+ * generate. */
 static bool is_quickly_generated(const Craton__Object *public_object)
 {
 	CK_KEY_TYPE type = object_key_type(public_object);
@@ -208,7 +215,9 @@ CK_RV generate_key_pair(struct domain *domain, const CK_MECHANISM *mechanism,
 	return made_key_end(&pair.key, rv);
 }
 
-/* SoftHSM makes 1152 bits where 1100 are asked for. */
+/* Returns true if the generated `number` has as many bits as the attribute `bits` has requested, or
+ * if either is absent. A token may round the size up: SoftHSM makes 1152 bits when 1100 are
+ * requested. */
 static bool has_size(const Craton__Object *object, CK_ATTRIBUTE_TYPE number, CK_ATTRIBUTE_TYPE bits)
 {
 	const Craton__Attribute *made = object_get(object, number);
@@ -216,8 +225,9 @@ static bool has_size(const Craton__Object *object, CK_ATTRIBUTE_TYPE number, CK_
 	                        object_number(object, bits, attribute_count_bits(made));
 }
 
-/* Some tokens do not accept CKA_SUB_PRIME_BITS. They derive the subprime's size from the prime's,
- * which may give the requested size. */
+/* Generates domain parameters in the token. Some tokens refuse CKA_SUB_PRIME_BITS, so the caller
+ * retries with `names_subprime` false. Such a token derives the subprime's size from the prime's,
+ * and the caller checks whether that is the requested size. */
 static CK_RV make_parameters(const struct module *module, CK_SESSION_HANDLE session,
                              CK_MECHANISM *mechanism, const Craton__Object *object,
                              bool names_subprime, CK_OBJECT_HANDLE *parameters)

@@ -1,4 +1,5 @@
-/* Key material that comes from outside the token, and what may be read back. */
+/* Seals the keys and private data objects that an application imports, and reads a sealed value
+ * back if its attributes allow that. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/check/opening.h"
 #include "backend/key/check/repetition.h"
@@ -23,24 +24,29 @@ static void import_parts(const struct plan_token *token, struct physical *physic
 	for (size_t i = 0; i < sizeof shared / sizeof *shared; i++)
 		physical_from(physical, object, shared[i]);
 	plan_parameter_set(physical, object);
+
 	for (size_t i = 0; i < secret->count; i++)
 		physical_bytes(physical, secret->items[i]->type, secret->items[i]->value.data,
 		               secret->items[i]->value.len);
 }
 
-/* Some tokens want to be told an EC key's point whenever it is opened (plan_opened_key). */
+/* Computes the public point of an imported EC private key, and stores it in the object as
+ * CKA_PUBLIC_KEY_INFO. Some tokens need the point whenever the key is unsealed (plan_opened_key).
+ */
 static CK_RV set_point(const struct attribute_list *secret, Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
 	if (object_class(object) != CKO_PRIVATE_KEY || object_key_type(object) != CKK_EC || !value)
 		return CKR_OK;
+
 	CK_RV rv = key_info_set_private(&list, attribute_bytes(value));
 	object_take_list(object, &list);
 	return rv;
 }
 
-/* A token may not tell the length of a secret that came in wrapped. */
+/* Sets CKA_VALUE_LEN of an imported secret key from the size of its value. The node may have to
+ * pass the value to the token wrapped, and a token may then not report its length. */
 static CK_RV set_length(const struct attribute_list *secret, Craton__Object *object)
 {
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);
@@ -51,7 +57,9 @@ static CK_RV set_length(const struct attribute_list *secret, Craton__Object *obj
 	return object_set_number(object, CKA_VALUE_LEN, value->value.len);
 }
 
-#define SECRET_PARTS_MAX 10 /* of an RSA private key there are eight */
+/* The limit for the number of secret attributes in a template. An RSA private key has eight
+ * numbers. */
+#define SECRET_PARTS_MAX 10
 
 static CK_RV import_key(struct domain *domain, const struct attribute_list *secret,
                         enum key_keeping keeping, Craton__Object *object)
@@ -63,11 +71,13 @@ static CK_RV import_key(struct domain *domain, const struct attribute_list *secr
 	CK_RV rv = set_length(secret, object);
 	if (rv != CKR_OK)
 		return rv;
+
 	made_key_begin(&key, domain, object, keeping);
 	import_parts(&plan, &physical, secret, object);
 	rv = token_borrow(token, &key.session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = transfer_create_key(token_module(token), key.session, physical.list, physical.count,
 	                         &key.handle);
 	if (rv == CKR_OK)
@@ -88,6 +98,7 @@ static CK_RV import_data(struct domain *domain, const struct attribute_list *sec
 	CK_RV rv = token_borrow(domain_token(domain), &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = seal_data(domain, session, &bytes, object);
 	token_return(domain_token(domain), session, rv);
 	return rv;
@@ -112,6 +123,7 @@ static CK_RV check_post_quantum(struct domain *domain, const struct attribute_li
 	CK_RV rv = token_borrow(token, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = post_quantum_check_import(token_module(token), session, secret, object);
 	token_return(token, session, rv);
 	return rv;
@@ -125,8 +137,10 @@ static CK_RV import_any_key(struct domain *domain, const void *input, enum key_k
 	                                               : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
+
 	if (held_kind(object) & domain_held_made(domain))
 		return held_import(domain, secret, object);
+
 	bool is_rsa = object_class(object) == CKO_PRIVATE_KEY && object_key_type(object) == CKK_RSA;
 	return is_rsa ? import_rsa(domain, secret, object)
 	              : import_key(domain, secret, keeping, object);
@@ -161,7 +175,8 @@ CK_RV seal_import_for_use(struct domain *domain, const struct attribute_list *se
 	               : seal_import(domain, secret, object);
 }
 
-/* A number as it was sealed: a token drops the zeros before an EC key's private value. */
+/* Appends a private key's number to `out` in its canonical form, which is the same on every member.
+ * A token may, for example, drop the leading zeros of an EC key's private value. */
 static CK_RV add_number(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type,
                         const struct secret *value, struct buf *out)
 {
@@ -169,14 +184,15 @@ static CK_RV add_number(const struct attribute_list *key, CK_ATTRIBUTE_TYPE type
 	CK_RV rv = attribute_list_set(&number, type, value->data, value->size) == ERR_OK
 	                   ? attributes_set_forms(key, &number)
 	                   : CKR_HOST_MEMORY;
+
 	if (rv == CKR_OK)
 		buf_add(out, number.items[0]->value.data, number.items[0]->value.len);
 	attribute_list_finish(&number);
 	return rv == CKR_OK || rv == CKR_HOST_MEMORY ? rv : CKR_DEVICE_ERROR;
 }
 
-/* Data and secret keys are bytes as they were sealed; a token may have left zeros behind those of a
- * key. */
+/* Appends a value that was read from a seal to `out`. A secret key is cut to its CKA_VALUE_LEN,
+ * because a token may have padded it with zeros. */
 static CK_RV add_value(const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
                        const struct secret *value, struct buf *out)
 {
@@ -184,6 +200,7 @@ static CK_RV add_value(const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
 	CK_OBJECT_CLASS class = object_class(object);
 	if (class != CKO_SECRET_KEY && class != CKO_DATA)
 		return add_number(&list, type, value, out);
+
 	uint64_t size = class == CKO_SECRET_KEY
 	                        ? attribute_list_ulong(&list, CKA_VALUE_LEN, value->size)
 	                        : value->size;
@@ -201,7 +218,9 @@ static CK_RV read_part(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
 	return transfer_read_value(module, sealed->session, key, type, out);
 }
 
-/* The application may keep a stored key's value, or encrypt its data with it. */
+/* Unseals the key into `*key`, and reads its attribute `type`. For a stored key, the unsealing is
+ * confirmed and the value is read twice. The application may keep the value or encrypt data with
+ * it, so a wrong result of the token would do lasting harm. */
 static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session,
                       const Craton__Object *object, CK_ATTRIBUTE_TYPE type, CK_OBJECT_HANDLE *key,
                       struct secret **out)
@@ -230,20 +249,24 @@ CK_RV unseal_value(struct domain *domain, const Craton__Object *object, CK_ATTRI
 	CK_OBJECT_HANDLE key = 0;
 	struct secret *value = NULL;
 	bool data = object_class(object) == CKO_DATA;
+
 	if (!data && (object_flag(object, CKA_SENSITIVE, true) ||
 	              !object_flag(object, CKA_EXTRACTABLE, false)))
 		return CKR_ATTRIBUTE_SENSITIVE;
 	if (data && type != CKA_VALUE)
 		return CKR_ATTRIBUTE_TYPE_INVALID;
+
 	CK_RV rv = token_borrow(token, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = seal_check_on(domain, session, object);
 	if (rv == CKR_OK)
 		rv = data ? unseal_data_confirmed(domain, session, object, &value)
 		          : read_key(domain, session, object, type, &key, &value);
 	if (rv == CKR_OK)
 		rv = add_value(object, type, value, out);
+
 	secret_destroy(value);
 	if (rv == CKR_OK && out->failed)
 		rv = CKR_HOST_MEMORY;

@@ -10,20 +10,21 @@
 
 #define VALUE_SIZE_MAX (5u << 20)
 
-/* A key in the token. */
+/* The key in the token whose attributes are being read. */
 struct learning {
 	CK_FUNCTION_LIST *p11;
 	CK_SESSION_HANDLE session;
 	CK_OBJECT_HANDLE key;
 };
 
-/* An attribute to be read. */
+/* An attribute that is to be read from the token, and whether the key must have it. */
 struct fact {
 	CK_ATTRIBUTE_TYPE type;
 	enum part_need need;
 };
 
-#define FACT_SIZE PARAMETER_SET_PUBLIC_SIZE_MAX /* bytes; more than the modulus of RSA-16384 */
+/* The buffer size in bytes for each attribute. It also holds the modulus of RSA-16384. */
+#define FACT_SIZE PARAMETER_SET_PUBLIC_SIZE_MAX
 
 bool has_fixed_length(CK_KEY_TYPE type)
 {
@@ -32,7 +33,8 @@ bool has_fixed_length(CK_KEY_TYPE type)
 	       !key_type_find_part(row, CKO_SECRET_KEY, CKA_VALUE_LEN);
 }
 
-/* A token's CK_ULONG is as long as ours; the directory's is eight bytes. */
+/* Stores an attribute that was read from the token in `list`. A CK_ULONG is converted from the
+ * host's size to the eight bytes that it has in the directory. */
 static enum err set_learned(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
                             const struct bytes *value)
 {
@@ -63,9 +65,9 @@ static CK_RV take_fact(enum part_need need, CK_ATTRIBUTE_TYPE type, const struct
 	return err == ERR_NO_MEMORY ? CKR_HOST_MEMORY : CKR_DEVICE_ERROR;
 }
 
-/* "If a value is supplied in the application template (allowed but never necessary) then, if
- * supported, it MUST match what the library calculates it to be or the library returns a
- * CKR_ATTRIBUTE_VALUE_INVALID." */
+/* Compares the check value from the application's template, `said`, with the token's. PKCS#11
+ * demands CKR_ATTRIBUTE_VALUE_INVALID if they differ. It is no error if the token has given none.
+ */
 static CK_RV compare_check(const Craton__Attribute *said, const struct bytes *value)
 {
 	bool differs = value->size > 0 && !bytes_equal(*value, attribute_bytes(said));
@@ -109,8 +111,8 @@ static CK_RV read_attribute(const struct learning *learning, CK_ATTRIBUTE_TYPE t
 	return rv;
 }
 
-/* Reads one attribute that the call for all attributes did not return, because a value is too long
- * or the token lacks an attribute. */
+/* Reads one attribute with calls of its own. This is the fallback if the single call for all
+ * attributes has failed, because a value is too long or the token lacks an attribute. */
 static CK_RV read_fact(const struct learning *learning, struct fact fact,
                        struct attribute_list *list)
 {
@@ -125,8 +127,9 @@ static CK_RV read_fact(const struct learning *learning, struct fact fact,
 	return rv;
 }
 
-/* Attributes of the template need not be read, with two exceptions: a check value is compared,
- * unless it is empty, and a token may have chosen another public exponent than the template's. */
+/* Returns true if the application's template already gives this attribute, so that it need not be
+ * read. There are two exceptions. A check value that is not empty is read for comparison. A public
+ * key's exponent is read because the token may have chosen another. */
 static bool is_known(struct fact fact, CK_OBJECT_CLASS class, const struct attribute_list *list)
 {
 	const Craton__Attribute *said = attribute_list_get(list, fact.type);
@@ -179,8 +182,10 @@ static CK_RV learn_facts(const struct learning *learning, const struct fact *wan
 	return rv;
 }
 
-/* Tokens of 3.1 give Edwards' points as plain bytes, others give numbers with zeros before them.
- * Explicit parameters stay: the token has them from the key that it unwrapped. */
+/* Converts the attributes that the token has reported to their canonical form. For example, tokens
+ * of PKCS#11 3.1 give an Edwards point without its DER header, and some give numbers with leading
+ * zeros. Explicit curve parameters are kept as they are, because the token has taken them from the
+ * key that it unwrapped. */
 static CK_RV set_forms(struct attribute_list *list)
 {
 	const Craton__Attribute *params = attribute_list_get(list, CKA_EC_PARAMS);

@@ -20,10 +20,11 @@ void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object 
 	buf_init(&key->wrapped, SEALED_SIZE_MAX);
 }
 
-/* ---- keeping a copy */
+/* ---- Keeping a copy in the token for the key's first use */
 
-/* An open key is kept only if it is surely the same as its unsealed form: an application can wrap
- * it, and tokens change a DES key's parity when they load it. */
+/* Returns true if the copy may stay in the token. A key that an application can export (SEAL_OPEN)
+ * must be exactly what unsealing would give, so it qualifies only as a secret key with
+ * CKA_VALUE_LEN. That excludes DES keys, whose parity some tokens change when they load them. */
 static bool is_copy_kept(const struct made_key *key)
 {
 	bool is_sized_secret = object_class(key->object) == CKO_SECRET_KEY &&
@@ -32,7 +33,8 @@ static bool is_copy_kept(const struct made_key *key)
 	return key->copying.run && (kind == SEAL_CLOSED || (kind == SEAL_OPEN && is_sized_secret));
 }
 
-/* A failure only costs time: the key is unsealed for its first use. */
+/* Copies the new key into a keeper session, which owns the loaded keys. A failure is ignored,
+ * because it only costs time: the key is then unsealed for its first use. */
 static CK_RV copy_to_keeper(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
 {
 	struct made_key *key = context;
@@ -52,8 +54,9 @@ static CK_RV copy_to_keeper(void *context, CK_SESSION_HANDLE session, CK_OBJECT_
 	return CKR_OK;
 }
 
-/* Starts the copy before the key's length is known, so that it runs in parallel with two token
- * calls. */
+/* Starts copying the key in the background, if the copy is likely to be kept. That is not certain
+ * before the key's length is known. But starting now lets the copy run in parallel with both the
+ * wrapping and the HMAC. */
 static void begin_copying(struct made_key *key, const struct traits *traits)
 {
 	static struct job_timer timer;
@@ -66,10 +69,10 @@ static void begin_copying(struct made_key *key, const struct traits *traits)
 	overlap_begin(domain_background(key->domain), &key->copying);
 }
 
-/* ---- wrapping */
+/* ---- Wrapping */
 
-/* The way is planned before the length of a secret may be known. Few lengths need another way, and
- * then the key is wrapped again. */
+/* The kind and format of the seal are chosen here, when a secret key's length may still be unknown.
+ * A few lengths need another choice, and seal_made then wraps the key again. */
 CK_RV made_key_wrap(struct made_key *key, struct overlap *learning)
 {
 	struct plan_token token = seal_token(key->domain);
@@ -102,7 +105,7 @@ CK_RV made_key_learn(struct made_key *key)
 	return made_key_wrap(key, &learning);
 }
 
-/* ---- sealing */
+/* ---- Sealing */
 
 static CK_RV complete_check_value(struct made_key *key)
 {
@@ -198,7 +201,8 @@ static CK_RV seal_made(struct made_key *key)
 	return rv == CKR_OK && key->needs_proof ? prove_seal(key) : rv;
 }
 
-/* Returns whether `kept` is to stay in the token. */
+/* Finishes or cancels the copying of the key. Returns true if key->kept is to stay in the token for
+ * the key's first use; otherwise the caller destroys it. */
 static bool end_keeping(struct made_key *key, CK_RV rv)
 {
 	if (key->needs_proof)
@@ -226,7 +230,8 @@ CK_RV made_key_end(struct made_key *key, CK_RV rv)
 		rv = seal_made(key);
 	bool is_kept = end_keeping(key, rv);
 
-	/* A failed trial does not fail the creation. Only the session's return uses its code. */
+	/* Test whether this token can compute a check value from the seal. A failure does not fail
+	 * the key's creation; its code only decides whether the session can be reused. */
 	CK_RV last_rv = rv;
 	if (rv == CKR_OK && key->check.is_trial)
 		last_rv = check_value_try(key->domain, key->session, key->object);

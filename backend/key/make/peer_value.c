@@ -8,13 +8,14 @@
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
 
-/* "verify that 2 ≤ y ≤ p − 2" (SP 800-56A, 5.6.2.3.1): with any other value the secret is known in
- * advance. */
+/* Returns true if the Diffie-Hellman public `value` lies between 2 and prime - 2 (SP 800-56A,
+ * 5.6.2.3.1). With 0, 1 or prime - 1, the shared secret would be predictable. */
 static bool is_public_value(const BIGNUM *value, const BIGNUM *prime)
 {
 	BIGNUM *last = BN_dup(prime);
 	bool good = last && BN_sub_word(last, 2) && !BN_is_zero(value) && !BN_is_one(value) &&
 	            BN_cmp(value, last) <= 0;
+
 	BN_free(last);
 	return good;
 }
@@ -55,9 +56,10 @@ static bool has_order(const BIGNUM *value, const BIGNUM *order, const BIGNUM *pr
 	return is_member;
 }
 
-/* A value of small order would reveal the private key modulo that order (RFC 2785). An X9.42 key
- * states the order of its group. A CKK_DH key does not, so the value is checked only in a group
- * that OpenSSL knows by name, such as those of RFC 5114. A safe prime needs no check. */
+/* Returns false if `value` is known to lie outside the key's subgroup. A value of small order would
+ * reveal the private key modulo that order (RFC 2785). An X9.42 key states its subgroup's order. A
+ * CKK_DH key does not, so the value is checked only in a group that OpenSSL knows by name, such as
+ * those of RFC 5114. A group with a safe prime needs no check. */
 static bool is_in_subgroup(const BIGNUM *value, const BIGNUM *prime, const Craton__Object *base)
 {
 	const Craton__Attribute *subprime = object_get(base, CKA_SUBPRIME);
@@ -80,9 +82,11 @@ static CK_RV add_number(struct bytes value, const Craton__Object *base, struct b
 	       *p = prime ? BN_bin2bn(prime->value.data, (int)prime->value.len, NULL) : NULL;
 	bool good = y && !BN_is_zero(y) &&
 	            (!prime || (p && is_public_value(y, p) && is_in_subgroup(y, p, base)));
+
 	uint8_t *number = good ? buf_extend(out, (size_t)BN_num_bytes(y)) : NULL;
 	if (number)
 		BN_bn2bin(y, number);
+
 	BN_free(y);
 	BN_free(p);
 	return good ? CKR_OK : CKR_MECHANISM_PARAM_INVALID;
@@ -95,11 +99,13 @@ static CK_RV add_point(struct bytes value, const Craton__Object *base, struct bu
 		buf_add(out, value.data, value.size);
 		return CKR_OK;
 	}
+
 	CK_RV rv = curve_point(attribute_bytes(params), value, out);
 	return rv == CKR_ATTRIBUTE_VALUE_INVALID ? CKR_MECHANISM_PARAM_INVALID : rv;
 }
 
-/* X9.42's structure has the same five fields by other names. */
+/* Converts the public value in a CK_ECDH1_DERIVE_PARAMS. It serves CKM_X9_42_DH_DERIVE too, whose
+ * parameter has the same five fields under other names. */
 static CK_RV set_structure(struct peer_value *peer, const Craton__Object *base)
 {
 	peer->parameter = *(const CK_ECDH1_DERIVE_PARAMS *)peer->mechanism.pParameter;
@@ -107,6 +113,7 @@ static CK_RV set_structure(struct peer_value *peer, const Craton__Object *base)
 	bool is_number = peer->mechanism.mechanism == CKM_X9_42_DH_DERIVE;
 	CK_RV rv = is_number ? add_number(value, base, &peer->value)
 	                     : add_point(value, base, &peer->value);
+
 	peer->parameter.pPublicData = peer->value.data;
 	peer->parameter.ulPublicDataLen = peer->value.size;
 	peer->mechanism.pParameter = &peer->parameter;
@@ -119,6 +126,7 @@ CK_RV peer_value_init(struct peer_value *peer, const CK_MECHANISM *mechanism,
 	CK_RV rv = CKR_OK;
 	*peer = (struct peer_value){ .mechanism = *mechanism };
 	buf_init(&peer->value, ATTRIBUTE_SIZE_MAX);
+
 	switch (mechanism->mechanism) {
 	case CKM_ECDH1_DERIVE:
 	case CKM_ECDH1_COFACTOR_DERIVE:
@@ -134,6 +142,7 @@ CK_RV peer_value_init(struct peer_value *peer, const CK_MECHANISM *mechanism,
 	default:
 		break;
 	}
+
 	return rv == CKR_OK && peer->value.failed ? CKR_HOST_MEMORY : rv;
 }
 

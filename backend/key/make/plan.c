@@ -7,7 +7,7 @@
 #include "common/wire/levels.h"
 #include <stddef.h>
 
-/* ---- uses */
+/* ---- The uses of a key */
 
 static CK_FLAGS type_uses(const struct plan_token *token, const Craton__Object *object)
 {
@@ -18,7 +18,7 @@ static CK_FLAGS type_uses(const struct plan_token *token, const Craton__Object *
 	return type->uses;
 }
 
-/* PKCS#11 3.2, 4.7 to 4.10. */
+/* Returns the uses for which a key of this `class` has a flag (PKCS#11 3.2, 4.7 to 4.10). */
 static CK_FLAGS class_uses(CK_OBJECT_CLASS class)
 {
 	switch (class) {
@@ -50,14 +50,15 @@ void plan_identity(struct physical *template_, const struct plan_token *token,
 	for (const struct key_use_flag *flag = key_use_flags;
 	     flag < key_use_flags + KEY_USE_FLAG_COUNT; flag++) {
 		bool is_allowed = attribute_is_true(&list, flag->type);
-		/* Not every token knows the flags for signatures with recovery. */
+		/* Not every token knows CKA_SIGN_RECOVER and CKA_VERIFY_RECOVER, so these two are
+		 * put into the template only if they are true. */
 		bool is_told_if_true = flag->use & (CKF_SIGN_RECOVER | CKF_VERIFY_RECOVER);
 		if ((possible & flag->use) && (is_allowed || !is_told_if_true))
 			physical_flag(template_, flag->type, is_allowed);
 	}
 }
 
-/* ---- templates */
+/* ---- Templates */
 
 void plan_public_exponent(struct physical *template_, const Craton__Object *object)
 {
@@ -95,8 +96,8 @@ void plan_generated_public_key(struct physical *template_, const struct plan_tok
 	plan_generation(template_, object);
 }
 
-/* Wrapping changes the length of a secret that is no multiple of eight bytes; unknown lengths count
- * as such. */
+/* Returns true if this token may pad the key when it wraps it. That concerns a secret key whose
+ * length is no multiple of eight bytes, or is not known yet. */
 static bool may_change_length(const struct plan_token *token, const Craton__Object *object)
 {
 	uint64_t size = object_number(object, CKA_VALUE_LEN, 0);
@@ -104,7 +105,9 @@ static bool may_change_length(const struct plan_token *token, const Craton__Obje
 	return !token->traits.keeps_length && object_class(object) == CKO_SECRET_KEY && !is_whole;
 }
 
-/* Adds the attributes that the closed domain key demands of the keys that it wraps and unwraps. */
+/* Adds the attributes of a non-extractable key in the token, as the domain key DOMAIN_CLOSED
+ * demands them. In the token such a key is sensitive but extractable, so that this domain key can
+ * wrap it. */
 static void guard_closed(struct physical *template_, const struct plan_token *token)
 {
 	physical_guard(template_, true, true);
@@ -112,7 +115,9 @@ static void guard_closed(struct physical *template_, const struct plan_token *to
 		physical_flag(template_, CKA_WRAP_WITH_TRUSTED, true);
 }
 
-/* The value of an open secret may have to be read to be sealed. */
+/* A key that may leave the token (SEAL_OPEN) is made readable if the application asks for that. It
+ * is also made readable if the token may pad it, because the node must then read its value to seal
+ * it. */
 bool plan_is_made_readable(const struct plan_token *token, const Craton__Object *object)
 {
 	return seal_kind_for(object) == SEAL_OPEN &&
@@ -129,7 +134,8 @@ void plan_new_key(struct physical *template_, const struct plan_token *token,
 		physical_guard(template_, !plan_is_made_readable(token, object), true);
 }
 
-/* Some tokens refuse to set a flag to the value that it has. */
+/* The template names only the flags that must change, because some tokens refuse to set a flag to
+ * the value that it already has. */
 void plan_kept_copy(struct physical *template_, const struct plan_token *token,
                     const Craton__Object *object)
 {
@@ -200,11 +206,12 @@ void plan_opaque_key(struct physical *template_, const struct plan_token *token,
 		physical_flag(template_, CKA_WRAP_WITH_TRUSTED, true);
 }
 
-/* ---- sealing */
+/* ---- Sealing */
 
-/* Where wrapping leaves zeros at the end, an HMAC key no longer than the shortest block is none the
- * worse ("if the length of K is less than B: append zeros to the end of K", RFC 2104); a longer one
- * is hashed first and would be another key. */
+/* The greatest length in bytes of a non-extractable secret that may be sealed with padding. HMAC
+ * itself pads a key with zeros up to its block size, usually 64 bytes or more (RFC 2104), so such a
+ * key stays equivalent. A longer key is hashed first, and padding would turn it into a different
+ * key. */
 #define CLOSED_SIZE_ODD_MAX 64
 
 enum seal_format plan_data_format(const struct plan_token *token)
@@ -212,8 +219,10 @@ enum seal_format plan_data_format(const struct plan_token *token)
 	return token->cluster_level >= SEAL_ENCRYPTED_LEVEL ? SEAL_ENCRYPTED : SEAL_KEY_WRAP;
 }
 
-/* CKA_DERIVE may be set later, when the key can't be sealed again. Without an exact seal, the token
- * that loads the key cuts it, or leaves the uses that depend on the length to other members. */
+/* Chooses the seal format for a short non-extractable secret that this token would pad. Both forms
+ * are stored where possible, even without CKA_DERIVE, because that flag may be set later, when the
+ * key cannot be sealed again. With only the padded form, the token that loads the key must shorten
+ * it, or leave the uses that depend on its length to other members. */
 static enum seal_format choose_short_format(const struct plan_token *token,
                                             const Craton__Object *object)
 {

@@ -9,13 +9,14 @@
 #include "common/cryptoki/key/key_types.h"
 #include <string.h>
 
-/* Mechanisms that derive the public key from a private key. Each is tried only on a token that
- * lists `listed`. */
+/* The mechanisms that derive a public key from a private key. The mechanism `type` is tried only on
+ * a token that lists the mechanism `listed`. */
 static const struct public_derivation {
 	CK_MECHANISM_TYPE type, listed;
 } public_derivations[] = {
 	{ 0x403aUL, 0x403aUL }, /* CKM_PUB_KEY_FROM_PRIV_KEY */
-	/* CKM_NSS_PUB_FROM_PRIV, which NSS does not list, and CKM_NSS_AES_KEY_WRAP */
+	/* NSS has CKM_NSS_PUB_FROM_PRIV but does not list it, so it is recognised by
+	 * CKM_NSS_AES_KEY_WRAP. */
 	{ 0xce534378UL, 0xce534351UL },
 };
 
@@ -36,7 +37,7 @@ bool post_quantum_is_private_key(const Craton__Object *object)
 	       key_type_of(&list)->layout == KEY_LAYOUT_PARAMETER_SET;
 }
 
-/* ---- secret values */
+/* ---- Reading the secret values */
 
 /* For a part that the key lacks, a token returns either an empty value or
  * CKR_ATTRIBUTE_TYPE_INVALID. This function returns an empty value in both cases. */
@@ -84,7 +85,7 @@ CK_RV post_quantum_read_value(const struct module *module, CK_SESSION_HANDLE ses
 	return read_part(&it, type, out);
 }
 
-/* ---- the public key */
+/* ---- Finding the public key */
 
 static CK_RV read_key_info(struct key_inquiry *it)
 {
@@ -116,7 +117,8 @@ static CK_RV derive_public_key(struct key_inquiry *it, const struct public_deriv
 	rv = p11->C_DeriveKey(it->session, &(CK_MECHANISM){ derivation->type, NULL, 0 }, it->key,
 	                      &(CK_ATTRIBUTE){ CKA_CLASS, &class, sizeof class }, 1, &public_key);
 	if (rv != CKR_OK)
-		/* NSS's code for an ML-DSA key without a seed */
+		/* NSS returns CKR_DEVICE_ERROR for an ML-DSA key without a seed. That is only a
+		 * refusal, and no failure of the token. */
 		return rv == CKR_DEVICE_ERROR ? CKR_OK : answer_ignore_refusal(rv);
 
 	CK_ATTRIBUTE value = { CKA_VALUE, it->public_value, sizeof it->public_value };
@@ -151,10 +153,10 @@ static CK_RV set_key_info(const struct key_inquiry *it, Craton__Object *object)
 	return rv;
 }
 
-/* ---- import */
+/* ---- Importing */
 
-/* Creates a readable session key from this one part. The key holds nothing that the node does not
- * have already. */
+/* Creates a temporary, readable session key from one `part` of the imported key, its seed or its
+ * value. That exposes nothing, because the node has this part in its memory already. */
 static CK_RV create_twin(struct key_inquiry *it, const Craton__Object *object,
                          const Craton__Attribute *part)
 {
@@ -168,8 +170,8 @@ static CK_RV create_twin(struct key_inquiry *it, const Craton__Object *object,
 	                           &it->key);
 }
 
-/* Asks the token for the public key, and for the private value unless `expanded` is NULL.
- * `*expanded` stays NULL if the token does not give it. */
+/* Has the token compute the public key from `part`, on a temporary key. Unless `expanded` is NULL,
+ * the expanded private value is read too. `*expanded` stays NULL if the token does not give it. */
 static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object,
                       const Craton__Attribute *part, struct secret **expanded)
 {
@@ -185,8 +187,9 @@ static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object,
 	return rv == CKR_OK ? destroyed : rv;
 }
 
-/* Some tokens take a seed and a value of different keys, which other members' tokens then
- * refuse. */
+/* Expands the imported `seed` to find the public key, and checks that the result equals `value` if
+ * that was given too. Some tokens accept a seed and a value of different keys, and the other
+ * members' tokens would then refuse the key. */
 static CK_RV inspect_seed(struct key_inquiry *it, const Craton__Object *object,
                           const Craton__Attribute *seed, const Craton__Attribute *value)
 {
@@ -230,9 +233,10 @@ CK_RV post_quantum_check_import(const struct module *module, CK_SESSION_HANDLE s
 	return set_key_info(&it, object);
 }
 
-/* ---- unwrapping */
+/* ---- Unwrapping */
 
-/* If the token does not name the set, the template must. */
+/* Reads the parameter set of the unwrapped key from the token, and checks it against the
+ * application's template. If the token does not report the set, the template must name it. */
 static CK_RV learn_parameter_set(struct key_inquiry *it, Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);

@@ -10,8 +10,9 @@
 
 #define IDENTITY_PREFIX "craton resident key test "
 
-/* The time for which a test goes on with other methods after CKR_DEVICE_ERROR. A device refuses a
- * method quickly, whereas each call to a lost one may wait for a timeout. */
+/* The time for which a test goes on trying other methods after CKR_DEVICE_ERROR. That code may mean
+ * a refused method or a lost device. A refusal comes quickly, whereas each call to a lost device
+ * may wait for a timeout, so this limit ends the test. */
 #define DOUBT_MS 2000
 
 CK_RV found_key_operate(const struct found_key *key, Craton__CryptKind kind,
@@ -79,13 +80,16 @@ static struct proof_walk begin_walk(const struct found_key *key)
 	return (struct proof_walk){ .suspects_aes = key->source != NULL };
 }
 
-/* Every member must compute the same identity for a resident key. */
+/* Returns true if `method` can identify a resident key. Every member must compute the same
+ * identity, so the method must be a numbered test, or have a result that a public key can verify.
+ */
 static bool gives_identity(const struct proof_method *method)
 {
 	return method->test != KEY_TEST_ANY || proof_method_is_checkable(method);
 }
 
-/* A second token gets no objects, not even session objects. */
+/* Returns false for a method that creates an object, such as a derivation, if the key is in a
+ * second token. The node never creates objects in such a token, not even session objects. */
 static bool suits_token(const struct found_key *key, const struct proof_method *method)
 {
 	return !proof_use_makes_object(method->use) || !key->source || key->source->ops->prove;
@@ -129,8 +133,8 @@ const char *key_test_explain_refusal(const struct found_key *key)
 	       "such as CKM_RSA_PKCS, CKM_ECDSA or CKM_AES_CBC";
 }
 
-/* Returns true if the token has clearly refused a call. After a failure without a reason, the same
- * call may work later. */
+/* Returns true if `rv` clearly says that the token refuses this call. A vague failure does not
+ * count, because the same call may work later. */
 static bool is_clear_refusal(CK_RV rv)
 {
 	return rv != CKR_OK && answer_classify(rv) == ANSWER_CALL;
@@ -140,17 +144,20 @@ static bool is_clear_refusal(CK_RV rv)
 struct attempts {
 	CK_RV rv;
 
-	/* The end of the time for further methods after CKR_DEVICE_ERROR, or 0. */
+	/* The deadline for trying further methods after the first CKR_DEVICE_ERROR, or 0 if that
+	 * code has not occurred. */
 	deadline_ms doubt_until;
 };
 
-/* A later refusal must not make a transient failure look final. */
+/* Merges the result `rv` of one method into the outcome so far. An earlier failure that may be
+ * transient is kept, so that the refusal of a later method does not make the outcome look final. */
 static void note_attempt(struct attempts *attempts, CK_RV rv, deadline_ms doubt_until)
 {
 	if (rv == CKR_DEVICE_ERROR && !attempts->doubt_until)
 		attempts->doubt_until = doubt_until;
 
-	/* A refused template says more than the refusal of a later method's parameter. */
+	/* Keep CKR_TEMPLATE_INCONSISTENT, which tells more about the cause than a later method's
+	 * refusal of its parameter. */
 	if (attempts->rv == CKR_TEMPLATE_INCONSISTENT && is_clear_refusal(rv))
 		return;
 
@@ -159,8 +166,9 @@ static void note_attempt(struct attempts *attempts, CK_RV rv, deadline_ms doubt_
 		attempts->rv = rv;
 }
 
-/* Some modules of owners' devices answer a hash that the key is not bound to with CKR_DEVICE_ERROR.
- */
+/* Returns true if the test should go on with the next method. It does so after a refusal. For a
+ * resident key it also goes on for a while after CKR_DEVICE_ERROR, because some modules return that
+ * code if the key is bound to another hash. */
 static bool may_try_another(const struct found_key *key, const struct attempts *attempts)
 {
 	if (attempts->rv == CKR_DEVICE_ERROR)
@@ -170,7 +178,9 @@ static bool may_try_another(const struct found_key *key, const struct attempts *
 
 /* ---- Private keys */
 
-/* Returns the public key that fits `output`: `likely`, or for a signature that of a companion. */
+/* Returns the public key that verifies the token's `output`, or NULL. It tries `likely` first. For
+ * a signature it then tries the public keys and certificates that have the private key's id or
+ * label. The caller frees the result. */
 static EVP_PKEY *find_public_key(const struct found_key *key, EVP_PKEY *likely,
                                  const struct proof_call *call, struct bytes output)
 {
@@ -200,8 +210,9 @@ static bool keep_signature(const struct proof_call *call, const struct buf *sign
 	return true;
 }
 
-/* An EC private key has no attribute with its public point, but two signatures reveal it. `result`
- * holds the signature of `first`. */
+/* Computes the public key of an EC private key from two of its signatures, because no attribute of
+ * such a key holds the public point. The caller passes the signature of the call `first` in
+ * `result`, and this function makes the second. */
 static CK_RV recover_signer(const struct found_key *key, const struct proof_method *method,
                             const struct proof_call *first, struct buf *result, EVP_PKEY **out)
 {
@@ -243,7 +254,8 @@ static CK_RV test_private_by(const struct found_key *key, const struct proof_met
 	return CKR_OK;
 }
 
-/* Tries the methods from `*position` on, or with `is_single` only the first of them. */
+/* Tests the private key with each usable method from `*position` on, until one gives a result. With
+ * `is_single`, only the first usable method is tried. */
 static CK_RV walk_private(const struct found_key *key, EVP_PKEY *likely, bool is_single,
                           size_t *position, EVP_PKEY **out)
 {
@@ -256,14 +268,15 @@ static CK_RV walk_private(const struct found_key *key, EVP_PKEY *likely, bool is
 		if (!is_usable(key, method))
 			continue;
 
-		/* A failing token is spared the many rare methods. A method that cannot run without
-		 * the public key counts as rare too, so that its result does not replace the
-		 * token's code. */
+		/* The many rare methods are tried only after a clear refusal, to spare a failing
+		 * token these calls. The same goes for a method that needs the unknown public key,
+		 * whose result would otherwise replace the token's error code. */
 		bool is_last_resort = !walk.is_common || (!likely && method->use != CKA_SIGN);
 		if (is_last_resort && !is_clear_refusal(attempts.rv))
 			break;
 
-		/* The refusal of a rare method must not hide the reason for a common one. */
+		/* The refusal of a rare method is not recorded, so that the result keeps the
+		 * token's reason for refusing a common one. */
 		deadline_ms doubt_until = deadline_in(DOUBT_MS);
 		CK_RV rv = test_private_by(key, method, likely, &result, out);
 		if (walk.is_common || is_single || !answer_is_refusal(rv))
@@ -324,7 +337,8 @@ static CK_RV hash_output(const struct found_key *key, const struct proof_method 
 	return rv;
 }
 
-/* Sets *has_doubt if a method before the one that has worked failed without a clear reason. */
+/* Computes the secret key's identity with the first suitable method that the token performs. Sets
+ * `*has_doubt` if an earlier method has failed without a clear reason. */
 static CK_RV walk_secret(const struct found_key *key, enum key_test *test,
                          const uint8_t input[PROOF_SEED_SIZE],
                          uint8_t identity[RESIDENT_IDENTITY_SIZE], bool *has_doubt)
@@ -348,8 +362,9 @@ static CK_RV walk_secret(const struct found_key *key, enum key_test *test,
 	return attempts.rv;
 }
 
-/* The identity must not depend on chance. So a failure without a reason counts as a refusal only if
- * it recurs after the token has performed another method. */
+/* The identity depends on the method, so a transient failure must not decide which method is used.
+ * If a method has failed without a clear reason and a later one has worked, the whole search is
+ * repeated. Only a failure that recurs counts as a refusal. */
 CK_RV key_test_secret(const struct found_key *key, enum key_test *test,
                       const uint8_t input[PROOF_SEED_SIZE],
                       uint8_t identity[RESIDENT_IDENTITY_SIZE])
@@ -366,7 +381,8 @@ CK_RV key_test_secret(const struct found_key *key, enum key_test *test,
 	return rv;
 }
 
-/* A method counts only if its output repeats, because a token may add randomness of its own. */
+/* Each method is run twice, and is accepted only if both outputs are equal. A token may add
+ * randomness of its own, and such an output cannot identify the key. */
 CK_RV key_test_further(const struct found_key *key, const uint8_t input[PROOF_SEED_SIZE],
                        uint8_t digest[SHA256_SIZE])
 {

@@ -22,7 +22,8 @@ static CK_RV describe_token(struct key_source *source, uint64_t generation,
 	struct token_need need = { .work = TOKEN_WORK_LONG, .generation = generation };
 	CK_SESSION_HANDLE session;
 
-	/* The session only keeps the token from being restarted during the calls. */
+	/* The calls below need no session. One is borrowed only to keep the token from being
+	 * restarted during them. */
 	CK_RV rv = token_borrow_for(token, &need, &session);
 	if (rv != CKR_OK)
 		return rv;

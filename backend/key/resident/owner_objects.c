@@ -9,8 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Up to this number of keys, the companions of each are searched by name. For more keys all public
- * keys and certificates are read, because many tokens look at every object in each search. */
+/* For up to this many keys, each key's public key and certificates are searched by its id or label.
+ * For more keys, all public keys and certificates are read at once, because many tokens scan every
+ * object in each search. */
 #define NAMED_SEARCHES_MAX 8
 
 #define OBJECT_TYPES CKA_CLASS, CKA_TOKEN, CKA_PRIVATE, CKA_LABEL, CKA_ID
@@ -58,7 +59,8 @@ static CK_OBJECT_CLASS get_class(const struct attribute_list *attributes)
 
 /* ---- Loading */
 
-/* An object is left out if the owner has destroyed it since the search. */
+/* Reads the attributes of `handle`, and appends the object to `objects`. It is no error if the
+ * token's owner has destroyed the object since the search; it is then left out. */
 static CK_RV read_object(struct owner_objects *objects, CK_OBJECT_CLASS class,
                          CK_OBJECT_HANDLE handle)
 {
@@ -128,7 +130,8 @@ static CK_RV load_named(struct owner_objects *objects, CK_OBJECT_CLASS class,
 	struct attribute_list match = { NULL, 0 };
 	CK_RV rv = CKR_OK;
 
-	/* Not every token can search for an empty value, so that search takes the whole class. */
+	/* Not every token can search for an empty value. In that case the template stays empty, and
+	 * all objects of the class are loaded. */
 	if (value.size)
 		rv = attribute_list_rv(attribute_list_set(&match, type, value.data, value.size));
 	if (rv == CKR_OK)
@@ -138,6 +141,8 @@ static CK_RV load_named(struct owner_objects *objects, CK_OBJECT_CLASS class,
 	return rv;
 }
 
+/* Loads the objects of this `class` that have the CKA_ID of `key`. If that adds none, it loads
+ * those with the key's label. */
 static CK_RV load_class_for_key(struct owner_objects *objects, CK_OBJECT_CLASS class,
                                 const struct attribute_list *key)
 {
@@ -173,7 +178,8 @@ static struct bytes get_issuer(const struct attribute_list *object)
 	return issuer;
 }
 
-/* The list grows during the loop, which so follows each chain to its end. */
+/* Loads the certificates of the issuers of all listed certificates. They are appended to the list
+ * that the loop goes through, so each chain is followed to its root. */
 static CK_RV load_issuers(struct owner_objects *objects)
 {
 	CK_RV rv = CKR_OK;
@@ -185,13 +191,14 @@ static CK_RV load_issuers(struct owner_objects *objects)
 	return rv;
 }
 
-/* ---- The index */
+/* ---- The index that finds objects by id, label or subject */
 
 struct owner_link {
-	/* The hash of the object's class and of one of its names. */
+	/* A hash of the object's class and of one of its CKA_ID, CKA_LABEL and CKA_SUBJECT. */
 	uint64_t name;
 
-	/* The hash of the whole object. It gives objects of one name the same order each time. */
+	/* A hash of all attributes. It sorts objects with the same `name` in the same order in
+	 * every search. */
 	uint8_t contents[SHA256_SIZE];
 
 	const struct attribute_list *attributes;
@@ -315,7 +322,8 @@ EVP_PKEY *owner_object_make_public_key(const struct attribute_list *attributes)
 	if (!key && info.size)
 		key = openssl_key_from_info(info, true);
 
-	/* A key's identity is the hash of its encoding, so every source must give the same one. */
+	/* A key's identity is the hash of its encoding. So an EC key is always encoded with a named
+	 * curve and an uncompressed point, whichever object it was read from. */
 	if (key && EVP_PKEY_is_a(key, "EC")) {
 		EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_ENCODING, "named_curve");
 		EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT,

@@ -10,17 +10,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* After a test has failed with a code that may be transient, the pause before the next one doubles
- * from the first value to the last. From PAUSE_LASTING_MS on, the key counts as absent. */
+/* After a test has failed with a code that may be transient, the node pauses before the next test.
+ * The pause doubles from PAUSE_FIRST_MS up to PAUSE_LAST_MS. Once it has reached PAUSE_LASTING_MS,
+ * the key counts as absent. */
 #define PAUSE_FIRST_MS 50
 #define PAUSE_LASTING_MS 5000
 #define PAUSE_LAST_MS 30000
 
-/* The pause grows faster if the token went out of service during the test. The test may be the
- * cause, and each restart interrupts the token's other keys. */
+/* The pause grows by this factor instead of 2 if the token went out of service during the test. The
+ * test may be the cause, and each restart interrupts the use of the token's other keys. */
 #define PAUSE_FACTOR_AFTER_OUTAGE 16
 
-/* The time after which a key of the right name that has shown another identity is tested again. */
+/* The time after which a key is tested again if it has the label and id of a record in the
+ * directory, but has proved to be a different key. */
 #define MISFIT_LIFE_MS 600000
 
 /* A public key, its SubjectPublicKeyInfo, and the hash of that. */
@@ -32,7 +34,7 @@ struct public_identity {
 
 /* The outcome of one test. */
 struct test_result {
-	/* The question that the test has answered, as hash_question computes it. */
+	/* A hash of the test's method, input and expected public key (hash_question). */
 	uint8_t question[SHA256_SIZE];
 
 	/* The identity that the test has shown, or zeros if it has shown none. */
@@ -44,8 +46,8 @@ struct source_key {
 	bool is_in_second_token, is_private, is_refused;
 	CK_KEY_TYPE type;
 
-	/* The public key that the token's attributes state. Its `key` is NULL if they state none.
-	 */
+	/* The public key according to the token's attributes, which no test has confirmed. Its
+	 * `key` is NULL if the attributes give none. */
 	struct public_identity claimed;
 
 	/* The public key that a test has shown. It is written once, before `has_proved` is set. */
@@ -55,8 +57,8 @@ struct source_key {
 	_Atomic bool is_dropped, has_proved, was_tested;
 	struct option_results option_results;
 
-	/* The last code that may be transient, the pause that it has caused, and the end of that
-	 * pause. */
+	/* The code of the last test failure that may be transient, the length of the resulting
+	 * pause before the next test, and the end of that pause. */
 	_Atomic CK_RV failure;
 	_Atomic int64_t pause_ms;
 	_Atomic deadline_ms retry_at;
@@ -65,7 +67,7 @@ struct source_key {
 	_Atomic deadline_ms retest_at;
 
 	/* The lock for the fields below. It is held during a test, so that threads which need the
-	 * same proof share one. */
+	 * same proof wait for that test and reuse its result. */
 	pthread_mutex_t test_lock;
 
 	struct test_result *results;
@@ -85,7 +87,8 @@ static void finish_identity(struct public_identity *identity)
 	identity->key = NULL;
 }
 
-/* Takes ownership of `key`, which may be NULL. `out->key` is NULL after a failure. */
+/* Fills `out` with the public `key`, its encoding and its hash. Takes ownership of `key`, which may
+ * be NULL. `out->key` is NULL after a failure. */
 static void make_identity(EVP_PKEY *key, struct public_identity *out)
 {
 	out->key = key;
@@ -97,7 +100,9 @@ static void make_identity(EVP_PKEY *key, struct public_identity *out)
 		finish_identity(out);
 }
 
-/* Companions that disagree with each other state no public key. */
+/* Returns the public key according to the private key's own attributes, or else according to the
+ * public keys and certificates with its id or label. Returns NULL if there is none, or if those
+ * objects disagree with each other. */
 static EVP_PKEY *read_claim(const struct found_key *found)
 {
 	EVP_PKEY *claim = owner_object_make_public_key(&found->attributes);
@@ -287,8 +292,9 @@ static bool has_name_of(const struct source_key *key, const Craton__ResidentReco
 	       bytes_equal(attribute_list_bytes(own, CKA_LABEL), bytes_of_field(record->label));
 }
 
-/* Most tokens let an HMAC key encrypt too. So a generic secret that may sign is taken for an AES
- * key only if more than its type suggests that. */
+/* Returns true if `key` may be the AES key of `record`. A token may report an AES key as a generic
+ * secret, but most tokens let a real HMAC key encrypt too. So a generic secret that may compute
+ * HMACs qualifies only if it has the record's label and id. */
 static bool may_be_aes_key_of(const struct source_key *key, const Craton__ResidentRecord *record)
 {
 	const struct attribute_list *own = &key->found.attributes;
@@ -302,7 +308,9 @@ static bool may_be_aes_key_of(const struct source_key *key, const Craton__Reside
 	return !may_compute_hmac || has_name_of(key, record);
 }
 
-/* Tokens give one HMAC key different types, so only AES is told apart among secret keys. */
+/* Returns true if the type of `key` fits the directory's key with these `attributes`. Tokens report
+ * different types for the same HMAC key, so secret keys are only divided into AES keys and all
+ * others. */
 static bool has_type_of(const struct source_key *key, const Craton__ResidentRecord *record,
                         const struct attribute_list *attributes)
 {
@@ -312,8 +320,10 @@ static bool has_type_of(const struct source_key *key, const Craton__ResidentReco
 	return type == CKK_AES ? may_be_aes_key_of(key, record) : key->type != CKK_AES;
 }
 
-/* A companion may be left over from another key, and some tokens compute check values in their own
- * way. So a key of the right name is tested although such a value differs. */
+/* A key with the record's label and id is worth a test even if its public key or check value
+ * differs. The public key may come from an object that is left over from another key, and some
+ * tokens compute check values in their own way. Only for RSA does a different public key rule the
+ * key out. */
 enum key_likeness source_key_liken(struct source_key *key, const Craton__ResidentRecord *record,
                                    const struct attribute_list *attributes)
 {
@@ -340,8 +350,9 @@ enum key_likeness source_key_liken(struct source_key *key, const Craton__Residen
 
 /* ---- Proofs */
 
-/* One test of a secret key answers for all records with the same test and input. A failed test of a
- * private key answers only for the record whose public key was tried. */
+/* Hashes the inputs of the test for `record`, under which its result is cached. For a secret key,
+ * one result serves all records with the same test and input. A failed test of a private key
+ * applies only to the record whose public key was tried. */
 static void hash_question(const Craton__ResidentRecord *record, uint8_t out[SHA256_SIZE])
 {
 	const struct bytes parts[] = {
@@ -367,7 +378,8 @@ static const uint8_t *find_result_locked(const struct source_key *key,
 	return NULL;
 }
 
-/* A result that contradicts an earlier one shows that the handle has come to mean another key. */
+/* Caches the result of a test. If it contradicts an earlier result, the handle now refers to
+ * another key. The source key is then dropped, and CKR_KEY_CHANGED is returned. */
 static CK_RV keep_result_locked(struct source_key *key, const Craton__ResidentRecord *record,
                                 struct test_result result)
 {
@@ -437,8 +449,9 @@ static void begin_pause_locked(struct source_key *key, CK_RV rv)
 	key->retry_at = deadline_in(key->pause_ms);
 }
 
-/* A refusal may end, as that of a locked PIN does. The owner may also put the right key under the
- * handle of a wrong one. */
+/* Schedules a new test in case this one has not matched the record. After a refusal that is soon,
+ * because a refusal may end, as when a locked PIN is unlocked. A different key with the record's
+ * name is tested again later, because the owner may put the right key under its handle. */
 static void plan_retest(struct source_key *key, const Craton__ResidentRecord *record, CK_RV rv)
 {
 	if (rv != CKR_OK && rv != CKR_SIGNATURE_INVALID)
@@ -487,7 +500,9 @@ CK_RV source_key_prove(struct source_key *key, const Craton__ResidentRecord *rec
 	return rv;
 }
 
-/* The identity goes into the key's record, and no holder could prove a wrong one. */
+/* Computes the identity of a secret key twice, and returns CKR_WRONG_RESULT if the results differ.
+ * The identity goes into the key's record, and with a wrong one no member could ever prove that it
+ * holds the key. */
 static CK_RV identify_secret(const struct found_key *key, enum key_test *test,
                              const uint8_t input[PROOF_SEED_SIZE],
                              uint8_t identity[RESIDENT_IDENTITY_SIZE])

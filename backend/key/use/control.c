@@ -28,12 +28,16 @@ static CK_RV add_key(struct control *control, CK_KEY_TYPE type, const CK_ATTRIBU
 	physical_number(&physical, CKA_VALUE_LEN, SECRET_SIZE);
 	physical_flag(&physical, uses[0], true);
 	physical_flag(&physical, uses[1], true);
+
 	CK_RV rv = module_generate_key(control->module, control->session, &mechanism, physical.list,
 	                               physical.count, &control->keys[control->count]);
 	control->count += rv == CKR_OK;
 	return rv;
 }
 
+/* Runs the operation `there` on a block of zeros, and then its inverse `back` on the result. Only
+ * the second call is under test, so a refusal of the first is no error. For a MAC it also records
+ * the token's code for a wrong MAC. */
 static CK_RV run_pair(struct control *control, CK_MECHANISM_TYPE type, Craton__CryptKind there,
                       Craton__CryptKind back)
 {
@@ -43,6 +47,7 @@ static CK_RV run_pair(struct control *control, CK_MECHANISM_TYPE type, Craton__C
 	struct buf made, undone;
 	buf_init(&made, OUTPUT_SIZE_MAX);
 	buf_init(&undone, OUTPUT_SIZE_MAX);
+
 	CK_RV rv = operate_on(control->module->p11, control->session, there, &mechanism,
 	                      control->keys[0], &data, &data, &made);
 	const struct bytes result = { made.data, made.size },
@@ -50,12 +55,14 @@ static CK_RV run_pair(struct control *control, CK_MECHANISM_TYPE type, Craton__C
 	rv = rv == CKR_OK ? operate_on(control->module->p11, control->session, back, &mechanism,
 	                               control->keys[0], input, &result, &undone)
 	                  : answer_ignore_refusal(rv);
+
 	if (rv == CKR_OK && back == CRATON__CRYPT_KIND__VERIFY && made.size) {
 		made.data[0] ^= 1;
 		control->wrong_mac_rv = operate_on(control->module->p11, control->session, back,
 		                                   &mechanism, control->keys[0], &data, &result,
 		                                   &undone);
 	}
+
 	buf_finish(&made);
 	buf_finish(&undone);
 	return rv;
@@ -84,6 +91,7 @@ static CK_RV run_unwrap(struct control *control)
 	CK_BYTE wrapped[OUTPUT_SIZE_MAX];
 	CK_ULONG size = sizeof wrapped;
 	struct physical physical = { .count = 0 };
+
 	CK_RV rv = add_key(control, CKK_AES, (CK_ATTRIBUTE_TYPE[]){ CKA_WRAP, CKA_UNWRAP });
 	if (rv == CKR_OK)
 		rv = add_key(control, CKK_AES, (CK_ATTRIBUTE_TYPE[]){ CKA_ENCRYPT, CKA_DECRYPT });
@@ -92,6 +100,7 @@ static CK_RV run_unwrap(struct control *control)
 		                                     control->keys[1], wrapped, &size);
 	if (rv != CKR_OK || size > sizeof wrapped)
 		return answer_ignore_refusal(rv);
+
 	physical_secret(&physical, CKK_AES, true);
 	const struct unwrap_source from = {
 		&mechanism, control->keys[0], { wrapped, size }, SECRET_SIZE
@@ -109,15 +118,18 @@ struct control_result control_run(struct token *token, CK_FLAGS use)
 	                                 : use == CKF_DECRYPT ? run_decrypt
 	                                 : use == CKF_UNWRAP  ? run_unwrap
 	                                                      : NULL;
+
 	CK_RV rv = run ? token_borrow(token, &control.session) : CKR_OK;
 	if (!run || rv != CKR_OK)
 		return (struct control_result){ .rv = rv };
+
 	rv = run(&control);
+
 	CK_RV session_rv = rv == CKR_OK ? control.wrong_mac_rv : rv;
 	for (size_t i = 0; i < control.count; i++)
 		if (control.module->p11->C_DestroyObject(control.session, control.keys[i]) !=
 		    CKR_OK)
-			session_rv = CKR_FUNCTION_FAILED; /* closing the session destroys the key */
+			session_rv = CKR_FUNCTION_FAILED; /* makes token_return close the session */
 	token_return(token, control.session, session_rv);
 	return (struct control_result){ rv, control.wrong_mac_rv };
 }

@@ -12,24 +12,41 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#define USUAL_KEY_SIZE (32u << 10) /* bytes, packed; RSA-16384 has less than half */
-#define EXCESS_MAX (32u << 20)     /* bytes by which all keys together may be larger */
-#define RELEASES_MAX 64            /* ids that one request can release */
+/* The packed size in bytes up to which a key counts as ordinary; an RSA-16384 key needs less than
+ * half of it. The bytes beyond this size are a key's excess. EXCESS_MAX limits the sum of the
+ * excess of all cached keys. */
+#define USUAL_KEY_SIZE (32u << 10)
+#define EXCESS_MAX (32u << 20)
+
+/* The greatest number of keys that one request can release from the cache. */
+#define RELEASES_MAX 64
 
 struct key_cache {
 	struct domain *domain;
 	size_t capacity;
-	pthread_mutex_t lock;  /* guards all below */
-	pthread_cond_t loaded; /* an entry is not ENTRY_LOADING any more */
+
+	/* Guards all fields below. */
+	pthread_mutex_t lock;
+
+	/* Signalled when the loading of a key has ended, and by key_cache_wake. */
+	pthread_cond_t loaded;
+
 	struct key_table table;
-	struct entry *removed; /* from the table, and still in the token until key_cache_clean */
-	uint64_t epoch;        /* changes with every removal */
+
+	/* The entries that have left the table, until key_cache_clean destroys their keys. */
+	struct entry *removed;
+
+	/* The count of removals that key_cache_epoch returns. */
+	uint64_t epoch;
+
 	uint64_t last_serial;
 	struct key_cache_counts counts;
 	void (*gone)(void *context, uint64_t serial);
 	void *gone_context;
-	/* nothing has been removed since the last cleaning; read without the lock */
+
+	/* False whenever `removed` has entries. It may be read without the lock. */
 	_Atomic bool is_clean;
+
 	size_t damaged_count;
 	struct damaged_key damaged[DAMAGED_KEYS_MAX];
 };
@@ -67,7 +84,7 @@ void key_cache_destroy(struct key_cache *cache)
 	free(cache);
 }
 
-/* ---- entries that leave */
+/* ---- Removing entries, and destroying their keys in the token */
 
 static void discard_locked(struct key_cache *cache, struct entry *entry)
 {
@@ -76,11 +93,13 @@ static void discard_locked(struct key_cache *cache, struct entry *entry)
 	cache->is_clean = false;
 }
 
+/* Takes `entry` out of the table. If it is still borrowed, its last borrower later queues it for
+ * destruction, in drop_borrower_locked. */
 static void remove_locked(struct key_cache *cache, struct entry *entry)
 {
 	key_table_remove(&cache->table, entry);
 	if (entry->borrowers == 0)
-		discard_locked(cache, entry); /* else its last borrower does */
+		discard_locked(cache, entry);
 }
 
 static void drop_borrower_locked(struct key_cache *cache, struct entry *entry)
@@ -89,8 +108,9 @@ static void drop_borrower_locked(struct key_cache *cache, struct entry *entry)
 		discard_locked(cache, entry);
 }
 
-/* Evicts the least recently used keys until no more than count_max are left, or all that are left
- * are borrowed. */
+/* Evicts the least recently used keys until at most `count_max` are left. It also evicts oversized
+ * keys while their total excess is above EXCESS_MAX. Borrowed keys are never evicted, so the limits
+ * may stay exceeded. */
 static void evict_locked(struct key_cache *cache, size_t count_max)
 {
 	struct entry *entry = cache->table.oldest;
@@ -188,10 +208,10 @@ bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv)
 	return is_room;
 }
 
-/* ---- borrowing */
+/* ---- Borrowing */
 
-/* A handle from an earlier generation of the token is invalid. Its entry is removed, and counts as
- * not found. */
+/* Looks up the entry for `id`. If the token has been restarted since the key was loaded, the key's
+ * handle is invalid. The entry is then removed, and NULL is returned. */
 static struct entry *find_locked(struct key_cache *cache, const struct id *id)
 {
 	struct entry *entry = key_table_find(&cache->table, id);
@@ -234,7 +254,7 @@ void key_cache_return(struct key_cache *cache, struct loaded_key *key)
 	pthread_mutex_unlock(&cache->lock);
 }
 
-/* ---- damaged keys */
+/* ---- Damaged keys */
 
 /* Forgets the key with this `id`, the keys of this `slot`, or all keys if both are NULL. */
 static void forget_damaged_locked(struct key_cache *cache, const struct id *id,
@@ -256,7 +276,8 @@ static void note_opening_locked(struct key_cache *cache, struct damaged_key key,
 		cache->damaged[cache->damaged_count++] = key;
 }
 
-/* An entry that is not in the table may be that of a destroyed key. */
+/* Updates the list of damaged keys with the result of a loading. A failure is recorded only if the
+ * entry is still in the table, because otherwise an application may have destroyed the key. */
 static void note_loading_locked(struct key_cache *cache, const struct entry *entry)
 {
 	bool is_damaged = entry->rv == CKR_ENCRYPTED_DATA_INVALID && entry->in_table &&
@@ -285,7 +306,7 @@ size_t key_cache_list_damaged(struct key_cache *cache, struct damaged_key *out, 
 	return count;
 }
 
-/* ---- loading */
+/* ---- Loading */
 
 static bool is_sealed_class(CK_OBJECT_CLASS class)
 {
@@ -310,8 +331,9 @@ static CK_RV load_stored_key(struct domain *domain, const Craton__Object *object
 	return rv;
 }
 
-/* The seal is checked on a session of the pool: the keeper's session stays open when an operation
- * on it fails half way, so none is begun there. */
+/* Creates the key in the token as an object of a keeper session, a permanent session that owns
+ * loaded keys. The seal's MAC is verified on a session of the pool instead. A keeper session is not
+ * closed after a failure, so it must never be left with an unfinished operation. */
 static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *object, bool is_checked,
                              struct token_key *out, bool *is_padded)
 {
@@ -346,7 +368,8 @@ static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *obje
 	return rv;
 }
 
-/* The thread that made the entry loads the key. */
+/* Loads the key of a new entry into the token, and wakes the threads that wait for it. Only the
+ * thread that has created the entry calls this, without holding the lock. */
 static CK_RV load_entry(struct key_cache *cache, struct entry *entry, bool is_checked)
 {
 	struct token_key key = { .handle = 0 };
@@ -391,7 +414,7 @@ static CK_RV await_loading_locked(struct key_cache *cache, struct entry *entry)
 		return CKR_OK;
 	}
 	if (entry->state == ENTRY_LOADING) {
-		entry->borrowers--; /* the loading thread still has it */
+		entry->borrowers--; /* the loading thread is still a borrower */
 		return CKR_TOKEN_NOT_PRESENT;
 	}
 
@@ -422,8 +445,9 @@ static void insert_locked(struct key_cache *cache, struct entry *entry)
 	evict_locked(cache, cache->capacity);
 }
 
-/* The entry stays out of the table if a key was removed since the object was read: it may have been
- * this one, and a key that is not in the table can't outlive its object. */
+/* Creates the entry for a key that is about to be loaded. If any key was removed since the caller
+ * read `object`, that may have been this one. The entry then stays out of the table, so that it
+ * serves only this caller and cannot outlive a destroyed object. */
 static struct entry *begin_loading_locked(struct key_cache *cache, uint64_t epoch,
                                           Craton__Object *object, const struct id *id)
 {
@@ -491,7 +515,8 @@ static void make_resident(struct entry *entry, struct source_key *source)
 	entry->key.resident = source;
 	entry->key.is_in_second_token = source_key_is_in_second_token(source);
 
-	/* A handle of the second token must never reach the node's own token. */
+	/* For a key in the second token, `handle` stays 0. In the node's own token, that key's
+	 * handle could refer to an unrelated object. */
 	if (!entry->key.is_in_second_token) {
 		entry->key.handle = source_key_get_found(source)->object.handle;
 		entry->key.generation = source_key_get_found(source)->object.generation;
@@ -563,7 +588,7 @@ bool key_cache_add_new(struct key_cache *cache, const Craton__Object *object)
 	return true;
 }
 
-/* ---- removing */
+/* ---- Removing keys that have changed or were destroyed */
 
 uint64_t key_cache_epoch(struct key_cache *cache)
 {
@@ -586,7 +611,8 @@ void key_cache_remove(struct key_cache *cache, const struct id *id)
 	new_keys_remove(domain_new_keys(cache->domain), id, NULL);
 }
 
-/* The epoch stays: a key that is being loaded is not affected. */
+/* Unlike key_cache_remove, this function does not advance the epoch, so keys that other threads are
+ * loading can still enter the cache. */
 void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids)
 {
 	struct id id;
@@ -628,7 +654,7 @@ void key_cache_remove_all(struct key_cache *cache)
 	remove_slot(cache, NULL);
 }
 
-/* ---- */
+/* ---- Waking, watching and statistics */
 
 void key_cache_wake(struct key_cache *cache)
 {

@@ -5,8 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BLOCK_ROOM 4096                 /* bytes that may come out besides: what a cipher adds */
-#define OWED_SIZE_MAX ((size_t)1 << 30) /* bytes that a token may be made to hold back */
+/* The bytes that a cipher may output in addition to its input, such as padding or a tag. */
+#define BLOCK_ROOM 4096
+
+/* The limit for the input bytes for which the token has not returned output yet. */
+#define OWED_SIZE_MAX ((size_t)1 << 30)
 
 #define MAC_SIZE_MAX 64
 #define KEPT_SIZE_MAX ((size_t)64 << 20)
@@ -40,6 +43,7 @@ static CK_RV begin_on_session(struct parts *parts, enum token_hold hold)
 		&session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = init_of(token_functions(parts->token), parts->kind)(session, parts->mechanism,
 	                                                         parts->key->handle);
 	if (rv == CKR_OK)
@@ -54,6 +58,7 @@ static size_t find_mac_size(const CK_MECHANISM *mechanism)
 	const struct mechanism_facts *facts = mechanism_facts(mechanism->mechanism);
 	if (!facts || (facts->result != RESULT_FIXED && facts->result != RESULT_GENERAL))
 		return 0;
+
 	CK_ULONG size = facts->result_size;
 	if (facts->result == RESULT_GENERAL && mechanism->ulParameterLen == sizeof size)
 		memcpy(&size, mechanism->pParameter, sizeof size);
@@ -66,6 +71,7 @@ static CK_RV begin_parts(struct parts *parts, struct token *token, Craton__Crypt
 {
 	if (!init_of(token_functions(token), kind))
 		return CKR_FUNCTION_NOT_SUPPORTED;
+
 	struct parts begun = { .token = token,
 		               .kind = kind,
 		               .mechanism = mechanism,
@@ -75,6 +81,7 @@ static CK_RV begin_parts(struct parts *parts, struct token *token, Craton__Crypt
 	begun.mac_size = find_mac_size(mechanism);
 	buf_init(&begun.input, KEPT_SIZE_MAX);
 	buf_init(&begun.first_output, COPY_SIZE_MAX);
+
 	CK_RV rv = begun.is_kept ? CKR_OK : begin_on_session(&begun, hold);
 	if (rv == CKR_OK)
 		*parts = begun;
@@ -102,9 +109,9 @@ static CK_RV length_refusal(const struct parts *parts)
 	                                                  : CKR_DATA_LEN_RANGE;
 }
 
-/* A token may ask for room for all that it holds back though it gives nothing yet (SoftHSM does,
- * when it deciphers with GCM): so there is room for all of it. What is not written to costs
- * nothing. */
+/* Calls C_EncryptUpdate or C_DecryptUpdate. The output buffer also covers all earlier input that
+ * has given no output yet. A token may demand that much even if it returns nothing, as SoftHSM does
+ * for GCM decryption. Memory that is never written costs nothing. */
 static CK_RV cipher(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data,
                     struct buf *out)
 {
@@ -115,18 +122,22 @@ static CK_RV cipher(struct parts *parts, CK_SESSION_HANDLE session, const struct
 	CK_ULONG size = room;
 	if (parts->owed > OWED_SIZE_MAX)
 		return length_refusal(parts);
+
 	CK_BYTE *result = malloc(room);
 	if (!result)
 		return CKR_HOST_MEMORY;
+
 	CK_RV rv = update(session, (CK_BYTE *)(uintptr_t)data->data, data->size, result, &size);
 	if (rv == CKR_OK && size > room)
 		rv = CKR_DEVICE_ERROR;
 	if (rv == CKR_OK && size)
 		buf_add(out, result, size);
+
 	secret_wipe(result, rv == CKR_OK ? size : data->size + BLOCK_ROOM);
 	free(result);
 	if (rv != CKR_OK)
 		return rv;
+
 	parts->owed += data->size;
 	parts->owed -= size < parts->owed ? size : parts->owed;
 	return out->failed ? CKR_DEVICE_MEMORY : CKR_OK;
@@ -136,7 +147,7 @@ static CK_RV update_on(struct parts *parts, CK_SESSION_HANDLE session, const str
                        struct buf *out)
 {
 	CK_FUNCTION_LIST *p11 = token_functions(parts->token);
-	CK_BYTE *input = (CK_BYTE *)(uintptr_t)data->data; /* PKCS#11 knows no const */
+	CK_BYTE *input = (CK_BYTE *)(uintptr_t)data->data; /* PKCS#11 does not use const */
 	switch (parts->kind) {
 	case CRATON__CRYPT_KIND__SIGN:
 		return p11->C_SignUpdate(session, input, data->size);
@@ -157,6 +168,7 @@ static CK_RV step(struct parts *parts, step_function function, const struct byte
 	CK_RV rv = token_take_up(parts->token, parts->ticket, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = function(parts, session, input, out);
 	parts->ticket = token_lay_aside(parts->token, session);
 	return rv;
@@ -169,23 +181,26 @@ static CK_RV keep_more(struct parts *parts, const struct bytes *data)
 	return parts->has_all_input ? CKR_OK : length_refusal(parts);
 }
 
+/* Keeps a copy of the input, so that the operation can start again after a failure. Once the input
+ * exceeds COPY_SIZE_MAX, the copy is freed, and a restart is no longer possible. */
 static void copy_input(struct parts *parts, const struct bytes *data)
 {
 	if (!parts->has_all_input ||
 	    (data->size <= COPY_SIZE_MAX - parts->input.size && keep_more(parts, data) == CKR_OK))
 		return;
+
 	parts->has_all_input = false;
 	buf_finish(&parts->input);
 }
 
 #define IV_SIZE 12
 #define BLOCK_SIZE 16
-#define FIRST_COUNTER 2 /* 1 is for the tag */
+#define FIRST_COUNTER 2 /* GCM uses counter 1 for the tag, and encrypts from 2 on */
 
-/* The ciphertext of AES-GCM is that of counter mode (SP 800-38D, 7.1). So a token that does GCM
- * only in a single part can still give output with each part, as other tokens do. That needs an IV
- * of 12 bytes, whose first counter block is known, and not of zeros, which the token may
- * replace. */
+/* Returns true if the ciphertext of this AES-GCM encryption can be computed with AES-CTR (SP
+ * 800-38D, 7.1). A token that supports GCM only in a single part can then still give output for
+ * each part. The IV must have 12 bytes, so that the first counter block is known. It must not be
+ * all zeros, because the token may replace such an IV. */
 static bool gcm_stream_is_possible(const CK_MECHANISM *mechanism)
 {
 	static const uint8_t zeros[IV_SIZE];
@@ -203,8 +218,9 @@ static CK_AES_CTR_PARAMS make_counter(const CK_GCM_PARAMS *gcm, size_t block)
 	return counter;
 }
 
-/* Adds the ciphertext of the input that has given no output yet. In whole blocks, because some
- * tokens take no others. Returns the code for CKM_AES_CTR. */
+/* Encrypts the buffered input that has given no output yet with CKM_AES_CTR, and appends the
+ * ciphertext to `out`. The input is extended to whole blocks at both ends, because some tokens
+ * accept nothing else. Returns the token's code. */
 static CK_RV gcm_stream_encrypt(const struct parts *parts, struct buf *out)
 {
 	static const uint8_t zeros[BLOCK_SIZE];
@@ -214,11 +230,13 @@ static CK_RV gcm_stream_encrypt(const struct parts *parts, struct buf *out)
 	       filling = (BLOCK_SIZE - plain.size % BLOCK_SIZE) % BLOCK_SIZE;
 	CK_AES_CTR_PARAMS counter = make_counter(parts->mechanism->pParameter, start / BLOCK_SIZE);
 	CK_MECHANISM ctr = { CKM_AES_CTR, &counter, sizeof counter };
+
 	struct buf blocks, encrypted;
 	buf_init(&blocks, known + size + filling);
 	buf_init(&encrypted, known + size + filling + BLOCK_SIZE);
 	buf_add(&blocks, (const uint8_t *)plain.data + start - known, known + size);
 	buf_add(&blocks, zeros, filling);
+
 	CK_RV rv = blocks.failed ? CKR_HOST_MEMORY
 	                         : operate(parts->token, parts->kind, &ctr, parts->key, blocks.data,
 	                                   blocks.size, NULL, 0, &encrypted);
@@ -226,12 +244,14 @@ static CK_RV gcm_stream_encrypt(const struct parts *parts, struct buf *out)
 		rv = CKR_DEVICE_ERROR;
 	if (rv == CKR_OK)
 		buf_add(out, encrypted.data + known, size);
+
 	buf_finish(&blocks);
 	buf_finish(&encrypted);
 	return rv;
 }
 
-/* If the token can't do that, the output comes at the end. */
+/* Appends the GCM ciphertext for the latest part to `out`. If the token fails with AES-CTR, that is
+ * no error: the remaining output then comes from parts_final. */
 static CK_RV stream_gcm(struct parts *parts, struct buf *out)
 {
 	if (parts->output_size < parts->input.size && gcm_stream_encrypt(parts, out) != CKR_OK)
@@ -248,16 +268,20 @@ static void note_output(struct parts *parts, const uint8_t *output, size_t size)
 
 CK_RV parts_update(struct parts *parts, const struct bytes *data, struct buf *out)
 {
-	if (!data->size) /* not every token takes an empty part */
+	/* An empty part is skipped, because not every token accepts one. */
+	if (!data->size)
 		return CKR_OK;
+
 	bool has_output = parts->kind != CRATON__CRYPT_KIND__SIGN &&
 	                  parts->kind != CRATON__CRYPT_KIND__VERIFY;
 	size_t before = has_output ? out->size : 0;
+
 	CK_RV rv = parts->is_kept ? keep_more(parts, data) : step(parts, update_on, data, out);
 	if (rv == CKR_OK && !parts->is_kept)
 		copy_input(parts, data);
 	if (rv == CKR_OK && parts->streams_gcm)
 		rv = stream_gcm(parts, out);
+
 	if (rv == CKR_OK && has_output && out->size > before)
 		note_output(parts, out->data + before, out->size - before);
 	return rv;
@@ -265,7 +289,9 @@ CK_RV parts_update(struct parts *parts, const struct bytes *data, struct buf *ou
 
 typedef CK_RV (*final_function)(CK_SESSION_HANDLE, CK_BYTE *, CK_ULONG *);
 
-/* operate_run has a place for data, Final none. */
+/* Calls a Final function with an output buffer of `room` bytes, and again with a larger one if the
+ * token asks for that. operate_run cannot be used here, because a Final function has no input
+ * argument. */
 static CK_RV finish(final_function function, CK_SESSION_HANDLE session, size_t room,
                     struct buf *out)
 {
@@ -273,10 +299,12 @@ static CK_RV finish(final_function function, CK_SESSION_HANDLE session, size_t r
 	CK_BYTE *result = buf_extend(out, room);
 	if (!result)
 		return CKR_HOST_MEMORY;
+
 	CK_RV rv = function(session, result, &size);
 	if (rv == CKR_OK && size > room)
 		rv = CKR_DEVICE_ERROR;
 	operate_keep(out, result, room, rv == CKR_OK ? size : 0);
+
 	if (rv != CKR_BUFFER_TOO_SMALL || size <= room)
 		return rv;
 	return out->size_max - out->size < size ? CKR_DEVICE_MEMORY
@@ -322,13 +350,16 @@ static CK_RV run_kept_on(struct parts *parts, CK_SESSION_HANDLE session,
 	if (parts->is_whole)
 		return operate_on(p11, session, parts->kind, parts->mechanism, parts->key->handle,
 		                  &data, signature, out);
+
 	CK_RV rv = init_of(p11, parts->kind)(session, parts->mechanism, parts->key->handle);
 	if (rv == CKR_OK)
 		rv = update_with_all(parts, session, &data, out);
 	return rv == CKR_OK ? final_on(parts, session, signature, out) : rv;
 }
 
-/* The result in `out` from `start` on begins with the output that has come already. */
+/* After an operation has been repeated, removes the output that the caller has already received.
+ * The new output begins at `start` in `out`. Returns CKR_DEVICE_ERROR if it does not begin with the
+ * same bytes as the first time. */
 static CK_RV drop_known_output(const struct parts *parts, struct buf *out, size_t start)
 {
 	size_t size = out->size - start, known = parts->output_size,
@@ -336,12 +367,14 @@ static CK_RV drop_known_output(const struct parts *parts, struct buf *out, size_
 	if (size < known || parts->first_output.failed ||
 	    !secret_equal(out->data + start, compared, parts->first_output.data, compared))
 		return CKR_DEVICE_ERROR;
+
 	memmove(out->data + start, out->data + start + known, size - known);
 	operate_keep(out, out->data + start, size, size - known);
 	return CKR_OK;
 }
 
-/* Long work: others may have to wait for it. */
+/* Runs a buffered operation on a session of the pool. The input may be large, so the session is
+ * borrowed for a long call, which other calls may have to wait for. */
 static CK_RV run_kept_in_pool(struct parts *parts, const struct bytes *signature, struct buf *out)
 {
 	struct token_need need = { .work = TOKEN_WORK_LONG, .generation = parts->key->generation };
@@ -349,6 +382,7 @@ static CK_RV run_kept_in_pool(struct parts *parts, const struct bytes *signature
 	CK_RV rv = token_borrow_for(parts->token, &need, &session);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = run_kept_on(parts, session, signature, out);
 	token_return(parts->token, session, rv);
 	return rv;
@@ -375,7 +409,8 @@ CK_RV parts_final(struct parts *parts, const struct bytes *signature, struct buf
 	return step(parts, final_on, signature, out);
 }
 
-/* Closing a session in the middle of a MAC crashes some modules. The result is of no interest. */
+/* Ends an unfinished MAC operation with its Final call, and ignores the result. Some modules crash
+ * if a session is closed in the middle of a MAC. */
 static void finish_abandoned_mac(const struct parts *parts, CK_SESSION_HANDLE session)
 {
 	CK_BYTE mac[MAC_SIZE_MAX] = { 0 };
@@ -384,6 +419,7 @@ static void finish_abandoned_mac(const struct parts *parts, CK_SESSION_HANDLE se
 		token_functions(parts->token)->C_VerifyFinal(session, mac, size);
 	else if (parts->kind == CRATON__CRYPT_KIND__SIGN)
 		token_functions(parts->token)->C_SignFinal(session, mac, &size);
+
 	secret_wipe(mac, sizeof mac);
 }
 
@@ -393,6 +429,7 @@ static void return_session(struct parts *parts, CK_RV rv)
 	if (!parts->token || parts->is_kept ||
 	    token_take_up(parts->token, parts->ticket, &session) != CKR_OK)
 		return;
+
 	if (rv != CKR_OK && parts->mac_size && (parts->input.size || !parts->has_all_input))
 		finish_abandoned_mac(parts, session);
 	token_return(parts->token, session, rv);
@@ -418,6 +455,7 @@ bool parts_can_rewind(const struct parts *parts)
 static void go_back_to_mark(struct parts *parts)
 {
 	return_session(parts, CKR_OPERATION_ACTIVE);
+
 	if (parts->input.size > parts->marked_input_size)
 		secret_wipe(parts->input.data + parts->marked_input_size,
 		            parts->input.size - parts->marked_input_size);
@@ -434,15 +472,18 @@ CK_RV parts_rewind(struct parts *parts)
 	go_back_to_mark(parts);
 	if (parts->is_kept)
 		return CKR_OK;
+
 	buf_init(&known, COPY_SIZE_MAX + BLOCK_ROOM);
 	CK_RV rv = begin_on_session(parts, TOKEN_HOLD_PARTS);
 	if (rv == CKR_OK)
 		rv = step(parts, update_with_all,
 		          &(struct bytes){ parts->input.data, parts->input.size }, &known);
+
 	if (rv == CKR_OK && known.size != parts->output_size)
 		rv = CKR_DEVICE_ERROR;
 	if (rv == CKR_OK && known.size)
 		rv = drop_known_output(parts, &known, 0);
+
 	buf_finish(&known);
 	return rv;
 }

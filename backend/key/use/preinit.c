@@ -5,13 +5,18 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#define READY_MAX 64  /* sessions */
-#define STALE_MS 1000 /* a session that was ready for so long gives way to one for another key */
+/* The greatest number of preinitialised sessions. */
+#define READY_MAX 64
 
+/* In a full table, a session that has been unused for this long is closed to make space. */
+#define STALE_MS 1000
+
+/* A session on which C_SignInit has been called, and which is set aside until a request needs it.
+ */
 struct ready {
-	uint64_t serial; /* of the loaded key */
+	uint64_t serial; /* the loaded_key.serial of the signing key */
 	CK_MECHANISM_TYPE mechanism;
-	uint64_t ticket; /* of the session, which lies aside */
+	uint64_t ticket; /* the number by which token_take_up finds the session */
 	int64_t since_ms;
 };
 
@@ -20,13 +25,19 @@ struct preinit {
 	struct token *token;
 	size_t count_max;
 	_Atomic uint64_t hits;
-	pthread_mutex_t lock;          /* guards all below; no token call is made under it */
-	struct ready ready[READY_MAX]; /* the oldest first */
+
+	/* Guards the fields below. No token call is made while it is held. */
+	pthread_mutex_t lock;
+
+	/* The `count` preinitialised sessions, the oldest first. */
+	struct ready ready[READY_MAX];
 	size_t count;
-	size_t reserved; /* places for sessions that are being prepared */
+
+	/* The number of places in `ready` that are reserved for sessions being prepared. */
+	size_t reserved;
 };
 
-/* ---- the table */
+/* ---- The table of preinitialised sessions */
 
 static uint64_t remove_locked(struct preinit *preinit, size_t place)
 {
@@ -51,9 +62,10 @@ static uint64_t take_ticket(struct preinit *preinit, uint64_t serial, CK_MECHANI
 	return ticket;
 }
 
-/* Reserves a place in the table before a session is prepared. A prepared session without a place
- * would have to be closed, which wastes three token calls. If the table is full, a stale session
- * gives up its place: *ended is then its ticket, else 0. */
+/* Reserves a place in the table before a session is prepared, and returns false if there is none. A
+ * prepared session without a place would have to be closed, which wastes three token calls. If a
+ * stale session is removed to make space, `*ended` receives its ticket so that the caller can close
+ * it. Otherwise `*ended` is 0. */
 static bool reserve_place(struct preinit *preinit, int64_t now_ms, uint64_t *ended)
 {
 	*ended = 0;
@@ -69,7 +81,8 @@ static bool reserve_place(struct preinit *preinit, int64_t now_ms, uint64_t *end
 	return is_free;
 }
 
-/* Ends a reservation. If `ready` has no ticket, the place becomes free again. */
+/* Puts the prepared session `ready` into its reserved place. If the preparation has failed, its
+ * ticket is 0, and the place becomes free again. */
 static void fill_place(struct preinit *preinit, const struct ready *ready)
 {
 	pthread_mutex_lock(&preinit->lock);
@@ -79,7 +92,8 @@ static void fill_place(struct preinit *preinit, const struct ready *ready)
 	pthread_mutex_unlock(&preinit->lock);
 }
 
-/* The key cache's watcher: a loaded key is about to leave the token. */
+/* Closes the sessions that are preinitialised with the loaded key `serial`. The key cache calls
+ * this just before it destroys that key in the token. */
 static void forget_key(void *context, uint64_t serial)
 {
 	struct preinit *preinit = context;
@@ -96,7 +110,7 @@ static void forget_key(void *context, uint64_t serial)
 		token_give_up(preinit->token, ended[i]);
 }
 
-/* ---- signing */
+/* ---- Signing */
 
 static void note_signature(struct preinit_last *last, const struct loaded_key *key,
                            CK_MECHANISM_TYPE mechanism)
@@ -110,15 +124,17 @@ static void note_signature(struct preinit_last *last, const struct loaded_key *k
 	id_from_bytes(&last->key, key->object->id.data, key->object->id.len);
 }
 
-/* The token no longer has the operation (it was reset, or allows it only for a while): nothing has
- * been signed yet. */
+/* Returns true if `rv` means that the token has dropped the preinitialised operation, because it
+ * was reset or keeps operations only for a while. Nothing has been signed then, so the signature
+ * can start again. */
 static bool has_lapsed(CK_RV rv)
 {
 	return rv == CKR_OPERATION_NOT_INITIALIZED || rv == CKR_SESSION_HANDLE_INVALID ||
 	       rv == CKR_SESSION_CLOSED;
 }
 
-/* False if no session was prepared, or the token has ended it. */
+/* Signs on a preinitialised session, and puts the token's code into `*rv`. Returns false if there
+ * is no such session or the token has ended it. The caller then signs in the normal way. */
 static bool sign_prepared(struct preinit *preinit, const struct loaded_key *key,
                           CK_MECHANISM_TYPE mechanism, const struct bytes *data, struct buf *out,
                           CK_RV *rv)
@@ -151,8 +167,9 @@ static void run_preparation(void *argument)
 	preinit_next(preparation->preinit, &preparation->last);
 }
 
-/* The checks of a resident key take time. A slow token makes up for that by preparing the next
- * signature during this one. */
+/* Starts C_SignInit for the next signature in the background, while this signature is still being
+ * made. On a slow token, that makes up for the time that the checks of a resident key add to each
+ * use. */
 static void prepare_in_parallel(struct preinit *preinit, struct preinit_last *last)
 {
 	static struct job_timer timer;
@@ -185,10 +202,10 @@ uint64_t preinit_hits(struct preinit *preinit)
 	return atomic_load_explicit(&preinit->hits, memory_order_relaxed);
 }
 
-/* ---- preparing */
+/* ---- Preparing the next signature */
 
-/* Returns the ticket of a session on which the signature has been initialised; 0 if the token has
- * none to spare, or refuses. */
+/* Calls C_SignInit on a spare session, and sets the session aside. Returns its ticket for
+ * token_take_up, or 0 if no session is spare or the token fails. */
 static uint64_t prepare_signature(struct preinit *preinit, const struct loaded_key *key,
                                   CK_MECHANISM_TYPE type)
 {
@@ -206,7 +223,8 @@ static uint64_t prepare_signature(struct preinit *preinit, const struct loaded_k
 	return 0;
 }
 
-/* The key stays borrowed until its session is in the table, where forget_key looks for it. */
+/* The key stays borrowed until its new session is in the table. Otherwise the key could be
+ * destroyed first, and forget_key would miss that session. */
 void preinit_next(struct preinit *preinit, struct preinit_last *last)
 {
 	if (!last->is_due)
@@ -229,7 +247,7 @@ void preinit_next(struct preinit *preinit, struct preinit_last *last)
 	key_cache_return(preinit->key_cache, key);
 }
 
-/* ---- */
+/* ---- Creation and destruction */
 
 struct preinit *preinit_create(struct key_cache *key_cache, size_t sessions_max)
 {

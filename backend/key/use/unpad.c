@@ -21,7 +21,8 @@ CK_MECHANISM_TYPE unpad_find_mechanism(CK_MECHANISM_TYPE type)
 	}
 }
 
-/* All ones if a < b, for numbers below 2^31. */
+/* Returns all ones if a < b, and otherwise 0. It has no branch, so its time reveals nothing. Both
+ * numbers must be below 2^31. */
 static uint32_t mask_if_less(uint32_t a, uint32_t b)
 {
 	return 0U - ((a - b) >> 31);
@@ -31,12 +32,14 @@ CK_RV unpad_remove(struct buf *plain, size_t block_size)
 {
 	if (plain->size < block_size)
 		return CKR_ENCRYPTED_DATA_INVALID;
+
 	uint32_t count = plain->data[plain->size - 1],
 		 wrong = mask_if_less(count, 1) | mask_if_less((uint32_t)block_size, count);
 	for (uint32_t i = 0; i < block_size; i++)
 		wrong |= mask_if_less(i, count) & (plain->data[plain->size - 1 - i] ^ count);
 	if (wrong)
 		return CKR_ENCRYPTED_DATA_INVALID;
+
 	plain->size -= count;
 	secret_wipe(plain->data + plain->size, count);
 	return CKR_OK;

@@ -15,8 +15,10 @@
 #define FIXED_SECRET_WRAPPED_SIZE_MAX 32 /* a DES3 key under RFC 5649 */
 #define DIGEST_SIZE 32
 
-/* Some tokens accept a cipher's key of any length. If the key type has only one length, only the
- * size of the seal shows how long the key was. A shorter one may be valid for a related type. */
+/* Returns true if an unwrapped secret key has a length that is invalid for its type, which some
+ * tokens do not check. A type with a fixed length has no CKA_VALUE_LEN, so the size of the seal is
+ * used. That rejects only keys that are too long, because a shorter key may be valid for a related
+ * type. */
 static bool has_wrong_size(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
@@ -31,8 +33,9 @@ static bool has_wrong_size(const Craton__Object *object)
 	                            attribute_list_ulong(&list, CKA_VALUE_LEN, type->sizes[0]));
 }
 
-/* A generated key on a curve is like its sample, or has been unsealed already (seal_check_curve).
- */
+/* Returns true if the new key must be loaded once to show that the token can do so. A generated key
+ * on a curve needs no such test: either the survey has tried its curve, or seal_check_curve has
+ * already unsealed it. */
 static bool needs_trial(const Craton__Object *object, enum key_origin origin)
 {
 	struct attribute_list list = object_list(object);
@@ -41,7 +44,8 @@ static bool needs_trial(const Craton__Object *object, enum key_origin origin)
 	if (!object->sealed)
 		return false;
 
-	/* The proof of a stored key's seal has just opened it. */
+	/* A stored key has just been unsealed, when its seal was proved. Only an unwrapped private
+	 * key needs more, because it must also be used once. */
 	if (object_is_stored(object) &&
 	    (origin != ORIGIN_UNWRAPPED || object_class(object) != CKO_PRIVATE_KEY))
 		return false;
@@ -51,8 +55,9 @@ static bool needs_trial(const Craton__Object *object, enum key_origin origin)
 	       (origin != ORIGIN_GENERATED || !attribute_list_get(&list, CKA_EC_PARAMS));
 }
 
-/* The type's first mechanism that signs without hashing; NULL if there is none. Keys of X25519 and
- * X448 may have the Edwards type. */
+/* Returns the first mechanism for the key's type that signs without hashing, or NULL if there is
+ * none. X25519 and X448 keys get NULL, because they cannot sign even if their type is
+ * CKK_EC_EDWARDS. */
 static const struct mechanism_facts *find_signature(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
@@ -74,9 +79,10 @@ static const struct mechanism_facts *find_signature(const Craton__Object *object
 	return NULL;
 }
 
-/* A token may also refuse by its policy, or lack the mechanism. The key may have other uses then.
- * The survey has accepted the size of a parameter set, and NSS calls any malformed ML-DSA key one
- * of the wrong size. */
+/* Returns true if the code `rv` of the test use counts against the key. A refusal by the token's
+ * policy or for a missing mechanism does not, because the key may have other uses.
+ * CKR_KEY_SIZE_RANGE counts only for a post-quantum key: the survey has accepted its size, and NSS
+ * returns this code for any malformed ML-DSA key. */
 static bool is_about_key(const Craton__Object *object, CK_RV rv)
 {
 	struct attribute_list list = object_list(object);
@@ -114,8 +120,8 @@ static CK_RV try_signature(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* Every ciphertext of the right length gives a secret (FIPS 203, 6.3). The caller destroys
- * `*secret`. */
+/* Tests an ML-KEM key by decapsulating a ciphertext of zeros. That must succeed, because every
+ * ciphertext of the right length gives a secret (FIPS 203, 6.3). The caller destroys `*secret`. */
 static CK_RV try_decapsulation(struct domain *domain, CK_SESSION_HANDLE session,
                                const Craton__Object *object, CK_OBJECT_HANDLE key,
                                CK_OBJECT_HANDLE *secret)

@@ -1,4 +1,5 @@
-/* The ids and names of questions, and their variants and keys. */
+/* The ids and names of questions, which are the survey's test calls (question.h). This file also
+ * lists the hashes, KDFs and keys with which they are made. */
 #include "backend/survey/question/question_private.h"
 #include "common/base/array.h"
 #include "common/cryptoki/key/parameter_set.h"
@@ -83,7 +84,8 @@ static const struct question_variant kdfs[] = { { 1, NULL, CKD_NULL, 0, 0 },
 	                                        HASHES(AS_SP800) };
 
 #define PREHASH(number, name, hash) { number, name, CKM_##hash, CKM_##hash, 0 }
-/* the first is strong enough for every parameter set */
+/* The hashes for pre-hash ML-DSA and SLH-DSA. SHA-512 comes first, and so is the usual one, because
+ * it is strong enough for every parameter set. */
 static const struct question_variant prehashes[] = {
 	PREHASH(5, "SHA512", SHA512),
 	PREHASH(2, "SHA224", SHA224),
@@ -108,14 +110,17 @@ const struct question_variant *question_variants(struct mechanism_row row, size_
 		*count = COUNT(hashes);
 		return hashes;
 	}
+
 	if (form == FORM_HASH_SIGN_CONTEXT) {
 		*count = COUNT(prehashes);
 		return prehashes;
 	}
+
 	if (form == FORM_ECDH || form == FORM_ECDH_AES) {
 		*count = COUNT(kdfs);
 		return kdfs;
 	}
+
 	bool names_function = form == FORM_KDF || form == FORM_KDF_FEEDBACK;
 	*count = names_function ? COUNT(functions) : 1;
 	return names_function ? functions : no_variants;
@@ -128,6 +133,7 @@ uint8_t question_usual_variant(struct mechanism_row row)
 	enum form_kind form = question_form(row);
 	bool takes_first = form == FORM_OAEP || form == FORM_RSA_AES || form == FORM_ECDH ||
 	                   form == FORM_HASH_SIGN_CONTEXT;
+
 	for (size_t i = 0; i < count && !takes_first; i++)
 		if (variants[i].hash == CKM_SHA256)
 			return variants[i].number;
@@ -175,7 +181,8 @@ uint8_t question_curve_of(const struct key_example *key)
 	                       : (uint8_t)key->parameter_set;
 }
 
-/* The sets of SLH-DSA alternate between SHA-2 and SHAKE. */
+/* The numbers of the SLH-DSA parameter sets alternate between the hash families: odd ones use
+ * SHA-2, and even ones SHAKE. */
 uint8_t question_find_set(const struct attribute_list *key)
 {
 	const struct parameter_set *set = parameter_set_of(key);
@@ -280,8 +287,8 @@ static void append_part(struct question_name *name, size_t *size, const char *pa
 		name->text[(*size)++] = *part == ' ' ? '-' : *part;
 }
 
-/* The key is left out where the mechanism's name tells it. X25519 and X448 exist under two key
- * types. */
+/* Appends the key's name to a question's name, unless the mechanism implies the key. X25519 and
+ * X448 exist under two key types, so "edwards" is added for CKK_EC_EDWARDS. */
 static void append_key(struct question_name *name, size_t *size, struct mechanism_row row,
                        const struct question *question)
 {
@@ -302,10 +309,12 @@ struct question_name question_name(uint64_t id)
 	size_t size = 0;
 	if (!question_is_known(id))
 		return name;
+
 	snprintf(number, sizeof number, "0x%x", question.mechanism);
 	append_part(&name, &size, row.facts ? row.facts->name : number);
 	append_part(&name, &size, uses[find_use(question.use)].name);
 	append_key(&name, &size, row, &question);
+
 	const char *variant = question_find_variant(row, question.variant)->name;
 	if (variant)
 		append_part(&name, &size, variant);

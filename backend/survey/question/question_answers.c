@@ -50,6 +50,7 @@ enum err question_answers_set(struct question_answers *answers,
 		        (answers->count - index) * sizeof *answer);
 		answers->count++;
 	}
+
 	answers->list[index] = *answer;
 	return ERR_OK;
 }
@@ -61,6 +62,7 @@ enum err question_answers_copy(const struct question_answers *answers, struct qu
 		return ERR_OK;
 	if (!ARRAY_RESERVE(out->list, answers->count))
 		return ERR_NO_MEMORY;
+
 	memcpy(out->list, answers->list, answers->count * sizeof *out->list);
 	out->count = answers->count;
 	return ERR_OK;
@@ -96,6 +98,7 @@ void question_answers_pack(const struct question_answers *answers, struct buf *o
 		const struct question_answer *answer = &answers->list[i];
 		unsigned fields = (answer->meaning ? HAS_MEANING : 0) | (answer->rv ? HAS_RV : 0) |
 		                  (answer->parts_rv ? HAS_PARTS_RV : 0);
+
 		write_varint(out, answer->id - (i ? answers->list[i - 1].id : 0));
 		buf_add_u8(out, (uint8_t)(answer->outcome | (unsigned)answer->parts << PARTS_SHIFT |
 		                          fields));
@@ -128,6 +131,7 @@ enum err question_answers_unpack(const void *data, size_t size, struct question_
 	struct question_answer answer = { .id = 0 };
 	enum err err = size > QUESTION_ANSWERS_SIZE_MAX ? ERR_DAMAGED : ERR_OK;
 	*out = (struct question_answers){ 0 };
+
 	while (err == ERR_OK && cursor.size) {
 		answer = read_answer(&cursor, answer.id);
 		if (cursor.failed || out->count == QUESTION_ANSWERS_MAX)
@@ -135,6 +139,7 @@ enum err question_answers_unpack(const void *data, size_t size, struct question_
 		else if (answer.outcome < OUTCOME_COUNT && question_is_known(answer.id))
 			err = question_answers_set(out, &answer);
 	}
+
 	if (err != ERR_OK)
 		question_answers_finish(out);
 	return err;

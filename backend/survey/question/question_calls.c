@@ -1,4 +1,5 @@
-/* The calls to the token of which an exchange consists. */
+/* The token calls of an exchange, which is one test of a mechanism in both directions, such as
+ * signing and verifying (question_exchange.h). */
 #include "backend/key/use/parts.h"
 #include "backend/key/physical.h"
 #include "backend/key/wrap.h"
@@ -61,7 +62,8 @@ static CK_RV call_whole(struct question_request *call)
 	               call->use == CKF_VERIFY ? signature.size : 0, &call->output);
 }
 
-/* Uneven parts that cross the boundaries of blocks, and an empty one. */
+/* Makes the call as a multi-part operation. The parts have uneven sizes, so that they cross the
+ * boundaries of cipher blocks, and one part is empty. */
 static CK_RV call_in_parts(struct question_request *call)
 {
 	static const size_t sizes[] = { 5, 0, 16, 1, 53, 19, SIZE_MAX };
@@ -70,11 +72,13 @@ static CK_RV call_in_parts(struct question_request *call)
 	struct parts parts = { .token = NULL };
 	CK_RV rv = parts_begin(&parts, domain_token(call->domain), find_crypt_kind(call->use),
 	                       call->mechanism, call->key);
+
 	for (size_t i = 0, at = 0; rv == CKR_OK && i < sizeof sizes / sizeof *sizes; i++) {
 		size_t size = sizes[i] < input->size - at ? sizes[i] : input->size - at;
 		rv = parts_update(&parts, &(struct bytes){ input->data + at, size }, &call->output);
 		at += size;
 	}
+
 	if (rv == CKR_OK)
 		rv = parts_final(&parts, &signature, &call->output);
 	parts_end(&parts, rv == CKR_OK ? rv : CKR_OPERATION_ACTIVE);
@@ -87,25 +91,29 @@ static CK_RV call_wrap(struct question_request *call)
 	CK_RV rv = question_keys_borrow(call->keys, call->exchange->target->object, &target);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = wrap_key(call->domain, call->mechanism, call->key, target, &call->output);
 	key_cache_return(call->keys->cache, target);
 	return rv;
 }
 
-/* Equal secrets have equal seals, so a key that can't be read can still be compared within this
- * domain. */
+/* Writes the value of the secret key `object` to the call's output. If the token does not reveal
+ * the value, the key's seal is written instead. Equal secrets have equal seals, so the key can
+ * still be compared with others under the same domain keys. */
 static CK_RV read_secret(struct question_request *call, const Craton__Object *object)
 {
 	CK_RV rv = unseal_value(call->domain, object, CKA_VALUE, &call->output);
 	if (rv == CKR_OK || answer_is_inconclusive(rv))
 		return rv;
+
 	call->is_sealed = true;
 	buf_reset(&call->output);
 	buf_add(&call->output, object->sealed->wrapped.data, object->sealed->wrapped.len);
 	return CKR_OK;
 }
 
-/* An unwrapped private key must unseal and sign as the target would. The output is then empty. */
+/* Checks an unwrapped private key: it must unseal, and make a signature that is valid for the key
+ * that was wrapped. The call's output is left empty. */
 static CK_RV use_private_key(struct question_request *call, const Craton__Object *object)
 {
 	const struct fixed_key *target = &call->exchange->target->fixed;
@@ -116,12 +124,15 @@ static CK_RV use_private_key(struct question_request *call, const Craton__Object
 	struct blob signature = { 0 };
 	struct loaded_key *key;
 	fixed_bytes("data", input.data.data, input.data.size);
+
 	CK_RV rv = question_keys_borrow(call->keys, object, &key);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = operate(domain_token(call->domain), CRATON__CRYPT_KIND__SIGN, &mechanism, key,
 	             input.data.data, input.data.size, NULL, 0, &call->output);
 	key_cache_return(call->keys->cache, key);
+
 	if (rv == CKR_OK &&
 	    (!blob_add(&signature, call->output.data, call->output.size) ||
 	     reference_check_signature(&input, target, &signature) == VERDICT_WRONG))
@@ -130,6 +141,7 @@ static CK_RV use_private_key(struct question_request *call, const Craton__Object
 	return rv;
 }
 
+/* Unwraps or derives a key, reads or checks it, and removes it from the token again. */
 static CK_RV call_for_key(struct question_request *call)
 {
 	const struct question_input *input = &call->exchange->input;
@@ -138,6 +150,7 @@ static CK_RV call_for_key(struct question_request *call)
 		input->new_size);
 	if (!object)
 		return CKR_HOST_MEMORY;
+
 	CK_RV rv = call->use == CKF_UNWRAP
 	                   ? unwrap_key(call->domain, call->mechanism, call->key, call->data->data,
 	                                call->data->size, object)
@@ -145,11 +158,14 @@ static CK_RV call_for_key(struct question_request *call)
 	if (rv == CKR_OK)
 		rv = object_class(object) == CKO_SECRET_KEY ? read_secret(call, object)
 		                                            : use_private_key(call, object);
+
 	question_keys_discard(call->keys, object);
 	return rv;
 }
 
-/* The secret becomes the input's data, which the second direction must give back as a plaintext. */
+/* Encapsulates a secret, and makes the ciphertext the call's output. The secret is stored as the
+ * exchange's input data, so that the decapsulated secret can be compared with it like a decrypted
+ * plaintext. */
 static CK_RV encapsulate_secret(struct question_request *call, Craton__Object *object)
 {
 	struct blob *secret = &call->exchange->input.data;
@@ -158,9 +174,11 @@ static CK_RV encapsulate_secret(struct question_request *call, Craton__Object *o
 	CK_RV rv = encapsulate_key(call->domain, call->mechanism, call->key, object, &ciphertext);
 	if (rv == CKR_OK)
 		rv = read_secret(call, object);
+
 	secret->size = 0;
 	if (rv == CKR_OK && !blob_add(secret, call->output.data, call->output.size))
 		rv = CKR_BUFFER_TOO_SMALL;
+
 	buf_finish(&call->output);
 	call->output = ciphertext;
 	return rv;
@@ -178,13 +196,15 @@ static CK_RV call_kem(struct question_request *call)
 	Craton__Object *object = question_create_template(CKK_GENERIC_SECRET, 0);
 	if (!object)
 		return CKR_HOST_MEMORY;
+
 	CK_RV rv = call->use == CKF_ENCAPSULATE ? encapsulate_secret(call, object)
 	                                        : decapsulate_secret(call, object);
 	question_keys_discard(call->keys, object);
 	return rv;
 }
 
-/* The output becomes the signature's digest. */
+/* Moves a post-quantum signature, which is too long for a struct blob, to exchange->signature. The
+ * call's output becomes the signature's digest. */
 static CK_RV keep_signature(struct question_request *call)
 {
 	struct buf *signature = call->exchange->signature;
@@ -197,7 +217,8 @@ static CK_RV keep_signature(struct question_request *call)
 	return signature->failed || call->output.failed ? CKR_HOST_MEMORY : CKR_OK;
 }
 
-/* The second direction, and OpenSSL, need the IV that the token has used. */
+/* If the token has chosen an IV of its own, this copies that IV into the exchange's input. The
+ * decryption and the check with OpenSSL need the IV that was really used. */
 static void keep_new_iv(struct exchange *exchange, const CK_MECHANISM *mechanism)
 {
 	struct bytes iv;
@@ -220,6 +241,7 @@ static void run_call(struct exchange *exchange, CK_FLAGS use, const struct blob 
 	bool is_public = key->public_object && (use & (CKF_VERIFY | CKF_VERIFY_RECOVER |
 	                                               CKF_ENCRYPT | CKF_WRAP | CKF_ENCAPSULATE));
 	buf_init(&call.output, OUTPUT_SIZE_MAX);
+
 	CK_RV rv = question_keys_borrow(call.keys, is_public ? key->public_object : key->object,
 	                                &call.key);
 	if (rv == CKR_OK)
@@ -227,28 +249,34 @@ static void run_call(struct exchange *exchange, CK_FLAGS use, const struct blob 
 		                         &call.mechanism);
 	if (rv == CKR_OK)
 		rv = function(&call);
+
 	if (rv == CKR_OK && use == CKF_SIGN && exchange->signature)
 		rv = keep_signature(&call);
 	if (rv == CKR_OK)
 		keep_new_iv(exchange, call.mechanism);
+
 	*out = (struct token_reply){ .rv = rv, .is_sealed = call.is_sealed };
 	if (rv == CKR_OK && !blob_add(&out->output, call.output.data, call.output.size))
 		out->rv = CKR_BUFFER_TOO_SMALL;
+
 	key_cache_return(call.keys->cache, call.key);
 	free(call.mechanism);
 	buf_finish(&call.output);
 }
 
-/* A code that gives no reason, or may be transient, counts only if the token repeats it. */
+/* Makes the call, and repeats it if the token's code gives no reason or may be transient. Only the
+ * second result then counts. The token is restarted after either call if it has stopped working. */
 static void confirm_call(struct exchange *exchange, CK_FLAGS use, const struct blob *data,
                          CK_RV (*function)(struct question_request *), struct token_reply *out)
 {
 	run_call(exchange, use, data, function, out);
 	if (answer_classify(out->rv) == ANSWER_CALL)
 		return;
+
 	bool has_disabled_token = question_restore_token(exchange->keys, out->rv);
 	run_call(exchange, use, data, function, out);
 	out->disables_token = question_restore_token(exchange->keys, out->rv) && has_disabled_token;
+
 	if (answer_classify(out->rv) == ANSWER_MEMORY && out->rv != CKR_HOST_MEMORY)
 		exchange->keys->survey->out->is_doubtful = true;
 }

@@ -1,5 +1,6 @@
-/* The list of questions: the cases of a mechanism follow from its row and from the form of its
- * parameter. */
+/* Decides which cases (variations of the usual call, such as an empty input) the survey tests for a
+ * mechanism. They follow from the mechanism's entry in the table of mechanisms, and from the form
+ * of its parameter. */
 #include "backend/survey/question/question_private.h"
 
 #define BIT(name) CASE_BIT(CASE_##name)
@@ -61,14 +62,16 @@ static bool signs_digest(struct mechanism_row row)
 	       (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA);
 }
 
-/* Two wrong lengths are not asked, and never reach a token (node/rules/input.h), because modules
- * crash on them: more data than RSA can sign or raw RSA can encrypt, and a MAC of the wrong
- * length. */
+/* Returns the cases for signatures and MACs. Two kinds of wrong length are not tested, because
+ * modules crash on them: more data than RSA can sign or raw RSA can encrypt, and a MAC of the wrong
+ * length. The node rejects such input from applications before it reaches a token
+ * (node/rules/input.h). */
 static uint64_t list_signature_cases(struct mechanism_row row, CK_FLAGS use)
 {
 	uint64_t cases = 0;
 	bool is_raw_rsa = find_result(row) == RESULT_MODULUS && !row.facts->hash;
 	bool is_mac = find_result(row) == RESULT_FIXED || find_result(row) == RESULT_GENERAL;
+
 	if (!is_raw_rsa || question_form(row) != FORM_PSS)
 		cases |= BIT(EMPTY);
 	if (is_mac && !row.facts->hash)
@@ -77,9 +80,11 @@ static uint64_t list_signature_cases(struct mechanism_row row, CK_FLAGS use)
 		cases |= BIT(SHORT_INPUT) | BIT(LONG_INPUT);
 	if (row.type == CKM_RSA_X_509)
 		cases |= BIT(SHORT_INPUT);
+
 	if (use == CKF_SIGN || use == CKF_SIGN_RECOVER)
 		return cases |
 		       (is_raw_rsa && question_form(row) == FORM_PSS ? BIT(WRONG_LENGTH) : 0);
+
 	if (row.facts && !is_mac)
 		cases |= BIT(WRONG_SIGNATURE_LENGTH) | BIT(SIGNATURE_OUT_OF_RANGE);
 	if (use == CKF_VERIFY)
@@ -117,6 +122,7 @@ static uint64_t list_wrap_cases(struct mechanism_row row, bool unwraps)
 		cases |= BIT(RSA_KEY);
 	if (!unwraps)
 		return cases;
+
 	bool shows_damage = result != RESULT_INPUT && row.type != CKM_RSA_X_509;
 	return cases | BIT(STATED_LENGTH) | BIT(STATED_ODD_LENGTH) | BIT(WRONG_LENGTH) |
 	       (shows_damage ? BIT(DAMAGED_KEY) : 0);
@@ -133,8 +139,12 @@ static bool encrypts_data(struct mechanism_row row)
 static uint64_t list_derivation_cases(struct mechanism_row row, const struct question *question)
 {
 	enum form_kind form = question_form(row);
+
+	/* A mechanism that is not in the table of mechanisms is tried with every key type, so it
+	 * gets only one further case. */
 	if (!row.facts)
-		return BIT(TRUNCATED); /* it is asked with every key type */
+		return BIT(TRUNCATED);
+
 	uint64_t cases = BIT(NO_LENGTH) | BIT(NO_LENGTH_AES) | BIT(DES_KEY);
 	bool agrees = form == FORM_ECDH || form == FORM_BYTES;
 	if (agrees || encrypts_data(row) || question->variant)
@@ -174,6 +184,7 @@ struct question question_find_general(struct mechanism_row row, const struct que
 	if (question->key_type == CKK_EC &&
 	    (form == FORM_ECDH_AES || (form == FORM_ECDH && question->variant > 1)))
 		general.curve = question_curve_of(key_type_find(CKK_EC)->examples);
+
 	if (general.curve == question->curve && question->variant &&
 	    (question->use & (CKF_WRAP | CKF_UNWRAP)))
 		general.variant = question_usual_variant(row);
@@ -182,8 +193,10 @@ struct question question_find_general(struct mechanism_row row, const struct que
 	return general;
 }
 
-/* The pre-hash variants have fewer cases, because there are eleven of them for each parameter set.
- * The node itself checks the length of a ciphertext, and ML-KEM refuses no other. */
+/* Returns the cases for post-quantum mechanisms. The pre-hash variants get fewer cases, because
+ * there are eleven of them for each parameter set. ML-KEM gets no case with a wrong input: the node
+ * itself checks the length of a ciphertext, and ML-KEM rejects no ciphertext of the right length.
+ */
 static uint64_t list_set_cases(struct mechanism_row row, const struct question *question)
 {
 	bool takes_digest = question_form(row) == FORM_HASH_SIGN_CONTEXT,
@@ -191,6 +204,7 @@ static uint64_t list_set_cases(struct mechanism_row row, const struct question *
 	if (!(question->use & (CKF_SIGN | CKF_VERIFY)) ||
 	    question->variant != question_usual_variant(row))
 		return BIT(PLAIN);
+
 	uint64_t cases = BIT(PLAIN) | BIT(CONTEXT) | BIT(DETERMINISTIC) |
 	                 (takes_digest ? 0 : BIT(EMPTY)) |
 	                 (is_pure ? BIT(PARAMETER) | BIT(HEDGED) : 0);
@@ -200,8 +214,8 @@ static uint64_t list_set_cases(struct mechanism_row row, const struct question *
 	       (is_pure ? BIT(DAMAGED_SIGNATURE) | BIT(WRONG_SIGNATURE_LENGTH) : 0);
 }
 
-/* A mechanism that hashes and signs has few cases, because the library hashes and sends the raw
- * mechanism wherever the slot has that. */
+/* A hash-and-sign mechanism gets few cases, because tokens seldom see it. If the slot has the raw
+ * mechanism, the library computes the hash itself and sends the raw mechanism. */
 uint64_t question_cases(struct mechanism_row row, const struct question *question)
 {
 	if (!row.form)
@@ -211,9 +225,11 @@ uint64_t question_cases(struct mechanism_row row, const struct question *questio
 	if (row.facts && row.facts->is_split)
 		return BIT(PLAIN) | (form_cases[question_form(row)] & BIT(OTHER_MGF)) |
 		       (question->use == CKF_VERIFY ? BIT(WRONG_SIGNATURE) : 0);
+
 	struct question general = question_find_general(row, question);
 	uint64_t cases = BIT(PLAIN) | list_use_cases(row, question) |
 	                 list_parameter_cases(row, question) | list_key_cases(row, question);
+
 	if (general.curve != question->curve)
 		return cases & (BIT(PLAIN) | BIT(LEADING_ZERO));
 	return general.variant != question->variant ? cases & ~CASES_OF_TARGET : cases;
@@ -227,7 +243,8 @@ bool question_signs_randomly(struct mechanism_row row)
 	       (row.facts && (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA));
 }
 
-/* At most 64 bytes, the longest hash: P-521's order is no whole number of bytes. */
+/* The size is capped at 64 bytes, the longest hash. That affects P-521, whose order is not a whole
+ * number of bytes. */
 size_t question_digest_size(struct mechanism_row row, const struct attribute_list *key)
 {
 	if (!signs_digest(row))

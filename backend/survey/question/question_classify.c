@@ -1,12 +1,17 @@
-/* From a real call to its questions. Each function lists the respects in which a part of the call
- * differs from the plain one; those that are not asked for the mechanism are dropped at the end. */
+/* Finds the questions (test calls of the survey) that resemble an application's call. Most
+ * functions return a set of CASE_ bits: the respects in which one part of the call differs from the
+ * mechanism's usual call. question_classify drops the cases that the survey does not test for the
+ * mechanism. */
 #include "backend/survey/question/question_private.h"
 #include "common/cryptoki/key/curve.h"
 #include <string.h>
 
 #define BIT(name) CASE_BIT(CASE_##name)
-/* pasted here, or <endian.h> would replace LITTLE_ENDIAN */
+
+/* WHEN does not use BIT, because passing `name` on to another macro would expand it, and <endian.h>
+ * defines LITTLE_ENDIAN. */
 #define WHEN(condition, name) ((condition) ? CASE_BIT(CASE_##name) : 0)
+
 #define BLOCK_SIZE 16
 
 /* ---- mechanism, use, key and variant */
@@ -16,9 +21,11 @@ static uint8_t classify_curve(const struct attribute_list *key)
 	const Craton__Attribute *params = attribute_list_get(key, CKA_EC_PARAMS);
 	if (!params)
 		return question_find_set(key);
+
 	struct bytes oid = attribute_bytes(params), named = curve_named(oid);
 	if (named.size)
 		oid = named;
+
 	const struct key_example *examples = key_type_of(key)->examples;
 	for (size_t i = 0; oid.size && i < KEY_EXAMPLES_MAX; i++)
 		if (examples[i].curve.size == oid.size &&
@@ -81,6 +88,7 @@ static uint64_t classify_key(const struct question_call *call, const struct ques
 {
 	if (question->key_type == CKK_RSA)
 		return WHEN(key_modulus_size(call->key) < 256, SHORT_KEY);
+
 	uint64_t size = question->curve ? 0 : attribute_list_ulong(call->key, CKA_VALUE_LEN, 0);
 	const struct hash_facts *hash = size && call->row.facts ? hash_facts(call->row.facts->hash)
 	                                                        : NULL;
@@ -132,7 +140,9 @@ static uint64_t classify_gcm(const Craton__GcmParameter *gcm)
 	       WHEN(gcm->aad.len, AAD);
 }
 
-/* The counter, or its complement; it stops at a value above UINT32_MAX. */
+/* Returns the counter in a CTR block, or with `is_complement` the number of increments that are
+ * left before it overflows. For a value above UINT32_MAX, it returns only some number above
+ * UINT32_MAX. */
 static uint64_t read_counter(const Craton__CtrParameter *ctr, bool is_complement)
 {
 	uint64_t value = 0;
@@ -166,8 +176,9 @@ static uint64_t classify_sign_context(const Craton__SignContextParameter *parame
 	return cases ? cases : BIT(PARAMETER);
 }
 
-/* A raw point is the field's size, or a byte and one or two such numbers. An OCTET STRING adds two
- * or three bytes. */
+/* The other party's point counts as DER-encoded if it has none of the raw sizes. A raw point has
+ * the field's size, or consists of one byte and one or two numbers of that size. A DER OCTET STRING
+ * adds two or three bytes. */
 static uint64_t classify_ecdh(const struct question_call *call, const struct question *question)
 {
 	const Craton__EcdhParameter *ecdh = call->mechanism->ecdh;
@@ -252,11 +263,13 @@ static uint64_t classify_rsa_input(const struct question_call *call)
 	size_t size = call->input_size, modulus = key_modulus_size(call->key);
 	if (call->use == CKF_DECRYPT || call->use == CKF_VERIFY_RECOVER)
 		return WHEN(size != modulus, WRONG_LENGTH);
+
 	if (call->mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_PSS &&
 	    !call->row.facts->hash) {
 		const struct hash_facts *hash = hash_facts(call->mechanism->pss->hash);
 		return WHEN(hash && size != hash->size, WRONG_LENGTH);
 	}
+
 	return size ? WHEN(size < modulus, SHORT_INPUT) | WHEN(size > modulus, WRONG_LENGTH)
 	            : BIT(EMPTY);
 }
@@ -270,7 +283,8 @@ static uint64_t classify_plaintext(const struct mechanism_facts *facts, size_t s
 	            : BIT(EMPTY);
 }
 
-/* Padding hides the plaintext's length. */
+/* Classifies a decryption by the length of its plaintext. Padding hides that length, so for a
+ * padded ciphertext this mainly checks that its own length is valid. */
 static uint64_t classify_ciphertext(const struct question_call *call)
 {
 	const struct mechanism_facts *facts = call->row.facts;
@@ -301,9 +315,11 @@ static uint64_t classify_input(const struct question_call *call)
 		return BIT(PARTIAL_BLOCK);
 	if (call->row.facts && call->row.facts->result == RESULT_MODULUS)
 		return classify_rsa_input(call);
+
 	size_t digest_size = question_digest_size(call->row, call->key);
 	if (digest_size && size)
 		return WHEN(size < digest_size, SHORT_INPUT) | WHEN(size > digest_size, LONG_INPUT);
+
 	return call->use == CKF_DECRYPT ? classify_ciphertext(call)
 	                                : classify_plaintext(call->row.facts, size);
 }
@@ -322,6 +338,7 @@ static uint64_t classify_wrapped_key(const struct question_call *call)
 	uint64_t size = attribute_list_ulong(call->other, CKA_VALUE_LEN, 0);
 	if (attribute_list_ulong(call->other, CKA_CLASS, CKO_SECRET_KEY) != CKO_SECRET_KEY)
 		return type == CKK_RSA ? BIT(RSA_KEY) : BIT(PRIVATE_KEY);
+
 	if (size && call->use == CKF_UNWRAP)
 		return size % 8 ? BIT(STATED_ODD_LENGTH) : BIT(STATED_LENGTH);
 	if (size)
@@ -329,7 +346,9 @@ static uint64_t classify_wrapped_key(const struct question_call *call)
 	if (question_has_parity(type))
 		return WHEN(type == CKK_DES, TINY_SECRET) |
 		       WHEN(type == CKK_DES3, HALF_BLOCK_SECRET);
-	/* only the token will see the length */
+
+	/* The key's length is unknown here, and only the token will see it. Except for AES it may
+	 * be odd, so both the usual and the odd length count. */
 	return type == CKK_AES ? 0 : BIT(PLAIN) | BIT(ODD_SECRET);
 }
 
@@ -348,6 +367,7 @@ static uint64_t classify_derived_key(const struct question_call *call,
 	uint64_t size = attribute_list_ulong(call->other, CKA_VALUE_LEN, 0);
 	size_t whole = question_derived_size(call->row, question, call->key,
 	                                     measure_parameter_data(call->mechanism));
+
 	if (question_has_parity(type))
 		return BIT(DES_KEY);
 	if (!size)
@@ -376,25 +396,31 @@ static void add_cases(const struct question *plain, uint64_t cases, struct quest
 		out->ids[out->count++] = id | (uint64_t)__builtin_ctzll(cases);
 }
 
-/* The cases that are not asked for a question may be asked for a more general one. */
+/* If the survey does not test one of the call's cases with this curve and hash, the case is looked
+ * up under a more general question (question_find_general). */
 void question_classify(const struct question_call *call, struct question_set *out)
 {
 	struct question plain = find_plain_question(call);
 	uint64_t asked = question_cases(call->row, &plain);
 	uint64_t cases = classify_key(call, &plain) | classify_parameter(call, &plain) |
 	                 classify_use(call, &plain);
-	/* The standard's truncation drops the leading bytes of a secret that no KDF has hashed. */
+
+	/* A leading zero of the shared secret does not matter if the derived key is truncated
+	 * without a KDF, because the standard's truncation drops the leading bytes. */
 	bool drops_zero = plain.variant <= 1 &&
 	                  (cases & (BIT(TRUNCATED) | BIT(TRUNCATED_AES) | BIT(DES_KEY)));
+
 	out->count = 0;
 	add_cases(&plain,
 	          (cases & asked ? cases & asked : BIT(PLAIN)) |
 	                  (drops_zero ? 0 : asked & BIT(LEADING_ZERO)),
 	          out);
+
 	for (cases &= ~asked; cases && plain.variant; cases &= ~asked) {
 		struct question general = question_find_general(call->row, &plain);
 		if (general.curve == plain.curve && general.variant == plain.variant)
 			return;
+
 		plain = general;
 		asked = question_cases(call->row, &plain);
 		add_cases(&plain, cases & asked, out);

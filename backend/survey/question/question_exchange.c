@@ -1,4 +1,5 @@
-/* The answers that follow from a token's replies. */
+/* Runs one test of a mechanism in both directions, such as signing and verifying, and judges the
+ * token's replies. The results are the token's answers (question_answers.h). */
 #include "backend/survey/question/question_exchange.h"
 #include "backend/key/physical.h"
 #include "backend/survey/option.h"
@@ -15,6 +16,7 @@ static bool is_signature(const struct exchange *exchange)
 	return exchange->question.use == CKF_SIGN || exchange->question.use == CKF_SIGN_RECOVER;
 }
 
+/* Returns true if the keys have known values, so that OpenSSL can check the token's results. */
 static bool is_judged(const struct exchange *exchange)
 {
 	return exchange->key->is_fixed && (!exchange->target || exchange->target->is_fixed);
@@ -25,7 +27,8 @@ static bool wraps_private_key(const struct exchange *exchange)
 	return exchange->target && object_class(exchange->target->object) == CKO_PRIVATE_KEY;
 }
 
-/* Tokens encode the same private key differently. */
+/* Returns true if correct results of this test may differ from each other. That includes a wrapped
+ * private key, because tokens encode the same private key differently. */
 static bool is_randomised(const struct exchange *exchange)
 {
 	if (is_signature(exchange))
@@ -36,6 +39,8 @@ static bool is_randomised(const struct exchange *exchange)
 
 /* ---- meanings */
 
+/* Returns a 32-bit digest of `before` and `result` for question_answer.meaning, by which tokens'
+ * results are compared. It never equals one of the MEANING_ constants. */
 static uint32_t digest_meaning(uint32_t before, const struct blob *result)
 {
 	const uint8_t prefix[] = { (uint8_t)(before >> 24), (uint8_t)(before >> 16),
@@ -43,6 +48,7 @@ static uint32_t digest_meaning(uint32_t before, const struct blob *result)
 	uint8_t digest[SHA256_SIZE];
 	sha256((const struct bytes[]){ { prefix, sizeof prefix }, { result->data, result->size } },
 	       2, digest);
+
 	struct cursor cursor = cursor_over(digest, sizeof digest);
 	uint32_t meaning = cursor_u32(&cursor);
 	return meaning > MEANING_NAMED_MAX ? meaning : ~meaning;
@@ -60,8 +66,9 @@ static struct question_answer make_refusal(const struct token_reply *reply)
 		                         .rv = (uint32_t)reply->rv };
 }
 
-/* A randomised result has no digest. If it is wrong, its length may at least tell one token's
- * mistake from another's. */
+/* Builds the answer for a `result` on which OpenSSL has given `verdict`. A randomised result gets
+ * no digest of its bytes. If it is wrong, its length is digested instead, which may at least
+ * distinguish one token's mistake from another's. */
 static struct question_answer judge_result(const struct exchange *exchange, enum verdict verdict,
                                            const struct blob *result)
 {
@@ -78,8 +85,8 @@ static struct question_answer judge_result(const struct exchange *exchange, enum
 
 /* ---- the standard's results */
 
-/* The plaintext with the zeros that raw RSA puts before it, and that wrapping without padding puts
- * behind it. */
+/* Returns the plaintext with the zeros that the mechanism adds. Raw RSA puts zeros in front, and a
+ * wrapping mechanism without padding appends them up to a whole block. */
 static struct blob pad_plaintext(const struct exchange *exchange)
 {
 	const struct mechanism_facts *facts = exchange->row.facts;
@@ -90,6 +97,7 @@ static struct blob pad_plaintext(const struct exchange *exchange)
 	size_t block_size = exchange->target && facts && facts->result != RESULT_PADDED
 	                            ? facts->block_size
 	                            : 0;
+
 	if (modulus_size > data->size && modulus_size <= sizeof padded.data)
 		padded.size = modulus_size - data->size;
 	blob_add(&padded, data->data, data->size);
@@ -111,8 +119,10 @@ static enum verdict check_ciphertext(const struct exchange *exchange, const stru
 	struct blob standard, opened, plaintext = pad_plaintext(exchange);
 	if (!make_standard_ciphertext(exchange, &standard))
 		return VERDICT_NONE;
+
 	if (!is_randomised(exchange))
 		return blob_equal(&standard, ciphertext) ? VERDICT_RIGHT : VERDICT_WRONG;
+
 	if (!reference_decrypt(&exchange->input, &exchange->key->fixed, ciphertext, &opened))
 		return VERDICT_WRONG;
 	bool is_right = wraps_private_key(exchange)
@@ -127,6 +137,7 @@ static struct question_answer judge_derived_key(const struct exchange *exchange,
 	struct blob standard, leading;
 	if (!reference_derive(&exchange->input, &exchange->key->fixed, &standard, &leading))
 		return judge_result(exchange, VERDICT_NONE, value);
+
 	if (!blob_equal(value, &standard) && leading.size && blob_equal(value, &leading))
 		return make_answer(OUTCOME_OTHER, MEANING_LEADING_BYTES);
 	return judge_result(exchange, blob_equal(value, &standard) ? VERDICT_RIGHT : VERDICT_WRONG,
@@ -135,8 +146,9 @@ static struct question_answer judge_derived_key(const struct exchange *exchange,
 
 /* ---- the first direction */
 
-/* A private key that is not wrapped as the standard says has the meaning of the plain case, which
- * can be compared. */
+/* Builds the answer for the first direction, such as signing or wrapping. If a token departs from
+ * the standard in the usual call and when it wraps a private key, the latter gets the usual call's
+ * answer. Unlike a wrapped private key, that answer can be compared between tokens. */
 static struct question_answer judge_forth(const struct exchange *exchange)
 {
 	const struct token_reply *reply = &exchange->replies[FORTH];
@@ -146,6 +158,7 @@ static struct question_answer judge_forth(const struct exchange *exchange)
 		return make_refusal(reply);
 	if (!is_judged(exchange) || reply->is_sealed)
 		return make_answer(OUTCOME_OWN_KEY, MEANING_UNKNOWN);
+
 	if (exchange->question.use == CKF_DERIVE)
 		return judge_derived_key(exchange, &reply->output);
 	if (exchange->question.use == CKF_ENCAPSULATE)
@@ -154,6 +167,7 @@ static struct question_answer judge_forth(const struct exchange *exchange)
 		                                                  &reply->output,
 		                                                  &exchange->input.data),
 		                    &reply->output);
+
 	if (exchange->signature)
 		return judge_result(exchange,
 		                    reference_check_set_signature(&exchange->input,
@@ -166,6 +180,7 @@ static struct question_answer judge_forth(const struct exchange *exchange)
 		                                              &exchange->key->fixed,
 		                                              &reply->output),
 		                    &reply->output);
+
 	enum verdict verdict = check_ciphertext(exchange, &reply->output);
 	if (verdict != VERDICT_RIGHT && wraps_private_key(exchange) && plain &&
 	    question_is_answered(plain) && plain->outcome != OUTCOME_STANDARD)
@@ -173,6 +188,7 @@ static struct question_answer judge_forth(const struct exchange *exchange)
 	return judge_result(exchange, verdict, &reply->output);
 }
 
+/* Makes the call of this direction again, and returns true if it gives the same output. */
 static bool is_repeated(struct exchange *exchange, enum direction direction,
                         const struct blob *data)
 {
@@ -183,6 +199,8 @@ static bool is_repeated(struct exchange *exchange, enum direction direction,
 	       blob_equal(&again.output, &exchange->replies[direction].output);
 }
 
+/* Returns true if a deterministic signature changes when it is repeated, or a hedged (randomised)
+ * one does not. */
 static bool ignores_hedging(struct exchange *exchange)
 {
 	enum question_case kind = exchange->question.kind;
@@ -190,26 +208,33 @@ static bool ignores_hedging(struct exchange *exchange)
 	       is_repeated(exchange, FORTH, &exchange->input.data) == (kind == CASE_HEDGED);
 }
 
-/* This needs no OpenSSL: the signature must not verify with another context. */
+/* Returns true if the token also verifies its post-quantum signature with another context, and so
+ * ignores the context. This check works even if OpenSSL lacks the algorithm. */
 static bool ignores_context(struct exchange *exchange)
 {
 	struct token_reply reply;
 	if (!exchange->signature || exchange->question.kind != CASE_CONTEXT || !exchange->works)
 		return false;
+
 	exchange->input.text[0] ^= 0x01;
 	exchange_call(exchange, CKF_VERIFY, &exchange->given, &reply);
 	exchange->input.text[0] ^= 0x01;
 	return reply.rv == CKR_OK;
 }
 
-/* A meaning must be the same in each survey of a token. A derived key that is not is of no use. */
+/* Makes the call of the first direction, and judges it. A result that OpenSSL has not confirmed is
+ * computed again, because its digest must be the same in each survey of the token. If the result
+ * changes, the digest is dropped. A derived key that changes is useless, so that derivation counts
+ * as refused. */
 static void ask_forth(struct exchange *exchange)
 {
 	struct question_answer *answer = &exchange->answers[FORTH];
 	struct token_reply *reply = &exchange->replies[FORTH];
 	bool derives = exchange->question.use == CKF_DERIVE;
+
 	exchange_call(exchange, exchange->question.use, &exchange->input.data, reply);
 	*answer = judge_forth(exchange);
+
 	if (reply->rv != CKR_OK || answer->outcome == OUTCOME_STANDARD || is_randomised(exchange) ||
 	    exchange->has_own_iv)
 		return;
@@ -221,18 +246,22 @@ static void ask_forth(struct exchange *exchange)
 
 /* ---- the second direction */
 
-/* `is_exact`: no zeros were added to a wrapped key. */
+/* Returns true if `reply`, from the second direction, has verified the signature or restored the
+ * original data or key. Unless `is_exact` is set, an unwrapped key may also have the zeros that
+ * wrapping has appended. */
 static bool is_undone(const struct exchange *exchange, const struct token_reply *reply,
                       bool is_exact)
 {
 	const struct question_key *target = exchange->target;
 	if (reply->rv != CKR_OK || exchange->back_use == CKF_VERIFY || wraps_private_key(exchange))
 		return reply->rv == CKR_OK;
+
 	if (target && reply->is_sealed) {
 		const ProtobufCBinaryData *seal = &target->object->sealed->wrapped;
 		return seal->len == reply->output.size &&
 		       memcmp(seal->data, reply->output.data, seal->len) == 0;
 	}
+
 	struct blob padded = pad_plaintext(exchange);
 	if (!target)
 		return blob_equal(&reply->output, &padded);
@@ -240,25 +269,30 @@ static bool is_undone(const struct exchange *exchange, const struct token_reply 
 	       (!is_exact && !exchange->input.new_size && blob_equal(&reply->output, &padded));
 }
 
-/* A token that does not give the standard's result may still open it. */
+/* Lets the token decrypt or unwrap a ciphertext that OpenSSL has made. A token whose own ciphertext
+ * is not the standard's may still accept the standard's, and its answer for the second direction
+ * then says so. */
 static void open_standard_ciphertext(struct exchange *exchange)
 {
 	struct blob ciphertext;
 	struct token_reply reply;
 	if (!make_standard_ciphertext(exchange, &ciphertext))
 		return;
+
 	exchange_call(exchange, exchange->back_use, &ciphertext, &reply);
 	if (!is_undone(exchange, &reply, false)) {
 		if (exchange->replies[FORTH].rv != CKR_OK && reply.rv != CKR_OK)
 			exchange->answers[BACK] = make_refusal(&reply);
 		return;
 	}
+
 	exchange->given = ciphertext;
 	exchange->replies[BACK] = reply;
 	exchange->answers[BACK] = judge_result(exchange, VERDICT_RIGHT, &ciphertext);
 }
 
-/* Some tokens compare only as many bytes of a raw RSA block as the data has. */
+/* Returns true if the token accepts a damaged raw RSA signature of empty data. Some tokens compare
+ * only as many bytes of the RSA block as the data has. */
 static bool accepts_any_signature(struct exchange *exchange)
 {
 	struct blob other = exchange->given;
@@ -266,6 +300,7 @@ static bool accepts_any_signature(struct exchange *exchange)
 	if (exchange->back_use != CKF_VERIFY || exchange->row.type != CKM_RSA_X_509 ||
 	    exchange->question.kind != CASE_EMPTY || !other.size)
 		return false;
+
 	other.data[other.size - 1] ^= 0x02;
 	exchange_call(exchange, CKF_VERIFY, &other, &reply);
 	return reply.rv == CKR_OK;
@@ -281,8 +316,10 @@ static struct question_answer judge_back(struct exchange *exchange)
 		return make_answer(OUTCOME_OTHER, digest_meaning(forth->meaning, &reply->output));
 	if (is_undone(exchange, reply, false))
 		return make_answer(forth->outcome, forth->meaning);
+
 	if (!is_judged(exchange) || reply->is_sealed)
 		return make_answer(OUTCOME_OWN_KEY, MEANING_UNKNOWN);
+
 	bool is_stable = forth->meaning > MEANING_NAMED_MAX || forth->outcome == OUTCOME_STANDARD;
 	is_stable = is_stable && is_repeated(exchange, BACK, &exchange->given);
 	return make_answer(OUTCOME_OTHER, is_stable ? digest_meaning(forth->meaning, &reply->output)
@@ -294,12 +331,14 @@ static void ask_back(struct exchange *exchange)
 	const struct token_reply *forth = &exchange->replies[FORTH];
 	exchange->answers[BACK] = make_refusal(forth);
 	exchange->replies[BACK].rv = forth->rv;
+
 	if (forth->rv == CKR_OK) {
 		exchange->given = forth->output;
 		exchange_call(exchange, exchange->back_use, &exchange->given,
 		              &exchange->replies[BACK]);
 		exchange->answers[BACK] = judge_back(exchange);
 	}
+
 	exchange->works = is_undone(exchange, &exchange->replies[BACK], true);
 	if (exchange->answers[FORTH].outcome != OUTCOME_STANDARD)
 		open_standard_ciphertext(exchange);
@@ -314,8 +353,9 @@ static bool accepts_input(struct exchange *exchange, const struct blob *input)
 	return reply.rv == CKR_OK;
 }
 
-/* Returns true if the second direction accepts the input of the plain case, or its own input with
- * another label, context or tag. */
+/* Returns true if the second direction does not check the case's option. It then accepts the
+ * signature or ciphertext of the usual call, which lacks the option, or accepts its own although
+ * the label, context or tag was changed. */
 static bool is_option_unchecked(struct exchange *exchange)
 {
 	enum question_case kind = exchange->question.kind;
@@ -336,6 +376,7 @@ static bool is_option_unchecked(struct exchange *exchange)
 	return is_accepted;
 }
 
+/* Returns true if the result that was made with the option also verifies or decrypts without it. */
 static bool is_result_plain(struct exchange *exchange)
 {
 	Craton__Mechanism own = exchange->input.mechanism;
@@ -345,9 +386,10 @@ static bool is_result_plain(struct exchange *exchange)
 	return is_plain;
 }
 
-/* Marks the answers if the token ignores the case's option. It compares only the token's own
- * results, so it needs neither OpenSSL nor a fixed key. A successful answer keeps its `meaning`,
- * which clusters may have recorded. ignores_context checks post-quantum signatures instead. */
+/* Marks the answers if the token ignores this case's option, such as an OAEP label (option.h). Only
+ * the token's own results are compared, so this needs neither OpenSSL nor a fixed key. A successful
+ * answer keeps its digest (`meaning`), because clusters may have recorded that. Post-quantum
+ * signatures are left to ignores_context. */
 static void judge_option(struct exchange *exchange)
 {
 	struct question_answer *forth = &exchange->answers[FORTH], *back = &exchange->answers[BACK];
@@ -380,6 +422,7 @@ static void ask_wrong_input(struct exchange *exchange, enum direction direction,
 		exchange->answers[direction] = make_refusal(reply);
 		return;
 	}
+
 	bool has_digest = is_judged(exchange) && !reply->is_sealed &&
 	                  is_repeated(exchange, direction, data);
 	exchange->answers[direction] = make_answer(
@@ -397,9 +440,10 @@ static void init_input(struct exchange *exchange, CK_FLAGS use)
 	                    exchange->key->fixed.peers);
 }
 
-/* openCryptoki 3.27 writes eight bytes past its buffer when RFC 5649 finds damage. The allocator
- * notices that only behind a large block that has no slack. The reply does not count: the question
- * is whether the module survives. */
+/* Tests whether the module survives unwrapping a long damaged key. openCryptoki 3.27 writes eight
+ * bytes past its buffer when the check of RFC 5649 fails, and the allocator notices that only
+ * behind a large block without slack. The token's code is ignored unless the token stops working.
+ */
 static void unwrap_long_damage(struct exchange *exchange)
 {
 	enum { LONG_DAMAGE_SIZE = 2048 };
@@ -408,13 +452,15 @@ static void unwrap_long_damage(struct exchange *exchange)
 	if (exchange->question.kind != CASE_DAMAGED_KEY || !facts ||
 	    facts->result != RESULT_WRAPPED)
 		return;
+
 	exchange->given = (struct blob){ .size = LONG_DAMAGE_SIZE };
 	exchange_call(exchange, CKF_UNWRAP, &exchange->given, reply);
 	if (reply->disables_token)
 		exchange->answers[BACK] = make_refusal(reply);
 }
 
-/* As question_input_spoil does to a blob. */
+/* Copies the usual call's post-quantum signature, and damages the copy as the case demands.
+ * question_input_spoil does the same for results that fit into a struct blob. */
 static void spoil_signature(struct exchange *exchange)
 {
 	const struct buf *right = exchange->plain->signature;
@@ -427,29 +473,36 @@ static void spoil_signature(struct exchange *exchange)
 		wrong->data[0] ^= 0x01;
 }
 
-/* The second direction gets a damaged copy of what it has accepted in the plain case. */
+/* Tests a case with a deliberately wrong input, in each direction in which the usual call has
+ * worked. The second direction gets a damaged copy of the signature or ciphertext that it has
+ * accepted in the usual call. */
 static void ask_wrong_inputs(struct exchange *exchange)
 {
 	const struct exchange *plain = exchange->plain;
 	exchange->is_asked[FORTH] = exchange->is_asked[FORTH] && plain->replies[FORTH].rv == CKR_OK;
 	exchange->is_asked[BACK] = exchange->is_asked[BACK] && plain->replies[BACK].rv == CKR_OK;
+
 	if (exchange->is_asked[FORTH])
 		ask_wrong_input(exchange, FORTH, &exchange->input.data);
 	if (!exchange->is_asked[BACK])
 		return;
+
 	init_input(exchange, exchange->back_use);
 	memcpy(exchange->input.iv, plain->input.iv, sizeof exchange->input.iv);
 	exchange->given = plain->given;
 	question_input_spoil(&exchange->input, &exchange->given);
 	if (exchange->signature)
 		spoil_signature(exchange);
+
 	ask_wrong_input(exchange, BACK, &exchange->given);
 	unwrap_long_damage(exchange);
 }
 
-/* ---- the whole */
+/* ---- the whole exchange */
 
-/* The value of a generated secret is read if it can be; otherwise is_undone compares seals. */
+/* Stores the value of the key to be wrapped as the exchange's input data. If the token has
+ * generated that key, the value is read from the token. If that fails, is_undone compares seals
+ * instead of values. */
 static void take_target_value(struct exchange *exchange)
 {
 	const struct question_key *target = exchange->target;
@@ -460,6 +513,7 @@ static void take_target_value(struct exchange *exchange)
 		reference_encode_private_key(&target->fixed, data);
 	if (target->is_fixed)
 		return;
+
 	buf_init(&value, BLOB_SIZE_MAX);
 	if (unseal_value(exchange->keys->survey->domain, target->object, CKA_VALUE, &value) ==
 	            CKR_OK &&
@@ -473,17 +527,21 @@ void exchange_run(struct exchange *exchange)
 	init_input(exchange, exchange->question.use);
 	if (exchange->target)
 		take_target_value(exchange);
+
 	if (is_wrong_input(exchange)) {
 		ask_wrong_inputs(exchange);
 		return;
 	}
+
 	ask_forth(exchange);
 	const struct token_reply *forth = &exchange->replies[FORTH];
 	size_t size = exchange->input.new_size;
 	exchange->works = question_is_answered(&exchange->answers[FORTH]) &&
 	                  (!size || forth->is_sealed || forth->output.size == size);
+
 	if (exchange->back_use)
 		ask_back(exchange);
+
 	judge_option(exchange);
 	if (ignores_context(exchange))
 		exchange->answers[FORTH] = exchange->answers[BACK] = make_answer(OUTCOME_OTHER,
@@ -494,7 +552,8 @@ void exchange_run(struct exchange *exchange)
 		exchange->answers[FORTH] = make_answer(OUTCOME_OTHER, MEANING_OWN_IV);
 }
 
-/* A result that differs each time is right if the second direction undoes it. */
+/* Returns true if the multi-part call agrees with the single-part call. A result that differs each
+ * time cannot be compared, so it agrees if the second direction verifies or decrypts it. */
 static bool is_same_in_parts(struct exchange *exchange, enum direction direction,
                              const struct token_reply *in_parts)
 {
@@ -504,6 +563,7 @@ static bool is_same_in_parts(struct exchange *exchange, enum direction direction
 	if (direction == BACK ||
 	    (!is_randomised(exchange) && exchange->answers[FORTH].meaning != MEANING_OWN_IV))
 		return blob_equal(&in_parts->output, &exchange->replies[direction].output);
+
 	exchange_call(exchange, exchange->back_use, &in_parts->output, &back);
 	return is_undone(exchange, &back, true);
 }
@@ -515,11 +575,13 @@ static void ask_in_parts(struct exchange *exchange, enum direction direction)
 	if (!exchange->is_asked[direction] ||
 	    !(question_is_answered(answer) || is_wrong_input(exchange)))
 		return;
+
 	if (direction == FORTH)
 		init_input(exchange, exchange->question.use);
 	exchange_call_parts(exchange,
 	                    direction == FORTH ? exchange->question.use : exchange->back_use,
 	                    direction == FORTH ? &exchange->input.data : &exchange->given, &reply);
+
 	if (reply.rv == CKR_OK)
 		answer->parts = is_same_in_parts(exchange, direction, &reply) ? PARTS_SAME
 		                                                              : PARTS_DIFFER;
@@ -528,7 +590,8 @@ static void ask_in_parts(struct exchange *exchange, enum direction direction)
 	answer->parts_rv = answer->parts == PARTS_REFUSED ? (uint32_t)reply.rv : 0;
 }
 
-/* The first direction comes last, because it begins with a new input. */
+/* The second direction is tested first, because testing the first one resets the input, including
+ * an IV that the token has chosen. */
 void exchange_run_parts(struct exchange *exchange)
 {
 	ask_in_parts(exchange, BACK);

@@ -9,8 +9,12 @@
 #include <openssl/param_build.h>
 #include <string.h>
 
-#define PEERS_TRIED_MAX 8192 /* one secret in 256 begins with a zero */
-#define EXPONENT_SIZE 32     /* bytes of a Diffie-Hellman private value */
+/* The number of peer keys that are tried to find a shared secret that begins with a zero byte. One
+ * secret in 256 does. */
+#define PEERS_TRIED_MAX 8192
+
+/* The size in bytes of a Diffie-Hellman private value. */
+#define EXPONENT_SIZE 32
 
 bool blob_add(struct blob *blob, const void *data, size_t size)
 {
@@ -45,7 +49,7 @@ void fixed_set_parity(struct blob *value)
 struct builder {
 	struct fixed_key *key;
 	BN_CTX *numbers;
-	OSSL_PARAM_BLD *parameters; /* of key->pair */
+	OSSL_PARAM_BLD *parameters; /* the parameters from which key->pair is built */
 };
 
 static bool write_number(const BIGNUM *number, size_t size, struct blob *out)
@@ -60,13 +64,14 @@ static BIGNUM *read_number(struct builder *builder, const void *data, size_t siz
 	return number ? BN_bin2bn(data, (int)size, number) : NULL;
 }
 
-/* A number of exactly `size` bytes that is below every modulus of that size whose top bit is
- * set. */
+/* Returns a fixed number of exactly `size` bytes that depends on `label`. Its top bit is clear, so
+ * it is below every modulus of that size whose top bit is set. */
 static BIGNUM *make_number(struct builder *builder, const char *label, size_t size)
 {
 	uint8_t bytes[128];
 	if (!size || size > sizeof bytes)
 		return NULL;
+
 	fixed_bytes(label, bytes, size);
 	bytes[0] = (bytes[0] & 0x3f) | 0x40;
 	return read_number(builder, bytes, size);
@@ -81,7 +86,8 @@ static bool add_number(struct builder *builder, struct attribute_list *list, CK_
 	       OSSL_PARAM_BLD_push_BN(builder->parameters, name, number);
 }
 
-/* Keeps the first peer of each kind; true when there are both. */
+/* Stores `peer` in key->peers[1] if its shared secret begins with a zero byte, and otherwise in
+ * key->peers[0], unless that place is taken. Returns true once both places are filled. */
 static bool keep_peer(struct fixed_key *key, const struct fixed_peer *peer)
 {
 	struct fixed_peer *place = &key->peers[peer->secret.data[0] == 0];
@@ -92,7 +98,8 @@ static bool keep_peer(struct fixed_key *key, const struct fixed_peer *peer)
 
 /* ---- RSA */
 
-/* Made by `openssl prime -generate -bits 1024 -hex`, and with 512. */
+/* The primes of the fixed RSA keys, made by `openssl prime -generate -hex` with -bits 1024 and
+ * -bits 512. */
 static const char *const primes_2048[] = {
 	"F635E0D306853D5E0A1D317B13E72043713D074D4534AF210D7B2540D411564C1AE6F5E7500EB105A7089B70BC"
 	"541B7F78AAFF6DB755F04C2AECF2F11BFBB6D0"
@@ -127,7 +134,7 @@ enum {
 	RSA_COUNT
 };
 
-/* RFC 8017, 3.2. */
+/* Computes the parts of an RSA private key from its two primes (RFC 8017, 3.2). */
 static bool compute_rsa(BN_CTX *numbers, const char *const primes[2], BIGNUM *n[RSA_COUNT])
 {
 	for (size_t i = 0; i < RSA_COUNT; i++)
@@ -161,15 +168,18 @@ static bool make_rsa(struct builder *builder, size_t bits)
 		{ CKA_EXPONENT_2, OSSL_PKEY_PARAM_RSA_EXPONENT2 },
 		{ CKA_COEFFICIENT, OSSL_PKEY_PARAM_RSA_COEFFICIENT1 },
 	};
+
 	struct fixed_key *key = builder->key;
 	BIGNUM *n[RSA_COUNT];
 	if ((bits != 1024 && bits != 2048) ||
 	    !compute_rsa(builder->numbers, bits == 1024 ? primes_1024 : primes_2048, n))
 		return false;
+
 	for (size_t i = 0; i < RSA_PART_COUNT; i++)
 		if (!add_number(builder, i <= RSA_E ? &key->shared_parts : &key->secret_parts,
 		                parts[i].type, parts[i].name, n[i]))
 			return false;
+
 	key->pair = openssl_key_build("RSA", EVP_PKEY_KEYPAIR, builder->parameters);
 	return write_number(n[RSA_P], bits / 16, &key->value);
 }
@@ -188,7 +198,9 @@ static BIGNUM *copy_group_number(struct builder *builder, const struct attribute
 	               : NULL;
 }
 
-/* The peers' private values are consecutive, so each further one costs two multiplications. */
+/* Finds two Diffie-Hellman peers for the public value `own`, one of whose shared secrets begins
+ * with a zero byte. It tries consecutive private values, so that each further candidate costs only
+ * two multiplications. */
 static bool find_group_peers(struct builder *builder, const BIGNUM *prime, const BIGNUM *base,
                              const BIGNUM *own)
 {
@@ -199,11 +211,13 @@ static bool find_group_peers(struct builder *builder, const BIGNUM *prime, const
 	struct fixed_peer peer;
 	bool is_good = exponent && secret && BN_mod_exp(value, base, exponent, prime, numbers) &&
 	               BN_mod_exp(secret, own, exponent, prime, numbers);
+
 	for (int i = 0; is_good && i < PEERS_TRIED_MAX; i++) {
 		is_good = write_number(value, size, &peer.value) &&
 		          write_number(secret, size, &peer.secret);
 		if (is_good && peer.value.data[0] && keep_peer(builder->key, &peer))
 			return true;
+
 		is_good = is_good && BN_mod_mul(value, value, base, prime, numbers) &&
 		          BN_mod_mul(secret, secret, own, prime, numbers);
 	}
@@ -220,12 +234,14 @@ static bool make_in_group(struct builder *builder, const struct key_type *type,
 	BIGNUM *private = make_number(builder, "private value",
 	                              order ? (size_t)BN_num_bytes(order) : EXPONENT_SIZE),
 	       *public = BN_CTX_get(builder->numbers);
+
 	if (!prime || !base || !private || !public ||
 	    !BN_mod_exp(public, base, private, prime, builder->numbers) ||
 	    !add_number(builder, &key->secret_parts, CKA_VALUE, OSSL_PKEY_PARAM_PRIV_KEY,
 	                private) ||
 	    !add_number(builder, &key->public_parts, CKA_VALUE, OSSL_PKEY_PARAM_PUB_KEY, public))
 		return false;
+
 	key->pair = openssl_key_build(type->algorithm, EVP_PKEY_KEYPAIR, builder->parameters);
 	return !(type->uses & CKF_DERIVE) || find_group_peers(builder, prime, base, public);
 }
@@ -256,8 +272,9 @@ static bool write_point(struct builder *builder, const EC_GROUP *group, const EC
 	return out->size > 1;
 }
 
-/* The shared secret is the x coordinate. The peer's point is only written if it is kept, because
- * that costs an inversion. */
+/* Finds two ECDH peers for the public point `own`, one of whose shared secrets begins with a zero
+ * byte. The shared secret is the x coordinate. A peer's own point is computed and encoded only if
+ * that peer is kept, because this costs an inversion. */
 static bool find_curve_peers(struct builder *builder, const EC_GROUP *group, const EC_POINT *own,
                              size_t size)
 {
@@ -267,6 +284,7 @@ static bool find_curve_peers(struct builder *builder, const EC_GROUP *group, con
 	struct fixed_peer peer;
 	bool is_done = false, is_good = scalar && x && value && secret &&
 	                                EC_POINT_mul(group, secret, NULL, own, scalar, numbers);
+
 	for (int i = 0; is_good && !is_done && i < PEERS_TRIED_MAX; i++) {
 		is_good = EC_POINT_get_affine_coordinates(group, secret, x, NULL, numbers) &&
 		          write_number(x, size, &peer.secret);
@@ -277,6 +295,7 @@ static bool find_curve_peers(struct builder *builder, const EC_GROUP *group, con
 		is_good = is_good && BN_add_word(scalar, 1) &&
 		          EC_POINT_add(group, secret, secret, own, numbers);
 	}
+
 	EC_POINT_free(value);
 	EC_POINT_free(secret);
 	return is_done;
@@ -289,6 +308,7 @@ static bool make_on_group(struct builder *builder, const EC_GROUP *group, struct
 	BIGNUM *private = make_number(builder, "private value", size);
 	EC_POINT *public = EC_POINT_new(group);
 	struct blob point;
+
 	bool is_good = private && public &&
 	               BN_mod(private, private, EC_GROUP_get0_order(group), builder->numbers) &&
 	               EC_POINT_mul(group, public, private, NULL, NULL, builder->numbers) &&
@@ -297,6 +317,7 @@ static bool make_on_group(struct builder *builder, const EC_GROUP *group, struct
 	               set_curve_parts(key, curve, &point) &&
 	               find_curve_peers(builder, group, public, size);
 	EC_POINT_free(public);
+
 	if (is_good &&
 	    OSSL_PARAM_BLD_push_utf8_string(builder->parameters, OSSL_PKEY_PARAM_GROUP_NAME,
 	                                    OBJ_nid2sn(EC_GROUP_get_curve_name(group)), 0) &&
@@ -322,6 +343,7 @@ static EVP_PKEY *make_raw_pair(const char *algorithm, const char *label, size_t 
 	private->size = size;
 	public->size = sizeof public->data;
 	fixed_bytes(label, private->data, size);
+
 	EVP_PKEY *pair = EVP_PKEY_new_raw_private_key_ex(digest_context(), algorithm, NULL,
 	                                                 private->data, size);
 	if (pair && EVP_PKEY_get_raw_public_key(pair, public->data, &public->size) == 1)
@@ -330,7 +352,8 @@ static EVP_PKEY *make_raw_pair(const char *algorithm, const char *label, size_t 
 	return NULL;
 }
 
-/* Ed25519, X25519 and their kin. Only the latter agree on a secret. */
+/* Builds a fixed key on Ed25519, Ed448, X25519 or X448. Only the last two support key agreement, so
+ * the peer's shared secret stays empty for the others. */
 static bool make_raw_curve(struct fixed_key *key, const char *algorithm,
                            const struct key_example *example)
 {
@@ -339,6 +362,7 @@ static bool make_raw_curve(struct fixed_key *key, const char *algorithm,
 	if (!(key->pair = make_raw_pair(algorithm, "private value", example->size / 8, &key->value,
 	                                &point)))
 		return false;
+
 	EVP_PKEY *other = make_raw_pair(algorithm, "peer", example->size / 8, &peer_private,
 	                                &peer->value);
 	EVP_PKEY_CTX *context =
@@ -348,6 +372,7 @@ static bool make_raw_curve(struct fixed_key *key, const char *algorithm,
 	    EVP_PKEY_derive_set_peer(context, other) == 1 &&
 	    EVP_PKEY_derive(context, peer->secret.data, &size) == 1)
 		peer->secret.size = size;
+
 	bool is_good = other && set_curve_parts(key, example->curve, &point);
 	EVP_PKEY_CTX_free(context);
 	EVP_PKEY_free(other);
@@ -360,6 +385,7 @@ static bool make_secret(struct fixed_key *key, size_t size, const char *label)
 {
 	if (!size || size > sizeof key->value.data)
 		return false;
+
 	key->value.size = size;
 	fixed_bytes(label, key->value.data, size);
 	if (question_has_parity(key->type))
@@ -390,6 +416,7 @@ bool fixed_key_init(struct fixed_key *key, const struct key_type *type,
 	if (example->parameter_set)
 		return fixed_key_init_set(key,
 		                          parameter_set_find(type->type, example->parameter_set));
+
 	struct builder builder = { key, BN_CTX_new_ex(digest_context()), OSSL_PARAM_BLD_new() };
 	bool is_good = builder.numbers && builder.parameters;
 	if (is_good) {
@@ -397,6 +424,7 @@ bool fixed_key_init(struct fixed_key *key, const struct key_type *type,
 		is_good = make_pair(&builder, type, example, size, group);
 		BN_CTX_end(builder.numbers);
 	}
+
 	OSSL_PARAM_BLD_free(builder.parameters);
 	BN_CTX_free(builder.numbers);
 	ERR_clear_error();

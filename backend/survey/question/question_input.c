@@ -1,8 +1,12 @@
 #include "backend/survey/question/question_input.h"
 #include <string.h>
 
-#define DATA_SIZE 32 /* of the plain case: whole blocks of every cipher */
-#define TEXT_SIZE 13 /* of a label, a context or additional data */
+/* The size in bytes of the usual call's data. It is a whole number of blocks for every cipher. */
+#define DATA_SIZE 32
+
+/* The size in bytes of a label, a context or additional authenticated data. */
+#define TEXT_SIZE 13
+
 #define CURVE_P256 0x07
 
 static bool is_case(const struct question_input *input, enum question_case kind)
@@ -18,6 +22,7 @@ struct key_request question_request_key(struct mechanism_row row, const struct q
 	struct key_request request = { question->key_type, question->curve, 0 };
 	if (variant->value == CKM_AES_CMAC)
 		request.type = CKK_AES;
+
 	switch (question->kind) {
 	case CASE_TINY_KEY:
 		request.size = 8;
@@ -65,6 +70,7 @@ static void choose_derived_key(struct question_input *input, const struct attrib
 	input->new_type = is_case(input, CASE_TRUNCATED_AES) || is_case(input, CASE_NO_LENGTH_AES)
 	                          ? CKK_AES
 	                          : CKK_GENERIC_SECRET;
+
 	switch (input->question.kind) {
 	case CASE_TRUNCATED:
 	case CASE_TRUNCATED_AES:
@@ -109,6 +115,7 @@ static size_t choose_data_size(const struct question_input *input, const struct 
 	size_t plain = choose_plain_size(input, key);
 	bool is_pair = input->question.key_type == CKK_RSA || question_digest_size(input->row, key);
 	bool is_opened = input->question.use == CKF_DECRYPT || input->question.use == CKF_UNWRAP;
+
 	switch (input->question.kind) {
 	case CASE_EMPTY:
 		return 0;
@@ -130,7 +137,8 @@ static size_t choose_data_size(const struct question_input *input, const struct 
 	}
 }
 
-/* The first byte keeps raw RSA's input below the modulus. */
+/* Fills in the call's fixed data. Its first byte is 1, so that the input of raw RSA stays below the
+ * modulus. */
 static void choose_data(struct question_input *input, const struct attribute_list *key)
 {
 	size_t size = choose_data_size(input, key);
@@ -146,6 +154,7 @@ static void choose_data(struct question_input *input, const struct attribute_lis
 	 craton__##type##_parameter__init(&(input)->parameter.field), \
 	 (input)->mechanism.field = &(input)->parameter.field)
 
+/* Returns a fixed text if the question's case is `kind`, and otherwise an empty one. */
 static ProtobufCBinaryData choose_text(struct question_input *input, enum question_case kind)
 {
 	return (ProtobufCBinaryData){ is_case(input, kind) ? TEXT_SIZE : 0, input->text };
@@ -182,7 +191,9 @@ static void set_raw(struct question_input *input, ProtobufCBinaryData raw)
 	input->mechanism.raw = raw;
 }
 
-/* The IV of RFC 3394 has 8 bytes, that of RFC 5649 has 4. */
+/* Sets a parameter that is a plain byte string: the other party's public value for a derivation,
+ * and otherwise an IV. The optional IV of AES key wrap has 8 bytes in RFC 3394, and 4 bytes in RFC
+ * 5649. */
 static void set_bytes(struct question_input *input)
 {
 	const struct form *form = input->row.form;
@@ -270,12 +281,14 @@ static void set_ccm(struct question_input *input)
 	ccm->mac_size = choose_tag_size(input);
 }
 
-/* The second block carries out of the counter's last byte. */
+/* The counter's last byte starts at 0xff, so that the token must carry into the next byte for the
+ * second block. */
 static void set_ctr(struct question_input *input)
 {
 	Craton__CtrParameter *ctr = BEGIN(input, ctr, CTR, ctr);
 	input->iv[12] = 0;
 	input->iv[15] = 0xff;
+
 	ctr->counter_bits = is_case(input, CASE_COUNTER_OVERFLOW) ? 8
 	                    : is_case(input, CASE_NARROW_COUNTER) ? 32
 	                                                          : 128;
@@ -283,6 +296,7 @@ static void set_ctr(struct question_input *input)
 		ctr->counter_bits = 32;
 		memset(input->iv + 12, 0, 4);
 	}
+
 	ctr->block = (ProtobufCBinaryData){ 16, input->iv };
 }
 
@@ -310,6 +324,7 @@ static void set_eddsa(struct question_input *input)
 	if (!is_case(input, CASE_PARAMETER) && !is_case(input, CASE_CONTEXT) &&
 	    !is_case(input, CASE_PREHASH))
 		return;
+
 	Craton__EddsaParameter *eddsa = BEGIN(input, eddsa, EDDSA, eddsa);
 	eddsa->prehashed = is_case(input, CASE_PREHASH);
 	eddsa->context = choose_text(input, CASE_CONTEXT);
@@ -323,6 +338,7 @@ static void set_sign_context(struct question_input *input)
 	if (question_form(input->row) == FORM_SIGN_CONTEXT && hedge == CKH_HEDGE_PREFERRED &&
 	    !is_case(input, CASE_PARAMETER) && !is_case(input, CASE_CONTEXT))
 		return;
+
 	Craton__SignContextParameter *parameter = BEGIN(input, sign_context, SIGN_CONTEXT,
 	                                                sign_context);
 	parameter->hedge = hedge;
@@ -340,6 +356,7 @@ static void set_ecdh(struct question_input *input)
 		blob_add(&input->point, value->size < 128 ? short_header : long_header,
 		         value->size < 128 ? 2 : 3);
 	blob_add(&input->point, value->data, value->size);
+
 	ecdh->kdf = input->variant->value;
 	ecdh->shared_data = choose_text(input, CASE_SHARED_DATA);
 	ecdh->public_data = (ProtobufCBinaryData){ input->point.size, input->point.data };
@@ -397,13 +414,16 @@ static Craton__KdfPart *add_kdf_part(struct question_input *input, CK_ULONG type
 	return part;
 }
 
-/* In counter mode the iteration variable is the counter; the other modes may have one beside it. */
+/* Sets the parameter of a KDF of SP 800-108. In counter mode, the iteration variable is the
+ * counter. The other modes get a separate counter only in the cases that test the counter's format.
+ */
 static void set_kdf(struct question_input *input)
 {
 	Craton__KdfParameter *kdf = BEGIN(input, kdf, KDF, kdf);
 	kdf->prf = input->variant->value;
 	kdf->parts = input->kdf_list;
 	kdf->iv = (ProtobufCBinaryData){ is_case(input, CASE_GIVEN_IV) ? 16 : 0, input->iv };
+
 	Craton__KdfPart *counter = add_kdf_part(input, CK_SP800_108_ITERATION_VARIABLE);
 	if (input->row.type != CKM_SP800_108_COUNTER_KDF)
 		counter = is_case(input, CASE_LITTLE_ENDIAN) || is_case(input, CASE_NARROW_COUNTER)
@@ -413,10 +433,13 @@ static void set_kdf(struct question_input *input)
 		counter->bits = is_case(input, CASE_NARROW_COUNTER) ? 8 : 32;
 		counter->little_endian = is_case(input, CASE_LITTLE_ENDIAN);
 	}
+
 	add_kdf_part(input, CK_SP800_108_BYTE_ARRAY)->value = (ProtobufCBinaryData){ TEXT_SIZE,
 		                                                                     input->text };
+
 	if (!is_case(input, CASE_LENGTH_FIELD))
 		return;
+
 	Craton__KdfPart *length = add_kdf_part(input, CK_SP800_108_DKM_LENGTH);
 	length->bits = 32;
 	length->method = CK_SP800_108_DKM_LENGTH_SUM_OF_KEYS;
@@ -458,15 +481,18 @@ void question_input_init(struct question_input *input, struct mechanism_row row,
 		.variant = question_find_variant(row, question->variant),
 		.peer = &peers[question->kind == CASE_LEADING_ZERO],
 	};
+
 	craton__mechanism__init(&input->mechanism);
 	input->mechanism.type = question->mechanism;
 	fixed_bytes("iv", input->iv, sizeof input->iv);
 	fixed_bytes("text", input->text, sizeof input->text);
+
 	choose_data(input, key);
 	if (question->use == CKF_DERIVE)
 		choose_derived_key(input, key);
 	else if (is_case(input, CASE_STATED_LENGTH) || is_case(input, CASE_STATED_ODD_LENGTH))
 		input->new_size = question_request_target(question).size;
+
 	void (*set_parameter)(struct question_input *) = setters[question_form(row)];
 	if (set_parameter)
 		set_parameter(input);
@@ -474,8 +500,9 @@ void question_input_init(struct question_input *input, struct mechanism_row row,
 
 /* ---- wrong inputs */
 
-/* A result with padding gets a last byte that no padding has. An RSA block is replaced, so that it
- * is the same each time. */
+/* Damages a signature, ciphertext or wrapped key. In a padded CBC ciphertext, it changes the byte
+ * that makes the last byte of the padding invalid. An RSA block is replaced with fixed bytes, so
+ * that the wrong input is the same in each survey. */
 static void spoil_content(const struct mechanism_facts *facts, struct blob *result)
 {
 	if (facts && facts->result == RESULT_MODULUS) {
@@ -493,6 +520,7 @@ void question_input_spoil(struct question_input *input, struct blob *result)
 	const struct mechanism_facts *facts = input->row.facts;
 	if (!result->size)
 		return;
+
 	switch (input->question.kind) {
 	case CASE_WRONG_SIGNATURE:
 		input->data.data[1] ^= 0x01;

@@ -1,5 +1,6 @@
-/* The standard's signatures and ciphertexts. Those of key pairs may be randomised, so they are
- * checked and not compared. */
+/* Checks and computes signatures and ciphertexts with OpenSSL, as the reference for a token's
+ * results. Results of key pairs may be randomised, so they are verified or decrypted, and not
+ * compared byte by byte. */
 #include "backend/survey/question/question_reference.h"
 #include <openssl/core_names.h>
 #include <openssl/ec.h>
@@ -20,7 +21,8 @@ static const char *name_hash(CK_MECHANISM_TYPE hash)
 
 /* ---- signatures */
 
-/* The block that RSA signs (RFC 8017, 9.2), or raw RSA's input with its leading zeros. */
+/* Builds the block of `size` bytes that RSA signs for `data`. It has the padding of PKCS #1 v1.5
+ * (RFC 8017, 9.2), or leading zeros for raw RSA. */
 static bool pad_block(const struct question_input *input, const struct blob *data, size_t size,
                       struct blob *out)
 {
@@ -30,6 +32,7 @@ static bool pad_block(const struct question_input *input, const struct blob *dat
 	bool is_raw = input->row.type == CKM_RSA_X_509;
 	if (data->size + info_size + (is_raw ? 0 : 11) > size)
 		return false;
+
 	out->size = size - data->size - info_size;
 	memset(out->data, is_raw ? 0 : 0xff, out->size);
 	if (!is_raw) {
@@ -55,6 +58,7 @@ static enum verdict check_rsa_block(const struct question_input *input, const st
 		                                             signature->data,
 		                                             signature->size) == 1 &&
 		                     blob_equal(&found, &wanted));
+
 	EVP_PKEY_CTX_free(context);
 	return verdict;
 }
@@ -72,7 +76,8 @@ static bool set_pss(EVP_PKEY_CTX *context, const Craton__PssParameter *pss)
 	       EVP_PKEY_CTX_set_rsa_pss_saltlen(context, (int)pss->salt_size) == 1;
 }
 
-/* `pss` is NULL for ECDSA and DSA. */
+/* Verifies `signature` of `digest` with OpenSSL. `pss` is the parameter of an RSA-PSS signature, or
+ * NULL for ECDSA and DSA. */
 static enum verdict check_digest(const struct fixed_key *key, const Craton__PssParameter *pss,
                                  const struct blob *digest, const struct blob *signature)
 {
@@ -85,7 +90,8 @@ static enum verdict check_digest(const struct fixed_key *key, const Craton__PssP
 	return result < 0 ? VERDICT_NONE : verdict_of(result == 1);
 }
 
-/* PKCS#11 has r and s side by side; OpenSSL wants DER, the same for ECDSA and DSA. */
+/* Converts an ECDSA or DSA signature from the form of PKCS#11, which is r followed by s, to the DER
+ * form that OpenSSL needs. That form is the same for both algorithms. */
 static bool encode_signature(const struct blob *signature, struct blob *out)
 {
 	int half = (int)signature->size / 2;
@@ -93,9 +99,11 @@ static bool encode_signature(const struct blob *signature, struct blob *out)
 	BIGNUM *r = BN_bin2bn(signature->data, half, NULL),
 	       *s = BN_bin2bn(signature->data + half, half, NULL);
 	unsigned char *end = out->data;
+
 	bool is_set = pair && r && s && signature->size < sizeof out->data / 2 &&
 	              ECDSA_SIG_set0(pair, r, s) == 1;
 	bool is_done = is_set && i2d_ECDSA_SIG(pair, &end) > 0;
+
 	if (!is_set) {
 		BN_free(r);
 		BN_free(s);
@@ -105,8 +113,9 @@ static bool encode_signature(const struct blob *signature, struct blob *out)
 	return is_done;
 }
 
-/* OpenSSL 3.0 has neither contexts nor prehashing. Ed25519 with a parameter is Ed25519ctx, which
- * RFC 8032 leaves open for an empty context. */
+/* Verifies an EdDSA signature, but only if the call has no parameter. OpenSSL 3.0 has neither
+ * contexts nor prehashing. And Ed25519 with a parameter means Ed25519ctx, whose result for an empty
+ * context RFC 8032 leaves open. */
 static enum verdict check_eddsa(const struct question_input *input, const struct fixed_key *key,
                                 const struct blob *signature)
 {
@@ -130,9 +139,11 @@ enum verdict reference_check_signature(const struct question_input *input,
 		return reference_compute_mac(input, key, &other)
 		               ? verdict_of(blob_equal(&other, signature))
 		               : VERDICT_NONE;
+
 	if (!key->pair || !facts ||
 	    (facts->hash && !reference_compute_hash(facts->hash, &input->data, &digest)))
 		return VERDICT_NONE;
+
 	if (question_form(input->row) == FORM_EDDSA)
 		return check_eddsa(input, key, signature);
 	if (question_form(input->row) == FORM_PSS)
@@ -217,7 +228,8 @@ static bool run_rsa(const struct question_input *input, const struct fixed_key *
 	return is_done;
 }
 
-/* CKM_RSA_AES_KEY_WRAP is an AES key under OAEP, and the target under that key. */
+/* The result of CKM_RSA_AES_KEY_WRAP has two parts: a temporary AES key that is encrypted with
+ * OAEP, and `in` wrapped under that AES key. */
 bool reference_encrypt(const struct question_input *input, const struct fixed_key *key,
                        const struct blob *in, struct blob *out)
 {
@@ -226,6 +238,7 @@ bool reference_encrypt(const struct question_input *input, const struct fixed_ke
 		return reference_run_cipher(input, key, true, in, out);
 	if (question_form(input->row) != FORM_RSA_AES)
 		return run_rsa(input, key, true, in->data, in->size, out);
+
 	fixed_bytes("ephemeral key", aes.data, aes.size);
 	return run_rsa(input, key, true, aes.data, aes.size, out) &&
 	       reference_run_key_wrap(&aes, true, in, &wrapped) &&
@@ -240,6 +253,7 @@ bool reference_decrypt(const struct question_input *input, const struct fixed_ke
 		return reference_run_cipher(input, key, false, in, out);
 	if (question_form(input->row) != FORM_RSA_AES)
 		return run_rsa(input, key, false, in->data, in->size, out);
+
 	size_t size = key_modulus_size(&key->shared_parts);
 	return in->size > size && run_rsa(input, key, false, in->data, size, &aes) &&
 	       blob_add(&wrapped, in->data + size, in->size - size) &&
@@ -255,6 +269,7 @@ bool reference_encode_private_key(const struct fixed_key *key, struct blob *out)
 	int size = info ? i2d_PKCS8_PRIV_KEY_INFO(info, &der) : 0;
 	out->size = 0;
 	bool is_done = size > 0 && blob_add(out, der, (size_t)size);
+
 	OPENSSL_free(der);
 	PKCS8_PRIV_KEY_INFO_free(info);
 	return is_done;

@@ -7,14 +7,22 @@
 #include "common/base/log/log.h"
 #include <stdlib.h>
 
-#define LOADED_KEYS_MAX 6 /* some tokens have room for few objects */
+/* The most test keys that are loaded at once. Some tokens have space for only a few objects. */
+#define LOADED_KEYS_MAX 6
+
 #define FIXED_RSA_BITS 2048
-#define RESTARTS_MAX 64                 /* of the token, for one kind of key */
-#define STEP_OF_KEY (UINT64_C(1) << 63) /* not the step of any question */
+
+/* The most restarts of the token while one kind of key is tested. */
+#define RESTARTS_MAX 64
+
+/* This bit in survey_step.question marks a step that creates a test key. No step that tests a
+ * mechanism has it. */
+#define STEP_OF_KEY (UINT64_C(1) << 63)
 
 /* ---- objects */
 
-/* `own` may be NULL. */
+/* Adds the attributes in `shared` and `own` to `object`, and removes its CKA_MODULUS_BITS. `own`
+ * may be NULL. */
 static bool add_parts(Craton__Object *object, const struct attribute_list *shared,
                       const struct attribute_list *own)
 {
@@ -45,7 +53,9 @@ static void drop_objects(struct question_key *key)
 	key->object = key->public_object = NULL;
 }
 
-/* A key that is only wrapped has its type's main uses, because some tokens want one. */
+/* Creates the objects that describe a test key. A key that only serves to be wrapped is made
+ * extractable, and gets no public key. It still gets its type's main uses, because some tokens
+ * demand at least one use. */
 static bool create_objects(struct question_key *key, const struct trial_key *kind, size_t size)
 {
 	drop_objects(key);
@@ -53,8 +63,10 @@ static bool create_objects(struct question_key *key, const struct trial_key *kin
 	                  key->uses ? key->uses : key_type_find(kind->key_type)->main_uses,
 	                  &key->object, &key->public_object) != ERR_OK)
 		return false;
+
 	if (key->uses)
 		return true;
+
 	craton__object__free_unpacked(key->public_object, NULL);
 	key->public_object = NULL;
 	return trial_make_extractable(key->object, object_class(key->object) != CKO_SECRET_KEY);
@@ -90,8 +102,9 @@ Craton__Object *question_create_public_key(const struct question *question, stru
 
 /* ---- loading */
 
-/* A key that was just made waits in the token for its first use; that one is dropped, because other
- * members only get the seal. */
+/* A newly created key has a copy in the token that waits for its first use (new_keys.h). This
+ * function destroys that copy and unseals the key instead, because other members get only the seal,
+ * so the seal is what must work. */
 CK_RV question_keys_borrow(struct question_keys *keys, const Craton__Object *object,
                            struct loaded_key **out)
 {
@@ -99,13 +112,16 @@ CK_RV question_keys_borrow(struct question_keys *keys, const Craton__Object *obj
 	id_from_bytes(&id, object->id.data, object->id.len);
 	if ((*out = key_cache_borrow(keys->cache, &id)))
 		return CKR_OK;
+
 	key_cache_remove(keys->cache, &id);
 	key_cache_clean(keys->cache);
+
 	Craton__Object *copy = object_copy(object);
 	if (!copy)
 		return CKR_HOST_MEMORY;
 
-	/* A token with wrong MACs must still be tested in its other algorithms. */
+	/* The self-test does not verify the object's MAC, so that a token that computes wrong MACs
+	 * is still tested in its other algorithms. */
 	if (keys->survey->is_self_test)
 		return key_cache_load_checked(keys->cache, key_cache_epoch(keys->cache), copy, out);
 	return key_cache_load(keys->cache, key_cache_epoch(keys->cache), copy, out);
@@ -136,20 +152,25 @@ static CK_RV load_both(struct question_keys *keys, const struct question_key *ke
 	return rv;
 }
 
-/* ---- keys of the token's own */
+/* ---- keys that the token generates */
 
+/* Fills in key->fixed for a key whose value is unknown. In key agreements, the key's own public
+ * value serves as that of the other party. */
 static void describe_own_key(struct question_key *key)
 {
 	struct attribute_list list = object_list(key->public_object ? key->public_object
 	                                                            : key->object);
 	const Craton__Attribute *point = attribute_list_get(&list, CKA_EC_POINT),
 				*value = point ? point : attribute_list_get(&list, CKA_VALUE);
-	/* of the OCTET STRING */
+
+	/* The size of the DER header (an OCTET STRING) in front of an EC point. */
 	size_t header = !point || point->value.len < 3 ? 0 : point->value.data[1] == 0x81 ? 3 : 2;
+
 	fixed_key_finish(&key->fixed);
 	key->fixed = (struct fixed_key){ .type = key->request.type,
 		                         .value.size = key->public_object ? 0 : key->request.size };
 	key->is_fixed = false;
+
 	for (size_t i = 0; value && i < 2; i++)
 		blob_add(&key->fixed.peers[i].value, value->value.data + header,
 		         value->value.len - header);
@@ -161,6 +182,7 @@ static CK_RV generate_secret(struct question_keys *keys, struct question_key *ke
 	const CK_MECHANISM mechanism = { kind->generation, NULL, 0 };
 	if (!create_objects(key, kind, key->request.size ? key->request.size : kind->size))
 		return CKR_HOST_MEMORY;
+
 	describe_own_key(key);
 	CK_RV rv = generate_key(keys->survey->domain, &mechanism, key->object);
 	return rv == CKR_OK ? load_both(keys, key) : rv;
@@ -168,7 +190,9 @@ static CK_RV generate_secret(struct question_keys *keys, struct question_key *ke
 
 /* ---- fixed keys */
 
-/* The node holds the value of such a key where it holds the sample's (backend/key/held.h). */
+/* Imports the fixed value of `key`, and loads the key into the token. If the node has generated the
+ * sample of this kind in place of the token, the fixed key is sealed in the same way
+ * (backend/key/held.h). */
 static CK_RV import_fixed(struct question_keys *keys, struct question_key *key,
                           const struct trial_key *kind)
 {
@@ -178,12 +202,15 @@ static CK_RV import_fixed(struct question_keys *keys, struct question_key *key,
 	    (key->public_object &&
 	     !add_parts(key->public_object, &key->fixed.shared_parts, &key->fixed.public_parts)))
 		return CKR_HOST_MEMORY;
+
 	bool is_held = held_kind(key->object) && keys->sample->object->sealed->kind == SEAL_VALUE;
 	CK_RV rv = is_held ? held_import(domain, &key->fixed.secret_parts, key->object)
 	                   : seal_import(domain, &key->fixed.secret_parts, key->object);
 	return rv == CKR_OK ? load_both(keys, key) : rv;
 }
 
+/* Builds the fixed value of `key`, and imports it. The import is tried a second time if its failure
+ * may be transient, or may come from a wrong result of the token. */
 static CK_RV make_fixed(struct question_keys *keys, struct question_key *key,
                         const struct trial_key *kind)
 {
@@ -198,12 +225,14 @@ static CK_RV make_fixed(struct question_keys *keys, struct question_key *key,
 	                    question_find_key(kind->key_type, key->request.curve), size,
 	                    key->uses ? "key" : "target", &group))
 		return CKR_FUNCTION_NOT_SUPPORTED;
+
 	CK_RV rv = import_fixed(keys, key, kind);
 	question_restore_token(keys, rv);
 	if (answer_classify(rv) != ANSWER_CALL || rv == CKR_ENCRYPTED_DATA_INVALID ||
 	    rv == CKR_WRAPPED_KEY_INVALID)
 		rv = import_fixed(keys, key, kind);
 	question_restore_token(keys, rv);
+
 	key->is_fixed = rv == CKR_OK;
 	return rv;
 }
@@ -223,17 +252,19 @@ static CK_RV make_key(struct question_keys *keys, struct question_key *key)
 {
 	const struct trial_key *kind = find_kind(key->request.type, key->request.curve);
 
-	/* A self-test has a usable sample only if the token has refused the import in the survey.
-	 */
+	/* The self-test skips the import if it has a usable sample key, because it has one only if
+	 * the token has refused the import in the survey. */
 	bool imports = !keys->survey->is_self_test || keys->sample->rv != CKR_OK;
 	CK_RV rv = imports && begin_key_step(keys, key, kind, false) ? make_fixed(keys, key, kind)
 	                                                             : CKR_FUNCTION_NOT_SUPPORTED;
 	if (rv == CKR_OK || rv == CKR_WRONG_RESULT)
 		return rv;
+
 	log_debug("backend", "fixed key not imported key=\"%s\" size=%zu reason=\"%s\"", kind->name,
 	          key->request.size, answer_describe(rv).text);
 	if (!key->request.size)
 		survey_note_repeated_failure(keys->survey, rv);
+
 	return !kind->is_pair && begin_key_step(keys, key, kind, true)
 	               ? generate_secret(keys, key, kind)
 	               : rv;
@@ -245,6 +276,7 @@ static struct question_key *add_key(struct question_keys *keys, struct key_reque
 	struct question_key *key = calloc(1, sizeof *key);
 	if (!key)
 		return NULL;
+
 	key->request = request;
 	key->uses = uses;
 	key->next = keys->list;
@@ -263,8 +295,10 @@ const struct question_key *question_keys_find(struct question_keys *keys,
 	struct question_key *key = keys->list;
 	while (key && (key == keys->sample || key->is_retired || !is_key_for(key, request, uses)))
 		key = key->next;
+
 	if (!key && (key = add_key(keys, request, uses)))
 		key->rv = make_key(keys, key);
+
 	bool has_sample = keys->sample->rv == CKR_OK && is_key_for(keys->sample, request, uses);
 	return key && key->rv != CKR_OK && has_sample ? keys->sample : key;
 }
@@ -289,9 +323,11 @@ bool question_restore_token(struct question_keys *keys, CK_RV rv)
 	if (answer_classify(rv) == ANSWER_CALL || keys->restarts == RESTARTS_MAX ||
 	    keys->survey->is_self_test || seal_check(domain, keys->sample->object) == CKR_OK)
 		return false;
+
 	token_shut(token);
 	enum err err = token_reopen(token, true, &why);
 	token_admit(token);
+
 	keys->restarts = err == ERR_OK && seal_check(domain, keys->sample->object) == CKR_OK
 	                         ? keys->restarts + 1
 	                         : RESTARTS_MAX;
@@ -308,15 +344,18 @@ CK_RV question_keys_init(struct question_keys *keys, struct survey *survey,
 		                       kind->curve_size ? kind->curve[kind->curve_size - 1]
 		                                        : (uint8_t)kind->parameter_set,
 		                       0 };
+
 	*keys = (struct question_keys){ .survey = survey,
 		                        .cache = key_cache_create(survey->domain, LOADED_KEYS_MAX),
 		                        .kind = kind };
 	buf_init(&keys->plain_signature, PARAMETER_SET_SIGNATURE_SIZE_MAX);
 	buf_init(&keys->other_signature, PARAMETER_SET_SIGNATURE_SIZE_MAX);
+
 	struct question_key *sample = keys->sample = add_key(keys, request, uses);
 	if (!keys->cache || !sample || !(sample->object = object_copy(object)) ||
 	    (public_object && !(sample->public_object = object_copy(public_object))))
 		return CKR_HOST_MEMORY;
+
 	describe_own_key(sample);
 	return survey->is_self_test ? CKR_OK : load_both(keys, sample);
 }
@@ -326,6 +365,7 @@ void question_keys_finish(struct question_keys *keys)
 	key_cache_destroy(keys->cache);
 	buf_finish(&keys->plain_signature);
 	buf_finish(&keys->other_signature);
+
 	while (keys->list) {
 		struct question_key *key = keys->list;
 		keys->list = key->next;

@@ -1,4 +1,5 @@
-/* The standard's results with secret keys, and its derived keys. */
+/* Computes with OpenSSL the results that the standards prescribe for ciphers, MACs and key
+ * derivations, as the reference for a token's results. */
 #include "backend/survey/question/question_reference.h"
 #include "common/base/array.h"
 #include <openssl/evp.h>
@@ -11,7 +12,7 @@ enum mode_use { MODE_CIPHER, MODE_PADDED, MODE_CBC_MAC, MODE_CMAC };
 
 static const struct mode {
 	CK_MECHANISM_TYPE type;
-	const char *name; /* the end of OpenSSL's name */
+	const char *name; /* the suffix of the cipher's name in OpenSSL */
 	enum mode_use use;
 } modes[] = {
 #define OF_BLOCK_CIPHER(cipher) \
@@ -47,12 +48,15 @@ static const struct mode {
 	{ CKM_CHACHA20_POLY1305, "-Poly1305", MODE_CIPHER },
 };
 
-/* Camellia's and ARIA's mechanisms have no rows, so they are also tried with other keys. */
+/* Returns the cipher mode of the call's mechanism, or NULL if there is no reference for it. The
+ * mechanisms of Camellia and ARIA are not in the table of mechanisms, so the survey also tries them
+ * with keys of other types. Those calls have no reference. */
 static const struct mode *find_mode(const struct question_input *input, const struct fixed_key *key)
 {
 	CK_MECHANISM_TYPE type = input->row.type;
 	if (!input->row.facts && key->type != (type >= CKM_ARIA_KEY_GEN ? CKK_ARIA : CKK_CAMELLIA))
 		return NULL;
+
 	for (size_t i = 0; i < COUNT(modes); i++)
 		if (modes[i].type == type)
 			return &modes[i];
@@ -130,7 +134,8 @@ static void read_parameter(struct cipher_job *job, const struct question_input *
 	}
 }
 
-/* `tag`: the one to be checked; NULL to encrypt. */
+/* Sets the cipher's key, IV, tag and additional data. `tag` is the tag that a decryption must
+ * check, or NULL for an encryption. */
 static bool start_cipher(EVP_CIPHER_CTX *context, const struct cipher_job *job, size_t size,
                          uint8_t *tag)
 {
@@ -141,9 +146,11 @@ static bool start_cipher(EVP_CIPHER_CTX *context, const struct cipher_job *job, 
 	                                  NULL) != 1
 	            : job->iv.len && (int)job->iv.len != EVP_CIPHER_CTX_get_iv_length(context))
 		return false;
+
 	if (job->tag_size && (tag || is_ccm) &&
 	    EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, (int)job->tag_size, tag) != 1)
 		return false;
+
 	return EVP_CipherInit_ex2(context, NULL, job->key->data, job->iv.len ? job->iv.data : NULL,
 	                          -1, NULL) == 1 &&
 	       EVP_CIPHER_CTX_set_padding(context, 0) == 1 &&
@@ -160,6 +167,7 @@ static bool run_started(EVP_CIPHER_CTX *context, const struct cipher_job *job,
 	    EVP_CipherFinal_ex(context, out->data + written, &last) != 1)
 		return false;
 	out->size = (size_t)written + (size_t)last;
+
 	if (!job->tag_size || !EVP_CIPHER_CTX_is_encrypting(context))
 		return true;
 	out->size += job->tag_size;
@@ -174,8 +182,10 @@ static bool run_job(const struct cipher_job *job, bool encrypts, const struct bl
 	size_t tag_size = encrypts ? 0 : job->tag_size;
 	if (in->size < tag_size || tag_size > sizeof tag || in->size > sizeof out->data - 32)
 		return false;
+
 	size_t size = in->size - tag_size;
 	memcpy(tag, in->data + size, tag_size);
+
 	EVP_CIPHER *cipher = EVP_CIPHER_fetch(digest_context(), job->name, NULL);
 	EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
 	bool is_done = cipher && context &&
@@ -184,6 +194,7 @@ static bool run_job(const struct cipher_job *job, bool encrypts, const struct bl
 	               EVP_CipherInit_ex2(context, cipher, NULL, NULL, encrypts, NULL) == 1 &&
 	               start_cipher(context, job, size, encrypts ? NULL : tag) &&
 	               run_started(context, job, in, size, out);
+
 	EVP_CIPHER_CTX_free(context);
 	EVP_CIPHER_free(cipher);
 	return is_done;
@@ -194,7 +205,7 @@ static size_t measure_block(const struct question_input *input, const struct fix
 	return question_has_parity(key->type) || input->row.type == CKM_AES_KEY_WRAP_PKCS7 ? 8 : 16;
 }
 
-/* RFC 5652, 6.3. */
+/* Encrypts or decrypts with the padding of PKCS #7 (RFC 5652, 6.3). */
 static bool run_padded(const struct cipher_job *job, size_t block_size, bool encrypts,
                        const struct blob *in, struct blob *out)
 {
@@ -202,11 +213,14 @@ static bool run_padded(const struct cipher_job *job, size_t block_size, bool enc
 	uint8_t padding[16];
 	size_t count = block_size - in->size % block_size;
 	memset(padding, (int)count, sizeof padding);
+
 	if (encrypts)
 		return blob_add(&padded, padding, count) && run_job(job, true, &padded, out);
+
 	if (!run_job(job, false, in, out) || !out->size || out->data[out->size - 1] > block_size ||
 	    out->data[out->size - 1] > out->size)
 		return false;
+
 	out->size -= out->data[out->size - 1];
 	return true;
 }
@@ -218,6 +232,7 @@ bool reference_run_cipher(const struct question_input *input, const struct fixed
 	struct cipher_job job = { .key = &key->value };
 	if (!mode || input->question.kind == CASE_COUNTER_OVERFLOW)
 		return false;
+
 	name_cipher(&job, key->type, mode->name);
 	read_parameter(&job, input);
 	return mode->use == MODE_PADDED
@@ -249,7 +264,8 @@ static bool compute_named_mac(const char *mac, const char *algorithm, const stru
 	                 in->data, in->size, out->data, sizeof out->data, &out->size);
 }
 
-/* FIPS 113: the last block of CBC, with zeros as padding and IV. */
+/* Computes a CBC-MAC (FIPS 113), which is the last block of a CBC encryption with zeros as padding
+ * and as IV. */
 static bool compute_cbc_mac(struct cipher_job *job, size_t block_size, const struct blob *in,
                             struct blob *out)
 {
@@ -275,8 +291,10 @@ static bool compute_whole_mac(const struct question_input *input, const struct f
 	struct cipher_job job = { .key = &key->value };
 	if (hash)
 		return compute_named_mac("HMAC", hash->name, &key->value, &input->data, out);
+
 	if (!mode)
 		return false;
+
 	name_cipher(&job, key->type, mode->name);
 	return mode->use == MODE_CMAC
 	               ? compute_named_mac("CMAC", job.name, &key->value, &input->data, out)
@@ -292,13 +310,15 @@ bool reference_compute_mac(const struct question_input *input, const struct fixe
 	                                 : 0;
 	if (!size || !compute_whole_mac(input, key, out) || out->size < size)
 		return false;
+
 	out->size = size;
 	return true;
 }
 
 /* ---- derivation. Each function gives at least `size` bytes, if the mechanism can. */
 
-/* ANSI X9.63 hashes secret, counter and shared data; SP 800-56A has the counter first. */
+/* Runs the hash-based KDF of an ECDH derivation. For each block, ANSI X9.63 hashes the secret, the
+ * counter and the shared data. SP 800-56A puts the counter first. */
 static bool run_hash_kdf(const struct question_input *input, size_t size, struct blob *out)
 {
 	const Craton__EcdhParameter *ecdh = input->mechanism.ecdh;
@@ -310,6 +330,7 @@ static bool run_hash_kdf(const struct question_input *input, size_t size, struct
 		blob_add(&text, secret->data, secret->size);
 		blob_add(&text, counter, is_counter_first ? 0 : sizeof counter);
 		blob_add(&text, ecdh->shared_data.data, ecdh->shared_data.len);
+
 		if (!reference_compute_hash(input->variant->hash, &text, &block) ||
 		    !blob_add(out, block.data, block.size))
 			return false;
@@ -317,7 +338,7 @@ static bool run_hash_kdf(const struct question_input *input, size_t size, struct
 	return size;
 }
 
-/* RFC 5869. */
+/* Computes HKDF (RFC 5869). */
 static bool run_hkdf(const struct question_input *input, const struct fixed_key *key, size_t size,
                      struct blob *out)
 {
@@ -329,10 +350,12 @@ static bool run_hkdf(const struct question_input *input, const struct fixed_key 
 		blob_add(&salt, hkdf->salt.len ? hkdf->salt.data : key->value.data,
 		         hkdf->salt.len ? hkdf->salt.len : key->value.size);
 	}
+
 	if (hkdf->extract && !compute_named_mac("HMAC", hash->name, &salt, &key->value, &secret))
 		return false;
 	if (!hkdf->expand)
 		return blob_add(out, secret.data, secret.size);
+
 	for (uint8_t counter = 1; out->size < size; counter++) {
 		struct blob text = block;
 		blob_add(&text, hkdf->info.data, hkdf->info.len);
@@ -352,8 +375,9 @@ static void add_kdf_number(const Craton__KdfPart *part, uint64_t number, struct 
 	}
 }
 
-/* `chained`: the iteration variable where it is no counter. Without it, only the fixed parts are
- * written. */
+/* Returns the input of one round of a KDF of SP 800-108. `chained` is the value of the iteration
+ * variable in the modes where that is not a counter. If it is NULL, only the parts that are the
+ * same in each round are written. */
 static struct blob write_kdf_parts(const Craton__KdfParameter *kdf, const struct blob *chained,
                                    uint64_t counter, size_t size)
 {
@@ -372,7 +396,7 @@ static struct blob write_kdf_parts(const Craton__KdfParameter *kdf, const struct
 	return text;
 }
 
-/* SP 800-108, 4.1 to 4.3. */
+/* Runs a KDF of SP 800-108 in counter, feedback or double-pipeline mode (sections 4.1 to 4.3). */
 static bool run_sp800_108(const struct question_input *input, const struct fixed_key *key,
                           size_t size, struct blob *out)
 {
@@ -382,6 +406,7 @@ static bool run_sp800_108(const struct question_input *input, const struct fixed
 	struct blob block = { 0 }, pipeline = write_kdf_parts(kdf, NULL, 0, size);
 	bool has_pipeline = input->row.type == CKM_SP800_108_DOUBLE_PIPELINE_KDF;
 	blob_add(&block, kdf->iv.data, kdf->iv.len);
+
 	for (uint64_t counter = 1; out->size < size; counter++) {
 		struct blob text = pipeline;
 		if (has_pipeline &&
@@ -418,6 +443,7 @@ static bool combine_key(const struct question_input *input, const struct fixed_k
 	const struct blob *base = &key->value;
 	struct blob data = { 0 };
 	blob_add(&data, input->text, sizeof input->text);
+
 	switch (input->row.type) {
 	case CKM_CONCATENATE_BASE_AND_KEY:
 		data = *base;
@@ -473,8 +499,8 @@ static void take_value(const struct question_input *input, const uint8_t *data, 
 		fixed_set_parity(out);
 }
 
-/* Of a shared secret, "the truncation removes bytes from the leading end" (PKCS#11 3.1, 6.3.17 and
- * 6.4.11). */
+/* A key that is shorter than a raw shared secret consists of the secret's last bytes, because "the
+ * truncation removes bytes from the leading end" (PKCS#11 3.1, 6.3.17 and 6.4.11). */
 bool reference_derive(const struct question_input *input, const struct fixed_key *key,
                       struct blob *out, struct blob *leading)
 {
@@ -485,6 +511,7 @@ bool reference_derive(const struct question_input *input, const struct fixed_key
 	if ((!size && input->new_type == CKK_AES) || !derive_whole(input, key, size, &whole) ||
 	    whole.size < size)
 		return false;
+
 	size = size ? size : whole.size;
 	bool takes_end = (form == FORM_ECDH || form == FORM_BYTES) && !input->variant->hash;
 	take_value(input, whole.data + (takes_end ? whole.size - size : 0), size, out);

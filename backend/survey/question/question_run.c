@@ -8,18 +8,25 @@
 #include <stdlib.h>
 
 #define BIT(name) CASE_BIT(CASE_##name)
-/* A mechanism is offered if one of these works. */
+
+/* A mechanism is offered if it works in at least one of these cases. */
 #define CASES_USUAL (BIT(PLAIN) | BIT(SHORT_TAG) | BIT(TRUNCATED) | BIT(ZERO_IV))
 
-/* A step's number is variant << 8 | case, or 0 for the plain case of the usual variant. */
+/* The number of a step (survey_step.question) is variant << 8 | case, or 0 for the mechanism's
+ * usual call with its usual hash or KDF. STEP_IN_PARTS is added for the multi-part form. */
 #define STEP_IN_PARTS 0x80u
 #define STEP_CASE_MASK 0xffu
-/* then the case is asked of no mechanism, so that one habit can't use up the survey's exclusions */
+
+/* After this many crashes or hangs in the same case, such as an empty input, that case is skipped
+ * for all mechanisms. Otherwise one bug of a module could fill the list of excluded steps. */
 #define CRASHES_PER_CASE_MAX 3
+
+/* The most repetitions of a test whose result is surprising. */
 #define REPETITIONS_MAX 3
 
-/* Both directions are offered or neither, because what one member signs another must verify. A
- * token may wrap without unwrapping. */
+/* The operations that are tested together. Both operations of a pair are offered or neither,
+ * because another member must be able to verify a signature that one member makes. As an exception,
+ * a token may wrap without unwrapping. */
 static const struct use_pair {
 	CK_FLAGS forth, back;
 } use_pairs[] = {
@@ -31,20 +38,29 @@ static const struct use_pair {
 	{ CKF_ENCAPSULATE, CKF_DECAPSULATE },
 };
 
-/* A mechanism with one pair of uses and one kind of key. */
+/* The state of testing one mechanism, with one pair of operations and one kind of key. */
 struct topic {
 	struct question_keys *keys;
 	struct mechanism_row row;
-	struct question question; /* of the current variant */
+
+	/* The question for the hash or KDF that is being tested. */
+	struct question question;
 	CK_FLAGS back_use;
-	bool uses_sample; /* in place of the fixed key */
+
+	/* True if the tests use the sample, which the token has generated, and not a fixed key. */
+	bool uses_sample;
 	bool keeps_answers;
-	bool has_crashed; /* in its first question, so no other is asked */
+
+	/* True if the module has crashed or hung in the usual call, so that no other is made. */
+	bool has_crashed;
+
 	struct exchange plain, other;
 };
 
 /* ---- steps */
 
+/* Returns true if the case of the step `number` has crashed the module too often to be tried again.
+ */
 static bool is_fatal_case(const struct capabilities *found, uint64_t number)
 {
 	size_t crashes = 0;
@@ -70,6 +86,7 @@ static bool begin_step(struct topic *topic, enum question_case kind, bool is_in_
 	const struct survey_step step = { topic->question.mechanism,
 		                          topic->question.use | topic->back_use,
 		                          survey_key_place(topic->keys->kind), number };
+
 	bool begins = !is_fatal_case(survey->out, number) &&
 	              survey_begin_step(survey, &step, TOKEN_WORK_SHORT);
 	topic->has_crashed = topic->has_crashed || (!begins && !number);
@@ -84,14 +101,16 @@ static uint64_t list_cases(const struct topic *topic, enum direction direction)
 	question.use = direction == FORTH ? question.use : topic->back_use;
 	uint64_t cases = question.use ? question_cases(topic->row, &question) : 0;
 
-	/* The answer of raw PSS counts for the mechanisms that hash too (option.h). */
+	/* If the token lists raw PSS, another MGF is tested only with that mechanism. Its answer
+	 * then counts for the PSS mechanisms that hash the data too (option.h). */
 	const struct mechanism_facts *facts = topic->row.facts;
 	if (facts && facts->is_split && survey_listed(topic->keys->survey, facts->raw).flags)
 		cases &= ~BIT(OTHER_MGF);
 	return cases;
 }
 
-/* CKR_OK if the token has the keys. */
+/* Sets the exchange's key, and for wrapping also the key to be wrapped. Returns CKR_OK if the token
+ * has these keys. */
 static CK_RV find_keys(const struct topic *topic, struct exchange *exchange)
 {
 	struct question_keys *keys = topic->keys;
@@ -103,6 +122,7 @@ static CK_RV find_keys(const struct topic *topic, struct exchange *exchange)
 	                                     keys->sample->uses);
 	if (!exchange->key || exchange->key->rv != CKR_OK || exchange->question.use != CKF_WRAP)
 		return exchange->key ? exchange->key->rv : CKR_HOST_MEMORY;
+
 	exchange->target = question_keys_find(keys, question_request_target(&exchange->question),
 	                                      0);
 	return exchange->target ? exchange->target->rv : CKR_HOST_MEMORY;
@@ -117,7 +137,9 @@ static void set_answers(struct exchange *exchange, enum question_outcome outcome
 	}
 }
 
-/* The library sends key wrap, and mechanisms of key pairs that do not hash, in a single part. */
+/* Returns true if the token may get this operation in several parts, so that the multi-part form
+ * needs a test. The library always sends a single part for AES key wrap, and for the mechanisms of
+ * key pairs that do not hash. */
 static bool may_have_parts(const struct topic *topic)
 {
 	const struct mechanism_facts *facts = topic->row.facts;
@@ -126,8 +148,9 @@ static bool may_have_parts(const struct topic *topic)
 	return (topic->question.use == CKF_SIGN || topic->question.use == CKF_ENCRYPT) && !is_raw;
 }
 
-/* A case is like the plain one if that fails in parts. So are the cases of key pairs, which would
- * take long. */
+/* Records how the multi-part form of a case compares with its single-part form. If the usual call
+ * does not work in parts, its result is copied without a test. The same is done for the correct
+ * inputs of key pairs, whose tests would take long. */
 static void add_parts(struct topic *topic, struct exchange *exchange)
 {
 	const struct exchange *plain = exchange->plain;
@@ -173,9 +196,11 @@ static void ask_once(struct topic *topic, enum question_case kind, struct exchan
 		              list_cases(topic, BACK) & CASE_BIT(kind) },
 	};
 	exchange->question.kind = kind;
+
 	if (question_has_set(topic->row) && topic->question.use == CKF_SIGN)
 		exchange->signature = kind == CASE_PLAIN ? &topic->keys->plain_signature
 		                                         : &topic->keys->other_signature;
+
 	CK_RV rv = find_keys(topic, exchange);
 	if (rv != CKR_OK) {
 		set_answers(exchange, OUTCOME_REFUSED, rv);
@@ -186,10 +211,12 @@ static void ask_once(struct topic *topic, enum question_case kind, struct exchan
 		if (topic->keeps_answers && may_have_parts(topic))
 			add_parts(topic, exchange);
 	}
+
 	ERR_clear_error();
 }
 
-/* Returns true for answers that one wrong result of a sound token could explain. */
+/* Returns true if the answers could come from a single wrong result of an otherwise correct token,
+ * so that the test is worth repeating. */
 static bool is_surprising(const struct exchange *exchange)
 {
 	for (size_t i = 0; i < DIRECTION_COUNT; i++)
@@ -202,7 +229,8 @@ static bool is_surprising(const struct exchange *exchange)
 	if (exchange->replies[FORTH].rv == CKR_OK)
 		return !exchange->works;
 
-	/* The second direction has then been tried with OpenSSL's ciphertext. */
+	/* The first direction has failed, so the second was tried with OpenSSL's ciphertext. It is
+	 * surprising if the token calls that ciphertext invalid. */
 	CK_RV rv = exchange->answers[BACK].rv;
 	return rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_WRAPPED_KEY_INVALID;
 }
@@ -212,10 +240,9 @@ static bool is_same_answer(const struct question_answer *a, const struct questio
 	return a->outcome == b->outcome && a->meaning == b->meaning && a->parts == b->parts;
 }
 
-/* The answers decide which calls this member serves. So after a surprising one the question is
- * repeated with keys that are imported again, until two answers agree or REPETITIONS_MAX is
- * reached.
- */
+/* Tests one case. The answers decide which calls this member serves, so a single wrong result must
+ * not determine them. After a surprising answer, the keys are imported again and the test is
+ * repeated, until two answers in a row agree or REPETITIONS_MAX is reached. */
 static void ask_case(struct topic *topic, enum question_case kind, struct exchange *exchange)
 {
 	ask_once(topic, kind, exchange);
@@ -235,8 +262,9 @@ static void ask_case(struct topic *topic, enum question_case kind, struct exchan
 
 /* ---- one mechanism */
 
-/* A mechanism without a row is tried with keys and parameters that may not suit it, so its codes
- * say nothing about the token. */
+/* Logs that the mechanism's usual call has failed, and marks the survey as doubtful if the failure
+ * may be transient. The mark is not set for a mechanism outside the table of mechanisms. Its test
+ * keys and parameters may not suit it, so its codes say nothing about the token. */
 static void note_refusal(const struct topic *topic)
 {
 	const struct exchange *plain = &topic->plain;
@@ -244,6 +272,7 @@ static void note_refusal(const struct topic *topic)
 	                                              : plain->replies[BACK].rv;
 	if (topic->row.facts)
 		survey_note_repeated_failure(topic->keys->survey, rv);
+
 	log_debug("backend",
 	          "mechanism failed in probe mechanism=%s type=0x%x uses=0x%lx key=\"%s\" "
 	          "reason=\"%s\"",
@@ -252,7 +281,8 @@ static void note_refusal(const struct topic *topic)
 	          answer_describe(rv).text);
 }
 
-/* Returns whether any of them works. */
+/* Tests each case in the set `cases`, and returns true if any of them works. If the answers are not
+ * kept, it stops at the first case that works. */
 static bool ask_cases(struct topic *topic, uint64_t cases)
 {
 	bool works = false;
@@ -266,15 +296,18 @@ static bool ask_cases(struct topic *topic, uint64_t cases)
 	return works;
 }
 
-/* The further cases are asked if a usual one works. A mechanism without a row is tried with each
- * key type, so its refusals are not kept. */
+/* Tests the mechanism with one hash or KDF, and returns true if it works. The further cases are
+ * tested only then. A refusal is not recorded for a mechanism outside the table of mechanisms,
+ * because such a mechanism is tried with every key type. */
 static bool ask_variant(struct topic *topic, uint8_t variant)
 {
 	topic->question.variant = variant;
 	uint64_t cases = (list_cases(topic, FORTH) | list_cases(topic, BACK)) & ~BIT(PLAIN);
+
 	ask_case(topic, CASE_PLAIN, &topic->plain);
 	bool works = topic->plain.works, is_usual = is_first_question(topic, CASE_PLAIN),
 	     keeps_answers = topic->keeps_answers;
+
 	if (!works && is_usual) {
 		topic->keeps_answers = false;
 		works = ask_cases(topic, cases & CASES_USUAL);
@@ -282,6 +315,7 @@ static bool ask_variant(struct topic *topic, uint8_t variant)
 	}
 	if (!works && is_usual)
 		note_refusal(topic);
+
 	if (keeps_answers && (works || (is_usual && topic->row.facts)))
 		keep_answers(topic, &topic->plain);
 	if (keeps_answers && works)
@@ -289,7 +323,8 @@ static bool ask_variant(struct topic *topic, uint8_t variant)
 	return works;
 }
 
-/* With the sample, the first variant that works is enough. */
+/* Tests the mechanism with each of its hashes or KDFs, and returns true if any works. With the
+ * token's own sample key no answers are kept, so it stops at the first one that works. */
 static bool ask_variants(struct topic *topic, bool uses_sample)
 {
 	size_t count;
@@ -297,6 +332,7 @@ static bool ask_variants(struct topic *topic, bool uses_sample)
 	uint8_t usual = question_usual_variant(topic->row);
 	topic->uses_sample = uses_sample;
 	topic->keeps_answers = !uses_sample;
+
 	bool works = ask_variant(topic, usual);
 	for (size_t i = 0; i < count && !topic->has_crashed && !(uses_sample && works); i++)
 		if (variants[i].number != usual)
@@ -304,8 +340,9 @@ static bool ask_variants(struct topic *topic, bool uses_sample)
 	return works;
 }
 
-/* Questions are asked with one example of each key type and curve. The other samples only decide
- * what is offered. */
+/* Returns true if answers are recorded for this mechanism and kind of key. That is so for only one
+ * kind of each key type and curve, such as the largest AES key. The other kinds only decide whether
+ * the mechanism is offered. */
 static bool has_questions(const struct topic *topic)
 {
 	const struct trial_key *kind = topic->keys->kind;
@@ -313,6 +350,8 @@ static bool has_questions(const struct topic *topic)
 	       question_find_key(kind->key_type, topic->question.curve)->name == kind->name;
 }
 
+/* Repeats the usual call with the sample key, with which the mechanism has not worked, and records
+ * the answers if the token refuses the call. */
 static void keep_sample_refusal(struct topic *topic)
 {
 	topic->question.variant = question_usual_variant(topic->row);
@@ -324,9 +363,10 @@ static void keep_sample_refusal(struct topic *topic)
 		keep_answers(topic, &topic->plain);
 }
 
-/* A token that can't use the keys that it generates and unseals has no answers but that refusal,
- * even if it can use an imported key. A mechanism that works only with the token's own key is
- * offered, and its answers keep calls away while another member does better. */
+/* Tests one mechanism and pair of operations, and returns true if they are to be offered. If the
+ * token cannot use the sample key that it has generated and unsealed itself, only that refusal is
+ * recorded, even if an imported key would work. A mechanism that works only with the sample is
+ * offered, but its recorded answers send calls to other members as long as one does better. */
 static bool ask_topic(struct topic *topic, bool *is_usable)
 {
 	const Craton__MechanismInfo *offered = capabilities_find(topic->keys->survey->out,
@@ -334,12 +374,14 @@ static bool ask_topic(struct topic *topic, bool *is_usable)
 	if (*is_usable && !has_questions(topic) && offered &&
 	    (offered->flags & topic->question.use))
 		return true;
+
 	bool tries_sample_first = !*is_usable || !has_questions(topic) || !topic->row.facts;
 	if (tries_sample_first && !ask_variants(topic, true)) {
 		if (has_questions(topic) && topic->row.facts)
 			keep_sample_refusal(topic);
 		return false;
 	}
+
 	*is_usable = true;
 	if (!has_questions(topic))
 		return true;
@@ -347,7 +389,8 @@ static bool ask_topic(struct topic *topic, bool *is_usable)
 	       (!topic->has_crashed && ask_variants(topic, true));
 }
 
-/* The token's own number for RFC 5649 gets the questions of the standard's. */
+/* Returns the table's entry for the mechanism `type`. A vendor's number for AES key wrap with
+ * padding (RFC 5649) gets the entry of CKM_AES_KEY_WRAP_KWP, and so the same tests. */
 static struct mechanism_row find_row(const struct question_keys *keys, CK_MECHANISM_TYPE type)
 {
 	struct mechanism_row row = mechanism_find(type);
@@ -366,6 +409,7 @@ static CK_FLAGS ask_mechanism(struct question_keys *keys, struct topic *topic,
 		CK_FLAGS needed = pair->forth == CKF_WRAP ? CKF_WRAP : pair->forth | pair->back;
 		if ((uses & needed) != needed)
 			continue;
+
 		*topic = (struct topic){
 			.keys = keys,
 			.row = find_row(keys, type),
@@ -389,6 +433,7 @@ CK_RV question_run(struct survey *survey, const struct trial_key *kind, CK_FLAGS
 	struct topic *topic = malloc(sizeof *topic);
 	CK_RV rv = question_keys_init(&keys, survey, kind, uses, object, public_object);
 	*is_usable = false;
+
 	for (size_t i = 0; topic && rv == CKR_OK && i < survey->offered_count; i++) {
 		CK_MECHANISM_TYPE type = survey->offered[i].type;
 		CK_FLAGS working = type <= UINT32_MAX
@@ -399,6 +444,7 @@ CK_RV question_run(struct survey *survey, const struct trial_key *kind, CK_FLAGS
 		if (working)
 			survey_offer(survey, type, working, kind);
 	}
+
 	question_keys_finish(&keys);
 	rv = topic ? rv : CKR_HOST_MEMORY;
 	free(topic);

@@ -1,6 +1,6 @@
-/* OpenSSL's part in the questions about keys with a parameter set: the fixed keys, and the
- * standard's results. Algorithms and parameters are named by strings, because the OpenSSL of the
- * build may lack them. */
+/* Uses OpenSSL to build the fixed ML-KEM, ML-DSA and SLH-DSA keys, and to check a token's results
+ * with them. Algorithms and parameters are named by strings, because the OpenSSL that the program
+ * is built with may lack them. */
 #include "backend/survey/question/question_reference.h"
 #include "common/cryptoki/key/parameter_set.h"
 #include <openssl/core_names.h>
@@ -31,13 +31,14 @@ static bool copy_value(const EVP_PKEY *pair, const char *name, struct attribute_
 	       attribute_list_set(out, CKA_VALUE, value, size) == ERR_OK;
 }
 
-/* An SLH-DSA key has no CKA_SEED. It is generated from the first three quarters of its value (FIPS
- * 205, 9.1). */
+/* An SLH-DSA key has no CKA_SEED. OpenSSL generates it from a seed that becomes the first three
+ * quarters of the private key (FIPS 205, 9.1). */
 bool fixed_key_init_set(struct fixed_key *key, const struct parameter_set *set)
 {
 	struct blob *seed = &key->value;
 	seed->size = set->seed_size ? set->seed_size : set->private_size / 4 * 3;
 	fixed_bytes("private value", seed->data, seed->size);
+
 	key->pair = generate_from_seed(set->name, seed);
 	bool is_good = key->pair &&
 	               copy_value(key->pair, OSSL_PKEY_PARAM_PRIV_KEY, &key->secret_parts) &&
@@ -52,6 +53,8 @@ bool fixed_key_init_set(struct fixed_key *key, const struct parameter_set *set)
 
 /* ---- signatures */
 
+/* Appends the object identifier of `hash` and the message's digest to `out`. If the mechanism does
+ * not hash, the call's data is that digest already. */
 static bool add_prehash(const struct question_input *input, const struct prehash_facts *hash,
                         struct blob *out)
 {
@@ -60,6 +63,7 @@ static bool add_prehash(const struct question_input *input, const struct prehash
 	if (!input->row.facts->prehash)
 		return blob_add(out, oid, sizeof oid) &&
 		       blob_add(out, input->data.data, input->data.size);
+
 	uint8_t digest[EVP_MAX_MD_SIZE];
 	EVP_MD *algorithm = EVP_MD_fetch(digest_context(), hash->name, NULL);
 	EVP_MD_CTX *context = algorithm ? EVP_MD_CTX_new() : NULL;
@@ -68,12 +72,14 @@ static bool add_prehash(const struct question_input *input, const struct prehash
 	               (EVP_MD_get_flags(algorithm) & EVP_MD_FLAG_XOF
 	                        ? EVP_DigestFinalXOF(context, digest, hash->size)
 	                        : EVP_DigestFinal_ex(context, digest, NULL)) == 1;
+
 	EVP_MD_CTX_free(context);
 	EVP_MD_free(algorithm);
 	return is_done && blob_add(out, oid, sizeof oid) && blob_add(out, digest, hash->size);
 }
 
-/* M' of FIPS 204, 5.2 and 5.4. FIPS 205 has the same. */
+/* Builds M', the encoded message that ML-DSA signs (FIPS 204, 5.2 and 5.4). SLH-DSA (FIPS 205) uses
+ * the same encoding. */
 static bool encode_message(const struct question_input *input, struct blob *out)
 {
 	const struct prehash_facts *hash = prehash_facts(
@@ -82,6 +88,7 @@ static bool encode_message(const struct question_input *input, struct blob *out)
 	                                      ? input->mechanism.sign_context->context
 	                                      : (ProtobufCBinaryData){ 0, NULL };
 	const uint8_t header[] = { hash != NULL, (uint8_t)context.len };
+
 	out->size = 0;
 	if (!blob_add(out, header, sizeof header) || !blob_add(out, context.data, context.len))
 		return false;
@@ -99,6 +106,7 @@ enum verdict reference_check_set_signature(const struct question_input *input,
 	struct blob message;
 	EVP_MD_CTX *context = EVP_MD_CTX_new();
 	enum verdict verdict = VERDICT_NONE;
+
 	if (context && encode_message(input, &message) &&
 	    EVP_DigestVerifyInit_ex(context, NULL, NULL, digest_context(), NULL, key->pair,
 	                            parameters) == 1)
@@ -106,6 +114,7 @@ enum verdict reference_check_set_signature(const struct question_input *input,
 		                           message.size) == 1
 		                  ? VERDICT_RIGHT
 		                  : VERDICT_WRONG;
+
 	EVP_MD_CTX_free(context);
 	return verdict;
 }

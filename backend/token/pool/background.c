@@ -8,14 +8,17 @@
 #include <string.h>
 
 #define THREADS_MAX 64
-/* a thread that was preempted makes one run slow, but not several in a row */
+
+/* A kind of job counts as slow from this score on (struct job_timer). A thread that was preempted
+ * makes one run slow, but not several in a row. */
 #define SCORE_SLOW 3
 #define SCORE_MAX 6
+
 #define MADE_MAX 2
 
 struct job {
-	void (*run)(void *argument); /* NULL: none */
-	struct job_timer *timer;     /* NULL: the job times itself */
+	void (*run)(void *argument); /* NULL if there is no job */
+	struct job_timer *timer;     /* NULL if the job records its time itself */
 	_Alignas(max_align_t) char argument[JOB_ARGUMENT_SIZE_MAX];
 };
 
@@ -24,12 +27,12 @@ struct job_thread {
 	pthread_t id;
 	pthread_cond_t woken;
 	pthread_cond_t overlap_ended;
-	struct job job; /* the thread's own while it is set */
+	struct job job; /* While job.run is set, only this thread uses `job`. */
 };
 
 struct background {
 	struct token *token;
-	pthread_mutex_t lock; /* guards all below, and the state of overlaps */
+	pthread_mutex_t lock; /* The lock guards the following fields, and overlap.state. */
 	size_t count, count_max;
 	struct job_thread threads[THREADS_MAX];
 };
@@ -43,8 +46,8 @@ static bool is_slow(const struct job_timer *timer)
 	return atomic_load_explicit(&timer->score, memory_order_relaxed) >= SCORE_SLOW;
 }
 
-/* The score is only an estimate, so its accesses are relaxed. Of two updates at the same time one
- * may be lost. */
+/* Raises the timer's score after a slow run, and lowers it after a fast one. The score is only an
+ * estimate, so relaxed accesses are enough, and one of two concurrent updates may be lost. */
 static void record_time(struct job_timer *timer, int64_t begun_us)
 {
 	int score = atomic_load_explicit(&timer->score, memory_order_relaxed);
@@ -102,13 +105,16 @@ static struct job_thread *find_thread_locked(struct background *background)
 	return thread;
 }
 
-/* A token with a single session does one thing at a time. */
+/* Returns true if the job is slow enough to go to a background thread, and the caller is not one
+ * itself. A token that is used through a single session does one thing at a time, so all its jobs
+ * run in the calling thread. */
 static bool may_hand_over(struct background *background, const struct job_timer *timer)
 {
 	return is_slow(timer) && !current && token_traits(background->token).shares_objects;
 }
 
-/* NULL if no thread is free. */
+/* Gives `job` to a background thread, and returns that thread. Returns NULL if no thread is free.
+ */
 static struct job_thread *hand_over(struct background *background, const struct job *job)
 {
 	pthread_mutex_lock(&background->lock);
@@ -196,12 +202,13 @@ void background_destroy(struct background *background)
 struct used_session {
 	struct token *token;
 	CK_SESSION_HANDLE session;
-	uint64_t ticket; /* while it is laid aside; else 0 */
+	uint64_t ticket; /* for token_take_up if the session is set aside, otherwise 0 */
 	CK_OBJECT_HANDLE made[MADE_MAX];
 };
 
-/* A session that the pool has closed, or lost in a restart, has taken its objects with it. So does
- * one that is closed here after a failure. */
+/* Destroys the objects in used->made, and returns the session to the pool. If the pool has closed
+ * the session, or lost it in a restart, its objects are gone already. If destroying one fails,
+ * token_return closes the session, which removes that object too. */
 static void clear_session(struct used_session *used, CK_RV rv)
 {
 	if (used->ticket && token_take_up(used->token, used->ticket, &used->session) != CKR_OK)
@@ -256,7 +263,8 @@ static CK_RV run_overlap(const struct overlap *overlap, CK_SESSION_HANDLE sessio
 	return rv;
 }
 
-/* The overlap's owner may free it as soon as its state has changed. */
+/* Runs an overlap on a background thread, if a spare session is free. The overlap is not touched
+ * after its state is set, because its owner may then free it. */
 static void run_on_spare_session(void *argument)
 {
 	struct overlap *overlap = *(struct overlap **)argument;

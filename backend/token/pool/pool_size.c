@@ -1,6 +1,8 @@
 #include "backend/token/pool/pool_size.h"
 
-#define MISSES_MAX 2 /* a single measurement may be spoilt by a pause of the whole machine */
+/* The grown pool shrinks again after this many measurements in a row without a gain. One is not
+ * enough, because a pause of the whole machine may have spoilt it. */
+#define MISSES_MAX 2
 
 static size_t clamp_size(const struct pool_size *size, size_t wanted)
 {
@@ -26,6 +28,8 @@ void pool_size_cap(struct pool_size *size, size_t most)
 	size->limit = clamp_size(size, size->limit);
 }
 
+/* Handles a measurement at the pool's least size. It doubles the pool for a trial, unless calls are
+ * too slow or the backoff after the last trial is still running. */
 static void judge_least(struct pool_size *size, int64_t mean_us)
 {
 	size->least_us = mean_us;
@@ -43,8 +47,9 @@ static void end_trial(struct pool_size *size)
 	size->rest = rest < POOL_REST_MAX ? rest : POOL_REST_MAX;
 }
 
-/* By Little's law, the token ends limit / mean_us calls in each microsecond. Each of them is worth
- * least_us of its time. */
+/* Handles a measurement of the grown pool, by estimating how many calls the token works on in
+ * parallel. By Little's law, the token finishes limit / mean_us calls per microsecond. Each call
+ * needs least_us of work, so the product of the two is that number. */
 static void judge_grown(struct pool_size *size, int64_t mean_us)
 {
 	size_t parallel = (size_t)((int64_t)size->limit * size->least_us / mean_us);

@@ -65,15 +65,16 @@ static bool is_lent(const struct pool_entry *lease)
 	return lease->state == LEASE_OUT || lease->state == LEASE_ASIDE;
 }
 
+/* The numbers of sessions that are lent to one client, or to all clients. */
 struct holdings {
 	size_t lent;
-	size_t held; /* of these, for long */
+	size_t held; /* the lent sessions that are kept for long (enum token_hold) */
 	size_t kinds[TOKEN_HOLD_COUNT];
-	size_t running; /* generations that are not abandoned */
+	size_t running; /* the key generations that are within their time limit */
 };
 
 struct session_counts {
-	size_t sessions; /* that the token gives, as far as known */
+	size_t sessions; /* the number of sessions that the token allows, as far as known */
 	struct holdings all, own;
 };
 
@@ -109,13 +110,18 @@ static struct session_counts count_leases_locked(const struct token *token, uint
 
 	if (!has_refused)
 		census.sessions = token->lease_count;
-	if (census.sessions > token->size.least) /* the pool grows for short calls only */
+
+	/* The pool grows only for short calls, so the extra sessions do not raise the quota of
+	 * sessions that may be kept for long. */
+	if (census.sessions > token->size.least)
 		census.sessions = token->size.least;
 	return census;
 }
 
-/* A generation waits only for one that ends or is abandoned within the limit. The first one does
- * not depend on multi-part operations, which may belong to the same thread of the application. */
+/* Decides whether a client may take a session that it will keep for long. If the quota is used up,
+ * a key generation waits only while another is running, because that one ends or is abandoned
+ * within its time limit. A generation may start if only multi-part operations fill the pool's
+ * quota, because those may belong to the same thread of the application. */
 static enum share_turn judge_hold(const struct session_counts *census, enum token_hold hold)
 {
 	const struct holdings *all = &census->all, *own = &census->own;
@@ -136,7 +142,7 @@ static enum share_turn judge_hold(const struct session_counts *census, enum toke
 
 struct share_priority {
 	enum share_turn turn;
-	size_t rank; /* the lowest is served first */
+	size_t rank; /* the waiter with the lowest rank is served first */
 };
 
 static size_t count_short_calls(const struct pool_entry *leases, size_t count, uint64_t client)
@@ -149,7 +155,9 @@ static size_t count_short_calls(const struct pool_entry *leases, size_t count, u
 	return calls;
 }
 
-/* A thread that is in the token already must not wait for its own call to end. */
+/* Returns true if the waiter's client has as many short calls in the token as the depth limit
+ * (depth.h) allows. A thread that already uses a session is exempt, because it would wait for its
+ * own call to end. */
 static bool is_at_depth_locked(const struct token *token, const struct pool_waiter *waiter)
 {
 	if (!token->depth.limit || waiter->hold != TOKEN_HOLD_NONE || waiter->is_inside)
@@ -161,7 +169,9 @@ static bool is_at_depth_locked(const struct token *token, const struct pool_wait
 	return calls >= depth_get_limit(&token->depth, clock_us());
 }
 
-/* Clients with equally many sessions take turns. */
+/* Returns whether `waiter` may take a session, and its rank. The client with the fewest sessions
+ * ranks first. Among clients with equally many, the one that was served last ranks behind the
+ * others. */
 static struct share_priority find_standing_locked(const struct token *token,
                                                   const struct pool_waiter *waiter)
 {
@@ -188,8 +198,8 @@ static struct pool_waiter *get_waiter(struct fair_entry *entry)
 	return (struct pool_waiter *)entry;
 }
 
-/* The waiter that gets the next free session, or NULL. Wakes those that have nothing left to wait
- * for. */
+/* Returns the waiter that gets the next free session, or NULL, and sets *rank to its rank. It also
+ * wakes the waiters that must fail because their quota is used up. */
 static struct pool_waiter *find_next_locked(struct token *token, size_t *rank)
 {
 	struct pool_waiter *next = NULL;
@@ -257,8 +267,9 @@ struct pool_waiter share_make_waiter_locked(struct token *token, enum token_hold
 	return waiter;
 }
 
-/* A borrower may pass the waiters of its own client: that saves a switch of threads. A token with a
- * depth limit is too slow to gain from that. */
+/* A thread may overtake the waiting threads of its own client, because that saves a thread switch.
+ * This is not allowed while the token has a depth limit (depth.h), because such a token is too slow
+ * to gain from it. */
 enum share_turn share_judge_locked(struct token *token, const struct pool_waiter *waiter)
 {
 	size_t rank = 0;
@@ -281,7 +292,8 @@ enum share_turn share_judge_locked(struct token *token, const struct pool_waiter
 
 static void add_waiter_locked(struct token *token, struct pool_waiter *waiter)
 {
-	/* A depth limit may begin during the wait. */
+	/* share_make_waiter_locked sets is_inside only if there is a depth limit. Set it now in any
+	 * case, because such a limit may begin during the wait. */
 	waiter->is_inside = token_find_stay_locked(token, pthread_self()) != NULL;
 
 	const struct pool_waiter *first = get_waiter(token->waiters.first);
@@ -310,7 +322,8 @@ void share_wait_locked(struct token *token, struct pool_waiter *waiter, enum sha
 	if (current && turn == SHARE_WAIT)
 		current->is_queued = true;
 
-	/* This thread may have been woken for a session that it leaves to another waiter. */
+	/* This thread may have been woken for a free session that it may not take. Wake the next
+	 * waiter, so that the session does not stay unused. */
 	if (turn != SHARE_TAKE)
 		share_wake_next_locked(token);
 	pthread_cond_wait(&waiter->woken, &token->lock);
@@ -343,7 +356,7 @@ void share_await_depth_locked(struct token *token)
 	share_leave_locked(token, &waiter);
 }
 
-/* ---- generations beyond the limit */
+/* ---- key generations that are cancelled or take too long */
 
 void token_cancel_borrower(struct token *token, struct token_borrower *borrower)
 {

@@ -1,15 +1,16 @@
 /* The session pool of an open token. It lends sessions to threads, makes threads wait for one, and
- * measures how long each thread stays in the token. */
+ * measures how long each thread uses its session. In this file, a lease is an entry of the pool,
+ * and a stay is one period in which a thread uses a session. */
 #include "backend/token/token_private.h"
 #include <assert.h>
 
-/* The pool tries to open this many sessions before one is held for long, because a client's share
- * depends on how many sessions the token gives. */
+/* Before a client keeps a session for long, the pool tries to have this many sessions open. That
+ * shows how many sessions the token really allows, on which each client's share depends. */
 #define SESSIONS_TRIED 32
 
 static _Thread_local bool wants_fresh_sessions;
 
-/* The token that the calling thread is in, and the number of its sessions that the thread uses. */
+/* The token that the calling thread is using, and the number of sessions that it has there. */
 static _Thread_local struct {
 	struct token *token;
 	unsigned stays;
@@ -30,7 +31,7 @@ void token_want_fresh_sessions(bool is_wanted)
 	wants_fresh_sessions = is_wanted;
 }
 
-/* Lends the session to the calling thread, which counts as being in the token from now on. */
+/* Lends the entry's session to the calling thread, and starts timing its use. */
 static void begin_stay_locked(struct token *token, struct pool_entry *lease, enum token_work work)
 {
 	struct token_borrower *borrower = share_get_borrower();
@@ -56,7 +57,8 @@ static void begin_stay_locked(struct token *token, struct pool_entry *lease, enu
 		token->stays_peak = token->stays;
 }
 
-/* Begins a stay for short work that a request needs. */
+/* Lends the entry's session for short work that is not optional. Such calls count towards the limit
+ * on concurrent calls (depth.h). */
 static void lease_enter_locked(struct token *token, struct pool_entry *lease)
 {
 	begin_stay_locked(token, lease, TOKEN_WORK_SHORT);
@@ -71,6 +73,8 @@ static void announce_free_locked(struct token *token)
 		pthread_cond_signal(&token->returned);
 }
 
+/* Records that the calling thread has stopped using the entry's session. Returns the duration of
+ * that use in microseconds. */
 static int64_t count_stay_locked(struct token *token, const struct pool_entry *lease)
 {
 	const struct stay *stay = &lease->stay;
@@ -85,7 +89,8 @@ static int64_t count_stay_locked(struct token *token, const struct pool_entry *l
 
 	token->stays--;
 
-	/* Most calls are fast and have the token alone, so they have delayed nothing. */
+	/* A shortcut for the usual case: a fast call that had the token alone has delayed no other
+	 * call, so it need not be recorded as progress of the queue. */
 	if (stay_us < DEPTH_PACE_MIN_US && stay->is_counted && !token->waiters.first &&
 	    depth_leave_alone(&token->depth, stay_us))
 		return stay_us;
@@ -101,7 +106,8 @@ static int64_t count_stay_locked(struct token *token, const struct pool_entry *l
 
 /* ---- the size */
 
-/* Growth leaves a quarter of a token's sessions to its other users, such as an enrolment. */
+/* Limits the pool's growth to three quarters of the `available` sessions. The rest is left to the
+ * token's other users, such as an enrolment. */
 static void leave_sessions_locked(struct token *token, CK_ULONG available)
 {
 	if (available != CK_EFFECTIVELY_INFINITE && available != CK_UNAVAILABLE_INFORMATION)
@@ -120,6 +126,7 @@ void pool_reset_locked(struct token *token)
 	leave_sessions_locked(token, token->module.info.ulMaxRwSessionCount);
 }
 
+/* Returns true if the entry lies beyond the pool's configured size. */
 static bool is_further(const struct token *token, const struct pool_entry *lease)
 {
 	return lease >= token->leases + token->size.least;
@@ -149,7 +156,7 @@ static size_t count_open_locked(const struct token *token)
 	return count;
 }
 
-/* ---- shut or open */
+/* ---- suspending and resuming */
 
 bool token_is_shut(const struct token *token)
 {
@@ -170,7 +177,7 @@ void token_shut(struct token *token)
 void token_admit(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);
-	assert(token->keepers[0].state != LEASE_CLOSED); /* it has been opened */
+	assert(token->keepers[0].state != LEASE_CLOSED); /* the token must have been opened */
 	atomic_store(&token->is_shut, false);
 	pthread_mutex_unlock(&token->lock);
 }
@@ -194,9 +201,10 @@ static CK_RV may_enter_locked(const struct token *token, uint64_t generation)
 	return CKR_OK;
 }
 
-/* Prefers an idle session, then a place in which to open one, and a preinitialised session last. A
- * borrower of a fresh session prefers the place. It also tries once whether the token gives a
- * session that it refused before, because other programs may have held that session. */
+/* Chooses the pool entry to lend, or returns NULL. It prefers an idle session, then an entry in
+ * which a session can be opened, and takes a preinitialised session last. With `is_fresh`, an entry
+ * without a session comes first. With `tries_absent` too, that may be one for which the token has
+ * refused a session before, because other programs may have released theirs since. */
 static struct pool_entry *lease_choose_locked(struct token *token, bool is_fresh, bool tries_absent)
 {
 	if (token->lease_count > token->size.limit && !share_count_free_locked(token))
@@ -212,8 +220,10 @@ static struct pool_entry *lease_choose_locked(struct token *token, bool is_fresh
 	return lease;
 }
 
-/* A token may do one thing at a time: during a long call there is no spare session, for a call on
- * it might have to wait. Nor does the node get one while clients wait at the depth limit. */
+/* Returns true if a session can be lent for optional work, and another one stays free. That is
+ * never so during a long call, because the token may do one thing at a time, and the work would
+ * have to wait. The node's own work also gets no session while clients wait at the depth limit
+ * (depth.h). */
 static bool has_spare_locked(const struct token *token)
 {
 	if (token->depth.limit && token->short_waiters && !share_get_borrower())
@@ -232,11 +242,11 @@ static bool has_spare_locked(const struct token *token)
 	       (token->lease_count == token->size.limit || share_count_free_locked(token) >= 2);
 }
 
-/* A lease that was taken, with the session behind it. */
+/* A pool entry that a thread has taken, and the session that the entry had. */
 struct taken {
 	struct pool_entry *lease;
-	CK_SESSION_HANDLE session; /* CK_INVALID_HANDLE: none */
-	bool is_usable;            /* else it is to be closed, and another opened */
+	CK_SESSION_HANDLE session; /* CK_INVALID_HANDLE if the entry had no session */
+	bool is_usable;            /* false if a new session must be opened in its place */
 };
 
 static CK_RV await_lease_locked(struct token *token, const struct token_need *need,
@@ -253,7 +263,8 @@ static CK_RV await_lease_locked(struct token *token, const struct token_need *ne
 			return CKR_FUNCTION_CANCELED;
 		if (turn == SHARE_FULL)
 			return CKR_SESSION_COUNT;
-		/* A borrower of a spare session does not wait for its turn. */
+
+		/* Optional work does not wait for a session, but fails at once. */
 		if (need->is_spare && (turn != SHARE_TAKE || !has_spare_locked(token)))
 			return CKR_SESSION_COUNT;
 
@@ -278,7 +289,8 @@ static CK_RV lease_take_locked(struct token *token, const struct token_need *nee
 
 	*out = (struct taken){ lease, has_session ? lease->session : CK_INVALID_HANDLE, is_usable };
 	if (!is_usable)
-		/* Once the session is closed, the token may reuse its handle. */
+		/* Remove the handle from the entry now, because the token may give it to another
+		 * session as soon as the caller has closed this one. */
 		lease->session = CK_INVALID_HANDLE;
 
 	if (need->work == TOKEN_WORK_SHORT && !need->is_spare)
@@ -309,9 +321,9 @@ static CK_RV take_lease(struct token *token, const struct token_need *need, bool
 	return rv;
 }
 
-/* Handles a session that could not be opened. If the token has no more sessions, the place stays
- * empty until the token gives one again, and the borrower waits for another session. Returns false
- * if the borrower must fail instead. */
+/* Gives back an entry whose session could not be opened. If the token has no more sessions, the
+ * entry is marked as absent. Returns true if the borrower can then wait for one of the open
+ * sessions, and false if it must fail. */
 static bool lease_lost(struct token *token, struct pool_entry *lease, CK_RV rv)
 {
 	pthread_mutex_lock(&token->lock);
@@ -320,7 +332,9 @@ static bool lease_lost(struct token *token, struct pool_entry *lease, CK_RV rv)
 	lease->state = LEASE_CLOSED;
 
 	bool wait = false;
-	/* A call must not fail only because the pool has grown. */
+
+	/* Beyond the pool's configured size, any error is treated like the token's session limit. A
+	 * call must not fail only because the pool has grown. */
 	if (rv == CKR_SESSION_COUNT || is_further(token, lease)) {
 		lease->state = LEASE_ABSENT;
 		leave_sessions_locked(token, count_open_locked(token));
@@ -416,9 +430,10 @@ size_t token_sessions(struct token *token, size_t wanted)
 
 /* ---- giving back */
 
-/* "A call to C_Verify always terminates the active verification operation", and success ends any
- * operation. By the standard other errors end it too, but tokens differ. A new session is cheap,
- * and a left-over operation would give the next borrower CKR_OPERATION_ACTIVE. */
+/* Returns true if the session certainly has no active operation after `rv`. Success ends any
+ * operation, and "a call to C_Verify always terminates the active verification operation". By the
+ * standard other errors end it too, but tokens differ. So the session is replaced after those: that
+ * is cheap, and a left-over operation would give the next borrower CKR_OPERATION_ACTIVE. */
 static bool leaves_session_clean(CK_RV rv)
 {
 	return rv == CKR_OK || rv == CKR_SIGNATURE_INVALID || rv == CKR_SIGNATURE_LEN_RANGE;
@@ -432,7 +447,8 @@ static struct pool_entry *lease_out_locked(struct token *token, CK_SESSION_HANDL
 	return NULL;
 }
 
-/* Returns how long the thread was in the token. */
+/* Ends the calling thread's use of the entry, which gets the new `state`. Returns the duration of
+ * that use in microseconds. */
 static int64_t lease_leave_locked(struct token *token, struct pool_entry *lease,
                                   enum lease_state state)
 {
@@ -442,8 +458,9 @@ static int64_t lease_leave_locked(struct token *token, struct pool_entry *lease,
 	return count_stay_locked(token, lease);
 }
 
-/* A suspended token is not called; its sessions are closed all at once before it serves again. Once
- * a session is closed the token may give its number to the next one, so by then no lease has it. */
+/* Closes the entry's session, and releases the lock for that call. The handle is removed from the
+ * entry first, because the token may reuse it as soon as the session is closed. A suspended token
+ * is not called: all its sessions are closed at once before it serves again. */
 static void close_returned_locked(struct token *token, struct pool_entry *lease)
 {
 	CK_SESSION_HANDLE session = lease->session;
@@ -455,9 +472,10 @@ static void close_returned_locked(struct token *token, struct pool_entry *lease)
 	pthread_mutex_lock(&token->lock);
 }
 
-/* The state of a returned lease whose session can't simply be used again. By the standard an
- * operation ends with any error; a token that keeps one says CKR_OPERATION_ACTIVE to the next,
- * which a single token's only session can't get rid of. */
+/* Closes a returned session that may not be reusable, and returns the entry's new state. A token's
+ * only session cannot be closed. It is used again, because by the standard any error ends an
+ * operation. But after CKR_OPERATION_ACTIVE the operation is known to remain, and the session is
+ * not lent again. */
 static enum lease_state give_back_locked(struct token *token, struct pool_entry *lease, CK_RV rv)
 {
 	if (token->is_single)
@@ -486,7 +504,9 @@ void token_return(struct token *token, CK_SESSION_HANDLE session, CK_RV rv)
 	pthread_mutex_unlock(&token->lock);
 }
 
-/* False if the last lease is in use. Releases the lock to close its session. */
+/* Takes one step towards removing the pool's last entry: it closes the entry's session, or removes
+ * an entry without one. Returns false if the entry is in use. The lock is released while the
+ * session is closed. */
 static bool drop_last_lease_locked(struct token *token)
 {
 	struct pool_entry *lease = &token->leases[token->lease_count - 1];
@@ -505,7 +525,8 @@ static bool drop_last_lease_locked(struct token *token)
 	return true;
 }
 
-/* The token may have refused sessions only because the further ones were open. */
+/* Shrinks the pool to its configured size. Entries for which the token has refused a session become
+ * usable again, because it may have refused only while the extra sessions were open. */
 static void shrink_pool_locked(struct token *token)
 {
 	pool_size_reset(&token->size);
@@ -531,7 +552,7 @@ void token_trim_pool(struct token *token)
 	pthread_mutex_unlock(&token->lock);
 }
 
-/* ---- laid aside */
+/* ---- sessions that are set aside */
 
 static struct pool_entry *lease_aside_locked(struct token *token, uint64_t ticket)
 {
@@ -596,10 +617,10 @@ void token_give_up(struct token *token, uint64_t ticket)
 		token_return(token, session, CKR_OPERATION_ACTIVE);
 }
 
-/* ---- the keeper, and the service */
+/* ---- keeper sessions, and calls without a borrowed session */
 
-/* Whether the calling thread has already borrowed the token's only session. It then uses that
- * session as the keeper's for a while. */
+/* Returns true if the calling thread has already borrowed the token's only session. That session is
+ * also the keeper session, so the thread may use it as such without waiting. */
 static bool is_nested_locked(const struct token *token)
 {
 	return token->is_single && token->leases[0].state == LEASE_OUT &&
@@ -665,8 +686,9 @@ CK_RV token_keeper_enter(struct token *token, CK_SESSION_HANDLE *keeper)
 	return token_keeper_enter_at(token, 0, keeper);
 }
 
-/* A keeper is never closed. So there are further ones only where the pool could grow in full, and
- * the token has given it twice as many sessions. */
+/* Returns true if the further keeper session `index` may be opened. Keeper sessions are never
+ * closed, so the token must have plenty of sessions: the pool must be allowed to grow to its full
+ * size, and must already have two open sessions for each further keeper. */
 static bool may_open_keeper_locked(const struct token *token, size_t index)
 {
 	bool is_ample = token->lease_max > token->sessions_max &&
@@ -675,7 +697,8 @@ static bool may_open_keeper_locked(const struct token *token, size_t index)
 	       count_open_locked(token) >= 2 * index;
 }
 
-/* Returns an idle keeper, or the place for a further one. NULL means that the caller must wait. */
+/* Returns an idle keeper session, or the entry in which a further one may be opened. Returns NULL
+ * if the caller must wait. */
 static struct pool_entry *choose_keeper_locked(struct token *token)
 {
 	for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++) {
@@ -703,8 +726,9 @@ static void leave_keeper_locked(struct token *token, struct pool_entry *lease,
 		pthread_cond_signal(&token->keeper_left);
 }
 
-/* Releases the lock to open the session of a further keeper. False if the token gives none: it is
- * not asked again before its restart. */
+/* Takes the keeper session `lease`, and opens it first if necessary. The lock is released for that
+ * call. Returns false if the token refuses the session. The entry is then not tried again until the
+ * token is restarted. */
 static bool enter_keeper_locked(struct token *token, struct pool_entry *lease)
 {
 	CK_SESSION_HANDLE session;
@@ -717,7 +741,8 @@ static bool enter_keeper_locked(struct token *token, struct pool_entry *lease)
 	is_open = open_session(token, lease, &session) == CKR_OK;
 	pthread_mutex_lock(&token->lock);
 
-	/* Other threads may have waited for this keeper to open before they open the next one. */
+	/* Wake the other threads, because they may open the next keeper session only once this one
+	 * is open. */
 	if (is_open)
 		pthread_cond_broadcast(&token->keeper_left);
 	else
@@ -752,7 +777,7 @@ CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper)
 	if (is_entered || rv != CKR_OK)
 		return rv;
 
-	/* The token has only one session. */
+	/* The token is used through a single session, so there is only the first keeper session. */
 	return token_keeper_enter(token, keeper);
 }
 
