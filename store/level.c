@@ -15,6 +15,7 @@ bool level_parse(const struct bytes *text, uint32_t *level)
 	uint64_t value;
 	if (text->size > 10 || !setting_parse_decimal(text, &value))
 		return false;
+
 	*level = (uint32_t)value;
 	return value >= LEVEL_FIRST && value <= UINT32_MAX;
 }
@@ -28,6 +29,7 @@ enum err level_read(struct database *database, uint32_t *level)
 		struct bytes text = column_bytes(statement, 0);
 		err = level_parse(&text, level) ? ERR_OK : ERR_DAMAGED;
 	}
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -43,13 +45,16 @@ enum err apply_level(struct directory *directory, const struct bytes *text,
                      struct request_record *record)
 {
 	uint32_t level;
+
+	/* An invalid level leaves the outcome OUTCOME_MALFORMED. A real upgrade beyond LEVEL_KNOWN
+	 * never gets here, because its Event.level makes this program stop at the event. */
 	if (!level_parse(text, &level) || level > LEVEL_KNOWN)
-		/* malformed: a level above LEVEL_KNOWN comes in an event that this program
-		 * refuses */
 		return ERR_OK;
+
 	record->outcome = OUTCOME_DONE;
 	if (level <= directory->level)
 		return ERR_OK;
+
 	enum err err = table_setting_write(directory, SETTING_LEVEL, text);
 	if (err == ERR_OK)
 		err = schema_set_version(&directory->writer, level);
@@ -57,6 +62,7 @@ enum err apply_level(struct directory *directory, const struct bytes *text,
 		err = schema_add_tables(&directory->writer, level);
 	if (err != ERR_OK)
 		return err;
+
 	bool has_mark = directory->level >= BACKUP_MARK_LEVEL;
 	directory->level = level;
 	log_info("store", "version gate open level=%u", level);

@@ -10,7 +10,7 @@
 /* The number of SQLite's instructions between two calls of check_pace.pause. */
 #define PACE_STEPS 200
 
-/* The time for which a replacement waits until running reads have ended. */
+/* The longest time for which directory_replace waits until running reads have ended. */
 #define READERS_WAIT_MS 2000
 
 bool directory_is_damaged(struct directory *directory, struct complaint *what)
@@ -37,7 +37,9 @@ struct paced_check {
 	bool is_interrupted;
 };
 
-/* A check ends early if the directory is damaged, because its repair waits for all readers. */
+/* SQLite's progress handler during a check. A result other than 0 interrupts the check. It is
+ * interrupted once the directory is known to be damaged, because the repair has to wait until all
+ * readers are done. */
 static int pause_check(void *context)
 {
 	struct paced_check *check = context;
@@ -53,8 +55,8 @@ static enum err check_database(struct directory *directory, struct database *dat
 {
 	struct paced_check check = { .directory = directory, .pace = pace };
 
-	/* The first read opens the write-ahead log. A lack of descriptors must not pass for damage.
-	 */
+	/* The first read opens the write-ahead log, which can fail for lack of file descriptors. It
+	 * is made before the check, so that such a failure is not taken for damage. */
 	enum err err = database_do(database, BEGIN_READ);
 	if (err == ERR_OK)
 		err = state_read(database, state);
@@ -71,7 +73,8 @@ static enum err check_database(struct directory *directory, struct database *dat
 	return err;
 }
 
-/* The connection is a new one, because those of the pool have pages in their caches. */
+/* The check uses a new connection. A connection from the pool would answer from its page cache
+ * instead of reading the file. */
 enum err directory_check(struct directory *directory, const struct check_pace *pace,
                          struct complaint *complaint)
 {
@@ -150,14 +153,15 @@ static bool remove_durably(const char *path, const char *suffix)
 	return is_gone && file_sync_folder_of(path);
 }
 
-/* The main file is removed first. Without its write-ahead log, it could pass for a sound directory
- * of an earlier time. */
+/* The old main file is removed before its write-ahead log. If a crash left that file without its
+ * log, it could pass for an intact directory with older contents. */
 enum err directory_move(const char *from, const char *to, struct complaint *complaint)
 {
 	struct path source = path_join(from, DIRECTORY_FILE);
 	struct path target = path_join(to, DIRECTORY_FILE);
 
-	/* SQLite keeps the write-ahead log if it could not copy it into the file when it closed. */
+	/* A remaining write-ahead log means that the new file is incomplete. SQLite keeps that log
+	 * if it could not copy it into the file on closing. */
 	if (path_exists(path_format("%s-wal", source.text)))
 		return complain(complaint, ERR_IO,
 		                "%s was not written completely; is the disk full?", source.text);

@@ -37,7 +37,8 @@ static uint64_t get_wal_size_max(struct directory *directory)
 	return 2 * directory_disk_unit(directory);
 }
 
-/* SQLite cuts the write-ahead log back to journal_size_limit when it starts again. */
+/* Measures the disk again, and derives from it the limit for SQLite's write-ahead log. SQLite
+ * truncates that file to journal_size_limit each time it reuses it from the beginning. */
 static enum err measure_disk(struct directory *directory)
 {
 	char pragma[64];
@@ -92,7 +93,8 @@ bool size_is_wal_full(struct directory *directory, int pages)
 	return (uint64_t)pages * DATABASE_PAGE_SIZE >= get_wal_size_max(directory);
 }
 
-/* The time of the first row of REQUEST_OLDEST or REQUEST_CARRYING; INT64_MAX without one. */
+/* Returns the time of the oldest stored request (REQUEST_OLDEST), or of the oldest that still holds
+ * an object for retries (REQUEST_CARRYING). Returns INT64_MAX if there is none. */
 static int64_t read_oldest_ms(struct database *reader, enum statement which)
 {
 	sqlite3_stmt *statement = DATABASE_BIND(reader, which, SQL_INT(0));

@@ -1,28 +1,31 @@
 #include "store/parts.h"
 #include "store/repair.h"
 
-/* Closing the writer copies the WAL into the file and removes it. That must not rest on a sync that
- * has failed before. */
+/* Normally, closing the writer's connection copies the write-ahead log into the database file, and
+ * removes the log. After a failed sync that could lose data, so `keeps` switches it off. */
 void directory_keep_wal(struct directory *directory, bool keeps)
 {
 	sqlite3_db_config(directory->writer.db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, (int)keeps,
 	                  (int *)NULL);
 }
 
-/* SQLite has rolled back by itself after most errors of the disk. */
+/* Discards the uncommitted batch of log entries. The transaction is rolled back only if it is still
+ * open, because SQLite rolls back by itself after most errors of the disk. */
 static enum err drop_batch(struct directory *directory)
 {
 	struct database *writer = &directory->writer;
 	for (size_t i = 0; i < STATEMENT_COUNT; i++)
 		sqlite3_reset(writer->statements[i]);
+
 	page_guard_roll_back(directory->guard);
 	news_finish(&directory->news);
 	directory->in_batch = false;
 	return sqlite3_get_autocommit(writer->db) ? ERR_OK : database_do(writer, ROLLBACK);
 }
 
-/* A batch or a snapshot is committed although it failed, if the error came from the checkpoint
- * after the commit. */
+/* Discards the failed batch, and loads the directory's state from the file again. The file may be
+ * ahead of the published state: a batch or a snapshot is committed despite its error if that error
+ * came from the checkpoint after the commit. The newer state is then published. */
 static enum err reload_state(struct directory *directory)
 {
 	struct state_row state;
@@ -41,20 +44,23 @@ static enum err reload_state(struct directory *directory)
 enum err directory_suspend(void *machine, struct complaint *complaint)
 {
 	struct directory *directory = machine;
+
+	/* A damaged directory will be rebuilt, and directory_replace then drops the batch. */
 	if (directory_is_damaged(directory, complaint))
-		return ERR_OK; /* directory_replace drops the batch */
+		return ERR_OK;
 
 	enum err err = database_take_failure(&directory->writer, directory->path, complaint);
 	directory_keep_wal(directory, true);
 	return err == ERR_OK || err == ERR_IO ? reload_state(directory) : err;
 }
 
-/* The kernel may have dropped pages that it could not write. So every row is checked, as at a
- * start. */
+/* Writes the directory's files again after a failed sync. The kernel may have dropped pages that it
+ * could not write, so every row is then checked, as at a start. */
 static enum err repair_files(struct directory *directory, struct complaint *complaint)
 {
 	if (checkpoint_rewrite(directory->checkpoint, &directory->writer) != ERR_OK)
 		return complain(complaint, ERR_IO, "%s cannot be flushed to disk", directory->path);
+
 	sqlite3_db_release_memory(directory->writer.db);
 	return directory_check(directory, NULL, complaint);
 }
@@ -65,6 +71,7 @@ enum err directory_resume(void *machine, struct complaint *complaint)
 	enum err err = reload_state(directory);
 	if (err != ERR_OK)
 		return complain(complaint, err, "%s cannot be read", directory->path);
+
 	if (checkpoint_await_failure(directory->checkpoint))
 		err = repair_files(directory, complaint);
 	directory_keep_wal(directory, err != ERR_OK);

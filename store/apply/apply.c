@@ -1,7 +1,8 @@
-/* From a committed entry to rows. Every node runs this on the same entries and must end with the
- * same rows: no clock, no randomness, no token; what an entry asks is done whole or not at all, and
- * an entry that makes no sense is recorded as such and changes nothing. An error here is the disk's
- * or memory's, or says that this software is too old, and stops the node. */
+/* Applies committed log entries to the directory's tables. Every node runs this code on the same
+ * entries and must end with the same rows, so it uses no clock, no randomness and no token. An
+ * entry is applied completely or not at all. A malformed entry gets OUTCOME_MALFORMED and changes
+ * nothing. A function here returns an error only if the disk or the memory fails, or if this
+ * software is too old for the entry. */
 #include "common/base/log/log.h"
 #include "store/audit/audit_trail.h"
 #include "store/event.h"
@@ -13,9 +14,9 @@
 #include "common/messages/unpacking.h"
 #include <limits.h>
 
-/* Returns NULL if the event has no change, or a change of a later release that this node may ignore
- * (EVENT_LEVEL). The switch has no default, so that a kind that the generated list lacks does not
- * compile. */
+/* Returns the functions that handle the event's kind of change. Returns NULL if the event has no
+ * change, or one from a later release that this node may ignore (EVENT_LEVEL). The switch has no
+ * default, so the build fails if the generated list lacks a kind. */
 static const struct event_kind *find_kind(const Craton__Event *event)
 {
 	switch (event->change_case) {
@@ -30,7 +31,8 @@ static const struct event_kind *find_kind(const Craton__Event *event)
 	return NULL;
 }
 
-/* The change and its audit records are in one transaction. */
+/* Applies the event, updates the backup mark, and prunes the audit trail. The change and its audit
+ * records are written in the same transaction. */
 static enum err apply_and_record(struct directory *directory, const Craton__Event *event,
                                  struct request_record *record)
 {
@@ -59,8 +61,10 @@ static enum err refuse_to_guess(const struct committed *entry, const Craton__Eve
 	return ERR_REFUSED;
 }
 
-/* Rejects the event if the record of its request id may have been pruned: it may have been applied
- * and reverted already. Also rejects the event of a client that is revoked or may only read. */
+/* Applies the event unless it has to be rejected for one of three reasons. The record of its
+ * request id may have been pruned, so that it may have been applied and reverted already. Its
+ * client's certificate may be revoked by now. Or its client may no longer have all rights in the
+ * slot. */
 static enum err apply_in_time(struct directory *directory, const Craton__Event *event,
                               struct request_record *record)
 {
@@ -68,7 +72,9 @@ static enum err apply_in_time(struct directory *directory, const Craton__Event *
 	enum err err = ERR_OK;
 	if (event->since)
 		err = table_request_forgotten(directory, event->since, &is_too_late);
-	/* a node that was behind may have accepted a revoked certificate */
+
+	/* The proposing node has checked the client's certificate, but it may have been too far
+	 * behind to know of a revocation. */
 	if (err == ERR_OK && !is_too_late)
 		err = certificates_judge_actor(directory, event->actor, &is_too_late);
 	if (err == ERR_OK && !is_too_late)
@@ -92,8 +98,8 @@ static enum err apply_event(struct directory *directory, const struct committed 
 	Craton__Event *event = craton__event__unpack(&unpacking.allocator, entry->size,
 	                                             entry->data);
 
-	/* An event that does not parse is ignored on all nodes. A lack of memory on this one must
-	 * not look the same. */
+	/* A malformed event is ignored, and all nodes do that alike. But if unpacking has failed
+	 * for lack of memory, only this node would ignore the event, so that is an error. */
 	enum err err = ERR_OK;
 	if (!event && unpacking_failure(&unpacking) == ERR_NO_MEMORY)
 		err = ERR_NO_MEMORY;
@@ -113,7 +119,8 @@ static enum err apply_event(struct directory *directory, const struct committed 
 	return err;
 }
 
-/* A request that was applied before is not applied again: its first outcome stands. */
+/* Applies the entry, and stores its outcome under its request id. If that id is stored already, the
+ * entry is a retry: it is skipped, and the first outcome stays valid. */
 static enum err apply_once(struct directory *directory, const struct committed *entry)
 {
 	bool named = !id_is_zero(&entry->request);
@@ -151,7 +158,9 @@ static enum err begin(struct directory *directory)
 enum err directory_apply(void *machine, const struct committed *entry)
 {
 	struct directory *directory = machine;
-	if (entry->index <= directory->state.applied) /* replayed after a restart */
+
+	/* After a restart, Raft replays entries that the directory has applied already. */
+	if (entry->index <= directory->state.applied)
 		return ERR_OK;
 
 	enum err err = begin(directory);
@@ -173,7 +182,8 @@ enum err directory_apply(void *machine, const struct committed *entry)
 	return err;
 }
 
-/* One transaction holds the batch and its applied index, so the two agree after a crash. */
+/* Commits the entries that were applied since the last call. The applied index is written in the
+ * same transaction, so it agrees with the tables after a crash. */
 enum err directory_flush(void *machine, uint64_t index)
 {
 	struct directory *directory = machine;

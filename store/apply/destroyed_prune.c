@@ -1,15 +1,16 @@
-/* Destroyed objects and slots leave the directory: when their period has ended, or when root purges
- * them. One entry removes a bounded number. */
+/* Removes destroyed objects and slots from the directory for good, when their grace period has
+ * ended or when root purges them. One log entry removes at most DESTROYED_PRUNE_MAX rows. */
 #include "store/event.h"
 #include "store/object/destroyed_private.h"
 
 struct pruning {
 	struct directory *directory;
 	bool is_purge;
-	unsigned left; /* rows that this entry may still remove */
+	unsigned left; /* the number of rows that this log entry may still remove */
 };
 
-/* *is_empty: the shelf has no object left. */
+/* Removes as many objects of a destroyed slot as this log entry still may, and adds their sizes to
+ * `freed`. *is_empty becomes true if it finds that no object is left. */
 static enum err empty_shelf(struct pruning *pruning, const Craton__Destroyed *destroyed,
                             struct slot_usage *freed, bool *is_empty)
 {
@@ -21,11 +22,14 @@ static enum err empty_shelf(struct pruning *pruning, const Craton__Destroyed *de
 		freed->objects++;
 		freed->bytes += size;
 	}
+
 	*is_empty = err == ERR_NOT_FOUND;
 	return *is_empty ? ERR_OK : err;
 }
 
-/* A slot that has lost an object cannot be undeleted, even after a restore. */
+/* Updates the row of a destroyed slot of which only some objects have been removed. The row is
+ * marked DESTROYED_PURGED, so that the incomplete slot cannot be undeleted, even after a restore
+ * has extended the grace period. */
 static enum err note_rest(struct directory *directory, Craton__Destroyed *destroyed,
                           struct slot_usage freed)
 {
@@ -42,14 +46,17 @@ static enum err remove_contents(struct pruning *pruning, Craton__Destroyed *dest
 	struct slot_usage freed = { 0, 0 };
 	bool is_empty = true;
 	enum err err = ERR_OK;
+
 	if (destroyed->object)
 		freed = (struct slot_usage){ destroyed->objects, destroyed->bytes };
 	else
 		err = empty_shelf(pruning, destroyed, &freed, &is_empty);
+
 	if (err == ERR_OK)
 		err = quota_release(pruning->directory, destroyed->slot, freed);
 	if (err != ERR_OK)
 		return err;
+
 	if (!is_empty)
 		return note_rest(pruning->directory, destroyed, freed);
 	pruning->left--;
@@ -65,6 +72,7 @@ static enum err prune_row(struct pruning *pruning, uint64_t number)
 		                       pruning->is_purge ? "purge" : "expire", !pruning->is_purge);
 	if (err == ERR_OK)
 		err = remove_contents(pruning, destroyed);
+
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err;
 }
@@ -76,12 +84,15 @@ static enum err apply_tick(struct directory *directory, const Craton__Event *eve
 	struct pruning pruning = { directory, false, DESTROYED_PRUNE_MAX };
 	struct number_query first = { .statement = DESTROYED_FIRST_DUE };
 	struct grace grace;
+
 	if (directory->level < RETENTION_LEVEL)
 		return ERR_OK;
+
 	record->outcome = OUTCOME_DONE;
 	enum err err = grace_get(directory, &grace);
 	if (err == ERR_OK && grace.now_ms >= grace.longer_end_ms)
 		err = grace_end_longer(directory, &grace);
+
 	while (err == ERR_OK && pruning.left &&
 	       (err = destroyed_query(&directory->writer, &first)) == ERR_OK &&
 	       grace_get_end_ms(&grace, (int64_t)first.results[1]) <= grace.now_ms)
@@ -97,6 +108,7 @@ static enum err end_longer_period(struct directory *directory)
 	enum err err = grace_get(directory, &grace);
 	if (err != ERR_OK || grace_get_period_ms(&grace) == grace.setting_ms)
 		return err;
+
 	err = audit_append_change(directory,
 	                          &(struct audit_change){ .action = "cluster.purge",
 	                                                  .label = "keep-destroyed",
@@ -110,8 +122,10 @@ static enum err apply_purge(struct directory *directory, const Craton__Event *ev
 	const Craton__Purge *change = event->purge;
 	struct pruning pruning = { directory, true, DESTROYED_PRUNE_MAX };
 	uint64_t number;
+
 	if (directory->level < DESTROYED_LEVEL)
 		return ERR_OK;
+
 	record->outcome = OUTCOME_DONE;
 	enum err err = change->ends_longer_period ? end_longer_period(directory) : ERR_OK;
 	while (err == ERR_OK && pruning.left &&

@@ -5,14 +5,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The facts that the Holdings of all members give together. */
+/* A summary of the Holdings (the published facts about resident keys) of all members. */
 struct holdings_summary {
-	/* The serial of the slot to which `is_offered` refers. */
+	/* The serial number of the slot in question. `is_offered` becomes true if any member offers
+	 * keys to that slot. */
 	const char *serial;
 
 	bool is_offered, has_second_token;
 };
 
+/* Returns true if the member offers keys to the slot with this `serial`. A member with too many
+ * offers to list has an empty list, and counts as offering keys to every slot. */
 static bool has_offer(const Craton__Holdings *holdings, const char *serial)
 {
 	for (size_t i = 0; i < holdings->n_offered_slots; i++)

@@ -11,7 +11,8 @@ struct name_check {
 	struct kmip_names names;
 	struct request_record *record;
 
-	/* True if the object's predecessor or successor has the name. */
+	/* True if the object has the same name as the key that it replaces, or as the key that
+	 * replaces it (KMIP ReKey). */
 	bool shares_name;
 
 	/* True if the stored version of the object has the name already. */
@@ -49,13 +50,17 @@ static bool has_identifier(const struct kmip_names *names, uint64_t id)
 	return id && (id == names->imported_id || id == names->unique_id);
 }
 
-/* An imported identifier does not count, because it can be that of a destroyed predecessor. */
+/* Returns true if `key` has replaced `old` by a KMIP ReKey. Only the CKA_UNIQUE_ID of `old` is
+ * compared. Its imported identifier does not count, because an import can reuse the identifier of a
+ * predecessor that was destroyed. */
 static bool is_successor(const struct kmip_names *key, const struct kmip_names *old)
 {
 	return key->predecessor && key->predecessor == old->unique_id;
 }
 
-/* Every group sees an object without an owner, so its name conflicts with those of all groups. */
+/* Returns true if two objects have the same name and may not share it. A private and a public key
+ * may share a name, and so may objects of two different owners. An object without an owner is
+ * visible to every KMIP group, so its name conflicts with the names of all owners. */
 static bool has_name_conflict(const struct kmip_names *a, const struct kmip_names *b)
 {
 	bool has_other_owner = a->owner && b->owner && a->owner != b->owner;
@@ -90,7 +95,8 @@ static void compare_stored(struct name_check *check, const Craton__Object *other
 		return;
 	}
 
-	/* Two labels can have the same hash. */
+	/* Names are compared by their hashes. Two different labels can have the same hash, so clear
+	 * the other object's hash unless the labels are really equal. */
 	struct kmip_names names = read_names(check->directory, other);
 	if (!bytes_equal(get_label(other), get_label(check->object)))
 		names.name = 0;
@@ -98,7 +104,8 @@ static void compare_stored(struct name_check *check, const Craton__Object *other
 	compare_names(check, &names);
 }
 
-/* Compares the object with all that the search index lists under `type` and `hash`. */
+/* Compares the checked object with each object of its slot whose attribute `type` has a value with
+ * this `hash`. The search index finds those objects. */
 static enum err compare_indexed(struct name_check *check, CK_ATTRIBUTE_TYPE type, uint64_t hash)
 {
 	if (!hash)

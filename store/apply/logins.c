@@ -1,4 +1,5 @@
-/* Logins as the log has them: wrong PINs and right ones, locks undone, logins ended. */
+/* Applies the events about logins: failed and successful logins, the lifting of lockouts after
+ * wrong PINs, and the end of all logins of a slot. */
 #include "common/base/array.h"
 #include "common/base/text/quantity.h"
 #include "store/apply/holdings.h"
@@ -6,16 +7,19 @@
 #include "store/parts.h"
 #include <inttypes.h>
 
-/* ERR_NOT_FOUND: there were none yet, and *out is empty. */
+/* Reads the counts of wrong PINs for one role of a slot. If none were ever stored, *out is empty
+ * and the result is ERR_NOT_FOUND. */
 static enum err read_guesses(struct directory *directory, uint32_t slot, Craton__Role role,
                              struct guesses *out)
 {
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);
+
 	enum err found = setting_read(&directory->writer, guesses_name(slot, role).text, &packed);
 	enum err err = found == ERR_OK || found == ERR_NOT_FOUND
 	                       ? guesses_unpack(&(struct bytes){ packed.data, packed.size }, out)
 	                       : found;
+
 	buf_finish(&packed);
 	return err == ERR_OK ? found : err;
 }
@@ -25,6 +29,7 @@ static enum err write_guesses(struct directory *directory, uint32_t slot, Craton
 {
 	struct buf packed;
 	buf_init(&packed, SETTING_SIZE_MAX);
+
 	enum err err = guesses_pack(guesses, &packed);
 	if (err == ERR_OK)
 		err = table_setting_write(directory, guesses_name(slot, role).text,
@@ -39,11 +44,13 @@ enum err table_guesses_unlock(struct directory *directory, uint32_t slot, Craton
 	enum err err = read_guesses(directory, slot, role, &guesses);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
 	guesses_unlock(&guesses);
 	return write_guesses(directory, slot, role, &guesses);
 }
 
-/* What stays is an empty row. */
+/* Clears the counts of wrong PINs for both roles of the slot. Their settings are not deleted, but
+ * overwritten with an empty list. */
 enum err table_guesses_remove(struct directory *directory, uint32_t slot)
 {
 	static const Craton__Role roles[] = { CRATON__ROLE__ROLE_USER, CRATON__ROLE__ROLE_SO };
@@ -60,7 +67,7 @@ enum err table_guesses_remove(struct directory *directory, uint32_t slot)
 	return err;
 }
 
-/* How a login ended. */
+/* The result of one attempt to log in, taken from a LoginFailed or LoginSucceeded event. */
 struct login_end {
 	uint32_t slot;
 	Craton__Role role;
@@ -69,40 +76,48 @@ struct login_end {
 	bool has_failed;
 };
 
-/* Until the gate is open: one count for all clients, which locks for good. A guess at a PIN that
- * has changed since is not counted. */
+/* Counts a login below LOGINS_LEVEL. There, a PIN has one count of failures for all clients, and
+ * its lock does not expire. An attempt is not counted if the slot's PINs have changed since it was
+ * made. */
 static enum err count_together(struct directory *directory, const struct login_end *end,
                                struct slot_record *slot, struct request_record *record)
 {
 	struct pin_record *pin = slot_pin(slot, end->role);
+
 	if (end->generation != 0 && end->generation != slot->generation) {
 		record->outcome = OUTCOME_STALE;
 		return ERR_OK;
 	}
+
 	if (!pin->is_set || PIN_LOCKED(pin)) {
 		record->outcome = pin->is_set ? OUTCOME_LOCKED : OUTCOME_NOT_FOUND;
 		return ERR_OK;
 	}
+
 	pin->failures = end->has_failed ? pin->failures + 1 : 0;
 	return table_slot_change(directory, slot, NULL);
 }
 
-/* An event without a client was proposed before the gate opened. A wrong PIN then counts as one of
- * an unknown client, and a right one clears no count. */
+/* Counts a login from LOGINS_LEVEL on, separately for each client. An event that names no client
+ * was proposed before the cluster reached that level. If its PIN was wrong, it counts for an
+ * unknown client. If its PIN was right, it clears no count. */
 static enum err count_by_client(struct directory *directory, const struct login_end *end,
                                 struct slot_record *slot, struct request_record *record)
 {
 	const uint8_t *client = end->client->len == GUESSER_SIZE ? end->client->data : NULL;
 	struct guesses guesses;
+
 	if (!slot_pin(slot, end->role)->is_set) {
 		record->outcome = OUTCOME_NOT_FOUND;
 		return ERR_OK;
 	}
 	if (!client && !end->has_failed)
 		return ERR_OK;
+
 	enum err err = read_guesses(directory, end->slot, end->role, &guesses);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
+
 	if (end->has_failed)
 		guesses_fail(&guesses, client, directory->now_ms);
 	else
@@ -116,9 +131,11 @@ static enum err count(struct directory *directory, const struct login_end *end,
 	struct slot_record slot;
 	if (!slot_pin(&slot, end->role))
 		return ERR_OK;
+
 	enum err err = slot_find(directory, end->slot, 0, &slot, record);
 	if (record->outcome != OUTCOME_DONE)
 		return err;
+
 	return (directory->level < LOGINS_LEVEL ? count_together : count_by_client)(directory, end,
 	                                                                            &slot, record);
 }
@@ -143,13 +160,15 @@ static enum err apply_login_succeeded(struct directory *directory, const Craton_
 	             record);
 }
 
-/* Logins are counted in the chain of uses. */
+/* These two events append no audit record. The nodes count logins for the audit trail as they count
+ * the uses of keys (node/usage). */
 const struct event_kind event_login_failed = { apply_login_failed, NULL, NULL, EVENT_MAY_REVOKE };
 const struct event_kind event_login_succeeded = { apply_login_succeeded, NULL, NULL,
 	                                          EVENT_REVOKES_NOTHING };
 
-/* An administrator who could end lockouts at will could guess a PIN without limit. Once a day adds
- * about as many guesses as the lockouts allow anyway. */
+/* If members offer resident keys to the slot, an administrator other than root may lift its
+ * lockouts only once a day. Without this limit, that administrator could try any number of PINs.
+ * One unlock a day adds about as many guesses as the lockouts allow anyway. */
 static enum err limit_unlocks(struct directory *directory, const Craton__Event *event,
                               const struct slot_record *slot, struct request_record *record)
 {
@@ -181,6 +200,7 @@ static enum err apply_slot_unlocked(struct directory *directory, const Craton__E
 		err = limit_unlocks(directory, event, &slot, record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
+
 	err = table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_USER);
 	return err == ERR_OK ? table_guesses_unlock(directory, slot.slot, CRATON__ROLE__ROLE_SO)
 	                     : err;
@@ -202,6 +222,7 @@ static enum err apply_slot_logged_out(struct directory *directory, const Craton_
 	enum err err = slot_find(directory, event->slot_logged_out->slot, 0, &slot, record);
 	if (record->outcome != OUTCOME_DONE)
 		return err;
+
 	slot_end_logins(directory, &slot);
 	return table_slot_change(directory, &slot, NULL);
 }

@@ -7,8 +7,9 @@
 #include "store/object/resident_private.h"
 #include <string.h>
 
-/* Checks all objects before the first row is written. ERR_REFUSED means that the event is
- * malformed. */
+/* Checks all objects of the event before the first one is written, and stores their ids in
+ * record->objects. An id that the slot has already gives OUTCOME_CONFLICT. Returns ERR_REFUSED if
+ * the event is malformed. */
 static enum err check_all(struct directory *directory, const Craton__ObjectCreated *event,
                           struct request_record *record)
 {
@@ -45,8 +46,8 @@ static bool has_key_to_seal(const Craton__ObjectCreated *event)
 	return false;
 }
 
-/* Checks that the slot exists, is still in the life that the event names, and takes such objects.
- */
+/* Checks that the slot exists, and that C_InitToken has not erased it since the objects were made.
+ * If the slot refuses software keys, the event must also hold no private or secret key. */
 static enum err check_slot(struct directory *directory, const Craton__ObjectCreated *event,
                            struct request_record *record)
 {
@@ -64,7 +65,9 @@ static enum err check_slot(struct directory *directory, const Craton__ObjectCrea
 	return err;
 }
 
-/* Release 0.4.0 does not compare the objects of one event with each other. */
+/* Checks that the KMIP names and identifiers of the new objects are free. Below
+ * KMIP_EXTENDED_LEVEL, the objects of one event are not compared with each other, because nodes of
+ * release 0.4.0 do not, and all nodes must decide alike. */
 static enum err check_kmip_names(struct directory *directory, const Craton__ObjectCreated *event,
                                  struct request_record *record)
 {
@@ -129,7 +132,9 @@ static enum err apply_object_created(struct directory *directory, const Craton__
 
 	record->object_count = change->n_objects;
 	if (change->carried) {
-		/* The carried object is dropped when this slot is initialised again. */
+		/* The carried object, such as the session half of a key pair, goes back to the
+		 * client instead of becoming a token object. It is stored with the request id, so
+		 * that a retry gets it too. Its slot is noted so that C_InitToken can drop it. */
 		record->slot = change->carried->slot;
 		if (!wire_pack_into(&change->carried->base, &directory->carried))
 			return ERR_NO_MEMORY;
@@ -141,7 +146,9 @@ static enum err apply_object_created(struct directory *directory, const Craton__
 const struct event_kind event_object_created = { apply_object_created, NULL, audit_record_creation,
 	                                         EVENT_REVOKES_NOTHING };
 
-/* The objects of a removed slot may still be in the table (destroyed.h). */
+/* Looks up the version of an object, and returns ERR_NOT_FOUND also if its slot does not exist. The
+ * slot must be checked, because the objects of a removed slot stay in the table during the grace
+ * period (store/object/destroyed.h). */
 static enum err find_object(struct directory *directory, uint32_t slot, const struct id *id,
                             uint64_t *version)
 {
@@ -217,7 +224,8 @@ static enum err apply_object_destroyed(struct directory *directory, const Craton
 		return ERR_OK;
 	}
 
-	/* Only KeyDetach removes a resident key. */
+	/* A resident key cannot be destroyed. Only the event KeyDetach removes it, so this event
+	 * keeps the outcome OUTCOME_MALFORMED. */
 	bool is_resident = false;
 	if (err == ERR_OK)
 		err = resident_find_key(directory, change->slot, &id, &is_resident);

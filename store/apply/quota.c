@@ -1,4 +1,5 @@
-/* A slot's limits, and the count of what it holds. */
+/* A slot's quota and its other limits: counting the slot's objects and bytes, and applying the
+ * event that sets the limits. */
 #include "store/event.h"
 #include "store/object/destroyed_private.h"
 
@@ -128,12 +129,15 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 	if (change->sets_requires_login)
 		slot.limits.requires_login = change->requires_login;
 
-	/* A node of an earlier release passes these fields on, but ignores them. */
+	/* The next two fields count only from the cluster level that introduced them. Nodes of an
+	 * earlier release ignore them, and all nodes must apply the event alike. */
 	if (change->sets_refuses_software_keys && directory->level >= RESIDENT_LEVEL)
 		slot.limits.refuses_software_keys = change->refuses_software_keys;
 	if (change->sets_refuses_copying && directory->level >= COPYING_LEVEL)
 		slot.limits.refuses_copying = change->refuses_copying;
 
+	/* A slot's usage is counted only while it has a quota. So count it when a quota is first
+	 * set, and clear it when the quota is removed. */
 	if (!was_counted || !quota_is_set(&slot.limits))
 		err = quota_recount(directory, &slot);
 	if (err != ERR_OK)

@@ -33,7 +33,8 @@ static enum err record_object(struct directory *directory, const char *action,
 	return audit_append_change(directory, &change);
 }
 
-/* The events append their records themselves when they succeed. */
+/* Appends the audit record of a refused attach or detach. It does nothing for an event that has
+ * succeeded, because applying that event has appended a record for each object. */
 static enum err record_refusal(struct event_record *record, const Craton__Event *event)
 {
 	if (!record->outcome)
@@ -45,7 +46,8 @@ static enum err record_refusal(struct event_record *record, const Craton__Event 
 
 /* ---- Attaching */
 
-/* The objects of an event that the slot does not have yet. They belong to the event. */
+/* The objects of a KeysAttached event that the slot does not have yet, and that will be added. The
+ * event owns the objects, and only the array is allocated. */
 struct attachment {
 	struct directory *directory;
 	Craton__Object **objects;
@@ -87,9 +89,10 @@ static enum err read_stored_record(struct directory *directory, uint32_t slot, c
 	return err;
 }
 
-/* A key that is attached already keeps its record. It gets only the copies which that record lists,
- * because detaching would leave any other behind. Returns ERR_MALFORMED if another kind of object
- * has the key's id. */
+/* Adds a key and its copies (public key and certificates) to the objects that will be stored. A key
+ * that is attached already keeps its stored record, and gets only the copies that this record
+ * lists, because detaching the key would not remove any others. Returns ERR_MALFORMED if another
+ * kind of object has the key's id. */
 static enum err plan_key(struct attachment *attachment, const Craton__AttachedKey *attached)
 {
 	Craton__ResidentRecord *record = NULL;
@@ -165,14 +168,16 @@ static enum err apply_keys_attached(struct directory *directory, const Craton__E
 const struct event_kind event_keys_attached = { apply_keys_attached, NULL, record_refusal,
 	                                        EVENT_REVOKES_NOTHING };
 
-/* ---- Detaching. It has no grace period, because the tokens still have everything. */
+/* ---- Detaching. Nothing is kept for an undelete, because the keys are still in their tokens. */
 
 struct copy_list {
 	struct id *ids;
 	size_t count;
 };
 
-/* Only a forged backup can have brought a malformed record. Such a key can still be detached. */
+/* Appends to `list` the ids of the copies that the record of the resident `key` names. A malformed
+ * record, which only a forged backup can contain, adds none and is no error, so that such a key can
+ * still be detached. */
 static enum err add_copies_of(struct copy_list *list, const Craton__Object *key)
 {
 	Craton__ResidentRecord *record;
@@ -246,7 +251,8 @@ static enum err remove_key(struct directory *directory, uint32_t slot, const str
 	return err;
 }
 
-/* An application may have destroyed the copy already. */
+/* Removes a public key or certificate that was copied with a detached key. It is no error if the
+ * copy is missing, because an application may have destroyed it. */
 static enum err remove_copy(struct directory *directory, uint32_t slot, const struct id *id)
 {
 	Craton__Object *copy = NULL;

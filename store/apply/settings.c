@@ -1,4 +1,5 @@
-/* A setting changes. Its audit record follows from its type (store/setting_types.h). */
+/* Applies the event that changes a setting. The setting's type decides which audit record the
+ * change gets (store/setting_types.h). */
 #include "store/audit/audit_trail.h"
 #include "store/apply/holdings.h"
 #include "store/event.h"
@@ -6,7 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* As long as one has another value, or none, the change stands. */
+/* Sets *is to true if the event's condition forbids the change: it names other settings in
+ * `unless`, and all of them have the new value already. If any of them has another value, or does
+ * not exist, the change is allowed. */
 static enum err is_ruled_out(struct directory *directory, const Craton__SettingChanged *event,
                              bool *is)
 {
@@ -24,25 +27,33 @@ static enum err apply_setting(struct directory *directory, const Craton__Event *
 	const Craton__SettingChanged *change = event->setting_changed;
 	size_t size = strlen(change->name);
 	bool is_out;
+
 	if (size == 0 || size > SETTING_NAME_MAX || change->value.len > SETTING_SIZE_MAX)
 		return ERR_OK;
-	/* changed by MemberChanged only; no release proposes such a setting */
+
+	/* A member's record is stored as a setting, but only the event MemberChanged may write it.
+	 * No release proposes it as a SettingChanged. */
 	if (setting_is_of_type(change->name, SETTING_MEMBER))
 		return ERR_OK;
+
 	enum err err = is_ruled_out(directory, change, &is_out);
 	if (err == ERR_OK && !is_out)
 		err = holdings_judge_setting(directory, change->name, &is_out);
 	record->outcome = is_out ? OUTCOME_CONFLICT : OUTCOME_DONE;
 	if (err != ERR_OK || is_out)
 		return err;
+
 	struct bytes value = { change->value.data, change->value.len };
 	directory->news.has_setting = true;
 	if ((err = grace_note_setting(directory, change->name, &value)) != ERR_OK)
 		return err;
+
 	if (strcmp(change->name, SETTING_LEVEL) != 0) {
 		err = table_setting_write(directory, change->name, &value);
 		return err == ERR_OK ? audit_take_setting(directory, change->name) : err;
 	}
+
+	/* The setting is the cluster's format level. apply_level checks it and sets the outcome. */
 	record->outcome = OUTCOME_MALFORMED;
 	return apply_level(directory, &value, record);
 }
@@ -60,6 +71,7 @@ static enum err record_gate(struct event_record *record)
 {
 	if (record->directory->level == record->before.level)
 		return ERR_OK;
+
 	audit_detail_add(&record->detail, "level=%u", record->directory->level);
 	return audit_record_named(record, "cluster.upgrade", NULL);
 }
@@ -75,26 +87,32 @@ static enum err record_by_type(struct event_record *record, const Craton__Settin
 		                                               : change->name,
 		[SETTING_LABEL_NONE] = NULL,
 	};
+
 	if (audit->value_name) {
 		char text[AUDIT_NAME_SIZE];
 		audit_escape_text(text, sizeof text, change->value.data, change->value.len);
 		audit_detail_add(&record->detail, "%s=%s", audit->value_name, text);
 	}
+
 	return audit_record_named(
 		record, audit->removal && !change->value.len ? audit->removal : audit->action,
 		labels[audit->label]);
 }
 
-/* A setting without a source is the nodes' own bookkeeping. */
+/* Appends the audit record for a changed setting. An event without a source was proposed by a node
+ * for its own bookkeeping, and gets no record unless it raises the cluster's format level. */
 static enum err record_setting(struct event_record *record, const Craton__Event *event)
 {
 	const Craton__EventSource *source = record->directory->source;
+
 	if (strcmp(event->setting_changed->name, SETTING_LEVEL) == 0)
 		return record_gate(record);
+
 	if (!source)
 		return ERR_OK;
 	if (!source->action[0])
 		return record_by_type(record, event->setting_changed);
+
 	audit_detail_add(&record->detail, "%s", source->detail);
 	return audit_record_named(record, source->action, NULL);
 }

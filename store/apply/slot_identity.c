@@ -1,27 +1,33 @@
-/* The id and the label of a slot, by which applications find it. Neither may come to mean another
- * slot. */
+/* Chooses the id of a new slot, and keeps the labels of slots unique. Applications find a slot by
+ * its id or its label, so neither may ever lead them to a different slot. */
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
 #include <string.h>
 
-/* The ids of later eras begin above those of era 0, and leave room below INT32_MAX, the highest
- * that craton.conf and Java accept. */
+/* After a restore or recovery (in an era other than 0), new slots get ids from this number on, far
+ * above the ids of era 0. The range ends some way below INT32_MAX, the highest id that craton.conf
+ * and Java accept. */
 #define ERA_SLOT_FIRST 100000000u
-#define ERA_SLOT_SPAN 1999999973u /* a prime: round differences between eras give no equal ids */
+
+/* The size of that range. It is a prime, so that two eras whose numbers differ by a round number do
+ * not start at the same id. */
+#define ERA_SLOT_SPAN 1999999973u
 
 typedef void slot_visitor(void *context, const struct slot_record *slot);
 
-/* In the order of their ids, removed slots included. */
+/* Calls `visit` for each slot in the order of their ids, including the slots that were removed. */
 static enum err visit_slots(struct database *database, slot_visitor *visit, void *context)
 {
 	struct slot_record slot;
 	sqlite3_stmt *statement = database_statement(database, SLOTS_ALL);
+
 	enum err err = database_step(database, statement);
 	while (err == ERR_OK && slot_unpack_row(statement, &slot, NULL)) {
 		visit(context, &slot);
 		err = database_step(database, statement);
 	}
 	sqlite3_reset(statement);
+
 	if (err == ERR_OK)
 		return ERR_DAMAGED;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
@@ -35,9 +41,10 @@ static void skip_used_id(void *context, const struct slot_record *slot)
 	*id += slot->slot == *id;
 }
 
-/* A restore forgets the newest slots, but applications still hold their ids, in sessions and in
- * sealed session objects. An id has too few bits to contain the era, so each era counts from a
- * place of its own. Two eras with 10 new slots each overlap with a chance of 1 in 100 million. */
+/* Chooses the id for a new slot. A restore loses the slots that were created after the backup, but
+ * applications may still hold their ids, in sessions and in sealed session objects. To avoid those
+ * ids, each era counts from its own starting point, since an id has too few bits to contain the era
+ * itself. Two eras with 10 new slots each overlap with a chance of 1 in 100 million. */
 enum err table_slot_next(struct directory *directory, uint32_t *id)
 {
 	uint64_t era = directory_era(directory);
@@ -46,6 +53,7 @@ enum err table_slot_next(struct directory *directory, uint32_t *id)
 		++*id;
 		return err;
 	}
+
 	*id = ERA_SLOT_FIRST + (uint32_t)(era % ERA_SLOT_SPAN);
 	return visit_slots(&directory->writer, skip_used_id, id);
 }
@@ -79,7 +87,7 @@ static void match_label(void *context, const struct slot_record *slot)
 		search->is_found = true;
 }
 
-/* A blank label names no slot. Removed slots have one. */
+/* A blank label never counts as taken. Removed slots have a blank label, so they match nothing. */
 enum err slot_label_find(struct database *database, uint32_t except, const char *label,
                          bool *is_taken)
 {
@@ -93,9 +101,11 @@ enum err directory_find_label(struct directory *directory, uint32_t except, cons
                               bool *is_taken)
 {
 	struct database *reader = NULL;
+
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = slot_label_find(reader, except, label, is_taken);
+
 	readers_return(directory->readers, reader);
 	return err;
 }

@@ -1,4 +1,5 @@
-/* Slots and their PINs. */
+/* Applies the events that create, remove and initialise slots, and that change their access lists
+ * and PINs. */
 #include "store/audit/audit_trail.h"
 #include "store/apply/holdings.h"
 #include "store/event.h"
@@ -10,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ISO 6429's: below a space, DEL, and the second row, which UTF-8 writes 0xc2 0x80 to 0xc2 0x9f. */
+/* Returns true if the event has a PIN verifier, and its salt and its MAC have the right sizes. */
 static bool pin_makes_sense(const Craton__PinVerifier *pin)
 {
 	struct pin_record shape;
@@ -41,6 +42,7 @@ enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generati
 		record->outcome = OUTCOME_NOT_FOUND;
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
 	}
+
 	record->outcome = generation == 0 || generation == out->generation ? OUTCOME_DONE
 	                                                                   : OUTCOME_STALE;
 	return ERR_OK;
@@ -53,13 +55,15 @@ enum err slot_judge_client(struct directory *directory, const Craton__Event *eve
 	enum err err = *event->slot_client && directory->level >= RIGHTS_LEVEL
 	                       ? table_slot_access(directory, event->client_slot, &access)
 	                       : ERR_OK;
+
 	*is_read_only = slot_access_get_rights(&access, event->slot_client) != RIGHTS_ALL;
 	slot_access_finish(&access);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Which edition of its PINs the slot has: events say what they were based on. Until the gate was
- * open each one ended all logins. */
+/* Advances the slot's generation, which counts the changes of its PINs. An event names the
+ * generation that it is based on, and is rejected if that is outdated. Below LOGINS_LEVEL, a new
+ * generation also ends all logins. */
 static void next_generation(const struct directory *directory, struct slot_record *slot)
 {
 	slot->generation++;
@@ -73,7 +77,9 @@ void slot_end_logins(const struct directory *directory, struct slot_record *slot
 	slot->user_logins = era_next_number(directory, slot->user_logins);
 }
 
-/* Below the gate such an event is malformed, as it is for the nodes of earlier releases. */
+/* Returns true if an access list gives a client limited rights although the cluster is below
+ * RIGHTS_LEVEL. The event then counts as malformed, because nodes of earlier releases treat it so.
+ */
 static bool names_rights_early(const struct directory *directory, char *const *entries,
                                size_t count)
 {
@@ -86,19 +92,23 @@ static enum err add_slot(struct directory *directory, const struct slot_record *
 	struct slot_access access;
 	if (names_rights_early(directory, allowed, count))
 		return ERR_OK;
+
 	enum err err = slot_access_replace(&(struct slot_access){ NULL, 0 }, allowed, count,
 	                                   &access);
 	if (err == ERR_MALFORMED)
 		return ERR_OK;
+
 	if (err == ERR_OK)
 		err = table_slot_add(directory, slot, &access);
 	slot_access_finish(&access);
+
 	record->outcome = OUTCOME_DONE;
 	record->slot = slot->slot;
 	return err;
 }
 
-/* No id is ever given twice: rows of slots are never deleted. */
+/* Creates a slot with a new id. An id is never used twice, because a removed slot keeps its row in
+ * the table. */
 static enum err apply_slot_created(struct directory *directory, const Craton__Event *event,
                                    struct request_record *record)
 {
@@ -107,15 +117,18 @@ static enum err apply_slot_created(struct directory *directory, const Craton__Ev
 	struct slot_record slot = {
 		.generation = 1, .life = record->index, .so_logins = logins, .user_logins = logins
 	};
+
 	if (strlen(change->label) > SLOT_LABEL_SIZE_MAX ||
 	    strlen(change->serial) > SERIAL_SIZE_MAX || !pin_makes_sense(change->so_pin) ||
 	    (change->user_pin && !pin_makes_sense(change->user_pin)))
 		return ERR_OK;
+
 	enum err err = table_slot_next(directory, &slot.slot);
 	if (err == ERR_OK)
 		err = holdings_find_second_token(directory, &slot.limits.refuses_software_keys);
 	if (err != ERR_OK || slot.slot == 0)
 		return err;
+
 	if (change->refuses_software_keys && directory->level >= RESIDENT_LEVEL)
 		slot.limits.refuses_software_keys = true;
 	snprintf(slot.label, sizeof slot.label, "%s", change->label);
@@ -123,6 +136,7 @@ static enum err apply_slot_created(struct directory *directory, const Craton__Ev
 	set_pin(&slot.so, change->so_pin);
 	if (change->user_pin)
 		set_pin(&slot.user, change->user_pin);
+
 	return add_slot(directory, &slot, change->allowed, change->n_allowed, record);
 }
 
@@ -144,10 +158,10 @@ static enum err record_creation(struct event_record *record, const Craton__Event
 const struct event_kind event_slot_created = { apply_slot_created, NULL, record_creation,
 	                                       EVENT_MAY_REVOKE };
 
-/* A client that loses access may have a ticket that is good under another of its names, and could
- * come back with it when it is let in again. Below ACCESS_LOSS_LEVEL only the end of all logins
- * prevents that. Admitting a client ends no login. Nor does a change of rights, which are not in
- * the ticket. */
+/* Stores the slot's new access list, and ends the logins of clients that lose access. Otherwise
+ * such a client could use its old ticket under another of its names, or when it is admitted again.
+ * Below ACCESS_LOSS_LEVEL, the only way to do that is to end all logins of the slot. Admitting a
+ * client ends no login. Nor does a change of rights, because a ticket does not contain them. */
 static enum err store_access(struct directory *directory, struct slot_record *slot,
                              const struct access_change *change, uint64_t index)
 {
@@ -160,7 +174,7 @@ static enum err store_access(struct directory *directory, struct slot_record *sl
 	return err == ERR_OK ? table_slot_change(directory, slot, change->after) : err;
 }
 
-/* Applies an event that replaces or edits the list of the slot `id`. */
+/* Applies an event that replaces or edits the access list of the slot `id`. */
 static enum err change_access(struct directory *directory, const Craton__Event *event, uint32_t id,
                               struct request_record *record)
 {
@@ -194,6 +208,7 @@ static enum err apply_slot_access_set(struct directory *directory, const Craton_
 	struct slot_access access;
 	if (names_rights_early(directory, change->allowed, change->n_allowed))
 		return ERR_OK;
+
 	enum err err = slot_access_copy(&access, change->allowed, change->n_allowed);
 	if (err != ERR_OK)
 		return err == ERR_MALFORMED ? ERR_OK : err;
@@ -233,7 +248,8 @@ static enum err record_entries(struct event_record *record, const char *verb, ch
 	return err;
 }
 
-/* Each name gets a record of its own. */
+/* Appends one audit record for each name that the edit adds to the access list or removes from it.
+ */
 static enum err record_access_edit(struct event_record *record, const Craton__Event *event)
 {
 	struct edit_lists lists = slot_access_edit_get_lists(event->slot_access_edited);
@@ -247,11 +263,14 @@ static enum err record_access_edit(struct event_record *record, const Craton__Ev
 const struct event_kind event_slot_access_edited = { apply_slot_access_edited, NULL,
 	                                             record_access_edit, EVENT_MAY_REVOKE };
 
-/* Before the slot's row is changed. */
+/* Destroys all objects of a slot that is being removed or initialised, or keeps them for an
+ * undelete if the grace period is on. It must be called before the slot's row is changed, because
+ * the old row is kept with the objects. */
 static enum err destroy_contents(struct directory *directory, uint64_t index, uint32_t slot,
                                  bool is_removed)
 {
 	bool is_kept = false;
+
 	enum err err = audit_record_slot_objects(directory, slot, "object.destroy",
 	                                         is_removed ? "with=slot.remove"
 	                                                    : "with=slot.init");
@@ -264,7 +283,9 @@ static enum err destroy_contents(struct directory *directory, uint64_t index, ui
 	return err == ERR_OK ? table_carried_remove_all(directory, slot) : err;
 }
 
-/* A slot with offers keeps its counts, or removing and undeleting it would end its lockouts. */
+/* Clears the counts of wrong PINs of a slot that is being removed. A slot to which members offer
+ * resident keys keeps its counts. Otherwise an administrator could end its lockouts by removing and
+ * undeleting it. */
 static enum err forget_guesses(struct directory *directory, const struct slot_record *slot)
 {
 	bool is_offered;
@@ -282,6 +303,7 @@ static enum err apply_slot_removed(struct directory *directory, const Craton__Ev
 	enum err err = slot_find(directory, event->slot_removed->slot, 0, &slot, record);
 	if (record->outcome != OUTCOME_DONE)
 		return err;
+
 	err = destroy_contents(directory, record->index, slot.slot, true);
 	if (err == ERR_OK && directory->level >= LOGINS_LEVEL)
 		err = forget_guesses(directory, &slot);
@@ -289,6 +311,7 @@ static enum err apply_slot_removed(struct directory *directory, const Craton__Ev
 		err = ended_logins_forget_slot(directory, slot.slot);
 	if (err == ERR_OK)
 		err = table_slot_remove(directory, slot.slot);
+
 	return err == ERR_OK ? news_reset(&directory->news, slot.slot) : err;
 }
 
@@ -306,8 +329,9 @@ static enum err record_removal(struct event_record *record, const Craton__Event 
 const struct event_kind event_slot_removed = { apply_slot_removed, read_before_removal,
 	                                       record_removal, EVENT_MAY_REVOKE };
 
-/* A slot that shares its label already keeps it, byte for byte. *is_refused: the label is another
- * slot's. */
+/* Gives `slot` the label from C_InitToken, or sets *is_refused if another slot has that label. If
+ * the two slots have the same label already, that is no refusal, and the stored label stays
+ * unchanged. */
 static enum err set_label(struct directory *directory, struct slot_record *slot, const char *label,
                           bool *is_refused)
 {
@@ -315,6 +339,7 @@ static enum err set_label(struct directory *directory, struct slot_record *slot,
 	enum err err = directory->level >= LABELS_LEVEL
 	                       ? slot_label_find(&directory->writer, slot->slot, label, &is_taken)
 	                       : ERR_OK;
+
 	*is_refused = is_taken && !slot_label_equal(slot->label, label);
 	if (!is_taken)
 		snprintf(slot->label, sizeof slot->label, "%s", label);
@@ -327,21 +352,26 @@ static enum err apply_token_initialised(struct directory *directory, const Crato
 	const Craton__TokenInitialised *change = event->token_initialised;
 	struct slot_record slot;
 	bool is_refused;
+
 	if (strlen(change->label) > SLOT_LABEL_SIZE_MAX || !pin_makes_sense(change->so_pin))
 		return ERR_OK;
+
 	enum err err = slot_find(directory, change->slot, change->generation, &slot, record);
 	if (record->outcome != OUTCOME_DONE)
 		return err;
+
 	err = set_label(directory, &slot, change->label, &is_refused);
 	if (err != ERR_OK || is_refused) {
 		record->outcome = OUTCOME_CONFLICT;
 		return err;
 	}
+
 	set_pin(&slot.so, change->so_pin);
 	memset(&slot.user, 0, sizeof slot.user);
 	slot_end_logins(directory, &slot);
 	next_generation(directory, &slot);
 	slot.life = record->index;
+
 	err = destroy_contents(directory, record->index, slot.slot, false);
 	if (err == ERR_OK)
 		err = quota_recount(directory, &slot);
@@ -367,15 +397,17 @@ const struct event_kind event_token_initialised = { apply_token_initialised,
 	                                            read_before_initialisation,
 	                                            record_initialisation, EVENT_MAY_REVOKE };
 
-/* C_InitPIN: no login and no lock outlives the old PIN. */
+/* Ends the user's logins and lifts the user's lockouts, when the SO sets a new user PIN
+ * (C_InitPIN). */
 static enum err replace_user(struct directory *directory, struct slot_record *slot)
 {
 	slot->user_logins = era_next_number(directory, slot->user_logins);
 	return table_guesses_unlock(directory, slot->slot, CRATON__ROLE__ROLE_USER);
 }
 
-/* The old PIN is enough to set a new one, and the SO may set the user's without it. A lock that
- * still counts for all clients together (before the gate was open) stops the former. */
+/* Applies C_SetPIN, which needs the old PIN, or C_InitPIN, by which the SO sets the user's PIN
+ * without it. C_SetPIN is refused if no PIN is set. Below LOGINS_LEVEL, where a lock holds for all
+ * clients, it is also refused if the PIN is locked. */
 static enum err apply_pin_set(struct directory *directory, const Craton__Event *event,
                               struct request_record *record)
 {
@@ -383,20 +415,25 @@ static enum err apply_pin_set(struct directory *directory, const Craton__Event *
 	struct slot_record slot;
 	struct pin_record *pin = slot_pin(&slot, change->role);
 	bool by_so = change->by_so && pin == &slot.user;
+
 	if (!pin || !pin_makes_sense(change->pin))
 		return ERR_OK;
+
 	enum err err = slot_find(directory, change->slot, change->generation, &slot, record);
 	if (record->outcome != OUTCOME_DONE)
 		return err;
+
 	bool is_locked = directory->level < LOGINS_LEVEL && PIN_LOCKED(pin);
 	if (!by_so && (!pin->is_set || is_locked)) {
 		record->outcome = pin->is_set ? OUTCOME_LOCKED : OUTCOME_NOT_FOUND;
 		return ERR_OK;
 	}
+
 	set_pin(pin, change->pin);
 	if (by_so && directory->level >= LOGINS_LEVEL)
 		err = replace_user(directory, &slot);
 	next_generation(directory, &slot);
+
 	return err == ERR_OK ? table_slot_change(directory, &slot, NULL) : err;
 }
 
@@ -410,7 +447,8 @@ static enum err record_pin(struct event_record *record, const Craton__Event *eve
 
 const struct event_kind event_pin_set = { apply_pin_set, NULL, record_pin, EVENT_MAY_REVOKE };
 
-/* No login and no lockout of the SO outlives the old PIN. The user is not affected. */
+/* Sets a new SO PIN without the old one. This ends the SO's logins and lifts the SO's lockouts. The
+ * user's PIN, logins and lockouts are not affected. */
 static enum err apply_so_pin_reset(struct directory *directory, const Craton__Event *event,
                                    struct request_record *record)
 {

@@ -1,4 +1,5 @@
-/* Approvers are added, removed and renewed. */
+/* Applies the event that adds or removes an approver (an administrator who may vote), or renews an
+ * approver's key. */
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
 #include "common/wire/transport/identity.h"
@@ -16,12 +17,14 @@ bool approver_set_is_well_formed(const Craton__ApproverSet *set)
 {
 	const Craton__Approver *approver = set->approver;
 	struct identity identity;
+
 	if (!approver)
 		return false;
 	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE)
 		return is_name(approver->name);
 	if (!approver->certificate || approver->certificate->key.len != SHA256_SIZE)
 		return false;
+
 	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_RENEW)
 		return true;
 	return set->change == CRATON__APPROVER_CHANGE__APPROVER_ADD && is_name(approver->name) &&
@@ -29,7 +32,8 @@ bool approver_set_is_well_formed(const Craton__ApproverSet *set)
 	       identity.kind == IDENTITY_ADMIN;
 }
 
-/* The approver that the event is about, as it is now; NULL if there is none. */
+/* Returns the existing approver that the event concerns: the sender for a renewal, and otherwise
+ * the approver with the name in the event. Returns NULL if there is none. */
 static const Craton__Approver *find_subject(const Craton__Approvals *state,
                                             const Craton__Event *event)
 {
@@ -43,12 +47,14 @@ enum outcome approver_judge_change(const Craton__Approvals *state, const Craton_
 	const Craton__ApproverSet *set = event->approver_set;
 	if (!approver_set_is_well_formed(set))
 		return OUTCOME_MALFORMED;
+
 	const Craton__Approver *subject = find_subject(state, event);
 	bool is_added = set->change == CRATON__APPROVER_CHANGE__APPROVER_ADD;
 	if (!is_added && !subject)
 		return OUTCOME_NOT_FOUND;
 	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE)
 		return OUTCOME_DONE;
+
 	for (size_t i = 0; i < state->n_approvers; i++) {
 		const Craton__Approver *other = state->approvers[i];
 		if (other != subject &&
@@ -59,11 +65,13 @@ enum outcome approver_judge_change(const Craton__Approvals *state, const Craton_
 		                                set->approver->certificate->identity) == 0))
 			return OUTCOME_CONFLICT;
 	}
+
 	return is_added && state->n_approvers >= APPROVERS_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
 }
 
-/* Deletes the pending acts of `key`. Below ROUTINE_RENEWAL_LEVEL, this keeps an approver from
- * getting a new quota of pending acts with each new key. */
+/* Deletes the pending requests for approval that were made with `key`. This happens when an
+ * approver renews that key below ROUTINE_RENEWAL_LEVEL. Otherwise each new key would let the
+ * approver have a further ACTS_OF_ASKER_MAX requests pending. */
 static enum err drop_acts_of(struct directory *directory, const Craton__Approvals *state,
                              const ProtobufCBinaryData *key)
 {
@@ -74,7 +82,8 @@ static enum err drop_acts_of(struct directory *directory, const Craton__Approval
 	return err;
 }
 
-/* Replaces the key `from` in one act. The new key may have voted for the act while it belonged to
+/* In one request for approval, replaces an approver's old key `from` by the new key `to`, as the
+ * requester and among the votes. The new key may have voted for this request while it belonged to
  * an earlier approver. That vote is discarded, so that the key does not count twice. */
 static enum err move_act(struct directory *directory, const Craton__Act *act,
                          const ProtobufCBinaryData *from, const Craton__CertificateInfo *to)
@@ -100,8 +109,9 @@ static enum err move_act(struct directory *directory, const Craton__Act *act,
 	return table_act_write(directory, act->id, &moved);
 }
 
-/* Gives the acts and votes of the key `from` to the approver's new key. The outcome becomes
- * OUTCOME_TOO_MANY_ACTS if both keys together have more acts than one may have. */
+/* Transfers the requests for approval and the votes of an approver's old key `from` to the new key
+ * `to`. The outcome becomes OUTCOME_TOO_MANY_ACTS if both keys together have more pending requests
+ * than one key may have. */
 static enum err move_acts(struct directory *directory, const Craton__Approvals *state,
                           const ProtobufCBinaryData *from, const Craton__CertificateInfo *to,
                           struct request_record *record)
@@ -123,13 +133,14 @@ static enum err move_acts(struct directory *directory, const Craton__Approvals *
 	return err;
 }
 
-/* Stores or removes the approver, and records that. */
+/* Stores or removes the approver, and appends the audit record of that change. */
 static enum err write_change(struct directory *directory, Craton__ApproverChange change,
                              const Craton__Approver *approver)
 {
 	static const char *const actions[] = { "approver.add", "approver.remove",
 		                               "approver.renew" };
 	struct audit_detail detail;
+
 	audit_detail_begin(&detail);
 	audit_detail_add(&detail, "identity=%s", approver->certificate->identity);
 	audit_detail_add_hex(&detail, " key=", approver->certificate->key.data,
@@ -137,13 +148,15 @@ static enum err write_change(struct directory *directory, Craton__ApproverChange
 	struct audit_change record = { .action = actions[change],
 		                       .label = approver->name,
 		                       .detail = detail.text };
+
 	enum err err = table_approver_write(
 		directory, approver->name,
 		change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE ? NULL : approver);
 	return err == ERR_OK ? audit_append_change(directory, &record) : err;
 }
 
-/* OUTCOME_LOCKED: the new key is revoked. */
+/* Adds, removes or renews the approver, after approver_judge_change has accepted the event. The
+ * outcome becomes OUTCOME_LOCKED if the approver's new key is revoked. */
 static enum err change_approver(struct directory *directory, const Craton__Approvals *state,
                                 const Craton__Event *event, struct request_record *record)
 {
@@ -152,12 +165,15 @@ static enum err change_approver(struct directory *directory, const Craton__Appro
 			       *named = subject ? subject : set->approver;
 	Craton__Approver approver = CRATON__APPROVER__INIT;
 	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
+
 	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_REMOVE)
 		return write_change(directory, set->change, named);
+
 	Craton__CertificateInfo certificate = *set->approver->certificate;
 	certificate.identity = named->certificate->identity;
 	approver.name = named->name;
 	approver.certificate = &certificate;
+
 	enum err err = certificates_judge_entry(&directory->writer, &certificate, &revocation);
 	if (revocation != CRATON__REVOCATION__NOT_REVOKED) {
 		record->outcome = OUTCOME_LOCKED;
@@ -184,11 +200,13 @@ static enum err apply_approver_set(struct directory *directory, const Craton__Ev
 	Craton__Approvals *state = NULL;
 	if (directory->level < APPROVALS_LEVEL)
 		return ERR_OK;
+
 	enum err err = approvals_prune(directory, &state);
 	if (err == ERR_OK)
 		record->outcome = approver_judge_change(state, event);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = change_approver(directory, state, event, record);
+
 	craton__approvals__free_unpacked(state, NULL);
 	return err;
 }

@@ -1,5 +1,5 @@
-/* The acts that concern certificates and approvers. store/approval/words.c has the rules for their
- * words. */
+/* Decides which changes of certificates and approvers need approval, and writes the descriptions
+ * that approvers read. store/approval/words.c has the rules for these descriptions. */
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
 #include "store/approval/member_keys.h"
@@ -25,7 +25,8 @@ static bool is_of_node(const Craton__CertificateInfo *entry)
 	return strncmp(entry->identity, NODE_PREFIX, strlen(NODE_PREFIX)) == 0;
 }
 
-/* The result points into both arguments. */
+/* Returns a CertificateInfo for a key that a member has published. The result points into
+ * `identity` and `forms`, which must outlive it. */
 static Craton__CertificateInfo describe_member_key(char *identity, struct key_forms *forms)
 {
 	Craton__CertificateInfo info = CRATON__CERTIFICATE_INFO__INIT;
@@ -38,8 +39,9 @@ static Craton__CertificateInfo describe_member_key(char *identity, struct key_fo
 
 /* ---- recording */
 
-/* The member's present key must still be accepted. Otherwise a captured node would come back with
- * the next key that it published before it was revoked. */
+/* Sets *is_renewal if the member has published the key in `entry`, and the member's present key is
+ * not revoked. Without the second condition, a captured node could come back with the next key that
+ * it had published before its revocation. */
 static enum err check_member_renewal(struct database *database,
                                      const Craton__CertificateInfo *entry, bool *is_renewal)
 {
@@ -62,8 +64,9 @@ static enum err check_member_renewal(struct database *database,
 	return err;
 }
 
-/* Recording a key is a renewal if an accepted holder of the name has named that key: a member by
- * publishing it, and an administrator by sending the event. */
+/* Sets *is_renewal if recording this key only renews a certificate, which needs no votes. That is
+ * so if the accepted holder of the name has named the key: a member by publishing it, or an
+ * administrator by sending this event. */
 static enum err check_renewal(const struct act_description *description, bool *is_renewal)
 {
 	const Craton__CertificateInfo *entry = description->event->certificate_recorded;
@@ -74,7 +77,8 @@ static enum err check_renewal(const struct act_description *description, bool *i
 	if (is_of_node(entry))
 		return check_member_renewal(&description->directory->writer, entry, is_renewal);
 
-	/* A made-up hash with the prefix of an accepted key would overwrite that key's row. */
+	/* It is no renewal if the entry's row exists already. Rows are named by a prefix of the
+	 * key's hash, so a made-up hash could otherwise overwrite the row of an accepted key. */
 	bool has_row = false;
 	enum err err = certificates_find_entry(&description->directory->writer, entry->key.data,
 	                                       entry->identity, &has_row);
@@ -83,13 +87,16 @@ static enum err check_renewal(const struct act_description *description, bool *i
 	return err;
 }
 
-/* A name under which an approver's key is recorded can be revoked only with votes. */
+/* Recording a certificate needs approval in two cases. The first is that its name is revoked, and
+ * would be accepted again. The second is that it puts an approver's key under another name, because
+ * revoking that name would then revoke the approver too. */
 enum err act_describe_recording(const struct act_description *description)
 {
 	const Craton__CertificateInfo *entry = description->event->certificate_recorded;
 	Craton__Revocation revocation = CRATON__REVOCATION__NOT_REVOKED;
 	if (!certificate_entry_is_well_formed(entry) || !entry->key.len)
 		return ERR_OK;
+
 	enum err err = certificates_judge_entry(&description->directory->writer, entry,
 	                                        &revocation);
 	bool is_name_revoked = revocation == CRATON__REVOCATION__REVOKED_IDENTITY;
@@ -100,6 +107,7 @@ enum err act_describe_recording(const struct act_description *description)
 	if (is_name_revoked && !is_renewal)
 		add_certificate(description->text, "accept again the revoked name", entry->identity,
 		                &entry->key);
+
 	for (size_t i = 0; !description->text->size && i < description->state->n_approvers; i++) {
 		const Craton__CertificateInfo *held = description->state->approvers[i]->certificate;
 		struct key_forms forms = certificate_get_forms(held),
@@ -115,8 +123,9 @@ enum err act_describe_recording(const struct act_description *description)
 
 /* ---- revoking */
 
-/* Returns true if revoking `hash` revokes the key with these `forms`. Rows are found by a prefix of
- * the hash, so this check compares prefixes too. */
+/* Returns true if revoking `hash` revokes the key whose encodings have the hashes in `forms`. The
+ * rows of certificates are named by a prefix of the hash, so from ROUTINE_RENEWAL_LEVEL on, an
+ * equal prefix is enough. */
 static bool names_key(const struct directory *directory, const uint8_t *hash,
                       const struct key_forms *forms)
 {
@@ -129,8 +138,8 @@ static bool names_key(const struct directory *directory, const uint8_t *hash,
 	return false;
 }
 
-/* Whether the event revokes this certificate. The revocation of a name also revokes each key that
- * was recorded under it, for all names. */
+/* Sets *is_hit if the event revokes `certificate`, by its key or by its name. Revoking a name also
+ * revokes each key that was recorded under that name, whatever other names the key has. */
 static enum err check_hit(const struct act_description *description,
                           const Craton__CertificateInfo *certificate, bool *is_hit)
 {
@@ -138,6 +147,7 @@ static enum err check_hit(const struct act_description *description,
 	struct key_forms forms = certificate_get_forms(certificate);
 	enum err err = ERR_OK;
 	*is_hit = false;
+
 	for (size_t i = 0; err == ERR_OK && !*is_hit && i < change->n_targets; i++) {
 		const Craton__CertificateInfo *target = change->targets[i];
 		if (target->key.len)
@@ -172,6 +182,7 @@ static enum err check_member_hit(const struct act_description *description,
 	return err;
 }
 
+/* Sets *is_hit if the event revokes a key that a present member has published as its own. */
 static enum err check_published_hit(const struct act_description *description, bool *is_hit)
 {
 	struct members members;
@@ -184,10 +195,11 @@ static enum err check_published_hit(const struct act_description *description, b
 	return err;
 }
 
-/* Sets *is_hit if the event revokes a node's certificate, which would stop that node. The key may
- * be recorded, published, or only known to the proposing node, which then sets `is_conditional`. A
- * revocation also covers a key's successors, but those come from `client renew`, and are never keys
- * of nodes. */
+/* Sets *is_hit if the event revokes a node's certificate, which would stop that node. The node's
+ * key may be in the list of certificates, or be published by the member. If only the proposing node
+ * knows the key, it has set `is_conditional`. A revocation also covers the keys that have renewed
+ * the revoked one. Those are not checked, because they come from `client renew`, and never belong
+ * to nodes. */
 static enum err check_node_hit(const struct act_description *description, bool *is_hit)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
@@ -195,6 +207,7 @@ static enum err check_node_hit(const struct act_description *description, bool *
 	enum err err = certificates_load(&description->directory->writer, SETTING_CERTIFICATE,
 	                                 &list);
 	*is_hit = change->is_conditional || is_of_node(change->targets[0]);
+
 	for (size_t i = 0; err == ERR_OK && !*is_hit && i < list.n_entries; i++)
 		if (is_of_node(list.entries[i]) && list.entries[i]->key.len &&
 		    !list.entries[i]->revoked_ms)
@@ -206,8 +219,9 @@ static enum err check_node_hit(const struct act_description *description, bool *
 	return err;
 }
 
-/* A thief may have switched approvals on, as the only approver. Root must be able to stop that one
- * during its wait. */
+/* Returns true if the event comes from root while root's request to switch approvals off is waiting
+ * out its delay. Root may then revoke certificates without votes. A thief may have switched
+ * approvals on as the only approver, and root must be able to stop that thief during the delay. */
 static bool is_rescue_under_way(const struct act_description *description)
 {
 	for (size_t i = 0; event_is_from_root(description->event) && i < description->state->n_acts;
@@ -217,22 +231,28 @@ static bool is_rescue_under_way(const struct act_description *description)
 	return false;
 }
 
-/* Only the first target is the administrator's. The node adds the keys that it has seen under that
- * name, which differ from node to node. */
+/* A revocation needs approval only if it hits a node or an approver. The description names only the
+ * first target, which the administrator has given. The other targets are the keys that the
+ * proposing node has seen under that name. They differ between nodes, so a repeated command would
+ * not match. */
 enum err act_describe_revocation(const struct act_description *description)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
 	const Craton__Approvals *state = description->state;
 	bool is_hit = false;
+
 	if (!state->required || is_rescue_under_way(description) ||
 	    !certificates_revocation_is_applicable(description->directory, change))
 		return ERR_OK;
+
 	add_certificate(description->text, "revoke", change->targets[0]->identity,
 	                &change->targets[0]->key);
 	size_t plain_size = description->text->size;
+
 	enum err err = check_node_hit(description, &is_hit);
 	if (is_hit)
 		buf_add_format(description->text, ", and so a node's certificate");
+
 	for (size_t i = 0; err == ERR_OK && i < state->n_approvers; i++) {
 		const Craton__Approver *approver = state->approvers[i];
 		err = check_hit(description, approver->certificate, &is_hit);
@@ -242,6 +262,9 @@ enum err act_describe_revocation(const struct act_description *description)
 			description->out->approvers_left--;
 		}
 	}
+
+	/* If neither a node nor an approver is hit, the empty text says that no votes are needed.
+	 */
 	if (description->text->size == plain_size)
 		buf_reset(description->text);
 	return err;
@@ -249,16 +272,19 @@ enum err act_describe_revocation(const struct act_description *description)
 
 /* ---- approvers */
 
-/* A renewal is no act: the old key has signed it, as the sender of the request. */
+/* Adding or removing an approver needs approval. Renewing an approver's key does not, because the
+ * approver has sent that request with the old key. */
 enum err act_describe_approver(const struct act_description *description)
 {
 	const Craton__ApproverSet *set = description->event->approver_set;
 	if (set->change == CRATON__APPROVER_CHANGE__APPROVER_RENEW ||
 	    approver_judge_change(description->state, description->event) != OUTCOME_DONE)
 		return ERR_OK;
+
 	const Craton__Approver *removed = approvals_find_name(description->state,
 	                                                      set->approver->name),
 			       *approver = removed ? removed : set->approver;
+
 	buf_add_format(description->text, "%s the approver %s, ", removed ? "remove" : "add",
 	               approver->name);
 	add_certificate(description->text, "who is", approver->certificate->identity,

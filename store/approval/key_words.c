@@ -1,12 +1,13 @@
-/* The words for the resident keys that an act attaches. The identity names a key, and its label
- * only helps the reader. So a long label is cut, as in the audit trail. */
+/* Describes the resident keys in a request for approval to attach them. A key is identified by its
+ * identity hash, and its label only helps the reader. So a long label is shortened, as in the audit
+ * trail. */
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
 #include "store/object/resident_private.h"
 #include <stdlib.h>
 #include <string.h>
 
-/* The size of the words for one key. Quoting can double the size of its label. */
+/* The greatest size of one key's description. Quoting can double the size of its label. */
 #define KEY_WORDS_MAX (2 * AUDIT_WORD_SIZE + 2 * RESIDENT_IDENTITY_SIZE + 32)
 
 _Static_assert(KEY_WORDS_MAX < 2 * ACT_WORDS_MAX / ATTACH_KEYS_MAX,

@@ -23,7 +23,8 @@ static void add_forms(struct key_forms *forms, ProtobufCBinaryData hashes)
 		key_forms_add(forms, hashes.data + i * SHA256_SIZE);
 }
 
-/* A malformed record names no keys, on all nodes alike. A lack of memory must not look the same. */
+/* Adds the key hashes in a member's published record to `out`. A malformed record adds none, which
+ * is the same on all nodes. A lack of memory affects only this node, so it is an error. */
 static enum err unpack_keys(const struct buf *value, struct member_keys *out)
 {
 	struct unpacking unpacking;

@@ -1,4 +1,5 @@
-/* The acts that concern members. store/approval/words.c has the rules for their words. */
+/* Decides which changes of members need approval, and writes the descriptions that approvers read.
+ * store/approval/words.c has the rules for these descriptions. */
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
 #include "store/cluster/members.h"
@@ -9,8 +10,10 @@
 #define FINGERPRINT_GROUP_SIZE 4
 #define CODE_MARK_SIZE 8
 
-/* A wrong address would cut the member off. The admission has used its approval before the keys
- * were sent. */
+/* Returns the verb for a change of a member's record, or NULL if the change needs no approval. A
+ * new address needs approval, because a wrong one would cut the member off. Other changes of an
+ * existing member need none. That includes the end of its admission, whose approval was used before
+ * the domain keys were sent. */
 static const char *name_member_act(const Craton__Member *before, const Craton__Member *after)
 {
 	if (member_is_removed(after))
@@ -26,9 +29,11 @@ enum err act_describe_member(const struct act_description *description)
 	struct members members;
 	if (!member || !member_is_well_formed(member))
 		return ERR_OK;
+
 	enum err err = members_load(&description->directory->writer, &members);
 	if (err != ERR_OK)
 		return err;
+
 	const Craton__MemberRecord *present = member->id
 	                                              ? members_find_id(&members, member->id)
 	                                              : members_find_name(&members, member->name);
@@ -42,6 +47,7 @@ enum err act_describe_member(const struct act_description *description)
 		buf_add_format(description->text, strcmp(verb, "move") == 0 ? " to " : " at ");
 		act_add_quoted(description->text, member->address);
 	}
+
 	members_finish(&members);
 	return ERR_OK;
 }
@@ -55,7 +61,9 @@ static const char *name_role(bool is_witness, bool is_learner)
 	return is_learner ? "learner" : "member";
 }
 
-/* The transport key has the groups of digits in which `cratond join` shows it. */
+/* Describes whether the new host gets the domain keys, and under which transport key. That key's
+ * fingerprint is written in the same groups of digits as `cratond join` shows it, so that an
+ * approver can compare them. */
 static void describe_domain_keys(const Craton__Replacement *host, struct buf *text)
 {
 	if (!host->transport_key.len) {
@@ -70,8 +78,10 @@ static void describe_domain_keys(const Craton__Replacement *host, struct buf *te
 	}
 }
 
-/* A repeated command issues another certificate, so the words name only its key. The mark of the
- * code makes a new `cratond join` a new act, also on a host without a transport key. */
+/* Describes the host that replaces a member. The text names its TLS key instead of its certificate,
+ * because repeating the command issues another certificate, and the text must stay the same. It
+ * also has a part of the hash of the host's code. So each new `cratond join` needs a new approval,
+ * even on a host without a transport key. */
 static void describe_successor(const Craton__MemberReplaced *change, struct buf *text)
 {
 	const Craton__Replacement *host = change->host;

@@ -1,4 +1,5 @@
-/* The acts that concern slots. store/approval/words.c has the rules for their words. */
+/* Decides which changes of slots need approval, and writes the descriptions that approvers read.
+ * store/approval/words.c has the rules for these descriptions. */
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
 #include "store/object/destroyed_private.h"
@@ -11,13 +12,15 @@
 
 #define PIN_MARK_SIZE 8
 
-/* ERR_NOT_FOUND, with nothing added. */
+/* Appends `verb`, and the slot's id and label, to the description. If the slot does not exist,
+ * appends nothing and returns ERR_NOT_FOUND. */
 static enum err add_slot(const struct act_description *description, const char *verb, uint32_t id)
 {
 	struct slot_record slot;
 	enum err err = table_slot_read(description->directory, id, &slot);
 	if (err != ERR_OK)
 		return err;
+
 	buf_add_format(description->text, "%s slot %u ", verb, id);
 	act_add_quoted(description->text, slot.label);
 	return ERR_OK;
@@ -52,8 +55,9 @@ enum err act_describe_slot_removal(const struct act_description *description)
 	                description->event->slot_removed->slot);
 }
 
-/* The words below ACCESS_LOSS_LEVEL. Those of a new list have the rights that it will give, also to
- * a name that keeps its present ones. */
+/* Describes a change of an access list below ACCESS_LOSS_LEVEL, if it gives a client more access.
+ * If the whole list is replaced, the text gives the resulting rights of every name, including the
+ * names whose rights do not change. */
 static enum err describe_admission(const struct act_description *description, uint32_t slot,
                                    const struct access_change *change)
 {
@@ -75,7 +79,8 @@ static enum err describe_admission(const struct act_description *description, ui
 	return ERR_OK;
 }
 
-/* Adds a clause and "; " if the change concerns the name of `entry`. */
+/* If the change alters the rights of the client in `entry`, appends the client's name, the change
+ * of its rights, and "; ". */
 static void add_difference(struct buf *text, const struct access_change *change, const char *entry)
 {
 	if (strcmp(entry, ACCESS_LIST_NONE) == 0 ||
@@ -89,8 +94,9 @@ static void add_difference(struct buf *text, const struct access_change *change,
 	buf_add_format(text, " %s; ", rights_describe_change(before, after).text);
 }
 
-/* The words name only the differences, so an approved edit outlasts a change of other entries.
- * The names that leave the list come first. */
+/* Describes a change of an access list from ACCESS_LOSS_LEVEL on. The text names only the clients
+ * whose rights change, so its approval stays valid if other entries are edited before it is used.
+ * Clients that leave the list are named first. */
 static enum err describe_differences(const struct act_description *description, uint32_t slot,
                                      const struct access_change *change)
 {
@@ -175,14 +181,18 @@ enum err act_describe_limits(const struct act_description *description)
 	return err;
 }
 
-/* With it, an administrator could guess a PIN without limit, and then change it. */
+/* Lifting lockouts needs approval. Otherwise an administrator could try any number of PINs, and
+ * change the PIN after finding it. */
 enum err act_describe_unlock(const struct act_description *description)
 {
 	return add_slot(description, "end the lockouts after wrong PINs in",
 	                description->event->slot_unlocked->slot);
 }
 
-/* The node gives the same PIN the same verifier until the slot's PINs change (node/login/pin.h). */
+/* An administrator's reset of the user PIN needs approval. The description has the first bytes of
+ * the new PIN's MAC, so the approval holds only for that PIN. A repeated command has the same MAC,
+ * because the node computes the same verifier for a PIN until the slot's PINs change
+ * (node/login/pin.h). */
 enum err act_describe_pin(const struct act_description *description)
 {
 	const Craton__PinSet *set = description->event->pin_set;
@@ -191,8 +201,10 @@ enum err act_describe_pin(const struct act_description *description)
 	                           (actor &&
 	                            strncmp(actor->identity, "admin:", strlen("admin:")) == 0);
 	struct slot_record slot;
+
 	if (!set->by_so || !is_by_administrator || !set->pin || set->pin->mac.len < PIN_MARK_SIZE)
 		return ERR_OK;
+
 	enum err err = table_slot_read(description->directory, set->slot, &slot);
 	if (err == ERR_OK && (!set->generation || set->generation == slot.generation)) {
 		err = add_slot(description, "reset the user PIN of", set->slot);
@@ -202,8 +214,9 @@ enum err act_describe_pin(const struct act_description *description)
 	return err;
 }
 
-/* The local users of all nodes count as one sender of acts, so the words name the node. The mark is
- * part of a MAC under the domain keys, so a guess of the PIN cannot be tested without a token. */
+/* Describes root's reset of an SO PIN. The text names the node, because root on all nodes counts as
+ * a single requester. The mark in the text is a part of the new PIN's MAC under the domain keys, so
+ * a reader cannot test guesses of the PIN against it without a token. */
 enum err act_describe_so_pin_reset(const struct act_description *description)
 {
 	const Craton__Event *event = description->event;
@@ -229,13 +242,16 @@ enum err act_describe_undelete(const struct act_description *description)
 	Craton__Destroyed *destroyed = NULL;
 	struct slot_record slot;
 	struct slot_access access = { NULL, 0 };
+
 	if (!undelete->is_slot || !undelete_is_well_formed(undelete))
 		return ERR_OK;
+
 	enum err err = destroyed_read(&description->directory->writer, undelete->numbers[0],
 	                              &destroyed);
 	if (err == ERR_OK && !destroyed->object &&
 	    !slot_unpack(destroyed->slot_state.data, destroyed->slot_state.len, &slot, &access))
 		err = ERR_NO_MEMORY;
+
 	if (err == ERR_OK && !destroyed->object) {
 		buf_add_format(description->text, "undelete slot %u (number %" PRIu64 ") as ",
 		               undelete->slot, destroyed->number);
@@ -244,6 +260,7 @@ enum err act_describe_undelete(const struct act_description *description)
 		buf_add_format(description->text, ", with its keys and PINs, and admit ");
 		add_access(description->text, &access);
 	}
+
 	slot_access_finish(&access);
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err;

@@ -1,4 +1,5 @@
-/* Approvers and acts as the directory stores them, and which votes count. */
+/* Reads and writes the approvers and the pending requests for approval ("acts" in the code), and
+ * decides which votes count. */
 #include "common/base/array.h"
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
@@ -70,14 +71,19 @@ static enum err check_revoked(struct database *database, const Craton__Certifica
 	return err;
 }
 
-/* An act ends with its day, its era, or its asker's certificate. One from a leader whose clock was
- * far ahead ends when the clock is corrected. Switching approvals off ends all but root's, whose
- * wait a thief could otherwise restart. */
+/* Sets *has_ended if a request for approval is no longer valid, for one of these reasons:
+ *
+ * - The cluster was restored or recovered since the request was made.
+ * - The request has expired, or its requester's certificate is revoked.
+ * - It is dated far in the future, by a leader whose clock has since been corrected.
+ * - Approvals are off. This does not end root's request to switch them off, because a thief could
+ *   otherwise restart root's delay by switching them off and on again. */
 static enum err check_end(struct database *database, const Craton__Approvals *state,
                           const Craton__Act *act, int64_t now_ms, bool *has_ended)
 {
 	uint64_t era = 0;
 	enum err err = era_read(database, &era);
+
 	*has_ended = act->index <= era || now_ms >= act->expires_ms ||
 	             now_ms + CLOCK_SLACK_MS < act->asked_ms || (!state->required && !act->due_ms);
 	return err == ERR_OK && !*has_ended ? check_revoked(database, act->asker, has_ended) : err;
@@ -89,25 +95,30 @@ bool approvals_setting_is_well_formed(const char *name, const struct bytes *valu
 {
 	Craton__Act *act = NULL;
 	Craton__Approver *approver = NULL;
+
 	if (setting_is_of_type(name, SETTING_ACT))
 		act = craton__act__unpack(NULL, value->size, value->data);
 	else
 		approver = craton__approver__unpack(NULL, value->size, value->data);
+
 	bool is_act = act && act->asker &&
 	              (!act->asker->key.len || act->asker->key.len == SHA256_SIZE);
 	bool is_well_formed = is_act || (approver && approver->certificate &&
 	                                 approver->certificate->key.len == SHA256_SIZE);
+
 	craton__act__free_unpacked(act, NULL);
 	craton__approver__free_unpacked(approver, NULL);
 	return is_well_formed;
 }
 
-/* Records are checked before they are stored, so a failure to unpack one means no memory. */
+/* Appends the approver in a setting to the Approvals in `context`. Approvers are checked before
+ * they are stored, so unpacking can fail only for lack of memory. */
 static enum err add_approver(void *context, const char *name, const struct bytes *value)
 {
 	Craton__Approvals *state = context;
 	Craton__Approver *approver = craton__approver__unpack(NULL, value->size, value->data);
 	(void)name;
+
 	if (approver && ARRAY_APPEND(state->approvers, state->n_approvers, approver))
 		return ERR_OK;
 	craton__approver__free_unpacked(approver, NULL);
@@ -131,20 +142,25 @@ static enum err load_state(struct database *database, Craton__Approvals **out)
 	Craton__Approvals *state = *out = malloc(sizeof *state);
 	if (!state)
 		return ERR_NO_MEMORY;
+
 	craton__approvals__init(state);
 	enum err err = cluster_setting_read(database, SETTING_APPROVALS, &required);
 	state->required = (uint32_t)required;
+
 	if (err == ERR_OK)
 		err = settings_visit(database, SETTING_APPROVER, add_approver, state);
+
 	for (size_t i = 0; err == ERR_OK && i < state->n_approvers; i++) {
 		bool is_revoked;
 		err = check_revoked(database, state->approvers[i]->certificate, &is_revoked);
 		state->approvers[i]->is_revoked = is_revoked;
 	}
+
 	return err == ERR_OK ? settings_visit(database, SETTING_ACT, add_act, state) : err;
 }
 
-/* Takes the acts that have ended out of `state`, and out of `directory` unless that is NULL. */
+/* Removes the requests for approval that have ended from `state`. Unless `directory` is NULL, it
+ * also deletes their rows. */
 static enum err drop_ended(struct database *database, struct directory *directory,
                            Craton__Approvals *state, int64_t now_ms)
 {
@@ -155,6 +171,7 @@ static enum err drop_ended(struct database *database, struct directory *director
 			err = table_act_write(directory, state->acts[i]->id, NULL);
 		if (err != ERR_OK)
 			return err;
+
 		if (has_ended) {
 			craton__act__free_unpacked(state->acts[i], NULL);
 			state->acts[i] = state->acts[--state->n_acts];
@@ -177,6 +194,7 @@ static enum err count_votes(const Craton__Approvals *state, Craton__Act *act, in
 		const Craton__Approver *voter = approvals_find_voter(state, &act->votes[i]);
 		if (!voter)
 			continue;
+
 		char *name = strdup(voter->name);
 		if (!name || !ARRAY_APPEND(act->voters, act->n_voters, name)) {
 			free(name);
@@ -190,6 +208,7 @@ enum err approvals_read(struct directory *directory, int64_t wall_ms, Craton__Ap
 {
 	struct database *reader = NULL;
 	Craton__Approvals *state = NULL;
+
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = load_state(reader, &state);
@@ -198,6 +217,7 @@ enum err approvals_read(struct directory *directory, int64_t wall_ms, Craton__Ap
 	for (size_t i = 0; err == ERR_OK && i < state->n_acts; i++)
 		err = count_votes(state, state->acts[i], wall_ms);
 	readers_return(directory->readers, reader);
+
 	*out = err == ERR_OK ? state : NULL;
 	if (err != ERR_OK)
 		craton__approvals__free_unpacked(state, NULL);

@@ -1,10 +1,12 @@
-/* The life of an act: it is asked for, voted for, and then used or withdrawn. */
+/* The steps of a request for approval (an "act" in the code): an administrator makes it, approvers
+ * vote for it, and then it is used or withdrawn. */
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
 #include "store/cluster/cluster_setting.h"
 #include <string.h>
 
-#define DONE_BY_MAX 64 /* more than a cluster has members */
+/* The most nodes that can use one approval. It is more than a cluster has members. */
+#define DONE_BY_MAX 64
 
 /* An event that is being applied, and the state of the approvals before it. */
 struct approval_step {
@@ -14,7 +16,8 @@ struct approval_step {
 	Craton__Approvals *state;
 };
 
-/* The detail begins with the approvers whose votes count. */
+/* Appends an audit record about a request for approval. Its detail has the approvers whose votes
+ * count, the number of votes required, and the request's description. */
 static enum err record_act(const struct approval_step *step, const char *action,
                            const Craton__Act *act)
 {
@@ -70,7 +73,9 @@ static const Craton__Act *find_act(const struct approval_step *step, const char 
 	return NULL;
 }
 
-/* The act stays for the other nodes, until another such act begins, which may be its reverse. */
+/* Uses an approval that each node may use once. The request stays stored for the other nodes, and
+ * notes that this node has used it. Any other partly used request is deleted, because this change
+ * may reverse that one. */
 static enum err use_on_node(const struct approval_step *step, const Craton__Act *act)
 {
 	char *done_by[DONE_BY_MAX];
@@ -89,7 +94,9 @@ static enum err use_on_node(const struct approval_step *step, const Craton__Act 
 	return table_act_write(step->directory, act->id, &rest);
 }
 
-/* A token that has got the domain keys should be on record, without a second round of votes. */
+/* Turns the used approval for giving the domain keys to a spare token into an approval for
+ * recording that token. A token that holds the domain keys should always be on record, so this
+ * needs no second round of votes. */
 static enum err pass_to_spare(const struct approval_step *step, const Craton__Act *act,
                               const Craton__SpareToken *token)
 {
@@ -126,7 +133,8 @@ static enum err use_act(const struct approval_step *step, const Craton__Act *act
 	return table_act_write(step->directory, act->id, NULL);
 }
 
-/* A change that fails keeps its approval. */
+/* Applies the event if its request has enough votes, and otherwise sets OUTCOME_WAITS. The approval
+ * is used up only if the change succeeds, so a failed change can be tried again. */
 static enum err apply_if_approved(const struct approval_step *step, const struct event_kind *kind,
                                   const Craton__Act *act)
 {
@@ -145,6 +153,8 @@ static enum err apply_if_approved(const struct approval_step *step, const struct
 
 /* ---- asking */
 
+/* Returns true if the event's sender may make a further request for approval. Each sender has a
+ * limit, and all senders who are not approvers also share a second one. */
 static bool has_place(const struct approval_step *step)
 {
 	size_t own = 0, others = 0;
@@ -161,6 +171,8 @@ static bool has_place(const struct approval_step *step)
 	return own < ACTS_OF_ASKER_MAX && !(is_other && others >= ACTS_OF_OTHERS_MAX);
 }
 
+/* Sets the times of a new request. Root's request to switch approvals off also gets `due_ms`, the
+ * time from which it counts as approved without votes. */
 static enum err set_times(const struct approval_step *step, const struct act_words *words,
                           Craton__Act *act)
 {
@@ -221,7 +233,8 @@ static enum err apply_described(const struct approval_step *step, const struct e
 	if (!words->text.size || !step->state->required)
 		return audit_apply_event(step->directory, kind, step->event, step->record);
 
-	/* An event has no source if its node had not yet seen the cluster reach AUDIT_LEVEL. */
+	/* The event needs approval, but does not say who sent it, because its node had not yet seen
+	 * the cluster reach AUDIT_LEVEL. So it is rejected as stale. */
 	if (!step->event->source) {
 		step->record->outcome = OUTCOME_STALE;
 		return ERR_OK;
@@ -266,7 +279,8 @@ const struct event_kind event_act_begun = { apply_act_begun, NULL, NULL, EVENT_R
 
 /* ---- voting */
 
-/* Votes that count no more are dropped, which bounds their number. */
+/* Gives or withdraws the vote of `voter`. The votes of keys that no longer belong to a valid
+ * approver are dropped here, so a request never has more than APPROVERS_MAX votes. */
 static enum err set_vote(const struct approval_step *step, const Craton__Act *act,
                          const Craton__Approver *voter, bool is_given)
 {
@@ -289,7 +303,9 @@ static enum err set_vote(const struct approval_step *step, const Craton__Act *ac
 	return record_act(step, is_given ? "approval.vote" : "approval.unvote", &changed);
 }
 
-/* No approver can remove another's act, or a thief could veto the revocation of the stolen key. */
+/* Applies a vote or a withdrawal. A withdrawal by the requester or by root deletes the whole
+ * request. Other approvers can withdraw only their own votes. Otherwise a thief with an approver's
+ * key could veto the revocation of that key. */
 static enum err vote_on(const struct approval_step *step, const Craton__Act *act)
 {
 	const Craton__Event *event = step->event;
@@ -305,7 +321,8 @@ static enum err vote_on(const struct approval_step *step, const Craton__Act *act
 	return err == ERR_OK ? record_act(step, "approval.withdraw", act) : err;
 }
 
-/* OUTCOME_NOT_FOUND: no such act waits. OUTCOME_LOCKED: the sender is no approver. */
+/* Applies an ApprovalVote event. The outcome is OUTCOME_NOT_FOUND if no pending request has the
+ * vote's id and description, and OUTCOME_LOCKED if the sender may not vote. */
 static enum err apply_approval_voted(struct directory *directory, const Craton__Event *event,
                                      struct request_record *record)
 {

@@ -1,9 +1,10 @@
-/* The events that are acts, and their words. Approvers read these words, and a repeated command is
- * matched by them, so they name every parameter that matters. They are stored and audited on all
- * nodes alike: a released sentence changes only behind the version gate.
+/* Decides which events need approval, and writes their descriptions (an act's "words" in the code).
+ * Approvers read the description, and a repeated command finds its approval by it, so it names
+ * every parameter that matters. All nodes must store and audit the same text. So the wording of a
+ * release may change only with a new format level of the cluster (store/level.h).
  *
- * An event that only takes access away from clients is no act, because it is the answer to a theft.
- * Nor is one that its apply function is sure to refuse. */
+ * An event that only takes access away from clients needs no approval, so that a theft can be
+ * answered at once. Nor does an event that its apply function is sure to refuse. */
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
 #include "store/cluster/cluster_setting.h"
@@ -16,6 +17,7 @@ void act_add_quoted(struct buf *text, const char *value)
 {
 	char escaped[AUDIT_DETAIL_SIZE];
 	audit_escape_text(escaped, sizeof escaped, value, strlen(value));
+
 	buf_add_u8(text, '"');
 	for (const char *at = escaped; *at; at++)
 		buf_add_format(text, "%s%c", *at == '"' || *at == '\\' ? "\\" : "", *at);
@@ -34,21 +36,25 @@ void act_describe_spare(const Craton__SpareToken *token, struct buf *text)
 	act_add_quoted(text, token->serial);
 }
 
-/* The record of a check of a known token is no act. */
+/* Recording a spare token needs approval if the token is new, or has another label or serial
+ * number. An update that only notes a check of a known token needs none. */
 static enum err describe_spare(const struct act_description *description,
                                const Craton__SettingChanged *change)
 {
 	struct buf stored;
 	buf_init(&stored, SETTING_SIZE_MAX);
 	enum err err = setting_read(&description->directory->writer, change->name, &stored);
+
 	Craton__SpareToken *before = craton__spare_token__unpack(NULL, stored.size, stored.data);
 	Craton__SpareToken *after = craton__spare_token__unpack(NULL, change->value.len,
 	                                                        change->value.data);
+
 	if (!before || !after)
-		err = ERR_NO_MEMORY; /* nodes have packed both */
+		err = ERR_NO_MEMORY; /* Nodes have packed both, so neither is malformed. */
 	else if (!stored.size || strcmp(before->label, after->label) != 0 ||
 	         strcmp(before->serial, after->serial) != 0)
 		act_describe_spare(after, description->text);
+
 	craton__spare_token__free_unpacked(before, NULL);
 	craton__spare_token__free_unpacked(after, NULL);
 	buf_finish(&stored);
@@ -76,9 +82,12 @@ static enum err describe_cluster_setting(const struct act_description *descripti
 	char text[QUANTITY_TEXT_SIZE], before_text[QUANTITY_TEXT_SIZE];
 	uint64_t before = 0, after = cluster_setting_decode(setting, value->data, value->len);
 	enum err err = cluster_setting_read(&description->directory->writer, id, &before);
+
 	if (id == SETTING_APPROVALS)
 		description->out->required = after;
-	/* without the number, whose change would void root's act */
+
+	/* The text for switching approvals off omits the present number of votes. Otherwise a
+	 * change of that number would make root's waiting request useless. */
 	if (id == SETTING_APPROVALS && before && !after)
 		buf_add_format(description->text, "switch approvals off");
 	else if (needs_votes(setting, before, after))
@@ -110,7 +119,8 @@ static enum err describe_outside_act(const struct act_description *description)
 
 /* ---- all kinds */
 
-/* The switch has no default, so a new kind of event does not compile until it is listed here. */
+/* Returns the function that describes this kind of event, or NULL if the kind never needs approval.
+ * The switch has no default, so a new kind of event does not compile until it is listed here. */
 static describer *find_describer(const Craton__Event *event)
 {
 	switch (event->change_case) {
@@ -153,11 +163,12 @@ static describer *find_describer(const Craton__Event *event)
 	case CRATON__EVENT__CHANGE_LOGIN_FAILED:
 	case CRATON__EVENT__CHANGE_LOGIN_SUCCEEDED:
 	case CRATON__EVENT__CHANGE_SLOT_LOGGED_OUT:
-	case CRATON__EVENT__CHANGE_KEY_DETACH: /* the key stays in its tokens */
+	case CRATON__EVENT__CHANGE_KEY_DETACH: /* a detached key stays in its tokens */
 	case CRATON__EVENT__CHANGE_TICK:
-	case CRATON__EVENT__CHANGE_PURGE: /* only root can send it, and the next */
+	/* Only root can send the next two events. */
+	case CRATON__EVENT__CHANGE_PURGE:
 	case CRATON__EVENT__CHANGE_CERTIFICATE_FORGET:
-	/* an accepted key has asked for it, and the new key has signed that */
+	/* A renewal was requested with an accepted key, and signed with the new one. */
 	case CRATON__EVENT__CHANGE_RENEWAL_CHANGED:
 	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
 	case CRATON__EVENT__CHANGE_APPROVAL_VOTED:
@@ -168,7 +179,8 @@ static describer *find_describer(const Craton__Event *event)
 	return NULL;
 }
 
-/* The nodes change members and settings by themselves too, without a source. */
+/* A change of a member or a setting needs no approval if it has no source, because a node has then
+ * proposed it by itself. */
 bool event_may_be_act(const Craton__Event *event)
 {
 	describer *describe = find_describer(event);
@@ -182,8 +194,10 @@ enum err act_describe(struct directory *directory, const Craton__Approvals *stat
 	*out = (struct act_words){ .approvers_left = approvals_count_voters(state),
 		                   .required = state->required };
 	buf_init(&out->text, 3 * ACT_WORDS_MAX);
+
 	enum err err = find_describer(event)(
 		&(struct act_description){ directory, state, event, out, &out->text });
+
 	if (out->text.size)
 		buf_add_u8(&out->text, 0);
 	if (out->text.failed)

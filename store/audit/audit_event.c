@@ -1,5 +1,5 @@
-/* The audit records of an event: what its kind reads before it is applied, and appends
- * afterwards. */
+/* Applies an event together with its audit records. The state that the records need is read before
+ * the event is applied, and the records are appended afterwards. */
 #include "store/event.h"
 #include "store/cluster/members.h"
 #include "store/parts.h"
@@ -48,7 +48,7 @@ enum err audit_read_member(struct event_record *record, uint64_t id)
 	return ERR_OK;
 }
 
-/* ------------------------------------------------------------------ after it */
+/* ------------------------------------------------------------------ after the event */
 
 static enum err append_record(const struct event_record *record, const char *action, uint32_t slot,
                               const char *label)
@@ -76,8 +76,9 @@ enum err audit_record_slot(struct event_record *record, const char *action)
 	return append_record(record, action, record->result->slot, label);
 }
 
-/* NULL for the outcomes that are no refusal: a conflict or a stale event is retried, and a
- * malformed one may lack any field. */
+/* Returns the audit trail's word for a refused event, or NULL if the outcome is not recorded as a
+ * refusal. A conflicting or stale event is not, because it is retried. A malformed event is not,
+ * because it may lack the fields that a record needs. */
 static const char *name_refusal(enum outcome outcome)
 {
 	if (outcome == OUTCOME_NOT_FOUND)

@@ -1,5 +1,6 @@
-/* The audit records of token objects. They name attributes, and hold no value but the label,
- * the CKA_ID, a master key's period, and the state, group and identifier of a KMIP object. */
+/* The audit records for changes of token objects. A record names the changed attributes, but omits
+ * their values. The exceptions are the label, the CKA_ID, a master key's rotation settings, and the
+ * state, group and identifier of a KMIP object. */
 #include "common/audit/claim.h"
 #include "common/base/array.h"
 #include "store/audit/audit_trail.h"
@@ -14,7 +15,8 @@
 
 #define NAMED(type) { type, #type }
 
-/* The attributes that C_SetAttributeValue can change. Others are given by number. */
+/* The names of the attributes that C_SetAttributeValue can change. An audit record gives any other
+ * attribute as a number. */
 static const struct {
 	CK_ATTRIBUTE_TYPE type;
 	const char *name;
@@ -131,7 +133,8 @@ static void add_changed_names(struct audit_detail *detail, const Craton__Object 
 		add_attribute_name(detail, CKA_VALUE);
 }
 
-/* The states are those stored: a date that passes is no change. */
+/* Adds the object's new KMIP state to the record, if the stored state has changed. A state that
+ * changes only because a date passes is not stored, and so is not recorded. */
 static void add_kmip_state(struct event_record *record, const Craton__Object *before,
                            const Craton__Object *after)
 {
@@ -182,7 +185,8 @@ static void add_period(struct audit_detail *detail, const Craton__Object *before
 		audit_detail_add(detail, " rotate-after=never");
 }
 
-/* The label is last, because it may hold blanks. */
+/* Adds the object's former CKA_ID and label to the record, if they have changed. The label comes
+ * last, because it may contain blanks. */
 static void add_old_names(struct audit_detail *detail, const Craton__Object *before,
                           const Craton__Object *after)
 {
@@ -203,7 +207,9 @@ static void add_old_names(struct audit_detail *detail, const Craton__Object *bef
 	}
 }
 
-/* A version is put into use only once, however many runs race or are repeated. */
+/* Appends a "key.rotate" record if this update has put a new version of a master key into use. Only
+ * one update can do that for each version, so there is one record even if several rotations race or
+ * are repeated. */
 static enum err record_rotation(const struct event_record *record, const Craton__Object *version)
 {
 	if (record->outcome || !record->before.rotation)

@@ -1,4 +1,5 @@
-/* Appending to the audit trail, and keeping it within its bounds. */
+/* Appends records to the audit trail, and prunes the trail to its limits of size and age. The trail
+ * has two hash chains: one for changes, and one for the uses of keys. */
 #include "store/audit/audit_trail.h"
 #include "common/audit/claim.h"
 #include "common/base/array.h"
@@ -8,13 +9,22 @@
 #include "store/object/retention.h"
 #include <string.h>
 
-/* bytes that one entry prunes of a chain, beyond what it has appended */
+/* The most bytes that one log entry prunes from a chain, in addition to an amount in proportion to
+ * what the entry has appended. */
 #define PRUNE_STEP (UINT64_C(64) << 10)
-/* bytes pruned below the size bound, so that most entries prune nothing */
+
+/* A chain that exceeds its size limit is pruned to this many bytes below the limit, so that most
+ * log entries need not prune. */
 #define PRUNE_SLACK (UINT64_C(8) << 10)
-#define DUE_ROUNDING_MS (60 * QUANTITY_SECOND_MS) /* one Tick prunes the records of a minute */
+
+/* The time for pruning expired records is rounded up to a multiple of this, so that one Tick event
+ * prunes the records of a whole minute. */
+#define DUE_ROUNDING_MS (60 * QUANTITY_SECOND_MS)
+
 #define DISK_SHARE_MIN (UINT64_C(64) << 10)
-/* bytes pruned for each byte appended, while a chain exceeds its share of the disk */
+
+/* While a chain exceeds its share of the disk, this many bytes are pruned for each byte that is
+ * appended. */
 #define DISK_PRUNE_FACTOR 4
 
 /* ------------------------------------------------------------------ appending */
@@ -62,7 +72,8 @@ enum err audit_append(struct directory *directory, const Craton__AuditRecord *re
 	return table_audit_add(directory, &bounded, clock_ms);
 }
 
-/* protobuf-c's strings are not const; appending only reads them. */
+/* Casts away const, because protobuf-c's string fields are not const. That is safe, because
+ * appending a record only reads its strings. */
 static char *as_field(const char *text)
 {
 	return (char *)(uintptr_t)text;
@@ -165,6 +176,8 @@ enum err directory_take_audit(struct directory *directory)
 	return read_trail(&directory->writer, &directory->audit);
 }
 
+/* Returns the limits that apply at `now_ms`. After a limit was lowered, its earlier value (`held`)
+ * still applies until held_until_ms. */
 static struct audit_bounds get_bounds_in_force(const struct audit_trail *trail, int64_t now_ms)
 {
 	if (now_ms >= trail->held_until_ms)
@@ -174,7 +187,8 @@ static struct audit_bounds get_bounds_in_force(const struct audit_trail *trail, 
 		                                 trail->held.retention_ms) };
 }
 
-/* The time at which these bounds prune the chain's oldest record. */
+/* Returns the time at which the chain's oldest record must be pruned under these `bounds`: now if
+ * the chain is too large, and otherwise when that record expires. */
 static int64_t get_due_time(const struct audit_chain *chain, struct audit_bounds bounds,
                             int64_t now_ms)
 {
@@ -229,10 +243,11 @@ enum err directory_audit_hold(struct directory *directory, int64_t *left_ms)
 	return err;
 }
 
-/* A stolen administrator's certificate must not wipe the trail by a setting. So every lower bound
- * waits for AUDIT_HOLD_MS, also one that prunes nothing yet: many such steps would prune
- * everything. A bound that is set on a node itself does not wait, and leaves the other one
- * waiting. */
+/* Stores the earlier, higher limits `held`, which stay in force for AUDIT_HOLD_MS after a limit was
+ * lowered. So a thief with an administrator's certificate cannot wipe the trail at once by changing
+ * a setting. The delay applies even if the lower limit prunes nothing yet, because many such steps
+ * would prune everything. A limit that is set on a node's Unix socket takes effect at once, but
+ * does not end the delay of the other limit. */
 static enum err update_hold(struct directory *directory, bool is_of_size, struct audit_bounds held,
                             bool is_lower, int64_t now_ms)
 {
@@ -279,8 +294,9 @@ enum err audit_take_setting(struct directory *directory, const char *name)
 
 /* ------------------------------------------------------------------ pruning */
 
-/* Each chain may take a quarter of the room that all other rows leave, so the trail shrinks while
- * objects fill the directory. */
+/* Returns the bytes that each chain may take on the disk. That is a quarter of the space that the
+ * directory's other rows leave free, but at least a small minimum. So the trail shrinks as objects
+ * fill the directory. */
 static uint64_t get_disk_share(const struct audit_trail *trail, const Craton__DiskSpace *disk)
 {
 	if (!disk)
@@ -293,8 +309,10 @@ static uint64_t get_disk_share(const struct audit_trail *trail, const Craton__Di
 	return get_higher(room / 4, get_higher(disk->limit / 32, DISK_SHARE_MIN));
 }
 
-/* A shortage of disk may pass, so it prunes only in proportion to new records. Uses never prune
- * changes. */
+/* Returns the bytes to prune from `chain` because of its size limit or its share of the disk. A
+ * shortage of disk space may be temporary, so it prunes only in proportion to the newly appended
+ * records. New records of changes may displace records of uses, but records of uses never displace
+ * those of changes. */
 static uint64_t get_size_to_prune(const struct audit_trail *trail, Craton__AuditChain chain,
                                   uint64_t size_max, uint64_t disk_share)
 {

@@ -26,6 +26,7 @@ enum err backup_mark_begin(struct directory *directory)
 	struct backup_mark mark = { .first_index = directory->index };
 	uint32_t last_slot;
 	enum err err = table_slot_last(directory, &last_slot);
+
 	mark.change_index = last_slot ? directory->index : 0;
 	mark.unsaved_ms = last_slot ? directory->now_ms : 0;
 	if (err != ERR_OK)
@@ -50,18 +51,22 @@ static enum err note_change(struct directory *directory)
 {
 	struct backup_mark mark;
 	enum err err = read_mark(&directory->writer, &mark);
+
 	mark.change_index = directory->index;
-	/* a time in the future is from a clock that was ahead */
+	/* Set the time of the oldest change that is in no backup, unless it is set already. A
+	 * stored time in the future came from a clock that was ahead, and is replaced. */
 	if (!mark.unsaved_ms || mark.unsaved_ms > directory->now_ms)
 		mark.unsaved_ms = directory->now_ms;
+
 	if (err != ERR_OK)
 		return err;
 
 	return write_mark(directory, &mark);
 }
 
-/* Changes have raced with the backup. Each was a request, so none is older than the first request
- * after the backup, unless records were pruned since. */
+/* Estimates the time of the oldest change that the new backup lacks, when changes were made while
+ * it was written. Each change was a request, so none is older than the first request after the
+ * backup's index. If the records of those requests may have been pruned, the old time is kept. */
 static enum err advance_unsaved_time(struct directory *directory, struct backup_mark *mark)
 {
 	bool is_pruned;
@@ -97,7 +102,8 @@ static enum err note_backup(struct directory *directory, uint64_t index)
 	return write_mark(directory, &mark);
 }
 
-/* A new kind of event counts as a change until it is listed here. */
+/* Every kind of event counts as a change that a backup should contain, except for settings and the
+ * kinds in `without_keys`. So a new kind of event is on the safe side by default. */
 enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event)
 {
 	static const Craton__Event__ChangeCase without_keys[] = {

@@ -19,7 +19,9 @@ void certificates_append_hash(struct setting_name *name, const uint8_t *hash)
 	hex_write(name->text + strlen(name->text), hash, CERTIFICATE_ROW_HASH_SIZE);
 }
 
-/* `key` may be NULL. With `identity` NULL it gives the prefix of all entries of that key. */
+/* Returns the name of the setting that stores the entry for the key hash `key` and `identity`.
+ * `key` is NULL for the entry that revokes a whole identity. If `identity` is NULL, the result is
+ * the prefix that all entries of that key share. */
 static struct setting_name name_entry(const uint8_t *key, const char *identity)
 {
 	struct setting_name name = { SETTING_CERTIFICATE };
@@ -27,6 +29,7 @@ static struct setting_name name_entry(const uint8_t *key, const char *identity)
 	if (key)
 		certificates_append_hash(&name, key);
 	name.text[strlen(name.text)] = '.';
+
 	if (identity) {
 		sha256(&(struct bytes){ identity, strlen(identity) }, 1, hash);
 		certificates_append_hash(&name, hash);
@@ -52,10 +55,12 @@ Craton__CertificateInfo *certificates_unpack_setting(const char *name, const str
 {
 	if (!setting_is_of_type(name, SETTING_CERTIFICATE))
 		return NULL;
+
 	Craton__CertificateInfo *entry = craton__certificate_info__unpack(NULL, value->size,
 	                                                                  value->data);
 	if (!entry || certificate_entry_is_well_formed(entry))
 		return entry;
+
 	craton__certificate_info__free_unpacked(entry, NULL);
 	return NULL;
 }
@@ -83,7 +88,8 @@ enum err certificates_append(Craton__CertificateListReply *list, Craton__Certifi
 	return ERR_NO_MEMORY;
 }
 
-/* Entries are checked before they are stored, so a failure to unpack one means no memory. */
+/* Appends the certificate entry in a setting to `list`. Entries are checked before they are stored,
+ * so unpacking can fail only for lack of memory. */
 static enum err add_entry(void *list, const char *name, const struct bytes *value)
 {
 	Craton__CertificateInfo *entry = certificates_unpack_setting(name, value);
@@ -102,14 +108,16 @@ enum err certificates_find_entry(struct database *database, const uint8_t *key,
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	struct setting_name name = name_entry(key, identity);
 	enum err err = certificates_load(database, name.text, &list);
+
 	*is_there = list.n_entries > 0;
 	certificates_release(&list);
 	return err;
 }
 
-/* A made-up hash can take the row of a real key (CERTIFICATE_ROW_HASH_SIZE). So a key counts as
- * revoked if one of its `rows` is, whichever hash that row holds. Otherwise such a hash could undo
- * the key's revocation, or be revoked in the key's place. */
+/* Reports the key as revoked if any of its `rows` is revoked, whichever full hash that row holds.
+ * Rows are named by a prefix of the hash (CERTIFICATE_ROW_HASH_SIZE), so a made-up hash can take
+ * the row of a real key. Without this rule, such a hash could undo the key's revocation, or be
+ * revoked instead of the key. The rule applies from ROUTINE_RENEWAL_LEVEL on. */
 static enum err judge_rows(struct database *database, const Craton__CertificateListReply *rows,
                            Craton__Revocation *out)
 {
@@ -126,8 +134,9 @@ static enum err judge_rows(struct database *database, const Craton__CertificateL
 	return err;
 }
 
-/* The identity is read first: a revocation that commits between the two reads is then seen by its
- * keys. */
+/* Sets *out to say whether the key or the identity is revoked. The identity's entry is read before
+ * the key's entries. If the identity is revoked between the two reads, the second read still shows
+ * that, because revoking an identity also marks its keys. */
 static enum err judge_key(struct database *database, const char *identity,
                           const struct key_forms *key, Craton__Revocation *out)
 {
@@ -156,6 +165,7 @@ enum err certificates_judge(struct directory *directory, const char *identity,
 	*out = CRATON__REVOCATION__NOT_REVOKED;
 	if (!directory_revocations(directory))
 		return ERR_OK;
+
 	enum err err = readers_borrow(directory->readers, &reader);
 	if (err == ERR_OK)
 		err = judge_key(reader, identity, key, out);
@@ -194,9 +204,11 @@ void certificates_read_folder(const char *folder, const struct bytes *cluster,
 	struct database database = { .db = NULL };
 	struct complaint ignored;
 	char *path = file_path(folder, DIRECTORY_FILE);
+
 	if (path && database_open(&database, path, DATABASE_READ, &ignored) == ERR_OK &&
 	    is_of_cluster(&database, cluster))
 		certificates_load(&database, SETTING_CERTIFICATE, out);
+
 	database_close(&database);
 	free(path);
 }
@@ -208,24 +220,28 @@ bool certificates_setting_is_well_formed(const char *name, const struct bytes *v
 	if (!setting_is_of_type(name, SETTING_CERTIFICATE))
 		return !setting_is_of_type(name, SETTING_RENEWAL) ||
 		       renewals_setting_is_well_formed(value);
+
 	Craton__CertificateInfo *entry = certificates_unpack_setting(name, value);
 	craton__certificate_info__free_unpacked(entry, NULL);
 	return entry != NULL;
 }
 
-/* ---- the totals */
+/* ---- the numbers of entries and of revocations */
 
 enum err directory_take_certificates(struct directory *directory)
 {
 	struct buf value;
 	buf_init(&value, SETTING_SIZE_MAX);
 	enum err err = setting_read(&directory->writer, SETTING_CERTIFICATES, &value);
+
 	struct cursor cursor = cursor_over(value.data, value.size);
 	directory->certificates = err == ERR_OK ? cursor_u64(&cursor) : 0;
 	directory->revocations = err == ERR_OK ? cursor_u64(&cursor) : 0;
+
 	buf_finish(&value);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
+
 	atomic_store(&directory->open_revocations, directory->revocations);
 	return ERR_OK;
 }
@@ -239,6 +255,8 @@ static enum err write_totals(struct directory *directory)
 
 /* ---- applying */
 
+/* Returns the hashes by which the entry's key is looked up. Those of its other encodings count only
+ * from KEY_FORMS_LEVEL on, because nodes of earlier releases ignore them. */
 static struct key_forms get_known_forms(const struct directory *directory,
                                         const Craton__CertificateInfo *entry)
 {
@@ -248,7 +266,7 @@ static struct key_forms get_known_forms(const struct directory *directory,
 	return certificate_get_forms(&known);
 }
 
-/* NULL unless the entry is of a node. */
+/* Returns the node's name if the entry's identity is "node:NAME", and otherwise NULL. */
 static const char *get_node_name(const Craton__CertificateInfo *entry)
 {
 	static const char kind[] = "node:";
@@ -257,23 +275,29 @@ static const char *get_node_name(const Craton__CertificateInfo *entry)
 	               : NULL;
 }
 
+/* Appends `key` to the list of revoked node keys that clients receive. If the list is full, its
+ * oldest key is dropped. */
 static enum err add_revoked_node_key(struct directory *directory, const uint8_t *key)
 {
 	struct buf keys;
 	buf_init(&keys, SETTING_SIZE_MAX);
 	enum err err = setting_read(&directory->writer, SETTING_REVOKED_NODE_KEYS, &keys);
+
 	if (keys.size >= (size_t)REVOKED_KEYS_MAX * SHA256_SIZE)
 		buf_consume(&keys, SHA256_SIZE);
 	buf_add(&keys, key, SHA256_SIZE);
+
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = keys.failed ? ERR_NO_MEMORY
 		                  : table_setting_write(directory, SETTING_REVOKED_NODE_KEYS,
 		                                        &(struct bytes){ keys.data, keys.size });
+
 	buf_finish(&keys);
 	return err;
 }
 
-/* Only the fields that this level knows are stored. */
+/* Stores the certificate `from` in the list, with this author and these times. It copies only the
+ * fields that the cluster's format level knows, so that all nodes store the same bytes. */
 static enum err write_entry(struct directory *directory, const Craton__CertificateInfo *from,
                             ProtobufCBinaryData author, int64_t recorded_ms, int64_t revoked_ms)
 {
@@ -281,9 +305,11 @@ static enum err write_entry(struct directory *directory, const Craton__Certifica
 	struct setting_name name = name_entry(get_key(from), from->identity);
 	struct key_forms forms = get_known_forms(directory, from);
 	uint8_t packed[ENTRY_PACKED_MAX];
+
 	if (get_key(from) && forms.count &&
 	    memcmp(forms.hashes[0], from->key.data, SHA256_SIZE) != 0)
 		entry.forms = (ProtobufCBinaryData){ SHA256_SIZE, forms.hashes[0] };
+
 	entry.identity = from->identity;
 	entry.key = from->key;
 	entry.serial = from->serial;
@@ -293,6 +319,7 @@ static enum err write_entry(struct directory *directory, const Craton__Certifica
 	entry.author = author;
 	entry.recorded_ms = recorded_ms;
 	entry.revoked_ms = revoked_ms;
+
 	enum err err = table_setting_write(
 		directory, name.text,
 		&(struct bytes){ packed, craton__certificate_info__pack(&entry, packed) });
@@ -301,13 +328,15 @@ static enum err write_entry(struct directory *directory, const Craton__Certifica
 	               : err;
 }
 
-/* Never 0, which stands for "not". */
+/* Returns the time of the log entry, for the fields recorded_ms and revoked_ms. It is never 0,
+ * because 0 there means "not recorded" or "not revoked". */
 static int64_t get_entry_time_ms(const struct directory *directory)
 {
 	return directory->now_ms > 0 ? directory->now_ms : 1;
 }
 
-/* Empty for root, and below the level. */
+/* Returns the key hash of the administrator who sent the event. The result is empty if root sent
+ * it, or if the cluster is below CERTIFICATE_AUTHORS_LEVEL. */
 static ProtobufCBinaryData get_author(const struct directory *directory, const Craton__Event *event)
 {
 	bool has_author = directory->level >= CERTIFICATE_AUTHORS_LEVEL && event->actor &&
@@ -315,8 +344,9 @@ static ProtobufCBinaryData get_author(const struct directory *directory, const C
 	return has_author ? event->actor->key : (ProtobufCBinaryData){ 0, NULL };
 }
 
-/* Sets the outcome: whether `added` entries fit below `limit`, or else into the reserve, of which
- * they then use up the author's share. */
+/* Sets the outcome to OUTCOME_DONE if the list has room for `added` more entries, and otherwise to
+ * OUTCOME_OVER_QUOTA. Entries beyond `limit` go into the reserve, and are charged to the author's
+ * share of it (CERTIFICATES_SHARE). Root, whose `author` is empty, has a higher limit instead. */
 static enum err take_room(struct directory *directory, ProtobufCBinaryData author, uint64_t added,
                           uint64_t limit, struct request_record *record)
 {
@@ -324,29 +354,35 @@ static enum err take_room(struct directory *directory, ProtobufCBinaryData autho
 	uint64_t used = 0, total = directory->certificates + added;
 	if (!author.len && directory->level >= CERTIFICATE_AUTHORS_LEVEL)
 		limit = CERTIFICATES_ROOT_MAX;
+
 	record->outcome = added && total > limit ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
 	if (record->outcome == OUTCOME_DONE || !author.len || total > CERTIFICATES_SHARED_MAX)
 		return ERR_OK;
+
 	certificates_append_hash(&name, author.data);
 	enum err err = setting_read_numbers(&directory->writer, name.text, &used, 1);
 	used += added;
 	if (err != ERR_OK || used > CERTIFICATES_SHARE)
 		return err;
+
 	record->outcome = OUTCOME_DONE;
 	return table_setting_write_numbers(directory, name.text, &used, 1);
 }
 
-/* The record of a key under a revoked identity stays: it also admits later certificates of that
- * key. */
+/* Removes the entry if its certificate has expired and is not revoked. The entry stays if its
+ * identity was revoked, because only this entry lets later certificates for the same key be
+ * accepted under that identity. */
 static enum err drop_if_expired(struct directory *directory, const Craton__CertificateInfo *entry)
 {
 	bool is_needed;
 	if (entry->revoked_ms || entry->expires_ms >= directory->now_ms)
 		return ERR_OK;
+
 	enum err err = certificates_find_entry(&directory->writer, NULL, entry->identity,
 	                                       &is_needed);
 	if (err != ERR_OK || is_needed)
 		return err;
+
 	struct setting_name name = name_entry(get_key(entry), entry->identity);
 	directory->certificates--;
 	return table_setting_remove(directory, name.text);
@@ -358,6 +394,7 @@ static enum err drop_expired(struct directory *directory)
 	enum err err = certificates_load(&directory->writer, SETTING_CERTIFICATE, &list);
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++)
 		err = drop_if_expired(directory, list.entries[i]);
+
 	certificates_release(&list);
 	return err == ERR_OK ? write_totals(directory) : err;
 }
@@ -382,12 +419,14 @@ enum err certificates_record(struct directory *directory, const Craton__Event *e
 		                CERTIFICATES_RECORDED_MAX, record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
+
 	directory->certificates += !is_there;
 	err = write_entry(directory, entry, get_author(directory, event),
 	                  get_entry_time_ms(directory), 0);
 	if (err == ERR_OK && get_node_name(entry))
 		err = table_member_mark(directory, get_node_name(entry), MEMBER_MARK_RECORDED,
 		                        record->index);
+
 	return err == ERR_OK ? write_totals(directory) : err;
 }
 
@@ -425,7 +464,8 @@ static enum err record_recording(struct event_record *record, const Craton__Even
 const struct event_kind event_certificate_recorded = { apply_certificate_recorded, NULL,
 	                                               record_recording, EVENT_MAY_REVOKE };
 
-/* The replacement of a member revokes its name, but not the key of its successor. */
+/* Returns true if the event exempts the entry's key from the revocation. Replacing a member revokes
+ * the member's name, but must not revoke the key of its successor. */
 static bool is_spared(const Craton__Event *event, const Craton__CertificateInfo *entry)
 {
 	const ProtobufCBinaryData *spared = &event->certificates_revoked->spared;
@@ -435,9 +475,10 @@ static bool is_spared(const Craton__Event *event, const Craton__CertificateInfo 
 	return false;
 }
 
-/* Revokes the entries of the target's key, or without one those of its identity. Adds the target if
- * it has no entry. A revocation that another administrator repeats has no author any more, so it is
- * not forgotten with the entries of either. */
+/* Revokes all entries with the target's key or, if the target has no key, all entries of its
+ * identity. If the target has no entry, it adds a revoked one. A revocation that a second
+ * administrator repeats loses its author. So it stays in force when root deletes the entries of
+ * either administrator (CertificateForget). */
 static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target,
                               const Craton__Event *event)
 {
@@ -450,6 +491,7 @@ static enum err revoke_target(struct directory *directory, const Craton__Certifi
 	bool is_there = false;
 	enum err err = certificates_load(
 		&directory->writer, get_key(target) ? prefix.text : SETTING_CERTIFICATE, &list);
+
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
 		const Craton__CertificateInfo *entry = list.entries[i];
 		if (is_spared(event, entry))
@@ -466,15 +508,18 @@ static enum err revoke_target(struct directory *directory, const Craton__Certifi
 			err = write_entry(directory, entry, (ProtobufCBinaryData){ 0, NULL },
 			                  entry->recorded_ms, entry->revoked_ms);
 	}
+
 	certificates_release(&list);
 	if (err != ERR_OK || is_there)
 		return err;
+
 	directory->certificates++;
 	return write_entry(directory, target, author, 0, get_entry_time_ms(directory));
 }
 
-/* Also one that was only requested: the authority may have signed it already. The renewals that end
- * make room for the entries. */
+/* Revokes the new keys from renewals of the revoked certificates. That includes renewals that were
+ * only requested, because the authority may have signed them already. The list's limit is not
+ * checked, because deleting each renewal makes room for its entry. */
 static enum err revoke_successors(struct directory *directory, const Craton__Event *event)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
@@ -509,7 +554,8 @@ bool certificates_revocation_is_applicable(const struct directory *directory,
 	       event->n_targets <= REVOCATION_TARGETS_MAX;
 }
 
-/* OUTCOME_CONFLICT: its condition fails. OUTCOME_OVER_QUOTA. */
+/* Revokes keys and identities. The outcome is OUTCOME_CONFLICT if the event is conditional and
+ * another revocation has come first, and OUTCOME_OVER_QUOTA if the list of certificates is full. */
 static enum err apply_certificates_revoked(struct directory *directory, const Craton__Event *event,
                                            struct request_record *record)
 {
@@ -517,15 +563,18 @@ static enum err apply_certificates_revoked(struct directory *directory, const Cr
 	uint64_t added;
 	if (!certificates_revocation_is_applicable(directory, change))
 		return ERR_OK;
+
 	record->outcome = OUTCOME_CONFLICT;
 	if (change->is_conditional && change->revocations != directory->revocations)
 		return ERR_OK;
+
 	enum err err = count_new_entries(directory, change, &added);
 	if (err == ERR_OK)
 		err = take_room(directory, get_author(directory, event), added, CERTIFICATES_MAX,
 		                record);
 	if (err != ERR_OK || record->outcome != OUTCOME_DONE)
 		return err;
+
 	for (size_t i = 0; err == ERR_OK && i < change->n_targets; i++) {
 		const Craton__CertificateInfo *target = change->targets[i];
 		enum member_mark mark = get_key(target) ? MEMBER_MARK_KEY_REVOKED
@@ -537,6 +586,7 @@ static enum err apply_certificates_revoked(struct directory *directory, const Cr
 	}
 	if (err == ERR_OK)
 		err = revoke_successors(directory, event);
+
 	directory->revocations++;
 	return err == ERR_OK ? write_totals(directory) : err;
 }
@@ -563,18 +613,21 @@ static enum err forget_entry(struct directory *directory, const Craton__Certific
 	               : err;
 }
 
-/* The keys of nodes for clients are collected again: made-up ones may have pushed out the
- * others. */
+/* Deletes the entries that root has selected from the list of certificates. The list of revoked
+ * node keys that clients receive is rebuilt from the remaining entries, because revocations of
+ * made-up keys may have pushed real keys out of it. */
 static enum err apply_certificate_forget(struct directory *directory, const Craton__Event *event,
                                          struct request_record *record)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	if (directory->level < CERTIFICATE_AUTHORS_LEVEL || event->actor)
 		return ERR_OK;
+
 	enum err err = certificates_load(&directory->writer, SETTING_CERTIFICATE, &list);
 	if (err == ERR_OK)
 		err = table_setting_write(directory, SETTING_REVOKED_NODE_KEYS,
 		                          &(struct bytes){ "", 0 });
+
 	for (size_t i = 0; err == ERR_OK && i < list.n_entries; i++) {
 		const Craton__CertificateInfo *entry = list.entries[i];
 		if (certificate_is_to_forget(entry, event->certificate_forget))
@@ -582,9 +635,12 @@ static enum err apply_certificate_forget(struct directory *directory, const Crat
 		else if (entry->revoked_ms && get_key(entry) && get_node_name(entry))
 			err = add_revoked_node_key(directory, get_key(entry));
 	}
+
 	certificates_release(&list);
 	record->outcome = OUTCOME_DONE;
-	/* under a revoked identity, a key without its record is refused */
+
+	/* Deleting entries counts as a revocation, because a key whose identity was revoked is
+	 * refused once its entry is gone. */
 	directory->revocations++;
 	return err == ERR_OK ? write_totals(directory) : err;
 }

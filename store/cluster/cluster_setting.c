@@ -136,6 +136,7 @@ enum err cluster_setting_read(struct database *database, enum cluster_setting_id
 	const char *text = err == ERR_OK ? (const char *)sqlite3_column_text(statement, 0) : NULL;
 	if (!text || !cluster_setting_parse(setting, text, out))
 		*out = setting->preset;
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }

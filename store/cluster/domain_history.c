@@ -12,7 +12,8 @@ enum err domain_history_add_setting(struct domain_history *history, const char *
 		memcpy(history->present, value->data, value->size);
 
 	if (strcmp(name, SETTING_BACKUP_MARK) == 0) {
-		/* The backup's index is the second field of struct backup_mark. */
+		/* The value holds the fields of struct backup_mark. Skip the first to reach
+		 * backup_index. */
 		struct cursor mark = cursor_over(value->data, value->size);
 		cursor_u64(&mark);
 		history->backup_index = cursor_u64(&mark);

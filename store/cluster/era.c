@@ -1,17 +1,20 @@
-/* The era as readers see it. Only a command on a stopped node, or a snapshot, changes it. */
+/* Reads the cluster's era, the number that changes with each restore or recovery. No log entry
+ * changes it. Only a command on a stopped node does, or the installation of a snapshot. */
 #include "store/parts.h"
 #include "store/transfer/refounding.h"
 
-#define ERA_TEXT_SIZE 20 /* digits of the greatest */
+#define ERA_TEXT_SIZE 20 /* the digits of the greatest uint64_t */
 
 enum err era_read(struct database *database, uint64_t *era)
 {
 	struct buf text;
 	*era = 0;
+
 	buf_init(&text, ERA_TEXT_SIZE);
 	enum err err = setting_read(database, SETTING_ERA, &text);
 	if (err == ERR_OK && !setting_parse_decimal(&(struct bytes){ text.data, text.size }, era))
 		err = ERR_DAMAGED;
+
 	buf_finish(&text);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -30,7 +33,8 @@ uint64_t directory_era(struct directory *directory)
 	return atomic_load(&directory->open_era);
 }
 
-/* A counter never exceeds the log index, and an era begins above every index before it. */
+/* A value above the era cannot have been used in an earlier era. No counter ever exceeds the log
+ * index, and an era's number is above all log indexes before it. */
 uint64_t era_next_number(const struct directory *directory, uint64_t last)
 {
 	uint64_t era = directory->level >= NUMBERS_LEVEL ? atomic_load(&directory->open_era) : 0;

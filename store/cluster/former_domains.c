@@ -86,7 +86,8 @@ void former_domains_finish(struct former_domains *domains)
 	*domains = (struct former_domains){ NULL, 0 };
 }
 
-/* The fixed number of digits puts the names in the order of the eras. */
+/* The setting's name has the era with a fixed number of digits, so that sorting the names sorts the
+ * former domains by age. */
 enum err table_former_domain_add(struct directory *directory, const struct former_domain *domain)
 {
 	struct setting_name name;

@@ -51,7 +51,8 @@ void members_finish(struct members *members)
 
 /* ------------------------------------------------------------------ reading */
 
-/* Records are checked before they are stored, so one that can't be unpacked means no memory. */
+/* Appends the member record in the current row to `members`. Records are checked before they are
+ * stored, so unpacking can fail only for lack of memory. */
 static enum err add_record(sqlite3_stmt *statement, struct members *members)
 {
 	Craton__MemberRecord *record = column_unpack(statement, 0,
@@ -60,6 +61,7 @@ static enum err add_record(sqlite3_stmt *statement, struct members *members)
 		craton__member_record__free_unpacked(record, NULL);
 		return ERR_NO_MEMORY;
 	}
+
 	if (record->version > members->version)
 		members->version = record->version;
 	return ERR_OK;
@@ -70,11 +72,13 @@ enum err members_load(struct database *database, struct members *out)
 	sqlite3_stmt *statement = database_statement(database, MEMBERS_ALL);
 	enum err err = ERR_OK;
 	*out = (struct members){ .count = 0 };
+
 	while (err == ERR_OK && (err = database_step(database, statement)) == ERR_OK)
 		err = add_record(statement, out);
 	sqlite3_reset(statement);
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
+
 	members_finish(out);
 	return err;
 }
@@ -96,6 +100,7 @@ static bool test_member(struct directory *directory, uint64_t id,
 	struct members members;
 	if (members_read(directory, &members) != ERR_OK)
 		return false;
+
 	const Craton__MemberRecord *record = members_find_id(&members, id);
 	bool is = record && test(record->member);
 	members_finish(&members);
@@ -128,13 +133,15 @@ enum err directory_take_members(struct directory *directory)
 	enum err err = members_load(&directory->writer, &members);
 	if (err != ERR_OK)
 		return err;
+
 	directory->members = members.version;
 	atomic_store(&directory->open_members, members.version);
 	members_finish(&members);
 	return ERR_OK;
 }
 
-/* After an error the list is empty, which only makes barriers wait for more nodes. */
+/* Fills the cache of the members that are witnesses. After an error the cache stays empty. That is
+ * harmless: the apply barrier then waits for the witnesses too. */
 static void load_witnesses(struct directory *directory)
 {
 	struct witnesses *witnesses = &directory->witnesses;
@@ -142,12 +149,14 @@ static void load_witnesses(struct directory *directory)
 	witnesses->count = 0;
 	if (members_load(&directory->writer, &members) != ERR_OK)
 		return;
+
 	for (size_t i = 0; i < members.count; i++) {
 		const Craton__Member *member = members.list[i]->member;
 		if (member->is_witness && !member_is_removed(member) &&
 		    witnesses->count < WITNESSES_MAX)
 			witnesses->ids[witnesses->count++] = member->id;
 	}
+
 	witnesses->version = directory->members;
 	members_finish(&members);
 }
@@ -157,6 +166,7 @@ bool directory_is_witness(void *machine, uint64_t id)
 	struct directory *directory = machine;
 	if (directory->witnesses.version != directory->members)
 		load_witnesses(directory);
+
 	for (size_t i = 0; i < directory->witnesses.count; i++)
 		if (directory->witnesses.ids[i] == id)
 			return true;
@@ -165,6 +175,8 @@ bool directory_is_witness(void *machine, uint64_t id)
 
 /* ------------------------------------------------------------------ applying */
 
+/* Deletes the list of resident keys that a removed member held. From LAYOUT_LEVEL on, a copy is
+ * kept, to tell which keys the member's successor lacks. */
 static enum err retire_holdings(struct directory *directory, uint64_t id)
 {
 	struct setting_name name = setting_name_member(SETTING_HOLDINGS, id);
@@ -188,7 +200,8 @@ static enum err retire_holdings(struct directory *directory, uint64_t id)
 enum err table_member_write(struct directory *directory, const Craton__Member *member,
                             uint64_t index)
 {
-	Craton__Member kept = CRATON__MEMBER__INIT; /* the fields of a record only */
+	/* Only the fields that belong to a stored record are copied from `member`. */
+	Craton__Member kept = CRATON__MEMBER__INIT;
 	Craton__MemberRecord record = CRATON__MEMBER_RECORD__INIT;
 	kept.id = member->id;
 	kept.name = member->name;
@@ -199,12 +212,15 @@ enum err table_member_write(struct directory *directory, const Craton__Member *m
 	kept.is_revoked = member->is_revoked;
 	kept.is_witness = member->is_witness;
 	kept.replacement = member_is_removed(member) ? NULL : member->replacement;
+
 	record.member = &kept;
 	record.version = index;
+
 	enum err err = table_setting_write_message(
 		directory, setting_name_member(SETTING_MEMBER, kept.id).text, &record.base);
 	if (err == ERR_OK && member_is_removed(member) && directory->level >= RESIDENT_LEVEL)
 		err = retire_holdings(directory, kept.id);
+
 	directory->members = index;
 	directory->news.has_setting = true;
 	return err;
@@ -217,12 +233,14 @@ enum err table_member_mark(struct directory *directory, const char *name, enum m
 	enum err err = members_load(&directory->writer, &members);
 	if (err != ERR_OK)
 		return err;
+
 	const Craton__MemberRecord *record = members_find_name(&members, name);
 	if (record && (mark != MEMBER_MARK_RECORDED || record->member->is_revoked)) {
 		if (mark != MEMBER_MARK_KEY_REVOKED)
 			record->member->is_revoked = mark == MEMBER_MARK_REVOKED;
 		err = table_member_write(directory, record->member, index);
 	}
+
 	members_finish(&members);
 	return err;
 }
@@ -235,7 +253,7 @@ bool member_is_well_formed(const Craton__Member *member)
 	       (unsigned)member->stage <= CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 }
 
-/* Has another present member its name or address? */
+/* Returns true if another member that is not removed has the same name or address. */
 static bool is_taken(const struct members *members, const Craton__Member *member)
 {
 	for (size_t i = 0; i < members->count; i++) {
@@ -262,8 +280,9 @@ static bool is_to_vote(const Craton__Member *member)
 	return member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED && !member->learner;
 }
 
-/* Several nodes may be asked to remove members at the same time; here their removals have an
- * order. */
+/* Returns true if this change of a member would leave fewer than MEMBER_VOTERS_MIN voters. This is
+ * checked when the event is applied, because several nodes may be asked to remove members at the
+ * same time, and only the log puts those removals in order. */
 static bool costs_too_many_voters(const struct members *members, const Craton__Member *before,
                                   const Craton__Member *after)
 {
@@ -289,7 +308,9 @@ bool members_allow_successor(const struct members *members, const Craton__Member
 	       !members_is_last_token(members, old);
 }
 
-/* The admission decides it. Below the gate, older nodes drop the field. */
+/* Returns true if the member is a witness after this change. The flag is set when an invited member
+ * is admitted, and never changes later. Below WITNESS_LEVEL it is ignored, because nodes of earlier
+ * releases drop the field. */
 static bool is_witness_after(const struct directory *directory, const Craton__Member *before,
                              const Craton__Member *after)
 {
@@ -309,10 +330,12 @@ static enum err add_member(struct directory *directory, uint64_t index,
 	bool is_invited = is_same && present->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
 	if (event->above >= INT64_MAX || member.stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
 		return ERR_OK;
+
 	member.is_witness = false;
 	member.replacement = is_same ? present->member->replacement : NULL;
 	member.is_revoked = is_same && present->member->is_revoked;
 	member.id = is_same ? present->member->id : members_next_id(members, event->above);
+
 	record->outcome = is_taken(members, &member) ? OUTCOME_CONFLICT : OUTCOME_DONE;
 	if (record->outcome == OUTCOME_CONFLICT ||
 	    (is_same && !(is_invited && present->member->learner != member.learner)))
@@ -329,6 +352,7 @@ static enum err change_member(struct directory *directory, uint64_t index,
 	if (present && (strcmp(present->member->name, member->name) != 0 ||
 	                member->stage < present->member->stage))
 		return ERR_OK;
+
 	bool is_current = event->version == (present ? present->version : 0) &&
 	                  !(present && member_is_removed(present->member));
 	bool is_conflict =
@@ -337,6 +361,7 @@ static enum err change_member(struct directory *directory, uint64_t index,
 		(present && member_is_removed(member) && directory->level >= WITNESS_LEVEL &&
 	         members_is_last_token(members, present->member));
 	record->outcome = is_conflict ? OUTCOME_CONFLICT : OUTCOME_DONE;
+
 	Craton__Member changed = *member;
 	changed.replacement = present ? present->member->replacement : NULL;
 	changed.is_revoked = present && present->member->is_revoked;
@@ -352,13 +377,16 @@ static enum err apply_member_changed(struct directory *directory, const Craton__
 	if (directory->level < MEMBERS_LEVEL || !change->member ||
 	    !member_is_well_formed(change->member))
 		return ERR_OK;
+
 	enum err err = members_load(&directory->writer, &members);
 	if (err != ERR_OK)
 		return err;
+
 	if (change->member->id)
 		err = change_member(directory, record->index, change, &members, record);
 	else
 		err = add_member(directory, record->index, change, &members, record);
+
 	members_finish(&members);
 	return err;
 }
@@ -370,7 +398,9 @@ static enum err read_before_change(struct event_record *record, const Craton__Ev
 	               : ERR_OK;
 }
 
-/* NULL: a node has written a founder's record, or announced its own address for clients. */
+/* Returns the audit trail's action for this change of a member. Returns NULL for the changes that
+ * have none: a node has written the record of a founder, or has announced its own address for
+ * clients. */
 static const char *name_member_change(const Craton__Member *before, const Craton__Member *after)
 {
 	if (member_is_removed(after))
@@ -390,6 +420,7 @@ static enum err record_change(struct event_record *record, const Craton__Event *
 	const char *action = name_member_change(record->before.member, member);
 	if (!action && !record->directory->source)
 		return ERR_OK;
+
 	audit_detail_add(&record->detail, "address=%s learner=%s", member->address,
 	                 member->learner ? "yes" : "no");
 	if (record->before.member &&

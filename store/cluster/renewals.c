@@ -19,7 +19,8 @@ static bool is_well_formed(const Craton__Renewal *renewal)
 	       craton__renewal__get_packed_size(renewal) <= SETTING_SIZE_MAX;
 }
 
-/* With `key` NULL it gives the prefix of the identity's records. */
+/* Returns the name of the setting that stores the renewal of the key hash `key`. If `key` is NULL,
+ * the result is the prefix that all renewals of `identity` share. */
 static struct setting_name name_renewal(const char *identity, const uint8_t *key)
 {
 	struct setting_name name = { SETTING_RENEWAL };
@@ -31,7 +32,8 @@ static struct setting_name name_renewal(const char *identity, const uint8_t *key
 	return name;
 }
 
-/* Records are checked before they are stored, so a failure to unpack one means no memory. */
+/* Appends the renewal in a setting to the list in `context`. Renewals are checked before they are
+ * stored, so for a stored one a failure can only mean a lack of memory. */
 static enum err add_renewal(void *context, const char *name, const struct bytes *value)
 {
 	(void)name;
@@ -40,6 +42,7 @@ static enum err add_renewal(void *context, const char *name, const struct bytes 
 	if (renewal && is_well_formed(renewal) &&
 	    ARRAY_APPEND(list->renewals, list->n_renewals, renewal))
 		return ERR_OK;
+
 	craton__renewal__free_unpacked(renewal, NULL);
 	return ERR_NO_MEMORY;
 }
@@ -95,8 +98,9 @@ static bool has_room(const Craton__CertificateListReply *list, int64_t now_ms)
 	                                    find_earliest(list)->holder->expires_ms <= now_ms);
 }
 
-/* A holder asks again for the same successor if the answer is lost or useless, or if its present
- * key has got a later certificate by hand. */
+/* Returns true if `change` is a valid next step for the stored renewal. The stages are requested,
+ * issued and in use. The holder may also request the same new key again: if the authority's answer
+ * was lost or useless, or if its present key has got a later certificate by hand. */
 static bool is_next_stage(const Craton__Renewal *present, const Craton__Renewal *change)
 {
 	bool is_requested = present->stage == CRATON__RENEWAL_STAGE__RENEWAL_REQUESTED,
@@ -125,8 +129,9 @@ enum outcome renewals_judge(const Craton__CertificateListReply *list, const Crat
 
 /* ---- applying */
 
-/* The holder may have been revoked, or its request contested, since the authority has read that
- * request. */
+/* Adds the newly issued certificate to the list of certificates. The outcome is OUTCOME_CONFLICT if
+ * the old certificate was revoked, or the renewal was contested by a request for a different key.
+ * Either may have happened since the authority read the request. */
 static enum err record_successor(struct directory *directory, const Craton__Event *event,
                                  const Craton__Renewal *present, struct request_record *record)
 {
@@ -159,7 +164,8 @@ static enum err store_change(struct directory *directory, const Craton__Certific
 	               : err;
 }
 
-/* The outcomes of renewals_judge. An answer also has those of recording a certificate. */
+/* Applies one step of a certificate's renewal. The outcome is that of renewals_judge. The step that
+ * delivers the new certificate can also have the outcomes of certificates_record. */
 static enum err apply_renewal_changed(struct directory *directory, const Craton__Event *event,
                                       struct request_record *record)
 {
@@ -167,9 +173,11 @@ static enum err apply_renewal_changed(struct directory *directory, const Craton_
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
 	if (directory->level < RENEWALS_LEVEL || !is_well_formed(change))
 		return ERR_OK;
+
 	enum err err = settings_visit(&directory->writer,
 	                              name_renewal(change->holder->identity, NULL).text,
 	                              add_renewal, &list);
+
 	record->outcome = renewals_judge(&list, change, directory->now_ms);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE && !change->is_contested &&
 	    change->stage == CRATON__RENEWAL_STAGE__RENEWAL_ISSUED)
@@ -177,6 +185,7 @@ static enum err apply_renewal_changed(struct directory *directory, const Craton_
 		                       renewals_find(&list, change->holder->key.data), record);
 	if (err == ERR_OK && record->outcome == OUTCOME_DONE)
 		err = store_change(directory, &list, change);
+
 	certificates_release(&list);
 	return err;
 }
@@ -190,6 +199,7 @@ static enum err record_renewal(struct event_record *record, const Craton__Event 
 	                     : change->stage == CRATON__RENEWAL_STAGE__RENEWAL_IN_USE
 	                             ? "certificate.use"
 	                             : "certificate.request";
+
 	audit_detail_add_hex(&record->detail, "key=", change->successor->key.data,
 	                     change->successor->key.len);
 	if (change->successor->serial.len)
@@ -211,10 +221,12 @@ enum err renewals_take_successors(struct directory *directory,
 	                       ? settings_visit(&directory->writer, SETTING_RENEWAL, add_renewal,
 	                                        out)
 	                       : ERR_OK;
+
 	size_t count = certificate_select_renewals(out->renewals, out->n_renewals, revoked->targets,
 	                                           revoked->n_targets);
 	while (out->n_renewals > count)
 		craton__renewal__free_unpacked(out->renewals[--out->n_renewals], NULL);
+
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
 		err = remove_renewal(directory, out->renewals[i]);
 	return err;

@@ -77,7 +77,9 @@ static bool is_of_member(const Craton__CertificateInfo *entry, const Craton__Mem
 	return certificate_entry_is_well_formed(entry) && strcmp(entry->identity, identity) == 0;
 }
 
-/* The act's words name only the member and the TLS key, so the event must concern no others. */
+/* Returns true if the event revokes only certificates of the old member, and records a certificate
+ * with that member's name and the new host's TLS key. Approvers are shown only that member and that
+ * key, so the event must not affect any others. */
 static bool has_named_certificates(const Craton__MemberReplaced *change, const Craton__Member *old)
 {
 	const Craton__CertificatesRevoked *revoked = change->revoked;
@@ -96,7 +98,8 @@ static bool has_named_certificates(const Craton__MemberReplaced *change, const C
 	return key_forms_has(&forms, change->host->tls_key.data);
 }
 
-/* The result borrows from both arguments, and still has the old id. */
+/* Returns the record that invites the new host. It borrows strings from both arguments, and still
+ * has the old member's id, which the caller replaces before it stores the record. */
 static Craton__Member make_successor(const Craton__MemberReplaced *change,
                                      const Craton__Member *old)
 {
@@ -130,8 +133,9 @@ enum outcome replacement_judge(const struct members *members, const Craton__Memb
 
 /* ---- applying the event */
 
-/* Both steps have the effects and the audit records of their own events. The recording is first,
- * because a revoked key makes it fail. */
+/* Records the new host's certificate, and revokes the old member's name. Each step is applied as an
+ * event of its own kind, with that event's audit records. The recording comes first, because it
+ * fails if the new key is revoked, and nothing may have changed by then. */
 static enum err exchange_certificates(struct directory *directory, const Craton__Event *event,
                                       struct request_record *record)
 {

@@ -1,5 +1,6 @@
-/* The length of the grace period. A shorter setting waits for one earlier period, so an
- * administrator cannot switch the period off and then destroy. */
+/* The length of the grace period, for which destroyed objects are kept. If the setting is
+ * shortened, the old length still applies for one more period. So an administrator cannot switch
+ * the period off and then destroy keys for good at once. */
 #include "common/base/array.h"
 #include "store/object/destroyed_private.h"
 #include "store/cluster/cluster_setting.h"
@@ -10,7 +11,8 @@
 static const struct cluster_setting *const keep_destroyed =
 	&cluster_settings[SETTING_KEEP_DESTROYED];
 
-/* The limits matter only for a backup that no cluster wrote. */
+/* The stored numbers are reduced to ranges in which sums cannot overflow. That changes only the
+ * values from a forged backup. */
 enum err grace_read(struct database *database, int64_t now_ms, struct grace *out)
 {
 	uint64_t state[3] = { 0, 0, 0 };
@@ -23,8 +25,10 @@ enum err grace_read(struct database *database, int64_t now_ms, struct grace *out
 		               .setting_ms = cluster_setting_decode(keep_destroyed, period.data,
 		                                                    period.size) };
 	sqlite3_reset(statement);
+
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = setting_read_numbers(database, SETTING_GRACE, state, COUNT(state));
+
 	out->longer_ms = state[0] % (keep_destroyed->max + 1);
 	out->longer_end_ms = (int64_t)(state[1] % (INT64_MAX / 2));
 	out->hold_ms = (int64_t)(state[2] % (INT64_MAX / 2));
@@ -37,6 +41,7 @@ enum err grace_get(struct directory *directory, struct grace *out)
 	*out = (struct grace){ .now_ms = 0 };
 	if (directory->level < DESTROYED_LEVEL)
 		return ERR_OK;
+
 	enum err err = retention_get_now(directory, &now_ms);
 	return err == ERR_OK ? grace_read(&directory->writer, now_ms, out) : err;
 }
@@ -67,10 +72,12 @@ enum err grace_note_setting(struct directory *directory, const char *name,
 	struct grace grace;
 	if (strcmp(name, keep_destroyed->name) != 0)
 		return ERR_OK;
+
 	enum err err = grace_get(directory, &grace);
 	if (err != ERR_OK ||
 	    cluster_setting_decode(keep_destroyed, value->data, value->size) >= grace.setting_ms)
 		return err;
+
 	grace.longer_ms = grace_get_period_ms(&grace);
 	grace.longer_end_ms = grace.now_ms + (int64_t)grace.longer_ms;
 	return write_state(directory, &grace);
@@ -83,7 +90,8 @@ enum err grace_end_longer(struct directory *directory, const struct grace *grace
 	               : ERR_OK;
 }
 
-/* The first entry of the new era advances the clock by a whole step. */
+/* RETENTION_STEP_MS is added to the period, because the first log entry after a restore advances
+ * the retention clock by that much. */
 enum err grace_restart(struct directory *directory)
 {
 	struct grace grace;
@@ -91,8 +99,10 @@ enum err grace_restart(struct directory *directory)
 	enum err err = destroyed_query(&directory->writer, &first);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
 	if ((err = grace_get(directory, &grace)) != ERR_OK)
 		return err;
+
 	uint64_t period_ms = grace_get_period_ms(&grace);
 	grace.hold_ms = grace.now_ms + RETENTION_STEP_MS +
 	                (period_ms ? (int64_t)period_ms : HOLD_MS_WITHOUT_PERIOD);

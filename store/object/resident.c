@@ -1,5 +1,5 @@
-/* The checks that keep the records of resident keys valid. The directory makes them itself, so they
- * hold whichever member has proposed a change. */
+/* The checks that keep the records of resident keys valid. They run when an event is applied, so
+ * they do not rely on the member that has proposed the change. */
 #include "common/base/array.h"
 #include "common/cryptoki/key/key_state.h"
 #include "common/messages/bytes.h"
@@ -154,7 +154,8 @@ enum err resident_judge_attachment(struct directory *directory, const Craton__Ke
 
 /* ---- Changing */
 
-/* Returns ERR_MALFORMED unless `after` has the record of the stored resident key, and fits it. */
+/* Checks the new state `after` of a stored resident key. Returns ERR_MALFORMED if its
+ * ResidentRecord has changed, or if that record does not permit its attributes. */
 static enum err check_changed_key(struct directory *directory, const struct id *id,
                                   const Craton__Object *after)
 {

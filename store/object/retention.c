@@ -2,7 +2,7 @@
 #include "store/audit/audit_trail.h"
 #include "store/object/destroyed_private.h"
 
-#define CLOCK_MS_MAX (INT64_MAX / 4) /* leaves room for sums */
+#define CLOCK_MS_MAX (INT64_MAX / 4) /* low enough that adding times cannot overflow */
 
 static int64_t limit_time(uint64_t time_ms)
 {
@@ -69,6 +69,9 @@ enum err retention_advance(struct directory *directory, int64_t log_ms)
 	struct retention_time last;
 	int64_t last_ms = directory->state.time_ms;
 	directory->state.time_ms = log_ms;
+
+	/* The retention clock is the log time plus a stored offset. The offset has to change only
+	 * if the log time goes back, or jumps ahead by more than one step. */
 	if (directory->level < RETENTION_LEVEL ||
 	    (log_ms >= last_ms && log_ms - last_ms <= RETENTION_STEP_MS))
 		return ERR_OK;

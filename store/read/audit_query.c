@@ -1,18 +1,20 @@
-/* Reading the audit trail: its extents, and one page of a query. */
+/* Reads the audit trail: the range of records that each chain holds, and one page of the results of
+ * a query. */
 #include "store/parts.h"
 #include "store/sql/audit_block.h"
 #include "common/messages/bytes.h"
 #include <stdlib.h>
 #include <string.h>
 
-/* The work of one page, in rows read: some tens of milliseconds. */
+/* The most work for one page, counted in records read, which takes some tens of milliseconds.
+ * Reading the index of a block counts as BLOCK_WORK records. */
 #define PAGE_WORK_MAX 20000
 #define BLOCK_WORK 4
 
 struct page_search {
 	struct database *reader;
 	Craton__AuditChain chain;
-	Craton__AuditPage *page; /* page->after is the last number that was looked at */
+	Craton__AuditPage *page; /* page->after is the number of the last record examined */
 	size_t count_max, work;
 	struct audit_filter filter;
 	struct audit_block_search blocks;
@@ -31,6 +33,7 @@ enum err directory_audit_extents(struct directory *directory,
 		err = audit_chain_read(reader, chain, &found);
 		out[chain] = found.extent;
 	}
+
 	readers_return(directory->readers, reader);
 	if (index)
 		*index = state.applied;
@@ -50,11 +53,13 @@ static enum err add_if_matching(struct page_search *search, const struct audit_r
 	Craton__AuditRecord *record = audit_row_unpack(row, search->chain);
 	if (!record)
 		return ERR_NO_MEMORY;
+
 	search->page->after = row->number;
 	if (!audit_filter_matches(&search->filter, record)) {
 		craton__audit_record__free_unpacked(record, NULL);
 		return ERR_OK;
 	}
+
 	search->page->records[search->page->n_records++] = record;
 	return wire_set_bytes(&record->previous, previous, SHA256_SIZE) &&
 	                       wire_set_bytes(&record->hash, row->hash, SHA256_SIZE)
@@ -62,7 +67,9 @@ static enum err add_if_matching(struct page_search *search, const struct audit_r
 	               : ERR_NO_MEMORY;
 }
 
-/* The row before `from` is read for its hash. Only record 1 has none before it. */
+/* Adds the matching records with the numbers `from` to `to` to the page. The row before `from` is
+ * read too, because each record is returned with the hash of its predecessor. Only record 1 has no
+ * predecessor, and gets zeros. */
 static enum err read_records(struct page_search *search, uint64_t from, uint64_t to)
 {
 	uint8_t previous[SHA256_SIZE] = { 0 };
@@ -76,11 +83,13 @@ static enum err read_records(struct page_search *search, uint64_t from, uint64_t
 		memcpy(previous, row.hash, SHA256_SIZE);
 		search->work++;
 	}
+
 	sqlite3_reset(statement);
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* ERR_NOT_FOUND: the block is not complete yet. */
+/* Reads the search index of a `block` of records into `body`. Returns ERR_NOT_FOUND if the block is
+ * not complete yet, because only complete blocks have an index. */
 static enum err read_index(struct page_search *search, uint64_t block,
                            uint8_t body[AUDIT_BLOCK_BODY_SIZE])
 {
@@ -107,7 +116,8 @@ static enum err read_candidates(struct page_search *search, uint64_t block,
 	return err;
 }
 
-/* Searches the rest of the block that the next record is in. */
+/* Searches from the record after page->after to the end of that record's block. The block's index,
+ * if there is one, tells which records need not be read. */
 static enum err search_block(struct page_search *search)
 {
 	Craton__AuditPage *page = search->page;
@@ -115,12 +125,14 @@ static enum err search_block(struct page_search *search)
 	uint64_t block = audit_block_of(page->after + 1), end = (block + 1) * AUDIT_BLOCK_SIZE;
 	if (end > page->head->number)
 		end = page->head->number;
+
 	enum err err = read_index(search, block, body);
 	if (err == ERR_NOT_FOUND)
 		err = read_records(search, page->after + 1, end);
 	else if (err == ERR_OK && audit_block_overlaps(&search->filter, body))
 		err = search->filter.key_count ? read_candidates(search, block, body)
 		                               : read_records(search, page->after + 1, end);
+
 	if (!is_page_full(search))
 		page->after = end;
 	return err;
@@ -133,16 +145,19 @@ static enum err fill_page(struct page_search *search)
 	enum err err = audit_chain_read(search->reader, search->chain, &found);
 	if (err != ERR_OK)
 		return err;
+
 	if (!wire_set_bytes(&page->head->hash, found.extent.hash, SHA256_SIZE))
 		return ERR_NO_MEMORY;
 	page->head->chain = search->chain;
 	page->head->number = found.extent.last;
 	page->first = found.extent.first;
+
 	if (page->after < page->first)
 		page->after = page->first - 1;
 	while (err == ERR_OK && page->after < found.extent.last && !is_page_full(search) &&
 	       search->work < PAGE_WORK_MAX)
 		err = search_block(search);
+
 	page->more = page->after < found.extent.last;
 	return err;
 }
@@ -152,6 +167,7 @@ static enum err create_page(struct page_search *search, uint64_t after)
 	Craton__AuditPage *page = search->page = malloc(sizeof *page);
 	if (!page)
 		return ERR_NO_MEMORY;
+
 	craton__audit_page__init(page);
 	page->after = after;
 	page->records = (Craton__AuditRecord **)calloc(search->count_max,
@@ -169,11 +185,13 @@ static enum err run_query(struct directory *directory, const struct audit_query 
 	search->count_max = query->count_max && query->count_max < AUDIT_PAGE_RECORDS_MAX
 	                            ? query->count_max
 	                            : AUDIT_PAGE_RECORDS_MAX;
+
 	enum err err = audit_filter_init(&search->filter, query->filter);
 	if (err == ERR_OK)
 		err = create_page(search, query->after);
 	if (err != ERR_OK)
 		return err;
+
 	audit_block_search_init(&search->blocks, &search->filter);
 	err = readers_begin(directory->readers, &search->reader);
 	if (err == ERR_OK)
@@ -188,14 +206,17 @@ enum err directory_audit_query(struct directory *directory, const struct audit_q
 	*out = NULL;
 	if (!audit_chain_name(query->chain))
 		return ERR_MALFORMED;
+
 	struct page_search *search = calloc(1, sizeof *search);
 	if (!search)
 		return ERR_NO_MEMORY;
+
 	enum err err = run_query(directory, query, search);
 	if (err == ERR_OK)
 		*out = search->page;
 	else if (search->page)
 		craton__audit_page__free_unpacked(search->page, NULL);
+
 	free(search);
 	return err;
 }

@@ -1,21 +1,23 @@
-/* Queries about destroyed objects and slots. A row whose period has ended by this node's clock is
- * left out, although it may not be pruned yet. */
+/* Queries about destroyed objects and slots. The listings omit those whose grace period has ended
+ * by this node's clock, even if no log entry has pruned them yet. */
 #include "store/object/destroyed_private.h"
 
-/* One read transaction. */
+/* A read transaction, with the present time and the state of the grace period as read in it. */
 struct grace_reading {
 	struct database *reader;
 	struct retention_time time;
 	struct grace grace;
 };
 
-/* readers_return ends it, also after an error. */
+/* Begins a read transaction, and fills in `reading`. The caller ends it by passing reading->reader
+ * to readers_return, also after an error. */
 static enum err begin_reading(struct directory *directory, struct grace_reading *reading)
 {
 	*reading = (struct grace_reading){ .reader = NULL };
 	enum err err = readers_begin(directory->readers, &reading->reader);
 	if (err == ERR_OK)
 		err = retention_read(reading->reader, &reading->time);
+
 	reading->time = retention_step(reading->time, clock_wall_ms());
 	return err == ERR_OK ? grace_read(reading->reader, reading->time.now_ms, &reading->grace)
 	                     : err;
@@ -25,7 +27,11 @@ struct destroyed_visit {
 	enum statement statement;
 	uint64_t after;
 	uint32_t slot;
-	uint64_t life; /* 0: any */
+
+	/* Only rows with this value of slot_record.life are visited, or all rows if it is 0. So
+	 * objects that were destroyed before the slot's last C_InitToken can be left out. */
+	uint64_t life;
+
 	destroyed_visitor *visitor;
 	void *context;
 };
@@ -37,10 +43,12 @@ static enum err visit_row(const struct grace_reading *reading, const struct dest
 	enum err err = destroyed_unpack(statement, &destroyed);
 	if (err != ERR_OK)
 		return err;
+
 	int64_t end_ms = grace_get_end_ms(&reading->grace, destroyed->expires_ms);
 	destroyed->expires_ms = retention_to_wall_ms(reading->time, end_ms);
 	if (end_ms > reading->time.now_ms && (!visit->life || visit->life == destroyed->life))
 		err = visit->visitor(visit->context, destroyed);
+
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	return err;
 }
@@ -61,6 +69,7 @@ static enum err run_visit(struct directory *directory, const struct destroyed_vi
 	struct grace_reading reading;
 	if (directory_level(directory) < DESTROYED_LEVEL)
 		return ERR_OK;
+
 	enum err err = begin_reading(directory, &reading);
 	if (err == ERR_OK)
 		err = visit_rows(&reading, visit);
@@ -75,6 +84,7 @@ enum err directory_destroyed_objects(struct directory *directory, uint32_t slot,
 	enum err err = directory_slot(directory, slot, &record);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
 	return run_visit(directory, &(struct destroyed_visit){ DESTROYED_OBJECTS_FROM, after, slot,
 	                                                       record.life, visit, context });
 }
@@ -97,6 +107,7 @@ enum err directory_has_destroyed(struct directory *directory, const Craton__Purg
 	if (err == ERR_OK)
 		err = destroyed_find_purged(reader, purge, &number);
 	readers_return(directory->readers, reader);
+
 	*has_any = err == ERR_OK;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
@@ -117,6 +128,7 @@ static enum err count_kept(struct database *reader, Craton__GraceStatus *out)
 	enum err err = destroyed_query(reader, &rows);
 	if (err == ERR_OK)
 		err = destroyed_query(reader, &slots);
+
 	out->slots = slots.results[0];
 	out->objects = rows.results[0] - slots.results[0] + slots.results[1];
 	return err;
@@ -128,10 +140,12 @@ enum err directory_grace_status(struct directory *directory, Craton__GraceStatus
 	craton__grace_status__init(out);
 	if (directory_level(directory) < DESTROYED_LEVEL)
 		return ERR_OK;
+
 	enum err err = begin_reading(directory, &reading);
 	if (err == ERR_OK)
 		err = count_kept(reading.reader, out);
 	readers_return(directory->readers, reading.reader);
+
 	out->period_ms = grace_get_period_ms(&reading.grace);
 	out->next_period_ms = reading.grace.setting_ms;
 	if (out->next_period_ms != out->period_ms)
@@ -140,7 +154,8 @@ enum err directory_grace_status(struct directory *directory, Craton__GraceStatus
 	return err;
 }
 
-/* ERR_NOT_FOUND also where the table does not exist yet. */
+/* Runs a query on the table `destroyed`. Below DESTROYED_LEVEL that table does not exist, and the
+ * result is ERR_NOT_FOUND. */
 static enum err query_at_any_level(struct database *database, struct number_query *query)
 {
 	uint32_t level;
@@ -157,8 +172,10 @@ enum err destroyed_read_due(struct database *database, int64_t now_ms, int64_t *
 	enum err err = grace_read(database, now_ms, &grace);
 	if (err != ERR_OK)
 		return err;
+
 	if (grace.longer_end_ms && grace.longer_end_ms < *due_ms)
 		*due_ms = grace.longer_end_ms;
+
 	err = query_at_any_level(database, &first);
 	if (err == ERR_OK && grace_get_end_ms(&grace, (int64_t)first.results[1]) < *due_ms)
 		*due_ms = grace_get_end_ms(&grace, (int64_t)first.results[1]);

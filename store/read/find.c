@@ -1,5 +1,6 @@
-/* Searches, in the order of creation or of ids. Whatever way the candidates are found, each is
- * compared whole. */
+/* Searches for objects, and returns them in the order of their creation or of their ids. The search
+ * index only narrows down the candidates. Each candidate is then compared with the whole template.
+ */
 #include "common/base/array.h"
 #include "store/object/find.h"
 #include "store/parts.h"
@@ -8,30 +9,38 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FEW 8    /* candidates: no use looking for a better key */
-#define MANY 256 /* beyond it, more are not counted */
-/* candidates that are sorted for each page rather than walked in order, */
+/* A search key with at most this many candidates is good enough, so no further key is tried. */
+#define FEW 8
+
+/* In a search by id, the candidates of a search key are counted only up to this number. */
+#define MANY 256
+
+/* In a search by order of creation, the candidates are sorted for each page if they are fewer than
+ * SORTED_MIN, or fewer than one in SORTED_SHARE of all objects. */
 #define SORTED_MIN 4096
-#define SORTED_SHARE 16 /* or one in so many of all objects */
-/* bytes of briefs, unless one alone has more; 4096 usual ones fit */
+#define SORTED_SHARE 16
+
+/* The most bytes of results on a page, unless a single one is larger. 4096 usual results fit. */
 #define PAGE_SIZE_MAX (3u << 19)
 
 struct find {
 	struct database *reader;
 	const struct find_query *query;
 	struct match_cache cache;
-	size_t size; /* of the briefs in out->list, packed */
+	size_t size; /* the packed size of the results in out->list */
 	Craton__FindReply *out;
 };
 
-/* The key with the fewest candidates, of which `many` are counted; NULL: there is none, look at
- * every object. */
+/* Sets *best to the template's search key that has the fewest candidates, and *fewest to their
+ * number, counted only up to `many`. *best is NULL if the template has no searchable attribute, so
+ * that every object must be examined. */
 static enum err choose(const struct find *find, struct search_key keys[SEARCH_KEYS_MAX],
                        uint64_t many, const struct search_key **best, uint64_t *fewest)
 {
 	size_t key_count;
 	enum err err = search_find_keys(find->reader, find->query->slot, find->query->wanted, keys,
 	                                &key_count);
+
 	*fewest = UINT64_MAX;
 	*best = NULL;
 	for (size_t i = 0; err == ERR_OK && i < key_count && *fewest > FEW; i++) {
@@ -62,9 +71,11 @@ static enum err add(struct find *find, const Craton__Object *object)
 	Craton__FindReply *out = find->out;
 	if (!ARRAY_RESERVE(out->list, out->n_list + 1))
 		return ERR_NO_MEMORY;
+
 	object_brief(object, &out->list[out->n_list]);
 	if (!out->list[out->n_list])
 		return ERR_NO_MEMORY;
+
 	find->size += craton__object_brief__get_packed_size(out->list[out->n_list]);
 	out->more = out->n_list && find->size > PAGE_SIZE_MAX;
 	if (out->more)
@@ -83,11 +94,13 @@ static bool match_object(struct find *find, const Craton__Object *object)
 	return attributes_match(&attributes, query->wanted, &find->cache);
 }
 
-/* One candidate. Sets out->more instead of adding one too many. */
+/* Adds the object in the current row to the page, if it matches. If the page is full, sets
+ * out->more instead. */
 static enum err judge(struct find *find, sqlite3_stmt *statement)
 {
 	if (!find->query->with_private && column_u64(statement, 0))
 		return ERR_OK;
+
 	Craton__Object *object = column_unpack(statement, 1, &craton__object__descriptor);
 	enum err err = object ? ERR_OK : ERR_NO_MEMORY;
 	if (object && match_object(find, object)) {
@@ -96,6 +109,7 @@ static enum err judge(struct find *find, sqlite3_stmt *statement)
 		else
 			err = add(find, object);
 	}
+
 	craton__object__free_unpacked(object, NULL);
 	return err;
 }
@@ -115,8 +129,9 @@ static enum err walk_by_id(struct find *find)
 
 /* ---- in the order of creation */
 
-/* Few candidates are sorted, those of a key or all that the slot has. Of many, the next ones are
- * found sooner by walking through all objects as they were created. */
+/* Sets *out to a query for the rowids of the candidates, in the order of creation. If a search key
+ * or the whole slot has few objects, the query sorts those. Otherwise it scans the table in rowid
+ * order, which finds the next page sooner than sorting many candidates would. */
 static enum err places(const struct find *find, sqlite3_stmt **out)
 {
 	struct search_key keys[SEARCH_KEYS_MAX];
@@ -126,10 +141,12 @@ static enum err places(const struct find *find, sqlite3_stmt **out)
 	enum err err = state_read(find->reader, &state);
 	if (err != ERR_OK)
 		return err;
+
 	uint64_t many = state.objects / SORTED_SHARE > SORTED_MIN ? state.objects / SORTED_SHARE
 	                                                          : SORTED_MIN;
 	err = choose(find, keys, many, &key, &count);
 	bool has_key = key && count < many;
+
 	if (err == ERR_OK && !has_key)
 		err = database_read_number(find->reader,
 		                           DATABASE_BIND(find->reader, OBJECTS_COUNT,
@@ -137,6 +154,7 @@ static enum err places(const struct find *find, sqlite3_stmt **out)
 		                           &count);
 	if (err != ERR_OK)
 		return err;
+
 	if (has_key)
 		*out = DATABASE_BIND(find->reader, SEARCH_PLACES, SQL_INT(find->query->slot),
 		                     SQL_INT(key->type), SQL_INT(key->value),
@@ -169,7 +187,7 @@ static enum err walk_in_order(struct find *find)
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* ---- */
+/* ---- the public functions */
 
 enum err directory_find_page(struct directory *directory, const struct find_query *query,
                              Craton__FindReply *out)
@@ -177,7 +195,7 @@ enum err directory_find_page(struct directory *directory, const struct find_quer
 	struct find find = { .query = query, .out = out };
 	craton__find_reply__init(out);
 
-	/* counts and candidates as of one moment */
+	/* One transaction lets the counting and the reading of candidates see the same state. */
 	enum err err = readers_begin(directory->readers, &find.reader);
 	if (err == ERR_OK)
 		err = query->is_in_order ? walk_in_order(&find) : walk_by_id(&find);

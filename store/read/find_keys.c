@@ -1,5 +1,6 @@
-/* The rows of the search table that lead to a template's objects. A row has the hash of a value as
- * it is stored, which may be another form than the template's. */
+/* Chooses the keys under which the search index lists the objects that match a template. The index
+ * has the hash of each value as it is stored. An integer or an EC point may be stored in another
+ * encoding ("form") than the template uses. */
 #include "store/parts.h"
 #include "store/sql/search.h"
 #include "common/cryptoki/attribute/attribute_match.h"
@@ -7,7 +8,7 @@
 struct form_lookup {
 	struct database *reader;
 	uint32_t slot;
-	struct search_key key; /* of the form that has rows, if one has */
+	struct search_key key; /* the key of a form that the index lists, if there is one */
 	bool has_rows, has_several_forms;
 	enum err err;
 };
@@ -22,17 +23,21 @@ enum err search_count_rows(struct database *reader, uint32_t slot, const struct 
 	return database_read_number(reader, statement, count);
 }
 
+/* Checks whether the index lists any object under this encoding of the value, and notes the result
+ * in the form_lookup `context`. */
 static void look_up_form(void *context, struct bytes form)
 {
 	struct form_lookup *lookup = context;
 	uint64_t hash = search_hash(form), count = 0;
 	if (lookup->err != ERR_OK || (lookup->has_rows && hash == lookup->key.value))
 		return;
+
 	lookup->err = search_count_rows(lookup->reader, lookup->slot,
 	                                &(struct search_key){ lookup->key.type, hash }, NULL, 1,
 	                                &count);
 	if (!count)
 		return;
+
 	lookup->has_several_forms = lookup->has_rows;
 	lookup->has_rows = true;
 	lookup->key.value = hash;

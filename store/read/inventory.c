@@ -14,8 +14,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PAGE_SIZE_MAX (3u << 19) /* bytes of entries, unless one alone has more */
-#define PAGE_WORK_MAX 32768      /* a row of another slot counts 1 */
+/* The most bytes of entries on a page, unless a single entry is larger. */
+#define PAGE_SIZE_MAX (3u << 19)
+
+/* The most work for one page. Each row that is read counts 1, and each object that is unpacked and
+ * compared counts OBJECT_WORK more. */
+#define PAGE_WORK_MAX 32768
 #define OBJECT_WORK 8
 
 static const CK_ATTRIBUTE_TYPE shown_types[] = { KEY_INVENTORY_ATTRIBUTES, CKA_CRATON_KMIP_ID,
@@ -25,10 +29,10 @@ struct inventory_query {
 	const Craton__InventoryRequest *request;
 	struct attribute_list match;
 	struct match_cache cache;
-	struct slot_record *slots; /* by id */
+	struct slot_record *slots; /* sorted by id */
 	size_t slot_count;
 	struct database *reader;
-	uint64_t backup_index; /* as in struct backup_mark */
+	uint64_t backup_index; /* the log index of the latest backup, or 0 */
 	bool has_no_backup;
 	struct schedule_memo memo;
 	size_t count_max, size, work;
@@ -45,8 +49,9 @@ static bool is_shown(CK_ATTRIBUTE_TYPE type)
 	return false;
 }
 
-/* The rest of the record belongs to the KMIP clients. With CKA_TOKEN, kmip_head_of_object accepts
- * the entry. */
+/* If the object is a KMIP object, adds a summary of its KMIP record to `shown`. The rest of the
+ * record is only for KMIP clients. CKA_TOKEN is added too, because kmip_head_of_object needs it to
+ * read the summary. */
 static enum err copy_kmip_summary(const Craton__Object *object, struct attribute_list *shown)
 {
 	struct attribute_list attributes = object_list(object);
@@ -54,7 +59,8 @@ static enum err copy_kmip_summary(const Craton__Object *object, struct attribute
 	if (!kmip_head_of_object(&attributes, &head))
 		return ERR_OK;
 
-	/* `craton key` of 0.4.0 would take a key with an extended record for a master key. */
+	/* A secret key's record is never shown as extended, because `craton key` of release 0.4.0
+	 * would mistake such a key for a master key. */
 	if (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY)
 		head.is_extended = false;
 
@@ -79,6 +85,7 @@ static enum err copy_shown(const Craton__Object *object, Craton__InventoryEntry 
 			err = attribute_list_set(&shown, attribute->type, attribute->value.data,
 			                         attribute->value.len);
 	}
+
 	entry->attributes = shown.items;
 	entry->n_attributes = shown.count;
 	return err;
@@ -97,7 +104,8 @@ static enum err copy_identity(const Craton__Object *object, Craton__InventoryEnt
 	return err;
 }
 
-/* The entry belongs to the page at once. ERR_BUSY: it does not fit, and begins the next page. */
+/* Appends an entry for `object` to the page, which owns it, and points *out to it. Returns ERR_BUSY
+ * if the entry does not fit, so that the next page must begin with this object. */
 static enum err add_entry(struct inventory_query *inventory, const Craton__Object *object,
                           const struct bytes *history, Craton__InventoryEntry **out)
 {
@@ -105,6 +113,7 @@ static enum err add_entry(struct inventory_query *inventory, const Craton__Objec
 	Craton__InventoryEntry *entry = *out = malloc(sizeof *entry);
 	if (!entry)
 		return ERR_NO_MEMORY;
+
 	craton__inventory_entry__init(entry);
 	entry->slot = object->slot;
 	entry->history = craton__object_history__unpack(NULL, history->size, history->data);
@@ -113,9 +122,11 @@ static enum err add_entry(struct inventory_query *inventory, const Craton__Objec
 	                       : ERR_NO_MEMORY;
 	if (err == ERR_OK && object_is_resident(object))
 		err = copy_identity(object, entry);
+
 	inventory->size += craton__inventory_entry__get_packed_size(entry);
 	if (err == ERR_OK && page->n_entries && inventory->size > PAGE_SIZE_MAX)
 		err = ERR_BUSY;
+
 	if (err == ERR_OK)
 		page->entries[page->n_entries++] = entry;
 	else
@@ -138,7 +149,9 @@ static bool compare_object(struct inventory_query *inventory, const Craton__Obje
 
 /* ---- objects */
 
-/* Saves the client a search for the other half of a pair, or for other versions. */
+/* Sets entry->is_alone if no other object of the slot has the id or label that links this key to
+ * related ones. The client then need not search for the other half of a pair, or for other
+ * versions. */
 static enum err mark_if_alone(const struct inventory_query *inventory,
                               Craton__InventoryEntry *entry)
 {
@@ -148,6 +161,7 @@ static enum err mark_if_alone(const struct inventory_query *inventory,
 	if (!link || (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY &&
 	              key_is_producing(&attributes)))
 		return ERR_OK;
+
 	struct search_key key = { link->type, search_hash((struct bytes){ link->value.data,
 		                                                          link->value.len }) };
 	enum err err = search_count_rows(inventory->reader, entry->slot, &key, NULL, 2, &count);
@@ -155,9 +169,10 @@ static enum err mark_if_alone(const struct inventory_query *inventory,
 	return err;
 }
 
-/* An object without added_index is older than every backup whose index is recorded. An undelete is
- * a change: the backup has the object, perhaps as a destroyed one, which a restore keeps for a
- * whole grace period. */
+/* Tells whether the latest backup has the object, an older version of it, or none. An `added_index`
+ * of 0 means that the object is older than every backup whose index is recorded. An undelete counts
+ * as a change, and not as a creation: the backup has the object, perhaps as a destroyed one, which
+ * a restore keeps for a whole grace period. */
 static Craton__InBackup compare_with_backup(const struct inventory_query *inventory,
                                             const struct slot_record *slot, uint64_t added_index,
                                             uint64_t version)
@@ -196,6 +211,7 @@ static enum err add_object(struct inventory_query *inventory, const struct slot_
 	struct packed_history history;
 	Craton__InventoryEntry *entry = NULL;
 	history.size = 0;
+
 	enum err err = inventory->page->keeps_history
 	                       ? history_read_at(inventory->reader, place, &history)
 	                       : ERR_OK;
@@ -206,6 +222,7 @@ static enum err add_object(struct inventory_query *inventory, const struct slot_
 		err = add_schedule(inventory, object, entry);
 	if (err != ERR_OK)
 		return err;
+
 	entry->place = place;
 	entry->in_backup = compare_with_backup(inventory, slot, entry->history->added_index,
 	                                       version);
@@ -218,7 +235,9 @@ static int compare_slot(const void *id, const void *record)
 	return (wanted > slot) - (wanted < slot);
 }
 
-/* During a grace period the table also has the objects of removed slots. */
+/* Returns the slot's record, or NULL if the request is for another slot or the slot does not exist.
+ * The latter happens because the objects of a removed slot stay in the table during the grace
+ * period. */
 static const struct slot_record *find_listed_slot(const struct inventory_query *inventory,
                                                   uint64_t slot)
 {
@@ -229,26 +248,31 @@ static const struct slot_record *find_listed_slot(const struct inventory_query *
 	               compare_slot);
 }
 
-/* The columns are place, id, slot, body and version. */
+/* Adds the object in the current row to the page, if it matches the request. The row's columns are
+ * the rowid (place), id, slot, body and version. */
 static enum err visit_row(struct inventory_query *inventory, sqlite3_stmt *statement)
 {
 	inventory->work++;
 	const struct slot_record *slot = find_listed_slot(inventory, column_u64(statement, 2));
 	if (!slot)
 		return ERR_OK;
+
 	Craton__Object *object = column_unpack(statement, 3, &craton__object__descriptor);
 	if (!object)
 		return ERR_NO_MEMORY;
+
 	enum err err = compare_object(inventory, object)
 	                       ? add_object(inventory, slot, object, column_u64(statement, 0),
 	                                    column_u64(statement, 4))
 	                       : ERR_OK;
+
 	craton__object__free_unpacked(object, NULL);
 	return err;
 }
 
-/* A name leads through the search table, in the order of ids. Without one, all rows are walked in
- * the order of creation. */
+/* Returns the query for the rows to examine. If the request names a slot and a searchable
+ * attribute, such as a label, the search index gives the rows in the order of their ids. Otherwise
+ * all rows are read in the order of creation. */
 static sqlite3_stmt *select_rows(const struct inventory_query *inventory, const struct id *after_id)
 {
 	const Craton__InventoryRequest *request = inventory->request;
@@ -267,6 +291,7 @@ static enum err walk_rows(struct inventory_query *inventory)
 	id_from_bytes(&after_id, inventory->request->after_id.data,
 	              inventory->request->after_id.len);
 	struct id last_id = after_id;
+
 	sqlite3_stmt *statement = select_rows(inventory, &after_id);
 	enum err err = ERR_OK;
 	while (err == ERR_OK && (err = database_step(inventory->reader, statement)) == ERR_OK) {
@@ -276,6 +301,7 @@ static enum err walk_rows(struct inventory_query *inventory)
 		if (err == ERR_OK)
 			inventory->page->after = column_u64(statement, 0);
 	}
+
 	sqlite3_reset(statement);
 	if (!wire_set_bytes(&inventory->page->after_id, last_id.bytes, ID_SIZE))
 		return ERR_NO_MEMORY;
@@ -290,6 +316,7 @@ static enum err list_objects(struct inventory_query *inventory, struct directory
 	inventory->has_no_backup = directory_level(directory) >= BACKUP_LEVEL &&
 	                           directory_find_setting(directory, SETTING_BACKUP) ==
 	                                   ERR_NOT_FOUND;
+
 	if (err == ERR_OK)
 		err = readers_begin(directory->readers, &inventory->reader);
 	if (err == ERR_OK)
@@ -306,6 +333,7 @@ static enum err visit_destroyed(void *context, const Craton__Destroyed *destroye
 	Craton__InventoryEntry *entry = NULL;
 	if (is_full(inventory))
 		return ERR_BUSY;
+
 	if (compare_object(inventory, destroyed->object)) {
 		enum err err = add_entry(
 			inventory, destroyed->object,
@@ -316,6 +344,7 @@ static enum err visit_destroyed(void *context, const Craton__Destroyed *destroye
 		entry->destroyed_ms = destroyed->destroyed_ms;
 		entry->expires_ms = destroyed->expires_ms;
 	}
+
 	inventory->page->after = destroyed->number;
 	return ERR_OK;
 }
@@ -325,9 +354,11 @@ static enum err list_slots(const struct inventory_query *inventory)
 	Craton__SlotListReply *slots = malloc(sizeof *slots);
 	if (!slots)
 		return ERR_NO_MEMORY;
+
 	craton__slot_list_reply__init(slots);
 	inventory->page->slots = slots;
 	slots->list = calloc(inventory->slot_count + 1, sizeof(Craton__SlotInfo *));
+
 	for (size_t i = 0; slots->list && i < inventory->slot_count; i++) {
 		Craton__SlotInfo *slot = malloc(sizeof *slot);
 		if (!slot)
@@ -345,13 +376,15 @@ static enum err list_slots(const struct inventory_query *inventory)
 
 /* ---- a page */
 
-/* A search by a hidden attribute would confirm guesses of its value. */
+/* Copies the request's search template. It may have only attributes that the inventory shows,
+ * because a search by any other would let the client confirm guesses of its value. */
 static enum err take_match(struct inventory_query *inventory)
 {
 	const Craton__InventoryRequest *request = inventory->request;
 	for (size_t i = 0; i < request->n_match; i++)
 		if (!is_shown(request->match[i]->type))
 			return ERR_MALFORMED;
+
 	enum err err = attribute_list_copy(&inventory->match, request->match, request->n_match);
 	return err == ERR_OK || err == ERR_NO_MEMORY ? err : ERR_MALFORMED;
 }
@@ -384,19 +417,24 @@ enum err directory_inventory(struct directory *directory, const Craton__Inventor
 	*out = NULL;
 	if (!page)
 		return ERR_NO_MEMORY;
+
 	if (request->count_max && request->count_max < inventory.count_max)
 		inventory.count_max = request->count_max;
+
 	craton__inventory_page__init(page);
 	page->keeps_history = directory_level(directory) >= HISTORY_LEVEL;
 	page->entries = calloc(inventory.count_max, sizeof(Craton__InventoryEntry *));
+
 	enum err err = page->entries ? take_match(&inventory) : ERR_NO_MEMORY;
 	if (err == ERR_OK)
 		err = directory_slots(directory, &inventory.slots, &inventory.slot_count);
 	if (err == ERR_OK)
 		err = fill_page(&inventory, directory);
 	page->more = err == ERR_BUSY;
+
 	attribute_list_finish(&inventory.match);
 	free(inventory.slots);
+
 	if (err != ERR_OK && !page->more) {
 		craton__inventory_page__free_unpacked(page, NULL);
 		return err;

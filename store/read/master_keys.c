@@ -8,8 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The index cannot search for the start of a label, so this many labels of the form
- * "NAME (version N)" are tried when the version with the plain label has been destroyed. */
+/* Older versions of a master key have labels of the form "NAME (version N)". They are looked up if
+ * the version with the plain label has been destroyed. The index cannot search for the start of a
+ * label, so at most this many values of N are tried. */
 #define RENAMED_LOOKUPS_MAX 16
 
 /* ---- one version */
@@ -17,17 +18,20 @@
 struct stored_version {
 	struct id id;
 
-	/* The position in the order of creation. 0 means that there is no version. */
+	/* The object's position in the order of creation. It is 0 if the struct holds no version.
+	 */
 	uint64_t place;
 
-	/* The version's number if a token has generated it and it cannot leave, and otherwise 0. */
+	/* The version's number, if the key was generated in a token and is sensitive and
+	 * non-extractable. Otherwise it is 0. */
 	uint32_t rank;
 
 	bool encrypts, stores_period;
 	uint64_t period_s;
 };
 
-/* The result is empty unless the id has the size of a version's. */
+/* Returns the key's CKA_ID, or an empty id unless it has the size that the ids of a master key's
+ * versions have. */
 static struct key_id get_version_id(const struct attribute_list *key)
 {
 	struct bytes value = attribute_list_bytes(key, CKA_ID);
@@ -55,7 +59,9 @@ static bool is_renamed(const struct attribute_list *key)
 	return version_label_measure_name(label.data, label.size, &id) != label.size;
 }
 
-/* A start date does not count, because one run may abandon a version that another switches on. */
+/* Returns true for a version that has never been put into use: it has no usage flag and no end
+ * date. A start date is ignored, because one run of a rotation may abandon a version that another
+ * run then switches on. */
 static bool is_unused(const struct attribute_list *key)
 {
 	struct key_id id = get_version_id(key);
@@ -71,7 +77,7 @@ static bool may_wrap(const struct attribute_list *key)
 	       !is_renamed(key);
 }
 
-/* The caller frees *out. */
+/* Reads the history of the object whose rowid is `place`. The caller frees *out. */
 static enum err read_history(struct database *database, uint64_t place, Craton__ObjectHistory **out)
 {
 	struct packed_history packed;
@@ -86,19 +92,23 @@ static enum err read_history(struct database *database, uint64_t place, Craton__
 /* ---- the versions of one label */
 
 struct master_versions {
-	/* The version that wraps, or else the latest that has been in use. */
+	/* The version that wraps keys now. If none does, it is the latest version that has been in
+	 * use. */
 	struct stored_version current;
 
-	/* The foremost of the versions that encrypt and store a period. */
+	/* Of the versions that encrypt and store a rotation period, the one that takes precedence.
+	 */
 	struct stored_version with_period;
 
-	/* True if one of them is marked as never to be rotated. */
+	/* True if any of the versions is marked as never to be rotated. */
 	bool refuses_rotation;
 
-	/* As in struct schedule_memo. */
+	/* The number of versions and labels that were read, which limits the work of a scan. */
 	size_t cost;
 };
 
+/* Returns true if `version` comes before `other` as the key's current version. In this order, it
+ * prefers a generated version, one that encrypts, a higher number, and the older object. */
 static bool takes_precedence(const struct stored_version *version,
                              const struct stored_version *other)
 {
@@ -166,7 +176,8 @@ static enum err note_label(struct database *database, uint32_t slot, struct byte
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Reads the versions of the key whose plain label `sample` has. */
+/* Reads the versions of the master key whose name is the label of `sample`. If no generated version
+ * has that plain label, older versions are looked up under their labels "NAME (version N)". */
 static enum err read_versions(struct database *database, const Craton__Object *sample,
                               struct master_versions *out)
 {
@@ -194,8 +205,9 @@ static enum err read_versions(struct database *database, const Craton__Object *s
 	return err;
 }
 
-/* A program that generates a version ready for use gives the node no occasion to hand the period
- * on. The period of the older version, which it has displaced, then stays in force. */
+/* Returns the key's rotation period in seconds, or 0. The node normally copies the period to a new
+ * version when that is switched on. It cannot do so if a program generates a version that is ready
+ * for use. The period of the older version then stays in force. */
 static uint64_t get_period(const struct master_versions *versions)
 {
 	if (versions->current.stores_period)
@@ -207,7 +219,8 @@ static uint64_t get_period(const struct master_versions *versions)
 
 /* ---- schedules */
 
-/* Makes `out` the result for the key whose plain label `sample` has. */
+/* Stores in `out` the rotation schedule of the master key whose name is the label of `sample`. If
+ * `out` has the result for that label already, nothing is read. */
 static enum err judge_label(struct database *database, const Craton__Object *sample, int64_t now_ms,
                             struct schedule_memo *out)
 {
@@ -272,7 +285,7 @@ enum err directory_key_schedule(struct directory *directory, const Craton__Objec
 struct period_scan {
 	pthread_mutex_t lock;
 
-	/* The scan continues after the object `last` of `slot`. The slot is 0 at its start. */
+	/* The scan continues after the object `last` in `slot`. `slot` is 0 when a scan begins. */
 	uint32_t slot;
 	struct id last;
 
@@ -304,7 +317,9 @@ void period_scan_destroy(struct period_scan *scan)
 	free(scan);
 }
 
-/* Several versions of a key may have a period. It counts at the one whose period is in force. */
+/* Adds the master key to which `object` belongs to the scan's summary. Several of its versions may
+ * store a period, so the key is counted only when `object` is the version whose period is in force.
+ */
 static enum err count_key(struct period_walk *walk, const Craton__Object *object)
 {
 	struct schedule_memo *key = &walk->memo;
@@ -397,7 +412,9 @@ bool master_is_switched_on(const struct attribute_list *before, const struct att
 	                   attribute_list_bytes(after, CKA_LABEL));
 }
 
-/* Only the history tells a new version from one that an application has stripped of all uses. */
+/* Sets *is_retired if the version has been in use before. Its attributes cannot show that, because
+ * a version from which an application has removed all uses looks like a new one. So the object's
+ * history is read. */
 static enum err detect_retirement(struct database *database, const Craton__Object *version,
                                   bool *is_retired)
 {
@@ -429,7 +446,8 @@ static enum err find_predecessor(struct database *database, const Craton__Object
 	if (err != ERR_OK || versions.current.rank >= get_rank(&key))
 		return err;
 
-	/* Behind many destroyed versions, only the number shows that there was an earlier one. */
+	/* If all versions that were looked up are destroyed, a high version number still shows that
+	 * there were earlier ones. */
 	out->exists = versions.current.place || get_rank(&key) > RENAMED_LOOKUPS_MAX;
 	out->period_s = get_period(&versions);
 	return ERR_OK;

@@ -9,7 +9,8 @@ uint64_t directory_applied(struct directory *directory)
 	return atomic_load(&directory->applied);
 }
 
-/* The objects of a removed slot may still be in the table (destroyed.h). */
+/* The slot is looked up first, because the objects of a removed slot stay in the table during the
+ * grace period (store/object/destroyed.h). */
 enum err directory_object(struct directory *directory, uint32_t slot, const struct id *id,
                           Craton__Object **out, uint64_t *version)
 {
@@ -30,8 +31,8 @@ enum err directory_object(struct directory *directory, uint32_t slot, const stru
 		if (version)
 			*version = column_u64(statement, 0);
 		*out = column_unpack(statement, 1, &craton__object__descriptor);
-		/* The row was checked when it was stored and when the file was opened, so only
-		 * memory can be lacking. */
+		/* The row was checked when it was stored and when the file was opened, so unpacking
+		 * can fail only for lack of memory. */
 		err = *out ? ERR_OK : ERR_NO_MEMORY;
 	}
 
@@ -39,7 +40,8 @@ enum err directory_object(struct directory *directory, uint32_t slot, const stru
 	return err;
 }
 
-/* Returns ERR_NOT_FOUND also for a slot that was removed. */
+/* Reads a slot from the database, bypassing the cache. Returns ERR_NOT_FOUND also for a slot that
+ * was removed. */
 static enum err read_slot_row(struct directory *directory, uint32_t slot, struct slot_record *out,
                               struct slot_access *access)
 {
@@ -123,8 +125,8 @@ enum err directory_slots(struct directory *directory, struct slot_record **out, 
 	return err;
 }
 
-/* Borrows a connection and finds the request's row. The caller calls readers_return, also after an
- * error. */
+/* Borrows a connection, runs the query `which` for `request`, and leaves *statement on the
+ * request's row. The caller passes *reader to readers_return, also after an error. */
 static enum err find_request(struct directory *directory, enum statement which,
                              const struct id *request, struct database **reader,
                              sqlite3_stmt **statement)
@@ -216,12 +218,15 @@ enum err directory_digest(struct directory *directory, uint8_t digest[DIRECTORY_
 	return err;
 }
 
+/* Returns true if the text at `at` begins with a control character of ISO 6429: a byte below the
+ * space, DEL, or U+0080 to U+009F, which UTF-8 writes as 0xc2 0x80 to 0xc2 0x9f. */
 static bool is_control(const unsigned char *at)
 {
 	return *at < ' ' || *at == 0x7f || (*at == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0);
 }
 
-/* Stricter than the check of a label in an event, which has always tested only the length. */
+/* This also refuses control characters, so it is stricter than the check when a slot is created or
+ * initialised by an event. That check tests only the length, as in every release. */
 bool slot_label_ok(const char *label)
 {
 	for (const unsigned char *at = (const unsigned char *)label; *at; at++)

@@ -1,4 +1,5 @@
-/* The queries about resident keys, which the search index answers. */
+/* The queries about resident keys. The search index lists these keys, so no other object is read.
+ */
 #include "common/base/array.h"
 #include "store/object/resident_private.h"
 #include "store/sql/search.h"
@@ -10,11 +11,13 @@ struct resident_listing {
 	struct resident_entry *entries;
 	size_t count;
 
-	/* The slot of the previous row. */
+	/* The slot of the previous row, kept so that a slot is not unpacked again for each of its
+	 * keys. */
 	struct slot_record slot;
 };
 
-/* During a grace period the index also has the keys of removed slots. */
+/* Appends the resident key in the current row to `listing`. Keys of removed slots are skipped. The
+ * index still lists them during the grace period. */
 static enum err add_row(struct resident_listing *listing, sqlite3_stmt *statement)
 {
 	struct resident_entry entry = { .slot = (uint32_t)column_u64(statement, 1) };

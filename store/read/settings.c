@@ -1,4 +1,5 @@
-/* The settings as their types have them (store/setting_types.h), read from any thread. */
+/* Reads particular settings of the directory, and decodes their values (store/setting_types.h). Any
+ * thread may call these functions. */
 #include "store/level.h"
 #include "store/slot/old_tickets.h"
 #include "store/parts.h"
@@ -61,12 +62,14 @@ struct record_visit {
 	void *context;
 };
 
-/* A node has packed the value, so a failure to unpack it means no memory. */
+/* Unpacks a setting's value, and passes the message to the visitor. A node has packed the value, so
+ * unpacking can fail only for lack of memory. */
 static enum err visit_record(void *context, const char *name, const struct bytes *value)
 {
 	const struct record_visit *visit = context;
 	if (!value->size || !setting_is_of_type(name, visit->type->name))
 		return ERR_OK;
+
 	void *message = protobuf_c_message_unpack(visit->type->message, NULL, value->size,
 	                                          value->data);
 	return message ? visit->visitor(visit->context, name + strlen(visit->type->name), message)

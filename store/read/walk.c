@@ -1,8 +1,9 @@
 #include "store/read/walk.h"
 #include "store/object/destroyed_private.h"
 
-/* The columns are place, id, slot, body and version. A destroyed slot's rows are on a shelf, so
- * they have another slot than their objects. */
+/* Unpacks the object in the current row, whose columns are the rowid (place), id, slot, body and
+ * version. If C_InitToken has erased the object's slot, the row is kept under another slot number
+ * than the object names, which marks the object as destroyed. */
 static enum err unpack_row(sqlite3_stmt *statement, struct walked_object *out)
 {
 	out->object = column_unpack(statement, 3, &craton__object__descriptor);
@@ -33,7 +34,8 @@ enum err directory_walk_objects(struct directory *directory, uint64_t after,
 	return err;
 }
 
-/* The row of a destroyed slot leaves out->object NULL. */
+/* Reads the next row of the table `destroyed` after out->place. If that row is a destroyed slot
+ * instead of an object, out->object is NULL. */
 static enum err read_next_destroyed(struct database *reader, struct walked_object *out)
 {
 	struct number_query next = { .statement = DESTROYED_BETWEEN,

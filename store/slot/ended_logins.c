@@ -2,8 +2,9 @@
 #include "store/parts.h"
 #include <string.h>
 
-/* A slot's record has the index for other names, and a pair of numbers for each listed name and for
- * LOGIN_MARK_ANY_USER. */
+/* A slot's record is a list of numbers. The first is the lowest valid login index for names that
+ * are not on the access list. Then follow a mark (the hash of a name) and its index for each listed
+ * name, and for LOGIN_MARK_ANY_USER. */
 #define RECORD_NUMBERS_MAX (1 + (2 * (SLOT_ACCESS_MAX + 1)))
 
 static bool is_client(const char *name)
@@ -23,7 +24,8 @@ uint64_t login_compute_mark(const char *entry)
 
 /* ---- reading */
 
-/* An empty record ends no login. */
+/* Returns the lowest log index of a login by `mark` that is still valid, according to a slot's
+ * `record`. An empty record gives 0, so that all logins are valid. */
 static uint64_t find_index_min(const struct buf *record, uint64_t mark)
 {
 	size_t count = record->size / sizeof(uint64_t);
@@ -65,6 +67,8 @@ bool ended_logins_may_follow(struct directory *directory, uint64_t index)
 
 /* ---- access lists */
 
+/* Returns true if the change may take access away from a local user: it removes one from the list,
+ * or it gives a list to a slot that was open to all. */
 static bool shuts_out_user(const struct access_change *change)
 {
 	for (size_t i = 0; i < change->before->count; i++) {
@@ -76,7 +80,9 @@ static bool shuts_out_user(const struct access_change *change)
 	return !change->before->count;
 }
 
-/* Returns the count of `numbers`. The names on the new list keep the index that they had. */
+/* Fills `numbers` with the slot's new record, and returns their count. The names on the new access
+ * list keep the index that they had, so their logins stay valid. For all other names, the logins
+ * before `index` end. */
 static size_t compose_record(const struct buf *earlier, const struct access_change *change,
                              uint64_t index, uint64_t numbers[RECORD_NUMBERS_MAX])
 {

@@ -7,12 +7,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The lockouts of one client add up to at most this time. */
 #define LOCK_SUM_MS_MAX (24 * 60 * 60 * 1000ll)
+
+/* The time in which the whole shared allowance of wrong PINs refills. */
 #define PLACES_MS (STRANGERS_FREE * STRANGERS_MS)
-/* A leader's clock may have been wrong, and a reader's may be a little behind it. */
+
+/* The tolerance for differences between clocks. The leader that set a lockout may have had a wrong
+ * clock, and the clock of the node that reads it may be a little behind. */
 #define CLOCKS_APART_MS (60 * 60 * 1000ll)
 
-/* A time further away than `longest_ms` was set by a clock that has been corrected since. */
+/* Returns the time from `now_ms` to `until_ms`, or 0 if that has passed. It also returns 0 if
+ * `until_ms` is much further away than `longest_ms`, because only a wrong clock can have set such a
+ * time. */
 static int64_t time_left(int64_t until_ms, int64_t now_ms, int64_t longest_ms)
 {
 	int64_t left_ms = until_ms - now_ms;
@@ -30,6 +37,7 @@ static int64_t lock_ms(uint32_t failures)
 	int64_t ms = GUESS_LOCK_MS;
 	if (failures < GUESSES_FREE)
 		return 0;
+
 	for (uint32_t i = GUESSES_FREE; i < failures && ms < GUESS_LOCK_MS_MAX; i++)
 		ms *= 2;
 	return ms < GUESS_LOCK_MS_MAX ? ms : GUESS_LOCK_MS_MAX;
@@ -57,11 +65,13 @@ static bool is_evicted_before(const struct guesser *a, const struct guesser *b)
 	return a->failures < b->failures;
 }
 
-/* Keeps room for one more of its kind. */
+/* Makes room for one more client that has logged in before (`known`), or for one that has not. If
+ * that group is full, one of its clients is evicted. */
 static void make_room(struct guesses *guesses, bool known)
 {
 	struct guesser *first = NULL;
 	size_t count = 0;
+
 	for (size_t i = 0; i < guesses->count; i++) {
 		struct guesser *guesser = &guesses->list[i];
 		if (is_known(guesser) != known)
@@ -70,6 +80,7 @@ static void make_room(struct guesses *guesses, bool known)
 		if (!first || is_evicted_before(guesser, first))
 			first = guesser;
 	}
+
 	if (count >= (known ? GUESSERS_KNOWN_MAX : GUESSERS_STRANGE_MAX))
 		*first = guesses->list[--guesses->count];
 }
@@ -77,6 +88,7 @@ static void make_room(struct guesses *guesses, bool known)
 static struct guesser *add(struct guesses *guesses, const uint8_t *client, int64_t login_ms)
 {
 	make_room(guesses, login_ms != 0);
+
 	struct guesser *guesser = &guesses->list[guesses->count++];
 	*guesser = (struct guesser){ .login_ms = login_ms };
 	memcpy(guesser->client, client, GUESSER_SIZE);
@@ -89,10 +101,12 @@ void guesses_fail(struct guesses *guesses, const uint8_t *client, int64_t now_ms
 	if (!guesser || !is_known(guesser))
 		guesses->strangers_ms = extend(guesses->strangers_ms, now_ms, STRANGERS_MS,
 		                               2 * PLACES_MS);
+
 	if (client && !guesser)
 		guesser = add(guesses, client, 0);
 	if (!guesser)
 		return;
+
 	guesser->failures += guesser->failures < UINT32_MAX;
 	if (guesser->failures >= GUESSES_FREE)
 		guesser->locked_until_ms = extend(guesser->locked_until_ms, now_ms,
@@ -103,12 +117,14 @@ void guesses_login(struct guesses *guesses, const uint8_t *client, int64_t now_m
 {
 	struct guesser *guesser = find(guesses, client);
 	int64_t login_ms = now_ms > 0 ? now_ms : 1;
+
 	if (guesser && is_known(guesser)) {
 		guesser->failures = 0;
 		guesser->locked_until_ms = 0;
 		guesser->login_ms = login_ms;
 		return;
 	}
+
 	if (guesser)
 		*guesser = guesses->list[--guesses->count];
 	add(guesses, client, login_ms);
@@ -124,6 +140,7 @@ void guesses_unlock(struct guesses *guesses)
 		if (is_known(guesser))
 			guesses->list[kept++] = *guesser;
 	}
+
 	guesses->count = kept;
 	guesses->strangers_ms = 0;
 }
@@ -131,11 +148,14 @@ void guesses_unlock(struct guesses *guesses)
 static struct guess_state state_of(const struct guesses *guesses, const struct guesser *guesser,
                                    int64_t now_ms)
 {
+	/* For a client that has never logged in, this is the used part of the shared allowance.
+	 * Each wrong PIN uses STRANGERS_MS of it. */
 	int64_t taken_ms = is_known(guesser)
 	                           ? 0
 	                           : time_left(guesses->strangers_ms, now_ms, 2 * PLACES_MS);
 	bool is_locked = time_left(guesser->locked_until_ms, now_ms, LOCK_SUM_MS_MAX) > 0 ||
 	                 taken_ms > PLACES_MS - STRANGERS_MS;
+
 	return (struct guess_state){
 		.is_known = is_known(guesser),
 		.failures = guesser->failures,
@@ -177,6 +197,7 @@ enum err guesses_pack(const struct guesses *guesses, struct buf *out)
 	Craton__Guesser *items = calloc(guesses->count + 1, sizeof(Craton__Guesser));
 	if (!items)
 		return ERR_NO_MEMORY;
+
 	for (size_t i = 0; i < guesses->count; i++) {
 		const struct guesser *guesser = &guesses->list[i];
 		craton__guesser__init(&items[i]);
@@ -187,10 +208,12 @@ enum err guesses_pack(const struct guesses *guesses, struct buf *out)
 		items[i].login_ms = guesser->login_ms;
 		list[i] = &items[i];
 	}
+
 	packed.list = list;
 	packed.n_list = guesses->count;
 	packed.strangers_ms = guesses->strangers_ms;
 	bool is_packed = wire_pack_into(&packed.base, out);
+
 	free(items);
 	return is_packed ? ERR_OK : ERR_NO_MEMORY;
 }
@@ -201,6 +224,7 @@ enum err guesses_unpack(const struct bytes *packed, struct guesses *out)
 	Craton__Guesses *message = craton__guesses__unpack(NULL, packed->size, packed->data);
 	if (!message)
 		return ERR_DAMAGED;
+
 	out->strangers_ms = message->strangers_ms;
 	bool is_good = message->n_list <= COUNT(out->list);
 	for (size_t i = 0; is_good && i < message->n_list; i++) {
@@ -214,6 +238,7 @@ enum err guesses_unpack(const struct bytes *packed, struct guesses *out)
 		to->locked_until_ms = from->locked_until_ms;
 		to->login_ms = from->login_ms;
 	}
+
 	craton__guesses__free_unpacked(message, NULL);
 	return is_good ? ERR_OK : ERR_DAMAGED;
 }

@@ -24,7 +24,8 @@ static int by_name(const void *a, const void *b)
 	return compare_names(*(char *const *)a, *(char *const *)b);
 }
 
-/* NULL if the list does not have the name. */
+/* Returns the list's entry for `name`, with its rights, or NULL if the list does not have the name.
+ */
 static const char *find_entry(const struct slot_access *access, const char *name)
 {
 	if (!access->count)
@@ -119,7 +120,8 @@ bool slot_access_drops_name(const struct slot_access *before, const struct slot_
 	return is_closed;
 }
 
-/* The entries may be in any order. */
+/* Returns true if one of the `entries` is for `name`. Unlike in find_entry, they need not be
+ * sorted. */
 static bool has_name(char *const *entries, size_t count, const char *name)
 {
 	for (size_t i = 0; i < count; i++)
@@ -154,7 +156,8 @@ bool access_change_lifts_limit(const struct access_change *change)
 	return false;
 }
 
-/* Brings an event's entry into the stored form, where a name alone has all rights. */
+/* Converts an entry from an event to the form that is stored. In an event, a name without rights
+ * keeps its present rights. In the stored list, it has all rights. */
 static enum err resolve_entry(const struct slot_access *before, char **entry)
 {
 	enum rights rights = access_entry_get_rights(*entry);
@@ -224,7 +227,8 @@ struct edit_lists slot_access_edit_get_lists(const Craton__SlotAccessEdit *edit)
 	return (struct edit_lists){ .added = &edit->name, .added_count = 1 };
 }
 
-/* An open slot stays open, so it cannot keep a client out or limit it. */
+/* Returns true if `edit` can be applied to a slot that is open to all clients. An edit leaves such
+ * a slot open, so it can neither keep a client out nor limit its rights. */
 static bool fits_open_slot(const Craton__SlotAccessEdit *edit)
 {
 	struct edit_lists lists = slot_access_edit_get_lists(edit);
@@ -236,7 +240,9 @@ static bool fits_open_slot(const Craton__SlotAccessEdit *edit)
 	return !has_lists(edit) || !edit->n_removed;
 }
 
-/* Returns the number of entries in `out`, which borrows them. */
+/* Fills `out` with the entries of the edited list, and returns their number. The strings are
+ * borrowed. If no name is left, the list gets the placeholder ACCESS_LIST_NONE, because an empty
+ * list would admit every client. */
 static size_t edit_entries(const struct slot_access *before, const Craton__SlotAccessEdit *edit,
                            char *out[2 * SLOT_ACCESS_MAX])
 {

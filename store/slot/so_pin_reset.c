@@ -9,7 +9,8 @@ uint64_t slot_get_life_start(const struct slot_record *slot)
 	return slot->undeleted_index > slot->life ? slot->undeleted_index : slot->life;
 }
 
-/* This is stricter than event_is_from_root, which also accepts the daemon's user. */
+/* Returns true if the event comes from uid 0 on a node's Unix socket. This is stricter than
+ * event_is_from_root, which also accepts the user that the daemon runs as. */
 static bool is_from_superuser(const Craton__Event *event)
 {
 	return !event->actor && event->source && strcmp(event->source->client, ROOT_IDENTITY) == 0;

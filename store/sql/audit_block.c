@@ -18,7 +18,8 @@ uint64_t audit_block_get_id(Craton__AuditChain chain, uint64_t block)
 	return block * AUDIT_CHAIN_COUNT + (uint64_t)chain;
 }
 
-/* FNV-1a. A collision only costs the reading of a record. */
+/* Hashes an object id, label or CKA_ID with FNV-1a. A weak hash is enough, because a collision only
+ * makes a query read a record that does not match. */
 static uint64_t hash_key(enum audit_key_kind kind, struct bytes name)
 {
 	uint64_t hash = (FNV_BASIS ^ (uint64_t)kind) * FNV_PRIME;
@@ -27,8 +28,9 @@ static uint64_t hash_key(enum audit_key_kind kind, struct bytes name)
 	return hash;
 }
 
-/* The fingerprint depends on the block, so that a key does not share its fingerprint with a busy
- * key throughout the chain. It is never 0, which stands for "no key". */
+/* Reduces a key's hash to the 16 bits that a block's index stores. The block's number is mixed in,
+ * so that a collision with a heavily used key does not recur in every block. The result is never 0,
+ * which stands for "no key". */
 static uint16_t make_fingerprint(uint64_t key_hash, uint64_t block)
 {
 	uint64_t mixed = (key_hash + block * FNV_PRIME) * GOLDEN_RATIO;

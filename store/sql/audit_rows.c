@@ -6,13 +6,18 @@
 #include <string.h>
 
 #define ROW_HEAD_SIZE (SHA256_SIZE + 2 * sizeof(uint64_t))
-/* with the integers, the object's id and protobuf's tags */
+
+/* The greatest size of a row's body. The last 256 bytes are for the record's integers, the object's
+ * id and protobuf's tags. */
 #define ROW_SIZE_MAX (ROW_HEAD_SIZE + sizeof(struct audit_fields) + 256)
-/* bytes: the row's other columns, its part of the index, the unused rest of its page */
+
+/* The bytes that are added to a row's size for its other columns, its part of the index, and the
+ * unused space in its page. */
 #define ROW_OVERHEAD 32
 
-/* A row keeps only the first bytes of its keyed hash, as `tag`: enough to name the table of an
- * altered row. The digest has the whole hash. */
+/* One of the audit tables: the letter that stands for it in the keyed hashes of its rows, and its
+ * SQL statements. A row stores only the first two bytes of its hash, in the column `tag`, which is
+ * enough to tell where an alteration is. The directory's digest includes the whole hash. */
 struct chain_table {
 	char letter;
 	enum statement select, last, add, remove;
@@ -172,7 +177,8 @@ static enum err take_first_time(const struct audit_row *row, Craton__AuditChain 
 	return ERR_OK;
 }
 
-/* Sets the fields that depend on the chain's oldest record. The head must be read first. */
+/* Sets the fields of `out` that depend on the chain's oldest record. The fields for its newest
+ * record must be set already, as read_head does. */
 static enum err read_oldest(struct database *database, Craton__AuditChain chain,
                             struct audit_chain *out)
 {
@@ -245,7 +251,7 @@ enum err table_audit_anchor(struct directory *directory, const Craton__AuditHead
 	return insert_anchor(directory, head->chain, &row);
 }
 
-/* The chain's last record has completed its block. */
+/* Writes the search index for the block that the chain's last record has just completed. */
 static enum err index_block(struct directory *directory, Craton__AuditChain chain)
 {
 	const struct audit_extent *extent = &directory->audit.chains[chain].extent;
@@ -276,8 +282,8 @@ static enum err index_block(struct directory *directory, Craton__AuditChain chai
 	                  (struct bytes){ body, sizeof body });
 }
 
-/* Hashes and packs the record as the chain's next one, and makes it the head. Returns the size of
- * `body`. */
+/* Makes `record` the next record of the chain: numbers it, links its hash to the previous record's,
+ * and updates `state`. Packs its row into `body`, and returns the size of that row. */
 static size_t link_record(struct audit_chain *state, Craton__AuditRecord record, int64_t clock_ms,
                           uint8_t body[ROW_SIZE_MAX])
 {
@@ -324,7 +330,8 @@ enum err table_audit_add(struct directory *directory, const Craton__AuditRecord 
 
 /* ------------------------------------------------------------------ pruning */
 
-/* The last row to prune; its number is 0 if there is none. */
+/* Sets *anchor to the last row that must be pruned, whose hash will then begin the chain.
+ * anchor->number is 0 if nothing must be pruned. */
 static enum err find_anchor(struct directory *directory, Craton__AuditChain chain,
                             const struct audit_pruning *pruning, struct audit_row *anchor)
 {

@@ -10,28 +10,33 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PAGES_MAX 2000  /* of 4 KiB not copied yet: about 8 MB */
-#define PAGES_MANY 8000 /* in the WAL: then it is to start from its beginning again */
-#define PART_LEFT 40    /* of it, for which the writer itself waits for the disk */
+/* A checkpoint begins when this many pages of the WAL (write-ahead log) are not copied into the
+ * database file yet. That is about 8 MB. */
+#define PAGES_MAX 2000
 
-enum checkpoint_step {
-	STEP_IDLE,
-	STEP_WAL,
-	STEP_FILE
-}; /* which of the two is being forced to the disk */
+/* When the WAL has this many pages, it should be restarted from its beginning. */
+#define PAGES_MANY 8000
+
+/* To allow that restart, the writer copies the rest itself, and waits for the disk, once fewer than
+ * one in PART_LEFT of the WAL's pages are left to copy. */
+#define PART_LEFT 40
+
+/* Tells which file the background thread was last asked to sync: none, the WAL or the database. */
+enum checkpoint_step { STEP_IDLE, STEP_WAL, STEP_FILE };
 
 struct checkpoint {
 	const char *path;
-	/* the writer's thread's */
+
+	/* Only the writer's thread uses the next three fields. */
 	struct database reader;
 	enum checkpoint_step step;
-	int moved; /* pages of the WAL, as of the last copy */
+	int moved; /* the number of WAL pages that were copied, as of the last copy */
 
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
 	pthread_t thread;
 	bool is_running, is_stopping;
-	sqlite3_file *forcing; /* NULL: done */
+	sqlite3_file *forcing; /* the file that the thread is to sync, or NULL if it is done */
 	bool has_failed;
 };
 
@@ -40,6 +45,7 @@ struct checkpoint *checkpoint_create(const char *path)
 	struct checkpoint *checkpoint = calloc(1, sizeof *checkpoint);
 	if (!checkpoint)
 		return NULL;
+
 	checkpoint->path = path;
 	pthread_mutex_init(&checkpoint->lock, NULL);
 	pthread_cond_init(&checkpoint->changed, NULL);
@@ -52,6 +58,7 @@ static void *force_forever(void *argument)
 {
 	thread_set_name("checkpoint");
 	struct checkpoint *checkpoint = argument;
+
 	pthread_mutex_lock(&checkpoint->lock);
 	for (;;) {
 		while (!checkpoint->forcing && !checkpoint->is_stopping)
@@ -59,6 +66,7 @@ static void *force_forever(void *argument)
 		sqlite3_file *file = checkpoint->forcing;
 		if (!file)
 			break;
+
 		pthread_mutex_unlock(&checkpoint->lock);
 		int rv = file->pMethods->xSync(file, SQLITE_SYNC_NORMAL);
 		pthread_mutex_lock(&checkpoint->lock);
@@ -66,18 +74,21 @@ static void *force_forever(void *argument)
 		checkpoint->has_failed |= rv != SQLITE_OK;
 		pthread_cond_broadcast(&checkpoint->changed);
 	}
+
 	pthread_mutex_unlock(&checkpoint->lock);
 	return NULL;
 }
 
-/* The reader's own handle of the WAL or of the file: to force one is to force all that was written
- * to it, through any handle. */
+/* Asks the background thread to sync the WAL or the database file, as `which` selects. Returns
+ * false if that is not possible. The thread uses the file handle of the checkpoint's own
+ * connection. That is enough, because a sync covers all writes to a file, through any handle. */
 static bool force(struct checkpoint *checkpoint, int which)
 {
 	sqlite3_file *file = NULL;
 	if (sqlite3_file_control(checkpoint->reader.db, "main", which, &file) != SQLITE_OK ||
 	    !file || !file->pMethods)
 		return false;
+
 	pthread_mutex_lock(&checkpoint->lock);
 	if (!checkpoint->is_running)
 		checkpoint->is_running = pthread_create(&checkpoint->thread, NULL, force_forever,
@@ -90,8 +101,10 @@ static bool force(struct checkpoint *checkpoint, int which)
 	return is_running;
 }
 
-/* ERR_BUSY: not yet. What could not be forced once may be lost although the next attempt succeeds,
- * so there is none: the WAL still has all of it, until the next start or checkpoint_rewrite. */
+/* Returns the result of the background sync, or ERR_BUSY if it is still running and `waits` is
+ * false. After a failed sync, the result stays ERR_IO and the sync is not retried, because the
+ * kernel may have dropped the pages even if a second sync succeeds. The WAL keeps all those pages
+ * until the next start or checkpoint_rewrite. */
 static enum err forced(struct checkpoint *checkpoint, bool waits)
 {
 	pthread_mutex_lock(&checkpoint->lock);
@@ -123,7 +136,8 @@ bool checkpoint_await_failure(struct checkpoint *checkpoint)
 
 /* ------------------------------------------------------------------ the writer */
 
-/* PASSIVE never waits for readers, and copies what none of them needs to find in the WAL. */
+/* Copies pages from the WAL into the database file. The mode PASSIVE never waits for readers, and
+ * skips the pages whose copying would disturb a reader. */
 static enum err move(struct checkpoint *checkpoint, struct database *writer)
 {
 	int moved = 0;
@@ -145,8 +159,10 @@ static void end_round(struct checkpoint *checkpoint)
 	checkpoint->step = STEP_IDLE;
 }
 
-/* Right after a commit there is a page that was not copied yet. A reader that begins then keeps the
- * WAL as it is; one that finds all copied would not. */
+/* Begins a checkpoint: opens a read transaction, and starts the sync of the WAL. The transaction
+ * keeps SQLite from restarting the WAL, but only if some page is not copied yet when it begins.
+ * That is so right after a commit. If the sync cannot be started, the writer does the whole
+ * checkpoint itself. */
 static enum err begin_round(struct checkpoint *checkpoint, struct database *writer)
 {
 	struct database *reader = &checkpoint->reader;
@@ -157,6 +173,7 @@ static enum err begin_round(struct checkpoint *checkpoint, struct database *writ
 		checkpoint->step = STEP_WAL;
 		return ERR_OK;
 	}
+
 	end_round(checkpoint);
 	return move(checkpoint, writer);
 }
@@ -165,28 +182,32 @@ static enum err copy(struct checkpoint *checkpoint, struct database *writer)
 {
 	if (!database_exec(writer, "PRAGMA synchronous = OFF"))
 		return database_failure(writer, "checkpoint");
+
 	enum err err = move(checkpoint, writer);
 	if (!database_exec(writer, "PRAGMA synchronous = NORMAL"))
 		return database_failure(writer, "checkpoint");
 	if (err != ERR_OK)
 		return err;
+
 	checkpoint->step = STEP_FILE;
 	return force(checkpoint, SQLITE_FCNTL_FILE_POINTER) ? ERR_OK : ERR_IO;
 }
 
-/* Where commits come faster than the disk takes them there is always one that a round leaves
- * behind, and the WAL would grow for as long: then the writer moves the little that is left, and
- * the next commit starts the WAL from its beginning. */
+/* If commits come faster than the disk can sync, each background checkpoint leaves a newer commit
+ * uncopied, and the WAL would grow without end. So once the WAL is large and little is left, the
+ * writer copies that rest itself. The next commit then restarts the WAL from its beginning. */
 enum err checkpoint_consider(struct checkpoint *checkpoint, struct database *writer, int pages)
 {
 	enum err err = forced(checkpoint, false);
 	if (err != ERR_OK)
 		return err == ERR_BUSY ? ERR_OK : err;
+
 	if (checkpoint->step == STEP_WAL)
 		return copy(checkpoint, writer);
 	if (checkpoint->step == STEP_FILE)
 		end_round(checkpoint);
-	if (checkpoint->moved > pages) /* the WAL has started from its beginning */
+
+	if (checkpoint->moved > pages) /* SQLite has restarted the WAL */
 		checkpoint->moved = 0;
 	int left = pages - checkpoint->moved;
 	if (pages >= PAGES_MANY && left < pages / PART_LEFT)
@@ -199,6 +220,7 @@ enum err checkpoint_move_all(struct checkpoint *checkpoint, struct database *wri
 	enum err err = forced(checkpoint, true);
 	if (err != ERR_OK)
 		return err;
+
 	end_round(checkpoint);
 	return move(checkpoint, writer);
 }
@@ -219,12 +241,14 @@ enum err checkpoint_rewrite(struct checkpoint *checkpoint, struct database *writ
 	return is_durable ? ERR_OK : ERR_IO;
 }
 
-/* A commit is in the WAL, or a checkpoint has moved it into the file and forced it there. */
+/* Syncing the WAL is enough. Each commit is either still in the WAL, or a checkpoint has copied it
+ * into the database file and synced that file. */
 enum err checkpoint_sync(struct checkpoint *checkpoint)
 {
 	struct path wal = path_format("%s-wal", checkpoint->path);
 	if (forced(checkpoint, false) == ERR_IO)
 		return ERR_IO;
+
 	int fd = open(wal.text, O_RDONLY | O_CLOEXEC);
 	enum err err = ERR_OK;
 	if ((fd < 0 && errno != ENOENT) || (fd >= 0 && fsync(fd) != 0)) {
@@ -234,6 +258,7 @@ enum err checkpoint_sync(struct checkpoint *checkpoint)
 		if (fd >= 0)
 			set_failed(checkpoint, true);
 	}
+
 	if (fd >= 0)
 		close(fd);
 	return err;
@@ -243,12 +268,14 @@ void checkpoint_destroy(struct checkpoint *checkpoint)
 {
 	if (!checkpoint)
 		return;
+
 	pthread_mutex_lock(&checkpoint->lock);
 	checkpoint->is_stopping = true;
 	pthread_cond_broadcast(&checkpoint->changed);
 	pthread_mutex_unlock(&checkpoint->lock);
 	if (checkpoint->is_running)
 		pthread_join(checkpoint->thread, NULL);
+
 	end_round(checkpoint);
 	database_close(&checkpoint->reader);
 	pthread_cond_destroy(&checkpoint->changed);

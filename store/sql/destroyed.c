@@ -1,10 +1,10 @@
-/* The table of destroyed objects and slots. A row's body is a packed Destroyed; the other columns
- * repeat the fields by which it is found and counted. */
+/* The table of destroyed objects and slots. A row's body is a packed Destroyed message. The other
+ * columns repeat those fields of the message by which SQL queries find and count the rows. */
 #include "store/object/destroyed_private.h"
 #include "common/messages/bytes.h"
 #include <stdlib.h>
 
-#define COLUMN_COUNT 7 /* without body and hash */
+#define COLUMN_COUNT 7 /* the integer columns: all except `body` and `hash` */
 
 static void list_columns(const Craton__Destroyed *destroyed, uint64_t out[COLUMN_COUNT])
 {
@@ -41,10 +41,12 @@ enum err table_destroyed_add(struct directory *directory, const Craton__Destroye
 	struct hash hash;
 	if (!wire_pack(&destroyed->base, &body))
 		return ERR_NO_MEMORY;
+
 	list_columns(destroyed, columns);
 	numbered_row_hash(&directory->key, DESTROYED_TABLE, destroyed->number,
 	                  &(struct bytes){ body.data, body.len }, &hash);
 	hash_add(&directory->state.digest, &hash);
+
 	enum err err = DATABASE_RUN(&directory->writer, DESTROYED_ADD, SQL_INT(columns[0]),
 	                            SQL_INT(columns[1]), SQL_INT(columns[2]), SQL_INT(columns[3]),
 	                            SQL_INT(columns[4]), SQL_INT(columns[5]), SQL_INT(columns[6]),
@@ -74,11 +76,13 @@ bool destroyed_check_row(sqlite3_stmt *statement, const struct row_key *key, str
 	Craton__Destroyed *destroyed;
 	if (destroyed_unpack(statement, &destroyed) != ERR_OK)
 		return false;
+
 	list_columns(destroyed, columns);
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	for (int i = 0; i < COLUMN_COUNT; i++)
 		if (column_u64(statement, i + 2) != columns[i])
 			return false;
+
 	struct bytes body = column_bytes(statement, 0);
 	numbered_row_hash(key, DESTROYED_TABLE, columns[0], &body, hash);
 	return true;
@@ -101,6 +105,7 @@ enum err destroyed_find_purged(struct database *database, const Craton__Purge *p
 {
 	if (purge->first > INT64_MAX)
 		return ERR_NOT_FOUND;
+
 	struct number_query query = {
 		.statement = purge->slot ? DESTROYED_BETWEEN_OF_SLOT : DESTROYED_BETWEEN,
 		.arguments = { purge->first, purge->last < INT64_MAX ? purge->last : INT64_MAX,

@@ -36,8 +36,9 @@ enum err history_add_at(struct directory *directory, uint64_t place, const struc
 	                    SQL_BLOB(packed->data, packed->size), SQL_HASH(&hash));
 }
 
-/* Takes the rows that `hashes` selects out of the digest, then runs `removal`. Both take
- * `number`. */
+/* Deletes rows of the table `history`. The statement `hashes` selects their hashes, which are
+ * subtracted from the directory's digest, and `removal` deletes them. Both statements get `number`
+ * as their parameter. */
 static enum err remove_rows(struct directory *directory, enum statement hashes,
                             enum statement removal, uint64_t number)
 {
@@ -107,7 +108,8 @@ static bool is_step_well_formed(const Craton__HistoryStep *step)
 	        strlen(step->action) <= HISTORY_TEXT_MAX);
 }
 
-/* With these limits, a history still fits HISTORY_SIZE_MAX after any of its steps is replaced. */
+/* Unknown fields and overlong texts are refused, so that the history still fits into
+ * HISTORY_SIZE_MAX bytes when one of its steps is replaced later. */
 bool history_is_well_formed(const struct bytes *packed)
 {
 	if (packed->size > HISTORY_SIZE_MAX)
@@ -174,7 +176,8 @@ enum err history_note_creation(struct directory *directory, uint64_t place)
 	return history_add_at(directory, place, &(struct bytes){ packed.data, packed.size });
 }
 
-/* Changes a shallow copy of the stored history. Returns false if there is nothing to change. */
+/* A callback that puts `step` into `history`, which is a shallow copy of the stored history. It
+ * returns false if there is nothing to change. */
 typedef bool history_edit(const struct directory *directory, Craton__ObjectHistory *history,
                           Craton__HistoryStep *step);
 
@@ -209,7 +212,9 @@ static enum err edit_history(struct directory *directory, uint32_t slot, const s
 	return err;
 }
 
-/* A time in the future, from a clock that was wrong, must not hide the uses that follow. */
+/* Records `step` as the object's last use, unless a later use is stored. A stored time in the
+ * future came from a wrong clock. It is overwritten, because it would otherwise hide all uses until
+ * then. */
 static bool edit_use(const struct directory *directory, Craton__ObjectHistory *history,
                      Craton__HistoryStep *step)
 {

@@ -1,5 +1,6 @@
-/* The guard is a VFS that replaces three methods of the files that another VFS opens. For the
- * layout of the write-ahead log (WAL) and its locks, see https://www.sqlite.org/walformat.html. */
+/* The page guard is an SQLite VFS that wraps another VFS, and replaces three methods of its files:
+ * xRead, xWrite and xShmLock. For the layout of the write-ahead log (WAL) and its locks, see
+ * https://www.sqlite.org/walformat.html. */
 #include "store/sql/page_guard.h"
 #include "common/base/sqlite_wal.h"
 #include "store/sql/database.h"
@@ -16,17 +17,19 @@
 #define WRITE_LOCK 0
 #define FIRST_READ_LOCK 3
 
-/* A directory has at most 64 GiB. A higher number comes from a damaged frame header. */
+/* A directory has at most 64 GiB, so a page number above this one can only come from a damaged
+ * frame header in the WAL. */
 #define PAGES_MAX (UINT64_C(1) << 25)
 
-/* In both tables, a checksum of 0 means that it is not known yet. */
+/* The checksums of one database page. Here and in struct guarded_frame, a checksum of 0 means that
+ * it is not known yet. */
 struct guarded_page {
 	/* The checksum of the page's copy in the main file. */
 	uint64_t stored;
 
 	/* The checksum of the page's newest content, which may be in the WAL, and the number of the
-	 * commit that wrote it. A damaged WAL index (the file -shm) makes SQLite read an intact but
-	 * older copy, which only this checksum shows. */
+	 * commit that wrote it. A damaged WAL index (the file -shm) can make SQLite read an intact
+	 * but older copy of the page. Only this checksum detects that. */
 	uint64_t newest, commit;
 };
 
@@ -49,13 +52,14 @@ struct page_guard {
 	struct complaint damage;
 };
 
-/* The guard's part of an open file. It lies behind the part of the underlying VFS. */
+/* The guard's state for one open file. It is stored directly after the underlying VFS's state, in
+ * the memory that SQLite allocates for the file. */
 struct guarded_file {
 	sqlite3_io_methods methods;
 	const sqlite3_io_methods *real;
 
-	/* The main file of the same connection, which may be this file. Only there are the fields
-	 * below used. */
+	/* The state of the same connection's main database file, which may be this file. The fields
+	 * below are used only in the state of the main file. */
 	struct guarded_file *main;
 
 	struct page_guard *guard;
@@ -71,14 +75,16 @@ static size_t real_file_size;
 
 /* ---- checksums */
 
-/* This step is reversible in both arguments, so a change of one word always changes the result. */
+/* Mixes one word into a checksum. The step is reversible in each argument, so changing a single
+ * word of a page always changes the page's checksum. */
 static uint64_t mix_word(uint64_t sum, uint64_t word)
 {
 	uint64_t product = (sum ^ word) * UINT64_C(0x9e3779b97f4a7c15);
 	return product ^ (product >> 29);
 }
 
-/* The processor works on the four lanes in parallel. */
+/* Returns the checksum of a page. It uses four independent lanes, which the processor can compute
+ * in parallel. */
 static uint64_t sum_page(const uint8_t *page)
 {
 	uint64_t lanes[4] = { 1, 2, 3, 4 };
@@ -98,7 +104,8 @@ static uint64_t sum_page(const uint8_t *page)
 	return sum;
 }
 
-/* Returns false if the checksums differ. An unknown checksum is learned. */
+/* Returns true if `sum` equals *known. If *known is 0, no checksum is known yet, and `sum` is
+ * stored there. */
 static bool match_sum(uint64_t *known, uint64_t sum)
 {
 	if (!*known)
@@ -106,7 +113,8 @@ static bool match_sum(uint64_t *known, uint64_t sum)
 	return *known == sum;
 }
 
-/* Returns `table` with room for the element `index`, or NULL. New elements are zero. */
+/* Enlarges `table` if necessary so that it has the element `index`, and returns it. New elements
+ * are zero. Returns NULL if memory runs out. */
 static void *grow_table(void *table, size_t *count, size_t index, size_t element_size)
 {
 	if (index < *count)
@@ -153,7 +161,8 @@ static int check_newest_locked(const struct guarded_file *main, size_t number, u
 	if (!page)
 		return SQLITE_NOMEM;
 
-	/* A transaction may see an older copy if the page has changed since it began. */
+	/* If the page was written after this transaction began, the transaction may rightly see an
+	 * older copy, so nothing can be checked. */
 	if (!main->is_reading || page->commit > main->commits_seen)
 		return SQLITE_OK;
 	return match_sum(&page->newest, sum) ? SQLITE_OK : SQLITE_CORRUPT;
@@ -180,7 +189,8 @@ static int check_frame_locked(const struct guarded_file *main, sqlite3_int64 off
 	if (!frame)
 		return SQLITE_NOMEM;
 
-	/* The frame was not there at the first check, and this process has not written it. */
+	/* A frame that was not in the WAL when the file was first checked, and that this process
+	 * has not written, can only come from damage. */
 	bool is_foreign = !frame->page && !frame->stored && main->is_reading && main->commits_seen;
 	if (is_foreign || !match_sum(&frame->stored, sum) || frame->page > PAGES_MAX)
 		return SQLITE_CORRUPT;
@@ -212,7 +222,8 @@ static int record_frame_locked(struct page_guard *guard, sqlite3_int64 offset, u
 	return SQLITE_OK;
 }
 
-/* A frame's header begins with the number of its page. */
+/* Notes which database page the WAL frame at `offset` holds. The frame's header begins with that
+ * page's number. */
 static int record_header(struct page_guard *guard, sqlite3_int64 offset, const void *header)
 {
 	uint32_t number;
@@ -296,7 +307,8 @@ static int read_guarded(sqlite3_file *base, void *data, int size, sqlite3_int64 
 	if (result != SQLITE_OK)
 		return result;
 
-	/* SQLite reads whole frames when it finds a WAL from an earlier run. */
+	/* When SQLite recovers a WAL from an earlier run, it reads whole frames. Their headers tell
+	 * the guard which page each frame holds. */
 	if (size == FRAME_SIZE && is_frame_start(file, offset) && !guard->commits)
 		return record_header(guard, offset, data);
 	return is_page(file, size, offset) ? check_page(file, data, offset) : SQLITE_OK;
@@ -308,10 +320,11 @@ static int write_guarded(sqlite3_file *base, const void *data, int size, sqlite3
 	struct page_guard *guard = file->main->guard;
 	int result = file->real->xWrite(base, data, size, offset);
 
-	/* Outside a transaction, only sqlite_file_rewrite writes to the WAL, and changes nothing.
-	 */
+	/* Writes to the WAL outside a write transaction are not recorded. Only sqlite_file_rewrite
+	 * makes them, and it writes the same bytes again. */
 	if (!guard || result != SQLITE_OK || (is_wal(file) && !file->main->is_writing))
 		return result;
+
 	if (size == FRAME_HEADER_SIZE && is_frame_start(file, offset))
 		return record_header(guard, offset, data);
 	if (!is_page(file, size, offset))
@@ -327,8 +340,9 @@ static int write_guarded(sqlite3_file *base, const void *data, int size, sqlite3
 	return result;
 }
 
-/* SQLite fixes a transaction's view after it has taken a read lock. So the view includes all
- * commits that are counted here. */
+/* Watches SQLite's locks, to know when the connection is in a read or a write transaction. SQLite
+ * chooses a transaction's snapshot after it has taken the read lock. So that snapshot includes all
+ * commits that `commits_seen` counts. */
 static int lock_guarded(sqlite3_file *base, int lock, int count, int flags)
 {
 	struct guarded_file *file = get_guarded(base);
@@ -364,14 +378,16 @@ static int open_guarded(sqlite3_vfs *vfs, const char *name, sqlite3_file *base, 
 	file->methods.xWrite = write_guarded;
 	file->methods.xShmLock = lock_guarded;
 
-	/* Version 3 would let SQLite map the file, and read it without the guard. */
+	/* With version 3 of the methods, SQLite could map the file into memory, and its reads would
+	 * bypass the guard. */
 	if (file->methods.iVersion > 2)
 		file->methods.iVersion = 2;
 	base->pMethods = &file->methods;
 	return SQLITE_OK;
 }
 
-/* If this fails, no guarded connection can be opened. */
+/* Registers the guard's VFS with SQLite. A failure is not reported here, but opening a guarded
+ * connection then fails. */
 static void register_vfs(void)
 {
 	real_vfs = sqlite3_vfs_find(sqlite_wal_get_vfs());

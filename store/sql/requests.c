@@ -28,7 +28,9 @@ enum err table_request_known(struct directory *directory, const struct id *id)
 	                            &index);
 }
 
-/* Records are pruned in index order, and only when there are more than REQUESTS_MIN. */
+/* Records are pruned in the order of their log indexes, and only when there are more than
+ * REQUESTS_MIN. So one from after `since` can be missing only if the oldest remaining record is
+ * later than that. */
 enum err table_request_forgotten(struct directory *directory, uint64_t since, bool *may)
 {
 	uint64_t oldest;
@@ -58,13 +60,15 @@ enum err table_request_add(struct directory *directory, const struct request_row
 	                    SQL_BLOB(row->carried.data, row->carried.size), SQL_HASH(&hash));
 }
 
-/* Whether a record of this time is due to be pruned. The result depends only on the log. */
+/* Returns true if the oldest record, which has the time `time_ms`, must be pruned. The result
+ * depends only on the log, so it is the same on all nodes. */
 static bool due(const struct state_row *state, int64_t time_ms)
 {
 	if (state->requests > REQUESTS_MAX)
 		return true;
 
-	/* The newest records stay even if a leader's clock has leapt ahead. */
+	/* REQUESTS_MIN records always stay, even if a leader's clock has jumped ahead and makes
+	 * them all look old. */
 	return state->requests > REQUESTS_MIN && state_age_ms(state, time_ms) > REQUEST_AGE_MS;
 }
 
@@ -93,8 +97,8 @@ static enum err remove_oldest(struct directory *directory, bool *removed)
 	return DATABASE_RUN(&directory->writer, REQUEST_REMOVE, SQL_INT(index));
 }
 
-/* Prunes at most two records for each entry. That is more than an entry adds, and no entry has to
- * prune a whole backlog. */
+/* Prunes at most two records for each log entry. An entry adds only one, so any backlog shrinks,
+ * and no single entry has to prune all of it. */
 enum err table_requests_prune(struct directory *directory)
 {
 	bool removed = directory->state.requests > REQUESTS_MIN;
@@ -104,12 +108,13 @@ enum err table_requests_prune(struct directory *directory)
 	return err;
 }
 
-/* An object that was made for the client to keep (ObjectCreated.carried) is stored with the request
- * for as long as the request may be retried. After that, or when its slot is initialised again, the
- * object is blanked and the rest of the row stays. Only the log decides when. */
+/* ---- Carried objects. Such an object was made for the client to keep (ObjectCreated.carried). It
+ * is stored in the request's row for as long as the request may be retried. After that time, or
+ * when its slot is initialised or removed, the object is erased and the rest of the row stays. The
+ * moment depends only on the log, so it is the same on all nodes. */
 
-/* Finds the next row after this index that carries an object, and reads it without the object.
- * Returns ERR_NOT_FOUND if there is none. */
+/* Finds the first request after the log index `after` whose row still holds a carried object. Reads
+ * that row without the object, and its hash. Returns ERR_NOT_FOUND if there is none. */
 static enum err find_next(struct directory *directory, uint64_t after, struct request_row *row,
                           struct hash *hash)
 {
@@ -137,7 +142,8 @@ static enum err blank(struct directory *directory, const struct request_row *row
 	                    SQL_HASH(&hash));
 }
 
-/* Blanks at most two objects for each entry, the oldest first. That is more than an entry adds. */
+/* Erases at most two expired objects for each log entry, the oldest first. An entry adds at most
+ * one, so any backlog shrinks. */
 enum err table_carried_prune(struct directory *directory)
 {
 	struct request_row row;

@@ -43,8 +43,9 @@ void hash_subtract(struct hash *sum, const struct hash *row)
 	}
 }
 
-/* ---- A row's hash covers its table's letter, its fixed fields, and at most one field of free
- * length, last: no two rows read the same. */
+/* ---- The hashes of rows. Each hash covers a letter for the row's table, and then the row's
+ * fields. Every field except the last has a fixed size, or its size is hashed before it. So two
+ * different rows never give the same input to the HMAC. */
 
 void object_row_hash(const struct row_key *key, const struct object_row *row, struct hash *out)
 {

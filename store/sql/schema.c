@@ -13,9 +13,9 @@
 
 #define APPLICATION_ID "1129464904" /* "CRDH" */
 
-/* requests.applied is the index of the entry, so the oldest request is the first row. The state,
- * which is never empty, comes last: an empty index at the end of a file would be the same without
- * that end. */
+/* The tables that every directory has. requests.applied is the log index of the request's entry, so
+ * the first row is the oldest request. The table `state` is created last because it is never empty.
+ * If an empty index were at the end of the file, a truncation there could go unnoticed. */
 static const char schema[] = "CREATE TABLE objects(slot INTEGER NOT NULL, id BLOB NOT NULL, "
 			     "private INTEGER NOT NULL, version INTEGER NOT NULL,"
 			     " hash BLOB NOT NULL, body BLOB NOT NULL, UNIQUE(slot, id)) STRICT;"
@@ -36,7 +36,8 @@ static const char schema[] = "CREATE TABLE objects(slot INTEGER NOT NULL, id BLO
 			     " objects INTEGER NOT NULL, requests INTEGER NOT NULL, digest BLOB "
 			     "NOT NULL, seal BLOB NOT NULL) STRICT;";
 
-/* Created when the gate opens, so that a node can go back to an older program until then. */
+/* The tables that are created only when the cluster reaches ADDED_TABLES_LEVEL. Until then, a node
+ * can be downgraded to a release that does not know them. */
 static const char added_schema[] =
 	"CREATE TABLE IF NOT EXISTS audit_blocks(number INTEGER PRIMARY KEY, body BLOB NOT NULL, "
 	"tag INTEGER NOT NULL) STRICT;"
@@ -75,6 +76,7 @@ static enum err fill(struct database *database, const struct row_key *key)
 	if (!database_exec(database, schema) ||
 	    !database_exec(database, "PRAGMA application_id = " APPLICATION_ID))
 		return database_failure(database, "create");
+
 	enum err err = schema_set_version(database, LEVEL_FIRST);
 	if (err == ERR_OK)
 		err = state_write(database, key, &(struct state_row){ .applied = 0 });
@@ -89,7 +91,8 @@ static enum err remove_if_there(const char *path, const char *suffix)
 	                                                                              : ERR_IO;
 }
 
-/* An empty file of mode 0600 for SQLite to fill: its companions get the same mode. */
+/* Creates an empty file with the mode 0600, which SQLite then fills. SQLite gives its -wal and -shm
+ * files the same mode. */
 static enum err make_file(const char *path)
 {
 	int fd = open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
@@ -108,6 +111,7 @@ static enum err create_beside(const char *path, const struct row_key *key)
 		err = database_open(&database, path, DATABASE_CREATE, NULL);
 	if (err == ERR_OK)
 		err = fill(&database, key);
+
 	database_close(&database);
 	return err;
 }
@@ -116,11 +120,14 @@ enum err schema_create(const char *path, const struct row_key *key, struct compl
 {
 	struct path beside = path_format("%s.new", path);
 	enum err err = create_beside(beside.text, key);
-	/* A WAL of some earlier file of this name must not be taken for the new one's. */
+
+	/* Remove any write-ahead log left by an earlier file of this name, or SQLite would apply it
+	 * to the new file. */
 	if (err == ERR_OK)
 		err = remove_if_there(path, "-wal");
 	if (err == ERR_OK)
 		err = file_rename(beside.text, path);
+
 	if (err != ERR_OK)
 		complain(complaint, err,
 		         "%s can't be made: %s; is the folder there, writable, and the disk not "
@@ -129,7 +136,8 @@ enum err schema_create(const char *path, const struct row_key *key, struct compl
 	return err;
 }
 
-/* Everything the file calls a table or an index, as one text; sqlite3_free. */
+/* Returns the definitions of all tables and indexes in `db` as one text, or NULL on failure. The
+ * caller frees it with sqlite3_free. */
 static char *describe(sqlite3 *db)
 {
 	sqlite3_stmt *statement = NULL;
@@ -141,11 +149,13 @@ static char *describe(sqlite3 *db)
 	                       -1, &statement, NULL) == SQLITE_OK &&
 	    sqlite3_step(statement) == SQLITE_ROW)
 		text = sqlite3_mprintf("%s", sqlite3_column_text(statement, 0));
+
 	sqlite3_finalize(statement);
 	return text;
 }
 
-/* The descriptions of a directory without and with the added tables; NULL without memory. */
+/* The texts that describe() must return for a directory without and with the tables of
+ * `added_schema`. They are NULL if memory ran out. */
 static char *first_model, *added_model;
 
 static void describe_models(void)
@@ -163,6 +173,7 @@ static bool is_like_model(struct database *database, char *const *model)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	pthread_once(&once, describe_models);
+
 	char *text = describe(database->db);
 	bool same = *model && text && !strcmp(*model, text);
 	sqlite3_free(text);
@@ -174,15 +185,17 @@ bool schema_has_added_tables(struct database *database)
 	return is_like_model(database, &added_model);
 }
 
-/* The added tables may be missing at any level: the digest shows whether they had rows. */
+/* Returns true if the file has exactly the expected tables. Those of `added_schema` may be missing
+ * at any format level. If they had rows, the check of the digest detects their loss. */
 static bool tables_are_ours(struct database *database, uint32_t level)
 {
 	return (level >= ADDED_TABLES_LEVEL && schema_has_added_tables(database)) ||
 	       is_like_model(database, &first_model);
 }
 
-/* For each row SQLite looks into the index of ids, whose pages come in no order: with the two MiB
- * that a reader has it would read most of them for each row again. */
+/* The integrity check needs a larger page cache. For each row, SQLite looks up the index of ids,
+ * whose pages it needs in random order. With a reader's usual 2 MiB, it would read those pages from
+ * the file again and again. */
 #define CHECK_CACHE "PRAGMA cache_size = -16000"
 
 bool schema_is_intact(struct database *database)
@@ -202,7 +215,8 @@ static bool read_version(struct database *database, uint32_t *version)
 	return ok;
 }
 
-/* The file's version is the level that its settings name. */
+/* Returns true if `version`, the file's user_version, equals the cluster's format level in its
+ * settings. */
 static bool is_of_its_level(struct database *database, uint32_t version)
 {
 	uint32_t level;
@@ -216,8 +230,10 @@ enum err schema_check(struct database *database, const char *path, const struct 
 	char detail[160] = "";
 	uint32_t version = 0;
 
-	/* A second connection would not see the state of an open transaction. */
+	/* The rows can be checked in parallel through a second connection, but not inside a
+	 * transaction, whose state that connection would not see. */
 	const char *shared = sqlite3_get_autocommit(database->db) ? path : NULL;
+
 	if (!database_pragma_is(database, "PRAGMA application_id", APPLICATION_ID))
 		wrong = "is not a Craton database";
 	else if (!read_version(database, &version) || !is_of_its_level(database, version))
@@ -232,6 +248,7 @@ enum err schema_check(struct database *database, const char *path, const struct 
 		wrong = "has unexpected tables";
 	else if (!check_rows(database, shared, key, state, detail, sizeof detail))
 		wrong = detail;
+
 	if (!wrong)
 		return ERR_OK;
 	if (!advice)

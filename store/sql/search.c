@@ -58,8 +58,9 @@ size_t search_keys(const struct attribute_list *attributes, struct search_key ke
 	return count;
 }
 
-/* Earlier releases let a key of a vendor's type store any attribute, and wrote no row for it. So
- * only a KMIP object is listed under its CKA_CRATON_KMIP_ID. */
+/* Only a KMIP object is listed under its CKA_CRATON_KMIP_ID. Earlier releases let a key of a
+ * vendor's type store any attribute, including that one, and wrote no index row for it. The index
+ * must stay the same for such keys. */
 size_t search_object_keys(const Craton__Object *object, struct search_key keys[SEARCH_KEYS_MAX])
 {
 	struct attribute_list attributes = object_list(object);
@@ -71,9 +72,10 @@ size_t search_object_keys(const Craton__Object *object, struct search_key keys[S
 	return count;
 }
 
-/* Search rows of many objects at once. They come in no order: one by one each would change another
- * page of their table, and a million objects would write all of it many times over. So they are put
- * aside, in a temporary file beside the directory, and written in order at the end. */
+/* ---- Indexing many objects at once, as in a restore. Their index rows come in random order, so
+ * inserting them one by one would change a different page each time, and a million objects would
+ * rewrite the whole table many times. So the rows are collected in a temporary file beside the
+ * directory, and are inserted in sorted order at the end. */
 
 /* Makes SQLite keep its temporary files in the directory's folder, which has the space for them. */
 static enum err use_own_folder(const struct directory *directory)
@@ -104,7 +106,8 @@ enum err table_search_defer(struct directory *directory)
 	return err;
 }
 
-/* SQLite sorts in as much memory as the cache may have, beside the cache. */
+/* For sorting, SQLite allocates as much memory as the page cache may have, in addition to that
+ * cache. So the cache is made smaller first. */
 #define SORTING_CACHE "PRAGMA cache_size = -16000; PRAGMA shrink_memory"
 
 enum err table_search_load(struct directory *directory)

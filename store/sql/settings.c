@@ -58,7 +58,7 @@ enum err settings_visit(struct database *database, const char *prefix, setting_v
 
 /* ---- writing */
 
-/* Takes the setting's row out of the digest, if there is one. */
+/* Subtracts the hash of the setting's row from the directory's digest, if the setting exists. */
 static enum err subtract_setting(struct directory *directory, const char *name)
 {
 	return table_subtract_rows(directory,
@@ -80,6 +80,7 @@ enum err table_setting_write(struct directory *directory, const char *name,
 	enum err err = subtract_setting(directory, name);
 	if (err != ERR_OK)
 		return err;
+
 	setting_row_hash(&directory->key, name, value, &hash);
 	hash_add(&directory->state.digest, &hash);
 	return DATABASE_RUN(&directory->writer, SETTING_WRITE, SQL_TEXT(name),
@@ -93,6 +94,7 @@ enum err table_setting_write_numbers(struct directory *directory, const char *na
 	buf_init(&value, count * sizeof *numbers);
 	for (size_t i = 0; i < count; i++)
 		buf_add_u64(&value, numbers[i]);
+
 	enum err err = value.failed
 	                       ? ERR_NO_MEMORY
 	                       : table_setting_write(directory, name,
@@ -107,6 +109,7 @@ enum err table_setting_write_message(struct directory *directory, const char *na
 	ProtobufCBinaryData packed;
 	if (!wire_pack(message, &packed))
 		return ERR_NO_MEMORY;
+
 	enum err err = table_setting_write(directory, name,
 	                                   &(struct bytes){ packed.data, packed.len });
 	free(packed.data);

@@ -26,7 +26,8 @@ static bool attributes_make_sense(const Craton__Object *object)
 	return true;
 }
 
-/* Also sets *id. An id of zeros is invalid, because searches start after it. */
+/* An id of all zeros is invalid. A search begins after that id, so it would never find the object.
+ */
 bool object_is_well_formed(const Craton__Object *object, struct id *id)
 {
 	if (!object || !object->slot)
@@ -76,7 +77,8 @@ static enum err object_to_row(const Craton__Object *object, uint64_t version,
 	return ERR_OK;
 }
 
-/* Only OBJECT_PUT uses `place`. */
+/* Inserts or replaces the object's row with the statement `which`. Only OBJECT_PUT uses `place`, as
+ * the rowid. */
 static enum err write_object(struct directory *directory, enum statement which,
                              const struct object_row *row, const struct hash *hash, uint64_t place)
 {
@@ -85,7 +87,7 @@ static enum err write_object(struct directory *directory, enum statement which,
 	                    SQL_BLOB(row->body.data, row->body.size), SQL_INT(place));
 }
 
-/* Adds or removes the rows that the object is found by. */
+/* Adds or removes the object's rows in the search index, as the statement `which` says. */
 static enum err write_search(struct directory *directory, enum statement which, uint32_t slot,
                              const Craton__Object *object)
 {
@@ -286,7 +288,8 @@ enum err table_slot_access(struct directory *directory, uint32_t slot, struct sl
 	return read_slot(directory, slot, &record, out, &hash);
 }
 
-/* `before` is the hash of the row that is replaced, or NULL for a new row. */
+/* Writes a slot's row, and updates the directory's digest. `before` is the hash of the row that is
+ * replaced, or NULL for a new row. */
 static enum err write_slot(struct directory *directory, const struct slot_record *slot,
                            const struct slot_access *access, const struct hash *before)
 {
@@ -339,14 +342,14 @@ enum err table_slot_remove(struct directory *directory, uint32_t slot)
 
 enum err table_slot_last(struct directory *directory, uint32_t *slot)
 {
-	uint64_t last; /* NULL, of an empty table, reads as 0 */
+	uint64_t last; /* An empty table gives SQL's NULL, which reads as 0. */
 	enum err err = database_read_number(
 		&directory->writer, database_statement(&directory->writer, SLOT_LAST), &last);
 	*slot = (uint32_t)last;
 	return err;
 }
 
-/* ---- the row that says how far the directory is */
+/* ---- the state row, which has the applied log index and the digest */
 
 enum err state_read(struct database *database, struct state_row *row)
 {

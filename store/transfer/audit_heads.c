@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NUMBER_MAX (INT64_MAX / 4) /* leaves room for the records to come */
+#define NUMBER_MAX (INT64_MAX / 4) /* low enough that further records cannot overflow it */
 
 static void add_head(struct audit_heads *out, Craton__AuditChain chain, uint64_t number,
                      const uint8_t hash[SHA256_SIZE])
@@ -75,9 +75,11 @@ enum err audit_record_era(struct directory *directory, const struct refounding *
 	Craton__AuditRecord record = CRATON__AUDIT_RECORD__INIT;
 	struct audit_detail detail;
 	enum err err = ERR_OK;
+
 	record.action = refounding->backup_ms ? restore : recover;
 	record.detail = detail.text;
 	audit_begin_entry(directory, refounding->era);
+
 	for (record.chain = 0; err == ERR_OK && record.chain < AUDIT_CHAIN_COUNT; record.chain++) {
 		const struct audit_extent *extent = &directory->audit.chains[record.chain].extent;
 		audit_detail_begin(&detail);

@@ -1,8 +1,9 @@
 /* Converts the slots and the settings to a new domain, and writes the audit records. sealed_walk.c
  * converts the objects.
  *
- * Acts and invitations need no step here, although they can permit the release of domain keys. An
- * act ends with its era, and an invited member is removed with all other members. */
+ * Pending requests for approval and invitations of members can permit handing out the domain keys,
+ * but need no step here. The conversion begins a new era, which ends all such requests, and which
+ * removes invited members together with all other members. */
 #include "common/base/array.h"
 #include "common/base/path.h"
 #include "common/messages/bytes.h"
@@ -27,7 +28,7 @@ struct conversion_run {
 	const struct conversion *conversion;
 	struct complaint *complaint;
 
-	/* These go into the audit record. */
+	/* The facts that the conversion's audit record reports. */
 	struct former_domain former;
 	uint64_t object_count;
 	uint64_t pin_counts[COUNT(fate_names)];
@@ -35,7 +36,8 @@ struct conversion_run {
 
 /* ---- slots */
 
-/* Also adds the PIN's fate to `detail`. Lockouts stay only if the PIN stays. */
+/* Gives one PIN its verifier under the new domain, or leaves it to be set later, and appends to
+ * `detail` which of these happened. The PIN's lockouts are lifted unless it keeps its value. */
 static enum err convert_slot_pin(struct conversion_run *run, const struct slot_record *old,
                                  Craton__Role role, struct pin_record *pin,
                                  struct audit_detail *detail)
@@ -87,7 +89,8 @@ static enum err convert_slot_pins(struct conversion_run *run, struct slot_record
 	return audit_append_for_caller(run->directory, run->refounding, &record);
 }
 
-/* A slot can end up above its quota, if the new seals are larger. It keeps all its objects. */
+/* Converts the PINs of an existing slot, and counts its usage again. If the new seals are larger,
+ * the slot can end up above its quota, but it keeps all its objects. */
 static enum err convert_live_slot(struct conversion_run *run, uint32_t id)
 {
 	struct slot_record slot;
@@ -101,7 +104,8 @@ static enum err convert_live_slot(struct conversion_run *run, uint32_t id)
 	return err;
 }
 
-/* The list lacks the changes of this transaction, so only its ids are used. */
+/* Converts all existing slots. directory_slots does not see the changes of this transaction, so
+ * only the ids are taken from its list, and each slot is read again. */
 static enum err convert_live_slots(struct conversion_run *run)
 {
 	struct slot_record *slots = NULL;
@@ -117,7 +121,8 @@ static enum err convert_live_slots(struct conversion_run *run)
 
 /* ---- settings */
 
-/* A token's record has sample keys under the old domain. Each node publishes a new one. */
+/* Deletes the record of a member's token, because it holds sample keys that are sealed under the
+ * old domain. Each node publishes a new record. */
 static enum err remove_token_record(void *directory, const char *name, const struct bytes *value)
 {
 	(void)value;
@@ -141,7 +146,9 @@ static enum err mark_spare_unenrolled(void *directory, const char *name, const s
 	return err;
 }
 
-/* A reader lists the settings, because it does not see the rows that are written here. */
+/* Removes the records of the members' tokens, and marks the spare tokens as lacking the new domain
+ * keys. The settings are listed through a reader's connection, so that the writes made here do not
+ * disturb the listing. */
 static enum err convert_token_settings(struct directory *directory)
 {
 	struct database *reader = NULL;
@@ -170,7 +177,8 @@ static enum err read_old_domain(struct conversion_run *run)
 	return err;
 }
 
-/* A domain must never be both present and former, or `cratond domain retire` could remove it. */
+/* Refuses a new domain that the cluster has now or has had before. A domain that was both present
+ * and former could be removed by `cratond domain retire` while it is in use. */
 static enum err refuse_used_domain(struct conversion_run *run)
 {
 	const uint8_t *id = run->conversion->domain;
@@ -249,7 +257,8 @@ enum err conversion_write_all(struct directory *directory, const struct refoundi
 	return err;
 }
 
-/* A snapshot has only the present rows, and installing it overwrites every page. The checkpoint
+/* Rewrites the file, so that no old seal stays in its free space. It takes a snapshot, which has
+ * only the present rows, and installs it, which overwrites every page. The checkpoint before that
  * lets SQLite reuse its write-ahead log, which would otherwise hold the directory twice. */
 enum err conversion_rebuild_file(struct directory *directory)
 {

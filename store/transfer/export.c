@@ -1,6 +1,6 @@
-/* The directory's contents, record by record, in one read transaction. Rows are read in the order
- * in which they are stored, so nothing is sorted or collected, and a record is a view of the
- * row. */
+/* Reads the directory's contents for a backup, record by record, in one read transaction. Rows are
+ * read in the order in which they are stored, so nothing has to be sorted or collected in memory.
+ * Each record points into SQLite's current row instead of copying it. */
 #include "common/base/array.h"
 #include "store/object/destroyed_private.h"
 #include "store/object/history.h"
@@ -47,7 +47,8 @@ static enum err complain_of_reading(const struct directory_export *export, enum 
 
 /* ------------------------------------------------------------------ the head */
 
-/* Empty if it was never set. */
+/* Reads the setting `name`, the id of the cluster or of its domain, into `memory`, and points `out`
+ * to it. `out` is empty if the setting does not exist. */
 static enum err read_id(struct directory_export *export, const char *name, struct buf *memory,
                         ProtobufCBinaryData *out)
 {
@@ -62,6 +63,7 @@ static enum err read_members(struct directory_export *export)
 	enum err err = members_load(&export->reader, &export->members);
 	if (err != ERR_OK)
 		return err;
+
 	for (size_t i = 0; i < export->members.count; i++)
 		if (!ARRAY_APPEND(export->head.members, export->head.n_members,
 		                  export->members.list[i]->member))
@@ -81,6 +83,7 @@ static enum err read_place(struct directory_export *export)
 	enum err err = state_read(&export->reader, &state);
 	if (err != ERR_OK)
 		return err;
+
 	export->head.index = state.applied;
 	export->head.time_ms = state.time_ms;
 	export->head.objects = state.objects;
@@ -100,10 +103,12 @@ static enum err read_head(struct directory_export *export)
 		err = read_id(export, SETTING_DOMAIN, &export->domain, &export->head.domain);
 	if (err == ERR_OK)
 		err = read_members(export);
+
 	if (err == ERR_OK)
 		err = audit_heads_read(&export->reader, &export->audit_heads);
 	export->head.audit_heads = export->audit_heads.list;
 	export->head.n_audit_heads = export->audit_heads.count;
+
 	if (err == ERR_OK)
 		err = count_rows(export, SETTINGS_COUNT, &export->head.settings);
 	if (err == ERR_OK)
@@ -122,14 +127,17 @@ enum err directory_export_begin(struct directory *directory, struct directory_ex
 	*out = NULL;
 	if (!export)
 		return ERR_NO_MEMORY;
+
 	export->directory = directory;
 	craton__backup_head__init(&export->head);
+
 	enum err err = readers_open_own(directory->readers, &export->reader, complaint);
 	if (err == ERR_OK) {
 		err = read_head(export);
 		if (err != ERR_OK)
 			complain_of_reading(export, err, complaint);
 	}
+
 	if (err != ERR_OK) {
 		directory_export_end(export);
 		return err;
@@ -168,12 +176,14 @@ static enum err slot_from(struct directory_export *export, sqlite3_stmt *stateme
 	ProtobufCBinaryData state = column_view(statement, 0);
 	if (!slot_unpack(state.data, state.len, slot, NULL))
 		return ERR_NO_MEMORY;
+
 	craton__backup_slot__init(&export->slot);
 	export->slot.slot = slot->slot;
 	if (!SLOT_IS_REMOVED(slot)) {
 		export->slot.label = slot->label;
 		export->slot.state = state;
 	}
+
 	export->record.content_case = CRATON__BACKUP_RECORD__CONTENT_SLOT;
 	export->record.slot = &export->slot;
 	return ERR_OK;
@@ -195,6 +205,7 @@ static enum err object_from(struct directory_export *export, sqlite3_stmt *state
 	export->object.object = column_view(statement, 3);
 	export->record.content_case = CRATON__BACKUP_RECORD__CONTENT_OBJECT;
 	export->record.object = &export->object;
+
 	enum err err = export->head.level >= HISTORY_LEVEL
 	                       ? history_read_at(&export->reader, export->object.place,
 	                                         &export->history)
@@ -214,7 +225,8 @@ static const struct {
 	[EXPORT_OBJECTS] = { OBJECTS_ALL, object_from },
 };
 
-/* The statement of the stage as it stands; database_statement would start it from the beginning. */
+/* Returns the query of the current stage. A running query is returned as it is, because
+ * database_statement would reset it to its first row. */
 static sqlite3_stmt *current_statement(struct directory_export *export)
 {
 	sqlite3_stmt *statement = export->reader.statements[stages[export->stage].statement];
@@ -242,8 +254,10 @@ enum err directory_export_next(struct directory_export *export, const Craton__Ba
 		}
 		if (err != ERR_NOT_FOUND)
 			return complain_of_reading(export, err, complaint);
+
 		export->stage++;
-		/* the table may not exist yet */
+		/* Skip the table `destroyed` if it has no rows, because at an older format level it
+		 * does not exist. */
 		if (export->stage == EXPORT_DESTROYED && !export->head.destroyed)
 			export->stage++;
 	}
@@ -254,6 +268,7 @@ void directory_export_end(struct directory_export *export)
 {
 	if (!export)
 		return;
+
 	readers_close_own(export->directory->readers, &export->reader);
 	members_finish(&export->members);
 	free(export->head.members);

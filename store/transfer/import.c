@@ -1,5 +1,5 @@
-/* A new directory out of records. They may come from a file whose MAC was not checked: what no
- * cluster could have written is refused. */
+/* Builds a new directory from the records of a backup. The backup's MAC may not have been checked,
+ * so every record is validated, and any content that no cluster could have written is refused. */
 #include "common/base/array.h"
 #include "common/base/file.h"
 #include "common/base/path.h"
@@ -22,21 +22,34 @@
 #include <string.h>
 #include <unistd.h>
 
-#define OBJECT_MEMORY(size) ((size) + 1024 * ATTRIBUTES_MAX) /* bytes, for unpacking */
-/* Of the log; so that the eras to come have their place after it. */
+/* The most bytes that unpacking an object of this packed size may allocate. */
+#define OBJECT_MEMORY(size) ((size) + 1024 * ATTRIBUTES_MAX)
+
+/* The highest log index that a backup may have. It leaves room for the indexes of later eras. */
 #define INDEX_MAX (INT64_MAX / 2)
 #define TIME_MS_MAX (INDEX_MAX / 1000)
 
 struct directory_import {
-	char *path;                 /* directory.db, once it is complete */
-	struct directory directory; /* what tables.c needs: key, writer, state, level */
-	uint64_t index;             /* the backup's */
+	/* The path of directory.db. The file gets this name only when it is complete. */
+	char *path;
+
+	/* Only the fields that the table_ functions need are set, such as `key` and `writer`. */
+	struct directory directory;
+
+	/* The log index at which the backup was taken. */
+	uint64_t index;
+
 	struct audit_heads audit_heads;
+
+	/* The name, rowid, number or id of the last setting, object, destroyed item and slot. The
+	 * records of each kind must come in ascending order. */
 	char last_setting[SETTING_NAME_MAX + 1];
-	uint64_t last_place;  /* of an object */
-	uint64_t last_number; /* the number of the last Destroyed */
+	uint64_t last_place;
+	uint64_t last_number;
 	uint32_t last_slot;
-	uint32_t *slots; /* ids in ascending order, without removed slots */
+
+	/* The ids of the slots so far, in ascending order, without the removed ones. */
+	uint32_t *slots;
 	size_t slot_count;
 };
 
@@ -77,7 +90,8 @@ static bool is_member_record(const struct directory_import *import, const char *
 	return is;
 }
 
-/* What the store itself reads of a setting must be readable. */
+/* Returns true if a setting from the backup is within the size limits. A setting that the directory
+ * itself has to parse must also have a valid value. */
 static bool is_setting_well_formed(const struct directory_import *import, const char *name,
                                    const struct bytes *value)
 {
@@ -88,6 +102,7 @@ static bool is_setting_well_formed(const struct directory_import *import, const 
 	if (size == 0 || size > SETTING_NAME_MAX || value->size > SETTING_SIZE_MAX ||
 	    !certificates_setting_is_well_formed(name, value))
 		return false;
+
 	if (setting_is_of_type(name, SETTING_ACT) || setting_is_of_type(name, SETTING_APPROVER))
 		return approvals_setting_is_well_formed(name, value);
 	if (strcmp(name, SETTING_LEVEL) == 0)
@@ -102,7 +117,8 @@ static bool is_setting_well_formed(const struct directory_import *import, const 
 	       guesses_unpack(value, &guesses) == ERR_OK;
 }
 
-/* The file's version is its level (schema.h). */
+/* Stores a setting. If it is the cluster's format level, the file also gets that level as its
+ * user_version, and the tables of that level (store/sql/schema.h). */
 static enum err write_setting(struct directory_import *import, const char *name,
                               const struct bytes *value)
 {
@@ -110,13 +126,15 @@ static enum err write_setting(struct directory_import *import, const char *name,
 	enum err err = table_setting_write(directory, name, value);
 	if (err != ERR_OK || strcmp(name, SETTING_LEVEL) != 0)
 		return err;
+
 	err = level_parse(value, &directory->level)
 	              ? schema_set_version(&directory->writer, directory->level)
 	              : ERR_MALFORMED;
 	return err == ERR_OK ? schema_add_tables(&directory->writer, directory->level) : err;
 }
 
-/* They come by name, each once. */
+/* Checks and stores a setting from the backup. Settings must come sorted by name, and each only
+ * once. */
 static enum err add_setting(struct directory_import *import, const Craton__BackupSetting *setting,
                             struct complaint *complaint)
 {
@@ -124,6 +142,7 @@ static enum err add_setting(struct directory_import *import, const Craton__Backu
 	if (!is_setting_well_formed(import, setting->name, &value) ||
 	    strcmp(setting->name, import->last_setting) <= 0)
 		return refuse(complaint, "an invalid setting");
+
 	snprintf(import->last_setting, sizeof import->last_setting, "%s", setting->name);
 	enum err err = write_setting(import, setting->name, &value);
 	return err == ERR_OK ? err : complain_of_writing(import, err, complaint);
@@ -131,7 +150,8 @@ static enum err add_setting(struct directory_import *import, const Craton__Backu
 
 /* ------------------------------------------------------------------ slots */
 
-/* No count exceeds the log index. */
+/* Returns true if `slot` is a valid state of the existing slot `number`. In a real cluster, none of
+ * a slot's counters exceeds the log index. */
 static bool is_slot_well_formed(const struct directory_import *import,
                                 const struct slot_record *slot, uint32_t number)
 {
@@ -141,7 +161,8 @@ static bool is_slot_well_formed(const struct directory_import *import,
 	       slot->user_logins <= import->index;
 }
 
-/* They come by id, each once. A slot that was removed keeps its row. */
+/* Checks and stores a slot from the backup. Slots must come sorted by id, and each only once. A
+ * removed slot has an empty state, and gets a row too, so that its id is not reused. */
 static enum err add_slot(struct directory_import *import, const Craton__BackupSlot *slot,
                          struct complaint *complaint)
 {
@@ -150,6 +171,7 @@ static enum err add_slot(struct directory_import *import, const Craton__BackupSl
 	bool is_there = slot->state.len > 0;
 	if (slot->slot <= import->last_slot || slot->slot > INT32_MAX)
 		return refuse(complaint, "slot %u after slot %u", slot->slot, import->last_slot);
+
 	bool is_good = !is_there ||
 	               (slot_unpack(slot->state.data, slot->state.len, &record, &access) &&
 	                is_slot_well_formed(import, &record, slot->slot));
@@ -158,9 +180,11 @@ static enum err add_slot(struct directory_import *import, const Craton__BackupSl
 	if (err == ERR_OK && is_there &&
 	    !ARRAY_APPEND(import->slots, import->slot_count, slot->slot))
 		err = ERR_NO_MEMORY;
+
 	slot_access_finish(&access);
 	if (!is_good)
 		return refuse(complaint, "an invalid state of slot %u", slot->slot);
+
 	import->last_slot = slot->slot;
 	return err == ERR_OK ? err : complain_of_writing(import, err, complaint);
 }
@@ -179,7 +203,9 @@ static bool is_slot_there(const struct directory_import *import, uint32_t slot)
 	       bsearch(&slot, import->slots, import->slot_count, sizeof slot, compare_ids);
 }
 
-/* Whether the object lies in its own slot, or on the shelf of a destroyed life of that slot. */
+/* Returns true if `object` may be stored under the slot number `number`. That must be the object's
+ * own slot, or the number under which the objects of that slot are kept since it was destroyed (its
+ * shelf). */
 static bool is_in_its_slot(struct directory_import *import, uint32_t number,
                            const Craton__Object *object)
 {
@@ -191,7 +217,9 @@ static bool is_in_its_slot(struct directory_import *import, uint32_t number,
 	       query.results[1] == object->slot;
 }
 
-/* New objects need places after it. */
+/* Returns true if the object's version is a log index within the backup, and its rowid (`place`) is
+ * above the previous object's. The upper limit leaves rowids for the objects that are created
+ * later. */
 static bool is_place_well_formed(const struct directory_import *import,
                                  const Craton__BackupObject *record)
 {
@@ -208,6 +236,7 @@ static enum err put_object(struct directory_import *import, const Craton__Backup
 	if (!is_in_its_slot(import, record->slot, object) || !object_is_well_formed(object, &id) ||
 	    !is_place_well_formed(import, record) || !history_is_well_formed(&history))
 		return refuse(complaint, "an invalid object");
+
 	enum err err = table_object_put(&import->directory, record->slot, object, record->version,
 	                                record->place);
 	if (err == ERR_OK)
@@ -215,6 +244,7 @@ static enum err put_object(struct directory_import *import, const Craton__Backup
 	import->last_place = record->place;
 	if (err == ERR_OK)
 		return err;
+
 	id_text(&id, text);
 	if ((sqlite3_errcode(import->directory.writer.db) & 0xff) == SQLITE_CONSTRAINT)
 		return refuse(complaint, "two objects of id %s", text);
@@ -232,6 +262,7 @@ static enum err add_object(struct directory_import *import, const Craton__Backup
 		return complain_of_writing(import, ERR_NO_MEMORY, complaint);
 	if (!object)
 		return refuse(complaint, "an invalid object");
+
 	enum err err = put_object(import, record, object, complaint);
 	craton__object__free_unpacked(object, NULL);
 	return err;
@@ -249,7 +280,9 @@ static bool is_destroyed_object_well_formed(const Craton__Destroyed *destroyed)
 		       &(struct bytes){ destroyed->history.data, destroyed->history.len });
 }
 
-/* A shelf has one owner, and is no slot that exists. */
+/* Returns true if a destroyed slot has a valid state and a valid shelf, which is the slot number
+ * under which its objects are kept. No other destroyed slot may have the same shelf, and no
+ * existing slot may have that number. */
 static bool is_destroyed_slot_well_formed(struct directory_import *import,
                                           const Craton__Destroyed *destroyed)
 {
@@ -261,6 +294,7 @@ static bool is_destroyed_slot_well_formed(struct directory_import *import,
 	                           &access) &&
 	               is_slot_well_formed(import, &slot, destroyed->slot);
 	slot_access_finish(&access);
+
 	if (!is_good || destroyed->shelf == 0)
 		return is_good;
 	return (destroyed->shelf >= SHELF_FIRST || destroyed->shelf == destroyed->slot) &&
@@ -268,7 +302,9 @@ static bool is_destroyed_slot_well_formed(struct directory_import *import,
 	       destroyed_query(&import->directory.writer, &owner) == ERR_NOT_FOUND;
 }
 
-/* They come by number, each once. The limits keep sums from overflowing. */
+/* Returns true if a destroyed object or slot from the backup is valid. These records must come
+ * sorted by number, and each only once. The upper limits on times and sizes keep later sums from
+ * overflowing. */
 static bool is_destroyed_well_formed(struct directory_import *import,
                                      const Craton__Destroyed *destroyed)
 {
@@ -293,6 +329,7 @@ static enum err add_destroyed(struct directory_import *import, const Craton__Bac
 		              : ERR_MALFORMED;
 	if (err == ERR_OK)
 		import->last_number = destroyed->number;
+
 	craton__destroyed__free_unpacked(destroyed, NULL);
 	if (err == ERR_MALFORMED)
 		return refuse(complaint, "an invalid destroyed object or slot");
@@ -301,9 +338,9 @@ static enum err add_destroyed(struct directory_import *import, const Craton__Bac
 
 /* ------------------------------------------------------------------ the file */
 
-/* Only this connection has the file, which is of no use until it is complete: nothing is forced to
- * the disk before the end, and there is no write-ahead log that would hold all of it a second
- * time. */
+/* Creates the new file, and opens it for fast writing. Only this connection uses the file, and an
+ * incomplete file is discarded. So nothing is synced before the end, and there is no write-ahead
+ * log, which would hold all data a second time. */
 static enum err open_new(struct directory_import *import, struct complaint *complaint)
 {
 	struct directory *directory = &import->directory;
@@ -312,19 +349,23 @@ static enum err open_new(struct directory_import *import, struct complaint *comp
 		err = database_open(&directory->writer, directory->path, DATABASE_WRITE, complaint);
 	if (err != ERR_OK)
 		return err;
-	/* a row that is there already is the backup's fault */
+
+	/* A duplicate row is a fault of the backup, so it must not be reported as a failure of the
+	 * database. */
 	directory->writer.is_trusted = false;
 	if (!database_exec(&directory->writer, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA "
 	                                       "journal_mode = DELETE; PRAGMA synchronous = OFF;"
 	                                       " PRAGMA cache_size = -65536"))
 		return complain_of_writing(import, ERR_IO, complaint);
+
 	err = database_do(&directory->writer, BEGIN_WRITE);
 	if (err == ERR_OK)
 		err = table_search_defer(directory);
 	return err == ERR_OK ? err : complain_of_writing(import, err, complaint);
 }
 
-/* SQLite's companions, too: another file's journal would be played back into a new one. */
+/* Removes the unfinished file, and SQLite's journal files beside it. SQLite would otherwise play a
+ * leftover journal back into the next file of that name. */
 static void remove_files(const struct directory_import *import)
 {
 	static const char *const suffixes[] = { "", "-journal", "-wal", "-shm" };
@@ -340,12 +381,14 @@ enum err directory_import_begin(const char *folder, const struct secret *key,
 	*out = NULL;
 	if (!import)
 		return ERR_NO_MEMORY;
+
 	row_key_derive(&import->directory.key, key);
 	import->index = head->index;
 	import->directory.state.time_ms = head->time_ms;
 	import->directory.level = LEVEL_FIRST;
 	import->path = file_path(folder, DIRECTORY_FILE);
 	import->directory.path = file_path(folder, DIRECTORY_FILE ".import");
+
 	enum err err = import->path && import->directory.path ? ERR_OK : ERR_NO_MEMORY;
 	if (err == ERR_OK && (head->index == 0 || head->index > INDEX_MAX || head->time_ms < 0 ||
 	                      head->time_ms > TIME_MS_MAX))
@@ -357,10 +400,12 @@ enum err directory_import_begin(const char *folder, const struct secret *key,
 			complaint, ERR_REFUSED,
 			"the backup is of level %u, and this program knows %u: use a newer version",
 			head->level, LEVEL_KNOWN);
+
 	if (err == ERR_OK) {
 		remove_files(import);
 		err = open_new(import, complaint);
 	}
+
 	if (err != ERR_OK) {
 		directory_import_destroy(import);
 		return err;
@@ -416,11 +461,13 @@ enum err directory_import_finish(struct directory_import *import, struct complai
 	directory->state.applied = import->index;
 	if (import->audit_heads.count && directory->level < AUDIT_LEVEL)
 		return refuse(complaint, "an audit trail in a cluster that cannot have one");
+
 	enum err err = audit_heads_write(directory, &import->audit_heads);
 	if (err == ERR_OK)
 		err = commit(import);
 	if (err != ERR_OK)
 		return complain_of_writing(import, err, complaint);
+
 	database_close(&directory->writer);
 	if (!force_to_disk(directory->path) || file_rename(directory->path, import->path) != ERR_OK)
 		return complain(complaint, ERR_IO, "%s can't be written: %s", import->path,
@@ -432,6 +479,7 @@ void directory_import_destroy(struct directory_import *import)
 {
 	if (!import)
 		return;
+
 	database_close(&import->directory.writer);
 	remove_files(import);
 	news_finish(&import->directory.news);

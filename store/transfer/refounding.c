@@ -14,7 +14,9 @@
 #include <string.h>
 
 #define ERA_TEXT_SIZE 21
-#define LOST_ENTRIES_MAX (UINT64_C(1) << 32) /* of a log after its last known entry */
+
+/* The assumed greatest number of log entries that were lost after the last known one. */
+#define LOST_ENTRIES_MAX (UINT64_C(1) << 32)
 
 /* ------------------------------------------------------------------ the era */
 
@@ -23,9 +25,10 @@ static uint64_t later(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
-/* If the clock is not past the log, it does not bound the entries that were lost, so the era leaves
- * room for them. The time in ms is added, so that a second restore of the same backup still begins
- * above the log of the first. */
+/* The era must be above every log index that was ever used. Normally the time in microseconds is.
+ * If the clock is not past the last known index, it tells nothing about the lost entries, so the
+ * era skips LOST_ENTRIES_MAX indexes. The time in milliseconds is then added, so that a second
+ * restore of the same backup still begins above the log of the first. */
 void refounding_begin(struct refounding *out, const struct directory_place *last, int64_t now_us)
 {
 	uint64_t known = later(last->era, last->index), now = now_us > 0 ? (uint64_t)now_us : 0;
@@ -39,7 +42,7 @@ struct directory_place directory_last_place(const struct directory *directory)
 		                         directory->state.applied, directory->state.time_ms };
 }
 
-/* ------------------------------------------------------------------ its members */
+/* ------------------------------------------------------------------ the new era's members */
 
 static uint64_t next_id(const struct members *members, const struct refounding *refounding)
 {
@@ -57,6 +60,7 @@ static enum err remove_member(struct directory *directory, const Craton__Member 
 	Craton__Member removed = *member;
 	if (member->id == self || !member->id)
 		return ERR_OK;
+
 	removed.stage = CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 	return table_member_write(directory, &removed, index);
 }
@@ -69,6 +73,7 @@ static enum err remove_others(struct directory *directory, const struct members 
 		if (!members_find_id(members, refounding->others[i]->id))
 			err = remove_member(directory, refounding->others[i], self,
 			                    refounding->era);
+
 	for (size_t i = 0; err == ERR_OK && i < members->count; i++)
 		if (!member_is_removed(members->list[i]->member))
 			err = remove_member(directory, members->list[i]->member, self,
@@ -84,13 +89,15 @@ static enum err write_members(struct directory *directory, const struct members 
 	self.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	self.learner = false;
 
-	/* The approval of this member's admission was for the old domain keys. */
+	/* The record of a replacement holds the approval for this member's admission. It was given
+	 * for the old domain keys, so it must not count for the new ones. */
 	if (refounding->conversion)
 		self.replacement = NULL;
 
 	enum err err = remove_others(directory, members, refounding, self.id);
 
-	/* A backup may be restored on another token than the one that this member had. */
+	/* Forget which resident keys this member held, because a backup may be restored on another
+	 * token than the member had. */
 	if (err == ERR_OK && refounding->backup_ms)
 		err = table_setting_remove(directory,
 		                           setting_name_member(SETTING_HOLDINGS, self.id).text);
@@ -98,7 +105,7 @@ static enum err write_members(struct directory *directory, const struct members 
 	return err == ERR_OK ? table_member_write(directory, &self, refounding->era) : err;
 }
 
-/* ------------------------------------------------------------------ all of it */
+/* ------------------------------------------------------------------ the whole transaction */
 
 static enum err write_setting(struct directory *directory, const char *name, const void *value,
                               size_t size)
@@ -106,7 +113,8 @@ static enum err write_setting(struct directory *directory, const char *name, con
 	return table_setting_write(directory, name, &(struct bytes){ value, size });
 }
 
-/* There is one node, and it runs this program. */
+/* Raises the cluster's format level to the highest that this program knows. That is safe, because
+ * this node is now the only member. */
 static enum err open_gate(struct directory *directory)
 {
 	char level[ERA_TEXT_SIZE];
@@ -122,7 +130,9 @@ static enum err write_decimal(struct directory *directory, const char *name, uin
 	return write_setting(directory, name, text, (size_t)size);
 }
 
-/* Only this command writes the era itself into a counter of logins. */
+/* Ends all logins by setting each slot's login counters to the number of the new era. No ticket can
+ * have that value, because all other changes of a counter skip it (era_next_number). Tickets in the
+ * format of release 0.1.0 are refused from now on too. */
 static enum err end_logins(struct directory *directory, uint64_t era)
 {
 	struct slot_record *slots = NULL;
@@ -133,6 +143,7 @@ static enum err end_logins(struct directory *directory, uint64_t era)
 		err = table_slot_change(directory, &slots[i], NULL);
 	}
 	free(slots);
+
 	return err == ERR_OK ? write_setting(directory, SETTING_OLD_TICKETS, OLD_TICKETS_REFUSED,
 	                                     strlen(OLD_TICKETS_REFUSED))
 	                     : err;
@@ -166,8 +177,9 @@ static enum err outdate_check(void *directory, const char *name, const struct by
 	return err;
 }
 
-/* A spare token may have lost its domain keys after the last entry of this state. A reader lists
- * the settings, because it does not see the rows that are written here. */
+/* Marks the last check of each spare token as outdated, because the token may have lost its domain
+ * keys after the restored state was current. The settings are listed through a reader's connection,
+ * so that the writes made here do not disturb the listing. */
 static enum err outdate_spare_checks(struct directory *directory)
 {
 	struct database *reader = NULL;
@@ -178,7 +190,8 @@ static enum err outdate_spare_checks(struct directory *directory)
 	return err;
 }
 
-/* A copy usually has its own certificate authority, under which no approver can vote. */
+/* Makes the directory a separate copy with the new id `cluster`. Approvals are switched off,
+ * because a copy usually has its own certificate authority, under which no approver could vote. */
 static enum err write_copy(struct directory *directory, const struct id *cluster)
 {
 	enum err err = write_setting(directory, SETTING_CLUSTER, cluster->bytes, ID_SIZE);
@@ -197,12 +210,14 @@ static enum err write_all(struct directory *directory, const struct members *mem
 	directory->in_batch = err == ERR_OK;
 	directory->index = refounding->era;
 	directory->now_ms = refounding->now_ms;
+
 	if (err == ERR_OK)
 		err = open_gate(directory);
 	if (err == ERR_OK && refounding->backup_ms)
 		err = backup_mark_note_restore(directory);
 	if (err == ERR_OK)
 		err = write_decimal(directory, SETTING_ERA, refounding->era);
+
 	if (err == ERR_OK)
 		err = write_times(directory, refounding);
 	if (err == ERR_OK)
@@ -213,6 +228,7 @@ static enum err write_all(struct directory *directory, const struct members *mem
 		err = write_copy(directory, refounding->cluster);
 	if (err == ERR_OK && !refounding->conversion)
 		err = outdate_spare_checks(directory);
+
 	if (err == ERR_OK)
 		err = write_members(directory, members, refounding, id);
 	if (err == ERR_OK)

@@ -1,5 +1,6 @@
-/* The walk over all objects that have a seal. One walk serves both reading and converting, so the
- * two cannot disagree about the objects. No query stays open while a row is written. */
+/* Visits all objects that have a seal, including destroyed ones. The same code serves for reading
+ * them and for converting them to a new domain, so both always cover the same objects. No query
+ * stays open while a row is written. */
 #include "store/object/destroyed_private.h"
 #include "common/messages/bytes.h"
 #include "store/slot/pending_pin.h"
@@ -12,14 +13,16 @@ struct sealed_walk {
 	struct complaint *complaint;
 	uint64_t count;
 
-	/* NULL if the walk only reads. It then calls `visit` with `context`. */
+	/* The conversion that supplies the new seals. It is NULL if the walk only reads, and the
+	 * walk then calls `visit` with `context` for each object. */
 	const struct conversion *conversion;
 
 	sealed_visitor *visit;
 	void *context;
 };
 
-/* A conversion replaces object->sealed. */
+/* Passes `object` to the walk's callback. In a conversion, object->sealed is replaced by the new
+ * seal. */
 static enum err pass_to_callback(struct sealed_walk *walk, Craton__Object *object,
                                  enum sealed_state state)
 {
@@ -66,7 +69,8 @@ static enum err read_next_object(struct database *database, uint64_t *place, str
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Unlike table_object_change, this works on a shelf too, and adds nothing to the history. */
+/* Stores `object` with its new seal in `row`. Unlike table_object_change, this also works for the
+ * kept objects of a destroyed slot, and it adds nothing to the object's history. */
 static enum err rewrite_object(struct directory *directory, struct object_row row,
                                const Craton__Object *object)
 {
@@ -155,7 +159,8 @@ static enum err pack_without_pins(const ProtobufCBinaryData *slot_state, struct 
 	return err;
 }
 
-/* The objects on the slot's shelf have their new seals by now, which can have other sizes. */
+/* Removes the old PIN verifiers from a destroyed slot, and counts its bytes again. Its objects have
+ * their new seals by now, which may differ in size from the old ones. */
 static enum err convert_destroyed_slot(struct directory *directory, Craton__Destroyed destroyed)
 {
 	struct number_query usage = { .statement = OBJECTS_USAGE,
