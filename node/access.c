@@ -10,7 +10,8 @@
 
 #define NO_NAME "-"
 
-/* Parses the name of a local user, such as "uid:1000". The channel took it from the kernel. */
+/* The name of a local user has the form "uid:1000". The connection took this id from the kernel, so
+ * the client cannot have forged it. */
 bool access_get_uid(const struct identity *identity, uid_t *uid)
 {
 	char *end;
@@ -21,12 +22,14 @@ bool access_get_uid(const struct identity *identity, uid_t *uid)
 	return end != identity->name + 4 && !*end;
 }
 
+/* Returns true for root and for the user that the daemon runs as. */
 static bool is_own(uid_t uid)
 {
 	return uid == 0 || uid == geteuid();
 }
 
-/* An id that was found is cached for the life of the process. */
+/* Returns the numeric id of a user or group in [listen] users, or -1 with an errno value in *error.
+ * An id that was found is cached for the life of the process. */
 static int64_t find(struct node_visitor *visitor, int *error)
 {
 	int64_t id = atomic_load(&visitor->id);
@@ -128,7 +131,8 @@ bool access_is_root(const struct identity *identity)
 	return access_get_uid(identity, &uid) && uid == 0;
 }
 
-/* Writes "user:NAME", or NO_NAME. Returns false if the name service has failed. */
+/* Writes "user:NAME" for the user `uid`, or NO_NAME if it has no usable name. Returns false if the
+ * name service has failed. */
 static bool look_up_name(uid_t uid, char name[ACCESS_NAME_SIZE])
 {
 	char *user;
@@ -154,7 +158,9 @@ void access_name(const struct identity *identity, char name[ACCESS_NAME_SIZE])
 		snprintf(name, ACCESS_NAME_SIZE, NO_NAME);
 }
 
-/* Returns true if the rights of the user `uid` depend on its name. */
+/* Returns true if the rights of the user `uid` under the access list depend on the user's name.
+ * Root and the daemon's user have all rights, so their names matter only if an entry gives fewer.
+ */
 static bool needs_name(uid_t uid, const struct slot_access *access)
 {
 	for (size_t i = 0; i < access->count; i++) {
@@ -221,7 +227,9 @@ uint64_t access_compute_mark(const struct identity *identity, const char *name)
 	if (access_get_uid(identity, &uid) && is_own(uid))
 		return LOGIN_MARK_OWN;
 
-	/* A user without a name must not share the mark of "client:-". */
+	/* The mark is computed from the client's name. A local user without a name is called "-",
+	 * and would share its mark with the client "client:-". So "user:" stands in for that name.
+	 */
 	return login_compute_mark(strchr(name, ':') ? name : "user:");
 }
 
@@ -230,7 +238,9 @@ void access_add_own_users(Craton__Event *event, uint32_t level, struct own_users
 	if (level < ACCESS_LOSS_LEVEL)
 		return;
 
-	/* Without the names, access_change_lifts_limit assumes that any user may be the node's. */
+	/* If the names cannot be looked up, the event goes without them. That is safe:
+	 * access_change_lifts_limit then assumes that any local user may be root or the daemon's
+	 * user. */
 	if (!access_name_own_users(users))
 		return;
 

@@ -14,8 +14,8 @@
 #define FILE_NAME "clients"
 #define FILE_SIZE_MAX ((CLIENT_TABLE_MAX + SIGHTINGS_MAX) * 512)
 #define SAVE_PAUSE_MS 2000      /* the least time between two writes */
-#define SAVE_INTERVAL_MS 60000  /* for changed times */
-#define SAVE_OPEN_MS 3600000    /* for connections that merely stay open */
+#define SAVE_INTERVAL_MS 60000  /* the time between writes of minor changes */
+#define SAVE_OPEN_MS 3600000    /* the time between writes while connections only stay open */
 #define CLIENT_PREFIX "client:" /* the start of a certificate_summary's identity */
 #define LIBRARY_PROGRAM "libcraton-pkcs11"
 
@@ -32,10 +32,12 @@ struct client_table {
 	char *path;
 	struct routine *routine;
 	struct sightings *sightings;
-	/* used only by the table's thread */
+
+	/* Only the table's thread uses these fields. */
 	deadline_ms pause_end, open_due;
 	struct reminder failure;
-	/* under `lock` */
+
+	/* `lock` guards all further fields. */
 	pthread_mutex_t lock;
 	bool is_changed;
 	size_t connections, count;
@@ -47,10 +49,10 @@ struct sightings *client_table_get_sightings(struct client_table *table)
 	return table ? table->sightings : NULL;
 }
 
-/* Entries */
+/* ---- Entries */
 
-/* Returns the entry of that name, or else an unused one, or else the oldest one without
- * connections. NULL if there is none. */
+/* Returns the entry for `name`. A new name gets an unused entry, or else the entry that has been
+ * without connections for the longest time. Returns NULL if all entries have open connections. */
 static struct client_entry *claim_entry_locked(struct client_table *table, const char *name)
 {
 	struct client_entry *oldest = NULL;
@@ -72,8 +74,9 @@ static struct client_entry *claim_entry_locked(struct client_table *table, const
 	return entry;
 }
 
-/* Libraries up to 0.2.0 tell no version. Only 0.2.0 knows eras, and an earlier connection may have
- * shown which of the two it is. */
+/* Works out the release of a client's library. Libraries up to 0.2.0 send no version. Of these,
+ * only 0.2.0 sends an era. It need not do so on every connection, so an earlier result (`before`)
+ * is kept. */
 static Craton__Library classify_library(const Craton__Hello *hello, Craton__Library before)
 {
 	if (*hello->version)
@@ -83,8 +86,8 @@ static Craton__Library classify_library(const Craton__Hello *hello, Craton__Libr
 	return CRATON__LIBRARY__LIBRARY_UNVERSIONED;
 }
 
-/* Returns whether the library has changed. `craton doctor` uses a client's certificate too, and is
- * no library. */
+/* Records the library that has sent `hello`, and returns true if it has changed. Other programs,
+ * such as `craton doctor`, use a client's certificate too, and are ignored. */
 static bool note_library(struct client_entry *entry, const Craton__Hello *hello)
 {
 	if (strncmp(hello->program, LIBRARY_PROGRAM, strlen(LIBRARY_PROGRAM)) != 0)
@@ -157,7 +160,7 @@ void client_table_disconnect(struct client_table *table, struct client_entry *en
 	pthread_mutex_unlock(&table->lock);
 }
 
-/* Messages */
+/* ---- Messages */
 
 static bool append_entry(Craton__ClientListReply *list, const struct client_entry *entry,
                          int64_t now_ms)
@@ -234,10 +237,10 @@ bool client_table_parse(struct client_table *table, struct bytes file)
 	return true;
 }
 
-/* The file */
+/* ---- The file */
 
-/* The file ends with the SHA-256 of its message. These bytes precede the hash, and make it the
- * protobuf field 1000, which releases up to 0.5.0 neither write nor read. */
+/* The file ends with the SHA-256 of its message. These bytes precede the hash, and make it look
+ * like the protobuf field 1000. Releases up to 0.5.0 therefore ignore the hash, and write none. */
 static const uint8_t hash_field[] = { 0xc2, 0x3e, SHA256_SIZE };
 
 static bool has_wrong_hash(const struct buf *file)

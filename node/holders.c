@@ -18,8 +18,9 @@ struct holders {
 	struct directory *directory;
 	_Atomic bool is_outdated;
 
-	/* The lock that guards `current` and the users of all views. A thread that reads a new view
-	 * holds it, so that no other thread goes on with the outdated one. */
+	/* The lock that guards `current` and the `users` of all views. A thread holds it while it
+	 * reads a new view from the directory, so that no other thread goes on with the outdated
+	 * one. */
 	pthread_mutex_t lock;
 	struct shared_view *current;
 };
@@ -89,7 +90,7 @@ static enum err add_holdings(void *context, const char *key, void *message)
 	return ERR_NO_MEMORY;
 }
 
-/* Names each member of `view`, unless the cluster has removed it or does not know it. */
+/* Looks up the name of each member in `view`. A removed or unknown member gets no name. */
 static enum err read_names(struct directory *directory, struct holder_view *view)
 {
 	struct members members;

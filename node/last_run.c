@@ -16,14 +16,15 @@
 #define FILE_NAME "last-run"
 #define TEXT_SIZE_MAX STATE_RECORD_SIZE_MAX
 
-/* Of a file: a copy has another. All zeros: there is none yet. A file system that keeps no time of
- * birth says 0. */
+/* Identifies a file, so that a copy of it can be recognised. All fields are 0 if the file does not
+ * exist. The birth time is 0 on a file system that keeps none. */
 struct file_identity {
 	uint64_t inode;
 	int64_t born_s;
 	uint32_t born_ns;
 };
 
+/* The contents of the file `last-run` (last_run.h). */
 struct record {
 	struct id folder;
 	uint64_t run;
@@ -34,14 +35,14 @@ struct record {
 struct last_run {
 	struct path path, log_path;
 	struct secret *secret;
-	pthread_mutex_t lock; /* guards what follows */
+	pthread_mutex_t lock; /* guards all further fields */
 	struct record record;
-	const char *wrong; /* with the folder, as far as it can tell by itself; NULL: nothing */
-	bool is_known;     /* there was a file */
+	const char *wrong; /* a doubt that arises from the file alone, or NULL */
+	bool is_known;     /* true if a valid file was read */
 	bool is_fresh, has_begun, is_copied;
 };
 
-/* ------------------------------------------------------------------ the file */
+/* ---- The file */
 
 static struct file_identity identify(const char *path)
 {
@@ -60,7 +61,7 @@ static bool is_same(const struct file_identity *a, const struct file_identity *b
 	return a->inode == b->inode && a->born_s == b->born_s && a->born_ns == b->born_ns;
 }
 
-/* Returns the size of the text. */
+/* Writes the record with its seal to `text`, and returns the size of the text. */
 static size_t encode_record(const struct secret *secret, const struct record *record,
                             char text[TEXT_SIZE_MAX])
 {
@@ -79,12 +80,13 @@ static enum err save(const struct last_run *last_run)
 	return file_write(last_run->path.text, text, size, 0600);
 }
 
-/* There is one way to write a record, so the text is right if the record gives it again, up to the
- * end of the seal. */
+/* Parses the file's text, and returns false if it was altered. A record has only one encoding, so
+ * the check encodes the parsed record again and compares the texts, including the seal. */
 static bool parse(const struct last_run *last_run, struct buf *text, struct record *out)
 {
 	char folder[ID_TEXT_SIZE], run[21], inode[21], born_s[21], born_ns[11], has_ended, votes,
 		expected[TEXT_SIZE_MAX];
+
 	buf_add_u8(text, 0);
 	const char *found = text->failed ? "" : (const char *)text->data;
 	int count = sscanf(found,
@@ -92,11 +94,13 @@ static bool parse(const struct last_run *last_run, struct buf *text, struct reco
 	                   folder, run, inode, born_s, born_ns, &has_ended, &votes);
 	if (count != 7 || !id_parse(&out->folder, folder))
 		return false;
+
 	out->run = strtoull(run, NULL, 10);
 	out->log = (struct file_identity){ strtoull(inode, NULL, 10), strtoll(born_s, NULL, 10),
 		                           (uint32_t)strtoul(born_ns, NULL, 10) };
 	out->has_ended = has_ended == '1';
 	out->votes = votes == '1';
+
 	size_t size = encode_record(last_run->secret, out, expected);
 	return strncmp(found, expected, size - 1) == 0;
 }
@@ -106,6 +110,7 @@ static enum err load(struct last_run *last_run, struct complaint *complaint)
 	struct buf text;
 	buf_init(&text, TEXT_SIZE_MAX);
 	enum err err = last_run->is_fresh ? ERR_NOT_FOUND : file_read(last_run->path.text, &text);
+
 	last_run->record = (struct record){ .folder = id_random(), .votes = true };
 	if (err == ERR_OK || err == ERR_TOO_BIG || (err == ERR_IO && errno == EIO)) {
 		struct record found;
@@ -121,6 +126,7 @@ static enum err load(struct last_run *last_run, struct complaint *complaint)
 		complain(complaint, err, "%s cannot be read: %s", last_run->path.text,
 		         strerror(errno));
 	}
+
 	buf_finish(&text);
 	return err;
 }
@@ -132,11 +138,13 @@ enum err last_run_open(const char *folder, const struct secret *secret, bool is_
 	*out = NULL;
 	if (!last_run)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	pthread_mutex_init(&last_run->lock, NULL);
 	last_run->is_fresh = is_fresh;
 	last_run->path = path_join(folder, FILE_NAME);
 	last_run->log_path = path_join(folder, "log.db");
 	last_run->secret = secret_create(secret->data, secret->size);
+
 	enum err err = last_run->secret ? load(last_run, complaint)
 	                                : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK)
@@ -150,15 +158,17 @@ void last_run_close(struct last_run *last_run)
 {
 	if (!last_run)
 		return;
+
 	pthread_mutex_destroy(&last_run->lock);
 	secret_destroy(last_run->secret);
 	free(last_run);
 }
 
-/* ------------------------------------------------------------------ judgement */
+/* ---- Judging the state folder */
 
-/* What speaks against the folder; NULL: nothing. `count` is NULL if the token can't be asked. The
- * table is in last_run.h. */
+/* Returns the reason that the state folder may be an outdated copy, or NULL if there is none.
+ * `count` is the token's count of runs, or NULL if the token cannot be read. The decisions follow
+ * the table in last_run.h. */
 static const char *judge(const struct last_run *last_run, const struct file_identity *log,
                          const struct run_count *count)
 {
@@ -173,9 +183,11 @@ static const char *judge(const struct last_run *last_run, const struct file_iden
 	if (!record->votes)
 		return "the state folder was a copy at an earlier start, and no leader was elected "
 		       "since";
+
 	is_counted = is_counted && id_equal(&count->folder, &record->folder);
 	if (is_counted && count->runs > record->run)
 		return "the state folder is an old copy: the node has run since this copy was made";
+
 	if (!record->log.inode || is_same(log, &record->log))
 		return NULL;
 	if (!record->has_ended)
@@ -210,6 +222,7 @@ enum err last_run_begin(struct last_run *last_run, const struct run_count *count
 			         "the other nodes running: this node votes again "
 			         "once they have elected a leader\"",
 			         last_run->log_path.text, wrong);
+
 		if (count && id_equal(&count->folder, &record->folder) && count->runs > record->run)
 			record->run = count->runs;
 		last_run->is_copied = record->log.inode && !is_same(&log, &record->log);
@@ -218,6 +231,7 @@ enum err last_run_begin(struct last_run *last_run, const struct run_count *count
 		record->has_ended = false;
 		record->votes = !wrong;
 		last_run->has_begun = true;
+
 		err = save(last_run);
 		if (err != ERR_OK)
 			complain(complaint, err, "%s cannot be written: %s", last_run->path.text,
@@ -251,7 +265,8 @@ bool last_run_is_copied(struct last_run *last_run)
 	return is_copied;
 }
 
-/* What can't be written is only believed less at the next start. */
+/* Saves the record, and only logs a failure. If the file misses a clean stop, or that the node
+ * votes again, the next start is merely more cautious. */
 static void save_or_say(const struct last_run *last_run)
 {
 	if (save(last_run) != ERR_OK)
@@ -282,6 +297,7 @@ void last_run_end(struct last_run *last_run)
 {
 	if (!last_run)
 		return;
+
 	pthread_mutex_lock(&last_run->lock);
 	if (last_run->has_begun && !last_run->record.has_ended) {
 		last_run->record.has_ended = true;

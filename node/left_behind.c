@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FILE_NAME "later-era" /* decimal */
+#define FILE_NAME "later-era" /* holds the era as a decimal number */
 #define TEXT_SIZE 24
 
 enum err left_behind_read(const char *folder, uint64_t *era, struct complaint *complaint)
@@ -18,6 +18,7 @@ enum err left_behind_read(const char *folder, uint64_t *era, struct complaint *c
 	buf_init(&text, TEXT_SIZE);
 	enum err err = file_read(path_format("%s/" FILE_NAME, folder).text, &text);
 	buf_add_u8(&text, 0);
+
 	*era = err == ERR_OK && !text.failed ? strtoull((const char *)text.data, NULL, 10) : 0;
 	buf_finish(&text);
 	return err == ERR_IO ? complain(complaint, err, "%s/" FILE_NAME " can't be read", folder)
@@ -39,6 +40,7 @@ void left_behind_note(struct node *node, uint64_t era)
 	int size = snprintf(text, sizeof text, "%" PRIu64 "\n", era);
 	if (file_write(path.text, text, (size_t)size, 0600) != ERR_OK)
 		log_warn("node", "later era not saved folder=%s", node->config->state_folder);
+
 	atomic_store(&node->later_era, era);
 	node_expel(node);
 }
@@ -63,9 +65,11 @@ bool left_behind_is_known_to(struct node *node, uint64_t era)
 	static const char reason[] = "left behind";
 	if (era <= directory_era(node->directory))
 		return false;
+
 	pthread_mutex_lock(&node->state_lock);
 	bool is_due = reminder_is_due(&node->left_behind, reason);
 	pthread_mutex_unlock(&node->state_lock);
+
 	if (is_due)
 		log_error("node",
 		          "client knows a later era era=%" PRIu64 " own=%" PRIu64

@@ -36,7 +36,7 @@ bool message_append_text(char ***list, size_t *count, const char *text)
 	return (*list)[*count - 1] != NULL;
 }
 
-/* All bodies share one pointer. */
+/* The bodies of a reply form a union of pointers, so setting `done` sets any of them. */
 void *reply_create_body(Craton__Reply *reply, Craton__Reply__BodyCase body_case)
 {
 	const ProtobufCFieldDescriptor *field =

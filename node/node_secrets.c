@@ -12,8 +12,8 @@
 
 #define SECRET_SIZE 32
 
-/* What an error about a file that the settings name means: one that can't be reached may be on a
- * mount that is missing. */
+/* Turns ERR_CONFIG into ERR_NOT_YET if the file `path` cannot be reached, because it may be on a
+ * file system that is not mounted yet. */
 static enum err judge_file(enum err err, const char *path)
 {
 	return err == ERR_CONFIG && path && access(path, F_OK) != 0 ? ERR_NOT_YET : err;
@@ -34,6 +34,7 @@ enum err node_read_cluster_secret(const char *file, struct secret **out,
 	if (secret_text_load(file, "CRATON_CLUSTER_SECRET", "cluster-secret", 2 * SECRET_SIZE,
 	                     2 * SECRET_SIZE, &text, complaint) != ERR_OK)
 		return judge_file(ERR_CONFIG, file);
+
 	struct secret *secret = secret_create(NULL, SECRET_SIZE);
 	enum err err = secret ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (secret && (text->size != 2 * SECRET_SIZE ||
@@ -42,6 +43,7 @@ enum err node_read_cluster_secret(const char *file, struct secret **out,
 		               "the cluster secret is not 64 hex digits; make one with: openssl "
 		               "rand -hex 32");
 	secret_destroy(text);
+
 	if (err == ERR_OK)
 		*out = secret;
 	else
@@ -55,6 +57,7 @@ enum err node_load_cluster_secret(const struct node_config *config, struct secre
 	struct complaint why = { "" };
 	if (config->cluster_secret)
 		return copy_secret(config->cluster_secret, out, complaint);
+
 	enum err err = node_read_cluster_secret(config->secret_file, out, &why);
 	if (err == ERR_OK)
 		return ERR_OK;
@@ -82,6 +85,7 @@ enum err node_load_token_pin(const struct node_config *config, struct secret **o
 	struct complaint why = { "" };
 	if (config->token_pin)
 		return copy_secret(config->token_pin, out, complaint);
+
 	enum err err = node_read_token_pin(config->pin_file, out, &why);
 	return err == ERR_OK ? err
 	                     : complain(complaint, err,
@@ -96,6 +100,7 @@ bool config_find_credential(const struct node_config *config, const char *name, 
 	if (!realpath(config->file, file) ||
 	    fnmatch("/etc/craton/*/cratond.conf", file, FNM_PATHNAME) != 0)
 		return false;
+
 	return snprintf(path, PATH_MAX, "%s/%s", dirname(file), name) < PATH_MAX &&
 	       access(path, F_OK) == 0;
 }

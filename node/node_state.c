@@ -1,4 +1,5 @@
-/* What the node is to others: its life, and what its token is, as one. */
+/* The state that the node reports. It combines the phase of the process (node->life: starting,
+ * serving or stopping) with the state of its token. */
 #include "common/base/log/log.h"
 #include "node/node.h"
 #include <signal.h>
@@ -49,6 +50,7 @@ void node_set_state(struct node *node, enum node_state state)
 		atomic_store(&node->life, (int)state);
 	enum node_state now = node_state(node);
 	pthread_mutex_unlock(&node->state_lock);
+
 	say_state(before, now, "");
 }
 
@@ -60,11 +62,13 @@ void node_set_token(struct node *node, enum node_state state, const char *why)
 		atomic_store(&node->token_state, (int)state);
 		snprintf(node->token_why.text, sizeof node->token_why.text, "%s", why);
 	}
+
 	enum node_state now = node_state(node);
 	bool is_due = *why && reminder_is_due(&node->token_trouble, why);
 	if (!*why)
 		reminder_reset(&node->token_trouble);
 	pthread_mutex_unlock(&node->state_lock);
+
 	say_state(before, now, why);
 	if (now == before && is_due)
 		log_warn("node", "token still unavailable state=\"%s\" reason=\"%s\"",

@@ -42,7 +42,7 @@ void setting_event_init(struct setting_event *out, const char *name, const void 
 	out->event = EVENT_OF(SETTING_CHANGED, setting_changed, &out->change);
 }
 
-/* ---- the members' records */
+/* ---- The members' records */
 
 uint32_t node_get_setting_level(struct node *node, const char *name)
 {
@@ -50,7 +50,8 @@ uint32_t node_get_setting_level(struct node *node, const char *name)
 	return directory_level(node->directory) >= level ? level : 0;
 }
 
-/* A setting that was never set counts as empty. */
+/* Returns true if the directory's setting `name` has this value. A setting that was never set
+ * counts as empty. */
 static bool has_value(struct node *node, const char *name, const struct buf *value)
 {
 	struct buf found;
@@ -62,8 +63,8 @@ static bool has_value(struct node *node, const char *name, const struct buf *val
 	return is_equal && (err == ERR_OK || err == ERR_NOT_FOUND);
 }
 
-/* The value is compared again after a barrier, because it may be in the log and not be applied here
- * yet. */
+/* The value is compared a second time after catching up with the leader. An earlier proposal of it
+ * may be in the log, but not applied on this node yet. */
 enum err node_publish_record(struct node *node, const char *type_name, uint64_t member,
                              const struct buf *value, bool *has_changed)
 {

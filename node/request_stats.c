@@ -4,7 +4,8 @@
 #include "common/base/clock.h"
 #include <stdio.h>
 
-/* An error's key: the CK_RV in the low 32 bits, then the fault, then the kind. */
+/* The key of an error's counter has the CK_RV in its low 32 bits, the fault above that, and the
+ * request's kind plus one at the top. */
 #define FAULT_SHIFT 32
 #define KIND_SHIFT 40
 

@@ -18,7 +18,8 @@
 #define TIME_MS_MAX INT64_C(253402300800000)
 
 struct sighting {
-	/* The message points into the three arrays. Its `last_ms` is not used. */
+	/* The strings and the key of this message point into the three arrays below. Its `last_ms`
+	 * is not used: the atomic field below replaces it. */
 	Craton__Sighting facts;
 	char identity[IDENTITY_TEXT_SIZE], address[ADDRESS_SIZE];
 	uint8_t key[SHA256_SIZE];
@@ -56,7 +57,7 @@ void sightings_destroy(struct sightings *table)
 	free(table);
 }
 
-/* ---- finding a place */
+/* ---- Finding an entry */
 
 static void fill_entry(struct sighting *entry, const Craton__Sighting *facts)
 {
@@ -74,7 +75,8 @@ static void fill_entry(struct sighting *entry, const Craton__Sighting *facts)
 	entry->facts.connections = 0;
 }
 
-/* Returns the entry that is better to replace. `chosen` may be NULL. */
+/* Returns the entry that is better to replace: one without connections, or else the one that was
+ * unused for longer. `chosen` may be NULL. */
 static struct sighting *choose_victim(struct sighting *chosen, struct sighting *other)
 {
 	if (!chosen)
@@ -84,8 +86,9 @@ static struct sighting *choose_victim(struct sighting *chosen, struct sighting *
 	return other->last_ms < chosen->last_ms ? other : chosen;
 }
 
-/* Returns the entry for `facts`, or else a place without connections for it, and sets *is_new.
- * Hosts beyond a certificate's limit share an entry while all of its entries are connected. */
+/* Returns the entry for this certificate and host. If there is none, returns an entry without
+ * connections to overwrite, and sets *is_new. If no entry may be overwritten, the host shares an
+ * entry of the same certificate. Returns NULL if there is none either. */
 static struct sighting *find_place_locked(struct sightings *table, const Craton__Sighting *facts,
                                           bool *is_new)
 {
@@ -114,7 +117,9 @@ static struct sighting *find_place_locked(struct sightings *table, const Craton_
 	return *is_new ? victim : own_victim;
 }
 
-/* A timer renews the files of its installation, so its last run also counts for new files there. */
+/* Returns the last run of the renewal timer that a new sighting inherits. A timer looks after all
+ * files of its installation, so the runs that were recorded for the same host, or for the same
+ * certificate, also count here. */
 static int64_t find_timer_ms_locked(const struct sightings *table, const Craton__Sighting *facts)
 {
 	int64_t timer_ms = 0;
@@ -131,7 +136,7 @@ static int64_t find_timer_ms_locked(const struct sightings *table, const Craton_
 	return timer_ms;
 }
 
-/* ---- connections and timers */
+/* ---- Connections and timers */
 
 static void note_change(struct sightings *table, bool is_urgent)
 {
@@ -200,7 +205,8 @@ void sightings_disconnect(struct sightings *table, struct sighting *sighting)
 	note_change(table, false);
 }
 
-/* Many threads share a sighting, so most requests only read it. */
+/* The time is written only if it has changed. Many threads share a sighting, and a write by each
+ * request would make them compete for its cache line. */
 void sighting_note_request(struct sighting *sighting)
 {
 	if (!sighting)
@@ -238,7 +244,7 @@ bool sightings_take_change(struct sightings *table)
 	return table && atomic_exchange(&table->is_changed, false);
 }
 
-/* ---- messages */
+/* ---- Messages */
 
 static bool export_entry(Craton__Upkeep *out, const struct sighting *entry)
 {

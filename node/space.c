@@ -5,10 +5,13 @@
 #include "store/size.h"
 #include <stdio.h>
 
-#define FULL_BELOW (UINT64_C(1) << 20) /* bytes free */
-/* bytes: search rows, the request's record, the unused rest of a page */
+/* A disk with fewer free bytes than this counts as full. */
+#define FULL_BELOW (UINT64_C(1) << 20)
+/* The bytes that an entry needs besides its own: its search rows, its request's record, and the
+ * unused rest of a page. */
 #define ENTRY_OVERHEAD 4096
-/* entries of this part of the limit may be in flight: one commit writes them all to the logs */
+/* The entries in flight may take one part in WINDOW_PARTS of the directory's limit. One commit may
+ * write them all to the logs at once. */
 #define WINDOW_PARTS 8
 #define AMPLE_MARGIN (UINT64_C(64) << 20)
 #define AMPLE_MS 100
@@ -35,7 +38,7 @@ void space_set_view(struct space *space, const struct space_view *view)
 	pthread_mutex_unlock(&space->lock);
 }
 
-/* ---- the limit */
+/* ---- The limit */
 
 const struct space_disk *space_find_least(const struct space_view *view,
                                           const struct space_disk *own)
@@ -93,10 +96,11 @@ uint64_t space_get_recent_limit(struct node *node)
 	return space->recent_limit;
 }
 
-/* ---- reservations */
+/* ---- Reservations */
 
-/* Nodes do not know each other's reservations, so each takes only its share of the room that is
- * left. A single node takes half, because a large entry is also in the logs. */
+/* Reserves `size` bytes. Nodes do not know each other's reservations, so each takes only its share
+ * of the room that is left. A single node takes half, because a large entry is also in the logs.
+ * Returns ERR_TOO_BIG if the entry cannot fit, and ERR_BUSY if it must wait for other entries. */
 static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t used,
                                    uint64_t limit)
 {
@@ -111,8 +115,9 @@ static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t 
 	return ERR_OK;
 }
 
-/* Measuring the disk takes a dozen system calls. Far below the limit a recent result is enough, and
- * it can only admit: a refusal is always measured. */
+/* Tries to reserve without measuring the disk, which takes a dozen system calls. Far below the
+ * limit, a recent measurement is good enough. If this fails, the caller measures, so no entry is
+ * refused because of an old figure. */
 static bool try_reserve_ample(struct node *node, uint64_t size)
 {
 	struct space *space = &node->space;

@@ -3,14 +3,15 @@
 #include "store/cluster/members.h"
 #include <openssl/x509.h>
 
-/* ---- clients */
+/* ---- Clients */
 
 struct trust_verdict trust_check_revocations(struct node *node,
                                              const struct peer_certificate *certificate,
                                              struct trust_stamp *stamp)
 {
 	struct trust_verdict verdict = { .rejection = NULL };
-	/* This is read before the entries, so that a revocation in between is noticed next time. */
+	/* The counter is read before the list of certificates, so that the next check notices a
+	 * revocation in between. */
 	uint64_t revocations = directory_revocations(node->directory);
 	if (!certificate || revocations == stamp->revocations)
 		return verdict;
@@ -47,8 +48,10 @@ struct trust_verdict trust_check_client(struct node *node,
 	return trust_check_revocations(node, certificate, stamp);
 }
 
-/* ---- nodes */
+/* ---- Nodes */
 
+/* Returns true if the node `id` may have joined after its name was revoked. That is so unless this
+ * node knows that member as revoked or removed. */
 static bool may_be_successor(struct node *node, uint64_t id)
 {
 	struct members members;
@@ -62,7 +65,8 @@ static bool may_be_successor(struct node *node, uint64_t id)
 }
 
 /* A node that is behind may know that a name was revoked, but not that a new node has joined under
- * it. If that one leads, only it can tell. */
+ * that name. If the new node is the leader, only it can bring this node up to date. So it is
+ * accepted provisionally. */
 enum peer_standing trust_judge_peer(struct node *node, uint64_t id,
                                     const struct certificate_summary *certificate,
                                     bool is_in_contact)

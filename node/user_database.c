@@ -11,7 +11,7 @@
 #define GROUP_COUNT_MAX 65536
 
 struct account_lookup {
-	/* The wanted entry. Without a name, it is the user `uid`. */
+	/* The entry to look up. If `name` is NULL, it is the user `uid`. */
 	const char *name;
 	bool is_group;
 	uid_t uid;
@@ -46,7 +46,8 @@ static int query_service(struct account_lookup *lookup, char *text, size_t size)
 	return is_missing_entry(error) ? ENOENT : error;
 }
 
-/* The buffer grows because a group's list of members can be long. */
+/* Looks up the entry, and retries with a larger buffer after ERANGE, because a group's list of
+ * members can be long. */
 static int find_entry(struct account_lookup *lookup)
 {
 	int error = ERANGE;
@@ -87,7 +88,8 @@ int user_database_find_name(uid_t uid, char **name)
 	return error;
 }
 
-/* A failed getgrouplist may have written nothing, so only a complete list counts. */
+/* Lists the user's groups, and returns their number. After a failure getgrouplist may have written
+ * nothing, so a partial list is never used, and the call is repeated with a larger array. */
 static size_t read_groups(const struct passwd *user, gid_t **groups)
 {
 	for (int capacity = GROUP_COUNT_MIN; capacity <= GROUP_COUNT_MAX; capacity *= 4) {

@@ -27,6 +27,7 @@ enum err witness_check_settings(struct node *node, struct complaint *complaint)
 	enum err err = members_read(node->directory, &members);
 	if (err != ERR_OK)
 		return complain(complaint, err, "the members cannot be read (%s)", err_name(err));
+
 	const Craton__MemberRecord *record = members_find_id(&members, (uint64_t)config->id);
 	if (record && record->member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED &&
 	    record->member->is_witness != config->is_witness)
@@ -35,6 +36,7 @@ enum err witness_check_settings(struct node *node, struct complaint *complaint)
 		               "remove %s` and let the host join again",
 		               node_config_locate(config, "[node] witness").text, config->name,
 		               config->is_witness ? "with a token" : "as a witness", config->name);
+
 	members_finish(&members);
 	return err;
 }

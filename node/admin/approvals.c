@@ -1,4 +1,5 @@
-/* Handlers that list acts, vote for them, and change the approvers (store/approvals.h). */
+/* Handlers that list the requests for approval (called acts in the code), vote on them, and change
+ * the approvers (store/approvals.h). */
 #include "store/approvals.h"
 #include "node/admin/admin_private.h"
 #include "node/admin/approver_state.h"
@@ -43,6 +44,8 @@ void audit_approval_vote(struct audit *audit)
 	          vote->is_withdrawn ? "withdrawn" : "yes");
 }
 
+/* Sets the fault that explains why the directory refused a change of the approvers. Returns CKR_OK
+ * if `outcome` is no such refusal. */
 static CK_RV explain_refusal(struct context *context, const Craton__ApproverSet *set,
                              enum outcome outcome)
 {
@@ -63,8 +66,9 @@ static CK_RV explain_refusal(struct context *context, const Craton__ApproverSet 
 	               : CKR_OK;
 }
 
-/* The node hashes the key itself, so that one key cannot be two approvers. `out` borrows from
- * both. */
+/* Describes an approver's public key in `out`. The node hashes the key itself, in all its
+ * encodings, so that one key cannot be registered as two approvers. `out` points into `given` and
+ * `forms`, and stays empty if the key cannot be parsed. */
 static void describe_key(const Craton__CertificateInfo *given, struct key_forms *forms,
                          Craton__CertificateInfo *out)
 {
@@ -72,6 +76,7 @@ static void describe_key(const Craton__CertificateInfo *given, struct key_forms 
 	if (!given || !key_forms_parse((struct bytes){ given->key_info.data, given->key_info.len },
 	                               written, forms))
 		return;
+
 	out->identity = given->identity;
 	out->key = (ProtobufCBinaryData){ SHA256_SIZE, forms->hashes[0] };
 	out->forms = (ProtobufCBinaryData){ forms->count * SHA256_SIZE, (uint8_t *)forms->hashes };
@@ -86,11 +91,13 @@ CK_RV answer_approver_set(struct context *context)
 	Craton__Event event = EVENT_OF(APPROVER_SET, approver_set, &set);
 	struct key_forms forms;
 	struct request_record record;
+
 	describe_key(given ? given->certificate : NULL, &forms, &certificate);
 	approver.name = given ? given->name : approver.name;
 	approver.certificate = &certificate;
 	set.approver = &approver;
 	set.change = context->request->approver_set->change;
+
 	if (!approver_set_is_well_formed(&set))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "an approver needs a name of 1 to %d letters, digits, '-', '_' "

@@ -10,11 +10,13 @@
 #include <openssl/x509.h>
 #include <string.h>
 
-#define NOTE_MS 1000 /* the longest that storing the caller's certificate delays a list */
+#define NOTE_MS 1000 /* the longest wait for storing the caller's certificate */
 
-/* ---- the latest certificate of a key */
+/* ---- The latest certificate of a key */
 
-/* An answer that the approver has not fetched is of no use once the earlier certificate ends. */
+/* Returns the newest certificate that an approver is known to have. A renewed certificate that the
+ * approver has not fetched yet does not count, because the approver can no longer connect to fetch
+ * it once the earlier one has expired. */
 static const Craton__CertificateInfo *find_latest(const Craton__CertificateInfo *stored,
                                                   const Craton__CertificateListReply *list)
 {
@@ -29,7 +31,8 @@ static const Craton__CertificateInfo *find_latest(const Craton__CertificateInfo 
 	                 bytes_of_field(latest->serial)))
 		return latest;
 
-	/* Only the stored description names the issuers. */
+	/* Both may describe the same certificate. `stored` is then preferred, because only it names
+	 * the issuers. */
 	return stored->expires_ms == renewal->holder->expires_ms ? stored : renewal->holder;
 }
 
@@ -86,7 +89,7 @@ enum err approvers_read_state(struct node *node, Craton__Approvals **out)
 	return err;
 }
 
-/* ---- the caller */
+/* ---- The caller */
 
 static Craton__Approver *find_caller(const struct context *context,
                                      const Craton__Approvals *approvals)
@@ -102,7 +105,8 @@ static Craton__Approver *find_caller(const struct context *context,
 	return NULL;
 }
 
-/* Without memory the marks are empty, which means that the issuers are not known. */
+/* Returns the marks that identify the issuers of the peer's certificate. If memory runs out the
+ * marks are empty, which means that the issuers are not known. */
 static struct issuer_marks mark_issuers(const struct peer_certificate *peer)
 {
 	struct issuer_marks marks = { .size = 0 };
@@ -114,8 +118,9 @@ static struct issuer_marks mark_issuers(const struct peer_certificate *peer)
 	return marks;
 }
 
-/* The event renews the approver with the key that it has. After a failure the next list tries
- * again. */
+/* Stores the caller's certificate in the directory, by an event that renews the approver with its
+ * present key. A failure is ignored, because the approver's next request for the list tries again.
+ */
 static void store_callers_certificate(struct context *context, const Craton__Approver *present)
 {
 	struct issuer_marks marks = mark_issuers(context->client->certificate);
@@ -154,7 +159,7 @@ void approvers_note_caller(struct context *context, Craton__Approvals *approvals
 		store_callers_certificate(context, approver);
 }
 
-/* ---- renewals */
+/* ---- Renewals */
 
 bool approver_may_request_renewal(struct context *context)
 {
@@ -173,7 +178,8 @@ bool renewal_keeps_key(const Craton__Renewal *renewal)
 	                   bytes_of_field(renewal->successor->key));
 }
 
-/* Another copy of the key, with an earlier certificate, may take the answer too. */
+/* If the renewal keeps the key, the issued certificate is also offered to another host that has a
+ * copy of that key with an earlier certificate. */
 bool renewal_is_open_for(const Craton__Renewal *renewal, const struct certificate_summary *own)
 {
 	if (!renewal_keeps_key(renewal))

@@ -7,8 +7,9 @@
 #include "store/object/history.h"
 #include "store/transfer/refounding.h"
 
-/* These requests are answered without a majority too, whatever the setting `minority` says: reading
- * uses no key. */
+/* Waits until this node has applied the log index that the request names. The requests in this file
+ * use no key, so they are answered even without a majority, whatever the setting `minority` says.
+ * The reply is then marked as possibly stale. */
 static bool reach_index(struct context *context)
 {
 	context->reply->may_be_stale = !consensus_in_contact(context->node->consensus);
@@ -31,6 +32,7 @@ CK_RV answer_audit_read(struct context *context)
 	CK_RV rv = prepare_reading(context);
 	if (rv != CKR_OK)
 		return rv;
+
 	enum err err = directory_audit_query(context->node->directory, &query, &page);
 	if (err == ERR_MALFORMED || err == ERR_TOO_BIG)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
@@ -38,6 +40,7 @@ CK_RV answer_audit_read(struct context *context)
 		                    AUDIT_FILTER_KEYS_MAX);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the audit trail");
+
 	context->reply->body_case = CRATON__REPLY__BODY_AUDIT_PAGE;
 	context->reply->audit_page = page;
 	return CKR_OK;
@@ -48,6 +51,7 @@ static bool add_extent(Craton__AuditExtents *body, const struct audit_extent *ex
 	Craton__AuditExtent *message = MESSAGE_APPEND(body, chains);
 	if (!message)
 		return false;
+
 	message->first = extent->first;
 	message->last = extent->last;
 	message->first_ms = extent->first_ms;
@@ -60,13 +64,16 @@ CK_RV answer_audit_extents(struct context *context)
 	CK_RV rv = prepare_reading(context);
 	if (rv != CKR_OK)
 		return rv;
+
 	Craton__AuditExtents *body = REPLY_BODY(context->reply, AUDIT_EXTENTS, audit_extents);
 	if (!body)
 		return CKR_HOST_MEMORY;
+
 	body->era = directory_era(context->node->directory);
 	enum err err = directory_audit_extents(context->node->directory, extents, &body->index);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the audit trail");
+
 	for (size_t i = 0; i < AUDIT_CHAIN_COUNT; i++)
 		if (!add_extent(body, &extents[i]))
 			return CKR_HOST_MEMORY;
@@ -78,6 +85,7 @@ static enum err add_chain(Craton__Status *status, const struct audit_extent *ext
 	Craton__AuditChainStatus *chain = MESSAGE_APPEND(status, audit_chains);
 	if (!chain)
 		return ERR_NO_MEMORY;
+
 	chain->first = extent->first;
 	chain->head = extent->last;
 	chain->bytes = extent->size;
@@ -91,17 +99,20 @@ enum err trail_describe(struct node *node, Craton__Status *status)
 	int64_t hold_ms = 0;
 	if (directory_level(node->directory) < AUDIT_LEVEL)
 		return ERR_OK;
+
 	enum err err = directory_audit_extents(node->directory, extents, NULL);
 	for (size_t i = 0; err == ERR_OK && i < AUDIT_CHAIN_COUNT; i++)
 		err = add_chain(status, &extents[i]);
 	if (err == ERR_OK)
 		err = directory_audit_hold(node->directory, &hold_ms);
+
 	status->audit_hold_seconds = (uint64_t)(hold_ms + QUANTITY_SECOND_MS - 1) /
 	                             QUANTITY_SECOND_MS;
 	return err;
 }
 
-/* Commands that show uses have each node propose its sums first. */
+/* A node counts the uses of keys in memory. A command that shows them first sends this request to
+ * each node, so that the node proposes its counts for the audit trail. */
 CK_RV answer_usage_flush(struct context *context)
 {
 	enum err err = usage_flush(context->node->usage, context->deadline);
@@ -113,6 +124,7 @@ CK_RV answer_usage_flush(struct context *context)
 	                     : context_fail_err(context, err, "proposing the counts of uses");
 }
 
+/* Adds to each resident key in `page` the names of the members that hold it. */
 static CK_RV name_holders(struct node *node, Craton__InventoryPage *page)
 {
 	for (size_t i = 0; i < page->n_entries; i++) {
@@ -129,12 +141,13 @@ static CK_RV name_holders(struct node *node, Craton__InventoryPage *page)
 	return CKR_OK;
 }
 
-/* The request of `craton key list`. */
+/* Handles the request of `craton key list`. */
 CK_RV answer_inventory(struct context *context)
 {
 	Craton__InventoryPage *page = NULL;
 	if (!reach_index(context))
 		return CKR_FUNCTION_FAILED;
+
 	enum err err = directory_inventory(context->node->directory, context->request->inventory,
 	                                   &page);
 	if (err == ERR_MALFORMED)
@@ -143,6 +156,7 @@ CK_RV answer_inventory(struct context *context)
 			"an inventory request may only search by the attributes that it shows");
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the inventory");
+
 	context->reply->body_case = CRATON__REPLY__BODY_INVENTORY;
 	context->reply->inventory = page;
 	return name_holders(context->node, page);

@@ -1,4 +1,5 @@
-/* What administrators ask about backups. */
+/* Handlers that begin, download and finish a backup (node/backup/backups.h). A backup follower is a
+ * client that runs `craton backup follow` (followers.h). */
 #include "node/backup/backups.h"
 #include "node/admin/followers.h"
 #include "node/admin/settings.h"
@@ -14,7 +15,7 @@
 #include <string.h>
 
 #define BACKUP_ACT "save the backup"
-#define CLOCKS_APART_MS (60 * 60 * 1000ll) /* of nodes, at most */
+#define CLOCKS_APART_MS (60 * 60 * 1000ll) /* the most by which two nodes' clocks may differ */
 
 static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, struct id *id)
 {
@@ -25,22 +26,25 @@ static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, s
 	return false;
 }
 
-/* With all that any client was told of by now. A node that knows to be cut off gives what it has:
- * it may be the last one. Only a follower is refused then, because it takes each backup for the
- * current state. */
+/* Catches up with the cluster, so that the backup has every change that was confirmed to a client.
+ * A node that knows it is cut off skips this and backs up what it has, because it may be the last
+ * node left. Only a backup follower is refused then, since it takes each backup for the current
+ * state. */
 static CK_RV catch_up(struct context *context)
 {
 	struct node *node = context->node;
 	if (!context->request->backup_begin->is_follower &&
 	    (contact_is_lost(node) || !node_has_leader(node)))
 		return CKR_OK;
+
 	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(node));
 	if (err == ERR_TIMEOUT)
 		contact_note_timeout(node);
 	return context_fail_err(context, err, "catching up before the backup");
 }
 
-/* Only a new backup needs the token. */
+/* Queues a new backup. This needs a working token, which authenticates the file. Polling and
+ * downloading an existing backup do not. */
 static CK_RV begin(struct context *context, const struct id *id)
 {
 	const Craton__BackupBegin *request = context->request->backup_begin;
@@ -50,14 +54,17 @@ static CK_RV begin(struct context *context, const struct id *id)
 		                    "the node's state is \"%s\", and a backup needs a working "
 		                    "token; see craton status",
 		                    node_state_name(state));
+
 	CK_RV rv = catch_up(context);
 	if (rv == CKR_OK)
 		rv = contact_heed_minority(context, CRATON__FAULT__FAULT_REFUSED, BACKUP_ACT);
 	if (rv == CKR_OK && request->is_follower)
 		rv = followers_record(context);
+
 	if (rv != CKR_OK || backups_add(context->node->backups, id, request->format_max,
 	                                request->is_follower) == ERR_OK)
 		return rv;
+
 	return context_fail(context, CRATON__FAULT__FAULT_BUSY,
 	                    "%d backups on this node have not been fetched yet; try again when "
 	                    "they are fetched or have expired",
@@ -71,12 +78,14 @@ CK_RV answer_backup_begin(struct context *context)
 	struct id id;
 	if (!read_id(context, &context->request->backup_begin->id, &id))
 		return CKR_FUNCTION_FAILED;
+
 	enum err err = backups_look(context->node->backups, &id, &state, &why);
 	if (err == ERR_NOT_FOUND && begin(context, &id) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "no backup: %s",
 		                    *why.text ? why.text : err_name(err));
+
 	Craton__BackupState *body = REPLY_BODY(context->reply, BACKUP_STATE, backup_state);
 	if (!body)
 		return CKR_HOST_MEMORY;
@@ -86,20 +95,23 @@ CK_RV answer_backup_begin(struct context *context)
 	return CKR_OK;
 }
 
-/* The follower's hourly record stands for such a request, in the log too. */
+/* Returns true if the request needs neither a log line nor an audit record. The hourly record of a
+ * backup follower stands for all its successful requests. */
 static bool is_covered(const struct audit *audit, bool is_follower)
 {
 	return is_follower && audit->result == AUDIT_OK;
 }
 
-/* A backup is polled, and read in pieces. Of the successful requests only the first on a connection
- * is logged; `last` remembers it. */
+/* Returns true if the request should be logged, and writes the backup's id to `id`. A client polls
+ * a backup and reads it in pieces, so only the first successful request on a connection is logged.
+ * `last` holds the id that the connection has logged last. */
 static bool claim_backup_line(const struct audit *audit, const ProtobufCBinaryData *backup,
                               char id[ID_TEXT_SIZE], char last[ID_TEXT_SIZE])
 {
 	audit_format_hex(id, ID_TEXT_SIZE, backup);
 	if (audit->result != AUDIT_OK)
 		return true;
+
 	bool is_first = strcmp(id, last) != 0;
 	memcpy(last, id, ID_TEXT_SIZE);
 	return is_first;
@@ -112,12 +124,14 @@ void audit_backup_begin(struct audit *audit)
 	if (is_covered(audit, request->is_follower) ||
 	    !claim_backup_line(audit, &request->id, id, audit->client->backup_begun))
 		return;
+
 	log_audit(audit, "begin backup backup=%s", id);
 	audit_note_change(audit, "backup.begin", id, NULL);
 }
 
-/* Once for each connection: audit_backup_read remembers the backup. After a failure the command
- * turns to another member. */
+/* Writes the audit record of a download before any data is sent. This happens once for each
+ * connection and backup, because audit_backup_read remembers the backup. If the record cannot be
+ * written, the command turns to another member. */
 static CK_RV record_download(struct context *context, const ProtobufCBinaryData *backup)
 {
 	char id[ID_TEXT_SIZE];
@@ -125,6 +139,7 @@ static CK_RV record_download(struct context *context, const ProtobufCBinaryData 
 	if (strcmp(id, context->client->backup_read) == 0 ||
 	    directory_level(context->node->directory) < AUDIT_LEVEL)
 		return CKR_OK;
+
 	return audit_record_first(context, CRATON__FAULT__FAULT_NOT_SERVING, "backup.read", id,
 	                          NULL);
 }
@@ -137,11 +152,13 @@ CK_RV answer_backup_read(struct context *context)
 	struct id id;
 	if (!body)
 		return CKR_HOST_MEMORY;
+
 	if (!read_id(context, &request->id, &id) ||
 	    contact_heed_minority(context, CRATON__FAULT__FAULT_NO_MAJORITY, BACKUP_ACT) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
 	if (request->is_follower && followers_record(context) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
+
 	body->data.data = malloc(size + 1);
 	if (!body->data.data)
 		return CKR_HOST_MEMORY;
@@ -152,7 +169,8 @@ CK_RV answer_backup_read(struct context *context)
 		                    "this node has no such backup: it has expired, or the node was "
 		                    "restarted; repeat craton backup save");
 
-	/* Otherwise the client would keep returning for the rest of an unreadable file. */
+	/* Discard a backup whose file cannot be read. Otherwise the client would keep returning to
+	 * this node for the rest of the file. */
 	if (err == ERR_IO && request->offset <= INT64_MAX)
 		backups_remove(context->node->backups, &id);
 
@@ -160,7 +178,7 @@ CK_RV answer_backup_read(struct context *context)
 	                   ? record_download(context, &request->id)
 	                   : context_fail_err(context, err, "reading the backup");
 	if (rv != CKR_OK)
-		body->data.len = 0; /* a reply with a fault is sent with its body */
+		body->data.len = 0; /* the body is sent even with a fault, so it must be empty */
 	return rv;
 }
 
@@ -174,9 +192,10 @@ void audit_backup_read(struct audit *audit)
 	log_audit(audit, "download backup backup=%s", id);
 }
 
-/* The log index of the client's file; 0: unknown, or of another era. Earlier releases do not send
- * it. Their file may be older than this node's backup of that id, which is written again after a
- * restart of the node. */
+/* Returns the log index of the backup that the client has saved, or 0 if it is unknown or of
+ * another era. Earlier releases do not send the index, so this node's backup of that id supplies
+ * it. The times of both must match, because a restarted node writes a newer backup under the same
+ * id. */
 static uint64_t find_index(struct context *context, const struct id *id)
 {
 	const Craton__BackupEnd *request = context->request->backup_end;
@@ -184,11 +203,13 @@ static uint64_t find_index(struct context *context, const struct id *id)
 	struct complaint ignored;
 	if (request->index)
 		return request->era == directory_era(context->node->directory) ? request->index : 0;
+
 	bool is_known = backups_look(context->node->backups, id, &state, &ignored) == ERR_OK;
 	return is_known && state.size && state.taken_ms == request->taken_ms ? state.index : 0;
 }
 
-/* An event without a source has no audit record. Applying this one twice does no harm. */
+/* Records the time of a backup follower's backup. The event has no source, so it leaves no audit
+ * record. It needs no request id, because applying it twice does no harm. */
 static CK_RV propose_for_follower(struct context *context, const Craton__Event *event)
 {
 	CK_RV rv = followers_record(context);
@@ -199,26 +220,31 @@ static CK_RV propose_for_follower(struct context *context, const Craton__Event *
 	return rv == CKR_OK ? context_set_done(context) : rv;
 }
 
-/* A cluster that still works as an older program did keeps no such time. */
+/* Records the time and the log index of a saved backup in the directory. A cluster whose format
+ * level is below BACKUP_LEVEL keeps neither, and one below BACKUP_MARK_LEVEL keeps only the time.
+ */
 static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index)
 {
 	struct setting_event event;
 	char text[24];
 	if (directory_level(context->node->directory) < BACKUP_LEVEL)
 		return context_set_done(context);
+
 	snprintf(text, sizeof text, "%" PRId64, taken_ms);
 	setting_event_init(&event, SETTING_BACKUP, text, strlen(text));
 	event.change.backup_index = directory_level(context->node->directory) >= BACKUP_MARK_LEVEL
 	                                    ? index
 	                                    : 0;
 	event.event.level = event.change.backup_index ? BACKUP_MARK_LEVEL : BACKUP_LEVEL;
+
 	if (context->request->backup_end->is_follower)
 		return propose_for_follower(context, &event.event);
 	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);
 }
 
-/* A client can finish a file that it fetched before the domain was replaced. Releases before 0.4.0
- * send no era, so the time decides for them. */
+/* Refuses to record a backup from before the domain keys were replaced. A client may have fetched
+ * the file before the replacement, and report it only afterwards. Releases before 0.4.0 send no
+ * era, so the backup's time decides for them. */
 static CK_RV refuse_former_domain(struct context *context)
 {
 	const Craton__BackupEnd *request = context->request->backup_end;
@@ -244,6 +270,7 @@ CK_RV answer_backup_end(struct context *context)
 	struct id id;
 	if (!read_id(context, &request->id, &id))
 		return CKR_FUNCTION_FAILED;
+
 	uint64_t index = find_index(context, &id);
 	backups_remove(context->node->backups, &id);
 	if (!request->is_complete)
@@ -261,13 +288,14 @@ void audit_backup_end(struct audit *audit)
 	char id[ID_TEXT_SIZE];
 	if (is_covered(audit, audit->request->backup_end->is_follower))
 		return;
+
 	audit_format_hex(id, sizeof id, &audit->request->backup_end->id);
 	log_audit(audit, "finish backup backup=%s complete=%s", id,
 	          audit->request->backup_end->is_complete ? "yes" : "no");
 }
 
-/* A time of the future, from a clock that was ahead, would silence the reminders until it has
- * passed. */
+/* A time in the future comes from a clock that was ahead, and counts as no backup. Otherwise it
+ * would suppress the reminders to take a backup until that time has passed. */
 int64_t backup_last_ms(struct node *node)
 {
 	char text[SETTING_TEXT_SIZE];

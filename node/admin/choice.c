@@ -1,4 +1,5 @@
-/* `craton cluster choose`. */
+/* Handles `craton cluster choose`, by which an administrator decides which member's results count
+ * where the tokens differ (node/agreement/meanings.h). */
 #include "node/admin/admin_private.h"
 #include "node/agreement/agreement.h"
 #include "node/agreement/meanings.h"
@@ -7,8 +8,9 @@
 #include <string.h>
 
 #define FORCED " forced"
-#define WRITES_MAX 8 /* each may lose against another node's */
+#define WRITES_MAX 8 /* a write is repeated if another node's write comes first */
 
+/* Parses the first `size` bytes of `text` as "all", a mechanism's name, or its number. */
 static bool parse_mechanism(const char *text, size_t size, CK_MECHANISM_TYPE *out)
 {
 	size_t count;
@@ -17,11 +19,13 @@ static bool parse_mechanism(const char *text, size_t size, CK_MECHANISM_TYPE *ou
 	*out = MEANINGS_ALL_MECHANISMS;
 	if (size == strlen("all") && strncmp(text, "all", size) == 0)
 		return true;
+
 	for (size_t i = 0; i < count; i++) {
 		*out = all[i].type;
 		if (strlen(all[i].name) == size && strncmp(all[i].name, text, size) == 0)
 			return true;
 	}
+
 	*out = strtoul(text, &end, 0);
 	return size && end == text + size && *out <= UINT32_MAX;
 }
@@ -36,6 +40,8 @@ static CK_RV refuse_awaited(struct context *context, uint64_t id)
 	                    members_name(context->node, &status, id));
 }
 
+/* Applies the choice of `member` to `view`, and proposes the result. The proposal has no effect if
+ * another node has changed the record since `view` was read. */
 static CK_RV write_choice(struct context *context, struct agreement_view *view, uint64_t since,
                           struct meanings_choice *choice, const char *member)
 {
@@ -50,6 +56,7 @@ static CK_RV write_choice(struct context *context, struct agreement_view *view, 
 			member);
 	if (view->meanings.awaited.count)
 		return refuse_awaited(context, view->meanings.awaited.list[0]);
+
 	enum err err = meanings_choose(view, choice);
 	if (err == ERR_OK && !choice->changed)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
@@ -59,6 +66,7 @@ static CK_RV write_choice(struct context *context, struct agreement_view *view, 
 		                    choice->is_forced
 		                            ? "have another result"
 		                            : "have two results, or that no member serves");
+
 	memcpy(view->meanings.chosen_by.bytes, context->request->request_id.data, ID_SIZE);
 	struct request_source source;
 	if (err == ERR_OK)
@@ -68,8 +76,9 @@ static CK_RV write_choice(struct context *context, struct agreement_view *view, 
 	return context_fail_err(context, err, "recording the choice");
 }
 
-/* The record names the request of the last choice. So a repeated request, or this one after its
- * write, finds that it is done. */
+/* Sets *is_done if the choice is recorded already, and otherwise proposes it. The record holds the
+ * request id of the last choice. That id shows a repeated request, and also the next call after a
+ * proposal, that the choice has taken effect. */
 static CK_RV try_choice(struct context *context, struct meanings_choice *choice, const char *member,
                         bool *is_done)
 {
@@ -78,6 +87,7 @@ static CK_RV try_choice(struct context *context, struct meanings_choice *choice,
 	enum err err = agreement_view_read(context->node->directory, &view);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' answers");
+
 	*is_done = view->meanings.version &&
 	           memcmp(view->meanings.chosen_by.bytes, context->request->request_id.data,
 	                  ID_SIZE) == 0;
@@ -93,21 +103,25 @@ CK_RV choice_answer(struct context *context, const char *subject, const char *me
 	struct meanings_choice choice = { .is_forced = strcmp(subject + size, FORCED) == 0 };
 	bool is_done = false;
 	uint64_t index;
+
 	if ((subject[size] && !choice.is_forced) ||
 	    !parse_mechanism(subject, size, &choice.mechanism))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "no mechanism is called \"%.40s\"; give its name as in craton "
 		                    "status, its number, or all",
 		                    subject);
+
 	CK_RV rv = context_fail_err(context,
 	                            consensus_barrier(consensus, context->deadline, &index),
 	                            "reading the members' answers");
 	if (rv == CKR_OK)
 		rv = gate_require(context, AGREEMENT_LEVEL);
+
 	for (int i = 0; rv == CKR_OK && !is_done && i <= WRITES_MAX; i++)
 		rv = try_choice(context, &choice, member, &is_done);
 	if (rv != CKR_OK)
 		return rv;
+
 	enum err err = is_done ? consensus_settle(consensus, consensus_applied(consensus),
 	                                          context->deadline)
 	                       : ERR_BUSY;

@@ -9,10 +9,11 @@
 #include "common/wire/levels.h"
 #include <string.h>
 
-#define ENTRY_SIZE ((size_t)16) /* of SETTING_FOLLOWERS */
+#define ENTRY_SIZE ((size_t)16) /* an entry of SETTING_FOLLOWERS: a hash and a time */
 
-/* The port or process changes with each connection. The era counts because a restore keeps the
- * setting, but not the records. */
+/* Returns a hash that identifies the backup follower by its name and host. The port or process id
+ * is left out, because it changes with each connection. The era is mixed in, because a restore
+ * keeps the list of followers but not their audit records. */
 static uint64_t hash_follower(const struct context *context)
 {
 	const struct client *client = context->client;
@@ -21,11 +22,13 @@ static uint64_t hash_follower(const struct context *context)
 	sha256((struct bytes[]){ { client->name, strlen(client->name) + 1 },
 	                         { client->origin, port ? (size_t)(port - client->origin) : 0 } },
 	       2, digest);
+
 	struct cursor cursor = cursor_over(digest, sizeof digest);
 	return cursor_u64(&cursor) ^ directory_era(context->node->directory);
 }
 
-/* An unreadable list counts as empty, which only causes more records. */
+/* Reads the list of backup followers. An unreadable list counts as empty, which only causes
+ * additional audit records. */
 static void read_list(struct node *node, struct buf *list)
 {
 	buf_init(list, FOLLOWERS_MAX * ENTRY_SIZE);
@@ -33,11 +36,13 @@ static void read_list(struct node *node, struct buf *list)
 		buf_reset(list);
 }
 
-/* Writes the list with a new entry of the follower. False if its old entry is recent enough. */
+/* Copies `list` to `out`, with a new entry for `follower` at the front. Returns false if the
+ * follower's old entry is recent enough, so that no new audit record is due. */
 static bool renew_entry(const struct buf *list, uint64_t follower, int64_t now_ms, struct buf *out)
 {
 	buf_add_u64(out, follower);
 	buf_add_u64(out, (uint64_t)now_ms);
+
 	for (struct cursor cursor = cursor_over(list->data, list->size);
 	     cursor.size >= ENTRY_SIZE;) {
 		uint64_t other = cursor_u64(&cursor);
@@ -47,14 +52,16 @@ static bool renew_entry(const struct buf *list, uint64_t follower, int64_t now_m
 			return false;
 		if (other == follower || out->size == out->size_max)
 			continue;
+
 		buf_add_u64(out, other);
 		buf_add_u64(out, (uint64_t)time_ms);
 	}
 	return true;
 }
 
-/* The request's key follows from the list that is replaced, so several nodes that find a record due
- * commit it once. */
+/* Commits the renewed list, together with the `backup.follow` audit record. The request key is a
+ * hash of the follower and the old list. So if several nodes find the same record due, it is
+ * committed only once. */
 static CK_RV commit_record(struct context *context, const struct buf *list,
                            const struct buf *renewed)
 {
@@ -63,13 +70,16 @@ static CK_RV commit_record(struct context *context, const struct buf *list,
 	struct setting_event event;
 	struct request_record record;
 	uint8_t digest[SHA256_SIZE];
+
 	sha256((struct bytes[]){ { renewed->data, sizeof(uint64_t) }, { list->data, list->size } },
 	       2, digest);
 	struct id key = change_key(0, &(ProtobufCBinaryData){ sizeof digest, digest }, 0);
+
 	setting_event_init(&event, SETTING_FOLLOWERS, renewed->data, renewed->size);
 	event.event.level = BACKUP_MARK_LEVEL;
 	event.event.source = source_describe(context, &source);
 	event.event.source->action = action;
+
 	CK_RV rv = change_commit(context, &key, &event.event, context->deadline, &record);
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_FUNCTION_FAILED);
@@ -85,10 +95,12 @@ CK_RV followers_record(struct context *context)
 	CK_RV rv = gate_require(context, BACKUP_MARK_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
+
 	read_list(context->node, &list);
 	buf_init(&renewed, FOLLOWERS_MAX * ENTRY_SIZE);
 	if (renew_entry(&list, hash_follower(context), clock_wall_ms(), &renewed))
 		rv = renewed.failed ? CKR_HOST_MEMORY : commit_record(context, &list, &renewed);
+
 	buf_finish(&renewed);
 	buf_finish(&list);
 	return rv;

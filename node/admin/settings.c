@@ -13,6 +13,7 @@ enum err setting_text(struct node *node, const char *name, char text[SETTING_TEX
 	buf_init(&value, SETTING_TEXT_SIZE - 1);
 	enum err err = directory_setting(node->directory, name, &value);
 	size_t size = err == ERR_OK ? value.size : 0;
+
 	if (size)
 		memcpy(text, value.data, size);
 	text[size] = '\0';
@@ -61,7 +62,7 @@ const char *settings_value(const struct node *node, enum cluster_setting_id id,
 	return cluster_setting_format(&cluster_settings[id], value, text);
 }
 
-/* ---- what an administrator sets */
+/* ---- Changes by an administrator */
 
 static CK_RV refuse_name(struct context *context, const char *name)
 {
@@ -73,7 +74,8 @@ static CK_RV refuse_name(struct context *context, const char *name)
 	                    "no setting is called \"%.40s\"; there are: %s", name, names);
 }
 
-/* `level`: the least of the cluster and of the event; 0: any. */
+/* Commits a new value of the setting `name`. `level` is the format level that the cluster must have
+ * reached for this setting, or 0 if any will do. */
 static CK_RV commit_setting(struct context *context, const char *name, const char *text,
                             uint32_t level)
 {
@@ -92,6 +94,7 @@ static CK_RV set_cluster_setting(struct context *context, const struct cluster_s
 	uint64_t value;
 	if (cluster_setting_check(setting, given, &value, &complaint) != ERR_OK)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "%s", complaint.text);
+
 	return commit_setting(context, setting->name, cluster_setting_format(setting, value, text),
 	                      setting->level);
 }
@@ -99,8 +102,9 @@ static CK_RV set_cluster_setting(struct context *context, const struct cluster_s
 CK_RV answer_cluster_set(struct context *context)
 {
 	const Craton__ClusterSetting *body = context->request->cluster_set;
-	/* `craton cluster end-old-logins`. It cannot be taken back, so it is not among the known
-	 * settings. */
+
+	/* This request comes from `craton cluster end-old-logins`. The change cannot be taken back,
+	 * so it is not in the table of ordinary settings. */
 	if (strcmp(body->name, SETTING_OLD_TICKETS) == 0 &&
 	    strcmp(body->value, OLD_TICKETS_REFUSED) == 0)
 		return commit_setting(context, body->name, body->value, OLD_TICKETS_LEVEL);

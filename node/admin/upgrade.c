@@ -1,4 +1,5 @@
-/* Administrators' requests and the version gate. */
+/* Handles `craton cluster upgrade`, and refuses requests that need a newer format level than the
+ * cluster has (the version gate, node/reconcile/gate.h). */
 #include "node/admin/admin_private.h"
 #include "node/propose.h"
 #include "node/request/audit.h"
@@ -21,8 +22,9 @@ static CK_RV refuse_older_node(struct context *context, const struct gate_node *
 	                    name, gate_node_version(older), CRATON_VERSION, name);
 }
 
-/* The gate's next step for an administrator's request. A node that was upgraded just now has
- * connected with its new level, and announces it within moments. */
+/* Sets *next to the version gate's next step. A node that was upgraded just now has connected with
+ * its new format level, but may not have announced it in the directory yet. The function then waits
+ * up to ANNOUNCEMENT_MS for that announcement. */
 static CK_RV await_gate_step(struct context *context, struct gate_view *view,
                              struct gate_next *next)
 {
@@ -31,12 +33,14 @@ static CK_RV await_gate_step(struct context *context, struct gate_view *view,
 		enum err err = gate_look(context->node, view);
 		if (err != ERR_OK)
 			return context_fail_err(context, err, "reading the nodes' versions");
+
 		view->is_asked = true;
 		*next = gate_next(view);
 		bool is_announcing = next->step == GATE_WAITS_FOR_NODE &&
 		                     next->node->greeted >= LEVEL_KNOWN;
 		if (!is_announcing || deadline_passed(until) || deadline_passed(context->deadline))
 			return CKR_OK;
+
 		poll(NULL, 0, POLL_MS);
 	}
 }
@@ -47,9 +51,11 @@ CK_RV gate_require(struct context *context, uint32_t level)
 	struct gate_next next = { .node = NULL };
 	if (directory_level(context->node->directory) >= level)
 		return CKR_OK;
+
 	CK_RV rv = await_gate_step(context, &view, &next);
 	if (rv != CKR_OK)
 		return rv;
+
 	if (next.step == GATE_WAITS_FOR_NODE || next.step == GATE_CORRECT)
 		return refuse_older_node(context, next.node);
 	return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "this needs " UPGRADE_ADVICE);
@@ -63,6 +69,7 @@ CK_RV answer_cluster_upgrade(struct context *context)
 	struct setting_event event;
 	uint64_t index;
 	char text[16];
+
 	CK_RV rv = context_fail_err(context,
 	                            consensus_barrier(node->consensus, context->deadline, &index),
 	                            "reading the nodes' versions");
@@ -70,10 +77,12 @@ CK_RV answer_cluster_upgrade(struct context *context)
 		rv = await_gate_step(context, &view, &next);
 	if (rv != CKR_OK)
 		return rv;
+
 	if (next.step == GATE_IS_OPEN)
 		return context_set_done(context);
 	if (next.step != GATE_OPENS)
 		return refuse_older_node(context, next.node);
+
 	snprintf(text, sizeof text, "%u", LEVEL_KNOWN);
 	setting_event_init(&event, SETTING_LEVEL, text, strlen(text));
 	event.event.level = LEVEL_KNOWN;

@@ -1,4 +1,5 @@
-/* The judgement by which requests are served, kept until a setting changes. */
+/* Keeps the judgement: a snapshot of the members' token tests, with the decisions about which
+ * member serves which calls (agreement_private.h). It is cached until a setting changes. */
 #include "backend/token/module.h"
 #include "node/agreement/agreement_private.h"
 #include "node/agreement/judge.h"
@@ -9,7 +10,7 @@
 
 #define GENERATIONS (CKF_GENERATE | CKF_GENERATE_KEY_PAIR)
 
-/* ---- the judgement */
+/* ---- The judgement */
 
 bool agreement_is_surveyed(struct agreement *agreement)
 {
@@ -35,7 +36,8 @@ static void free_judgement(struct judgement *judgement)
 	free(judgement);
 }
 
-/* The published answers of this node may be those of an earlier token. */
+/* Reads the members' test results from the directory, and computes the rulings. This node's own
+ * results are taken from its token, because the published ones may be those of an earlier token. */
 static enum err fill_judgement(const struct node *node, struct judgement *judgement)
 {
 	struct member_answers own;
@@ -68,8 +70,9 @@ static void return_judgement(struct agreement *agreement, struct judgement *judg
 		free_judgement(judgement);
 }
 
-/* Caches the judgement, unless a setting has changed since it was begun. In that case it serves
- * only the request for which it was made. */
+/* Caches the judgement, unless a setting has changed since the counter had the value `changes`, or
+ * this node's token is not surveyed yet. In those cases the judgement serves only the request for
+ * which it was made. */
 static void keep_judgement(struct agreement *agreement, struct judgement *judgement,
                            uint64_t changes)
 {
@@ -87,7 +90,8 @@ static void keep_judgement(struct agreement *agreement, struct judgement *judgem
 	return_judgement(agreement, before);
 }
 
-/* Replaces the borrowed *judgement if the view has changed. Most changes are of other settings. */
+/* Replaces the borrowed *judgement by a new one if the members' test results or the cluster's
+ * choices have changed. A digest is compared first, because most changes concern other settings. */
 static enum err renew_judgement(struct agreement *agreement, struct judgement **judgement)
 {
 	struct judgement made = { .has_self = agreement_is_surveyed(agreement), .users = 1 };
@@ -112,7 +116,8 @@ static enum err renew_judgement(struct agreement *agreement, struct judgement **
 	return ERR_OK;
 }
 
-/* While the directory cannot be read, loaded keys stay in use by the last judgement. */
+/* Borrows the current judgement, and renews it if a setting has changed. If the directory cannot be
+ * read, the previous judgement is used, so that loaded keys stay usable. */
 static enum err borrow_judgement(struct agreement *agreement, struct judgement **out)
 {
 	pthread_mutex_lock(&agreement->lock);
@@ -131,7 +136,8 @@ static enum err borrow_judgement(struct agreement *agreement, struct judgement *
 	return *out ? ERR_OK : err;
 }
 
-/* The token served when the request came, even if it has failed since. */
+/* Borrows the judgement for a request. A request gets here only while the token serves, so the
+ * token has been surveyed. That is noted here, because the token may have failed since. */
 static struct judgement *borrow_for_request(struct agreement *agreement, enum err *err)
 {
 	struct judgement *judgement;
@@ -156,7 +162,7 @@ void agreement_wake(struct agreement *agreement)
 	routine_wake(agreement->routine);
 }
 
-/* ---- requests */
+/* ---- Requests */
 
 bool agreement_is_direct(const struct agreement *agreement)
 {
@@ -202,8 +208,8 @@ bool agreement_translates(struct agreement *agreement, CK_MECHANISM_TYPE mechani
 	return translates;
 }
 
-/* Adds the mechanisms that stand for each other and are missing, without uses. `list` has room for
- * them. */
+/* Adds to `list` those of the interchangeable key wrap mechanisms (ways.h) that it lacks, with no
+ * flags set, and sorts it. `list` must have room for them. Returns the new count. */
 static size_t add_translated(Craton__MechanismInfo *list, size_t count)
 {
 	size_t total = count;
@@ -259,7 +265,7 @@ enum err agreement_describe(struct agreement *agreement, Craton__Status *status)
 	return err;
 }
 
-/* ---- beginning and end */
+/* ---- Starting and stopping */
 
 struct agreement *agreement_create(struct node *node)
 {

@@ -32,8 +32,9 @@ void rulings_finish(struct rulings *rulings)
 	*rulings = (struct rulings){ 0 };
 }
 
-/* ---- one question */
+/* ---- The ruling for one question (one test call of the token survey) */
 
+/* Fills `ruling` with the members whose tokens give one of the recorded results of its question. */
 static void find_givers(const struct agreement_view *view, struct ruling *ruling)
 {
 	const struct question_answer *meanings[MEANINGS_MAX];
@@ -59,8 +60,9 @@ static uint32_t find_answering(const struct agreement_view *view, uint64_t id, s
 	return members;
 }
 
-/* A module that crashed on a question must not get it again, nor a token whose result does not fit
- * the mechanism's other meanings. */
+/* Returns true if every token that was given the test call `id` has refused it. Such calls need no
+ * ruling, because the tokens refuse them on their own. A ruling is needed to keep them from a token
+ * whose module crashed, or whose result does not fit the mechanism's other recorded results. */
 static bool is_refused_by_all(const struct agreement_view *view, uint64_t id)
 {
 	for (size_t i = 0; i < view->count; i++) {
@@ -72,8 +74,10 @@ static bool is_refused_by_all(const struct agreement_view *view, uint64_t id)
 	return true;
 }
 
-/* Excludes only members that are known to treat the input otherwise, and never all: that would
- * refuse the right inputs too. */
+/* Makes the ruling for a test with a wrong input. Of the members that serve the ordinary call
+ * (`plain`), it excludes only those known to treat this input differently than recorded. Returns
+ * false, for no ruling, if that would exclude all, because valid inputs would then be refused too.
+ */
 static bool judge_wrong_input(const struct agreement_view *view, const struct ruling *plain,
                               struct ruling *ruling)
 {
@@ -84,8 +88,9 @@ static bool judge_wrong_input(const struct agreement_view *view, const struct ru
 	return plain && ruling->meaning_count && ruling_find_servers(ruling);
 }
 
-/* Returns false if the question needs no ruling. `plain` is the ruling of the question's plain
- * case, or NULL if there is none or the question is that case itself. */
+/* Fills `ruling` for one test call, and returns false if the call needs no ruling. `plain` is the
+ * ruling for the ordinary call of which this one is a special case. It is NULL if there is no such
+ * ruling, or if this is the ordinary call itself. */
 static bool judge_question(const struct agreement_view *view, const struct ruling *plain,
                            struct ruling *ruling)
 {
@@ -98,7 +103,9 @@ static bool judge_question(const struct agreement_view *view, const struct rulin
 	if (way_is_wrong_input(ruling->id))
 		return judge_wrong_input(view, plain, ruling);
 
-	/* each format is tried in every case */
+	/* If unwrapping has several recorded formats, all of them are tried in the special cases
+	 * too. So every member that serves the ordinary call and can do this case stays a server.
+	 */
 	if (plain && plain->meaning_count > 1 && question_from_id(ruling->id).use == CKF_UNWRAP) {
 		for (size_t way = 0; way < WAY_COUNT; way++)
 			ruling->servers[way] = plain->servers[way] &
@@ -132,10 +139,10 @@ enum err rulings_judge(const struct agreement_view *view, struct rulings *out)
 	return out->list ? ERR_OK : ERR_NO_MEMORY;
 }
 
-/* ---- all questions */
+/* ---- All rulings together */
 
-/* A member that has served under an older release serves all calls directly until its answers are
- * recorded. */
+/* Returns true if the member has served under an older release, and its test results are not
+ * recorded yet. Until they are, it passes all calls to its token unchanged. */
 static bool is_awaited(const struct agreement_view *view, size_t member)
 {
 	return member_ids_have(&view->meanings.awaited, view->members[member].id);
@@ -182,7 +189,7 @@ struct ruled_uses rulings_find_uses(const struct rulings *rulings, CK_MECHANISM_
 	return uses;
 }
 
-/* ---- one call */
+/* ---- Routing one call */
 
 static bool is_about_input(enum question_case kind)
 {
@@ -195,7 +202,9 @@ static void add_question(struct question_set *set, uint64_t id)
 		set->ids[set->count++] = id;
 }
 
-/* Every call depends on its plain case. A wrong length counts only where the call shows it. */
+/* The tests for the ordinary form of a call always apply. Tests with a wrong length apply only if
+ * this call has such a length. Other wrong inputs, such as a damaged signature, cannot be seen in
+ * advance, so their tests apply to every call with input. */
 void route_classify(const struct question_call *call, bool is_trial, struct route_call *out)
 {
 	struct question_set shown, possible = { .count = 0 };
@@ -228,7 +237,8 @@ void route_classify(const struct question_call *call, bool is_trial, struct rout
 	}
 }
 
-/* The code of a token that lacks what the question asks for. */
+/* Returns the code for a call that no member serves. It is the code that a token would return if it
+ * lacked the feature that the ruling's test call checks. */
 static CK_RV find_refusal(const struct ruling *ruling)
 {
 	struct question question = question_from_id(ruling->id);
@@ -253,14 +263,16 @@ struct route route_direct(CK_MECHANISM_TYPE mechanism)
 		               .mechanism_count = 1 };
 }
 
-/* The members that are left for a call, as its questions are considered one after the other. */
+/* The members that may still serve a call, while the rulings for the call are applied one after the
+ * other. Sets of members are bit masks, and `self` has only this member's bit. */
 struct narrowing {
 	uint32_t self, servers[WAY_COUNT];
 	bool tries_all;
 	struct route route;
 };
 
-/* False, and nothing changes, if no member would be left. */
+/* Drops the members that `ruling` does not allow. Returns false, and changes nothing, if no member
+ * would be left. */
 static bool narrow_servers(struct narrowing *narrowing, const struct ruling *ruling)
 {
 	uint32_t left[WAY_COUNT];
@@ -277,6 +289,8 @@ static bool narrow_servers(struct narrowing *narrowing, const struct ruling *rul
 	return true;
 }
 
+/* Notes whether the call's input may be in one of several formats. This member then tries each
+ * format that it knows, and the route says if other members know further ones. */
 static void note_formats(struct narrowing *narrowing, const struct ruling *ruling)
 {
 	if (ruling->old_openers) {
@@ -318,7 +332,8 @@ static uint32_t find_candidates(const struct agreement_view *view, const struct 
 	return candidates;
 }
 
-/* Returns the ruling that binds the member in the question `id`, or NULL. */
+/* Returns the ruling that `member` must follow for the test call `id`, or NULL. A member whose
+ * results are still awaited follows only the rulings about ignored options. */
 static const struct ruling *find_binding(const struct rulings *rulings,
                                          const struct agreement_view *view, size_t member,
                                          uint64_t id)
@@ -341,8 +356,8 @@ static struct route refuse_call(const struct agreement_view *view, const struct 
 		               .may_differ = ruling->is_about_option && are_answers_missing };
 }
 
-/* An initial value has another size in each of the mechanisms that stand for each other, so a call
- * with one is never translated. */
+/* A call with an IV is never translated to another mechanism, because each of the interchangeable
+ * key wrap mechanisms has an IV of another size. */
 struct route route_find(const struct rulings *rulings, const struct agreement_view *view,
                         size_t member, const struct route_call *call)
 {

@@ -6,7 +6,7 @@
 
 #define ALL_MEMBERS UINT32_MAX
 
-/* ---- the lists */
+/* ---- The lists of recorded results (meanings) */
 
 size_t meanings_find(const struct meanings *meanings, uint64_t id,
                      const struct question_answer *out[MEANINGS_MAX])
@@ -24,7 +24,8 @@ static size_t count_meanings(const struct meanings *meanings, uint64_t id)
 	return meanings_find(meanings, id, found);
 }
 
-/* Beyond MEANINGS_MAX, the last one is replaced. */
+/* Records `answer` as a further right result of its test call, unless an equal one is recorded. If
+ * the call has MEANINGS_MAX results already, the last one is replaced. */
 static enum err add_meaning(struct meanings *meanings, const struct question_answer *answer)
 {
 	const struct question_answer *found[MEANINGS_MAX];
@@ -32,6 +33,7 @@ static enum err add_meaning(struct meanings *meanings, const struct question_ans
 	for (size_t i = 0; i < count; i++)
 		if (way_results_match(found[i], answer))
 			return ERR_OK;
+
 	return question_answers_set(&meanings->lists[count < MEANINGS_MAX ? count : count - 1],
 	                            answer);
 }
@@ -47,12 +49,14 @@ static void remove_meanings(struct meanings *meanings, uint64_t id)
 	}
 }
 
-/* The first way in which the member gives one of the question's meanings; WAY_COUNT: none. */
+/* Returns the first way (the named mechanism or a substitute, ways.h) in which the member's token
+ * gives a recorded result of the test call `id`. Returns WAY_COUNT if there is none. */
 static size_t find_way(const struct meanings *meanings, const struct member_answers *member,
                        uint64_t id)
 {
 	const struct question_answer *found[MEANINGS_MAX];
 	size_t count = meanings_find(meanings, id, found);
+
 	for (size_t way = 0; way < WAY_COUNT; way++)
 		for (size_t i = 0; i < count; i++)
 			if (way_gives_meaning(member, found[i], way))
@@ -60,10 +64,11 @@ static size_t find_way(const struct meanings *meanings, const struct member_answ
 	return WAY_COUNT;
 }
 
-/* ---- the meaning of a new question */
+/* ---- Choosing the result to record for a new test call */
 
-/* The question whose meaning this one has to fit: otherwise the slot might not unwrap what it
- * wraps. */
+/* Returns the anchor of the test call `id`: the ordinary call whose recorded result this one must
+ * fit. For the interchangeable key wrap mechanisms that is the ordinary wrapping call, because
+ * otherwise the slot might not unwrap what it wraps. */
 static uint64_t find_anchor(uint64_t id)
 {
 	struct question question = question_from_id(id);
@@ -73,14 +78,16 @@ static uint64_t find_anchor(uint64_t id)
 	return question_id(&question);
 }
 
-/* The results of the members in `counted`, each in the way in which it serves the anchor. Returns
- * their number. */
+/* Lists the results that the members in the bit mask `counted` gave for the test call `id`, and
+ * returns their number. If the call's anchor (see find_anchor) has a recorded result, each member's
+ * result is taken from the mechanism with which that member serves the anchor. */
 static size_t list_candidates(const struct agreement_view *view, uint32_t counted, uint64_t id,
                               struct question_answer out[NODES_MAX])
 {
 	uint64_t anchor = find_anchor(id);
 	bool is_anchored = anchor != id && count_meanings(&view->meanings, anchor);
 	size_t count = 0;
+
 	for (size_t i = 0; i < view->count; i++) {
 		size_t way = is_anchored ? find_way(&view->meanings, &view->members[i], anchor)
 		                         : WAY_DIRECT;
@@ -98,15 +105,17 @@ bool meanings_is_pending(const struct agreement_view *view, uint64_t id)
 	       list_candidates(view, ALL_MEMBERS, id, candidates);
 }
 
-/* The standard's, else the most common; of equally common ones that of the oldest member. A random
- * plaintext for a wrong RSA padding is as good as a refusal, so there the result that keeps most
- * members in service wins. */
+/* Picks the result to record: the standard's if some member gives it, or else the most common. In a
+ * tie the oldest member wins. A wrong RSA padding is an exception, because a random plaintext is as
+ * good there as a refusal. The most common result then wins, which keeps the most members in
+ * service. */
 static struct question_answer pick_candidate(const struct question_answer *candidates, size_t count)
 {
 	struct question question = question_from_id(candidates[0].id);
 	bool is_rsa_padding = question.mechanism == CKM_RSA_PKCS &&
 	                      (question.kind == CASE_WRONG_PADDING ||
 	                       question.kind == CASE_DAMAGED_KEY);
+
 	size_t best = 0, best_votes = 0, bonus = is_rsa_padding ? 0 : count;
 	for (size_t i = 0; i < count; i++) {
 		size_t votes = candidates[i].outcome == OUTCOME_STANDARD ? bonus : 0;
@@ -118,12 +127,14 @@ static struct question_answer pick_candidate(const struct question_answer *candi
 			best_votes = votes;
 		}
 	}
+
 	return candidates[best];
 }
 
-/* PKCS#11, for Diffie-Hellman and ECDH: "The truncation removes bytes from the leading end of the
- * secret value." A key from the other end is of no use to any peer, and a cluster that began to
- * derive such keys could never change its tokens. */
+/* Returns true if a token shortens a Diffie-Hellman or ECDH secret at the wrong end. PKCS#11 says:
+ * "The truncation removes bytes from the leading end of the secret value." Such a result is never
+ * recorded. Its keys match no peer's, and a cluster that derived them could never change its
+ * tokens. */
 static bool truncates_wrongly(const struct question_answer *answer)
 {
 	CK_MECHANISM_TYPE mechanism = question_from_id(answer->id).mechanism;
@@ -133,14 +144,16 @@ static bool truncates_wrongly(const struct question_answer *answer)
 	       answer->meaning == MEANING_LEADING_BYTES;
 }
 
-/* A DES key without parity bits is changed by the tokens that set them. */
+/* Returns true if a token derives DES keys without setting their parity bits. That result does not
+ * work together with other tokens, which set these bits and so change the key. */
 static bool is_unfit_for_mixing(const struct question_answer *answer)
 {
 	return question_from_id(answer->id).kind == CASE_DES_KEY &&
 	       answer->outcome == OUTCOME_OTHER;
 }
 
-/* Tokens of one kind answer the same questions. */
+/* Returns true if a member in `counted` has no result for the test call `id`. This shows that the
+ * cluster mixes tokens, because tokens of one kind support the same calls. */
 static bool is_unanswered_by_one(const struct agreement_view *view, uint32_t counted, uint64_t id)
 {
 	for (size_t i = 0; i < view->count; i++)
@@ -150,6 +163,8 @@ static bool is_unanswered_by_one(const struct agreement_view *view, uint32_t cou
 	return false;
 }
 
+/* Records a result for the test call `id`, if one can be chosen now. With `waits`, a result that
+ * differs from the standard's is put off. */
 static enum err record_question(struct agreement_view *view, uint32_t counted, uint64_t id,
                                 struct meanings_step *step, bool waits)
 {
@@ -160,20 +175,24 @@ static enum err record_question(struct agreement_view *view, uint32_t counted, u
 	size_t count = waits_for_anchor ? 0 : list_candidates(view, counted, id, candidates);
 	if (!count)
 		return ERR_OK;
+
 	struct question_answer meaning = pick_candidate(candidates, count);
 	if (truncates_wrongly(&meaning) ||
 	    (is_unfit_for_mixing(&meaning) && is_unanswered_by_one(view, counted, id)))
 		meaning = (struct question_answer){ .id = id, .outcome = OUTCOME_STANDARD };
+
 	if (meaning.outcome == OUTCOME_OTHER && waits) {
 		step->is_deferred = true;
 		return ERR_OK;
 	}
+
 	step->has_changed = true;
 	return add_meaning(&view->meanings, &meaning);
 }
 
-/* While a member of the earlier release is awaited, it may have served any question. Later members
- * then have no say. */
+/* Returns the bit mask of the members whose results count for new records. While the results of a
+ * member from before the upgrade are awaited, that member may have served any call. Until then,
+ * only the other members from before the upgrade count. */
 static uint32_t find_counted(const struct agreement_view *view)
 {
 	uint32_t counted = 0;
@@ -193,28 +212,33 @@ static bool have_all_published(const struct agreement_view *view,
 	return true;
 }
 
-/* Anchors first. */
+/* Records a result for each test call that has none. The first pass handles the anchors (see
+ * find_anchor), because the other calls must fit their results. */
 static enum err record_questions(struct agreement_view *view, struct meanings_step *step)
 {
 	uint32_t counted = find_counted(view);
 	bool waits = step->is_patient && !view->is_upgraded &&
 	             !have_all_published(view, step->configured);
+
 	size_t count;
 	uint64_t *ids = agreement_view_list_questions(view, &count);
 	enum err err = ids ? ERR_OK : ERR_NO_MEMORY;
+
 	for (int pass = 0; pass < 2; pass++)
 		for (size_t i = 0; err == ERR_OK && i < count; i++)
 			if (!count_meanings(&view->meanings, ids[i]) &&
 			    (find_anchor(ids[i]) == ids[i]) == (pass == 0))
 				err = record_question(view, counted, ids[i], step, waits);
+
 	free(ids);
 	return err;
 }
 
-/* ---- members that served before the gate opened */
+/* ---- Members that served calls before the cluster was upgraded */
 
-/* No application can depend on which of two formats a new wrapped key has, nor on which member
- * takes a wrong input. */
+/* Returns true if the cluster should keep only one result for this test call, although its members
+ * have served several. That is safe for wrapping and for wrong inputs. No application can depend on
+ * which of two formats a new wrapped key has, or on which member gets a wrong input. */
 static bool is_decided_again(const struct meanings *meanings, uint64_t id)
 {
 	bool is_wrap = question_from_id(id).use == CKF_WRAP;
@@ -222,18 +246,23 @@ static bool is_decided_again(const struct meanings *meanings, uint64_t id)
 	       (is_wrap && count_meanings(meanings, find_anchor(id)) > 1);
 }
 
+/* Records all results of a member that served before the upgrade, because applications may depend
+ * on them. */
 static enum err add_served(struct meanings *meanings, const struct member_answers *member)
 {
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < member->answers.count; i++)
 		if (question_is_answered(&member->answers.list[i]))
 			err = add_meaning(meanings, &member->answers.list[i]);
+
 	member_ids_remove(&meanings->awaited, member->id);
 	member_ids_add(&meanings->heard, member->id);
 	return err;
 }
 
-/* Backwards, so that an anchor is removed after its cases. */
+/* Removes the results that is_decided_again selects, so that a single one is chosen later. The loop
+ * runs backwards, because the check of a special case needs the results of its anchor, which is
+ * earlier in the list. */
 static void remove_decided_again(struct meanings *meanings)
 {
 	for (size_t i = meanings->lists[0].count; i-- > 0;)
@@ -246,11 +275,13 @@ static enum err hear_awaited(struct agreement_view *view, struct meanings_step *
 	struct meanings *meanings = &view->meanings;
 	enum err err = ERR_OK;
 	size_t before = meanings->awaited.count;
+
 	for (size_t i = 0; i < view->removed.count; i++)
 		member_ids_remove(&meanings->awaited, view->removed.list[i]);
 	for (size_t i = 0; err == ERR_OK && i < view->count; i++)
 		if (member_ids_have(&meanings->awaited, view->members[i].id))
 			err = add_served(meanings, &view->members[i]);
+
 	if (meanings->awaited.count != before) {
 		step->has_changed = true;
 		remove_decided_again(meanings);
@@ -264,13 +295,14 @@ enum err meanings_update(struct agreement_view *view, struct meanings_step *step
 	step->has_changed = view->is_upgraded && !view->meanings.version;
 	if (step->has_changed)
 		view->meanings.awaited = *step->configured;
+
 	if (view->meanings.is_full)
 		return ERR_OK;
 	enum err err = hear_awaited(view, step);
 	return err == ERR_OK ? record_questions(view, step) : err;
 }
 
-/* ---- the administrator's choice */
+/* ---- The administrator's choice */
 
 static bool is_given(const struct agreement_view *view, uint64_t id)
 {
@@ -301,7 +333,8 @@ static enum err choose_question(struct agreement_view *view, struct meanings_cho
 	bool has_answer = way_find_answer(member, id, WAY_DIRECT, &answer) &&
 	                  !obedience_is_lacking(member, id);
 
-	/* Old ciphertexts open only as long as their meaning is recorded. */
+	/* Data that an older release encrypted while ignoring an option can be decrypted only as
+	 * long as that result stays recorded. So only a forced choice replaces it. */
 	if (obedience_find_old_openers(view, id) && !(has_answer && choice->is_forced))
 		return ERR_OK;
 
@@ -312,9 +345,11 @@ static enum err choose_question(struct agreement_view *view, struct meanings_cho
 			remove_meanings(meanings, id);
 		return ERR_OK;
 	}
+
 	if (!is_disputed && !is_lost &&
 	    !(choice->is_forced && find_way(meanings, member, id) != WAY_DIRECT))
 		return ERR_OK;
+
 	choice->changed++;
 	if (!keeps_earlier)
 		remove_meanings(meanings, id);
@@ -327,10 +362,12 @@ enum err meanings_choose(struct agreement_view *view, struct meanings_choice *ch
 	uint64_t *ids = agreement_view_list_questions(view, &count);
 	enum err err = ids ? ERR_OK : ERR_NO_MEMORY;
 	choice->changed = 0;
+
 	for (size_t i = 0; err == ERR_OK && i < count; i++)
 		if (choice->mechanism == MEANINGS_ALL_MECHANISMS ||
 		    choice->mechanism == question_from_id(ids[i]).mechanism)
 			err = choose_question(view, choice, ids[i]);
+
 	free(ids);
 	return err;
 }

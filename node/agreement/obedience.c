@@ -2,7 +2,8 @@
 #include "backend/survey/option.h"
 #include "node/agreement/meanings.h"
 
-/* The two directions of one test call. */
+/* The ids of one test call in its two directions: sign and verify, encrypt and decrypt, or wrap and
+ * unwrap. */
 struct question_pair {
 	uint64_t forth, back;
 
@@ -66,10 +67,10 @@ static uint32_t select_members(const struct agreement_view *view, uint64_t id,
 /* ---- The recorded meanings */
 
 struct sorted_meanings {
-	/* A wrong meaning is a result that ignores the option. */
+	/* The kinds of recorded results. A wrong one ignores the call's option. */
 	bool has_right, has_wrong;
 
-	/* The members that give a right meaning. */
+	/* The members whose tokens give a recorded result that obeys the option. */
 	uint32_t givers;
 };
 
@@ -105,7 +106,9 @@ static uint32_t find_obeying(const struct agreement_view *view, uint64_t id)
 
 /* ---- Ciphertexts from releases up to 0.5.0 */
 
-/* Outcomes are compared loosely, because an older node may have left the result unjudged. */
+/* Returns true if `answer` is a recorded result of the test call `id`. Of the outcomes, only
+ * whether they are standard is compared, because an older node may have recorded a result without
+ * judging it. */
 static bool is_recorded(const struct agreement_view *view, uint64_t id,
                         const struct question_answer *answer)
 {
@@ -127,6 +130,8 @@ static bool has_served_without_record(const struct agreement_view *view,
 	       member_ids_have(&view->meanings.awaited, member->id);
 }
 
+/* Returns true if `member` is needed to decrypt or unwrap data that it may have made under an older
+ * release, while its token ignored the option. */
 static bool is_old_opener(const struct agreement_view *view, const struct member_answers *member,
                           struct question_pair pair)
 {
@@ -135,7 +140,8 @@ static bool is_old_opener(const struct agreement_view *view, const struct member
 	    !is_ignoring(member, pair.back))
 		return false;
 
-	/* Any member that obeys opens the standard's ciphertext. */
+	/* If this member's ciphertexts are standard, any member that obeys the option can decrypt
+	 * them. */
 	if (made->outcome == OUTCOME_STANDARD && find_obeying(view, pair.back))
 		return false;
 
@@ -156,9 +162,10 @@ uint32_t obedience_find_old_openers(const struct agreement_view *view, uint64_t 
 	return members;
 }
 
-/* Ciphertexts that obey the option can coexist with old ones that ignore it only if a failed
- * decryption is retried on the other members. Nodes up to 0.5.0 do not ask for that retry, and a
- * multi-part GCM decryption cannot be repeated. */
+/* Returns the members that obey the option and may serve the call. Returns none if old ciphertexts
+ * that ignore the option exist, and new ones could not coexist with them. The two formats can
+ * coexist only if a failed decryption is retried on the other members. Nodes up to 0.5.0 do not ask
+ * for that retry, and a multi-part GCM decryption cannot be repeated, so only RSA allows both. */
 static uint32_t find_servers(const struct agreement_view *view, uint64_t id)
 {
 	bool allows_two_formats = view->passes_decryption_on &&
@@ -194,9 +201,9 @@ static bool needs_ruling(const struct agreement_view *view, uint64_t id)
 	return is_one_way || is_ignored_anywhere(view, way_find_plain(id));
 }
 
-/* The status warns of a meaning that no member serves. That warning applies if all members that
- * obeyed the option have left, or all that opened old ciphertexts. It does not apply to a call that
- * is refused only because its recorded result ignored the option. */
+/* Returns true if the status should warn that no member gives the recorded result any more. That is
+ * so if all members that obeyed the option have left, or all that could decrypt old ciphertexts. It
+ * is not so for a call that is refused only because its recorded result ignored the option. */
 static bool is_meaning_lost(const struct agreement_view *view, uint64_t id)
 {
 	struct question_pair pair = find_pair(id);
@@ -215,8 +222,9 @@ bool obedience_judge(const struct agreement_view *view, struct ruling *ruling)
 	struct question_pair pair = find_pair(ruling->id);
 	uint32_t servers = find_servers(view, ruling->id);
 
-	/* The slot makes nothing that it cannot open. A token may lack unwrapping altogether, and
-	 * C_Decrypt opens a key that CBC has wrapped. */
+	/* Refuse to sign, encrypt or wrap if no member could verify, decrypt or unwrap the result.
+	 * There are two exceptions: the tokens lack the reverse operation altogether, or the key is
+	 * wrapped by CBC, which C_Decrypt can undo. */
 	bool is_cbc = option_wraps_by_cbc(question_from_id(ruling->id).mechanism, pair.use);
 	if (!find_servers(view, pair.back) && !is_cbc && select_members(view, pair.back, was_asked))
 		servers = 0;
@@ -233,7 +241,8 @@ bool obedience_judge(const struct agreement_view *view, struct ruling *ruling)
 
 /* ---- Holders of a resident key */
 
-/* Returns the members that answer the plain call, but refuse or ignore the option of `id`. */
+/* Returns the members that support the ordinary call, but refuse or ignore the option that the test
+ * call `id` adds to it. */
 static uint32_t find_unable(const struct agreement_view *view, uint64_t id)
 {
 	if (!option_is_in_question(id) || !select_members(view, find_pair(id).forth, is_answering))

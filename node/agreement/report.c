@@ -12,21 +12,24 @@
 #define WHY_SIZE 1024
 #define KIND(name) CRATON__CALL_NOTE_KIND__CALLS_##name
 
-/* Questions with the same news share a note. */
+/* The state while a report is built. Test calls with the same kind of finding, the same members and
+ * the same reason share one note. */
 struct reporting {
 	Craton__Status *status;
 	const struct agreement_view *view;
 	struct note_key {
 		uint32_t members;
-		/* the note has this question, so its cases need not be listed */
+		/* The last ordinary call that the note lists. Its special cases are not listed in
+		 * addition. */
 		uint64_t last_plain;
 	} *keys; /* one for each of the status's notes */
-	/* the members with the same answers as this one; 0 unless it is the first of them */
+	/* For each member, the bit mask of all members with the same test results. It is 0 unless
+	 * the member is the first of that group. */
 	uint32_t twins[NODES_MAX];
 	bool has_failed;
 };
 
-/* ---- notes */
+/* ---- Notes */
 
 static bool create_note(struct reporting *reporting, Craton__CallNoteKind kind, uint32_t members,
                         const char *why)
@@ -37,6 +40,7 @@ static bool create_note(struct reporting *reporting, Craton__CallNoteKind kind, 
 	                                 : NULL;
 	if (!note)
 		return false;
+
 	reporting->keys[status->n_call_notes - 1] = (struct note_key){ members, 0 };
 	note->kind = kind;
 	bool ok = (note->why = strdup(why));
@@ -54,6 +58,8 @@ static bool is_note(const struct reporting *reporting, size_t index, Craton__Cal
 	       strcmp(note->why, why) == 0;
 }
 
+/* Lists the test call `id` in the note with this kind, members and reason, and creates that note if
+ * necessary. */
 static void add_call(struct reporting *reporting, Craton__CallNoteKind kind, uint32_t members,
                      const char *why, uint64_t id)
 {
@@ -61,6 +67,7 @@ static void add_call(struct reporting *reporting, Craton__CallNoteKind kind, uin
 	size_t index = 0;
 	if (reporting->has_failed)
 		return;
+
 	while (reporting->keys && index < status->n_call_notes &&
 	       !is_note(reporting, index, kind, members, why))
 		index++;
@@ -68,6 +75,7 @@ static void add_call(struct reporting *reporting, Craton__CallNoteKind kind, uin
 	                        !create_note(reporting, kind, members, why);
 	if (reporting->has_failed || reporting->keys[index].last_plain == way_find_plain(id))
 		return;
+
 	if (id == way_find_plain(id))
 		reporting->keys[index].last_plain = id;
 	reporting->has_failed = !message_append_text(&status->call_notes[index]->calls,
@@ -75,13 +83,14 @@ static void add_call(struct reporting *reporting, Craton__CallNoteKind kind, uin
 	                                             question_name(id).text);
 }
 
-/* By kind, so the most urgent come first; then by member. */
+/* Orders the notes by kind, which puts the most urgent first, and then by member and reason. */
 static int compare_notes(const void *a, const void *b)
 {
 	const Craton__CallNote *left = *(Craton__CallNote *const *)a,
 			       *right = *(Craton__CallNote *const *)b;
 	if (left->kind != right->kind)
 		return left->kind < right->kind ? -1 : 1;
+
 	int order = left->n_nodes && right->n_nodes ? strcmp(left->nodes[0], right->nodes[0]) : 0;
 	return order ? order : strcmp(left->why, right->why);
 }
@@ -92,13 +101,14 @@ static enum err finish_report(struct reporting *reporting)
 	free(reporting->keys);
 	if (reporting->has_failed)
 		return ERR_NO_MEMORY;
+
 	if (status->n_call_notes)
 		qsort(status->call_notes, status->n_call_notes, sizeof(Craton__CallNote *),
 		      compare_notes);
 	return ERR_OK;
 }
 
-/* ---- the cluster */
+/* ---- The report on the cluster */
 
 static void name_members(const struct agreement_view *view, uint32_t members, char out[NAMES_SIZE])
 {
@@ -110,7 +120,8 @@ static void name_members(const struct agreement_view *view, uint32_t members, ch
 			                         size ? ", " : "", view->members[i].name);
 }
 
-/* "the standard's result (a, b) and another (c)" */
+/* Describes the recorded results of a test call with the members that give them, for example "the
+ * standard's result (a, b) and another result (c)". */
 static void describe_meanings(const struct agreement_view *view, const struct ruling *ruling,
                               char out[WHY_SIZE])
 {
@@ -118,6 +129,7 @@ static void describe_meanings(const struct agreement_view *view, const struct ru
 	size_t count = meanings_find(&view->meanings, ruling->id, meanings), size = 0;
 	char names[NAMES_SIZE];
 	out[0] = '\0';
+
 	for (size_t i = 0; i < count && size < WHY_SIZE; i++) {
 		name_members(view, ruling->givers[i], names);
 		const char *which = meanings[i]->outcome == OUTCOME_STANDARD
@@ -135,6 +147,7 @@ static void report_meanings(struct reporting *reporting, const struct ruling *ru
 	size_t given = 0;
 	for (size_t i = 0; i < ruling->meaning_count; i++)
 		given += ruling->givers[i] != 0;
+
 	describe_meanings(reporting->view, ruling, why);
 	Craton__CallNoteKind kind = given > 1 ? KIND(DISPUTED) : KIND(UNDECIDED);
 	add_call(reporting,
@@ -155,20 +168,23 @@ static const char *explain_leaving(const struct member_answers *member, uint64_t
 	                                          : "the token gives another result";
 }
 
-/* Owners are advised to switch the copying mechanisms off, so no note asks for a member with them.
- */
+/* Returns false for the mechanisms that copy a key's bytes into a new key. Owners are advised to
+ * switch these off, so no note should ask for a member that serves them. */
 static bool is_worth_serving(uint64_t id)
 {
 	return !mechanism_copies_key(question_from_id(id).mechanism);
 }
 
-/* A member that leaves the plain case is not listed for the others. */
+/* Adds the notes about the members that leave a call to others, translate it, or serve it alone. A
+ * member that does not serve the ordinary call (`plain`) is not listed again for its special cases.
+ */
 static void report_members(struct reporting *reporting, const struct ruling *ruling,
                            const struct ruling *plain)
 {
 	const struct agreement_view *view = reporting->view;
 	uint32_t servers = ruling_find_servers(ruling),
 		 listed = plain && plain != ruling ? ruling_find_servers(plain) : UINT32_MAX;
+
 	for (size_t i = 0; i < view->count; i++) {
 		uint32_t bit = reporting->twins[i] ? 1u << i : 0;
 		if (bit & listed & ~servers)
@@ -198,14 +214,16 @@ static void report_question(struct reporting *reporting, const struct rulings *r
 {
 	if (ruling->is_pending || !(ruling->meaning_count || ruling_find_servers(ruling)))
 		return;
+
 	if (!ruling_find_servers(ruling)) {
-		/* After a restore, the view is empty until a member has tested its token. No call
-		 * is refused for good then. */
+		/* After a restore, the view is empty until a member has tested its token. Calls are
+		 * then unserved only for the moment, so nothing is reported. */
 		if (reporting->view->count && is_worth_serving(ruling->id))
 			add_call(reporting, KIND(UNSERVED), 0,
 			         explain_unserved(reporting->view, ruling), ruling->id);
 		return;
 	}
+
 	if (ruling->meaning_count > 1)
 		report_meanings(reporting, ruling);
 	if (ruling->old_openers)
@@ -217,6 +235,7 @@ static void report_question(struct reporting *reporting, const struct rulings *r
 	report_members(reporting, ruling, rulings_find(rulings, way_find_plain(ruling->id)));
 }
 
+/* Returns true if two members' tokens gave the same results in all tests. */
 static bool are_twins(const struct member_answers *a, const struct member_answers *b)
 {
 	bool are = a->key_wrap == b->key_wrap && a->answers.count == b->answers.count;
@@ -239,12 +258,13 @@ enum err report_cluster(const struct rulings *rulings, const struct agreement_vi
 			first++;
 		reporting.twins[first] |= 1u << i;
 	}
+
 	for (size_t i = 0; i < rulings->count; i++)
 		report_question(&reporting, rulings, &rulings->list[i]);
 	return finish_report(&reporting);
 }
 
-/* ---- one token */
+/* ---- The report on a single token */
 
 enum err report_token(const struct question_answers *survey, Craton__Status *status)
 {
@@ -268,5 +288,6 @@ enum err report_token(const struct question_answers *survey, Craton__Status *sta
 			                    "result",
 			         answer->id);
 	}
+
 	return finish_report(&reporting);
 }

@@ -7,9 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ANSWERS_SIZE_MAX (AGREEMENT_RECORD_SIZE_MAX - 1024) /* beside the member's name */
+/* The size limit for a member's packed results. It leaves room in the record for the member's name.
+ */
+#define ANSWERS_SIZE_MAX (AGREEMENT_RECORD_SIZE_MAX - 1024)
 
-/* ---- sets of ids */
+/* ---- Sets of ids */
 
 bool member_ids_have(const struct member_ids *ids, uint64_t id)
 {
@@ -34,9 +36,10 @@ void member_ids_remove(struct member_ids *ids, uint64_t id)
 	ids->count = kept;
 }
 
-/* ---- a member's answers */
+/* ---- A member's answers */
 
-/* The node checks a block cipher's padding itself, and pads the data of a raw RSA signature
+/* Returns true if the token's result for this test call does not matter, because the node makes up
+ * for it. The node checks a block cipher's padding itself, and pads the data of a raw RSA signature
  * (node/crypt/crypt.c). */
 static bool is_corrected_by_node(const struct question *question)
 {
@@ -48,8 +51,8 @@ static bool is_corrected_by_node(const struct question *question)
 	       facts->result == RESULT_PADDED;
 }
 
-/* Only a translation needs the digest of a standard result. Without a fixed key, the token's traits
- * still tell which number is RFC 5649. */
+/* Reduces a test result to the parts that are compared between members. `key_wrap` is the mechanism
+ * under which the token implements RFC 5649. */
 static struct question_answer reduce_answer(const struct question_answer *answer,
                                             CK_MECHANISM_TYPE key_wrap)
 {
@@ -67,17 +70,22 @@ static struct question_answer reduce_answer(const struct question_answer *answer
 			                                           : OUTCOME_STANDARD };
 	}
 
+	/* If the token could not import the fixed test key, its results cannot be compared.
+	 * `key_wrap` still tells which mechanism follows RFC 5649. */
 	if (out.outcome == OUTCOME_OWN_KEY &&
 	    (question.mechanism == key_wrap || question.mechanism == CKM_AES_KEY_WRAP_PAD))
 		out.outcome = question.mechanism == key_wrap ? OUTCOME_STANDARD : OUTCOME_OTHER;
+
+	/* The digest of a standard result is needed only to find equivalent key wrap mechanisms. */
 	if (out.outcome == OUTCOME_STANDARD && question.mechanism != key_wrap &&
 	    !way_is_translated(question.mechanism))
 		out.meaning = MEANING_UNKNOWN;
 	return out;
 }
 
-/* A token that decrypts a wrong RSA padding to random bytes also unwraps it, whenever their number
- * fits the template. One question cannot show that. */
+/* If the token decrypts a wrong RSA padding to random bytes (implicit rejection), marks its
+ * unwrapping as accepting wrong input too. Such a token unwraps a damaged key whenever the number
+ * of random bytes fits the template, which a single test call may miss. */
 static void spread_implicit_rejection(struct question_answers *answers)
 {
 	struct question decrypt = { .mechanism = CKM_RSA_PKCS,
@@ -123,7 +131,7 @@ enum err member_answers_init(struct member_answers *out, const struct question_a
 	return err;
 }
 
-/* ---- packing */
+/* ---- Packing */
 
 static enum err pack_message(const ProtobufCMessage *message, struct buf *out)
 {
@@ -136,7 +144,8 @@ static enum err pack_message(const ProtobufCMessage *message, struct buf *out)
 	return ERR_NO_MEMORY;
 }
 
-/* `packed` owns the bytes. */
+/* Packs `list` into the new buffer `packed`, which the caller finishes. The result points into it.
+ */
 static ProtobufCBinaryData pack_list(const struct question_answers *list, struct buf *packed)
 {
 	buf_init(packed, 32 * (size_t)QUESTION_ANSWERS_MAX);
@@ -192,7 +201,7 @@ enum err meanings_pack(const struct meanings *meanings, struct buf *out)
 	return err;
 }
 
-/* ---- the view */
+/* ---- The view */
 
 size_t agreement_view_find(const struct agreement_view *view, uint64_t id)
 {
@@ -255,7 +264,7 @@ uint64_t *agreement_view_list_questions(const struct agreement_view *view, size_
 	return ids;
 }
 
-/* ---- reading */
+/* ---- Reading from the directory */
 
 static enum err take_answers(void *context, const char *key, void *message)
 {
@@ -315,7 +324,9 @@ static void drop_removed(struct directory *directory, struct agreement_view *vie
 	view->count = kept;
 }
 
-/* SETTING_FOUNDED is written before SETTING_CLUSTER, so it is read after it. */
+/* Finds out whether an older release founded the cluster, and whether the cluster keeps test
+ * results. A founder writes SETTING_FOUNDED before SETTING_CLUSTER. They are read in the opposite
+ * order, so that a cluster that is just being founded is not mistaken for an old one. */
 static enum err read_origin(struct directory *directory, struct agreement_view *view)
 {
 	uint32_t founded = LEVEL_FIRST;

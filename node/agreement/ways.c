@@ -3,7 +3,7 @@
 
 static const CK_MECHANISM_TYPE padded_wraps[] = { CKM_AES_KEY_WRAP_KWP, CKM_AES_KEY_WRAP_PAD,
 	                                          CKM_AES_KEY_WRAP_PKCS7 };
-#define WAY_VENDOR (WAY_COUNT - 1) /* the token's own number for RFC 5649 */
+#define WAY_VENDOR (WAY_COUNT - 1) /* the vendor's mechanism for RFC 5649 */
 _Static_assert(COUNT(padded_wraps) == WAY_VENDOR - 1, "one way for each number");
 
 bool way_is_translated(CK_MECHANISM_TYPE mechanism)
@@ -30,8 +30,8 @@ CK_MECHANISM_TYPE way_find_mechanism(const struct member_answers *member, uint64
 	if (way == WAY_DIRECT)
 		return question.mechanism;
 
-	/* Tokens pad CKM_AES_KEY_WRAP_PKCS7 to 8 or to 16 bytes, and one that opens the first need
-	 * not open the second. */
+	/* CKM_AES_KEY_WRAP_PKCS7 is never translated. Tokens pad it to 8 or to 16 bytes, and a
+	 * token that unwraps the first form need not unwrap the second. */
 	if (!way_is_translated(question.mechanism) ||
 	    question.mechanism == CKM_AES_KEY_WRAP_PKCS7 || question.kind == CASE_GIVEN_IV)
 		return 0;
@@ -41,7 +41,6 @@ CK_MECHANISM_TYPE way_find_mechanism(const struct member_answers *member, uint64
 	return padded_wraps[way - 1] == question.mechanism ? 0 : padded_wraps[way - 1];
 }
 
-/* The standard's result of CKM_AES_KEY_WRAP_PKCS7 is not that of the other numbers. */
 bool way_find_answer(const struct member_answers *member, uint64_t id, size_t way,
                      struct question_answer *out)
 {
@@ -57,6 +56,9 @@ bool way_find_answer(const struct member_answers *member, uint64_t id, size_t wa
 
 	*out = *answer;
 	out->id = id;
+
+	/* The standard's result for CKM_AES_KEY_WRAP_PKCS7 differs from that for the other key wrap
+	 * mechanisms. So it is not standard where it stands in for one of them. */
 	if (mechanism == CKM_AES_KEY_WRAP_PKCS7 && asked != mechanism && !way_is_wrong_input(id))
 		out->outcome = OUTCOME_OTHER;
 	return true;
@@ -69,7 +71,7 @@ bool way_results_match(const struct question_answer *a, const struct question_an
 	return !question_meanings_differ(a, b);
 }
 
-/* A translated mechanism counts only if the survey has shown that the results are equal. */
+/* A substitute mechanism counts only if the survey has shown that its result equals `meaning`. */
 bool way_gives_meaning(const struct member_answers *member, const struct question_answer *meaning,
                        size_t way)
 {

@@ -20,9 +20,11 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define FILE_NAME "backup.new" /* for the moment between its making and its removal */
+#define FILE_NAME "backup.new" /* the file is unlinked as soon as it is created */
 #define LOOK_MS 60000
-#define LOOK_EVERY 4 /* records, of at most BACKUP_RECORD_MAX */
+/* The number of records between two checks of free space and cancellation. A record has at most
+ * BACKUP_RECORD_MAX bytes. */
+#define LOOK_EVERY 4
 #define NICENESS 10
 
 enum backup_step {
@@ -36,12 +38,12 @@ enum backup_step {
 struct backup {
 	enum backup_step step;
 	struct id id;
-	uint32_t format_max; /* that its client reads */
-	int fd;              /* once complete */
+	uint32_t format_max; /* the newest format that the client reads */
+	int fd;              /* the unlinked file; others use it only once it is complete */
 	struct backup_state state;
-	int64_t asked_ms; /* when its client was heard last */
-	bool is_followed; /* for `craton backup follow`: too frequent for the log */
-	bool is_unwanted; /* its thread is to end it */
+	int64_t asked_ms; /* the time of the last request for this backup */
+	bool is_followed; /* for `craton backup follow`, so too frequent to log */
+	bool is_unwanted; /* cancelled while the thread is writing it */
 	enum err err;
 	struct complaint complaint;
 };
@@ -50,11 +52,11 @@ struct backups {
 	struct node *node;
 	struct routine *routine;
 	pthread_mutex_t lock;
-	bool is_stopping; /* this and the list: under the lock */
+	bool is_stopping; /* `lock` guards this field and `list` */
 	struct backup list[BACKUPS_MAX];
 };
 
-/* ------------------------------------------------------------------ the list; the lock is held */
+/* ---- The list of backups. The caller holds the lock. */
 
 static struct backup *find_locked(struct backups *backups, const struct id *id)
 {
@@ -63,6 +65,7 @@ static struct backup *find_locked(struct backups *backups, const struct id *id)
 		if (backup->step == BACKUP_NONE || backup->is_unwanted ||
 		    !id_equal(&backup->id, id))
 			continue;
+
 		backup->asked_ms = clock_ms();
 		return backup;
 	}
@@ -77,24 +80,26 @@ static struct backup *find_step_locked(struct backups *backups, enum backup_step
 	return NULL;
 }
 
-/* One that is being written is its thread's to forget. */
+/* Discards a backup. If the thread is writing it, it is only marked, and the thread discards it. */
 static void forget_locked(struct backup *backup)
 {
 	if (backup->step == BACKUP_IS_WRITTEN) {
 		backup->is_unwanted = true;
 		return;
 	}
+
 	if (backup->step == BACKUP_IS_COMPLETE)
 		close(backup->fd);
 	*backup = (struct backup){ .step = BACKUP_NONE };
 }
 
-/* ------------------------------------------------------------------ writing */
+/* ---- Writing a backup */
 
 static int open_file(struct node *node, struct complaint *complaint)
 {
 	struct path path = path_join(node->config->state_folder, FILE_NAME);
-	unlink(path.text); /* a process that was killed here has left this file */
+	unlink(path.text); /* a killed process may have left the file behind */
+
 	int fd = open(path.text, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		complain(complaint, ERR_IO, "%s: cannot create: %s", path.text, strerror(errno));
@@ -103,7 +108,8 @@ static int open_file(struct node *node, struct complaint *complaint)
 	return fd;
 }
 
-/* On a small disk the logs grow less. */
+/* Returns the number of bytes that must stay free for the node's logs while a backup is written. A
+ * small disk needs fewer, because the logs have lower limits there. */
 static uint64_t measure_room_left(const struct node *node)
 {
 	uint64_t bytes = 4 * disk_budget_measure_unit(node->config->state_folder);
@@ -115,6 +121,7 @@ static enum err check_room(int fd, uint64_t needed, struct complaint *complaint)
 	struct statvfs about;
 	if (fstatvfs(fd, &about) != 0)
 		return complain(complaint, ERR_IO, "the state folder's disk: %s", strerror(errno));
+
 	uint64_t room = (uint64_t)about.f_bavail * about.f_frsize;
 	if (room >= needed)
 		return ERR_OK;
@@ -124,7 +131,8 @@ static enum err check_room(int fd, uint64_t needed, struct complaint *complaint)
 	                (unsigned long long)(room >> 20), (unsigned long long)(needed >> 20));
 }
 
-/* False: the writing is to end. */
+/* Publishes the backup's progress for its client. Returns false if the writing should end, because
+ * the backup was cancelled or the node stops. */
 static bool note_progress(struct backups *backups, struct backup *backup,
                           const Craton__BackupHead *head, uint64_t objects_written)
 {
@@ -144,6 +152,7 @@ static enum err add_records(struct backups *backups, struct backup *backup,
 {
 	const Craton__BackupRecord *record;
 	uint64_t written = 0, room_left = measure_room_left(backups->node);
+
 	for (unsigned count = 0;; count++) {
 		enum err err = count % LOOK_EVERY
 		                       ? ERR_OK
@@ -155,6 +164,7 @@ static enum err add_records(struct backups *backups, struct backup *backup,
 			err = directory_export_next(export, &record, &backup->complaint);
 		if (err != ERR_OK || !record)
 			return err;
+
 		err = backup_writer_add(writer, record, &backup->complaint);
 		if (err != ERR_OK)
 			return err;
@@ -162,23 +172,26 @@ static enum err add_records(struct backups *backups, struct backup *backup,
 	}
 }
 
-/* The nodes of the cluster as consensus has them. */
+/* Lists the nodes of the Raft configuration. The caller frees *out. */
 static enum err describe_nodes(struct node *node, Craton__MemberListReply **out)
 {
 	struct membership_state state;
 	enum err err = membership_look(node, &state);
 	if (err != ERR_OK)
 		return err;
+
 	Craton__MemberListReply *list = *out =
 		message_create(&craton__member_list_reply__descriptor);
 	bool ok = list != NULL;
 	for (size_t i = 0; ok && i < state.view.count; i++)
 		ok = member_append(node, &state, state.view.nodes[i].id, list);
+
 	membership_state_release(&state);
 	return ok ? ERR_OK : ERR_NO_MEMORY;
 }
 
-/* With the lock, for there is no consensus any more some time after backups_stop. */
+/* Calls describe_nodes unless the node is stopping. The lock is held during the call, because
+ * consensus is destroyed soon after backups_stop, which takes the same lock. */
 static enum err list_nodes(struct backups *backups, Craton__MemberListReply **nodes,
                            struct complaint *complaint)
 {
@@ -190,8 +203,9 @@ static enum err list_nodes(struct backups *backups, Craton__MemberListReply **no
 	return err;
 }
 
-/* The directory is read no longer than necessary: changes made during that time stay in its
- * write-ahead log. */
+/* Writes the backup's head and all records from one snapshot of the directory. The snapshot is
+ * released as early as possible, because SQLite's write-ahead log keeps all changes while it is
+ * open. */
 static enum err write_records(struct backups *backups, struct backup *backup,
                               const Craton__MemberListReply *nodes, struct backup_writer **writer)
 {
@@ -201,6 +215,7 @@ static enum err write_records(struct backups *backups, struct backup *backup,
 	enum err err = directory_export_begin(node->directory, &export, &backup->complaint);
 	if (err != ERR_OK)
 		return err;
+
 	Craton__BackupHead head = *directory_export_head(export);
 	head.format = head.level >= BACKUP_FORMAT_LEVEL && backup->format_max >= BACKUP_FORMAT
 	                      ? BACKUP_FORMAT
@@ -211,19 +226,23 @@ static enum err write_records(struct backups *backups, struct backup *backup,
 	head.taken_ms = taken_ms;
 	head.is_checked = true;
 	head.time_ms = backup_head_changed_ms(&head);
-	/* the cluster has no records of its members yet: a restore must know their ids and names,
-	 * too */
+
+	/* A cluster from an older release may have no records of its members yet. A restore needs
+	 * their ids and names, so they are taken from the Raft configuration. */
 	if (!head.n_members) {
 		head.members = nodes->members;
 		head.n_members = nodes->n_members;
 	}
+
 	err = backup_writer_begin(backup->fd, "the backup", &head, writer, &backup->complaint);
 	if (err == ERR_OK)
 		err = add_records(backups, backup, export, &head, *writer);
+
 	directory_export_end(export);
 	return err;
 }
 
+/* Has the token compute the HMAC of the backup's hash under the domain key. */
 static enum err authenticate(struct node *node, const uint8_t hash[SHA256_SIZE],
                              uint8_t mac[SHA256_SIZE], struct complaint *complaint)
 {
@@ -241,14 +260,16 @@ static enum err authenticate(struct node *node, const uint8_t hash[SHA256_SIZE],
 	                answer_describe(rv).text);
 }
 
-/* ERR_BUSY: the disk is nearly full; ERR_NOT_YET: the token does not authenticate it; ERR_CLOSED:
- * it is not wanted any more; ERR_DAMAGED, ERR_NO_MEMORY, ERR_IO. */
+/* Writes and authenticates the backup. Returns ERR_BUSY if the disk is nearly full, ERR_NOT_YET if
+ * the token fails to compute the HMAC, and ERR_CLOSED if the backup was cancelled. Other errors are
+ * ERR_DAMAGED, ERR_NO_MEMORY and ERR_IO. */
 static enum err write_contents(struct backups *backups, struct backup *backup)
 {
 	Craton__MemberListReply *nodes = NULL;
 	struct complaint *complaint = &backup->complaint;
 	struct backup_writer *writer = NULL;
 	uint8_t hash[SHA256_SIZE], mac[SHA256_SIZE];
+
 	enum err err = list_nodes(backups, &nodes, complaint);
 	if (err == ERR_OK)
 		err = write_records(backups, backup, nodes, &writer);
@@ -258,6 +279,7 @@ static enum err write_contents(struct backups *backups, struct backup *backup)
 		err = authenticate(backups->node, hash, mac, complaint);
 	if (err == ERR_OK)
 		err = backup_writer_seal(writer, mac, complaint);
+
 	backup_writer_destroy(writer);
 	craton__member_list_reply__free_unpacked(nodes, NULL);
 	return err;
@@ -269,6 +291,7 @@ static enum err write_file(struct backups *backups, struct backup *backup, uint6
 	backup->fd = open_file(backups->node, &backup->complaint);
 	if (backup->fd < 0)
 		return ERR_IO;
+
 	enum err err = write_contents(backups, backup);
 	if (err == ERR_OK && fstat(backup->fd, &about) != 0)
 		err = complain(&backup->complaint, ERR_IO, "the backup's file: %s",
@@ -277,12 +300,13 @@ static enum err write_file(struct backups *backups, struct backup *backup, uint6
 		close(backup->fd);
 		return err;
 	}
+
 	*size = (uint64_t)about.st_size;
 	return ERR_OK;
 }
 
-/* NULL if none waits. Until end_one it keeps its place, and only this thread uses its fd and
- * complaint. */
+/* Takes the next queued backup, or returns NULL if there is none. Until end_one, its entry is not
+ * reused, and only this thread uses its `fd` and `complaint`. */
 static struct backup *begin_next(struct backups *backups)
 {
 	pthread_mutex_lock(&backups->lock);
@@ -308,8 +332,9 @@ static void end_one(struct backups *backups, struct backup *backup, enum err err
 static int64_t take_turn(void *context)
 {
 	struct backups *backups = context;
-	setpriority(PRIO_PROCESS, 0, NICENESS); /* of this thread: calls come first */
+	setpriority(PRIO_PROCESS, 0, NICENESS); /* on Linux, lowers only this thread's priority */
 	backups_expire(backups, clock_ms());
+
 	for (struct backup *backup; (backup = begin_next(backups));) {
 		uint64_t size = 0;
 		int64_t begun_ms = clock_ms();
@@ -320,18 +345,20 @@ static int64_t take_turn(void *context)
 		else if (err != ERR_OK && err != ERR_CLOSED)
 			log_warn("node", "backup not written err=%s reason=\"%s\"", err_name(err),
 			         backup->complaint.text);
+
 		end_one(backups, backup, err, size);
 	}
 	return LOOK_MS;
 }
 
-/* ------------------------------------------------------------------ for its clients */
+/* ---- Functions for request handlers */
 
 enum err backups_add(struct backups *backups, const struct id *id, uint32_t format_max,
                      bool is_followed)
 {
 	enum err err = ERR_OK;
 	backups_expire(backups, clock_ms());
+
 	pthread_mutex_lock(&backups->lock);
 	bool is_new = !find_locked(backups, id);
 	struct backup *place = is_new ? find_step_locked(backups, BACKUP_NONE) : NULL;
@@ -344,6 +371,7 @@ enum err backups_add(struct backups *backups, const struct id *id, uint32_t form
 	else if (is_new)
 		err = ERR_BUSY;
 	pthread_mutex_unlock(&backups->lock);
+
 	if (place)
 		routine_wake(backups->routine);
 	return err;
@@ -359,6 +387,7 @@ enum err backups_look(struct backups *backups, const struct id *id, struct backu
 	                                                   : ERR_OK;
 	if (backup)
 		*out = backup->state;
+
 	if (backup && err != ERR_OK) {
 		*complaint = backup->complaint;
 		forget_locked(backup);
@@ -375,16 +404,20 @@ enum err backups_read(struct backups *backups, const struct id *id, uint64_t off
 	struct backup *backup = find_locked(backups, id);
 	bool is_known = backup && backup->step != BACKUP_HAS_FAILED,
 	     is_complete = is_known && backup->step == BACKUP_IS_COMPLETE;
-	/* it may be forgotten while it is read */
+
+	/* Read from a duplicate, because another thread may discard the backup and close its
+	 * descriptor. */
 	int fd = is_complete ? fcntl(backup->fd, F_DUPFD_CLOEXEC, 0) : -1;
 	pthread_mutex_unlock(&backups->lock);
 	if (!is_complete)
 		return is_known ? ERR_OK : ERR_NOT_FOUND;
+
 	ssize_t count = fd >= 0 && offset <= INT64_MAX ? pread(fd, data, size, (off_t)offset) : -1;
 	if (fd >= 0)
 		close(fd);
 	if (count < 0)
 		return ERR_IO;
+
 	*got = (size_t)count;
 	return ERR_OK;
 }
@@ -409,18 +442,20 @@ void backups_expire(struct backups *backups, int64_t now_ms)
 	pthread_mutex_unlock(&backups->lock);
 }
 
-/* ------------------------------------------------------------------ its life */
+/* ---- Starting and stopping */
 
 struct backups *backups_create(struct node *node)
 {
 	struct backups *backups = calloc(1, sizeof *backups);
 	if (!backups)
 		return NULL;
+
 	backups->node = node;
 	backups->routine = routine_create("backups", take_turn, backups);
 	pthread_mutex_init(&backups->lock, NULL);
 	if (backups->routine)
 		return backups;
+
 	backups_destroy(backups);
 	return NULL;
 }
@@ -434,6 +469,7 @@ void backups_stop(struct backups *backups)
 {
 	if (!backups)
 		return;
+
 	pthread_mutex_lock(&backups->lock);
 	backups->is_stopping = true;
 	pthread_mutex_unlock(&backups->lock);
@@ -443,8 +479,10 @@ void backups_destroy(struct backups *backups)
 {
 	if (!backups)
 		return;
+
 	backups_stop(backups);
 	routine_stop(backups->routine);
+
 	for (size_t i = 0; i < BACKUPS_MAX; i++)
 		forget_locked(&backups->list[i]);
 	routine_destroy(backups->routine);

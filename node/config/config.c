@@ -552,7 +552,8 @@ static const struct config_group groups[] = {
 	{ .kind = NULL },
 };
 
-/* `err` and `warnings` are the parser's. */
+/* Completes the reading of the settings, after the parser has returned `err` and `warnings`. Logs
+ * the warnings and checks the values. Releases `config` if the check fails. */
 static enum err finish_reading(const char *path, enum err err,
                                const struct config_warnings *warnings, struct node_config *config,
                                struct complaint *complaint)
@@ -561,9 +562,11 @@ static enum err finish_reading(const char *path, enum err err,
 		log_warn("settings", "questionable setting reason=\"%s\"", warnings->list[i].text);
 	if (err != ERR_OK)
 		return err;
+
 	config->may_grow_sessions = !config->sessions;
 	if (config->may_grow_sessions)
 		config->sessions = TOKEN_SESSIONS_DEFAULT;
+
 	config->file = strdup(path);
 	err = config->file ? node_config_check(config, complaint)
 	                   : complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -596,6 +599,8 @@ enum err node_config_reread(const char *path, struct node_config *out, struct co
 	return finish_reading(path, err, &warnings, out, complaint);
 }
 
+/* Prepares to read the settings of a spare token. Copies the table of keys, but no longer requires
+ * those that only a node needs. */
 static void begin_spare(struct config_key keys[COUNT(node_config_keys)], struct node_config *out)
 {
 	memcpy(keys, node_config_keys, sizeof node_config_keys);
@@ -603,6 +608,7 @@ static void begin_spare(struct config_key keys[COUNT(node_config_keys)], struct 
 		key->required = key->required &&
 		                (strcmp(key->section, "token") == 0 ||
 		                 strcmp(key->key, "name") == 0 || strchr(key->section, '*'));
+
 	memset(out, 0, sizeof *out);
 	out->is_spare = true;
 }
@@ -614,6 +620,7 @@ enum err node_config_load_token(const char *path, struct node_config *out,
 	if (config_find(path, "node", "state", NULL, 0) ||
 	    config_find(path, "raft", "listen", NULL, 0))
 		return node_config_load(path, out, complaint);
+
 	begin_spare(keys, out);
 	return load(path, keys, out, complaint);
 }
@@ -624,6 +631,7 @@ enum err node_config_parse_token(const char *text, size_t size, struct node_conf
 	struct config_key keys[COUNT(node_config_keys)];
 	struct config_warnings warnings = { .count = 0 };
 	begin_spare(keys, out);
+
 	enum err err = config_parse("", text, size, keys, groups, out, &warnings, complaint);
 	warnings.count = 0;
 	return finish_reading("", err, &warnings, out, complaint);
@@ -675,8 +683,7 @@ void node_config_release(struct node_config *config)
 	config->visitor_names = config->file = NULL;
 }
 
-/* In which line a setting stands: for complaints about what it names, long after the file was
- * parsed. */
+/* The parser keeps no line numbers, so the file is searched again for the setting. */
 struct config_place node_config_locate(const struct node_config *config, const char *format, ...)
 {
 	struct config_place place;
@@ -685,6 +692,7 @@ struct config_place node_config_locate(const struct node_config *config, const c
 	va_start(arguments, format);
 	vsnprintf(setting, sizeof setting, format, arguments);
 	va_end(arguments);
+
 	int line = sscanf(setting, "[%95[^]]] %63s", section, key) == 2
 	                   ? config_find(config->file, section, key, NULL, 0)
 	                   : 0;

@@ -1,4 +1,4 @@
-/* Whether ports and addresses make sense together, without looking at the network. */
+/* Checks that the ports and addresses in the settings fit together, without using the network. */
 #include "common/base/state/state_folder.h"
 #include "node/config/config_private.h"
 #include "common/wire/transport/socket.h"
@@ -6,7 +6,9 @@
 #include <string.h>
 #include <strings.h>
 
-enum address_scope { REACH_NAMED, REACH_ANY, REACH_NUMBER }; /* a name could be anything */
+/* The host part of an address: a name, which may resolve to anything, a wildcard, or a numeric
+ * address. */
+enum address_scope { REACH_NAMED, REACH_ANY, REACH_NUMBER };
 
 static enum address_scope reach_of(const struct address *address)
 {
@@ -19,8 +21,10 @@ static enum address_scope reach_of(const struct address *address)
 static bool is_same_host(const struct address *a, const struct address *b)
 {
 	struct resolved at_a, at_b;
-	struct address same = *b; /* the ports apart */
+	/* a copy of `b` with the port of `a`, so that only the hosts differ */
+	struct address same = *b;
 	same.port = a->port;
+
 	if (socket_resolve_number(a, &at_a) != ERR_OK ||
 	    socket_resolve_number(&same, &at_b) != ERR_OK)
 		return strcasecmp(a->host, b->host) == 0;
@@ -53,6 +57,7 @@ enum err config_try_addresses(const struct node_config *config, struct complaint
 		                node_config_locate(config, "[http] listen").text,
 		                config->http_listen_text,
 		                is_same_socket(http, raft) ? "[raft] listen" : "[listen] tls");
+
 	if (!config->listens_tls || !is_same_socket(tls, raft))
 		return ERR_OK;
 	return complain(
@@ -69,6 +74,8 @@ static enum err wrong_address(const struct node_config *config, const struct nod
 	                founder->address_text, why);
 }
 
+/* Returns true unless the settings show that a connection to `address` cannot arrive at [raft]
+ * listen. */
 static bool may_listen_at(const struct node_config *config, const struct address *address)
 {
 	const struct address *listen = &config->raft_listen;
@@ -78,7 +85,8 @@ static bool may_listen_at(const struct node_config *config, const struct address
 	       (listen->port == address->port && (!is_comparable || is_same_host(listen, address)));
 }
 
-/* A wildcard address leads to the own host. */
+/* Returns true if all founders are on this host. A wildcard address counts as local, because a
+ * connection to it goes to the own host. */
 static bool are_founders_local(const struct node_config *config)
 {
 	bool are = true;
@@ -99,6 +107,7 @@ static enum err review_founder(const struct node_config *config, size_t i,
 	if (!founder->address.port)
 		return wrong_address(config, founder, complaint,
 		                     "has port 0; write the port of that node's [raft] listen");
+
 	for (size_t j = 0; j < i; j++) {
 		const struct node_founder *other = &config->founders[j];
 		if (other->address.port == founder->address.port &&
@@ -107,12 +116,14 @@ static enum err review_founder(const struct node_config *config, size_t i,
 				config, founder, complaint,
 				"is another founder's address, too; give each node its own");
 	}
+
 	if (reach_of(&founder->address) == REACH_ANY) {
 		wrong_address(config, founder, complaint,
 		              "is a wildcard address, which other hosts can't connect to; write "
 		              "its host's address");
 		return are_founders_local(config) ? config_warn(complaint) : ERR_CONFIG;
 	}
+
 	if (strcmp(founder->name, config->name) != 0 || may_listen_at(config, &founder->address))
 		return ERR_OK;
 	wrong_address(config, founder, complaint,
@@ -142,12 +153,14 @@ enum err config_find_address(const struct node_config *config, const char *wish,
 	                    : ERR_OK;
 	if (err != ERR_OK)
 		return err;
+
 	if (found)
 		own = *found;
 	else if (!wish && reach_of(&own) == REACH_ANY && config->advertise_text &&
 	         address_parse(&own, config->client_address, NULL) == ERR_OK)
 		own.port = config->raft_listen.port;
 	address_text(&own, text);
+
 	if (!own.is_unix && own.port && reach_of(&own) != REACH_ANY)
 		return ERR_OK;
 	return complain(complaint, ERR_CONFIG,
@@ -156,8 +169,8 @@ enum err config_find_address(const struct node_config *config, const char *wish,
 	                wish ? "--address " : "[raft] listen = ", text);
 }
 
-/* A sole founder is called by no other node, and the founders' addresses count only for a first
- * start. */
+/* Two kinds of mistake only cause a warning. No other node connects to a sole founder, so its
+ * address does not matter yet. And the founders' addresses are used only at the first start. */
 enum err config_review_addresses(const struct node_config *config, struct complaint *complaint)
 {
 	bool is_alone = config->founder_count == 1 && !config->has_joined;
@@ -167,6 +180,7 @@ enum err config_review_addresses(const struct node_config *config, struct compla
 		no_port(config, "[raft] listen", config->raft_listen_text, complaint);
 		return is_alone ? config_warn(complaint) : ERR_CONFIG;
 	}
+
 	for (size_t i = 0; !config->has_joined && i < config->founder_count; i++) {
 		if (review_founder(config, i, complaint) == ERR_OK)
 			continue;

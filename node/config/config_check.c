@@ -1,5 +1,5 @@
-/* What no single key can know: whether the settings agree with one another and with this
- * machine. */
+/* Checks the rules that involve several settings, or that the table of keys cannot express. Also
+ * parses the values that are written as text, such as addresses. */
 #include "node/config/config.h"
 #include "backend/key/held.h"
 #include "common/wire/transport/socket.h"
@@ -55,16 +55,19 @@ static enum err check_founder(struct node_config *config, size_t i, struct compl
 	enum err err = check_name(config, "[founder]", founder->name, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	snprintf(what, sizeof what, "[founder %s] address", founder->name);
 	if ((err = parse_host_port(config, what, founder->address_text, RAFT_PORT,
 	                           &founder->address, complaint)) != ERR_OK)
 		return err;
+
 	for (size_t j = 0; j < i; j++)
 		if (config->founders[j].id == founder->id)
 			return WRONG(complaint,
 			             "%s: [founder %s] and [founder %s] have the same id; give "
 			             "each node its own",
 			             config->file, config->founders[j].name, founder->name);
+
 	if (config->id && (founder->id == config->id) != (strcmp(founder->name, config->name) == 0))
 		return WRONG(complaint,
 		             "%s=%lld does not agree with [node] id=%lld name=%s; make both say "
@@ -74,7 +77,8 @@ static enum err check_founder(struct node_config *config, size_t i, struct compl
 	return ERR_OK;
 }
 
-/* A founder starts the cluster, so it must be among those it names. */
+/* Checks each [founder] section. If there are any, one of them must name this node, because only a
+ * founder may start the cluster. */
 static enum err check_founders(struct node_config *config, struct complaint *complaint)
 {
 	bool found = config->founder_count == 0;
@@ -84,6 +88,7 @@ static enum err check_founders(struct node_config *config, struct complaint *com
 			return err;
 		found = found || strcmp(config->founders[i].name, config->name) == 0;
 	}
+
 	if (!found)
 		return WRONG(complaint,
 		             "%s: no [founder %s] section; add it, or remove all founders on a "
@@ -98,11 +103,13 @@ static enum err check_raft(struct node_config *config, struct complaint *complai
 	                               &config->raft_listen, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	if (config->heartbeat_ms * 2 > config->election_ms)
 		return WRONG(complaint,
 		             "%s=%lldms is too long for election=%lldms; make it half or less",
 		             node_config_locate(config, "[raft] heartbeat").text,
 		             (long long)config->heartbeat_ms, (long long)config->election_ms);
+
 	if (!config->contact_ms)
 		config->contact_ms = config->election_ms;
 	if (config->contact_ms < config->heartbeat_ms * 2 ||
@@ -112,6 +119,7 @@ static enum err check_raft(struct node_config *config, struct complaint *complai
 		             "leave it out, or choose one that is",
 		             node_config_locate(config, "[raft] contact").text,
 		             (long long)config->contact_ms, (long long)config->election_ms);
+
 	return check_founders(config, complaint);
 }
 
@@ -124,6 +132,7 @@ static enum err check_mode(struct node_config *config, struct complaint *complai
 		             "%s: \"%s\" is not a file mode; write it in octal, for example 0660",
 		             node_config_locate(config, "[listen] unix_mode").text,
 		             config->unix_mode_text);
+
 	config->unix_mode = (unsigned)mode;
 	return ERR_OK;
 }
@@ -132,10 +141,12 @@ static enum err check_users(struct node_config *config, struct complaint *compla
 {
 	if (!config->users_text)
 		return ERR_OK;
+
 	char *rest = config->visitor_names = strdup(config->users_text);
 	config->visitors = calloc(LISTEN_USERS_MAX, sizeof *config->visitors);
 	if (!rest || !config->visitors)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	for (char *word; (word = strsep(&rest, ", \t"));) {
 		if (!*word)
 			continue;
@@ -149,6 +160,7 @@ static enum err check_users(struct node_config *config, struct complaint *compla
 				"%s: more than %d names; make a group of them and write @GROUP",
 				node_config_locate(config, "[listen] users").text,
 				LISTEN_USERS_MAX);
+
 		struct node_visitor *visitor = &config->visitors[config->visitor_count++];
 		visitor->is_group = *word == '@';
 		visitor->name = word + visitor->is_group;
@@ -160,10 +172,11 @@ static enum err check_users(struct node_config *config, struct complaint *compla
 static enum err check_unix(struct node_config *config, struct complaint *complaint)
 {
 	size_t size = strlen(config->unix_path);
-	if (size > 107) /* sun_path, less its NUL */
+	if (size > 107) /* the size of sun_path, without its final NUL */
 		return WRONG(complaint,
 		             "%s: the path is longer than 107 bytes; choose a shorter one",
 		             node_config_locate(config, "[listen] unix").text);
+
 	config->listens_unix = true;
 	config->unix_listen.is_unix = true;
 	memcpy(config->unix_listen.host, config->unix_path, size + 1);
@@ -180,11 +193,13 @@ static enum err check_advertised(struct node_config *config, struct complaint *c
 			complaint,
 			"%s: has no effect without [listen] tls; set that too, or remove this line",
 			node_config_locate(config, "[listen] advertise").text);
+
 	if (config->advertise_text)
 		err = parse_host_port(config, "[listen] advertise", config->advertise_text,
 		                      config->tls_listen.port, &advertised, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	bool is_reachable = advertised.port && !address_is_wildcard(&advertised);
 	if (config->advertise_text && !is_reachable)
 		return WRONG(complaint,
@@ -192,6 +207,7 @@ static enum err check_advertised(struct node_config *config, struct complaint *c
 		             "the host's name or address, and a port",
 		             node_config_locate(config, "[listen] advertise").text,
 		             config->advertise_text);
+
 	if (config->listens_tls && is_reachable)
 		address_text(&advertised, config->client_address);
 	return ERR_OK;
@@ -205,6 +221,7 @@ static enum err check_listen(struct node_config *config, struct complaint *compl
 		             "%s: [listen] has neither unix nor tls, so no application could "
 		             "connect; set one of them",
 		             config->file);
+
 	if (config->unix_path)
 		err = check_unix(config, complaint);
 	if (err == ERR_OK && config->tls_listen_text) {
@@ -215,28 +232,31 @@ static enum err check_listen(struct node_config *config, struct complaint *compl
 	return err == ERR_OK ? check_advertised(config, complaint) : err;
 }
 
-/* A port without a host is on loopback. */
+/* Parses [http] listen. A port without a host means that port on the loopback address. */
 static enum err check_http(struct node_config *config, struct complaint *complaint)
 {
 	const char *text = config->http_listen_text ? config->http_listen_text : HTTP_LISTEN_PRESET,
 		   *port = text + (*text == ':');
 	char on_loopback[32];
+
 	config->listens_http = strcasecmp(text, "off") != 0 && strcasecmp(text, "no") != 0;
 	if (!config->listens_http)
 		return ERR_OK;
+
 	snprintf(on_loopback, sizeof on_loopback, "127.0.0.1:%.16s", port);
 	if (address_parse_given(&config->http_listen,
 	                        port[strspn(port, "0123456789")] ? text : on_loopback, HTTP_PORT,
 	                        NULL) == ERR_OK &&
 	    !config->http_listen.is_unix)
 		return ERR_OK;
+
 	return WRONG(complaint,
 	             "%s: \"%.100s\" is not an address; write host:port like " HTTP_LISTEN_PRESET
 	             ", a port alone, or off",
 	             node_config_locate(config, "[http] listen").text, text);
 }
 
-/* A mechanism's number; 0 if `text` is none. */
+/* Parses a mechanism's number. Returns 0 if `text` is no such number. */
 static CK_MECHANISM_TYPE parse_mechanism(const char *text)
 {
 	char *end;
@@ -245,7 +265,8 @@ static CK_MECHANISM_TYPE parse_mechanism(const char *text)
 	return !isdigit((unsigned char)*text) || *end || errno || type > UINT32_MAX ? 0 : type;
 }
 
-/* The standard's mechanisms have parameters of their own. */
+/* Only a vendor's mechanism may be declared, because the standard defines the parameters of its
+ * own. */
 static enum err check_mechanism(struct node_config *config, const char *name,
                                 struct complaint *complaint)
 {
@@ -256,6 +277,7 @@ static enum err check_mechanism(struct node_config *config, const char *name,
 		             "%s: [mechanism %s]: is not a vendor-defined mechanism; write its "
 		             "number, from 0x80000000, for example 0x80000001",
 		             config->file, name);
+
 	wishes->bytes[wishes->bytes_count++] = type;
 	return ERR_OK;
 }
@@ -285,6 +307,7 @@ static enum err check_node_generated(struct node_config *config, struct complain
 			            word);
 		config->wishes.node_generated |= kind;
 	}
+
 	free(copy);
 	return err;
 }

@@ -1,5 +1,5 @@
-/* Opens what the settings name, so that a mistake in them is found before a start, and told with
- * its line. */
+/* Tries the files, secrets and modules that the settings name. A mistake is so found before the
+ * node starts, and is reported with its line in the settings file. */
 #include "backend/token/token.h"
 #include "backend/worker/worker.h"
 #include "common/base/array.h"
@@ -27,9 +27,10 @@ enum err config_warn(struct complaint *complaint)
 	return ERR_OK;
 }
 
-/* ---- files */
+/* ---- Files */
 
-/* What the setting is for, of the table that the reader goes by. */
+/* Returns the hint for `setting` ("[section] key") from the table of keys. It says what to write.
+ */
 static const char *find_hint(const char *setting)
 {
 	char text[96];
@@ -55,6 +56,7 @@ static enum err try_file(const struct node_config *config, const char *setting, 
 	struct stat st;
 	if (!path)
 		return ERR_OK;
+
 	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 	if (fd < 0)
 		return wrong_path(config, setting, path, strerror(errno), complaint);
@@ -77,14 +79,17 @@ static enum err try_files(const struct node_config *config, struct complaint *co
 		  config->module && strchr(config->module, '/') ? config->module : NULL },
 		{ "[token] pin_file", config->pin_file },
 	};
+
 	enum err err = ERR_OK;
 	for (size_t i = 0; err == ERR_OK && i < COUNT(files); i++)
 		err = try_file(config, files[i].setting, files[i].path, complaint);
 	return err;
 }
 
-/* ---- secrets and certificate */
+/* ---- Secrets and certificate */
 
+/* Returns `err`. If it is an error, sets `complaint` to the setting's place in the file, followed
+ * by `why`. */
 static enum err say_where(const struct node_config *config, const char *setting, enum err err,
                           const struct complaint *why, struct complaint *complaint)
 {
@@ -94,7 +99,8 @@ static enum err say_where(const struct node_config *config, const char *setting,
 	                                *why->text ? why->text : err_name(err));
 }
 
-/* `file` NULL: the variable or the credential. A secret that the command holds was read before. */
+/* Tries to read the cluster secret from `file`, or, if that is NULL, from the environment or a
+ * systemd credential. A secret that `config` holds already needs no check. */
 static enum err try_cluster_secret(const struct node_config *config, const char *file,
                                    struct complaint *complaint)
 {
@@ -126,6 +132,7 @@ static enum err try_token_pin(const struct node_config *config, const char *file
 	const struct secret *pin = read ? read : config->token_pin;
 	if (err == ERR_OK && pin)
 		err = check_pin_end(pin, &why);
+
 	secret_destroy(read);
 	return say_where(config, "[token] pin_file", err, &why, complaint);
 }
@@ -140,8 +147,10 @@ static enum err try_named_secrets(const struct node_config *config, struct compl
 	               : err;
 }
 
-/* A secret that the settings leave to the environment may be set only in the service's. The
- * packaged unit takes it from `file`. */
+/* Returns true if a secret that this process cannot find may still be available to the node's
+ * service, whose environment may set `variable`. Returns false if the secret is given here, and so
+ * must be faulty. The packaged unit takes the secret from `file`, so that file must exist before
+ * the first start. */
 static bool may_come_from_service(const struct node_config *config, const char *variable,
                                   const char *file)
 {
@@ -149,6 +158,7 @@ static bool may_come_from_service(const struct node_config *config, const char *
 	if (getenv(variable) || getenv("CREDENTIALS_DIRECTORY") ||
 	    config_find_credential(config, file, path))
 		return false;
+
 	return !config_find_credential(config, ".", path) ||
 	       state_folder_is_claimed(config->state_folder);
 }
@@ -182,6 +192,7 @@ static enum err review_credentials(const struct node_config *config, struct comp
 		return err;
 	if (err != ERR_OK)
 		config_warn(complaint);
+
 	err = try_pin_credential(config, complaint);
 	return err != ERR_OK && may_come_from_service(config, "CRATON_TOKEN_PIN", "token.pin")
 	               ? config_warn(complaint)
@@ -196,16 +207,18 @@ static enum err try_tls(const struct node_config *config, struct complaint *comp
 	return say_where(config, setting, err, &why, complaint);
 }
 
-/* ---- the token's module. It is a vendor's code: a worker loads it, and does not call it. */
+/* ---- The token's module. It is a vendor's code, so a child process loads it, and calls none of
+ * its functions. */
 
 #define LOAD_MS 20000
 
 struct module_check {
 	const struct token_config *token;
-	struct complaint why; /* empty: it was loaded */
+	struct complaint why; /* empty if the module was loaded */
 };
 
-/* The module's own output is not for the operator. */
+/* Runs in the worker process. The module's own output is discarded, because it would only confuse
+ * the operator. */
 static void load_module(void *context)
 {
 	struct module_check *check = context;
@@ -213,6 +226,7 @@ static void load_module(void *context)
 	dup2(nowhere, STDIN_FILENO);
 	dup2(nowhere, STDOUT_FILENO);
 	dup2(nowhere, STDERR_FILENO);
+
 	if (token_check_module(check->token, &check->why) != ERR_OK)
 		worker_send(TOKEN_WORK_LONG, check->why.text, strlen(check->why.text));
 }
@@ -224,7 +238,8 @@ static void receive_complaint(void *context, struct cursor message)
 	         (const char *)message.data);
 }
 
-/* The module may crash or block the worker. ERR_CONFIG. */
+/* Loads the module in a worker process, because it may crash or hang. Returns ERR_CONFIG if it
+ * does, or if it cannot be loaded. */
 static enum err try_module(const struct token_config *token, struct complaint *complaint)
 {
 	const char *module = token->module;
@@ -234,9 +249,11 @@ static enum err try_module(const struct token_config *token, struct complaint *c
 		                        .receive = receive_complaint,
 		                        .context = &check };
 	struct worker_end end;
+
 	enum err err = worker_run(&job, &end, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	if (end.outcome == WORKER_HUNG)
 		return complain(complaint, ERR_CONFIG, "%s did not finish loading within %d s",
 		                module, LOAD_MS / 1000);
@@ -254,15 +271,17 @@ static enum err try_token(const struct node_config *config, struct complaint *co
 	struct complaint why = { "" };
 	if (config->is_witness)
 		return ERR_OK;
+
 	enum err err = token_check_uri(config->uri, &why);
 	if (err != ERR_OK)
 		return say_where(config, "[token] uri", err, &why, complaint);
+
 	err = try_module(&(struct token_config){ .module = config->module }, &why);
 	return say_where(config, "[token] module", err, &why, complaint);
 }
 
-/* Only `cratond --check` makes this test, because a second token never keeps its node from
- * starting. */
+/* Checks the settings in [resident]. Only `cratond --check` does this, because a faulty second
+ * token must never keep its node from starting. */
 static enum err review_second_token(const struct node_config *config, struct complaint *complaint)
 {
 	const struct node_second_token *token = &config->resident;
@@ -294,7 +313,8 @@ static bool names_settings(const char *variable)
 	return strcasestr(variable, "conf") || strcasestr(variable, "cfg");
 }
 
-/* Modules find their own settings by these, and say little if they don't. */
+/* Checks that the files exist which [environment] variables name as a module's settings. Modules
+ * give little explanation if they do not find their settings. */
 static enum err review_variables(const struct node_config *config, struct complaint *complaint)
 {
 	for (size_t i = 0; i < config->variable_count; i++) {
@@ -303,11 +323,13 @@ static enum err review_variables(const struct node_config *config, struct compla
 		if (!is_path || !names_settings(variable->name) ||
 		    access(variable->value, F_OK) == 0)
 			continue;
+
 		complain(complaint, ERR_CONFIG,
 		         "%s: %s: %s; write the path of a file that is there",
 		         node_config_locate(config, "[environment %s] value", variable->name).text,
 		         variable->value, strerror(errno));
-		/* of other variables it is only a guess that the file must exist */
+		/* Only SOFTHSM2_CONF is known to need an existing file. Other variables get a
+		 * warning. */
 		if (strcmp(variable->name, "SOFTHSM2_CONF") == 0)
 			return ERR_CONFIG;
 		config_warn(complaint);
@@ -315,9 +337,9 @@ static enum err review_variables(const struct node_config *config, struct compla
 	return ERR_OK;
 }
 
-/* ---- folders */
+/* ---- Folders */
 
-/* The nearest one above `path` that is there. */
+/* Writes to `folder` the nearest folder above `path` that exists. */
 static void find_folder(const char *path, char folder[PATH_MAX])
 {
 	struct stat st;
@@ -340,6 +362,7 @@ static enum err try_state_folder(const struct node_config *config, struct compla
 	                                  &why);
 	if (err != ERR_NOT_FOUND)
 		return say_where(config, setting, err, &why, complaint);
+
 	find_folder(config->state_folder, folder);
 	if (access(folder, W_OK | X_OK) == 0)
 		return ERR_OK;
@@ -353,6 +376,7 @@ static enum err try_socket_folder(const struct node_config *config, struct compl
 	struct stat st;
 	if (!config->unix_path)
 		return ERR_OK;
+
 	struct path folder = path_parent(config->unix_path);
 	if (lstat(config->unix_path, &st) == 0 && !S_ISSOCK(st.st_mode))
 		return wrong_path(config, "[listen] unix", config->unix_path,
@@ -376,15 +400,18 @@ static enum err review_folders(const struct node_config *config, struct complain
 	                       : try_state_folder(config, complaint);
 	if (err != ERR_OK || config_is_made_later(config->unix_path, "/run/craton/"))
 		return err;
+
 	struct path folder = path_parent(config->unix_path);
-	/* another unit may make it */
+	/* A missing folder under /run only causes a warning, because another systemd unit may
+	 * create it. */
 	bool is_runtime = config_is_made_later(folder.text, "/run/") ||
 	                  config_is_made_later(folder.text, "/var/run/");
 	err = try_socket_folder(config, complaint);
 	return err != ERR_OK && is_runtime ? config_warn(complaint) : err;
 }
 
-/* Only a first start needs all of them. */
+/* Checks that the users and groups in [listen] users exist. Only the first start requires that, so
+ * a missing one is later just a warning. */
 static enum err review_users(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = access_find_users(config, complaint);
@@ -393,7 +420,7 @@ static enum err review_users(const struct node_config *config, struct complaint 
 	               : err;
 }
 
-/* ---- all of it */
+/* ---- The whole check */
 
 typedef enum err step(const struct node_config *config, struct complaint *complaint);
 
@@ -439,6 +466,7 @@ bool config_stat_state_owner(const struct node_config *config, struct stat *out)
 	struct stat file;
 	if (stat(config->state_folder, out) != 0)
 		return false;
+
 	if (out->st_uid == 0 && state_access_is_group_volume(out) &&
 	    (lstat(lock.text, &file) == 0 || stat(config->key_file, &file) == 0))
 		out->st_uid = file.st_uid;
@@ -452,6 +480,7 @@ enum err config_become_owner(const struct node_config *config, struct complaint 
 	    (!config_stat_state_owner(config, &st) && !service_user_find(config, &st)) ||
 	    st.st_uid == 0)
 		return ERR_OK;
+
 	struct passwd *user = getpwuid(st.st_uid);
 	bool is_done = user ? initgroups(user->pw_name, user->pw_gid) == 0
 	                    : setgroups(0, NULL) == 0;
@@ -459,6 +488,7 @@ enum err config_become_owner(const struct node_config *config, struct complaint 
 	if (is_done && setgid(is_by_group ? st.st_gid : user->pw_gid) == 0 &&
 	    setuid(st.st_uid) == 0)
 		return ERR_OK;
+
 	return complain(complaint, ERR_IO,
 	                "cannot switch to user %u, who owns the node's files: %s",
 	                (unsigned)st.st_uid, strerror(errno));

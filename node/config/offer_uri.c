@@ -3,7 +3,8 @@
 #include <stdbool.h>
 #include <string.h>
 
-/* The syntax of settings drops blanks, so "object=root ca" would offer the key "rootca". */
+/* Returns true if `text` has a blank, a quote or a control character. The parser for URIs in
+ * settings drops blanks, so "object=root ca" would offer the key "rootca". */
 static bool has_unencoded_character(const char *text)
 {
 	for (const unsigned char *at = (const unsigned char *)text; *at; at++)
@@ -12,7 +13,8 @@ static bool has_unencoded_character(const char *text)
 	return false;
 }
 
-/* Returns NULL if the URI is in order. */
+/* Returns the reason that the URI cannot be offered, or NULL if it can. The text may be in `why`.
+ */
 static const char *find_mistake(const char *text, struct complaint *why)
 {
 	struct uri uri;
@@ -28,7 +30,8 @@ static const char *find_mistake(const char *text, struct complaint *why)
 	if (strchr(text, '?'))
 		return "the part after its question mark selects no key";
 
-	/* A stored offer may have its type under two of that attribute's names. */
+	/* The type may be repeated, because that attribute has several names, and an offer that is
+	 * stored already may use two of them. */
 	if (uri.repeated & ~URI_BIT(URI_TYPE))
 		return "it has an attribute twice";
 	if (uri.class != URI_CLASS_ANY && uri.class != CKO_PRIVATE_KEY &&

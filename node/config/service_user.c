@@ -22,12 +22,15 @@ void service_user_hold_secrets(struct node_config *config)
 	struct complaint unasked;
 	char path[PATH_MAX];
 	struct secret *cluster_secret = NULL, *token_pin = NULL;
+
 	if (node_load_cluster_secret(config, &cluster_secret, &unasked) != ERR_OK &&
 	    !config->secret_file && config_find_credential(config, "cluster.secret", path))
 		node_read_cluster_secret(path, &cluster_secret, &unasked);
+
 	if (node_load_token_pin(config, &token_pin, &unasked) != ERR_OK && !config->pin_file &&
 	    config_find_credential(config, "token.pin", path))
 		node_read_token_pin(path, &token_pin, &unasked);
+
 	config->cluster_secret = cluster_secret;
 	config->token_pin = token_pin;
 }
@@ -41,7 +44,8 @@ static enum err make_folder(const char *path, mode_t mode, const struct stat *ow
 	return complain(complaint, ERR_IO, "%s: cannot be made: %s", path, file_strerror(errno));
 }
 
-/* A new volume is root's, unless it was given to a group. */
+/* Gives a newly mounted volume, which belongs to root, to the node's user. A volume that is shared
+ * with a group is left as it is. */
 static enum err take_volume(const char *path, const struct stat *owner, struct complaint *complaint)
 {
 	struct stat st;
@@ -75,13 +79,14 @@ static bool has_variable(const struct node_config *config, const char *name)
 	return false;
 }
 
-/* A token's module may look for its settings in the home folder. It must find the same ones as in
- * the service. */
+/* Sets HOME, USER and LOGNAME for the present user, unless the settings set them. A token's module
+ * may look for its settings in the home folder, and must find the same ones as in the service. */
 static enum err set_user_variables(const struct node_config *config)
 {
 	const struct passwd *user = getpwuid(geteuid());
 	if (!user)
 		return ERR_OK;
+
 	const char *variables[][2] = { { "HOME", user->pw_dir },
 		                       { "USER", user->pw_name },
 		                       { "LOGNAME", user->pw_name } };
@@ -99,11 +104,13 @@ bool service_user_find(const struct node_config *config, struct stat *owner)
 		return false;
 	if (owner->st_uid != 0 || !(owner->st_mode & S_IRGRP))
 		return true;
+
 	if (config_stat_state_owner(config, &state) &&
 	    (state.st_uid != 0 || !state_access_is_new_volume(config->state_folder))) {
 		*owner = state;
 		return true;
 	}
+
 	const struct group *group = getgrgid(owner->st_gid);
 	const struct passwd *user = group ? getpwnam(group->gr_name) : NULL;
 	if (user && user->pw_gid == owner->st_gid)
@@ -117,15 +124,19 @@ enum err service_user_become(struct node_config *config, struct so_pin_source *s
 	struct stat owner;
 	if (geteuid() != 0)
 		return ERR_OK;
+
 	service_user_hold_secrets(config);
 	if (!service_user_find(config, &owner))
 		return ERR_OK;
-	/* with a stricter one the service's user could not pass the parent folders */
+
+	/* With a stricter umask, the service's user could not enter the parent folders that are
+	 * created here. */
 	mode_t mask = umask(0022);
 	enum err err = make_folders(config, &owner, complaint);
 	umask(mask);
 	if (err != ERR_OK || owner.st_uid == 0)
 		return err;
+
 	so_pin_hold(so_pin);
 	err = config_become_owner(config, complaint);
 	return err == ERR_OK ? set_user_variables(config) : err;

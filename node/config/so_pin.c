@@ -18,9 +18,10 @@ static bool is_same_pin(const char *pin, const char *file, const char *variable)
 	return is_same;
 }
 
-/* The file env of `craton dev` sets CRATON_SO_PIN to the PIN of its slot, and repeats it as
- * CRATON_SLOT_SO_PIN. An older file does not, and is recognised by the PIN in the cluster's folder.
- * A script may still set the variable afterwards. */
+/* Returns true if `pin`, the value of CRATON_SO_PIN, is a slot's SO PIN rather than the token's.
+ * The file `env` of `craton dev` sets both CRATON_SO_PIN and CRATON_SLOT_SO_PIN to its slot's PIN.
+ * An older `env` sets only the first, so the cluster's file slot.so-pin is compared too. The values
+ * are compared because a script may have changed the variable since. */
 static bool is_slot_pin(const char *pin)
 {
 	const char *conf = secure_getenv("CRATON_CONF");
@@ -29,7 +30,9 @@ static bool is_slot_pin(const char *pin)
 	       (conf && is_same_pin(pin, file.text, NULL));
 }
 
-/* A token allows few wrong SO PINs, and may then erase itself. */
+/* Returns the environment variable from which to read the token's SO PIN. The older name
+ * CRATON_SO_PIN is skipped if it holds a slot's PIN, because a token may erase itself after a few
+ * wrong SO PINs. */
 static const char *choose_variable(void)
 {
 	const char *old = secure_getenv("CRATON_SO_PIN");
@@ -65,6 +68,7 @@ enum err so_pin_load(const struct node_config *config, const struct so_pin_sourc
 		return (*out = secret_copy(source->held))
 		               ? ERR_OK
 		               : complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	enum err err = read_stored_pin(source->file, out, &why);
 	if (config->is_spare)
 		snprintf(question, sizeof question, "SO PIN of token %s (%.180s)", config->name,
@@ -77,6 +81,7 @@ enum err so_pin_load(const struct node_config *config, const struct so_pin_sourc
 		return ERR_OK;
 	if (err == ERR_OK)
 		return ERR_OK;
+
 	return complain(complaint, ERR_CONFIG,
 	                "the token's SO PIN (--so-pin-file FILE, CRATON_TOKEN_SO_PIN or the "
 	                "credential so-pin; a token without an SO holds the domain "

@@ -9,7 +9,7 @@
 
 #define ALLOW_ADVICE "root on its host runs `cratond token allow-so-pin`"
 
-/* If the folder cannot be read, the file may be there. */
+/* If the folder cannot be read, the file may exist, so the guard counts as set. */
 bool so_pin_guard_is_set(const char *state_folder)
 {
 	struct stat status;

@@ -10,7 +10,8 @@
 #include "node/request/derive_guard.h"
 #include <stdlib.h>
 
-/* The client of an abandoned generation has had its reply, so the result must not be stored. */
+/* Turns the token's code for a generation into the request's result. If the generation has exceeded
+ * its time limit, the client has had its reply already, so the result is discarded. */
 static CK_RV check_generated(struct context *context, CK_RV rv)
 {
 	if (token_is_generation_abandoned(context->node->token))
@@ -21,6 +22,7 @@ static CK_RV check_generated(struct context *context, CK_RV rv)
 	return context_check_rv(context, rv);
 }
 
+/* Maps the different codes that tokens give for a bad template of `object` to the standard's. */
 static CK_RV fold_generated(const Craton__Object *object, CK_RV rv)
 {
 	return input_fold_code(
@@ -83,8 +85,9 @@ CK_RV answer_generate_key(struct context *context)
 	return rv == CKR_OK ? creation_run(context, &kind, &wanted, 1) : rv;
 }
 
-/* ---- C_GenerateKeyPair. Both halves are stored, or both are session objects, or one of each. */
+/* ---- C_GenerateKeyPair. Each key of the pair may be a token object or a session object. */
 
+/* Adds the objects of the public and the private key to the creation, still without key values. */
 static CK_RV make_halves(struct creation *creation, CK_MECHANISM_TYPE mechanism)
 {
 	const struct attribute_list *wanted = creation->templates;
@@ -99,7 +102,8 @@ static CK_RV make_halves(struct creation *creation, CK_MECHANISM_TYPE mechanism)
 	for (size_t i = 0; rv == CKR_OK && i < 2; i++)
 		rv = creation_add(creation, &ids[i], &attributes[i]);
 
-	attribute_list_finish(&attributes[1]); /* empty unless the first half failed */
+	/* creation_add has emptied this list, unless the public key has failed before. */
+	attribute_list_finish(&attributes[1]);
 	return rv;
 }
 
@@ -169,7 +173,8 @@ struct base_keys {
 	size_t count;
 };
 
-/* Each key is held while the next is loaded: the cache has room for keys in use, and loading never
+/* Borrows the base key and the keys that the mechanism's parameter names. Holding one key while the
+ * next is loaded cannot deadlock: the cache always has space for keys in use, and loading never
  * waits for a thread that holds a key. */
 static CK_RV borrow_bases(struct context *context, struct base_keys *keys)
 {
@@ -189,6 +194,9 @@ static CK_RV borrow_bases(struct context *context, struct base_keys *keys)
 	return rv;
 }
 
+/* Builds the mechanism for the token, with the handles of the keys that its parameter names. Fails
+ * if the token was reopened between the loading of two keys, because their handles are then not all
+ * valid. */
 static CK_RV native_mechanism(struct context *context, const struct base_keys *keys,
                               CK_MECHANISM **out)
 {
@@ -203,7 +211,8 @@ static CK_RV native_mechanism(struct context *context, const struct base_keys *k
 	                      keys->count > 1 ? handles : NULL, out);
 }
 
-/* key_call_admit sees only the base key. */
+/* Checks the client's right to derive from `key`. Each key of a derivation needs this check,
+ * because key_call_admit covers only the base key. */
 static CK_RV check_rights(const struct context *context, const struct loaded_key *key)
 {
 	struct key_call call = key_call_make(context, CKF_DERIVE,
@@ -235,6 +244,7 @@ static CK_RV apply_rules(struct creation *creation, const struct base_keys *keys
 	return rules_derive(asker, mechanism, views, keys->count, &creation->templates[0], id, out);
 }
 
+/* Makes the new key a token object if the CKA_DERIVE_TEMPLATE of one of `keys` says so. */
 static void obey_bases(struct creation *creation, const struct base_keys *keys)
 {
 	for (size_t i = 0; i < keys->count; i++) {
@@ -243,7 +253,9 @@ static void obey_bases(struct creation *creation, const struct base_keys *keys)
 	}
 }
 
-/* derive_key takes the template's length out of the object, so that is checked first. */
+/* Derives the key into `object`. The input is examined before the token call, because derive_key
+ * removes the template's CKA_VALUE_LEN from the object. A mistake found in this way is reported
+ * only if the token fails too. */
 static CK_RV derive_into(struct context *context, const struct base_keys *keys,
                          CK_MECHANISM *mechanism, Craton__Object *object)
 {

@@ -18,8 +18,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* bytes a result may be longer than its input: padding, tags, signatures of keys without a
- * parameter set */
+/* The number of bytes by which a result may be longer than its input. It covers padding, tags and
+ * signatures. For a key with a parameter set, such as ML-DSA, the signature's size is added to it.
+ */
 #define RESULT_MARGIN 4096
 #define MODULUS_SIZE_MAX 2048 /* bytes, of RSA-16384 */
 #define AES_BLOCK_SIZE 16
@@ -37,6 +38,8 @@ static bool is_key(const Craton__Object *object)
 	}
 }
 
+/* Loads the key `object` into the token and borrows it. Takes ownership of `object`. `is_checked`
+ * says that the caller has verified the object's MAC already. */
 static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *object, bool is_checked,
                   struct loaded_key **out)
 {
@@ -51,6 +54,7 @@ static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *objec
 	if (object_is_resident(object))
 		return resident_load(context, epoch, object, out);
 
+	/* If this token cannot load such a key, the library is told to try another member. */
 	bool is_left_to_others = object->sealed || proofs_open_elsewhere(context->node, object);
 	struct key_cache *key_cache = context->node->key_cache;
 	if (is_checked)
@@ -63,8 +67,9 @@ static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *objec
 	return context_check_rv(context, rv);
 }
 
-/* Another member's token may have a mechanism that this node's token lacks. For a resident key only
- * its holders matter, and the token's refusal makes the library try them. */
+/* If the token has refused the mechanism with `rv`, sends the library to other members whose tokens
+ * have it. A resident key needs no such step: only its holders can serve it, and the token's
+ * refusal already makes the library try them. */
 static CK_RV check_mechanism(struct context *context, const Craton__Crypt *crypt, CK_RV rv)
 {
 	if ((rv != CKR_MECHANISM_INVALID && rv != CKR_FUNCTION_NOT_SUPPORTED) || !crypt->mechanism)
@@ -76,7 +81,8 @@ static CK_RV check_mechanism(struct context *context, const Craton__Crypt *crypt
 	return offered == CKR_OK ? rv : offered;
 }
 
-/* Loading holds no lock. The cache's epoch shows whether the key was destroyed meanwhile. */
+/* Reads a token object's key from the directory and loads it. No lock is held during that time, so
+ * the cache's epoch is read first: it shows later whether the key has been destroyed in between. */
 static CK_RV load_stored(struct context *context, const struct id *id, struct loaded_key **out)
 {
 	struct node *node = context->node;
@@ -95,6 +101,7 @@ static CK_RV load_stored(struct context *context, const struct id *id, struct lo
 	return load(context, epoch, object, false, out);
 }
 
+/* Loads a session key, whose sealed object the library sends with the request. */
 static CK_RV load_carried(struct context *context, const Craton__ObjectRef *ref,
                           struct loaded_key **out)
 {
@@ -104,7 +111,8 @@ static CK_RV load_carried(struct context *context, const Craton__ObjectRef *ref,
 	if (rv != CKR_OK)
 		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
 
-	/* Such an object has only a MAC, not a key's seal, and object_find has checked it. */
+	/* The seal of this object wraps no key and is only a MAC. object_find has verified that
+	 * MAC, so the seal is dropped. */
 	if (found.object->sealed->kind == SEALED_NO_KEY) {
 		craton__sealed__free_unpacked(found.object->sealed, NULL);
 		found.object->sealed = NULL;
@@ -194,8 +202,9 @@ static CK_RV take(struct context *context, CK_MECHANISM **mechanism, struct load
 	const Craton__Crypt *crypt = context->request->crypt;
 	context->mechanism = mechanism_find(crypt->mechanism->type);
 	if (!context->mechanism.form) {
-		/* It may be a vendor's mechanism that only other members have, and for which the
-		 * survey may have no question. */
+		/* An unknown mechanism may be a vendor's that only other members' tokens have, and
+		 * that the survey may not cover. mechanism_offered then sets a fault, which sends
+		 * the library to those members. */
 		CK_RV offered = mechanism_offered(context, crypt->mechanism,
 		                                  rules_use_of(crypt->kind));
 		if (offered == CKR_FUNCTION_FAILED)
@@ -210,7 +219,8 @@ static CK_RV take(struct context *context, CK_MECHANISM **mechanism, struct load
 	return rv == CKR_OK ? key_may(context, *key, crypt) : rv;
 }
 
-/* A prepared session may have been lost together with the one on which the call has failed. */
+/* Performs a single-part operation in the token. A call that is repeated after a failure uses no
+ * preinitialised session, because the token may have lost those sessions too. */
 static CK_RV operate_whole(struct context *context, const struct key_call *call,
                            CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
@@ -222,6 +232,8 @@ static CK_RV operate_whole(struct context *context, const struct key_call *call,
 	                       mechanism, key, &call->data, &call->signature, out);
 }
 
+/* Decrypts in a single part. If the mechanism has padding and the token also offers it without, the
+ * token decrypts without padding, and the node checks and removes the padding itself. */
 static CK_RV decrypt_whole(struct context *context, const struct key_call *call,
                            CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
@@ -235,7 +247,7 @@ static CK_RV decrypt_whole(struct context *context, const struct key_call *call,
 
 	CK_RV rv = operate_whole(context, call, &plain, key, out);
 
-	/* The owner may have allowed a resident key only the mechanism with padding. */
+	/* The token's owner may have restricted a resident key to the mechanism with padding. */
 	if (rv == CKR_MECHANISM_INVALID && key->resident)
 		return operate_whole(context, call, mechanism, key, out);
 	if (rv != CKR_OK)
@@ -246,8 +258,9 @@ static CK_RV decrypt_whole(struct context *context, const struct key_call *call,
 	return rv;
 }
 
-/* Raw RSA takes short data as a number. Some tokens compare only as many bytes as they are given,
- * and so accept any signature of empty data. */
+/* Verifies with CKM_RSA_X_509, after padding short data with leading zeros to the size of the
+ * modulus. Without that, some tokens compare only as many bytes as they are given, and so accept
+ * any signature of empty data. */
 static CK_RV verify_raw_rsa(struct context *context, const struct key_call *call,
                             CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
@@ -271,8 +284,10 @@ static bool lacks_end_of_block(const struct key_call *call)
 	return is_stream && call->data.size % AES_BLOCK_SIZE != 0;
 }
 
-/* A TPM's module takes only whole blocks, but buffers the parts that an application gives it. The
- * library sends each part at once. In these modes, no byte of output depends on later input. */
+/* Runs AES in CTR, CFB or OFB mode on input that ends inside a block, which a TPM's module refuses.
+ * That module buffers an application's parts, but the library sends each part as an operation of
+ * its own. So the node fills the last block with zeros and cuts the output to size. In these modes,
+ * no byte of output depends on later input. */
 static CK_RV run_whole_blocks(struct context *context, const struct key_call *call,
                               CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
@@ -372,6 +387,8 @@ static CK_RV run(struct context *context, CK_MECHANISM *mechanism, struct loaded
 	return rv;
 }
 
+/* Handles the stage TRY, which only asks whether the token accepts the key and the mechanism. The
+ * operation is begun and ended at once. */
 static CK_RV try_on_token(struct context *context, CK_MECHANISM *mechanism, struct loaded_key *key)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
@@ -396,7 +413,7 @@ static CK_RV try_on_token(struct context *context, CK_MECHANISM *mechanism, stru
 	return REPLY_BODY(context->reply, CRYPT, crypt) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* Runs a stage that holds the key during one request only. */
+/* Handles the stages WHOLE and TRY (`is_trial`), which borrow the key for one request only. */
 static CK_RV run_with_key(struct context *context, bool is_trial)
 {
 	struct loaded_key *key = NULL;
@@ -415,7 +432,7 @@ static CK_RV run_with_key(struct context *context, bool is_trial)
 	return rv;
 }
 
-/* ---- in parts */
+/* ---- Multi-part operations */
 
 static CK_RV go_on(struct context *context)
 {
@@ -435,6 +452,7 @@ static CK_RV go_on(struct context *context)
 		context->reply->crypt->more = more;
 	buf_finish(&out);
 
+	/* The operation stays open if the handler is about to run again for this part. */
 	if (context->failure.is_repeat_due && context->failure.is_bound)
 		return rv;
 	if (rv != CKR_OK || (context->request->crypt->stage == CRATON__CRYPT_STAGE__LAST && !more))
@@ -470,7 +488,7 @@ bool crypt_is_part(const Craton__Request *request)
 	        request->crypt->stage == CRATON__CRYPT_STAGE__LAST);
 }
 
-/* ---- */
+/* ---- The request handlers */
 
 static CK_RV answer(struct context *context)
 {
@@ -508,7 +526,7 @@ CK_RV answer_crypt(struct context *context)
 	return rv;
 }
 
-#define RANDOM_SIZE_MAX (1u << 20) /* bytes a call */
+#define RANDOM_SIZE_MAX (1u << 20) /* the most bytes that one request may ask for */
 
 CK_RV answer_random(struct context *context)
 {
@@ -517,6 +535,7 @@ CK_RV answer_random(struct context *context)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "a request may ask for at most %u random bytes",
 		                    RANDOM_SIZE_MAX);
+
 	CK_RV rv = size > CLAIM_FREE_SIZE ? context_claim_memory(context, size) : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;

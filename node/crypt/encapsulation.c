@@ -7,7 +7,7 @@
 #include "node/rules/rules.h"
 #include <stdlib.h>
 
-/* The body of either request. */
+/* The fields of an EncapsulateKey or DecapsulateKey request, in a form that fits both. */
 struct kem_request {
 	CK_FLAGS use;
 	const Craton__ObjectRef *key;
@@ -26,6 +26,7 @@ static struct kem_request read_request(const Craton__Request *request)
 			                     { body->attributes, body->n_attributes },
 			                     { NULL, 0 } };
 	}
+
 	const Craton__DecapsulateKey *body = request->decapsulate_key;
 	return (struct kem_request){ CKF_DECAPSULATE,
 		                     body->private_key,
@@ -34,7 +35,8 @@ static struct kem_request read_request(const Craton__Request *request)
 		                     { body->ciphertext.data, body->ciphertext.len } };
 }
 
-/* The standard gives C_DecapsulateKey the return codes of C_UnwrapKey. */
+/* Renames an error about the private key of a decapsulation to its CKR_UNWRAPPING_KEY_ code,
+ * because the standard gives C_DecapsulateKey the return codes of C_UnwrapKey. */
 static CK_RV name_key_error(const struct kem_request *request, CK_RV rv)
 {
 	return request->use == CKF_DECAPSULATE ? key_name_unwrapping_error(rv) : rv;
@@ -47,6 +49,7 @@ static CK_RV call_token(struct creation *creation, const struct kem_request *req
 	if (request->use == CKF_DECAPSULATE)
 		return decapsulate_key(domain, mechanism, key, request->ciphertext,
 		                       creation->objects[0]);
+
 	buf_reset(&creation->ciphertext);
 	return encapsulate_key(domain, mechanism, key, creation->objects[0], &creation->ciphertext);
 }
@@ -58,13 +61,15 @@ static CK_RV fill_secret(struct creation *creation, const struct kem_request *re
 	struct key_call call = key_call_make(context, request->use, request->mechanism, key,
 	                                     creation->objects[0]);
 	call.data = request->ciphertext;
+
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, NULL);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = call_token(creation, request, mechanism, key);
-	call.other = object_list(creation->objects[0]); /* the list has changed */
+	call.other = object_list(creation->objects[0]); /* the token call has changed the list */
 	return key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv);
 }
 
@@ -75,6 +80,7 @@ static CK_RV make_with_key(struct creation *creation, const struct kem_request *
 	struct attribute_list view = object_list(key->object), attributes = { NULL, 0 };
 	creation_obey(creation, &view, rules_get_kem_template(request->use));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
+
 	CK_MECHANISM *mechanism = NULL;
 	CK_RV rv = name_key_error(
 		request, rules_use_kem(&context->asker, &view, request->use, context->mechanism));
@@ -87,6 +93,7 @@ static CK_RV make_with_key(struct creation *creation, const struct kem_request *
 		rv = mechanism_take(context, request->mechanism, NULL, &mechanism);
 	if (rv == CKR_OK)
 		rv = fill_secret(creation, request, mechanism, key);
+
 	free(mechanism);
 	return rv;
 }
@@ -96,9 +103,11 @@ static CK_RV make_shared_secret(struct creation *creation)
 	struct context *context = creation->context;
 	const struct kem_request request = read_request(context->request);
 	struct loaded_key *key = NULL;
+
 	CK_RV rv = name_key_error(&request, key_borrow(context, request.key, &key));
 	if (rv == CKR_OK)
 		rv = make_with_key(creation, &request, key);
+
 	keys_return(context, &key, 1);
 	return rv;
 }
@@ -111,8 +120,9 @@ static CK_RV answer_request(struct context *context, enum counter counter)
 	return rv == CKR_OK ? creation_run(context, &kind, &request.wanted, 1) : rv;
 }
 
-/* The directory keeps the ciphertext of a token key for a limited time, and a backup has none. A
- * later attempt finds the key alone. */
+/* Fails if the reply has the key but no ciphertext. That can happen to a late retry: the directory
+ * keeps the ciphertext of a token object only for a limited time, and a backup does not contain it.
+ */
 CK_RV answer_encapsulate_key(struct context *context)
 {
 	CK_RV rv = answer_request(context, COUNTER_ENCAPSULATE);

@@ -25,7 +25,8 @@ static bool verifies_mac(const struct key_call *call)
 	       attribute_list_ulong(&call->key, CKA_CLASS, CKO_PUBLIC_KEY) == CKO_SECRET_KEY;
 }
 
-/* SoftHSM encrypts with a tag of no bits, and then cannot decrypt the result. */
+/* Returns true for GCM with a tag of 0 bits. The node refuses that, because SoftHSM encrypts with
+ * such a tag and then cannot decrypt the result. */
 static bool encrypts_without_tag(const struct key_call *call)
 {
 	return (call->use & (CKF_ENCRYPT | CKF_WRAP)) &&
@@ -33,7 +34,8 @@ static bool encrypts_without_tag(const struct key_call *call)
 	       !call->wire->gcm->tag_bits;
 }
 
-/* The padding of an RSA encryption must be unpredictable. */
+/* Sets a fault if the token fails its self-test in an algorithm that the call needs. An RSA
+ * encryption also needs the random generator, because its padding must be unpredictable. */
 static CK_RV check_algorithm(struct context *context, const struct key_call *call)
 {
 	if (context->resident_key && context->resident_key->is_in_second_token)
@@ -46,9 +48,10 @@ static CK_RV check_algorithm(struct context *context, const struct key_call *cal
 	return token_failure_check_algorithms(context, needed);
 }
 
-/* A MAC of the wrong length crashes some modules, and more data than RSA can take ends SoftHSM's
- * process and disables NSS's FIPS token. Keys with a parameter set have fixed lengths, which not
- * every token checks. */
+/* Three kinds of input are checked here even if all tokens are alike. A MAC of the wrong length
+ * crashes some modules. More data than RSA can take ends SoftHSM's process and disables NSS's FIPS
+ * token. Keys with a parameter set, such as ML-DSA, have fixed lengths, which not every token
+ * checks. */
 CK_RV key_call_admit(struct context *context, const struct key_call *call)
 {
 	CK_RV refusal = rights_check_call(context->client->rights, call);
@@ -59,7 +62,8 @@ CK_RV key_call_admit(struct context *context, const struct key_call *call)
 	if (encrypts_without_tag(call))
 		return CKR_MECHANISM_PARAM_INVALID;
 
-	/* Nothing is known about a second token, so it counts as another model. */
+	/* No survey covers a second token, so it is treated as if the members' token models
+	 * differed. */
 	bool are_unlike = proofs_are_tokens_unlike(context->node) ||
 	                  (context->resident_key && context->resident_key->is_in_second_token);
 	CK_RV undefined = are_unlike ? input_check_undefined(call) : CKR_OK;
@@ -74,7 +78,7 @@ CK_RV key_call_admit(struct context *context, const struct key_call *call)
 	return CKR_OK;
 }
 
-/* ---- the survey's answers */
+/* ---- The survey's answers */
 
 bool key_call_needs_whole(const struct context *context, const struct key_call *call)
 {
@@ -93,8 +97,9 @@ bool key_call_needs_whole(const struct context *context, const struct key_call *
 	return false;
 }
 
-/* Whether the token has given this code for a wrong input of the same use: with this mechanism, or
- * with any if it was not asked about this one. */
+/* Returns true if, in the survey, the token has answered a wrong input with `rv` where the standard
+ * prescribes `verdict`. The answers for the call's own mechanism decide. If the survey has not
+ * tested that mechanism, any other with the same use counts. */
 static bool is_code_learned(const struct question_answers *answers, const struct key_call *call,
                             CK_RV verdict, CK_RV rv)
 {
@@ -118,7 +123,7 @@ static bool is_code_learned(const struct question_answers *answers, const struct
 	return by_another && !is_asked;
 }
 
-/* Whether the survey has seen the token refuse a parameter of this class with this code. */
+/* Returns true if the survey has seen the token refuse a parameter like the call's with `rv`. */
 static bool is_parameter_refused(const struct context *context, const struct key_call *call,
                                  CK_RV rv)
 {
@@ -150,9 +155,11 @@ static bool is_parameter_refused(const struct context *context, const struct key
 	return false;
 }
 
-/* ---- verdicts */
+/* ---- Verdicts: codes that blame the input, such as CKR_SIGNATURE_INVALID */
 
-/* The survey unwraps no malformed private keys, for which tokens give no reason either. */
+/* Returns true if `rv` is known to be this token's code for a wrong input to such a call. For an
+ * unwrap any vague code counts: tokens give no clear reason for a malformed private key, and the
+ * survey does not test that case. */
 static bool is_known_verdict(const struct context *context, const struct key_call *call, CK_RV rv)
 {
 	return (call->use == CKF_UNWRAP && answer_classify(rv) == ANSWER_AMBIGUOUS) ||
@@ -170,8 +177,8 @@ static bool is_rsa_signature_wrong(const struct key_call *call)
 	       rsa_signature_is_wrong(&call->key, call->row.type, &call->data, call->signature);
 }
 
-/* If the operation cannot even be started, the token's code is about the key or the parameter, not
- * about the data. */
+/* Returns true if the token refuses even to begin the verification or decryption. Its error then
+ * concerns the key or the mechanism's parameter, and not the data. */
 static bool fails_at_init(const struct context *context, const struct key_call *call,
                           const struct call_keys *keys)
 {
@@ -183,6 +190,9 @@ static bool fails_at_init(const struct context *context, const struct key_call *
 	return parts_try(context->node->token, kind, keys->mechanism, keys->list[0]) != CKR_OK;
 }
 
+/* Returns true if the token's code `rv` can be blamed on the application's input. To find out, the
+ * node makes a control call: the same function with a correct input of its own, which must not get
+ * that code. The outcome is kept for the request's repetitions. */
 static bool passes_control(struct context *context, const struct key_call *call,
                            const struct call_keys *keys, CK_RV rv)
 {
@@ -200,8 +210,9 @@ static bool passes_control(struct context *context, const struct key_call *call,
 	return is_passed;
 }
 
-/* The control runs between the two tries, so that one fault of the device can't explain both
- * failures. */
+/* Returns `verdict` in place of the vague code `rv` if the call fails twice and the control call
+ * passes. The control call runs between the two failures, so that a single fault of the device
+ * cannot explain both. */
 static CK_RV confirm_verdict(struct context *context, const struct key_call *call,
                              const struct call_keys *keys, CK_RV verdict, CK_RV rv)
 {
@@ -214,9 +225,11 @@ static CK_RV confirm_verdict(struct context *context, const struct key_call *cal
 	return is_passed && !has_fault ? verdict : result;
 }
 
-/* Another token may open a wrapped key that this one can't. But with a padding that anyone can
- * alter, a more lenient token would make a key of garbage, and asking it only for some failures
- * would show where the padding is valid. */
+/* Returns true if the library need not ask other members once this token has found the input wrong.
+ * After an unwrap it normally asks them, because another token may open a wrapped key that this one
+ * cannot. The exception is a secret key under a padding that anyone can alter. A more lenient token
+ * would make a key of garbage, and asking it only after some failures would reveal where the
+ * padding is valid. */
 static bool is_verdict_final(const struct key_call *call)
 {
 	const struct mechanism_facts *facts = input_get_facts(call);
@@ -227,6 +240,8 @@ static bool is_verdict_final(const struct key_call *call)
 	        attribute_list_ulong(&call->other, CKA_CLASS, CKO_SECRET_KEY) == CKO_SECRET_KEY);
 }
 
+/* Translates the token's code `rv` for the application. `verdict` is the standard's code for a
+ * wrong input to this call, or CKR_OK if there is none. */
 static CK_RV translate_code(struct context *context, const struct key_call *call,
                             const struct call_keys *keys, CK_RV verdict, CK_RV rv)
 {
@@ -245,7 +260,7 @@ static CK_RV translate_code(struct context *context, const struct key_call *call
 	return context_check_rv(context, input_fold_code(call, rv));
 }
 
-/* ---- */
+/* ---- Judging a failed call */
 
 static void remove_lost_keys(const struct context *context, const struct call_keys *keys)
 {
@@ -256,8 +271,9 @@ static void remove_lost_keys(const struct context *context, const struct call_ke
 			key_cache_remove(context->node->key_cache, &id);
 }
 
-/* An application may discard its data after such a code, so one failure of a device must not cause
- * it. */
+/* Returns true if `rv` says that the application's data is invalid. An application may discard its
+ * data after such a code, so the node repeats the call first, to rule out a single device failure.
+ */
 static bool blames_data(CK_RV rv)
 {
 	return rv == CKR_DATA_INVALID || rv == CKR_ENCRYPTED_DATA_INVALID ||
@@ -277,11 +293,13 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
 
-	/* An empty ciphertext has no padding either, but its fault is its length. */
+	/* A wrong padding that the node itself has found needs no translation. An empty ciphertext
+	 * lacks the padding too, but goes on, so that it gets the code for a wrong length. */
 	if (context->failure.has_wrong_padding && input_check(call) == CKR_OK)
 		return rv;
 
-	/* The damage may be in the token's copy of a key. */
+	/* A wrong result may come from a damaged copy of a key in the token, so the keys are
+	 * evicted and will be loaded again. */
 	if (rv == CKR_WRONG_RESULT) {
 		remove_lost_keys(context, keys);
 		return context_check_rv(context, rv);

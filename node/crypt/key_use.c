@@ -3,8 +3,9 @@
 #include "node/crypt/crypt.h"
 #include "node/login/login.h"
 
-/* 4.9: "If CK_TRUE, the user has to supply the PIN for each use (sign or decrypt) with the key."
- * C_UnwrapKey and C_DeriveKey have no Init after which a PIN could be shown, and are not meant. */
+/* Returns true if CKA_ALWAYS_AUTHENTICATE applies to this kind of operation. PKCS#11, 4.9, says:
+ * "If CK_TRUE, the user has to supply the PIN for each use (sign or decrypt) with the key." It
+ * cannot apply to C_UnwrapKey and C_DeriveKey, which have no Init call for a PIN to follow. */
 static bool is_use_with_pin(Craton__CryptKind kind)
 {
 	return kind == CRATON__CRYPT_KIND__SIGN || kind == CRATON__CRYPT_KIND__SIGN_RECOVER ||
@@ -33,8 +34,9 @@ CK_RV key_check_length(struct context *context, const struct loaded_key *key)
 		"the node's token can't remove the padding with which the key was sealed");
 }
 
-/* The rules see the data only in a single-part operation, because a part does not show whether the
- * whole has the form of a digest. A trial of PSS stands for a digest of its parameter's hash. */
+/* Returns the data by which the key's rules judge the call. They get the real data only in a
+ * single-part operation, because one part does not show whether the whole has the form of a digest.
+ * A TRY request for PSS has no data, and is judged as a digest of the hash in its parameter. */
 static struct bytes find_shown_data(const Craton__Crypt *crypt)
 {
 	static const uint8_t any_digest[64];
@@ -60,7 +62,7 @@ CK_RV key_may(struct context *context, const struct loaded_key *key, const Crato
 	if (rv != CKR_OK)
 		return rv;
 
-	/* A trial does not use the key, so it needs no PIN. */
+	/* A TRY request only begins the operation and never uses the key, so it needs no PIN. */
 	if (crypt->stage == CRATON__CRYPT_STAGE__TRY)
 		return CKR_OK;
 	return check_pin(context, &view, crypt->kind, &crypt->pin);

@@ -6,8 +6,9 @@
 #include "node/proof/proof.h"
 #include <stdlib.h>
 
-/* The survey lacks the mechanisms of keys that the token cannot seal, but the token may still
- * derive or unwrap with a resident key of such a type. */
+/* Returns true if the request derives or unwraps with a resident key. The token may be able to do
+ * that with a mechanism that is missing from its survey, because the survey leaves out the types of
+ * key that the token cannot seal. */
 static bool uses_resident_key(const struct context *context)
 {
 	const Craton__Request *request = context->request;
@@ -59,7 +60,8 @@ CK_RV mechanism_take(struct context *context, const Craton__Mechanism *wire,
 	return mechanism_from_wire(context->mechanism, wire, takes_bytes, keys, out);
 }
 
-/* Bits that applications ask for in practice; FIPS 186-4, 4.2 names 1024 to 3072 for DSA. */
+/* BITS_MIN and bits_max give the range of sizes, in bits, that applications ask for in practice.
+ * For DSA, FIPS 186-4, 4.2 names 1024 to 3072. */
 #define BITS_MIN 512
 
 static uint64_t bits_max(CK_MECHANISM_TYPE type)
@@ -78,8 +80,9 @@ static uint64_t bits_max(CK_MECHANISM_TYPE type)
 	}
 }
 
-/* The operator's limit for a generation whose time grows steeply with its size; 0 for other
- * mechanisms. X9.42 parameters are made like those of DSA, PKCS #3 needs a safe prime. */
+/* Returns the largest size in bits that the node's settings allow for a generation whose time grows
+ * steeply with the size, or 0 for other mechanisms. X9.42 parameters are made like those of DSA,
+ * and share their limit. PKCS #3 parameters need a safe prime, and have their own. */
 static uint64_t find_bits_allowed(const struct node_config *config, CK_MECHANISM_TYPE type)
 {
 	switch (type) {
@@ -103,7 +106,9 @@ static void limit_listed_size(const struct node_config *config, Craton__Mechanis
 		info->key_size_max = allowed;
 }
 
-/* Also true if the template gives no size, or the token lists none. */
+/* Returns true if the size in the template's attribute `bits` is within the range that the token
+ * lists for the mechanism. Also returns true if the template gives no size, or the token no range.
+ */
 static bool is_listed_size(const Craton__MechanismInfo *info, const struct attribute_list *wanted,
                            CK_ATTRIBUTE_TYPE bits)
 {
@@ -112,7 +117,8 @@ static bool is_listed_size(const Craton__MechanismInfo *info, const struct attri
 	       (size >= info->key_size_min && size <= info->key_size_max);
 }
 
-/* A token's list is advice: SoftHSM names 1024 bits for DSA, and makes 3072. */
+/* A common size is allowed even outside the token's listed range, because tokens often do more than
+ * they list: SoftHSM lists 1024 bits for DSA, and generates 3072. */
 CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type,
                            const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE bits)
 {
@@ -129,7 +135,8 @@ CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type,
 	return may_work ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-/* No prime fits an even exponent, and a token may search for ever. */
+/* Returns false for an RSA public exponent that is even or longer than the modulus. No prime fits
+ * an even exponent, so a token might search for ever. */
 static bool is_usable_exponent(const ProtobufCBinaryData *exponent, uint64_t modulus_bits)
 {
 	size_t zeros = 0;

@@ -17,31 +17,32 @@
 #include <string.h>
 #include <sys/queue.h>
 
-#define PIECE_SIZE_MAX (1u << 20)         /* bytes of a result in one answer */
+#define PIECE_SIZE_MAX (1u << 20)         /* bytes of a result in one reply */
 #define RESULT_SIZE_MAX ((size_t)1 << 31) /* bytes that a token may hold back until the end */
 
 enum multipart_state {
-	MULTIPART_SILENT, /* its owner has not asked for more yet */
+	MULTIPART_SILENT, /* waits for the client's next request */
 	MULTIPART_AT_WORK,
-	MULTIPART_ENDED, /* for another's sake: session and key are gone */
+	MULTIPART_ENDED, /* evicted for another operation: it has lost its session and key */
 };
 
 struct multipart {
 	struct parts parts;
 	struct loaded_key *key;
 	CK_MECHANISM *mechanism;
-	Craton__Mechanism *wire; /* a copy of the first request's */
+	Craton__Mechanism *wire; /* a copy of the mechanism in the first request */
 	struct mechanism_row row;
-	size_t input_size;  /* of the parts before the current request */
-	struct id id;       /* the key's */
-	const char *client; /* the name in its connection's struct client */
-	bool is_stored;     /* the directory knows the key */
-	CK_RV rv;           /* the last call's: how the session is given back */
-	bool is_done;       /* the token has given all of it */
-	struct buf result;  /* of the end, */
-	size_t given;       /* and how much of that has been answered */
+	size_t input_size;  /* the bytes of input before the current request */
+	struct id id;       /* the key's id */
+	const char *client; /* points to the name in the connection's struct client */
+	bool is_stored;     /* true if the key is a token object */
+	CK_RV rv;           /* the last token call's result, for parts_end */
+	bool is_done;       /* true once the token has finished the operation */
+	struct buf result;  /* the output of the LAST stage */
+	size_t given;       /* the bytes of `result` that have been sent */
 	EVP_MD_CTX *hash;   /* the digest of the input of an RSA signature, or NULL */
-	/* under the lock */
+
+	/* The lock of struct multiparts guards the fields below. */
 	enum multipart_state state;
 	int64_t silent_since_ms;
 	LIST_ENTRY(multipart) link;
@@ -52,8 +53,8 @@ struct multiparts {
 	size_t count_max;
 	int64_t silence_ms;
 	pthread_mutex_t lock;
-	LIST_HEAD(, multipart) list; /* those with a session */
-	size_t count;                /* of them, and of those about to have one */
+	LIST_HEAD(, multipart) list; /* the open operations, except evicted ones */
+	size_t count;                /* the operations in `list`, and those that are being opened */
 	_Atomic int64_t advanced_ms; /* when an open operation last finished a request */
 };
 
@@ -63,6 +64,7 @@ struct multiparts *multiparts_create(struct key_cache *key_cache, size_t count_m
 	struct multiparts *multiparts = calloc(1, sizeof *multiparts);
 	if (!multiparts)
 		return NULL;
+
 	multiparts->key_cache = key_cache;
 	multiparts->count_max = count_max;
 	multiparts->silence_ms = silence_ms;
@@ -91,10 +93,10 @@ const CK_MECHANISM *multipart_mechanism(const struct multipart *multipart)
 	return multipart->mechanism;
 }
 
-/* ---- the list */
+/* ---- The list of open operations */
 
-/* What it holds of the token's. A session with an operation left on it is closed by the pool, which
- * is how that ends. */
+/* Gives back the operation's token session and key. If the operation is unfinished, the pool closes
+ * the session, which ends the operation in the token. */
 static void release(struct multiparts *multiparts, struct multipart *multipart, CK_RV rv)
 {
 	parts_end(&multipart->parts, rv);
@@ -103,20 +105,24 @@ static void release(struct multiparts *multiparts, struct multipart *multipart, 
 	token_end_use(key_cache_token(multiparts->key_cache), TOKEN_USE_LONG);
 }
 
+/* Returns the operation that has been idle longest, or NULL if none has been for silence_ms. */
 static struct multipart *find_silent_locked(struct multiparts *multiparts)
 {
 	struct multipart *longest = NULL;
 	int64_t until_ms = clock_ms() - multiparts->silence_ms;
+
 	for (struct multipart *m = LIST_FIRST(&multiparts->list); m; m = LIST_NEXT(m, link))
 		if (m->state == MULTIPART_SILENT && m->silent_since_ms <= until_ms &&
 		    (!longest || m->silent_since_ms < longest->silent_since_ms))
 			longest = m;
+
 	return longest;
 }
 
-/* Would half of the token's sessions still be left to others with one more operation? They are
- * opened to know it. A single one is not taken at all (backend/key/use/parts.h). Releases the lock
- * for that time. */
+/* Returns true if one more operation would still leave half of the token's sessions to other calls.
+ * To find out, it opens as many sessions as that takes, and releases the lock while it does. A
+ * token with a single session passes too, because its operations are buffered and hold no session
+ * (backend/key/use/parts.h). */
 static bool has_room_locked(struct multiparts *multiparts)
 {
 	size_t open = 0, wanted = 0;
@@ -127,16 +133,19 @@ static bool has_room_locked(struct multiparts *multiparts)
 		open = token_sessions(key_cache_token(multiparts->key_cache), wanted);
 		pthread_mutex_lock(&multiparts->lock);
 	}
+
 	return multiparts->count < multiparts->count_max &&
 	       (open == 1 || open >= 2 * (multiparts->count + 1));
 }
 
-/* One client may fill all places, so half as many again are kept for clients that have none. */
+/* Returns true if `client` may open an operation beyond the limit. One client may reach the limit
+ * alone, so clients without an open operation may exceed count_max by half. */
 static bool has_reserve_locked(const struct multiparts *multiparts, const char *client)
 {
 	for (const struct multipart *m = LIST_FIRST(&multiparts->list); m; m = LIST_NEXT(m, link))
 		if (strcmp(m->client, client) == 0)
 			return false;
+
 	return !LIST_EMPTY(&multiparts->list) &&
 	       multiparts->count < multiparts->count_max + multiparts->count_max / 2;
 }
@@ -150,16 +159,20 @@ static void report_eviction(const char *client)
 		         untold);
 }
 
-/* A place for one more. The one that was ended for it belongs to its connection still: only what it
- * held is taken, and off the list and marked as ended nobody else touches that. */
+/* Reserves a place for one more operation, and returns false if there is none. If all places are
+ * taken, it evicts the operation that has been idle longest. That operation's struct still belongs
+ * to its connection. Only its session and key are taken, and once it is off the list and marked as
+ * ended, no other thread touches these. */
 static bool take_place(struct multiparts *multiparts, const char *client)
 {
 	struct multipart ended = { .state = MULTIPART_ENDED };
 	char owner[IDENTITY_TEXT_SIZE] = "";
+
 	pthread_mutex_lock(&multiparts->lock);
 	bool has_room = has_room_locked(multiparts);
 	struct multipart *silent = has_room ? NULL : find_silent_locked(multiparts);
 	has_room = has_room || (!silent && has_reserve_locked(multiparts, client));
+
 	if (silent) {
 		snprintf(owner, sizeof owner, "%s", silent->client);
 		LIST_REMOVE(silent, link);
@@ -172,6 +185,7 @@ static bool take_place(struct multiparts *multiparts, const char *client)
 		multiparts->count++;
 	}
 	pthread_mutex_unlock(&multiparts->lock);
+
 	if (silent) {
 		report_eviction(owner);
 		release(multiparts, &ended, CKR_OPERATION_ACTIVE);
@@ -186,17 +200,19 @@ static void leave_place(struct multiparts *multiparts)
 	pthread_mutex_unlock(&multiparts->lock);
 }
 
-/* ---- one operation */
+/* ---- One operation */
 
 static struct multipart *multipart_create(struct loaded_key *key, CK_MECHANISM *mechanism)
 {
 	struct multipart *multipart = calloc(1, sizeof *multipart);
 	if (!multipart)
 		return NULL;
+
 	multipart->key = key;
 	multipart->mechanism = mechanism;
 	multipart->state = MULTIPART_AT_WORK;
 	buf_init(&multipart->result, RESULT_SIZE_MAX);
+
 	struct attribute_list view = object_list(key->object);
 	multipart->is_stored = attribute_list_bool(&view, CKA_TOKEN, false);
 	id_from_bytes(&multipart->id, key->object->id.data, key->object->id.len);
@@ -235,19 +251,23 @@ static bool has_own_iv(const struct multipart *multipart)
 	return mechanism_new_iv(multipart->mechanism, &iv);
 }
 
-/* The reply says whether the open operations make progress. Idle ones give way, so a lack of
- * progress means that the token hangs. */
+/* Refuses a new operation for lack of sessions. The reply says whether the open operations make
+ * progress, in which case the library keeps retrying for longer. Idle operations are evicted, so a
+ * lack of progress means that the token hangs. */
 static CK_RV refuse_as_busy(struct context *context)
 {
 	struct multiparts *multiparts = context->node->multiparts;
 	int64_t advanced_ms = multiparts->advanced_ms;
 	context->reply->is_advancing = advanced_ms &&
 	                               clock_ms() - advanced_ms <= multiparts->silence_ms;
+
 	return context_fail(
 		context, CRATON__FAULT__FAULT_BUSY,
 		"too many multi-part operations are open on this node; raise [token] sessions");
 }
 
+/* Starts a digest of the input, if the node will need one to check the operation's RSA signature.
+ * Returns false on failure. */
 static bool begin_hash(struct multipart *multipart, Craton__CryptKind kind)
 {
 	const EVP_MD *hash = result_check_find_hash(multipart->row.type);
@@ -267,12 +287,15 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 	multipart->wire = wire_copy(&context->request->crypt->mechanism->base);
 	if (!multipart->wire || !begin_hash(multipart, kind))
 		return CKR_HOST_MEMORY;
+
 	struct key_call call = describe_call(multipart, kind);
 	CK_RV rv = routing_check(context, &call, multipart->mechanism, NULL);
 	if (rv != CKR_OK)
 		return rv;
+
 	if (!take_place(multiparts, multipart->client))
 		return refuse_as_busy(context);
+
 	rv = parts_begin(&multipart->parts, context->node->token, kind, multipart->mechanism,
 	                 multipart->key);
 	if (rv != CKR_OK) {
@@ -280,9 +303,11 @@ static CK_RV open_parts(struct context *context, struct multipart *multipart)
 		return rv == CKR_SESSION_COUNT ? refuse_as_busy(context)
 		                               : judge_call(context, multipart, &call, rv);
 	}
+
 	if (multipart->key->is_in_second_token || key_call_needs_whole(context, &call))
 		parts_keep_whole(&multipart->parts, has_own_iv(multipart));
 	token_begin_use(context->node->token, TOKEN_USE_LONG, 0);
+
 	pthread_mutex_lock(&multiparts->lock);
 	LIST_INSERT_HEAD(&multiparts->list, multipart, link);
 	pthread_mutex_unlock(&multiparts->lock);
@@ -301,7 +326,8 @@ CK_RV multipart_begin(struct context *context, struct loaded_key *key, CK_MECHAN
 	return rv;
 }
 
-/* Nobody else may end it from now on. False if somebody has. */
+/* Marks the operation as busy, so that no other thread can evict it. Returns false if it has been
+ * evicted already. */
 static bool begin_work(struct multiparts *multiparts, struct multipart *multipart)
 {
 	pthread_mutex_lock(&multiparts->lock);
@@ -320,24 +346,28 @@ static void end_work(struct multiparts *multiparts, struct multipart *multipart)
 	pthread_mutex_unlock(&multiparts->lock);
 }
 
-/* Is the key still what it was? A key in use stays in the token though the directory knows it no
- * more. */
+/* Checks that the client may still use the operation's key, and that the key still exists. A key
+ * that is in use stays in the token even after it has been destroyed in the directory. */
 static CK_RV check_key(struct context *context, const struct multipart *multipart)
 {
 	struct attribute_list view = object_list(multipart->key->object);
 	Craton__Object *object = NULL;
 	uint64_t version;
+
 	if (multipart->key->object->slot != context->request->slot)
 		return CKR_KEY_HANDLE_INVALID;
 	if (!rules_visible(&context->asker, &view))
 		return CKR_USER_NOT_LOGGED_IN;
 	if (!multipart->is_stored)
 		return CKR_OK;
+
 	struct loaded_key *now = key_cache_borrow(context->node->key_cache, &multipart->id);
 	bool is_same = now == multipart->key;
 	key_cache_return(context->node->key_cache, now);
 	if (is_same)
 		return CKR_OK;
+
+	/* The key has left the cache. The directory shows whether it was destroyed. */
 	enum err err = directory_object(context->node->directory, context->request->slot,
 	                                &multipart->id, &object, &version);
 	object_destroy(object);
@@ -345,7 +375,8 @@ static CK_RV check_key(struct context *context, const struct multipart *multipar
 	                            : context_fail_err(context, err, "reading a key");
 }
 
-/* The request's data, and for LAST the end. `out` has nothing else. */
+/* Passes the request's data to the token, and finishes the operation if the stage is LAST. The
+ * output replaces the contents of `out`. */
 static CK_RV feed_token(struct multipart *multipart, const Craton__Crypt *crypt, struct buf *out)
 {
 	buf_reset(out);
@@ -355,20 +386,22 @@ static CK_RV feed_token(struct multipart *multipart, const Craton__Crypt *crypt,
 		rv = parts_final(&multipart->parts,
 		                 &(struct bytes){ crypt->signature.data, crypt->signature.len },
 		                 out);
+
 	multipart->rv = rv;
 	return rv;
 }
 
-/* Not with a key that the token has lost, nor with an IV of the token's that the application may
- * have seen. */
+/* Returns true if the operation can be started again from its saved input. That is impossible if
+ * the token has lost the key, or has chosen an IV that the application may have seen already. */
 static bool can_go_back(const struct context *context, const struct multipart *multipart, CK_RV rv)
 {
 	return parts_can_rewind(&multipart->parts) && answer_classify(rv) != ANSWER_KEY &&
 	       !(context->failure.is_bound && has_own_iv(multipart));
 }
 
-/* A refusal, or a doubtful code that has come again, may mean that the token does this only in a
- * single part. */
+/* Returns true if the failed operation is worth repeating in a single part, which is the only form
+ * that some tokens have for a mechanism. That may be the cause if `rv` is a clear refusal, or a
+ * vague code that has come twice. */
 static bool may_work_whole(const struct context *context, const struct multipart *multipart,
                            const struct key_call *call, CK_RV rv)
 {
@@ -377,7 +410,8 @@ static bool may_work_whole(const struct context *context, const struct multipart
 	       input_check(call) == CKR_OK && can_go_back(context, multipart, rv);
 }
 
-/* A token that limits the size of a single part has said more with its first code. */
+/* Repeats the request's part with the operation turned into a single-part one. If the data is too
+ * large for that, it returns `first_rv`, the code of the multi-part call, which says more. */
 static CK_RV feed_whole(struct multipart *multipart, const Craton__Crypt *crypt, CK_RV first_rv,
                         struct buf *out)
 {
@@ -389,12 +423,15 @@ static CK_RV feed_whole(struct multipart *multipart, const Craton__Crypt *crypt,
 	               : rv;
 }
 
+/* Marks the position before this part. If the handler runs again after a token error, it restarts
+ * the operation instead, and replays the input up to that mark. */
 static CK_RV prepare_part(struct context *context, struct multipart *multipart)
 {
 	if (!context->failure.is_bound || !context->failure.repeats) {
 		parts_mark(&multipart->parts);
 		return CKR_OK;
 	}
+
 	CK_RV rv = parts_rewind(&multipart->parts);
 	return rv == CKR_OK ? rv
 	                    : context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,
@@ -402,8 +439,9 @@ static CK_RV prepare_part(struct context *context, struct multipart *multipart)
 	                                   answer_describe(rv).text);
 }
 
-/* Checks the whole output of a finished operation, which is `given_size` bytes of earlier replies,
- * and `end`. After a failure the library begins the operation again. */
+/* Checks the whole output of a finished operation. It consists of `given_size` bytes that earlier
+ * replies have carried, followed by `end`. If the check fails, the library begins the operation
+ * again. */
 static CK_RV check_output(struct context *context, struct multipart *multipart,
                           const struct key_call *call, const struct buf *end, size_t given_size)
 {
@@ -430,6 +468,7 @@ static CK_RV check_output(struct context *context, struct multipart *multipart,
 		.lacks_input = !is_complete,
 		.digest = { digest, digest_size },
 	};
+
 	parts_release_session(parts);
 	context->failure.is_last_try = true;
 	CK_RV rv = output.failed ? CKR_HOST_MEMORY
@@ -446,12 +485,16 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 	call.data.size += crypt->data.len;
 	call.signature = (struct bytes){ crypt->signature.data, crypt->signature.len };
 	call.is_unfinished = crypt->stage != CRATON__CRYPT_STAGE__LAST;
+
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv != CKR_OK || (rv = prepare_part(context, multipart)) != CKR_OK)
 		return rv;
-	/* openCryptoki refuses a C_SignFinal or C_VerifyFinal without a part */
+
+	/* openCryptoki refuses C_SignFinal and C_VerifyFinal if no part came before. So with a key
+	 * such as ML-DSA, an empty message goes to the token in a single part. */
 	if (!call.is_unfinished && !call.data.size && parameter_set_of(&call.key))
 		parts_keep_whole(&multipart->parts, false);
+
 	size_t given_size = multipart->parts.output_size;
 	rv = feed_token(multipart, crypt, out);
 	if (rv != CKR_OK && may_work_whole(context, multipart, &call, rv)) {
@@ -463,6 +506,7 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 		                               !can_go_back(context, multipart, rv);
 		return judge_call(context, multipart, &call, rv);
 	}
+
 	multipart->input_size = call.data.size;
 	multipart->is_done = !call.is_unfinished;
 
@@ -474,6 +518,8 @@ static CK_RV take_part(struct context *context, struct multipart *multipart, str
 	return check_output(context, multipart, &call, out, given_size);
 }
 
+/* Handles the stage LAST. A large result takes several LAST requests: the first finishes the
+ * operation, and each returns the next piece. *more is set while pieces are left. */
 static CK_RV last(struct context *context, struct multipart *multipart, struct buf *out, bool *more)
 {
 	struct buf *result = &multipart->result;
@@ -482,6 +528,7 @@ static CK_RV last(struct context *context, struct multipart *multipart, struct b
 	                              : take_part(context, multipart, result);
 	if (rv != CKR_OK)
 		return rv;
+
 	size_t left = result->size - multipart->given,
 	       size = left < PIECE_SIZE_MAX ? left : PIECE_SIZE_MAX;
 	if (size)
@@ -498,22 +545,26 @@ CK_RV multipart_go_on(struct context *context, struct multipart *multipart, stru
 	bool is_last = context->request->crypt->stage == CRATON__CRYPT_STAGE__LAST;
 	*more = false;
 	context->failure.is_bound = crypt_is_part(context->request);
+
 	if (!begin_work(multiparts, multipart))
 		return context_fail(
 			context, CRATON__FAULT__FAULT_BUSY,
 			"the multi-part operation was idle and lost its token session to another; "
 			"raise [token] sessions");
+
 	if (!multipart->is_done)
 		multipart->rv = CKR_OPERATION_ACTIVE;
 	else if (!is_last)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the multi-part operation has ended already");
+
 	CK_RV rv = check_key(context, multipart);
 	if (rv == CKR_OK && multipart->key->resident && crypt_is_part(context->request))
 		rv = resident_admit(context, multipart->key);
 	if (rv == CKR_OK)
 		rv = is_last ? last(context, multipart, out, more)
 		             : take_part(context, multipart, out);
+
 	if (rv == CKR_OK && !multipart->is_done)
 		multipart->rv = CKR_OPERATION_ACTIVE;
 	if (rv == CKR_OK)
@@ -534,6 +585,7 @@ void multipart_end(struct multiparts *multiparts, struct multipart *multipart)
 		release(multiparts, multipart, multipart->rv);
 		leave_place(multiparts);
 	}
+
 	buf_finish(&multipart->result);
 	free(multipart->mechanism);
 	multipart_free(multipart);

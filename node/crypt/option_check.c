@@ -9,8 +9,8 @@
 #include "node/resident/residents.h"
 #include "store/level.h"
 
-/* The results of trials are one atomic word. Its low half has the options that were tried, and its
- * high half those that the token has ignored. */
+/* The results of option trials are kept in one atomic word. Its low 16 bits are the options that
+ * have been tried, and its high 16 bits those that the token has ignored. */
 #define IGNORED_SHIFT 16
 
 static bool refuses_parameter(CK_RV rv)
@@ -25,8 +25,9 @@ static CK_RV run_trial(struct context *context, const struct key_call *call,
 	if (!resident)
 		return option_try_public_key(trial, &call->key);
 
-	/* The token's own log counts this use, so the audit trail does too. A trial that ends with
-	 * a refused parameter is not counted, because each such call repeats it. */
+	/* The token's own log shows the trial as a use of the key, so the audit trail counts it
+	 * too. A trial whose parameter the token refuses is not counted, because it is repeated for
+	 * every call with that parameter. */
 	CK_RV rv = option_try_resident_key(trial, resident);
 	if (!refuses_parameter(rv))
 		residents_count_proof(node->residents, resident->object->slot,
@@ -56,8 +57,9 @@ static atomic_uint *find_results(const struct context *context, const struct key
 	return &results->oaep_unwrap;
 }
 
-/* Runs a trial unless earlier ones decide about the call. It uses the `resident` key, or a
- * public key if that is NULL. Returns the code of a trial that has failed. */
+/* Sets *is_ignored if the token ignores an option of the call. Unless earlier trials have shown
+ * that already, it runs one with the `resident` key, or with a public key if `resident` is NULL.
+ * Returns the token's code if that trial fails. */
 static CK_RV try_options(struct context *context, const struct key_call *call, CK_FLAGS use,
                          const struct loaded_key *resident, bool *is_ignored)
 {
@@ -95,8 +97,9 @@ static CK_RV refuse_option(struct context *context)
 
 /* ---- Public keys */
 
-/* Returns the use with which the call's options are tried, or 0 if they are not. The survey may
- * have covered only one of EdDSA's curves. */
+/* Returns the operation (a CKF_ flag) with which to try the call's options, or 0 if no trial is
+ * needed. EdDSA is tried even if the survey covers it, because the survey may have used only one of
+ * its curves. */
 static CK_FLAGS choose_public_use(const struct context *context, const struct key_call *call)
 {
 	if (call->row.type != CKM_EDDSA && key_call_is_surveyed(context, call))
@@ -124,7 +127,7 @@ CK_RV option_check_public_key(struct context *context, const struct key_call *ca
 
 /* ---- Resident keys */
 
-/* Returns the use with which the call's options are tried, or 0 if they are not. */
+/* Returns the operation (a CKF_ flag) with which to try the call's options, or 0 for no trial. */
 static CK_FLAGS choose_resident_use(const struct key_call *call)
 {
 	switch (call->wire->parameter_case) {
@@ -142,8 +145,10 @@ static CK_FLAGS choose_resident_use(const struct key_call *call)
 	}
 }
 
-/* An unwrap trial uses its own template, and a trial with a secret key always encrypts. A token
- * that refuses a trial for that reason may still serve the call, and is not asked again. */
+/* Tries the call's options with the resident key. A trial differs from the real call: it unwraps
+ * with a template of its own, and always encrypts with a secret key. A token that refuses the trial
+ * for such a reason may still serve the call. So the call goes ahead, and the trial is not
+ * repeated. */
 static CK_RV try_resident_options(struct context *context, const struct key_call *call,
                                   CK_FLAGS use, bool *is_ignored)
 {
@@ -161,7 +166,8 @@ static CK_RV try_resident_options(struct context *context, const struct key_call
 	if (!refuses_template && !refuses_encryption)
 		return rv;
 
-	/* A malformed parameter must not exempt later calls from the trial. */
+	/* Record the options as tried, unless the token has refused the parameter: one malformed
+	 * parameter must not exempt later calls from the trial. */
 	if (!refuses_parameter(rv))
 		atomic_fetch_or(find_results(context, call, key),
 		                option_list_for_use(call->wire, call->use));
@@ -176,12 +182,13 @@ static bool allow_old_format(struct context *context, const struct key_call *cal
 	if (err != ERR_OK || founded >= OLD_FORMAT_LEVEL)
 		return false;
 
-	/* That release may have encrypted with this key on this same token. */
+	/* A release up to 0.5.0 may have encrypted with this secret key on this same token. */
 	if (opens_with_secret_key(call))
 		return true;
 
-	/* The node's own token has encrypted with the public half of the key. If the survey does
-	 * not cover OAEP, only a trial shows whether that token ignores the option. */
+	/* Any such input was encrypted by the node's own token, with the public half of the key. If
+	 * the survey does not cover OAEP, only a trial shows whether that token ignores the option.
+	 */
 	bool is_ignored = false;
 	if (call->row.type == CKM_RSA_PKCS_OAEP && !key_call_is_surveyed(context, call))
 		try_options(context, call, CKF_ENCRYPT, NULL, &is_ignored);
@@ -191,7 +198,7 @@ static bool allow_old_format(struct context *context, const struct key_call *cal
 static CK_RV judge_trial(struct context *context, const struct key_call *call,
                          CK_MECHANISM *mechanism, CK_RV rv)
 {
-	/* key_call_judge only reads the key. */
+	/* Casting away the const is safe, because key_call_judge only reads the key. */
 	struct loaded_key *key = (struct loaded_key *)(uintptr_t)context->resident_key;
 	return key_call_judge(context, call, &(struct call_keys){ &key, 1, mechanism }, rv);
 }
@@ -213,14 +220,15 @@ CK_RV option_check_resident_key(struct context *context, const struct key_call *
 	if (is_ignored)
 		return refuse_option(context);
 
-	/* The token may have a format of its own for wrapped keys, which no trial can produce. */
+	/* A refused unwrap trial proves nothing, so the call goes ahead. The token may have a
+	 * format of its own for wrapped keys, which no trial can produce. */
 	if (use == CKF_UNWRAP && answer_is_refusal(rv))
 		return CKR_OK;
 
 	return judge_trial(context, call, mechanism, rv);
 }
 
-/* The result is never 0. */
+/* Returns a hash of the OAEP parameter. It is never 0, which marks an unused cache entry. */
 static uint64_t hash_oaep(const Craton__OaepParameter *oaep)
 {
 	const struct bytes parts[] = {

@@ -61,7 +61,7 @@ static bool is_pss_sound(const struct key_call *call)
 	if (call->row.facts->hash && call->row.facts->hash != hash->type)
 		return false;
 
-	/* RFC 8017, 9.1.1. */
+	/* The digest, the salt and two more bytes must fit into the modulus (RFC 8017, 9.1.1). */
 	size_t modulus_size = key_modulus_size(&call->key);
 	return pss->salt_size <= modulus_size && pss->salt_size + hash->size + 2 <= modulus_size;
 }
@@ -130,7 +130,7 @@ static CK_RV perform_call(const struct key_call *call, struct buf *out)
 	else
 		rv = recover_data(call, &key, out);
 
-	/* The thread's TLS connection shares OpenSSL's error queue. */
+	/* OpenSSL's error queue is cleared, because the thread's TLS connection reads it too. */
 	EVP_PKEY_free(key.pair);
 	ERR_clear_error();
 	return rv;
@@ -157,8 +157,8 @@ static enum err find_resident_half(const struct context *context,
 	return ERR_OK;
 }
 
-/* Checks that the private key decrypts with the call's parameter. A member that does not hold the
- * key leaves the call to those that do. */
+/* Checks that the resident private key can decrypt with the call's parameter. If this node does not
+ * hold that key, the reply sends the library to the key's holders. */
 static CK_RV check_opening(struct context *context, const struct key_call *call,
                            CK_MECHANISM *mechanism, struct id *private_id, CK_RV refusal)
 {
@@ -166,7 +166,8 @@ static CK_RV check_opening(struct context *context, const struct key_call *call,
 	struct loaded_key *key = NULL;
 	ref.id = (ProtobufCBinaryData){ ID_SIZE, private_id->bytes };
 
-	/* The audit trail counts a trial as a proof, and not as this client's use of the key. */
+	/* Undo the note of this use that key_borrow makes. The audit trail counts the trial as a
+	 * proof of the key, and not as this client's use of it. */
 	size_t noted = context->client->usage.count;
 	CK_RV rv = key_borrow(context, &ref, &key);
 	context->client->usage.count = noted;
@@ -204,8 +205,9 @@ CK_RV public_copy_serve(struct context *context, const struct key_call *call,
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "looking for the private key");
 
-	/* The slot may list CKF_VERIFY_RECOVER only because this file performs it. So that use is
-	 * served for every public key. */
+	/* OAEP and PSS are served only for the public half of a resident key. CKF_VERIFY_RECOVER is
+	 * served for every public key, because the slot may list that flag only on account of this
+	 * file. */
 	bool is_served = !id_is_zero(&private_id) || call->use == CKF_VERIFY_RECOVER;
 	if (!is_served || !has_its_parameter(call))
 		return refusal;

@@ -21,7 +21,8 @@ enum err public_half_find_private(const struct context *context, struct bytes mo
 }
 
 /* Sets *out to the id of the slot's private key with this modulus, or to zero unless exactly one
- * matches. Of two such keys one is sealed, so any member can use it. */
+ * matches. If two keys match, one of them is a sealed key, which any member can use, so the holders
+ * do not matter. */
 static enum err find_private_half(const struct context *context, struct bytes modulus,
                                   struct id *out)
 {
@@ -63,7 +64,8 @@ static enum err list_holders(const struct context *context, struct bytes modulus
 	return err;
 }
 
-/* Checks that one of `holders` may open the result of `call` by `use`. */
+/* Checks that at least one of `holders` may be able to decrypt or unwrap (`use`) the result of
+ * `call`. Returns CKR_MECHANISM_PARAM_INVALID if their surveys show that none can. */
 static CK_RV check_opening(struct context *context, const struct key_call *call, CK_FLAGS use,
                            const struct member_ids *holders)
 {
@@ -97,7 +99,8 @@ CK_RV public_half_check(struct context *context, const struct key_call *call)
 	if (err != ERR_OK || !holders.count)
 		return context_fail_err(context, err, "looking for the private key");
 
-	/* C_UnwrapKey and C_Decrypt take the same ciphertexts of OAEP, so either will do. */
+	/* C_UnwrapKey and C_Decrypt take the same OAEP ciphertexts, so it is enough that a holder
+	 * can do one of the two. */
 	CK_RV rv = check_opening(context, call, CKF_UNWRAP, &holders);
 	if (rv == CKR_MECHANISM_PARAM_INVALID && call->row.type == CKM_RSA_PKCS_OAEP)
 		rv = check_opening(context, call, CKF_DECRYPT, &holders);

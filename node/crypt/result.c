@@ -2,7 +2,9 @@
 #include "backend/token/answer.h"
 #include "node/crypt/resident_use.h"
 
-/* The client chooses the group even of a generated DSA key. */
+/* Returns true if the client may have chosen numbers of this asymmetric key that do not fit
+ * together, so that a wrong result need not be the token's fault. That applies to an imported key,
+ * and also to a generated DSA key, whose group comes from the client. */
 static bool may_be_inconsistent(const struct attribute_list *key)
 {
 	if (attribute_list_ulong(key, CKA_CLASS, CKO_SECRET_KEY) == CKO_SECRET_KEY)

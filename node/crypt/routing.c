@@ -53,8 +53,9 @@ static CK_RV find_route(struct context *context, const struct key_call *call, st
 	return context_fail_err(context, err, "reading the members' answers");
 }
 
-/* The survey says nothing about a second token, nor about a type of key that the token cannot seal.
- * A resident private key's signature is verified, so it cannot depend on the member. */
+/* Returns true if the members' surveys do not decide who serves this call with a resident key. They
+ * cover neither a second token, nor a type of key that the token cannot seal. A private key's
+ * signature needs no routing, because the node verifies it before it replies. */
 static bool is_beyond_survey(const struct context *context, const struct key_call *call)
 {
 	const struct loaded_key *key = context->resident_key;
@@ -83,7 +84,8 @@ static CK_RV follow_route(struct context *context, const struct key_call *call,
 		                    "the members have not yet compared their answers to %s",
 		                    question_name(route.question).text);
 	case ROUTE_REFUSE:
-		/* A holder with a second token may still serve the call. */
+		/* Let the library try other members: a holder with a second token, for example, may
+		 * still serve the call. */
 		if (context->resident_key || route.may_differ)
 			context->failure.is_refused = true;
 		return route.rv;
@@ -97,8 +99,9 @@ static CK_RV follow_route(struct context *context, const struct key_call *call,
 	return CKR_OK;
 }
 
-/* The node's own token encrypts with the public half of a resident key. If it ignored the option
- * under a release up to 0.5.0, those ciphertexts must still open, so the option is not checked. */
+/* Checks that the token obeys the call's options with a resident key. The check is skipped if the
+ * input may come from a release up to 0.5.0, under which a member's token ignored the option when
+ * it encrypted with the key's public half. Such ciphertexts must still decrypt. */
 static CK_RV check_resident_options(struct context *context, const struct key_call *call,
                                     CK_MECHANISM *mechanism, struct route *out)
 {
@@ -135,8 +138,8 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	return rv;
 }
 
-/* The formats are authenticated, so a key opens in one at most. A later code counts only if it says
- * more than that the format is wrong. */
+/* Trying several formats is safe: they are authenticated, so at most one opens the key. The first
+ * format's error is returned, unless a later one says more than that the format is wrong. */
 CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECHANISM *mechanism,
                      const struct loaded_key *key, Craton__Object *object)
 {
@@ -145,7 +148,8 @@ CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECH
 		return raw_unwrap_key(context->node->domain, context->node->key_cache, key,
 		                      bytes_of_field(*wrapped), object);
 
-	/* unwrap_key takes the stated length out of the object */
+	/* unwrap_key removes CKA_VALUE_LEN from the object, so it is saved for the other formats.
+	 */
 	uint64_t length = object_number(object, CKA_VALUE_LEN, 0);
 	CK_RV rv = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len,
 	                      object);
@@ -164,7 +168,8 @@ CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECH
 	return rv;
 }
 
-/* The reply keeps the code, for the case that every member passes the call on. */
+/* The reply keeps the code `rv` beside the fault, so that the application gets it if no member can
+ * open the input. */
 CK_RV routing_pass_on(struct context *context, const struct route *route, CK_RV rv)
 {
 	if (rv == CKR_OK || !route->others_unwrap_more ||

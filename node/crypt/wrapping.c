@@ -1,4 +1,4 @@
-/* Keys that leave under another key, and come back under one. */
+/* C_WrapKey and C_UnwrapKey. */
 #include "backend/key/held.h"
 #include "backend/key/seal.h"
 #include "node/crypt/crypt.h"
@@ -10,7 +10,7 @@
 
 #define WRAPPED_SIZE_MAX (1u << 20) /* bytes */
 
-/* What is wrong with the key that wraps has names of its own. */
+/* Turns a general error about a key into the CKR_WRAPPING_KEY_ code of the same name. */
 static CK_RV of_wrapping_key(CK_RV rv)
 {
 	switch (rv) {
@@ -23,8 +23,9 @@ static CK_RV of_wrapping_key(CK_RV rv)
 	}
 }
 
-/* Tokens that wrap a node-generated key encode it differently, or as a key of another curve. The
- * survey does not ask about these. */
+/* Returns true if the members might wrap `object` differently. That is so for a key that the node
+ * has generated in software, if their token models differ: tokens encode such a key in different
+ * ways, or as a key of another curve, and the survey does not test this. */
 static bool has_no_common_format(const struct context *context, const Craton__Object *object)
 {
 	bool is_node_generated = object->sealed && object->sealed->kind == SEAL_VALUE &&
@@ -32,6 +33,7 @@ static bool has_no_common_format(const struct context *context, const Craton__Ob
 	return is_node_generated && proofs_are_tokens_unlike(context->node);
 }
 
+/* Checks that the client may wrap keys[1] under keys[0]. */
 static CK_RV may_wrap(struct context *context, struct loaded_key *const keys[2])
 {
 	struct attribute_list wrapper = object_list(keys[0]->object);
@@ -40,10 +42,12 @@ static CK_RV may_wrap(struct context *context, struct loaded_key *const keys[2])
 		of_wrapping_key(rules_use(&context->asker, &wrapper, CKF_WRAP, context->mechanism));
 	if (rv == CKR_OK)
 		rv = deferred_check_prepare_wrap(context, keys[1]->object, &wrapper, &complete);
+
 	struct attribute_list target = object_list(complete ? complete : keys[1]->object);
 	if (rv == CKR_OK)
 		rv = rules_wrap(&context->asker, &wrapper, &target);
 	object_destroy(complete);
+
 	return rv == CKR_OK && has_no_common_format(context, keys[1]->object)
 	               ? CKR_KEY_NOT_WRAPPABLE
 	               : rv;
@@ -54,6 +58,7 @@ static CK_RV wrap(struct context *context, struct loaded_key *const keys[2])
 	const Craton__Mechanism *asked = context->request->wrap_key->mechanism;
 	CK_MECHANISM *mechanism = NULL;
 	struct buf out;
+
 	CK_RV rv = may_wrap(context, keys);
 	if (rv == CKR_OK)
 		rv = mechanism_check_use(asked, CKF_WRAP);
@@ -61,6 +66,7 @@ static CK_RV wrap(struct context *context, struct loaded_key *const keys[2])
 		rv = mechanism_take(context, asked, NULL, &mechanism);
 	if (rv != CKR_OK)
 		return rv;
+
 	buf_init(&out, WRAPPED_SIZE_MAX);
 	struct key_call call = key_call_make(context, CKF_WRAP, asked, keys[0], keys[1]->object);
 	rv = key_call_admit(context, &call);
@@ -70,8 +76,10 @@ static CK_RV wrap(struct context *context, struct loaded_key *const keys[2])
 		rv = key_call_judge(
 			context, &call, &(struct call_keys){ keys, 2, mechanism },
 			wrap_key(context->node->domain, mechanism, keys[0], keys[1], &out));
+
 	if (rv == CKR_OK)
 		rv = cipher_body(context, mechanism, &out);
+
 	buf_finish(&out);
 	free(mechanism);
 	return rv;
@@ -81,6 +89,7 @@ CK_RV answer_wrap_key(struct context *context)
 {
 	const Craton__WrapKey *body = context->request->wrap_key;
 	struct loaded_key *keys[2] = { NULL, NULL };
+
 	CK_RV rv = mechanism_offered(context, body->mechanism, CKF_WRAP);
 	if (rv == CKR_OK)
 		rv = of_wrapping_key(key_borrow(context, body->wrapping_key, &keys[0]));
@@ -88,6 +97,7 @@ CK_RV answer_wrap_key(struct context *context)
 		rv = key_borrow(context, body->key, &keys[1]);
 	if (rv == CKR_OK)
 		rv = wrap(context, keys);
+
 	keys_return(context, keys, 2);
 	if (rv == CKR_OK)
 		count_one(&context->node->counters, COUNTER_WRAP);
@@ -100,14 +110,16 @@ static CK_RV unwrap_into(struct context *context, struct loaded_key *key, CK_MEC
 	const Craton__UnwrapKey *body = context->request->unwrap_key;
 	struct key_call call = key_call_make(context, CKF_UNWRAP, body->mechanism, key, object);
 	call.data = (struct bytes){ body->wrapped.data, body->wrapped.len };
+
 	struct route route;
 	CK_RV rv = key_call_admit(context, &call);
 	if (rv == CKR_OK)
 		rv = routing_check(context, &call, mechanism, &route);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = routing_unwrap(context, &route, mechanism, key, object);
-	call.other = object_list(object); /* the list has changed */
+	call.other = object_list(object); /* the token call has changed the list */
 	return routing_pass_on(
 		context, &route,
 		key_call_judge(context, &call, &(struct call_keys){ &key, 1, mechanism }, rv));
@@ -120,6 +132,7 @@ static CK_RV unwrap(struct creation *creation, struct loaded_key *key)
 	struct attribute_list view = object_list(key->object), attributes = { NULL, 0 };
 	creation_obey(creation, &view, CKA_UNWRAP_TEMPLATE);
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
+
 	CK_MECHANISM *mechanism = NULL;
 	CK_RV rv = key_name_unwrapping_error(
 		rules_use(&context->asker, &view, CKF_UNWRAP, context->mechanism));
@@ -132,6 +145,7 @@ static CK_RV unwrap(struct creation *creation, struct loaded_key *key)
 		rv = mechanism_take(context, body->mechanism, NULL, &mechanism);
 	if (rv == CKR_OK)
 		rv = unwrap_into(context, key, mechanism, creation->objects[0]);
+
 	free(mechanism);
 	return rv;
 }
@@ -140,10 +154,12 @@ static CK_RV make_unwrapped(struct creation *creation)
 {
 	struct context *context = creation->context;
 	struct loaded_key *key = NULL;
+
 	CK_RV rv = key_name_unwrapping_error(
 		key_borrow(context, context->request->unwrap_key->unwrapping_key, &key));
 	if (rv == CKR_OK)
 		rv = unwrap(creation, key);
+
 	keys_return(context, &key, 1);
 	return rv;
 }
@@ -153,6 +169,7 @@ CK_RV answer_unwrap_key(struct context *context)
 	static const struct creation_kind kind = { make_unwrapped, COUNTER_UNWRAP, true };
 	const Craton__UnwrapKey *body = context->request->unwrap_key;
 	struct attribute_list wanted = { body->attributes, body->n_attributes };
+
 	CK_RV rv = mechanism_offered(context, body->mechanism, CKF_UNWRAP);
 	if (rv == CKR_OK && (body->wrapped.len == 0 || body->wrapped.len > WRAPPED_SIZE_MAX))
 		rv = CKR_WRAPPED_KEY_LEN_RANGE;

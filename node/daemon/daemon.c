@@ -26,14 +26,15 @@
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
-#define BETWEEN_LOOKS_MS 60000 /* for users that were not found */
-#define PAUSE_FIRST_MS 200     /* between attempts to start */
+#define BETWEEN_LOOKS_MS 60000 /* between lookups of missing [listen] users */
+#define PAUSE_FIRST_MS 200     /* the first pause between attempts to start */
 #define PAUSE_LAST_MS 5000
-#define LOOK_MS 250 /* for signals, while the token is tried */
-/* the service's manager waits so much longer: more than a pause and an attempt take */
+#define LOOK_MS 250 /* between checks for signals while the node waits for its token */
+/* The time by which systemd is asked to extend the start's timeout. It exceeds one pause plus one
+ * attempt. */
 #define EXTENSION_US 30000000
 #define STOP_MARGIN_US 10000000
-#define REQUEST_MARK 0x43524c44 /* of a SIGHUP from `cratond reload` */
+#define REQUEST_MARK 0x43524c44 /* marks a SIGHUP from `cratond reload` */
 #define REPLY_WAIT_S 5
 
 int exit_status(enum err err)
@@ -67,11 +68,14 @@ int exit_report(enum err err, const struct complaint *complaint)
 	return exit_status(err);
 }
 
-/* ---- reloading `cratond reload`: a SIGHUP with a reply. The command queues the signal with a
- * mark, and the node returns the result with SIGURG, which other senders ignore. systemd before 253
- * has no other way to learn that a reload has failed. */
+/* ---- `cratond reload`
+ *
+ * The command sends SIGHUP with REQUEST_MARK as its value, and the node replies with SIGURG and the
+ * result. SIGURG is ignored by default, so it cannot harm a process that expects no reply. systemd
+ * before version 253 has no other way to learn that a reload has failed. */
 
-/* For the node, after a SIGHUP. Does nothing unless it came from reload_request. */
+/* Sends the result of a reload to the sender of a SIGHUP, if that signal came from reload_request.
+ */
 static void reload_reply(const struct signal_sender *sender, bool is_loaded)
 {
 	if (sender->pid > 0 && sender->value == REQUEST_MARK)
@@ -85,9 +89,11 @@ static enum err signal_node(pid_t node, struct complaint *complaint)
 	sigemptyset(&set);
 	sigaddset(&set, SIGURG);
 	pthread_sigmask(SIG_BLOCK, &set, NULL);
+
 	if (sigqueue(node, SIGHUP, (union sigval){ .sival_int = REQUEST_MARK }) != 0)
 		return complain(complaint, ERR_CLOSED, "process %ld cannot be signalled: %s",
 		                (long)node, strerror(errno));
+
 	if (sigtimedwait(&set, &reply, &(struct timespec){ .tv_sec = REPLY_WAIT_S }) != SIGURG ||
 	    reply.si_code != SI_QUEUE || reply.si_pid != node)
 		return complain(complaint, ERR_TIMEOUT,
@@ -98,7 +104,8 @@ static enum err signal_node(pid_t node, struct complaint *complaint)
 	                          "the node keeps its earlier certificates; its log has the cause");
 }
 
-/* A signal has no room for the cause, so this process finds it by loading the same files. */
+/* The node's reply is only a signal, which cannot say why the reload has failed. So this process
+ * finds the cause by loading the same files itself. */
 enum err reload_request(const struct node_config *config, pid_t node, struct complaint *complaint)
 {
 	struct complaint cause = { "" };
@@ -106,6 +113,7 @@ enum err reload_request(const struct node_config *config, pid_t node, struct com
 	enum err err = signal_node(node, complaint);
 	if (err == ERR_OK || err == ERR_CLOSED)
 		return err;
+
 	enum err own = node_load_tls(config, &tls, &cause);
 	tls_destroy(tls);
 	return own == ERR_OK ? err
@@ -113,9 +121,10 @@ enum err reload_request(const struct node_config *config, pid_t node, struct com
 	                                "the node keeps its earlier certificates: %s", cause.text);
 }
 
-/* ---- the node */
+/* ---- The running node */
 
-/* The user database may begin to answer after us. */
+/* Looks up the missing users of [listen] users again, because the host's user database may become
+ * available only after the node has started. */
 static void look_for_users(const struct node_config *config)
 {
 	static struct reminder reminder;
@@ -124,12 +133,14 @@ static void look_for_users(const struct node_config *config)
 		log_warn("node", "local users not found yet reason=\"%s\"", why.text);
 }
 
-/* Which signal ends us. */
+/* The main thread's loop. It watches the TLS files and handles signals. Returns the number of the
+ * signal that ends the node. */
 static int serve(struct node *node, const struct node_config *config)
 {
 	struct signal_sender sender;
 	deadline_ms users_due = 0;
 	int which;
+
 	do {
 		tls_watch_look(node->tls_watch, clock_ms());
 		if (tls_watch_has_unread_keys(node->tls_watch))
@@ -139,6 +150,7 @@ static int serve(struct node *node, const struct node_config *config)
 			look_for_users(config);
 			users_due = deadline_in(BETWEEN_LOOKS_MS);
 		}
+
 		which = signals_take_from(TLS_WATCH_LOOK_MS, &sender);
 		if (which == SIGHUP) {
 			reload_reply(&sender, tls_watch_reload(node->tls_watch));
@@ -158,8 +170,9 @@ static void say_ready(const struct node_config *config)
 	sd_notifyf(0, "READY=1\nSTATUS=serving as %s\nMAINPID=%ld", config->name, (long)getpid());
 }
 
-/* A slow token is tried for minutes. Requests that need none are answered during that time. False:
- * told to stop. */
+/* Waits until the token serves or is known to be unavailable, which can take minutes with a slow
+ * token. The node answers requests that need no token during that time. Returns false if a signal
+ * tells the node to stop. */
 static bool await_token(struct node *node, const struct daemon_events *events)
 {
 	struct complaint why;
@@ -168,6 +181,7 @@ static bool await_token(struct node *node, const struct daemon_events *events)
 		if (signals_end_waits())
 			return false;
 		tls_watch_look(node->tls_watch, clock_ms());
+
 		node_token_why(node, &why);
 		snprintf(text, sizeof text, "waiting for the token%s%s", *why.text ? ": " : "",
 		         why.text);
@@ -178,19 +192,21 @@ static bool await_token(struct node *node, const struct daemon_events *events)
 	return true;
 }
 
-/* A new node serves as soon as it reaches the leader, but needs the other nodes at the next
- * election. */
+/* Warns of each peer that this node cannot reach. A new node serves as soon as it reaches the
+ * leader, so such a mistake would otherwise show only at the next election. */
 static void try_peers(struct node *node, const struct daemon_events *events)
 {
 	struct consensus_status status;
 	char name[IDENTITY_NAME_MAX + 1], address[ADDRESS_TEXT_SIZE], text[1024];
 	consensus_status(node->consensus, &status);
+
 	for (const struct consensus_peer *peer = status.peers;
 	     peer < status.peers + status.peer_count; peer++) {
 		if (peer->is_reached ||
 		    (consensus_probe(node->consensus, &peer->node.address, name) == ERR_OK &&
 		     strcmp(name, peer->node.name) == 0))
 			continue;
+
 		address_text(&peer->node.address, address);
 		snprintf(text, sizeof text,
 		         "cratond: warning: %s cannot reach node %s at %s. If that node "
@@ -205,6 +221,7 @@ static void announce(struct node *node, const struct node_config *config,
 {
 	if (!await_token(node, events))
 		return;
+
 	say_ready(config);
 	if (events) {
 		try_peers(node, events);
@@ -212,8 +229,9 @@ static void announce(struct node *node, const struct node_config *config,
 	}
 }
 
-/* Calls in progress first, then leadership. A thread that is lost in its token must not be pulled
- * the ground from under: then what is durable is durable, and the kernel clears up the rest. */
+/* Stops the node: waits for the calls in progress, and then hands over leadership. Returns false if
+ * a call is stuck in the token. Nothing may be freed then, because its thread still uses the node.
+ * The process just exits, which is safe because all committed state is on disk. */
 static bool stop(struct server *server, struct monitor *monitor, struct node *node,
                  const struct node_config *config)
 {
@@ -232,21 +250,22 @@ static bool stop(struct server *server, struct monitor *monitor, struct node *no
 	return gone;
 }
 
-/* ---- beginning */
+/* ---- Starting */
 
 struct beginning {
 	const struct node_config *config;
-	const struct daemon_events *events; /* or NULL */
-	/* it was one before: what keeps it from starting and can pass is waited for */
+	const struct daemon_events *events; /* may be NULL */
+	/* True if the node has run before. It then waits for a temporary obstacle to pass, instead
+	 * of failing to start. */
 	bool is_member;
-	bool is_told; /* to stop */
+	bool is_told; /* true if a signal has told the node to stop */
 	struct node *node;
 	struct server *server;
 	struct monitor *monitor;
 	struct complaint complaint;
 };
 
-/* Addresses alone: the files are tried by now. */
+/* Checks that the node could listen at `address`, by binding a socket and closing it again. */
 static enum err try_listening(const struct address *address, const char *setting,
                               struct complaint *complaint)
 {
@@ -255,12 +274,13 @@ static enum err try_listening(const struct address *address, const char *setting
 	enum err err = address_bind(address, 0, &fd, &why);
 	if (err != ERR_OK)
 		return complain(complaint, err, "%s: %s", setting, why.text);
+
 	close(fd);
 	return ERR_OK;
 }
 
-/* Once a node has begun, a mistake in its settings looks like a condition that may pass. So a first
- * start finds them all before. */
+/* Checks all settings before the node's first start. A node that has run before waits if a file or
+ * an address is unavailable, so it would take a mistake in its settings for a temporary problem. */
 static enum err try_settings(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = node_config_try(config, complaint);
@@ -271,7 +291,8 @@ static enum err try_settings(const struct node_config *config, struct complaint 
 	               : err;
 }
 
-/* false: told to stop while it waited. */
+/* Reports `why` the node cannot start yet, and pauses. Returns false if a signal tells the node to
+ * stop. */
 static bool wait_for_condition(const char *why, int64_t pause_ms)
 {
 	static struct reminder reminder;
@@ -281,7 +302,8 @@ static bool wait_for_condition(const char *why, int64_t pause_ms)
 	return !signals_is_end(signals_take(pause_ms));
 }
 
-/* Secrets and certificates, on which all else depends. */
+/* Opens the node. If a node that has run before lacks a secret or a certificate, it retries with
+ * growing pauses, because the file's mount may still be missing. */
 static enum err open_node(struct beginning *beginning)
 {
 	int64_t pause_ms = PAUSE_FIRST_MS;
@@ -304,6 +326,7 @@ static enum err start(struct beginning *beginning)
 {
 	const struct node_config *config = beginning->config;
 	struct complaint *complaint = &beginning->complaint;
+
 	enum err err = signals_hold()
 	                       ? ERR_OK
 	                       : complain(complaint, ERR_IO, "signalfd: %s", strerror(errno));
@@ -313,10 +336,12 @@ static enum err start(struct beginning *beginning)
 		err = open_node(beginning);
 	if (err == ERR_OK)
 		err = server_open(config, beginning->is_member, &beginning->server, complaint);
+
 	if (err == ERR_OK) {
 		beginning->node->events = beginning->events;
 		err = node_start(beginning->node, complaint);
 	}
+
 	if (err == ERR_OK)
 		err = server_start(beginning->server, beginning->node, complaint);
 	if (err == ERR_OK)
@@ -324,9 +349,9 @@ static enum err start(struct beginning *beginning)
 	return err;
 }
 
-/* A request with 1 MiB of data takes up to 8 MiB of memory, in blocks of up to 4 MiB. Threads keep
- * as much for the next request: by default the C library returns it to the kernel after each, and
- * the page faults of the next cost more time than the token's work. */
+/* Keeps the C library from returning large blocks of memory to the kernel after each request. A
+ * request with 1 MiB of data takes up to 8 MiB, in blocks of up to 4 MiB. Without this, the page
+ * faults of the next request would cost more time than the token's work. */
 static void keep_memory(void)
 {
 	mallopt(M_MMAP_THRESHOLD, 4 << 20);
@@ -343,7 +368,8 @@ int daemon_run(const struct node_config *config, const struct daemon_events *eve
 	log_drop_when_stuck();
 	log_history_start();
 	keep_memory();
-	umask(0077); /* for whatever a library of ours or the token's makes */
+	umask(0077); /* keeps private the files that libraries or the token's module create */
+
 	enum err err = start(&beginning);
 	struct node *node = beginning.node;
 	if (err == ERR_OK) {
@@ -351,16 +377,20 @@ int daemon_run(const struct node_config *config, const struct daemon_events *eve
 		announce(node, config, events);
 		log_info("node", "stopping signal=%d", serve(node, config));
 	}
-	/* to stop: now, or by then */
+
+	/* True if a signal has told the node to stop, either while it served or during its start.
+	 */
 	bool is_told = err == ERR_OK || beginning.is_told ||
 	               (node && node_state(node) == NODE_STOPPING);
 	bool is_quiet = !is_told || !node ||
 	                stop(beginning.server, beginning.monitor, node, config);
 	if (is_told)
 		err = node ? node_check_removed(node, &beginning.complaint) : ERR_OK;
+
 	if (is_quiet)
 		server_close(beginning.server);
 	bool is_closed = is_quiet && node_close(node);
+
 	int status = exit_report(err, &beginning.complaint);
 	if (err != ERR_OK && events)
 		events->fails(events->context,

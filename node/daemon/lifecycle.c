@@ -50,12 +50,14 @@ static void end_as_revoked(void *context)
 	node_expel(node);
 }
 
-/* What the directory tells us, on the raft thread. */
+/* This callback and the next three tell the node of changes in the directory. They run on the Raft
+ * thread. */
 static void object_gone(void *context, const struct id *id)
 {
 	struct node *node = context;
 	if (!node->token)
 		return;
+
 	key_cache_remove(node->key_cache, id);
 	routine_wake(node->housekeeping);
 }
@@ -65,6 +67,7 @@ static void slot_reset(void *context, uint32_t slot)
 	struct node *node = context;
 	if (!node->token)
 		return;
+
 	key_cache_remove_slot(node->key_cache, slot);
 	routine_wake(node->housekeeping);
 }
@@ -74,9 +77,11 @@ static void setting_changed(void *context)
 	struct node *node = context;
 	if (trust_is_own_key_revoked(node))
 		end_as_revoked(node);
+
 	settings_learn(node);
 	holders_invalidate(node->holders);
 	routine_wake(node->reconciler);
+
 	if (!node->token)
 		return;
 	proofs_wake(node->proofs);
@@ -84,6 +89,7 @@ static void setting_changed(void *context)
 	residents_wake(node->residents);
 }
 
+/* A snapshot has replaced the whole directory, so all that is cached from it is dropped. */
 static void everything(void *context)
 {
 	struct node *node = context;
@@ -95,15 +101,17 @@ static void everything(void *context)
 	setting_changed(node);
 }
 
-/* Housekeeping: a destroyed key leaves the token also on a node that gets no further request. The
- * raft thread makes no token calls, and only wakes it. */
+/* The work of the housekeeping thread. It removes destroyed keys from the token, even on a node
+ * that gets no further request. The Raft thread makes no token calls itself, and only wakes this
+ * thread. */
 static int64_t clean_key_cache(void *key_cache)
 {
 	key_cache_clean(key_cache);
 	return INT64_MAX;
 }
 
-/* What uses the token is there before the token is opened: it may be opened later, and again. */
+/* Loads the token's module, and creates all parts that use the token. They are created before the
+ * token is opened, because the token may only open later, and may be reopened. */
 static enum err load_token(struct node *node, bool is_fresh, struct complaint *complaint)
 {
 	struct token_config config = node_config_token(node->config, node->token_pin);
@@ -111,9 +119,11 @@ static enum err load_token(struct node *node, bool is_fresh, struct complaint *c
 	enum err err = token_load(&config, &node->token, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	if (!(node->domain = domain_new(node->token)))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 	domain_use_spare_sessions(node->domain, (size_t)node->config->sessions);
+
 	if (!(node->key_cache = key_cache_create(node->domain, (size_t)node->config->keys)) ||
 	    !(node->housekeeping = routine_create("housekeeping", clean_key_cache,
 	                                          node->key_cache)) ||
@@ -125,9 +135,9 @@ static enum err load_token(struct node *node, bool is_fresh, struct complaint *c
 	return ERR_OK;
 }
 
-/* A mistake in the settings ends the start. So does any trouble of a token that was never a
- * member's; a member's may come back, and so may its module and the file with its PIN:
- * health_care.c looks for them again. */
+/* Opens the token. A mistake in the settings ends the start, and so does any error at the node's
+ * first start (`is_fresh`). Otherwise the node starts without its token, because the token, its
+ * module or its PIN file may come back. node/health/health_care.c keeps trying them. */
 static enum err open_token(struct node *node, bool is_fresh, struct complaint *complaint)
 {
 	enum err err = node_load_token_pin(node->config, &node->token_pin, complaint);
@@ -135,20 +145,25 @@ static enum err open_token(struct node *node, bool is_fresh, struct complaint *c
 		err = load_token(node, is_fresh, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	err = health_opened(node->health, is_fresh, complaint);
 	if (err == ERR_OK || is_fresh || err == ERR_CONFIG || err == ERR_NO_MEMORY ||
 	    node_state(node) == NODE_STOPPING)
 		return err;
+
 	if (node_token_state(node) != NODE_TOKEN_HANGS)
 		node_set_token(node, health_state_of(err), complaint->text);
 	return ERR_OK;
 }
 
+/* Returns ERR_REFUSED if the cluster was restored without this node, has revoked its certificate,
+ * or has removed it. */
 static enum err judge_membership(struct node *node, struct complaint *complaint)
 {
 	const struct node_config *config = node->config;
 	if (node->directory && left_behind_check(node, complaint) != ERR_OK)
 		return ERR_REFUSED;
+
 	if (atomic_load(&node->is_revoked) || (node->directory && trust_is_own_key_revoked(node)))
 		return complain(
 			complaint, ERR_REFUSED,
@@ -158,6 +173,7 @@ static enum err judge_membership(struct node *node, struct complaint *complaint)
 			"certificate with a new key instead, and run `craton certificate "
 			"record FILE`",
 			config->name, config->name);
+
 	if (!atomic_load(&node->is_expelled) &&
 	    !(node->directory && directory_has_removed(node->directory, (uint64_t)config->id)))
 		return ERR_OK;
@@ -174,8 +190,8 @@ enum err node_check_removed(struct node *node, struct complaint *complaint)
 	return err;
 }
 
-/* Every row is checked at start. A service gets the time for it: ten times what a slow machine
- * needs. */
+/* Opening the directory checks every row, so systemd is asked to extend the start's timeout. The
+ * time per MiB is ten times what a slow machine needs. */
 #define CHECK_US_PER_MIB 200000
 #define CHECK_LEAST_US 60000000
 
@@ -205,6 +221,7 @@ static bool start_role_parts(struct node *node)
 		return routine_start(node->housekeeping) && backups_start(node->backups) &&
 		       proofs_start(node->proofs) && agreement_start(node->agreement) &&
 		       residents_start(node->residents);
+
 	consensus_decline(node->consensus, true);
 	return routine_start(node->witness);
 }
@@ -215,9 +232,11 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 	ask_for_time(config);
 	struct directory_watch watch = { object_gone, slot_reset, setting_changed, everything,
 		                         node };
+
 	node->scrub = scrub_create(node);
 	if (!node->scrub)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	enum err err = scrub_open_directory(node->scrub, is_fresh, complaint);
 	if (err == ERR_OK && is_fresh)
 		err = state_folder_claim(node->folder, complaint);
@@ -229,6 +248,7 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 		err = witness_check_settings(node, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	node_learn_domain(node);
 	settings_learn(node);
 	if (!(node->membership = membership_create(node)) ||
@@ -236,6 +256,7 @@ static enum err open_directory(struct node *node, bool is_fresh, struct complain
 	    !(node->reconciler = routine_create("reconciler", reconciler_take_turn, node)) ||
 	    !(node->usage = usage_create(node)) || !create_role_parts(node))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	directory_set_watch(node->directory, &watch);
 	return ERR_OK;
 }
@@ -246,31 +267,38 @@ static enum err open_parts(struct node *node, struct complaint *complaint)
 	enum err err = node_load_cluster_secret(config, &node->cluster_secret, complaint);
 	if (err == ERR_OK)
 		err = tls_watch_open(config, &node->tls_watch, &node->tls, complaint);
+
 	node->folder = config->locked_folder;
 	if (err == ERR_OK && !node->folder)
 		err = state_folder_lock(config->state_folder, &node->folder, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	node->ticket_key = ticket_key(node->cluster_secret);
 	node->attempts = attempts_create();
 	node->clients = client_table_create(config->state_folder);
 	node->client_chains = client_chains_create();
 	if (!node->ticket_key || !node->attempts || !node->client_chains || !node->clients)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	struct state_owner owner = { (uint64_t)config->id, config->name, node->cluster_secret };
 	err = state_folder_identify(node->folder, &owner, complaint);
 	bool is_fresh = node->folder->step == STATE_FOLDER_EMPTY;
 	if (err == ERR_OK)
 		err = last_run_open(config->state_folder, node->cluster_secret, is_fresh,
 		                    &node->last_run, complaint);
+
+	/* A witness has no token, so its token's state is set to serving and never changes. */
 	if (config->is_witness)
-		/* its state is then that of its life alone */
 		node_set_token(node, NODE_SERVING, "");
 	else if (err == ERR_OK)
-		/* which begins the run, with the token's count */
 		err = open_token(node, is_fresh, complaint);
+
+	/* Opening the token has begun the run, with the count of runs that the token stores. This
+	 * call has an effect only if the node has no working token. */
 	if (err == ERR_OK)
-		err = last_run_begin(node->last_run, NULL, complaint); /* unless the token is out */
+		err = last_run_begin(node->last_run, NULL, complaint);
+
 	if (err == ERR_OK)
 		err = open_directory(node, is_fresh, complaint);
 	if (err == ERR_OK && node->health && !scrub_is_behind(node->scrub))
@@ -284,11 +312,13 @@ enum err node_open(const struct node_config *config, struct node **out, struct c
 	*out = NULL;
 	if (!node)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	node->config = config;
 	node->started_ms = clock_ms();
 	pthread_mutex_init(&node->state_lock, NULL);
 	damage_init(&node->damage);
 	space_init(&node->space);
+
 	*out = node;
 	return open_parts(node, complaint);
 }
@@ -299,19 +329,23 @@ static void votes_again(void *context)
 	last_run_votes_again(node->last_run);
 }
 
-/* The node ends as when it is told to: the main thread takes the signal. */
+/* Consensus has learned that the cluster has removed this node. The node sends itself SIGTERM, so
+ * that the main thread stops it in the usual way. */
 static void expelled(void *context)
 {
 	node_expel(context);
 }
 
-/* A node that joins has no state of the cluster before its first snapshot or entry. */
+/* Returns the cluster's era. A node that joins does not know it before it has applied its first
+ * snapshot or log entry. */
 static uint64_t get_era(void *context)
 {
 	struct node *node = context;
 	return directory_applied(node->directory) ? directory_era(node->directory) : ERA_UNKNOWN;
 }
 
+/* Returns the id that marks a cluster as a restored copy of another (SETTING_COPY), or zeros if it
+ * is none. */
 static struct id get_copy(void *context)
 {
 	struct node *node = context;
@@ -349,7 +383,8 @@ static uint64_t count_revocations(void *context)
 	return directory_revocations(node->directory);
 }
 
-/* Consensus has said why. What others may count on is on disk; anything more would be guessing. */
+/* Ends the process after a fatal error of consensus, which has logged the cause. All that the node
+ * has promised to other nodes is on disk, and it could not go on safely. */
 static void consensus_failed(void *context)
 {
 	(void)context;
@@ -358,12 +393,12 @@ static void consensus_failed(void *context)
 }
 
 #define ELECTIONS_AWAITED 2
-#define LEAVING_MS 1000 /* for calls in the token, when nobody waits for them any more */
+#define LEAVING_MS 1000 /* the extra wait for calls in the token when the node closes */
 #define CATCHING_UP_MS 60000
 #define JOINING_LOOK_MS 500
 
-/* What the others agreed on while we were away must not be unknown to our first answer. Without a
- * majority there is nobody who could tell, and what we have is served as it is. */
+/* Waits until the node has applied what the cluster committed while it was down, so that its first
+ * reply is up to date. Without a majority it gives up, and serves the state that it has. */
 static void catch_up(struct node *node)
 {
 	uint64_t index;
@@ -375,6 +410,7 @@ static void catch_up(struct node *node)
 		                        &index);
 	while (err == ERR_TIMEOUT && node_has_leader(node) && !deadline_passed(last) &&
 	       node_state(node) != NODE_STOPPING);
+
 	if (err != ERR_OK && node_state(node) != NODE_STOPPING)
 		log_warn("node", "serving without majority err=%s applied=%llu", err_name(err),
 		         (unsigned long long)consensus_applied(node->consensus));
@@ -390,6 +426,7 @@ static void show_progress(struct node *node)
 	consensus_status(node->consensus, &status);
 	const struct consensus_node *leader = &status.unreached_leader;
 	address_text(&leader->address, address);
+
 	if (leader->id)
 		snprintf(text, sizeof text, "%s cannot reach node %s at %s; " ADVICE_REACH("%s"),
 		         node->config->name, leader->name, address, leader->name);
@@ -397,11 +434,13 @@ static void show_progress(struct node *node)
 		snprintf(text, sizeof text, "fetching the cluster's state: %llu of %llu",
 		         (unsigned long long)status.applied_index,
 		         (unsigned long long)consensus_heard(node->consensus));
+
 	if (node->events)
 		node->events->waits(node->events->context, text);
 }
 
-/* A node that has just joined has nothing to serve before it has the cluster's state. */
+/* Waits until a node that has just joined has received the cluster's state. It has nothing to serve
+ * before that. */
 static void await_cluster(struct node *node)
 {
 	struct id cluster;
@@ -413,12 +452,14 @@ static void await_cluster(struct node *node)
 		show_progress(node);
 		consensus_barrier(node->consensus, deadline_in(JOINING_LOOK_MS), &index);
 		if (consensus_is_suspended(node->consensus, NULL))
-			usleep(JOINING_LOOK_MS * 1000); /* the barrier has not waited */
+			usleep(JOINING_LOOK_MS * 1000); /* a suspended barrier returns at once */
 	}
 }
 
-/* One of several founders may find its cluster among the others. Until then it does not serve its
- * empty directory. A leader without a cluster was elected by founders that have no state either. */
+/* Handles a founder whose token has served in a cluster, but whose directory is empty. The other
+ * founders may still have that cluster, so the node waits for a leader instead of serving. If the
+ * directory is still empty then, the leader was elected by founders without state, and the node
+ * refuses to found a new cluster. */
 static enum err await_recorded_cluster(struct node *node, struct complaint *complaint)
 {
 	struct id cluster;
@@ -426,10 +467,12 @@ static enum err await_recorded_cluster(struct node *node, struct complaint *comp
 	if (node->config->has_joined || !health_has_recorded_cluster(node->health) ||
 	    directory_cluster_id(node->directory, &cluster))
 		return ERR_OK;
+
 	log_warn("node",
 	         "waiting for the token's cluster folder=%s do=\"start the other founders; if none "
 	         "has its state, see cratond restore and cratond found\"",
 	         node->config->state_folder);
+
 	while (consensus_barrier(node->consensus, deadline_in(JOINING_LOOK_MS), &index) != ERR_OK) {
 		if (signals_end_waits())
 			node_set_state(node, NODE_STOPPING);
@@ -437,13 +480,15 @@ static enum err await_recorded_cluster(struct node *node, struct complaint *comp
 			return complain(complaint, ERR_CLOSED,
 			                "stopped by a signal before it was ready");
 	}
+
 	return directory_cluster_id(node->directory, &cluster)
 	               ? ERR_OK
 	               : health_refuse_founding(node->health, complaint);
 }
 
-/* A rebuilt directory may hold keys that were destroyed, or may not name the domain yet. The node
- * votes while it waits, so a majority can include it. */
+/* Waits until a directory that was rebuilt after damage has caught up with a leader. Before that it
+ * may hold keys that were destroyed, or may not name the domain yet. The node votes while it waits,
+ * so a majority can include it. */
 static enum err await_leader_after_repair(struct node *node, struct complaint *complaint)
 {
 	uint64_t index;
@@ -468,7 +513,7 @@ static enum err await_leader_after_repair(struct node *node, struct complaint *c
 			"EXTEND_TIMEOUT_USEC=%d\nSTATUS=the rebuilt directory waits for a leader",
 			CHECK_LEAST_US);
 		if (consensus_is_suspended(node->consensus, NULL))
-			usleep(JOINING_LOOK_MS * 1000); /* the barrier has not waited */
+			usleep(JOINING_LOOK_MS * 1000); /* a suspended barrier returns at once */
 	}
 
 	scrub_note_caught_up(node->scrub);
@@ -483,6 +528,7 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	struct consensus_node founders[FOUNDERS_MAX];
 	size_t founder_count = config->has_joined ? 0 : config->founder_count;
 	founders_list(config, founders);
+
 	struct consensus_config consensus = {
 		.folder = node->folder,
 		.self = (uint64_t)config->id,
@@ -520,9 +566,11 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		.fatal = consensus_failed,
 		.context = node,
 	};
+
 	enum err err = consensus_start(&consensus, &node->consensus, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	last_run_note_log(node->last_run);
 	if (!scrub_start(node->scrub))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -532,12 +580,14 @@ enum err node_start(struct node *node, struct complaint *complaint)
 		err = await_recorded_cluster(node, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	if (!client_table_start(node->clients) || !routine_start(node->reconciler) ||
 	    !start_role_parts(node) || !usage_start(node->usage))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	if (config->has_joined)
 		await_cluster(node);
-	catch_up(node); /* while the token is being tried */
+	catch_up(node); /* the token is tested in parallel */
 	node_set_state(node, NODE_SERVING);
 	return node_is_up(node)
 	               ? ERR_OK
@@ -552,8 +602,9 @@ bool node_await_token(struct node *node, deadline_ms deadline)
 void node_stop(struct node *node, deadline_ms deadline)
 {
 	node_set_state(node, NODE_STOPPING);
-	/* the watch, which uses consensus; whoever is in the token keeps nobody from leading in our
-	 * place */
+
+	/* Stop the health threads first, because one of them uses consensus. Do not wait for a
+	 * thread that is stuck in the token, since that would delay handing over leadership. */
 	health_stop(node->health, deadline_in(0));
 	scrub_stop(node->scrub);
 	routine_stop(node->witness);
@@ -563,9 +614,11 @@ void node_stop(struct node *node, deadline_ms deadline)
 	agreement_stop(node->agreement);
 	residents_stop(node->residents);
 	usage_stop(node->usage, deadline);
+
 	if (node->consensus)
 		consensus_stop(node->consensus, deadline);
 	node->consensus = NULL;
+
 	last_run_end(node->last_run);
 	pin_watch_stop(node->pin_watch);
 }
@@ -574,13 +627,15 @@ void node_hand_over(struct node *node, deadline_ms deadline)
 {
 	struct complaint why = { "" };
 	usage_stop(node->usage, deadline);
+
 	enum err err = consensus_transfer(node->consensus, 0, deadline, &why);
 	if (err != ERR_OK && err != ERR_NOT_LEADER)
 		log_warn("node", "leadership not handed over err=%s reason=\"%s\"", err_name(err),
 		         why.text);
 }
 
-/* Nobody gets into the token any more; false if somebody does not come out. */
+/* Keeps new calls out of the token, and waits for the running ones. Returns false if a call has not
+ * returned in time. */
 static bool leave_token(struct node *node)
 {
 	deadline_ms deadline = deadline_in(node->config->stop_ms + LEAVING_MS);
@@ -594,6 +649,7 @@ static void close_token(struct node *node)
 {
 	if (node->domain)
 		domain_use_spare_sessions(node->domain, 0);
+
 	routine_stop(node->housekeeping);
 	routine_destroy(node->housekeeping);
 	preinit_destroy(node->preinit);
@@ -610,6 +666,7 @@ bool node_close(struct node *node)
 {
 	if (!node)
 		return true;
+
 	if (node->consensus)
 		node_stop(node, deadline_in(0));
 	last_run_end(node->last_run);
@@ -617,9 +674,12 @@ bool node_close(struct node *node)
 		log_warn("node", "token call abandoned at shutdown");
 		return false;
 	}
-	backups_destroy(node->backups); /* which reads the directory, and uses the token */
-	proofs_destroy(node->proofs);   /* the same */
+
+	/* These three read the directory and use the token, so they are destroyed before both. */
+	backups_destroy(node->backups);
+	proofs_destroy(node->proofs);
 	residents_destroy(node->residents);
+
 	directory_close(node->directory);
 	scrub_destroy(node->scrub);
 	routine_destroy(node->reconciler);
@@ -628,8 +688,10 @@ bool node_close(struct node *node)
 	holders_destroy(node->holders);
 	agreement_destroy(node->agreement);
 	usage_destroy(node->usage);
+
 	close_token(node);
 	pin_watch_destroy(node->pin_watch);
+
 	last_run_close(node->last_run);
 	attempts_destroy(node->attempts);
 	client_table_destroy(node->clients);
@@ -637,9 +699,11 @@ bool node_close(struct node *node)
 	client_chains_destroy(node->client_chains);
 	tls_watch_destroy(node->tls_watch);
 	tls_destroy(node->tls);
+
 	secret_destroy(node->ticket_key);
 	secret_destroy(node->token_pin);
 	secret_destroy(node->cluster_secret);
+
 	space_finish(&node->space);
 	damage_finish(&node->damage);
 	pthread_mutex_destroy(&node->state_lock);

@@ -15,7 +15,8 @@ static int64_t founder_id(const struct node_config *config)
 	return 0;
 }
 
-/* The settings may be those of the node that this one replaces. */
+/* Warns that [node] id differs from the id that the cluster has `given` to this node. The settings
+ * may have been copied from the node that this one replaces. */
 static void warn_of_id(const struct node_config *config, int64_t given)
 {
 	struct complaint what;
@@ -31,6 +32,7 @@ enum err node_id_find(struct node_config *config, struct complaint *complaint)
 	enum err err = state_folder_ids(config->state_folder, config->name, &ids, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	int64_t given = (int64_t)ids.given, owner = (int64_t)ids.owner;
 	config->has_joined = given != 0;
 	if (given && config->id && config->id != given)
@@ -45,12 +47,14 @@ enum err node_id_keep(struct node_config *config, uint64_t id, struct complaint 
 	enum err err = state_folder_give_id(config->state_folder, id, config->name, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	config->id = (int64_t)id;
 	config->has_joined = true;
 	return ERR_OK;
 }
 
-/* Without the file, `cratond join` only needs --again, so a failure is not reported. */
+/* A failure is not reported. Without the marker file, the operator only has to add --again to
+ * `cratond join`. */
 void node_id_note_removed(const struct node_config *config, bool is_removed)
 {
 	struct path path = path_format("%s/" STATE_FOLDER_REMOVED, config->state_folder);

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #define OFFER_FILE "background"
-#define ENDING_MS 5000 /* beyond what calls in progress may take */
+#define ENDING_MS 5000 /* the wait for the node's exit, besides its calls in progress */
 
 static int open_offer(const struct node_config *config, int flags)
 {
@@ -26,6 +26,7 @@ bool takeover_redirect_output(const struct node_config *config)
 	int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
 	bool is_done = log >= 0 && nothing >= 0 && dup2(nothing, STDIN_FILENO) >= 0 &&
 	               dup2(log, STDOUT_FILENO) >= 0 && dup2(log, STDERR_FILENO) >= 0;
+
 	if (log >= 0)
 		close(log);
 	if (nothing >= 0)
@@ -33,8 +34,8 @@ bool takeover_redirect_output(const struct node_config *config)
 	return is_done;
 }
 
-/* The lock ends with the process, or when it closes any descriptor of the file: so this one stays
- * open. */
+/* The descriptor is deliberately left open. A POSIX lock ends when the process closes any
+ * descriptor of the file, and this lock must last until the process exits. */
 enum err takeover_offer(const struct node_config *config, struct complaint *complaint)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
@@ -45,20 +46,22 @@ enum err takeover_offer(const struct node_config *config, struct complaint *comp
 	                config->state_folder, strerror(errno));
 }
 
-/* The process that holds the lock; 0: there is none. */
+/* The background node is the process that holds the lock on OFFER_FILE. */
 pid_t takeover_find(const struct node_config *config)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
 	int offer = open_offer(config, 0);
 	if (offer < 0)
 		return 0;
+
 	bool is_held = fcntl(offer, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK &&
 	               lock.l_pid > 0;
 	close(offer);
 	return is_held ? lock.l_pid : 0;
 }
 
-/* By a descriptor of the process: its number may be another's by now. */
+/* The signal is sent through a pidfd, after a second look at the lock. So it cannot hit another
+ * process that has been given the same pid since. */
 void takeover_take(const struct node_config *config)
 {
 	pid_t pid = takeover_find(config);
@@ -66,6 +69,7 @@ void takeover_take(const struct node_config *config)
 	struct pollfd end = { .fd = process, .events = POLLIN };
 	if (process < 0)
 		return;
+
 	log_info("node", "stopping background node pid=%ld", (long)pid);
 	if (takeover_find(config) == pid &&
 	    syscall(SYS_pidfd_send_signal, process, SIGTERM, NULL, 0) == 0)

@@ -12,12 +12,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define CALL_MS 10000    /* for a message that costs the sponsor no work */
-#define ANSWER_MS 180000 /* for the answer, which the sponsor's token has to wrap */
+#define CALL_MS 10000    /* the wait for the sponsor's first message */
+#define ANSWER_MS 180000 /* the wait for the domain keys, which the sponsor's token must wrap */
 
-/* ---- the token */
+/* ---- The token */
 
-/* Opening a domain checks its keys, and explains an incomplete set. */
+/* Sets applicant->is_enrolled if the token has the domain keys. Opening the domain also checks the
+ * keys, and fails with an explanation if only some of them exist. */
 static enum err check_enrolment(struct applicant *applicant, struct token *token,
                                 struct complaint *complaint)
 {
@@ -60,6 +61,7 @@ static void describe_token(struct applicant *applicant, enum domain_level level)
 	CK_TOKEN_INFO token = enrolment_token(applicant->enrolment);
 	*request = (struct enrol_request){ .is_spare = applicant->config->is_spare,
 		                           .level = level };
+
 	snprintf(request->name, sizeof request->name, "%s", applicant->config->name);
 	memcpy(request->label, token.label, token_text_size(token.label, sizeof token.label));
 	memcpy(request->serial, token.serialNumber,
@@ -93,11 +95,13 @@ enum err applicant_take_answer(struct applicant *applicant, struct tls *tls,
 	struct identity signer;
 	struct buf wrapped;
 	buf_init(&wrapped, ENROL_TEXT_SIZE_MAX);
+
 	enum err err = enrol_answer_read(tls, &applicant->request, text, &signer, &wrapped,
 	                                 complaint);
 	if (err == ERR_OK)
 		err = enrolment_finish(applicant->enrolment, wrapped.data, wrapped.size, complaint);
 	buf_finish(&wrapped);
+
 	applicant->is_enrolled = err == ERR_OK;
 	memcpy(applicant->sponsor, signer.name, sizeof applicant->sponsor);
 	return err;
@@ -113,7 +117,7 @@ void applicant_end(struct applicant *applicant)
 	buf_finish(&applicant->csr);
 }
 
-/* ---- listening */
+/* ---- Listening */
 
 enum err applicant_listen(struct applicant *applicant, const struct secret *cluster_secret,
                           struct complaint *complaint)
@@ -126,8 +130,8 @@ enum err applicant_listen(struct applicant *applicant, const struct secret *clus
 	                           complaint);
 }
 
-/* A certificate that the operator has put there is checked now, as far as the host's files
- * allow. */
+/* Reads the host's certificate, if the operator has installed one. It must match `key`. If the
+ * authority's certificate is there too, the chain is checked as well. */
 static enum err read_own_certificate(struct applicant *applicant, const EVP_PKEY *key,
                                      struct complaint *complaint)
 {
@@ -137,6 +141,7 @@ static enum err read_own_certificate(struct applicant *applicant, const EVP_PKEY
 	enum err err = pki_certificates_read(config->certificate_file, &chain, complaint);
 	if (err == ERR_NOT_FOUND)
 		return ERR_OK;
+
 	if (err == ERR_OK && !pki_chain_has_key(chain, key))
 		err = complain(complaint, ERR_CONFIG,
 		               "%s: the certificate is not for the key %s; replace or remove it",
@@ -145,6 +150,7 @@ static enum err read_own_certificate(struct applicant *applicant, const EVP_PKEY
 		err = node_load_tls(config, &tls, complaint);
 	if (err == ERR_OK)
 		err = pki_certificates_encode(chain, &applicant->certificate, complaint);
+
 	tls_destroy(tls);
 	pki_certificates_free(chain);
 	return err;
@@ -156,6 +162,7 @@ enum err applicant_listen_with_code(struct applicant *applicant, struct complain
 	EVP_PKEY *key = NULL;
 	buf_init(&applicant->certificate, ENROL_TEXT_SIZE_MAX);
 	buf_init(&applicant->csr, PKI_CSR_SIZE_MAX);
+
 	enum err err = pki_key_load(config->key_file, NULL, &key, complaint);
 	if (err == ERR_OK)
 		err = pki_key_check(key, config->key_file, complaint);
@@ -169,6 +176,7 @@ enum err applicant_listen_with_code(struct applicant *applicant, struct complain
 	if (err == ERR_OK)
 		err = pki_csr_create(key, tls_identity(applicant->provisional_tls), &applicant->csr,
 		                     complaint);
+
 	EVP_PKEY_free(key);
 	return err == ERR_OK
 	               ? enrol_listener_open(&config->raft_listen, &applicant->listener, complaint)
@@ -186,6 +194,7 @@ enum err applicant_create_code(struct applicant *applicant, struct complaint *co
 		.transport_key = { applicant->request.fingerprint,
 		                   applicant->is_enrolled ? 0 : SHA256_SIZE },
 	};
+
 	applicant->code = join_code_create(&offer);
 	applicant->introducer = (struct introducer){
 		.tls = applicant->provisional_tls,
@@ -198,9 +207,10 @@ enum err applicant_create_code(struct applicant *applicant, struct complaint *co
 	                                  "no code can be made: no memory or no random numbers");
 }
 
-/* ---- one call */
+/* ---- One call from the cluster */
 
-/* The cluster counts on votes that this host does not remember. */
+/* Refuses a call for an existing member whose state folder is not on this host. The cluster relies
+ * on the Raft votes in that folder, so the host must not take the member's id without it. */
 static enum err refuse_lost_folder(const struct node_config *config, uint64_t id,
                                    struct complaint *complaint)
 {
@@ -211,7 +221,9 @@ static enum err refuse_lost_folder(const struct node_config *config, uint64_t id
 	                config->name, id);
 }
 
-/* This host cannot tell a former domain of the cluster from the domain of another cluster. */
+/* Refuses the call because the token holds other domain keys than the cluster. The advice covers
+ * two cases, since this host cannot tell the cluster's former keys from those of another cluster.
+ */
 static enum err refuse_domain(const struct applicant *applicant, struct complaint *complaint)
 {
 	const char *remedy = "end `cratond join` there, and repeat it with --new-domain";
@@ -227,7 +239,8 @@ static enum err refuse_domain(const struct applicant *applicant, struct complain
 		applicant->config->name, uri_redact(applicant->config->uri).text, remedy);
 }
 
-/* ERR_CONFIG unless the sponsor means this host as it is. */
+/* Checks that the sponsor's call fits this host: its member id, its role, and the domain keys in
+ * its token. Returns ERR_CONFIG otherwise. */
 static enum err check_call(const struct applicant *applicant, const struct enrol_call *call,
                            struct complaint *complaint)
 {
@@ -247,11 +260,13 @@ static enum err check_call(const struct applicant *applicant, const struct enrol
 		                "%s has no state folder yet: run there, in place of domain enroll: "
 		                "cratond -c FILE join",
 		                config->name);
+
 	if (config->is_witness && !call->knows_witnesses)
 		return complain(complaint, ERR_CONFIG,
 		                "%s is a witness, and node %s is too old for that: upgrade every "
 		                "node, then run `craton cluster upgrade`",
 		                config->name, applicant->sponsor);
+
 	if (applicant->is_enrolled && !config->is_witness &&
 	    !domain_list_find(&applicant->domains, call->domain))
 		return refuse_domain(applicant, complaint);
@@ -266,7 +281,8 @@ static enum err send_reply(struct introduction *introduction, const struct enrol
 	return enrol_send_message(introduction, &message);
 }
 
-/* `out` is the sponsor's next message. */
+/* Sends this host's request for the domain keys, with its certificate and signing request if it has
+ * any. Then waits for the sponsor's next message, and points `out` at it. */
 static enum err exchange_request(struct applicant *applicant, struct introduction *introduction,
                                  struct bytes *out, struct complaint *complaint)
 {
@@ -283,13 +299,17 @@ static enum err exchange_request(struct applicant *applicant, struct introductio
 		.certificate = bytes_of_buf(&applicant->certificate),
 		.csr = bytes_of_buf(&applicant->csr),
 	};
+
 	if (err == ERR_OK)
 		err = send_reply(introduction, &reply);
 	buf_finish(&text);
+
 	return err == ERR_OK ? introduction_receive(introduction, deadline_in(ANSWER_MS), out)
 	                     : err;
 }
 
+/* Handles the message for a host that joins with a code. Checks that the certificates in it work on
+ * this host, and imports the domain keys if the token lacks them. */
 static enum err take_grant(struct applicant *applicant, const struct bytes *message,
                            struct complaint *complaint)
 {
@@ -300,6 +320,7 @@ static enum err take_grant(struct applicant *applicant, const struct bytes *mess
 		                "%s cannot read the cluster's message: check --address, and "
 		                "compare the versions of cratond",
 		                applicant->config->name);
+
 	enum err err = host_files_try_grant(applicant->config, &grant, &tls, complaint);
 	if (err == ERR_OK && !applicant->is_enrolled)
 		err = applicant_take_answer(applicant, tls, &grant.answer, complaint);
@@ -313,7 +334,8 @@ static enum err complete_call(struct applicant *applicant, struct introduction *
 	struct bytes message = { NULL, 0 };
 	enum err err = ERR_OK;
 
-	/* The sponsor ends a trial by closing the connection, so this exchange then fails. */
+	/* For a trial call, the host always sends its request and waits. The sponsor then closes
+	 * the connection, so the exchange fails and the host keeps no id. */
 	if (call->is_trial || applicant->code || !applicant->is_enrolled)
 		err = exchange_request(applicant, introduction, &message, complaint);
 
@@ -323,13 +345,15 @@ static enum err complete_call(struct applicant *applicant, struct introduction *
 		err = applicant_take_answer(applicant, applicant->tls, &message, complaint);
 	if (err != ERR_OK || !applicant->keep)
 		return err;
+
 	err = applicant->keep(applicant->context, call->id, applicant->code ? &message : NULL,
 	                      complaint);
 	applicant->has_failed = err != ERR_OK;
 	return err;
 }
 
-/* An error without a complaint is one of the connection, on which nothing more can be sent. */
+/* Handles one call of a sponsor, and replies with the result. An error without a text in
+ * `complaint` means that the connection has failed, so no reply is sent. */
 static enum err answer_sponsor(struct applicant *applicant, struct introduction *introduction,
                                struct complaint *complaint)
 {
@@ -340,9 +364,11 @@ static enum err answer_sponsor(struct applicant *applicant, struct introduction 
 		err = enrol_call_parse(&message, &call);
 	if (err != ERR_OK)
 		return err;
+
 	err = check_call(applicant, &call, complaint);
 	if (err == ERR_OK)
 		err = complete_call(applicant, introduction, &call, complaint);
+
 	if (err == ERR_OK)
 		send_reply(introduction,
 		           &(struct enrol_reply){ .is_enrolled = true,
@@ -352,8 +378,9 @@ static enum err answer_sponsor(struct applicant *applicant, struct introduction 
 	return err;
 }
 
-/* A stray connection is not reported. Nor is a node that expects this member, which is stopped as
- * it should be. */
+/* Decides what to tell the operator about a failed handshake. A stray connection is not reported.
+ * ERR_BUSY means that a node has called in order to reach the running member `id`. That is normal
+ * if this host is that member, which is stopped for the enrolment. */
 static enum err report_greeting(const struct applicant *applicant, enum err err, uint64_t id,
                                 struct complaint *complaint)
 {
@@ -372,6 +399,7 @@ enum err applicant_answer_call(struct applicant *applicant, int other_fd, deadli
 	                                     deadline, &introduction, complaint);
 	if (err != ERR_OK)
 		return report_greeting(applicant, err, introduction.id, complaint);
+
 	memcpy(applicant->sponsor, introduction.name, sizeof applicant->sponsor);
 	err = answer_sponsor(applicant, &introduction, complaint);
 	introduction_end(&introduction);

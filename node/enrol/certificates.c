@@ -1,5 +1,6 @@
-/* Certificates in an enrolment. Messages are signed and checked with the node's TLS context, so
- * they follow a renewal, and all that TLS accepts is accepted here. */
+/* Signs and verifies the messages of an enrolment, and creates a joining host's provisional
+ * certificate. Signing and verifying use the node's TLS context, so they follow a renewal and
+ * accept the same certificates as TLS. */
 #include "node/enrol/enrol_private.h"
 #include "common/wire/transport/tls_texts.h"
 #include "common/wire/transport/tls_trust.h"
@@ -11,7 +12,7 @@
 #define DAY_S 86400L
 #define PROVISIONAL_DAYS 3650
 
-/* NULL for EdDSA, which has a hash of its own. */
+/* Returns the digest for signing with `key`, or NULL for EdDSA, which has its own hash. */
 static const char *choose_digest(const EVP_PKEY *key)
 {
 	return EVP_PKEY_is_a(key, "ED25519") || EVP_PKEY_is_a(key, "ED448") ? NULL : "SHA256";
@@ -25,8 +26,9 @@ static void append_der(const X509 *certificate, struct buf *out)
 		out->failed = true;
 }
 
-/* The intermediates may come from the certificate's file or from the authority's, and the other
- * side may know only the root. */
+/* The signature carries all intermediate authorities, because the other side may know only the
+ * root. The TLS context's chain has them, whether they come from the certificate's file or from the
+ * authority's. */
 bool enrol_sign(struct tls *tls, const struct bytes *data, struct buf *storage,
                 struct enrol_signature *out)
 {
@@ -38,11 +40,13 @@ bool enrol_sign(struct tls *tls, const struct bytes *data, struct buf *storage,
 	for (int i = 1; i < sk_X509_num(own.chain) - 1; i++)
 		append_der(sk_X509_value(own.chain, i), storage);
 	size_t chain_end = storage->size;
+
 	is_signed = is_signed && pki_key_sign(own.key, choose_digest(own.key), *data, storage);
 	tls_release_credentials(&own);
 	ERR_clear_error();
 	if (!is_signed)
 		return false;
+
 	out->certificate = (struct bytes){ storage->data, certificate_end };
 	out->intermediates = (struct bytes){ storage->data + certificate_end,
 		                             chain_end - certificate_end };
@@ -66,18 +70,20 @@ static bool parse_der_list(const struct bytes *der, pki_certificates *out)
 	return true;
 }
 
-/* X509_V_OK or an X509_V_ERR code. */
+/* Verifies `chain` against the authorities of `tls`. Returns X509_V_OK or an X509_V_ERR code. */
 static int verify_chain(struct tls *tls, pki_certificates *chain)
 {
 	struct tls_credentials own;
 	X509_STORE *store = X509_STORE_new();
 	X509_STORE_CTX *check = X509_STORE_CTX_new_ex(digest_context(), NULL);
 	int verdict = X509_V_ERR_OUT_OF_MEM;
+
 	if (tls_get_credentials(tls, &own) && store && check &&
 	    tls_trust_add(store, own.authorities) &&
 	    X509_STORE_CTX_init(check, store, sk_X509_value(chain, 0), chain) == 1)
 		verdict = X509_verify_cert(check) == 1 ? X509_V_OK
 		                                       : X509_STORE_CTX_get_error(check);
+
 	X509_STORE_CTX_free(check);
 	X509_STORE_free(store);
 	tls_release_credentials(&own);
@@ -95,6 +101,7 @@ static enum err check_signer(struct tls *tls, pki_certificates *chain,
 		                "authority, or is not valid today (%s); "
 		                "compare [tls] authority and the clocks on both hosts",
 		                X509_verify_cert_error_string(verdict));
+
 	if (pki_chain_describe(chain, "the message", signer, &ignored) != ERR_OK ||
 	    signer->identity.kind != IDENTITY_NODE)
 		return complain(
@@ -114,12 +121,14 @@ enum err enrol_verify(struct tls *tls, const struct bytes *data,
 	enum err err = is_parsed ? check_signer(tls, chain, signer, complaint)
 	                         : complain(complaint, ERR_REFUSED,
 	                                    "the message's certificate can't be read");
+
 	EVP_PKEY *key = err == ERR_OK ? X509_get0_pubkey(sk_X509_value(chain, 0)) : NULL;
 	if (err == ERR_OK &&
 	    !(key && pki_key_has_signed(key, choose_digest(key), *data, signature->value)))
 		err = complain(complaint, ERR_REFUSED,
 		               "the message was not signed by %s, whose certificate it shows",
 		               signer->identity.name);
+
 	pki_certificates_free(chain);
 	ERR_clear_error();
 	return err;
@@ -132,6 +141,7 @@ static bool fill_provisional(X509 *certificate, const char *name, EVP_PKEY *key)
 	X509_NAME *subject = X509_NAME_new();
 	snprintf(uri, sizeof uri, "URI:craton:node:%s", name);
 	X509_EXTENSION *identity = X509V3_EXT_nconf_nid(NULL, NULL, NID_subject_alt_name, uri);
+
 	bool is_filled =
 		subject && identity && X509_set_version(certificate, X509_VERSION_3) &&
 		ASN1_INTEGER_set(X509_get_serialNumber(certificate), 1) &&
@@ -144,6 +154,7 @@ static bool fill_provisional(X509 *certificate, const char *name, EVP_PKEY *key)
 		X509_gmtime_adj(X509_getm_notAfter(certificate), PROVISIONAL_DAYS * DAY_S) &&
 		X509_set_pubkey(certificate, key) && X509_add_ext(certificate, identity, -1) &&
 		X509_sign(certificate, key, digest ? digest_algorithm(digest) : NULL) > 0;
+
 	X509_EXTENSION_free(identity);
 	X509_NAME_free(subject);
 	return is_filled;
@@ -156,6 +167,7 @@ enum err enrol_create_provisional_tls(const struct node_config *config, EVP_PKEY
 	pki_certificates *chain = sk_X509_new_null();
 	X509 *certificate = X509_new_ex(digest_context(), NULL);
 	buf_init(&text, ENROL_TEXT_SIZE_MAX);
+
 	bool is_made = chain && certificate && fill_provisional(certificate, config->name, key) &&
 	               sk_X509_push(chain, certificate);
 	enum err err =
@@ -163,11 +175,13 @@ enum err enrol_create_provisional_tls(const struct node_config *config, EVP_PKEY
 			: complain(complaint, ERR_CONFIG,
 	                           "%s: OpenSSL cannot sign with this key; use an EC P-256 key",
 	                           config->key_file);
+
 	const struct tls_texts texts = { .authority = text, .certificate = text };
 	if (err == ERR_OK)
 		err = tls_create_from(&(struct tls_source){ config->key_file, config->key_file,
 		                                            config->key_file, .texts = &texts },
 		                      NULL, out, complaint);
+
 	X509_free(certificate);
 	sk_X509_free(chain);
 	buf_finish(&text);

@@ -16,14 +16,16 @@
 
 #define SECRET_FILE "cluster.secret"
 
-/* The file that the settings name, or else SECRET_FILE beside them. */
+/* Returns the path of the cluster secret: [raft] secret_file, or else SECRET_FILE in the folder of
+ * the settings file. */
 static struct path locate_secret(const struct node_config *config)
 {
 	return config->secret_file ? path_format("%s", config->secret_file)
 	                           : path_format("%s/" SECRET_FILE, path_parent(config->file).text);
 }
 
-/* A secret that exists but is invalid is not missing: loading it reports the mistake. */
+/* Returns true if no source has a cluster secret. An invalid secret does not count as missing, so
+ * it is not overwritten, and loading it reports the mistake. */
 static bool is_secret_missing(const struct node_config *config)
 {
 	const char *credentials = getenv("CREDENTIALS_DIRECTORY");
@@ -67,6 +69,7 @@ static enum err compare_secret(const struct node_config *config, const struct en
 	struct secret *own = NULL;
 	if (!config->cluster_secret && is_secret_missing(config))
 		return ERR_OK;
+
 	enum err err = node_load_cluster_secret(config, &own, complaint);
 	if (err == ERR_OK &&
 	    !secret_equal(own->data, own->size, grant->secret.data, grant->secret.size))
@@ -87,15 +90,18 @@ enum err host_files_try_grant(const struct node_config *config, const struct enr
 	enum err err = compare_secret(config, grant, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	buf_init(&texts.authority, INTRODUCTION_SIZE_MAX);
 	buf_init(&texts.certificate, INTRODUCTION_SIZE_MAX);
 	if (path_is_absent(config->authority_file))
 		buf_add(&texts.authority, grant->authority.data, grant->authority.size);
 	buf_add(&texts.certificate, grant->certificate.data, grant->certificate.size);
+
 	err = tls_create_from(&(struct tls_source){ config->authority_file,
 	                                            config->certificate_file, config->key_file,
 	                                            .texts = &texts },
 	                      NULL, out, &why);
+
 	buf_finish(&texts.authority);
 	buf_finish(&texts.certificate);
 	return err == ERR_OK ? ERR_OK
@@ -103,7 +109,7 @@ enum err host_files_try_grant(const struct node_config *config, const struct enr
 	                                config->name, why.text);
 }
 
-/* `owner` NULL: a new file belongs to this process. */
+/* Writes a file durably. If `owner` is NULL, a new file belongs to the user of this process. */
 static enum err store_file(const char *path, const struct bytes *data, unsigned mode,
                            const struct stat *owner, struct complaint *complaint)
 {
@@ -119,8 +125,9 @@ static enum err store_file(const char *path, const struct bytes *data, unsigned 
 	                file_strerror(errno));
 }
 
-/* The packaged unit passes SECRET_FILE as a credential, so it stays root's. Otherwise the node
- * opens the file itself. */
+/* Stores the cluster secret. The packaged systemd unit passes SECRET_FILE to the node as a
+ * credential, so the file stays root's there. Elsewhere the node opens the file itself, so it is
+ * given to the node's user, and the settings are made to name it. */
 static enum err store_secret(const struct node_config *config, const struct bytes *secret,
                              struct complaint *complaint)
 {
@@ -128,12 +135,14 @@ static enum err store_secret(const struct node_config *config, const struct byte
 	struct stat user;
 	bool is_credential = !config->secret_file && config_find_credential(config, ".", path);
 	bool is_for_user = !is_credential && geteuid() == 0 && service_user_find(config, &user);
+
 	enum err err = config->secret_file || is_credential
 	                       ? ERR_OK
 	                       : config_set(config->file, "raft", "secret_file", SECRET_FILE,
 	                                    "listen", complaint);
 	if (err != ERR_OK)
 		return err;
+
 	hex_write(text, secret->data, ENROL_SECRET_SIZE);
 	text[sizeof text - 1] = '\n';
 	err = store_file(locate_secret(config).text, &(struct bytes){ text, sizeof text }, 0600,
@@ -142,13 +151,16 @@ static enum err store_secret(const struct node_config *config, const struct byte
 	return err;
 }
 
-/* False if the settings tell applications an address already, or serve none over TLS. */
+/* Writes to `text` the address for [listen] advertise: the host at which the cluster reached this
+ * node, with the port of [listen] tls. Returns false if the settings give applications an address
+ * already, or if the node does not listen on TLS. */
 static bool derive_client_address(const struct node_config *config, const struct enrol_grant *grant,
                                   char text[ADDRESS_TEXT_SIZE])
 {
 	struct address address = { .port = config->tls_listen.port };
 	if (!config->listens_tls || !address.port || *config->client_address)
 		return false;
+
 	snprintf(address.host, sizeof address.host, "%s", grant->host);
 	address_text(&address, text);
 	return true;
@@ -162,6 +174,7 @@ enum err host_files_store(const struct node_config *config, const struct enrol_g
 	                       ? config_set(config->file, "listen", "advertise", address, "tls",
 	                                    complaint)
 	                       : ERR_OK;
+
 	if (err == ERR_OK && grant->certificate.size)
 		err = store_file(config->certificate_file, &grant->certificate, 0644, NULL,
 		                 complaint);

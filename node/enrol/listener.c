@@ -1,5 +1,6 @@
-/* Each accepted connection is greeted in a thread of its own. When all places are taken, a greeting
- * is ended (common/wire/eviction.h). */
+/* The listener of a joining host. The handshake (greeting) of each connection runs in its own
+ * thread. When CALLERS_MAX handshakes are running, a new connection evicts one
+ * (common/wire/eviction.h). */
 #include "common/base/array.h"
 #include "common/base/thread_name.h"
 #include "node/enrol/enrol_private.h"
@@ -20,12 +21,12 @@
 
 struct caller {
 	bool is_used;
-	_Atomic bool is_done; /* the thread has set the last three fields */
+	_Atomic bool is_done; /* true once the thread has set the last three fields */
 	pthread_t thread;
-	int fd;       /* the thread's */
-	int spare_fd; /* the same socket, for shutdown(2) by the listener */
+	int fd;       /* the socket, which the thread owns */
+	int spare_fd; /* a duplicate of `fd`, by which the listener can shut it down */
 	int done_fd;
-	uint64_t source, number; /* the number counts accepted connections */
+	uint64_t source, number; /* `number` is the order of acceptance */
 	deadline_ms deadline;
 	const struct introducer *introducer;
 	enum err err;
@@ -35,7 +36,7 @@ struct caller {
 
 struct enrol_listener {
 	int listening;
-	int done_fd; /* an eventfd that counts ended greetings */
+	int done_fd; /* an eventfd that is signalled when a handshake ends */
 	uint64_t accepted;
 	struct caller callers[CALLERS_MAX];
 };
@@ -46,11 +47,13 @@ enum err enrol_listener_open(const struct address *address, struct enrol_listene
 	struct enrol_listener *listener = calloc(1, sizeof *listener);
 	if (!listener)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	listener->listening = -1;
 	listener->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	enum err err = listener->done_fd >= 0
 	                       ? address_listen(address, 0600, &listener->listening, complaint)
 	                       : complain(complaint, ERR_IO, "eventfd: %s", strerror(errno));
+
 	if (err == ERR_OK)
 		*out = listener;
 	else
@@ -66,6 +69,7 @@ static void *greet_caller(void *context)
 	                                  &caller->introduction, &caller->complaint);
 	if (caller->err != ERR_OK)
 		shutdown(caller->spare_fd, SHUT_WR);
+
 	caller->is_done = true;
 	eventfd_write(caller->done_fd, 1);
 	return NULL;
@@ -86,6 +90,7 @@ static void evict_caller(struct caller *caller)
 		introduction_end(&caller->introduction);
 }
 
+/* Returns a free entry for a connection from `source`. If there is none, it evicts a connection. */
 static struct caller *make_place(struct enrol_listener *listener, uint64_t source)
 {
 	struct eviction_candidate candidates[CALLERS_MAX];
@@ -98,17 +103,20 @@ static struct caller *make_place(struct enrol_listener *listener, uint64_t sourc
 			newer += listener->callers[i].number > caller->number;
 		candidates[newer] = (struct eviction_candidate){ caller->source, caller };
 	}
+
 	struct caller *evicted = eviction_choose(candidates, CALLERS_MAX, source);
 	evict_caller(evicted);
 	return evicted;
 }
 
-/* A connection that cannot be served is dropped: a sponsor calls again. */
+/* Accepts a connection, and starts the thread for its handshake. If that fails, the connection is
+ * dropped, because a sponsor calls again. */
 static void start_greeting(struct enrol_listener *listener, const struct introducer *introducer)
 {
 	int fd = accept4(listener->listening, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	if (fd < 0)
 		return;
+
 	socket_tune(fd);
 	uint64_t source = eviction_source_of_socket(fd);
 	struct caller *caller = make_place(listener, source);
@@ -121,10 +129,12 @@ static void start_greeting(struct enrol_listener *listener, const struct introdu
 		.source = source,
 		.number = listener->accepted++,
 	};
+
 	caller->is_used = caller->spare_fd >= 0 &&
 	                  pthread_create(&caller->thread, NULL, greet_caller, caller) == 0;
 	if (caller->is_used)
 		return;
+
 	if (caller->spare_fd >= 0)
 		close(caller->spare_fd);
 	close(fd);
@@ -152,10 +162,12 @@ enum err enrol_listener_accept(struct enrol_listener *listener, const struct int
 		poll(wanted, COUNT(wanted), deadline_left(deadline));
 		if (wanted[0].revents || deadline_passed(deadline))
 			return ERR_NOT_YET;
+
 		if (wanted[1].revents)
 			start_greeting(listener, introducer);
 		eventfd_read(listener->done_fd, &count);
 	}
+
 	join_caller(caller);
 	*out = caller->introduction;
 	*complaint = caller->complaint;
@@ -166,12 +178,14 @@ void enrol_listener_close(struct enrol_listener *listener)
 {
 	if (!listener)
 		return;
+
 	if (listener->listening >= 0)
 		close(listener->listening);
 	for (struct caller *caller = listener->callers; caller < listener->callers + CALLERS_MAX;
 	     caller++)
 		if (caller->is_used)
 			evict_caller(caller);
+
 	if (listener->done_fd >= 0)
 		close(listener->done_fd);
 	free(listener);

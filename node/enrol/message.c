@@ -19,7 +19,8 @@ static ProtobufCBinaryData make_field(struct bytes bytes)
 	return (ProtobufCBinaryData){ bytes.size, (uint8_t *)(uintptr_t)bytes.data };
 }
 
-/* The text is shown on an operator's terminal. */
+/* Copies a text and replaces unprintable characters, because the text comes from another host and
+ * is shown on the operator's terminal. */
 static void copy_printable(const char *from, char *to, size_t size)
 {
 	size_t i = 0;
@@ -28,25 +29,28 @@ static void copy_printable(const char *from, char *to, size_t size)
 	to[i] = '\0';
 }
 
-/* ---- armour */
+/* ---- PEM armour */
 
 static bool write_armoured(const char *name, const ProtobufCMessage *message, struct buf *out)
 {
 	struct buf packed;
 	char *text = NULL;
 	buf_init(&packed, ENROL_TEXT_SIZE_MAX);
+
 	BIO *memory = wire_pack_into(message, &packed) ? BIO_new(BIO_s_mem()) : NULL;
 	bool is_written = memory &&
 	                  PEM_write_bio(memory, name, "", packed.data, (long)packed.size) > 0;
 	long size = is_written ? BIO_get_mem_data(memory, &text) : 0;
 	buf_add(out, text, (size_t)size);
+
 	BIO_free(memory);
 	buf_finish(&packed);
 	ERR_clear_error();
 	return is_written && !out->failed;
 }
 
-/* NULL with a complaint. */
+/* Unpacks a message from PEM text with the label `name`. Returns NULL, with the reason in
+ * `complaint`, on failure. */
 static void *read_armoured(const char *name, const ProtobufCMessageDescriptor *descriptor,
                            const struct bytes *text, struct complaint *complaint)
 {
@@ -54,6 +58,7 @@ static void *read_armoured(const char *name, const ProtobufCMessageDescriptor *d
 	unsigned char *data = NULL;
 	long size = 0;
 	ProtobufCMessage *message = NULL;
+
 	BIO *memory = text->size <= ENROL_TEXT_SIZE_MAX
 	                      ? BIO_new_mem_buf(text->data, (int)text->size)
 	                      : NULL;
@@ -65,6 +70,7 @@ static void *read_armoured(const char *name, const ProtobufCMessageDescriptor *d
 		complain(complaint, ERR_MALFORMED,
 		         "the message is damaged; copy it again, from its BEGIN line to its END "
 		         "line");
+
 	OPENSSL_free(found);
 	OPENSSL_free(header);
 	OPENSSL_free(data);
@@ -73,7 +79,7 @@ static void *read_armoured(const char *name, const ProtobufCMessageDescriptor *d
 	return message;
 }
 
-/* ---- the request */
+/* ---- The request */
 
 bool enrol_request_set_key(struct enrol_request *request, const struct bytes *transport_key)
 {
@@ -110,6 +116,7 @@ enum err enrol_request_write(struct tls *tls, const struct enrol_request *reques
 	Craton__EnrolmentRequest message = CRATON__ENROLMENT_REQUEST__INIT;
 	struct enrol_signature signature = { .value.size = 0 };
 	struct buf covered, storage;
+
 	message.transport_key =
 		make_field((struct bytes){ request->transport_key, request->transport_key_size });
 	message.level = wire_text(
@@ -121,15 +128,18 @@ enum err enrol_request_write(struct tls *tls, const struct enrol_request *reques
 		message.token_serial = wire_text(request->serial);
 		message.is_spare = request->is_spare;
 	}
+
 	join_request_parts(&message, &covered);
 	buf_init(&storage, ENROL_TEXT_SIZE_MAX);
 	bool is_written = !covered.failed &&
 	                  (!tls || enrol_sign(tls, &(struct bytes){ covered.data, covered.size },
 	                                      &storage, &signature));
+
 	message.certificate = make_field(signature.certificate);
 	message.intermediates = make_field(signature.intermediates);
 	message.signature = make_field(signature.value);
 	is_written = is_written && write_armoured(REQUEST_NAME, &message.base, out);
+
 	buf_finish(&covered);
 	buf_finish(&storage);
 	return is_written ? ERR_OK
@@ -146,11 +156,13 @@ static enum err verify_request(struct tls *tls, const Craton__EnrolmentRequest *
 		                                   bytes_of_field(message->signature) };
 	struct buf covered;
 	join_request_parts(message, &covered);
+
 	enum err err = covered.failed
 	                       ? complain(complaint, ERR_NO_MEMORY, "out of memory")
 	                       : enrol_verify(tls, &(struct bytes){ covered.data, covered.size },
 	                                      &signature, &out->signer, complaint);
 	buf_finish(&covered);
+
 	out->is_signed = err == ERR_OK;
 	if (out->is_signed)
 		memcpy(out->name, out->signer.identity.name, sizeof out->name);
@@ -165,6 +177,7 @@ enum err enrol_request_read(struct tls *tls, const struct bytes *text, struct en
 	enum err err = ERR_OK;
 	if (!message)
 		return ERR_MALFORMED;
+
 	const struct bytes key = bytes_of_field(message->transport_key);
 	*out = (struct enrol_request){ .is_spare = message->is_spare,
 		                       .takes_pair = message->takes_pair,
@@ -172,6 +185,7 @@ enum err enrol_request_read(struct tls *tls, const struct bytes *text, struct en
 	copy_printable(message->name, out->name, sizeof out->name);
 	copy_printable(message->token_label, out->label, sizeof out->label);
 	copy_printable(message->token_serial, out->serial, sizeof out->serial);
+
 	if (!enrol_request_set_key(out, &key))
 		err = complain(complaint, ERR_MALFORMED,
 		               "the request's transport key is longer than %d bytes",
@@ -182,11 +196,12 @@ enum err enrol_request_read(struct tls *tls, const struct bytes *text, struct en
 		               "know: upgrade this node first");
 	else if (tls && message->certificate.len)
 		err = verify_request(tls, message, out, complaint);
+
 	craton__enrolment_request__free_unpacked(message, NULL);
 	return err;
 }
 
-/* ---- the answer */
+/* ---- The answer */
 
 /* Initialises `out` with the bytes that the signature covers. */
 static void join_answer_parts(const Craton__EnrolmentAnswer *message, struct buf *out)
@@ -204,17 +219,21 @@ enum err enrol_answer_write(struct tls *tls, const struct enrol_request *request
 	Craton__EnrolmentAnswer message = CRATON__ENROLMENT_ANSWER__INIT;
 	struct enrol_signature signature = { .value.size = 0 };
 	struct buf covered, storage;
+
 	message.wrapped = make_field(*wrapped);
 	message.request = make_field((struct bytes){ request->fingerprint, SHA256_SIZE });
+
 	join_answer_parts(&message, &covered);
 	buf_init(&storage, ENROL_TEXT_SIZE_MAX);
 	bool is_written = !covered.failed &&
 	                  (!tls || enrol_sign(tls, &(struct bytes){ covered.data, covered.size },
 	                                      &storage, &signature));
+
 	message.certificate = make_field(signature.certificate);
 	message.intermediates = make_field(signature.intermediates);
 	message.signature = make_field(signature.value);
 	is_written = is_written && write_armoured(ANSWER_NAME, &message.base, out);
+
 	buf_finish(&covered);
 	buf_finish(&storage);
 	return is_written ? ERR_OK
@@ -236,12 +255,14 @@ static enum err verify_answer(struct tls *tls, const Craton__EnrolmentAnswer *me
 		                "the answer is not signed by a node of the cluster: its settings "
 		                "have no [tls]. If both tokens can be reached from "
 		                "this host, use --from FILE");
+
 	join_answer_parts(message, &covered);
 	enum err err = covered.failed
 	                       ? complain(complaint, ERR_NO_MEMORY, "out of memory")
 	                       : enrol_verify(tls, &(struct bytes){ covered.data, covered.size },
 	                                      &signature, &signer, complaint);
 	buf_finish(&covered);
+
 	if (err == ERR_OK)
 		*out = signer.identity;
 	return err;
@@ -257,6 +278,7 @@ enum err enrol_answer_read(struct tls *tls, const struct enrol_request *request,
 	*signer = (struct identity){ .kind = IDENTITY_NODE };
 	if (!message)
 		return ERR_MALFORMED;
+
 	if (!secret_equal(message->request.data, message->request.len, request->fingerprint,
 	                  SHA256_SIZE))
 		err = complain(complaint, ERR_REFUSED,
@@ -266,11 +288,12 @@ enum err enrol_answer_read(struct tls *tls, const struct enrol_request *request,
 		err = verify_answer(tls, message, signer, complaint);
 	if (err == ERR_OK)
 		buf_add(out, message->wrapped.data, message->wrapped.len);
+
 	craton__enrolment_answer__free_unpacked(message, NULL);
 	return err;
 }
 
-/* ---- on a connection */
+/* ---- Messages on a connection */
 
 enum err enrol_send_message(struct introduction *introduction, struct buf *message)
 {
@@ -306,6 +329,7 @@ enum err enrol_call_parse(const struct bytes *message, struct enrol_call *out)
 	const uint8_t *domain = cursor_bytes(&cursor, sizeof out->domain);
 	if (!domain || !out->id || out->id > INT32_MAX)
 		return ERR_MALFORMED;
+
 	memcpy(out->domain, domain, sizeof out->domain);
 	out->knows_witnesses = cursor.size && cursor_u8(&cursor);
 	out->is_trial = cursor.size && cursor_u8(&cursor);
@@ -335,6 +359,7 @@ enum err enrol_reply_parse(const struct bytes *message, struct enrol_reply *out)
 	out->is_witness = cursor.size && cursor_u8(&cursor) && out->is_enrolled;
 	if (cursor.failed || complaint.size >= sizeof out->complaint.text)
 		return ERR_MALFORMED;
+
 	for (size_t i = 0; i < complaint.size; i++) {
 		uint8_t byte = ((const uint8_t *)complaint.data)[i];
 		out->complaint.text[i] = byte < ' ' || byte == 127 ? '?' : (char)byte;
@@ -362,8 +387,9 @@ enum err enrol_grant_parse(const struct bytes *message, struct enrol_grant *out)
 	if (cursor.failed || !out->authority.size || out->secret.size != ENROL_SECRET_SIZE ||
 	    !host.size || host.size >= sizeof out->host)
 		return ERR_MALFORMED;
+
 	memcpy(out->host, host.data, host.size);
-	for (size_t i = 0; i < host.size; i++) /* the host goes into a settings file */
+	for (size_t i = 0; i < host.size; i++) /* the host is written into a settings file */
 		if (!isalnum((unsigned char)out->host[i]) &&
 		    (!out->host[i] || !strchr(".-_:%", out->host[i])))
 			return ERR_MALFORMED;

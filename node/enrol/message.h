@@ -15,14 +15,15 @@
  *
  * The messages are encoded as follows. A block is a big-endian u32 length and that many bytes.
  *
- *   call  = u64 member id ‖ u8 is a member ‖ domain id (32) ‖ u8 knows witnesses
+ *   call  = u64 member id ‖ u8 is a member ‖ domain id (32) ‖ u8 knows witnesses ‖ u8 is a trial
  *   reply = u8 has the keys ‖ block complaint ‖ block request ‖ block certificate ‖ block CSR ‖
  *           u8 is a witness
  *   grant = block answer ‖ block authorities ‖ block certificate ‖ block cluster secret ‖
  *           block host
  *
- * Up to release 0.3.0 a call lacks its last field. A reply ends after the request up to release
- * 0.2.0, and after the CSR in release 0.3.0.
+ * The last field of a call is sent only for a trial. Up to release 0.3.0 a call ends after the
+ * domain id. A reply ends after the request up to release 0.2.0, and after the CSR in release
+ * 0.3.0.
  *
  * The request of a host with a join code, or of a spare token, is unsigned. A witness, which has no
  * token, acts like a host whose token holds the keys already. */

@@ -61,20 +61,23 @@ enum err sponsor_answer(const struct token_config *token, const struct secret *s
 	return err;
 }
 
-/* ---- in the worker. Both processes are the same program, so structures travel as they are. */
+/* ---- In the worker process. It runs the same program as the node, so structs are sent as raw
+ * bytes. */
 
-/* The worker's only message, followed by the wrapped keys. */
+/* The only message that the worker sends. The wrapped keys follow it. */
 struct sponsor_wrap_message {
 	enum err err;
 	struct complaint complaint;
 
-	/* In a guarded job, true if the token may have counted the given PIN as wrong. */
+	/* True if the token may have counted the given PIN as wrong. It is set only if the job is
+	 * guarded (node/config/so_pin_guard.h). */
 	bool may_be_wrong_pin;
 };
 
-/* Tries the administrator's PIN by itself, so that a failure of any other step is not taken for a
- * wrong PIN. A token may report a wrong PIN with any code. ERR_BUSY is the exception: the token has
- * then refused the login because of another session. */
+/* Logs in with the administrator's PIN as a separate step, so that the failure of another step is
+ * not taken for a wrong PIN. A token may report a wrong PIN with any code, so every failed login
+ * counts, except ERR_BUSY. That means the token has refused the login because of another session.
+ */
 static enum err try_given_pin(const struct token_config *token, const struct secret *so_pin,
                               struct sponsor_wrap_message *result)
 {
@@ -89,13 +92,16 @@ static enum err try_given_pin(const struct token_config *token, const struct sec
 	return result->may_be_wrong_pin ? ERR_CONFIG : err;
 }
 
-/* ERR_BUSY makes the node lend its token and try again, so a wrong PIN must never give it. */
+/* Wraps the domain keys, or only verifies the PINs if `request` is NULL. Returns ERR_BUSY for an
+ * error that may pass. The node then lends its token to the worker and tries again, so a wrong PIN
+ * must never give ERR_BUSY. */
 static enum err use_token(const struct token_config *token, const struct secret *so_pin,
                           const struct enrol_request *request, struct buf *wrapped,
                           struct complaint *complaint)
 {
 	if (domain_try_token(token, complaint) != ERR_OK)
 		return ERR_BUSY;
+
 	enum err err = request ? wrap_keys(token, so_pin, request, wrapped, complaint)
 	                       : domain_verify_pins(token, so_pin, complaint);
 	bool may_pass = err == ERR_BUSY || err == ERR_TOKEN || err == ERR_CLOSED ||
@@ -110,6 +116,7 @@ static enum err serve_job(struct cursor job, struct buf *wrapped,
 	struct token_config token;
 	struct enrol_request request;
 	size_t so_pin_size;
+
 	enum err err = cursor_u8(&job) == CRYPTO_POLICY_HOST ? digest_follow_host(complaint)
 	                                                     : ERR_OK;
 	bool is_guarded = cursor_u8(&job);
@@ -119,12 +126,14 @@ static enum err serve_job(struct cursor job, struct buf *wrapped,
 	bool has_request = job.size == sizeof request;
 	if (has_request)
 		memcpy(&request, job.data, sizeof request);
+
 	if (err == ERR_OK && (job.failed || (so_pin_size && !so_pin)))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
 	if (err == ERR_OK && is_guarded)
 		err = try_given_pin(&token, so_pin, result);
 	if (err == ERR_OK)
 		err = use_token(&token, so_pin, has_request ? &request : NULL, wrapped, complaint);
+
 	secret_destroy(so_pin);
 	secret_destroy(pin);
 	return err;
@@ -141,20 +150,23 @@ int sponsor_worker_main(void)
 	struct buf job, message;
 	prctl(PR_SET_NAME, "cratond-wrap");
 	log_to_stderr(LOG_WARN_LINE);
+
 	buf_init(&job, WORKER_MESSAGE_SIZE_MAX);
 	buf_init(&message, WORKER_MESSAGE_SIZE_MAX);
+
 	bool is_attached = worker_attach(&job) == ERR_OK && buf_extend(&message, sizeof result);
 	if (is_attached) {
 		result.err = serve_job(cursor_over(job.data, job.size), &message, &result);
 		memcpy(message.data, &result, sizeof result);
 		worker_send(TOKEN_WORK_LONG, message.data, message.size);
 	}
+
 	buf_finish(&job);
 	buf_finish(&message);
 	return is_attached ? EX_OK : EX_USAGE;
 }
 
-/* ---- in the node */
+/* ---- In the node */
 
 struct wrap_job {
 	const struct node_config *config;
@@ -193,6 +205,7 @@ static void receive_result(void *context, struct cursor message)
 	const uint8_t *result = cursor_bytes(&message, sizeof job->result);
 	if (!result)
 		return;
+
 	memcpy(&job->result, result, sizeof job->result);
 	buf_reset(&job->wrapped);
 	buf_add(&job->wrapped, message.data, message.size);
@@ -209,20 +222,25 @@ static enum err run_worker(struct wrap_job *job, deadline_ms deadline, struct co
 		.context = job,
 	};
 	struct worker_end end;
+
 	job->has_result = false;
 	enum err err = worker_run(&worker, &end, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	if (job->has_result)
 		return job->result.err == ERR_OK ? ERR_OK
 		                                 : complain(complaint, job->result.err, "%s",
 		                                            job->result.complaint.text);
+
 	if (end.outcome == WORKER_HUNG)
 		return complain(complaint, ERR_TIMEOUT, "the token did not wrap the keys in time");
 	return complain(complaint, ERR_IO, "the process that wraps the keys ended with %s",
 	                end.text);
 }
 
+/* Runs the worker while the node keeps using its token. If the worker finds the token busy, the
+ * node closes the token, lends it to the worker, and runs the job again. */
 static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms deadline,
                         struct complaint *complaint)
 {
@@ -231,13 +249,15 @@ static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms dea
 	token_end_outside_login(node->token);
 	if (err != ERR_BUSY || health_lend(node->health, deadline) != ERR_OK)
 		return err;
+
 	err = run_worker(job, deadline, complaint);
 	health_take_back(node->health);
 	return err;
 }
 
-/* A worker that has crashed or hung may have tried the PIN. The guard also stays in force if the
- * offers have been taken out of the settings, since the token still has the keys. */
+/* Runs the job, under the guard against wrong SO PINs if the node offers resident keys. A guard
+ * that is set stays in force after the offers are removed, since the token still has the keys. A
+ * worker that has crashed or hung counts as having tried a wrong PIN. */
 static enum err run_guarded_job(struct node *node, struct wrap_job *job, deadline_ms deadline,
                                 struct complaint *complaint)
 {
@@ -253,12 +273,13 @@ static enum err run_guarded_job(struct node *node, struct wrap_job *job, deadlin
 	bool may_be_wrong = !job->has_result || job->result.may_be_wrong_pin;
 	so_pin_guard_end(node, may_be_wrong, complaint);
 
-	/* After a refusal, craton takes the PIN to no other member. */
+	/* ERR_REFUSED keeps the `craton` command from trying the same PIN on another member. */
 	return may_be_wrong ? ERR_REFUSED : err;
 }
 
-/* The user PIN for the worker: the one that the node uses, or below level trusted the one that the
- * administrator gave. */
+/* Chooses the user PIN for the worker. At the protection level `trusted`, the administrator has
+ * given the SO PIN, and the worker gets the user PIN that the node uses. At a lower level, the
+ * `given` PIN is the user PIN. */
 static enum err choose_user_pin(const struct node *node, const struct bytes *given,
                                 struct secret **out, struct complaint *complaint)
 {
@@ -266,6 +287,7 @@ static enum err choose_user_pin(const struct node *node, const struct bytes *giv
 		*out = secret_create(given->data, given->size);
 		return *out ? ERR_OK : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	}
+
 	enum err err = node_load_token_pin(node->config, out, complaint);
 	struct secret *in_use = err == ERR_OK ? pin_watch_copy_new_pin(node->pin_watch, *out)
 	                                      : NULL;
@@ -286,6 +308,7 @@ enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request 
 		return complain(complaint, ERR_CONFIG,
 		                "the PIN of this node's token must have 1 to %d bytes",
 		                PIN_SIZE_MAX);
+
 	enum err err = request ? sponsor_confirm_level(request, level, terms->accept_level,
 	                                               complaint)
 	                       : ERR_OK;
@@ -293,6 +316,7 @@ enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request 
 		err = choose_user_pin(node, &terms->pin, &pin, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	struct wrap_job job = { .config = node->config,
 		                .pin = pin,
 		                .so_pin = { terms->pin.data,
@@ -300,11 +324,13 @@ enum err sponsor_answer_by_worker(struct node *node, const struct enrol_request 
 		                .request = request,
 		                .domain = domain_id(node->domain) };
 	buf_init(&job.wrapped, ENROL_TEXT_SIZE_MAX);
+
 	err = run_guarded_job(node, &job, terms->deadline, complaint);
 	if (err == ERR_OK && request)
 		err = enrol_answer_write(node->tls, request,
 		                         &(struct bytes){ job.wrapped.data, job.wrapped.size }, out,
 		                         complaint);
+
 	buf_finish(&job.wrapped);
 	secret_destroy(pin);
 	return err;

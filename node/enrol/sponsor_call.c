@@ -21,7 +21,8 @@ enum err sponsor_probe_host(struct node *node, const Craton__Member *member, boo
 	                     : err;
 }
 
-/* Sends `message` and finishes it. A complaint in the reply is a refusal. */
+/* Sends `message`, frees it, and reads the host's reply into call->reply. Returns ERR_REFUSED if
+ * the reply has an error text. */
 static enum err exchange_message(struct sponsor_call *call, struct buf *message,
                                  deadline_ms deadline, struct complaint *complaint)
 {
@@ -36,6 +37,7 @@ static enum err exchange_message(struct sponsor_call *call, struct buf *message,
 			complaint, err,
 			"%s closed the connection (%s); see the output of cratond on that host",
 			call->member->name, err_name(err));
+
 	return *call->reply.complaint.text
 	               ? complain(complaint, ERR_REFUSED, "%s", call->reply.complaint.text)
 	               : ERR_OK;
@@ -55,6 +57,8 @@ static enum err check_revocation(const struct sponsor_call *call, const struct k
 	                     : complain(complaint, err, "the revocations cannot be read");
 }
 
+/* Checks that the host's name, protection level and keys are those to which the join code is bound.
+ */
 static enum err check_commitment(const struct sponsor_call *call, struct complaint *complaint)
 {
 	struct join_offer offer = {
@@ -65,12 +69,15 @@ static enum err check_commitment(const struct sponsor_call *call, struct complai
 		.transport_key = { call->request.fingerprint,
 		                   call->reply.is_enrolled ? 0 : SHA256_SIZE },
 	};
-	/* the host's key file may have another form than its certificate */
+
+	/* The code is bound to the encoding in the host's key file, which may differ from that in
+	 * its certificate. So each encoding is tried. */
 	for (size_t i = 0; i < call->introduction.key.count; i++) {
 		offer.tls_key = (struct bytes){ call->introduction.key.hashes[i], SHA256_SIZE };
 		if (join_code_matches(call->code, &offer))
 			return ERR_OK;
 	}
+
 	return complain(complaint, ERR_REFUSED,
 	                "the host at %s knows the code, but is not the host %s that showed it; "
 	                "nothing was given to it. Check the address, "
@@ -84,6 +91,7 @@ static enum err read_request(struct sponsor_call *call, struct complaint *compla
 	                                  complaint);
 	if (err != ERR_OK || call->code)
 		return err;
+
 	if (!call->request.is_signed || strcmp(call->request.name, call->member->name) != 0)
 		return complain(complaint, ERR_REFUSED, "the transport key is not signed by %s",
 		                call->member->name);
@@ -101,6 +109,7 @@ static enum err fetch_request(struct sponsor_call *call, struct complaint *compl
 	memcpy(first.domain, domain_id(call->node->domain), DOMAIN_ID_SIZE);
 	buf_init(&message, INTRODUCTION_SIZE_MAX);
 	enrol_call_write(&first, &message);
+
 	enum err err = exchange_message(call, &message, deadline_in(REPLY_MS), complaint);
 	call->is_witness = call->reply.is_witness;
 	if (err == ERR_OK && !call->reply.is_enrolled)
@@ -118,6 +127,7 @@ enum err sponsor_call_open(struct sponsor_call *call, struct complaint *complain
 		.age_ms_max = node->config->message_age_ms_max,
 		.has_code = call->code != NULL,
 	};
+
 	enum err err = address_parse(&call->address, call->member->address, complaint);
 	if (err == ERR_OK)
 		err = introduction_open(&introducer, &call->address, call->member->id,
@@ -125,10 +135,12 @@ enum err sponsor_call_open(struct sponsor_call *call, struct complaint *complain
 		                        &call->introduction, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	call->is_open = true;
 	call->is_witness = !call->code && call->introduction.side == INTRODUCTION_RUNS_WITNESS;
 	call->is_running = call->is_witness ||
 	                   (!call->code && call->introduction.side == INTRODUCTION_RUNS);
+
 	if (!call->code)
 		err = check_revocation(call, &call->introduction.key, complaint);
 	return err != ERR_OK || call->is_running ? err : fetch_request(call, complaint);
@@ -146,6 +158,7 @@ static enum err check_chain(const struct sponsor_call *call, pki_certificates *c
 	                                          complaint)
 	                       : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	tls_release_credentials(&own);
+
 	if (err == ERR_OK)
 		err = pki_chain_describe(chain, source, &description, complaint);
 	if (err == ERR_OK && !key_forms_match(&description.key, &call->introduction.key))
@@ -164,6 +177,7 @@ enum err sponsor_call_check_certificate(const struct sponsor_call *call,
 	if (!certificate->size)
 		return complain(complaint, ERR_REFUSED, "%s has no certificate, and was given none",
 		                call->member->name);
+
 	enum err err = pki_certificates_parse(certificate->data, certificate->size, source, &chain,
 	                                      complaint);
 	if (err == ERR_OK)
@@ -181,6 +195,7 @@ static enum err encode_authorities(struct node *node, struct buf *out, struct co
 	                       ? pki_certificates_encode(own.authorities, out, complaint)
 	                       : complain(complaint, ERR_NO_MEMORY, "out of memory");
 	tls_release_credentials(&own);
+
 	if (out->failed)
 		return complain(complaint, ERR_TOO_BIG,
 		                "[tls] authority of this node has more than %u KiB of "
@@ -189,7 +204,8 @@ static enum err encode_authorities(struct node *node, struct buf *out, struct co
 	return err;
 }
 
-/* The cluster secret enters the message only after the certificate and the PIN have passed. */
+/* Builds the message for a host that joins with a code. The cluster secret is added only after the
+ * host's certificate and the administrator's PIN have been checked. */
 static enum err write_grant(struct sponsor_call *call, const struct sponsor_terms *terms,
                             const struct bytes *given, struct buf *out, struct complaint *complaint)
 {
@@ -198,6 +214,7 @@ static enum err write_grant(struct sponsor_call *call, const struct sponsor_term
 	buf_init(&chain, ENROL_TEXT_SIZE_MAX);
 	buf_init(&authorities, ENROL_TEXT_SIZE_MAX);
 	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
+
 	enum err err = sponsor_call_check_certificate(
 		call, given->size ? given : &call->reply.certificate, &chain, complaint);
 	if (err == ERR_OK)
@@ -216,6 +233,7 @@ static enum err write_grant(struct sponsor_call *call, const struct sponsor_term
 		snprintf(grant.host, sizeof grant.host, "%s", call->address.host);
 		enrol_grant_write(&grant, out);
 	}
+
 	buf_finish(&chain);
 	buf_finish(&authorities);
 	buf_finish(&answer);
@@ -237,6 +255,7 @@ enum err sponsor_call_send(struct sponsor_call *call, deadline_ms deadline,
 	if (!call->reply.is_enrolled)
 		log_info("node", "sending domain keys name=%s group=%s", call->member->name,
 		         tls_group_name(call->introduction.stream.ssl));
+
 	enum err err = exchange_message(call, &call->message, deadline, complaint);
 	if (err == ERR_OK && !call->reply.is_enrolled)
 		err = complain(complaint, ERR_REFUSED,

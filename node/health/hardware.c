@@ -3,8 +3,8 @@
 #include "node/proof/proof_view.h"
 #include "store/object/resident.h"
 
-/* node->hardware_verdict is one of these plus VERDICT_COUNT times the directory's index at which it
- * was found. */
+/* The finding whether all members' tokens are hardware. node->hardware_verdict caches it in one
+ * number: the verdict, plus VERDICT_COUNT times the applied log index at which it was found. */
 enum hardware_verdict {
 	VERDICT_UNKNOWN,
 	VERDICT_NO_RECORD,
@@ -13,7 +13,8 @@ enum hardware_verdict {
 	VERDICT_COUNT
 };
 
-/* A member that has just joined does not count until it has a record. */
+/* Returns VERDICT_HARDWARE if all recorded tokens are hardware. A member that has just joined has
+ * no record of its token yet, and is ignored. */
 static enum hardware_verdict judge_records(const struct proof_view *view)
 {
 	enum hardware_verdict verdict = VERDICT_NO_RECORD;
@@ -24,8 +25,9 @@ static enum hardware_verdict judge_records(const struct proof_view *view)
 	return verdict;
 }
 
-/* Nearly every new process asks, and the records are large. The index is read first, so a verdict
- * is never older than its index. */
+/* Reads the verdict, from the cache if the directory is unchanged. It is cached because nearly
+ * every new client process asks for it, and the records are large. The index is read before the
+ * records, so a cached verdict is never older than its index. */
 static enum err read_verdict(struct node *node, enum hardware_verdict *out)
 {
 	struct proof_view *view;
@@ -34,9 +36,11 @@ static enum err read_verdict(struct node *node, enum hardware_verdict *out)
 	*out = (enum hardware_verdict)(kept % VERDICT_COUNT);
 	if (*out != VERDICT_UNKNOWN && kept / VERDICT_COUNT == index)
 		return ERR_OK;
+
 	enum err err = proof_view_read(node->directory, domain_id(node->domain), &view);
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return err;
+
 	*out = judge_records(view);
 	proof_view_free(view);
 	atomic_store(&node->hardware_verdict, index * VERDICT_COUNT + *out);
@@ -50,6 +54,7 @@ enum err hardware_read_flags(struct node *node, CK_FLAGS *out)
 	*out = 0;
 	if (directory_level(node->directory) < HARDWARE_LEVEL)
 		return ERR_OK;
+
 	enum err err = read_verdict(node, &verdict);
 	if (err == ERR_OK && (verdict == VERDICT_HARDWARE ||
 	                      (verdict == VERDICT_NO_RECORD && token_is_hardware(node->token))))
@@ -65,7 +70,9 @@ static bool has_second_token(const struct holder_view *view)
 	return false;
 }
 
-/* A token that is out of service may not have been asked for its flags, and serves no key. */
+/* Returns true if the members' tokens with resident keys are all hardware, and there is at least
+ * one. A token that is out of service is ignored: it serves no key, and its flags may be unknown.
+ */
 static bool are_sources_hardware(const struct holder_view *view)
 {
 	bool has_hardware = false;

@@ -1,9 +1,11 @@
-/* The token in the hands of another process of this host: some tokens allow only one, and the SO
- * can't log in while the user is. */
+/* Lends the node's token to another process of this host. The node closes the token for that time,
+ * because some tokens allow only one process, and the SO cannot log in while the user is logged in.
+ */
 #include "common/base/wait.h"
 #include "node/health/health_private.h"
 
-/* whether the calls in the token have ended, or it is not asked for any more */
+/* While the node waits for the token's calls to end, it checks this often whether the other process
+ * still wants the token. */
 #define LOOK_MS 100
 
 bool health_is_asked_for(struct health *health)
@@ -28,10 +30,12 @@ void health_lend_until_back(struct health *health)
 	health_take_out(health, NODE_TOKEN_OUT,
 	                "another process of this host uses it, to give the domain's keys to a "
 	                "further node");
+
 	while (health_is_asked_for(health) && !token_is_left(token, deadline_in(LOOK_MS)))
 		;
 	if (!health_is_asked_for(health) || token_stop(token) != ERR_OK)
 		return;
+
 	health_set_flag(health, &health->is_lent, true);
 	await_return(health);
 	health_set_flag(health, &health->is_lent, false);
@@ -46,8 +50,10 @@ enum err health_lend(struct health *health, deadline_ms deadline)
 		health->is_asked_for = health->is_told = true;
 		pthread_cond_broadcast(&health->changed);
 	}
+
 	while (is_free && !health->is_lent && !health->is_stopping && !deadline_passed(deadline))
 		wait_until(&health->changed, &health->lock, deadline);
+
 	bool is_lent = is_free && health->is_lent;
 	if (is_free && !is_lent)
 		health->is_asked_for = false;

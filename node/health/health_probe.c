@@ -1,5 +1,5 @@
-/* The token's survey: from the cache, or by a worker. The node closes the token for the worker,
- * because some tokens serve one process at a time. */
+/* Gets the token's survey, either from the cache or by running it in a worker process. The node
+ * closes the token while the worker runs, because some tokens serve one process at a time. */
 #include "backend/survey/cache.h"
 #include "backend/key/held.h"
 #include "backend/survey/sample.h"
@@ -10,10 +10,13 @@
 #include "node/health/health_private.h"
 #include <string.h>
 
-#define LOOK_MS 100              /* whether calls are in the token still */
-#define BETWEEN_PROBES_MS 300000 /* of a token that can do nothing */
+/* While the node waits for the token's calls to end, it checks this often whether to stop. */
+#define LOOK_MS 100
 
-/* ---- another process */
+/* The time after which a token that supports no kind of key is surveyed again. */
+#define BETWEEN_PROBES_MS 300000
+
+/* ---- The survey in a worker process */
 
 static bool is_wanted(void *context)
 {
@@ -31,11 +34,12 @@ static void tell_progress(void *context, const struct survey_progress *progress)
 		         progress->part.count);
 }
 
-/* The token as it was before, in a new generation. */
+/* Reopens the token after the survey, and checks that it is still the same token. */
 static enum err take_back(struct health *health, struct complaint *why)
 {
 	uint8_t before[sizeof health->identity];
 	memcpy(before, health->identity, sizeof before);
+
 	enum err err = health_open_token(health, true, why);
 	if (err == ERR_OK && memcmp(before, health->identity, sizeof before) != 0)
 		err = complain(why, ERR_TOKEN, "the token was changed during its probe");
@@ -55,20 +59,23 @@ static enum err run_survey(struct health *health, const struct survey_settings *
 		                        .is_wanted = is_wanted,
 		                        .tell = tell_progress,
 		                        .context = health };
+
 	token_shut(node->token);
 	key_cache_wake(node->key_cache);
 	while (!token_is_left(node->token, deadline_in(LOOK_MS)))
 		if (!is_wanted(health))
 			return ERR_CLOSED;
+
 	health->survey_lines = (struct progress_lines){ 0 };
 	node_explain_token(node, survey_describe_part(&(struct survey_part){ 0 }).text);
+
 	enum err err = token_stop(node->token);
 	if (err == ERR_OK)
 		err = survey_run(&job, found, why);
 	return err == ERR_OK ? take_back(health, why) : err;
 }
 
-/* ---- findings */
+/* ---- The survey's results */
 
 static enum err refuse_token(const struct health *health, struct complaint *why)
 {
@@ -88,18 +95,21 @@ static enum err load_or_survey(struct health *health, const struct survey_settin
 	if (err != ERR_NOT_FOUND)
 		return complain(why, err, "the token's saved probe results can't be verified (%s)",
 		                err_name(err));
+
 	log_info("node", "token probe started");
 	err = run_survey(health, settings, found, why);
 	if (err != ERR_OK)
 		return err;
 
-	/* The survey of a failing token must not outlast its repair. */
+	/* Mark the survey of a token that has been failing as doubtful, so that it does not stay in
+	 * force after the token's repair. */
 	found->is_doubtful |= health_was_failing(health);
 	survey_cache_save(cache, found);
 	if (capabilities_have_keys(found))
 		return ERR_OK;
-	/* Operators change a token's policy, of which its identity tells nothing, so a token that
-	 * can do nothing is tried again later. */
+
+	/* A token that supports no kind of key is surveyed again later. Its operator may change its
+	 * policy, and the token's identity would not show that. */
 	health->next_probe_ms = deadline_in(BETWEEN_PROBES_MS);
 	return refuse_token(health, why);
 }
@@ -123,12 +133,14 @@ static enum err find_capabilities(struct health *health, struct capabilities *fo
 	struct survey_settings settings = node->config->wishes;
 	settings.limits_ms[TOKEN_WORK_SHORT] = node->config->answer_limit_ms;
 	settings.limits_ms[TOKEN_WORK_LONG] = node->config->generate_limit_ms;
+
 	log_lacking_algorithms(settings.node_generated);
 	survey_cache_destroy(node->survey_cache);
 	node->survey_cache = survey_cache_create(node->domain, health->identity, &settings,
 	                                         node->config->state_folder);
 	enum err err = node->survey_cache ? load_or_survey(health, &settings, found, why)
 	                                  : complain(why, ERR_NO_MEMORY, "out of memory");
+
 	if (err == ERR_OK)
 		domain_set_held(node->domain, settings.node_generated, found->held);
 	return err;
@@ -138,12 +150,14 @@ enum err health_probe(struct health *health, struct complaint *why)
 {
 	struct capabilities found = { 0 };
 	bool is_same = memcmp(health->probed, health->identity, sizeof health->probed) == 0;
+
 	if (health->is_probed)
 		return ERR_OK;
 	if (!is_wanted(health))
 		return ERR_CLOSED;
 	if (is_same && !deadline_passed(health->next_probe_ms))
 		return refuse_token(health, why);
+
 	enum err err = find_capabilities(health, &found, why);
 	memcpy(health->probed, health->identity, sizeof health->probed);
 	if (err == ERR_OK)
@@ -154,8 +168,10 @@ enum err health_probe(struct health *health, struct complaint *why)
 	return err;
 }
 
-/* ---- closed keys */
+/* ---- The test whether the token reveals non-extractable keys */
 
+/* Returns a bit for each of copying_mechanisms that the survey has excluded, so that the test
+ * avoids it. */
 static unsigned find_crashing_mechanisms(const struct capabilities *found)
 {
 	unsigned crashing = 0;

@@ -1,5 +1,5 @@
-/* The token's record of its cluster (backend/token/records.h): read at the start, written once the
- * node knows the cluster's id. */
+/* The token records the id of the cluster in which it serves (backend/token/records.h). The node
+ * reads that record at its start, and writes it once it knows the cluster's id. */
 #include "backend/domain/domain_list.h"
 #include "common/cryptoki/uri/uri.h"
 #include "backend/token/records.h"
@@ -32,16 +32,18 @@ enum err health_refuse_founding(const struct health *health, struct complaint *c
 		config->state_folder, cluster, shell_word_quote(config->file).text);
 }
 
-/* A sole founder is refused before it writes to the folder or counts a run: the real folder may
- * only be unmounted. */
+/* A sole founder with an empty state folder and a used token is refused here, before it writes to
+ * the folder or counts this start. Its real state folder may only be unmounted. */
 enum err health_read_record(struct health *health, struct complaint *why)
 {
 	struct node *node = health->node;
 	bool is_fresh = node->folder->step == STATE_FOLDER_EMPTY,
 	     founds_alone = !node->config->has_joined && node->config->founder_count == 1;
+
 	if (cluster_record_open(node->token, is_fresh, &health->recorded_cluster, why) != ERR_OK)
 		warn_of_record(why);
 	*why = (struct complaint){ "" };
+
 	return is_fresh && founds_alone && health_has_recorded_cluster(health)
 	               ? health_refuse_founding(health, why)
 	               : ERR_OK;
@@ -52,7 +54,7 @@ bool health_has_recorded_cluster(const struct health *health)
 	return !id_is_zero(&health->recorded_cluster);
 }
 
-/* Once for each start of the token, which may be another token than before. */
+/* The record is written again after each reopening, because the token may have been exchanged. */
 void health_write_record(struct health *health)
 {
 	struct node *node = health->node;
@@ -62,15 +64,17 @@ void health_write_record(struct health *health)
 	if (health->recorded_generation == generation ||
 	    !directory_cluster_id(node->directory, &cluster))
 		return;
+
 	health->recorded_generation = generation;
 	if (cluster_record_write(node->token, &cluster, &why) != ERR_OK)
 		warn_of_record(&why);
 }
 
-/* ---- the domain that the cluster has agreed on, and our token's */
+/* ---- The cluster's domain, and the token's */
 
-/* A founder that has lost its folder also gets the directory from the others. But once it has a
- * cluster without a domain, it may have to propose its own. */
+/* Returns true if the node should wait for other members to send it the directory. That applies to
+ * a node that has joined, and to a founder that has lost its state folder. The founder stops
+ * waiting once it knows the cluster's id, because it may have to propose the domain itself. */
 static bool expects_directory(const struct health *health)
 {
 	struct id cluster;
@@ -107,7 +111,7 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 	buf_init(&agreed, 1024);
 	enum err err = directory_setting(node->directory, SETTING_DOMAIN, &agreed);
 	if (err == ERR_NOT_FOUND)
-		err = ERR_OK; /* a cluster that has not agreed yet */
+		err = ERR_OK; /* the cluster has not recorded a domain yet */
 	else if (err == ERR_OK &&
 	         (agreed.size != DOMAIN_ID_SIZE ||
 	          memcmp(agreed.data, domain_id(node->domain), DOMAIN_ID_SIZE) != 0))
@@ -118,6 +122,7 @@ enum err node_check_domain(struct node *node, struct complaint *complaint)
 			"--new-domain. With --from, name the cluster's domain by --domain",
 			uri_redact(node->config->uri).text,
 			hex_format(agreed.data, agreed.size < 8 ? agreed.size : 8).text);
+
 	buf_finish(&agreed);
 	return err;
 }
@@ -128,7 +133,8 @@ bool node_learn_domain(struct node *node)
 	if (!node->domain || !domain_is_known(node->domain))
 		return true;
 
-	/* A damaged directory says nothing about the token. Its repair repeats this check. */
+	/* A damaged directory says nothing about the token, so the token stays in its state. The
+	 * check is repeated when the directory has been repaired. */
 	enum err err = node_check_domain(node, &why);
 	if (err == ERR_OK || err == ERR_DAMAGED)
 		return err == ERR_OK;

@@ -1,5 +1,5 @@
-/* The last step of a token's recovery: a new process, which for the node's own token is a restart
- * of the node. */
+/* The last step of a token's recovery is a new process. For the node's own token, that means a
+ * restart of the node. */
 #include "common/base/log/log.h"
 #include "common/status/view.h"
 #include "node/health/health_private.h"
@@ -20,7 +20,8 @@ static bool is_witness(struct node *node, uint64_t id)
 	return lacks_token;
 }
 
-/* A token about which its node has sent no report counts as serving. */
+/* Returns true if `peer` has a token that serves. A peer that has sent no report on its token is
+ * assumed to have one, unless it is a witness. */
 static bool has_serving_token(struct node *node, const struct consensus_peer *peer)
 {
 	struct peer_report report;
@@ -50,7 +51,7 @@ static bool can_spare_vote(struct node *node)
 		serves_elsewhere |= is_heard && has_serving_token(node, peer);
 	}
 
-	/* One vote decides only if the others are exactly one short of a majority. */
+	/* This node's vote matters only if the other voters are exactly one short of a majority. */
 	bool decides = status.self.voter && working_peers == voters / 2;
 	return !decides || !serves_elsewhere;
 }
@@ -91,7 +92,8 @@ enum err health_open_or_restart(struct health *health, struct complaint *why)
 	if (err == ERR_OK || !may_restart(health) || !is_reached_by_worker(health))
 		return err;
 
-	/* The device may have returned only just before the worker began. */
+	/* Try once more before restarting: the device may have come back just before the worker
+	 * began, so that this process can reach it too. */
 	err = health_open_token(health, true, why);
 	if (err == ERR_OK || !may_restart(health) || !is_wanted(health))
 		return err;

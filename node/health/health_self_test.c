@@ -13,7 +13,7 @@
  * token back into service untested. */
 #define MARKER_FILE "self-test-failed"
 
-/* The time after which a round makes way for a health check. */
+/* A round of the self-test is interrupted after this time, so that a health check can run. */
 #define SLICE_MS 500
 
 static struct path get_marker(const struct health *health)
@@ -54,7 +54,8 @@ static void publish_failing(struct health *health)
 		log_info("node", "token passes self-test again algorithms=\"%s\"",
 		         algorithm_describe(before & ~failing).text);
 
-	/* Without the file, a restarted node still finds the fault in its first periodic round. */
+	/* A failure to write the marker file is ignored: a restarted node then finds the fault in
+	 * its first periodic round. */
 	if (!before)
 		file_write(get_marker(health).text, "", 0, 0600);
 }
@@ -113,7 +114,8 @@ static void end_round(struct health *health)
 	if (health->failing || !path_exists(get_marker(health)))
 		return;
 
-	/* The restarted process finds no marker, so each recovery restarts it only once. */
+	/* The token has recovered. If it may have been faulty during its survey, restart to repeat
+	 * the survey. The marker is removed first, so each recovery causes only one restart. */
 	if (file_unlink(get_marker(health).text) == ERR_OK &&
 	    self_test_doubts_survey(health->self_test)) {
 		log_warn("node", "restarting to repeat token probe");

@@ -12,12 +12,13 @@
 
 #define WORKER_VERB "reach-worker"
 
-/* Opening the token makes many calls, so it has this multiple of the limit for one call. */
+/* Opening the token takes many calls, so its time limit is this many times that of one call. */
 #define OPENING_LIMIT_FACTOR 3
 
 /* ---- In the worker */
 
-/* The worker must fail wherever a restarted node would, or the node would restart for ever. */
+/* Returns true if the token works and holds the domain `id`, or any domain if `id` is NULL. This
+ * must fail wherever a restarted node would fail, or the node would restart for ever. */
 static bool has_domain(struct token *token, const uint8_t *id)
 {
 	struct domain *domain = NULL;
@@ -35,7 +36,8 @@ static bool has_domain(struct token *token, const uint8_t *id)
 	return is_same;
 }
 
-/* The result is sent before the module ends, which may crash or hang. */
+/* Opens the token and reports the result to the node. The report is sent before the module is
+ * finalised, because that may crash or hang. */
 static void try_token(const struct token_config *config)
 {
 	struct token *token;
@@ -59,8 +61,8 @@ bool reach_is_worker(int argc, char *const argv[])
 	return argc == 2 && strcmp(argv[1], WORKER_VERB) == 0;
 }
 
-/* The worker outlives a node that is killed, because SoftHSM rewrites the token's file during a
- * login. */
+/* The worker gets time to finish even if the node is killed. SoftHSM rewrites the token's file
+ * during a login, and must not be interrupted in that. */
 int reach_worker_main(void)
 {
 	struct buf request;

@@ -1,6 +1,7 @@
 #include "node/health/test_schedule.h"
 
-/* The pause before an extra round is this long, and this many times as long as the last round. */
+/* An extra round follows a wrong result or a failed test. The pause before it is at least
+ * PAUSE_MS_MIN, and at least PAUSE_FACTOR times as long as the last round took. */
 #define PAUSE_MS_MIN 5000
 #define PAUSE_FACTOR 4
 
@@ -14,7 +15,8 @@ struct planned_round test_schedule_next(const struct test_schedule *schedule, bo
 {
 	int64_t took_ms = schedule->ended_ms - schedule->begun_ms;
 
-	/* A token that is too slow for the interval rests for as long as it has worked. */
+	/* If rounds take too long for the interval, the next one still waits as long as the last
+	 * took. */
 	struct planned_round periodic = { DEADLINE_NEVER, true };
 	if (schedule->interval_ms)
 		periodic.at_ms = choose_later(schedule->whole_begun_ms + schedule->interval_ms,

@@ -6,8 +6,8 @@
 #include "node/request/contact.h"
 #include <string.h>
 
-/* How long a login waits for a majority. Other logins to the slot wait while a wrong PIN is
- * counted. */
+/* The longest time that a login waits for a majority. It is limited because other logins to the
+ * slot must wait while a wrong PIN is counted. */
 #define MAJORITY_MS 5000
 
 static void client_digest(const struct identity *client, uint8_t out[GUESSER_SIZE])
@@ -55,9 +55,9 @@ static enum err count(const struct guess *guess, const struct pending_guess *pen
 	return err;
 }
 
-/* Has the cluster count this node's pending wrong PINs, then reads the client's state. Without a
- * majority the node thus answers only one wrong PIN, so nodes that are cut off from each other do
- * not multiply the guesses. */
+/* Commits the wrong PINs that this node has not got counted yet, and then reads the client's state.
+ * It fails if there is no majority to count them. A node without a majority thus answers only one
+ * wrong PIN, so that nodes which are cut off from each other do not multiply the guesses. */
 static CK_RV read_counted_state(struct guess *guess)
 {
 	struct context *context = guess->context;

@@ -18,9 +18,9 @@ static const struct pin_record *record_of(const struct slot_record *slot, Craton
 	return role == CRATON__ROLE__ROLE_SO ? &slot->so : &slot->user;
 }
 
-/* A guess is counted once however often its request is sent, but another guess under the same
- * request id is another guess: the id is made of both. The PIN goes through the token's key, so the
- * id tells nothing about it. */
+/* The id is a MAC over both the request id and the PIN. So a retried request is counted once, while
+ * another PIN under the same request id is counted again. The MAC uses the domain's key in the
+ * token, so the id reveals nothing about the PIN. */
 CK_RV login_guess_key(struct context *context, const struct shown_pin *shown,
                       const struct slot_record *slot, struct id *out)
 {
@@ -38,7 +38,8 @@ CK_RV login_guess_key(struct context *context, const struct shown_pin *shown,
 	return rv;
 }
 
-/* The logins that wait behind this one now depend on the token's queue. */
+/* Verifies the PIN in the token. Other logins to the slot wait behind this one, so they are told to
+ * take progress in the token's queue as their own, and do not time out while it advances. */
 static CK_RV check_in_token(struct context *context, const struct shown_pin *shown,
                             const struct slot_record *slot)
 {
@@ -52,8 +53,8 @@ static CK_RV check_in_token(struct context *context, const struct shown_pin *sho
 	return rv;
 }
 
-/* ---- below LOGINS_LEVEL: all clients share one count, and its lock does not expire. guess.h
- * describes the counts from that level on. */
+/* ---- Clusters below the format level LOGINS_LEVEL: all clients share one count of wrong PINs, and
+ * a lockout does not expire. guess.h describes the counts from that level on. */
 
 /* A wrong PIN is counted before the reply is sent. If no majority records it, this node remembers
  * it and adds it to the recorded count. */
@@ -124,7 +125,7 @@ static CK_RV check_with_count_of_all(struct context *context, const struct shown
 	return context_check_rv(context, rv);
 }
 
-/* ---- from LOGINS_LEVEL on: a count for each client */
+/* ---- Clusters from LOGINS_LEVEL on: each client has its own count of wrong PINs */
 
 static CK_RV check_with_count_of_client(struct context *context, const struct shown_pin *shown,
                                         const struct slot_record *slot, struct guess *guess)
@@ -150,13 +151,14 @@ static CK_RV check(struct context *context, const struct shown_pin *shown, struc
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
 
-	/* If the request's change is already applied, the PIN was right and has been replaced
-	 * since. This test must come after the slot was read. */
+	/* If an earlier attempt of this request has already changed the PIN, the PIN that it shows
+	 * was right, although it no longer matches. This test must follow the reading of the slot,
+	 * or a change applied in between would be missed. */
 	if (shown->change && change_is_known(context, shown->change, &done))
 		return CKR_OK;
 
-	/* There is no PIN to guess, so the attempt is not counted. An application that keeps trying
-	 * is therefore not locked out when its PIN is set. */
+	/* This role has no PIN yet, so the attempt is not counted as a guess. An application that
+	 * keeps trying is therefore not locked out by the time its PIN is set. */
 	if (!pin_is_usable(record_of(slot, shown->role))) {
 		if (shown->role == CRATON__ROLE__ROLE_USER)
 			return CKR_USER_PIN_NOT_INITIALIZED;
@@ -196,7 +198,9 @@ static void write_ticket(const struct context *context, const struct secret *key
 	const struct client *client = context->client;
 	bool is_marked = directory_level(context->node->directory) >= ACCESS_LOSS_LEVEL;
 
-	/* A change of PIN must not move a login to the name of the client that presents it. */
+	/* A client that is logged in with this role already, as after a change of PIN, gets its own
+	 * ticket back. A new ticket would move the login to the name of the client that presents
+	 * it. */
 	if (is_marked && context_has_role(context, ticket->role)) {
 		memcpy(out, context->request->ticket.data, TICKET_SIZE);
 		return;

@@ -2,8 +2,9 @@
 #include "node/login/login.h"
 #include "node/request/audit.h"
 
-/* Until the gate is open only the handler can keep a slot from taking the label of another; then
- * the directory does (store/apply/slots.c). */
+/* Keeps C_InitToken from giving a slot the label of another slot. From the format level
+ * LABELS_LEVEL on, the directory checks that itself (store/apply/slots.c), and this does nothing.
+ */
 static CK_RV check_label(struct context *context, const struct slot_record *slot,
                          Craton__TokenInitialised *change)
 {
@@ -15,9 +16,11 @@ static CK_RV check_label(struct context *context, const struct slot_record *slot
 	                       : ERR_OK;
 	if (err != ERR_OK || !is_taken)
 		return context_fail_err(context, err, "reading the slots");
+
+	/* A slot that shares its label with another one already may keep it. */
 	if (!slot_label_equal(slot->label, change->label))
 		return CKR_ARGUMENTS_BAD;
-	/* protobuf-c's strings are not const; packing only reads them */
+	/* The cast is safe: protobuf-c's strings are not const, but packing only reads them. */
 	change->label = (char *)(uintptr_t)slot->label;
 	return CKR_OK;
 }
@@ -30,10 +33,12 @@ static CK_RV commit_token(struct context *context, const struct id *key,
 	Craton__TokenInitialised change = CRATON__TOKEN_INITIALISED__INIT;
 	Craton__PinVerifier pin;
 	Craton__Event event = EVENT_OF(TOKEN_INITIALISED, token_initialised, &change);
+
 	CK_RV rv = pin_verifier_make(context->node->domain, &about, body->so_pin.data,
 	                             body->so_pin.len, &pin);
 	if (rv != CKR_OK)
 		return context_check_rv(context, rv);
+
 	change.slot = slot->slot;
 	change.label = body->label;
 	change.so_pin = &pin;
@@ -41,6 +46,7 @@ static CK_RV commit_token(struct context *context, const struct id *key,
 	rv = check_label(context, slot, &change);
 	if (rv == CKR_OK)
 		rv = change_commit(context, key, &event, context->deadline, record);
+
 	pin_verifier_finish(&pin);
 	return rv;
 }
@@ -55,10 +61,13 @@ static CK_RV init_token(struct context *context, const struct id *key,
 	struct shown_pin shown = { .role = CRATON__ROLE__ROLE_SO, .pin = &body->so_pin };
 	struct slot_record slot;
 	if (context->asker.read_only)
-		return CKR_TOKEN_WRITE_PROTECTED; /* the call has no session */
+		/* C_InitToken has no session, so the code is not CKR_SESSION_READ_ONLY. */
+		return CKR_TOKEN_WRITE_PROTECTED;
+
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
+
 	CK_RV rv = CKR_OK;
 	if (slot.so.is_set)
 		rv = login_check(context, &shown, &slot);
@@ -67,7 +76,8 @@ static CK_RV init_token(struct context *context, const struct id *key,
 	return rv == CKR_OK ? commit_token(context, key, &slot, record) : rv;
 }
 
-/* A PIN that was changed since the SO's was checked means that it has to be checked anew. */
+/* Runs init_token, and repeats it while the outcome is OUTCOME_STALE. That outcome means that a PIN
+ * of the slot was changed after the SO's PIN had been checked, so the check must be made again. */
 static CK_RV init_token_as_it_is(struct context *context, struct request_record *record)
 {
 	CK_RV rv = CKR_OK;
@@ -88,13 +98,16 @@ CK_RV answer_init_token(struct context *context)
 	struct request_record record;
 	if (!slot_label_ok(context->request->init_token->label))
 		return CKR_ARGUMENTS_BAD;
+
 	CK_RV rv = init_token_as_it_is(context, &record);
 	if (rv == CKR_OK && record.outcome == OUTCOME_CONFLICT)
 		return CKR_ARGUMENTS_BAD; /* another slot has the label */
+
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_SLOT_ID_INVALID);
 	if (rv == CKR_OK)
-		rv = change_settle(context, &record); /* the slot's objects are gone */
+		/* The slot's objects are gone. Wait until no node with a lease serves them. */
+		rv = change_settle(context, &record);
 	return rv == CKR_OK ? context_set_done(context) : rv;
 }
 
@@ -113,24 +126,29 @@ static CK_RV set_pin(struct context *context, const struct slot_record *slot, Cr
 	Craton__PinSet change = CRATON__PIN_SET__INIT;
 	Craton__PinVerifier pin;
 	Craton__Event event = EVENT_OF(PIN_SET, pin_set, &change);
+
 	change.by_administrator = by_so && context->request->body_case == BODY(SLOT_PIN) &&
 	                          directory_level(context->node->directory) >= APPROVALS_LEVEL;
 	about.generation = change.by_administrator ? slot->generation : 0;
+
 	CK_RV rv = pin_verifier_make(context->node->domain, &about, new_pin->data, new_pin->len,
 	                             &pin);
 	if (rv != CKR_OK)
 		return context_check_rv(context, rv);
+
 	change.slot = slot->slot;
 	change.role = role;
 	change.pin = &pin;
 	change.by_so = by_so;
 	change.generation = slot->generation;
 	rv = change_commit(context, &key, &event, context->deadline, record);
+
 	pin_verifier_finish(&pin);
 	return rv;
 }
 
-/* Sets the PIN of `role` if the shown one is right, unless an earlier attempt has done so. */
+/* Sets the PIN of `role` to `new_pin` if the PIN in `proof` is right. If an earlier attempt of the
+ * request has done so, it only reads that attempt's record. */
 static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, Craton__Role role,
                                const ProtobufCBinaryData *new_pin, struct request_record *record)
 {
@@ -140,26 +158,30 @@ static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, 
 		return CKR_OK;
 	if (context->asker.read_only)
 		return CKR_SESSION_READ_ONLY;
+
 	proof.change = &key;
 	CK_RV rv = login_check(context, &proof, &slot);
 	return rv == CKR_OK ? set_pin(context, &slot, role, new_pin, role != proof.role, record)
 	                    : rv;
 }
 
-/* The client stays logged in. As long as the version gate is closed the change has made its ticket
- * void, so it gets another; libraries expect one in any case. */
+/* Replies to a change of PIN with a login ticket, so that a client that is logged in stays so.
+ * Below the format level LOGINS_LEVEL the change has invalidated its old ticket. Libraries expect a
+ * ticket at every level. */
 static CK_RV answer_with_ticket(struct context *context)
 {
 	struct slot_record slot;
 	if (context_has_role(context, CRATON__ROLE__ROLE_NONE))
 		return context_set_done(context);
+
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
 	return login_ticket(context, context->asker.role, &slot);
 }
 
-/* No member in contact takes the old PIN any more, nor a ticket that the change has ended. */
+/* Replies to a change of PIN. It first waits until every member with a lease has applied the
+ * change, so that none accepts the old PIN, or a ticket that the change has ended. */
 static CK_RV answer_pin(struct context *context, const struct request_record *record)
 {
 	CK_RV rv = change_rv(record, CKR_SLOT_ID_INVALID);
@@ -179,6 +201,7 @@ CK_RV answer_init_pin(struct context *context)
 		return CKR_USER_NOT_LOGGED_IN;
 	if (!pin_size_ok(pin->len))
 		return CKR_PIN_LEN_RANGE;
+
 	if (!change_is_known(context, &key, &record)) {
 		enum err err = directory_slot(context->node->directory, context->request->slot,
 		                              &slot);
@@ -186,6 +209,7 @@ CK_RV answer_init_pin(struct context *context)
 		             ? set_pin(context, &slot, CRATON__ROLE__ROLE_USER, pin, true, &record)
 		             : context_fail_err(context, err, "reading the slot");
 	}
+
 	return rv == CKR_OK ? answer_pin(context, &record) : rv;
 }
 
@@ -201,6 +225,7 @@ CK_RV answer_set_pin(struct context *context)
 	struct request_record record;
 	if (!pin_size_ok(body->new_pin.len))
 		return CKR_PIN_LEN_RANGE;
+
 	CK_RV rv = prove_and_set_pin(
 		context, (struct shown_pin){ .role = body->role, .pin = &body->old_pin },
 		body->role, &body->new_pin, &record);
@@ -214,7 +239,7 @@ void audit_set_pin(struct audit *audit)
 	          audit->request->set_pin->role == CRATON__ROLE__ROLE_SO ? "so" : "user");
 }
 
-/* ---- for an administrator, who needs no access to the slot and gets no ticket */
+/* ---- `craton slot pin`. The administrator needs no access to the slot, and gets no ticket. */
 
 static CK_RV reply_slot_pin(struct context *context, bool has_ended_logins)
 {
@@ -243,6 +268,7 @@ static CK_RV change_slot_pin(struct context *context, const Craton__SlotPin *bod
 		rv = change_rv(&record, CKR_SLOT_ID_INVALID);
 	if (rv == CKR_OK)
 		rv = change_settle(context, &record);
+
 	return rv == CKR_OK ? reply_slot_pin(context,
 	                                     by_so || directory_level(context->node->directory) <
 	                                                      LOGINS_LEVEL)
@@ -256,6 +282,7 @@ CK_RV answer_slot_pin(struct context *context)
 	             body->shown_role == CRATON__ROLE__ROLE_SO;
 	if (body->role != body->shown_role && !by_so)
 		return CKR_USER_TYPE_INVALID;
+
 	if (!body->new_pin.len)
 		return verify_slot_pin(context, body);
 	return pin_size_ok(body->new_pin.len) ? change_slot_pin(context, body, by_so)
@@ -267,6 +294,7 @@ void audit_slot_pin(struct audit *audit)
 	const Craton__SlotPin *body = audit->request->slot_pin;
 	const struct audit_target *target = audit->target;
 	const char *role = body->shown_role == CRATON__ROLE__ROLE_SO ? "so" : "user";
+
 	if (!body->new_pin.len)
 		log_audit(audit, "verify PIN slot=%u label=\"%s\" role=%s", target->slot,
 		          target->slot_label, role);

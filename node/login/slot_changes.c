@@ -1,4 +1,4 @@
-/* Virtual slots come, go, and are opened to some and closed to others: the administrators' part. */
+/* The administrators' requests that create, remove and configure virtual slots. */
 #include "common/base/log/log_text.h"
 #include "common/base/text/format.h"
 #include "node/login/login.h"
@@ -7,20 +7,23 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Replies with the id and the serial number of the slot that the request has created. */
 static CK_RV created_slot(struct context *context, const struct request_record *record)
 {
 	struct slot_record slot;
 	CK_RV rv = change_rv(record, CKR_SLOT_ID_INVALID);
 	if (rv == CKR_OK)
-		/* an application may be told of it, and ask any member */
+		/* An application that learns of the slot may ask any member for it. */
 		rv = change_spread(context, record);
 	if (rv != CKR_OK)
 		return rv;
+
 	enum err err = directory_slot(context->node->directory, record->slot, &slot);
-	if (err != ERR_OK) /* or removed again since, and this is a late retry */
+	if (err != ERR_OK) /* ERR_NOT_FOUND: a late retry, after the slot's removal */
 		return err == ERR_NOT_FOUND
 		               ? CKR_SLOT_ID_INVALID
 		               : context_fail_err(context, err, "reading the new slot");
+
 	Craton__SlotCreateReply *body = REPLY_BODY(context->reply, SLOT_CREATE, slot_create);
 	if (!body)
 		return CKR_HOST_MEMORY;
@@ -36,6 +39,7 @@ static CK_RV make_verifiers(struct context *context, const char *serial, Craton_
 	struct pin_about so_about = { .serial = serial, .role = CRATON__ROLE__ROLE_SO },
 			 user_about = { .serial = serial, .role = CRATON__ROLE__ROLE_USER };
 	struct domain *domain = context->node->domain;
+
 	CK_RV rv = pin_verifier_make(domain, &so_about, body->so_pin.data, body->so_pin.len, so);
 	if (rv == CKR_OK && body->user_pin.len)
 		rv = pin_verifier_make(domain, &user_about, body->user_pin.data, body->user_pin.len,
@@ -43,14 +47,14 @@ static CK_RV make_verifiers(struct context *context, const char *serial, Craton_
 	return context_check_rv(context, rv);
 }
 
-/* The Event.level that a list needs. */
+/* Returns the format level that an event with this access list needs, for Event.level. */
 static uint32_t get_list_level(char *const *names, size_t count)
 {
 	return access_list_names_rights(names, count) ? RIGHTS_LEVEL : 0;
 }
 
-/* The serial is drawn here, before anyone knows the slot's id: PINs are bound to it, and it never
- * changes. */
+/* The slot's serial number is chosen here, before the directory assigns the slot's id. The PIN
+ * verifiers are bound to the serial number, which never changes. */
 static CK_RV create_slot(struct context *context, const struct id *key)
 {
 	Craton__SlotCreated change = CRATON__SLOT_CREATED__INIT;
@@ -70,7 +74,8 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	change.n_allowed = context->request->slot_create->n_allowed;
 	event.level = get_list_level(change.allowed, change.n_allowed);
 
-	/* The directory knows of a second token only when its member has published that. */
+	/* On a node with a second token, new slots refuse software keys. The event says so itself,
+	 * because the directory learns of a second token only once its member has published it. */
 	change.refuses_software_keys = context->node->config->resident.module != NULL;
 	if (change.refuses_software_keys)
 		event.level = RESIDENT_LEVEL;
@@ -82,11 +87,14 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	return rv == CKR_OK ? created_slot(context, &record) : rv;
 }
 
+/* Returns true if the access list is valid and the cluster supports it. Otherwise sets the error.
+ */
 static bool names_ok(struct context *context, char *const *names, size_t count)
 {
 	struct slot_access access;
 	enum err err = slot_access_copy(&access, names, count);
 	slot_access_finish(&access);
+
 	if (err == ERR_MALFORMED)
 		context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		             "invalid access list: write client:NAME or user:NAME, at most %d of "
@@ -94,6 +102,7 @@ static bool names_ok(struct context *context, char *const *names, size_t count)
 		             SLOT_ACCESS_MAX);
 	else if (err != ERR_OK)
 		context_fail_err(context, err, "the list");
+
 	if (err == ERR_OK &&
 	    directory_level(context->node->directory) < get_list_level(names, count)) {
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
@@ -116,7 +125,8 @@ CK_RV answer_slot_create(struct context *context)
 	if (!names_ok(context, body->allowed, body->n_allowed))
 		return CKR_FUNCTION_FAILED;
 
-	/* Before the gate opens, the slot could not refuse software keys. */
+	/* With a second token, a new slot must refuse software keys. A cluster below the format
+	 * level RESIDENT_LEVEL cannot record that. */
 	if (context->node->config->resident.module &&
 	    directory_level(context->node->directory) < RESIDENT_LEVEL)
 		return context_fail(
@@ -152,6 +162,7 @@ CK_RV answer_slot_access(struct context *context)
 	Craton__Event event = EVENT_OF(SLOT_ACCESS_SET, slot_access_set, &change);
 	if (!names_ok(context, body->allowed, body->n_allowed))
 		return CKR_FUNCTION_FAILED;
+
 	change.slot = body->slot;
 	change.allowed = body->allowed;
 	change.n_allowed = body->n_allowed;

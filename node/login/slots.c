@@ -1,4 +1,4 @@
-/* Virtual slots: what they look like, and who sees them. */
+/* The requests that describe and list virtual slots, as far as the client may see them. */
 #include "node/access.h"
 #include "common/wire/product.h"
 #include "node/health/health.h"
@@ -17,22 +17,25 @@ struct pin_flags {
 	CK_FLAGS count_low, final_try, locked;
 };
 
-/* How the client that asks stands with a PIN; administrators, who see the list of all slots, are
- * told of the client that stands worst. */
+/* Reads the count of wrong PINs and the lockout of the calling client for `role`. With `of_all`,
+ * which is for an administrator's list of slots, it reads the worst state of any client instead. */
 static enum err state_of_pin(struct context *context, const struct slot_record *slot,
                              Craton__Role role, bool of_all, struct guess_state *out)
 {
 	const struct pin_record *pin = role == CRATON__ROLE__ROLE_SO ? &slot->so : &slot->user;
 	struct node *node = context->node;
 	struct guesses guesses;
+
 	if (directory_level(node->directory) < LOGINS_LEVEL) {
 		*out = (struct guess_state){ .failures = pin->failures,
 			                     .is_final = pin->failures + 1 == LOGIN_FAILURES_MAX,
 			                     .is_locked = PIN_LOCKED(pin) };
 		return ERR_OK;
 	}
+
 	if (!of_all)
 		return guess_state(node, &context->client->identity, slot->slot, role, out);
+
 	enum err err = directory_guesses(node->directory, slot->slot, role, &guesses);
 	if (err == ERR_OK)
 		*out = guesses_worst(&guesses, clock_wall_ms());
@@ -78,11 +81,13 @@ static enum err token_flags(struct context *context, const struct slot_record *s
 	return err;
 }
 
-/* `info` is NULL if there was no memory for it. */
+/* Fills `info` from the slot's record. Returns false if memory runs out, or if `info` is NULL
+ * because its own allocation has failed. */
 static bool describe_slot(Craton__SlotInfo *info, const struct slot_record *slot, CK_FLAGS flags)
 {
 	if (!info)
 		return false;
+
 	info->slot = slot->slot;
 	info->label = strdup(slot->label);
 	info->serial = strdup(slot->serial);
@@ -99,10 +104,12 @@ static bool describe_slot(Craton__SlotInfo *info, const struct slot_record *slot
 	info->refuses_copying = slot->limits.refuses_copying;
 	info->objects = slot->usage.objects;
 	info->bytes = slot->usage.bytes;
+
 	return info->label && info->serial && info->manufacturer && info->model;
 }
 
-/* The list is for administrators; it leaves `access` to become the message's. */
+/* Adds the slot's access list to `info`, which only administrators get. The message takes over the
+ * entries, and `access` is left empty. */
 static enum err tell_access(Craton__SlotInfo *info, struct slot_access *access)
 {
 	if (access->count && !(info->rights = calloc(access->count, sizeof *info->rights)))
@@ -112,6 +119,7 @@ static enum err tell_access(Craton__SlotInfo *info, struct slot_access *access)
 		info->rights[info->n_rights++] = slot_access_get_rights(access, entry);
 		entry[access_entry_get_name_size(entry)] = '\0';
 	}
+
 	info->allowed = access->allowed;
 	info->n_allowed = access->count;
 	*access = (struct slot_access){ NULL, 0 };
@@ -122,16 +130,18 @@ CK_RV answer_slot_info(struct context *context)
 {
 	struct slot_record slot;
 	if (context->request->slot_info && context->request->slot_info->is_barrier) {
-		/* a lease is not enough: a creation does not wait for a node whose connections have
-		 * closed */
+		/* The client wants a current log index, and a lease does not prove that: a creation
+		 * does not wait for a node whose connections have closed. */
 		if (!contact_confirm(context))
 			return CKR_FUNCTION_FAILED;
 		context->reply->may_be_stale = false;
 	}
+
 	enum err err = directory_slot(context->node->directory, context->request->slot, &slot);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? CKR_SLOT_ID_INVALID
 		                            : context_fail_err(context, err, "reading the slot");
+
 	CK_FLAGS flags, slot_flags = 0;
 	err = token_flags(context, &slot, false, &flags);
 	if (err == ERR_OK && context->request->slot_info &&
@@ -139,6 +149,7 @@ CK_RV answer_slot_info(struct context *context)
 		err = hardware_read_slot_flags(context->node, &slot, &slot_flags);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
+
 	Craton__SlotInfo *info = REPLY_BODY(context->reply, SLOT_INFO, slot_info);
 	if (!describe_slot(info, &slot, flags))
 		return CKR_HOST_MEMORY;
@@ -147,14 +158,16 @@ CK_RV answer_slot_info(struct context *context)
 	return CKR_OK;
 }
 
-/* The caller counts even if it has access without an entry, as root on this node has. */
+/* Returns the number of clients on the access list. The caller, `name`, is counted even without an
+ * entry, because it may have access without one, as root on this node has. */
 static uint32_t count_clients(const struct slot_access *access, const char *name)
 {
 	return (uint32_t)access->count - slot_access_has(access, ACCESS_LIST_NONE) +
 	       !slot_access_has(access, name);
 }
 
-/* `craton checkup` asks for these facts. A witness has no token whose flags it could tell. */
+/* Returns true if the list should include each slot's CKF_HW_SLOT. `craton checkup` needs that, and
+ * is recognised by `wants_exposed_keys`. A witness has no token, so it reports no flags. */
 static bool wants_slot_flags(const struct context *context)
 {
 	const Craton__SlotListRequest *request = context->request->slot_list;
@@ -162,7 +175,7 @@ static bool wants_slot_flags(const struct context *context)
 	       !context->node->config->is_witness;
 }
 
-/* Another slot of the list, if this client may know of it. */
+/* Appends `slot` to the reply's list, if this client may know that the slot exists. */
 static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 {
 	const struct client *client = context->client;
@@ -173,6 +186,7 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? CKR_OK
 		                            : context_fail_err(context, err, "reading the slots");
+
 	access_name(&client->identity, name);
 	if (client->may_administer || client->identity.kind == IDENTITY_AUDITOR ||
 	    access_sees(&client->identity, name, &access)) {
@@ -186,6 +200,7 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 			info->is_open = access.count == 0;
 			info->client_count = count_clients(&access, name);
 		}
+
 		if (err == ERR_OK && client->may_administer)
 			err = tell_access(info, &access);
 		if (err == ERR_OK && wants_slot_flags(context)) {
@@ -193,6 +208,7 @@ static CK_RV list_slot(struct context *context, const struct slot_record *slot)
 			info->slot_flags = flags;
 		}
 	}
+
 	slot_access_finish(&access);
 	return context_fail_err(context, err, "reading the slots");
 }
@@ -205,16 +221,19 @@ static CK_RV list_slots(struct context *context, const struct slot_record *slots
 	return rv;
 }
 
-/* Without the slot's PINs. ERR_TOO_BIG: the page is full. */
+/* Appends a removed slot that can still be undeleted to the reply, without its PINs. Returns
+ * ERR_TOO_BIG if the page is full, which ends the iteration. */
 static enum err list_destroyed(void *context, const Craton__Destroyed *destroyed)
 {
 	Craton__SlotListReply *body = context;
 	body->has_more_destroyed = body->n_destroyed == DESTROYED_PAGE_MAX;
 	if (body->has_more_destroyed)
 		return ERR_TOO_BIG;
+
 	Craton__Destroyed *item = MESSAGE_APPEND(body, destroyed);
 	if (!item)
 		return ERR_NO_MEMORY;
+
 	item->number = destroyed->number;
 	item->slot = destroyed->slot;
 	item->destroyed_ms = destroyed->destroyed_ms;
@@ -225,6 +244,7 @@ static enum err list_destroyed(void *context, const Craton__Destroyed *destroyed
 	return item->label ? ERR_OK : ERR_NO_MEMORY;
 }
 
+/* Adds the grace period for destroyed objects, and the removed slots if an administrator asks. */
 static CK_RV add_grace(struct context *context, Craton__SlotListReply *body)
 {
 	const Craton__SlotListRequest *request = context->request->slot_list;
@@ -233,6 +253,7 @@ static CK_RV add_grace(struct context *context, Craton__SlotListReply *body)
 	enum err err = directory_grace_period(directory, &period_ms);
 	for (size_t i = 0; i < body->n_list; i++)
 		body->list[i]->keep_destroyed_ms = period_ms;
+
 	if (err == ERR_OK && request && request->wants_destroyed && context->client->may_administer)
 		err = directory_destroyed_slots(directory, request->destroyed_after, list_destroyed,
 		                                body);
@@ -270,6 +291,7 @@ CK_RV answer_slot_list(struct context *context)
 	CK_RV rv = err == ERR_OK ? list_slots(context, slots, count)
 	                         : context_fail_err(context, err, "reading the slots");
 	free(slots);
+
 	if (rv == CKR_OK && context->client->may_administer)
 		rv = add_own_users(context->reply->slot_list);
 	if (rv == CKR_OK)

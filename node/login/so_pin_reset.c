@@ -7,7 +7,8 @@
 #include "node/request/audit.h"
 #include "store/slot/so_pin_reset.h"
 
-/* An approved command is repeated, and must then produce the same verifier. The salt does not
+/* If the reset needs approval, root repeats the command after the votes, and it must then produce
+ * the same PIN verifier. So the salt is derived from the start of the slot's life. It does not
  * depend on the slot's generation, or a thief could void the votes by changing a PIN. */
 static CK_RV commit_reset(struct context *context, const struct id *key,
                           struct request_record *record)

@@ -4,11 +4,13 @@
 #include <string.h>
 
 #define TURN_MS 2000
-#define RECHECK_MS 60000 /* after a probe has passed */
-#define FAILURES_MIN 2   /* a peer that starts or stops fails one */
+#define RECHECK_MS 60000 /* the time until the next probe, after one has passed */
+#define FAILURES_MIN 2   /* a peer that just starts or stops can fail one probe */
 
-/* Only a link that works in one direction is probed. A new node knows only the leader, so its
- * silence tells other nodes nothing. And a silent peer that does not answer the probe is frozen. */
+/* Probes a peer whose link works in one direction only, and counts the probes in a row that confirm
+ * this. A peer that is reached but not heard is probed only by the leader, because a new node sends
+ * messages to no other node. If such a peer does not answer the probe either, it is frozen, and
+ * that does not count against its link. */
 static void check_peer(struct node *node, const struct consensus_peer *peer, bool leads,
                        struct address_check *check)
 {
@@ -18,11 +20,13 @@ static void check_peer(struct node *node, const struct consensus_peer *peer, boo
 	bool needs_probe = fresh.is_heard ? !peer->is_reached : peer->is_reached && leads;
 	char name[IDENTITY_NAME_MAX + 1];
 	address_text(&peer->node.address, fresh.address);
+
 	if (!needs_probe || check->id != fresh.id || check->is_heard != fresh.is_heard ||
 	    strcmp(check->address, fresh.address) != 0)
 		*check = fresh;
 	if (!needs_probe || !deadline_passed(check->due))
 		return;
+
 	bool answers = consensus_probe(node->consensus, &peer->node.address, name) == ERR_OK &&
 	               strcmp(name, peer->node.name) == 0;
 	check->failures = answers == check->is_heard ? 0 : check->failures + 1;
@@ -35,6 +39,7 @@ int64_t address_watch_take_turn(void *context)
 	struct consensus_status consensus;
 	uint64_t misaddressed_id = 0, unheard_id = 0;
 	consensus_status(watch->node->consensus, &consensus);
+
 	for (size_t i = 0; i < consensus.peer_count && !misaddressed_id && node_is_up(watch->node);
 	     i++) {
 		struct address_check *check = &watch->checks[i];
@@ -42,6 +47,7 @@ int64_t address_watch_take_turn(void *context)
 		if (check->failures >= FAILURES_MIN)
 			*(check->is_heard ? &misaddressed_id : &unheard_id) = check->id;
 	}
+
 	watch->node->misaddressed_id = misaddressed_id;
 	watch->node->unheard_id = unheard_id;
 	return TURN_MS;

@@ -1,4 +1,5 @@
-/* The HTTP server: libmicrohttpd parses, this file routes. Read-only, and without a login. */
+/* The node's HTTP server. libmicrohttpd parses the requests, and this file routes them. The server
+ * is read-only, and has no login. */
 #include "common/base/array.h"
 #include "node/admin/status/status.h"
 #include "node/monitor/monitor_private.h"
@@ -11,10 +12,11 @@
 #include <string.h>
 #include <strings.h>
 
-/* beyond it one is evicted, so that slow clients can't keep a health check out */
+/* A connection beyond this limit evicts another, so that slow clients cannot lock out a health
+ * check. */
 #define CONNECTIONS_MAX 64
 #define IDLE_S 30
-#define PAUSE_MS 100 /* after accept() has failed */
+#define PAUSE_MS 100 /* the pause after accept() has failed */
 #define HEADERS_SIZE_MAX (32u << 10)
 #define PLAIN_TEXT "text/plain; charset=utf-8"
 #define DISK_FAILED "cannot write to its disk"
@@ -34,7 +36,7 @@ struct http_exchange {
 	const char *type;
 };
 
-/* Writes the body and returns the status. */
+/* Writes the response's body, and returns its HTTP status code. */
 typedef unsigned http_handler(struct http_exchange *exchange);
 
 static unsigned reply_line(struct http_exchange *exchange, unsigned status, const char *line)
@@ -46,14 +48,15 @@ static unsigned reply_line(struct http_exchange *exchange, unsigned status, cons
 	return status;
 }
 
-/* ---- health checks: they never wait */
+/* ---- Health checks. They never wait for the token or for another node. */
 
 static unsigned serve_health(struct http_exchange *exchange)
 {
 	enum node_state state = node_state(exchange->sampler->node);
 	if (state == NODE_SERVING &&
 	    consensus_is_suspended(exchange->sampler->node->consensus, NULL))
-		/* a restart would not help, and would end its service */
+		/* Report success: a restart would not repair the disk, and would end the service.
+		 */
 		return reply_line(exchange, MHD_HTTP_OK, "alive, but " DISK_FAILED);
 	if (state == NODE_SERVING || state == NODE_STARTING)
 		return reply_line(exchange, MHD_HTTP_OK, "ok");
@@ -65,8 +68,8 @@ static bool serves_minority(const struct node *node)
 	return node->settings.minority == MINORITY_SERVE && node->settings.reads == READS_SESSION;
 }
 
-/* Without a majority a node still serves where contact_may_answer (node/request/contact.h) lets
- * it. */
+/* Answers /ready. A node without a majority is still ready for existing keys, in those cases in
+ * which contact_may_answer (node/request/contact.h) lets it serve. */
 static unsigned serve_ready(struct http_exchange *exchange)
 {
 	struct node *node = exchange->sampler->node;
@@ -74,27 +77,34 @@ static unsigned serve_ready(struct http_exchange *exchange)
 	bool needs_majority = MHD_lookup_connection_value_n(
 				      exchange->connection, MHD_GET_ARGUMENT_KIND, "majority",
 				      strlen("majority"), NULL, NULL) == MHD_YES;
+
 	if (state != NODE_SERVING)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, node_state_name(state));
-	/* a load balancer asks so; a rolling restart asks for the majority */
+
+	/* A load balancer asks for plain /ready, and must not send applications to a witness. A
+	 * rolling restart asks for /ready?majority, which a witness can pass. */
 	if (node->config->is_witness && !needs_majority)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
 		                  "witness: serves no applications");
 	if (node->settings.duty == CRATON__DUTY__DUTY_DRAINING)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE, "draining");
+
 	bool has_majority = consensus_has_majority(node->consensus);
 	if (has_majority && needs_majority && diagnosis_is_stalled(node))
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
 		                  "no majority: too many disks hang");
 	if (has_majority)
 		return reply_line(exchange, MHD_HTTP_OK, "ready");
+
 	uint64_t committed = consensus_heard(node->consensus),
 		 applied = consensus_applied(node->consensus);
 	bool is_suspended = node_is_held_by_disk(node);
 	if (committed > applied || consensus_defers(node->consensus))
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
 		                  is_suspended ? DISK_FAILED : "catching up");
-	/* the first entry is the founders' configuration */
+
+	/* A node that has applied only the first entry, the founders' configuration, has no keys.
+	 */
 	if (needs_majority || applied <= 1 || !serves_minority(node))
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
 		                  is_suspended ? DISK_FAILED : "no majority");
@@ -103,7 +113,7 @@ static unsigned serve_ready(struct http_exchange *exchange)
 	                               : "ready for existing keys only: no majority");
 }
 
-/* ---- metrics and the page */
+/* ---- Metrics and the status page */
 
 static unsigned reply_unreadable(struct http_exchange *exchange)
 {
@@ -116,11 +126,13 @@ static unsigned serve_metrics(struct http_exchange *exchange)
 	const char *accepted = MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND,
 	                                                   MHD_HTTP_HEADER_ACCEPT);
 	bool is_openmetrics = accepted && strcasestr(accepted, OPENMETRICS);
+
 	struct overview overview;
 	bool ok = overview_init(&overview, exchange->sampler);
 	if (ok)
 		metrics_write(exchange->body, exchange->sampler->node, &overview, is_openmetrics);
 	overview_finish(&overview);
+
 	exchange->type = is_openmetrics ? OPENMETRICS "; version=1.0.0; charset=utf-8"
 	                                : "text/plain; version=0.0.4; charset=utf-8";
 	return ok ? MHD_HTTP_OK : reply_unreadable(exchange);
@@ -134,13 +146,15 @@ bool http_is_own_host(const char *header)
 	size_t size = strcspn(header + is_bracketed, is_bracketed ? "]" : ":");
 	if (size >= sizeof name)
 		return false;
+
 	memcpy(name, header + is_bracketed, size);
 	return inet_pton(is_bracketed ? AF_INET6 : AF_INET, name, &number) == 1 ||
 	       strcasecmp(name, "localhost") == 0;
 }
 
-/* DNS rebinding: a web site that points its own name at the loopback address could read the page
- * through the operator's browser. */
+/* Returns true if the server listens on loopback, but the request names a foreign host. That is a
+ * sign of DNS rebinding: a web site that points its own name at the loopback address could read the
+ * page through the operator's browser. */
 static bool is_rebound(const struct http_exchange *exchange)
 {
 	const char *own = exchange->sampler->node->config->http_listen.host;
@@ -157,10 +171,12 @@ static unsigned serve_page_data(struct http_exchange *exchange)
 		return reply_line(exchange, MHD_HTTP_FORBIDDEN,
 		                  "this node listens on loopback: open it as localhost or by its "
 		                  "IP address; a proxy must send such a Host header");
+
 	struct overview overview;
 	bool ok = overview_init(&overview, exchange->sampler) &&
 	          page_write_data(exchange->body, exchange->sampler, &overview);
 	overview_finish(&overview);
+
 	exchange->type = "application/json";
 	return ok ? MHD_HTTP_OK : reply_unreadable(exchange);
 }
@@ -172,9 +188,9 @@ static unsigned serve_page(struct http_exchange *exchange)
 	return MHD_HTTP_OK;
 }
 
-/* ---- requests */
+/* ---- Requests */
 
-/* OPTIONS is what HAProxy's health check sends unless told otherwise. */
+/* OPTIONS is accepted because HAProxy's health check sends it by default. */
 static bool is_reading(const char *method)
 {
 	return strcmp(method, MHD_HTTP_METHOD_GET) == 0 ||
@@ -192,6 +208,7 @@ static unsigned route_request(struct http_exchange *exchange, const char *method
 		{ "/metrics", serve_metrics }, { "/health", serve_health },
 		{ "/ready", serve_ready },
 	};
+
 	if (!is_reading(method))
 		return reply_line(exchange, MHD_HTTP_METHOD_NOT_ALLOWED,
 		                  "this server is read-only: use GET");
@@ -209,6 +226,7 @@ static enum MHD_Result send_response(const struct http_exchange *exchange, unsig
 	                                                                MHD_RESPMEM_MUST_COPY);
 	if (!response)
 		return MHD_NO;
+
 	bool ok = MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, exchange->type) &&
 	          MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store") &&
 	          MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD, OPTIONS") &&
@@ -219,8 +237,9 @@ static enum MHD_Result send_response(const struct http_exchange *exchange, unsig
 	return ok ? MHD_YES : MHD_NO;
 }
 
-/* Called when the headers are there, and again at the request's end. A response to the first call
- * ends the connection without reading a body. */
+/* libmicrohttpd calls this when the headers have arrived, for each piece of the body, and at the
+ * request's end. A reading request is answered in the last call. Any other is refused in the first,
+ * which ends the connection without reading its body. */
 static enum MHD_Result handle_request(void *context, struct MHD_Connection *connection,
                                       const char *path, const char *method, const char *version,
                                       const char *upload, size_t *upload_size, void **state)
@@ -229,26 +248,30 @@ static enum MHD_Result handle_request(void *context, struct MHD_Connection *conn
 	char *body = NULL;
 	size_t size = 0;
 	(void)version, (void)upload;
+
 	if (is_reading(method) && (!*state || *upload_size)) {
 		*state = http;
 		*upload_size = 0;
 		return MHD_YES;
 	}
+
 	struct http_exchange exchange = { .sampler = http->sampler,
 		                          .connection = connection,
 		                          .body = open_memstream(&body, &size) };
 	if (!exchange.body)
 		return MHD_NO;
+
 	unsigned status = route_request(&exchange, method, path);
 	bool is_whole = !ferror(exchange.body);
 	enum MHD_Result result = fclose(exchange.body) == 0 && is_whole
 	                                 ? send_response(&exchange, status, body, size)
 	                                 : MHD_NO;
+
 	free(body);
 	return result;
 }
 
-/* ---- connections */
+/* ---- Connections */
 
 static void forget_connection(struct http *http, const struct MHD_Connection *connection)
 {
@@ -268,6 +291,7 @@ static void track_connection(void *context, struct MHD_Connection *connection, v
 		forget_connection(http, connection);
 		return;
 	}
+
 	uint64_t source = eviction_source_of_socket(
 		MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd);
 	if (http->open_count == CONNECTIONS_MAX) {
@@ -278,11 +302,12 @@ static void track_connection(void *context, struct MHD_Connection *connection, v
 		         SHUT_RDWR);
 		forget_connection(http, evicted);
 	}
+
 	memmove(http->open + 1, http->open, http->open_count++ * sizeof *http->open);
 	http->open[0] = (struct eviction_candidate){ source, connection };
 }
 
-/* False if descriptors or memory are out. */
+/* Accepts one connection. Returns false if descriptors or memory have run out. */
 static bool accept_connection(struct http *http, int listening)
 {
 	struct sockaddr_storage peer;
@@ -290,7 +315,8 @@ static bool accept_connection(struct http *http, int listening)
 	int fd = accept4(listening, (struct sockaddr *)&peer, &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	if (fd < 0)
 		return errno == EINTR || errno == EAGAIN || errno == ECONNABORTED;
-	/* which closes fd if it fails */
+
+	/* If MHD_add_connection fails, it closes `fd` itself. */
 	return MHD_add_connection(http->daemon, fd, (struct sockaddr *)&peer, size) == MHD_YES;
 }
 
@@ -300,6 +326,7 @@ struct http *http_create(const struct sampler *sampler)
 	if (!http)
 		return NULL;
 	http->sampler = sampler;
+
 	http->daemon = MHD_start_daemon(
 		MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET, 0, NULL, NULL, handle_request, http,
 		MHD_OPTION_NOTIFY_CONNECTION, track_connection, http, MHD_OPTION_CONNECTION_LIMIT,
@@ -307,6 +334,7 @@ struct http *http_create(const struct sampler *sampler)
 		MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HEADERS_SIZE_MAX, MHD_OPTION_END);
 	if (http->daemon)
 		return http;
+
 	free(http);
 	return NULL;
 }
@@ -337,6 +365,7 @@ bool http_serve_until(struct http *http, int listening, int stop_fd, deadline_ms
 			  .events = POLLIN },
 		};
 		poll(fds, COUNT(fds), limit_wait(http, deadline_left(deadline)));
+
 		if (fds[0].revents)
 			return false;
 		if (fds[1].revents && !accept_connection(http, listening))

@@ -1,5 +1,6 @@
-/* /metrics. docs/monitoring-reference.md lists them; tests/interop/monitoring compares that list,
- * the rules and the dashboard with what is written here. */
+/* Writes the page /metrics. docs/monitoring-reference.md lists the metrics, and
+ * tests/interop/monitoring compares that list, the alert rules and the dashboard with this file's
+ * output. */
 #include "common/base/array.h"
 #include "common/base/escape.h"
 #include "node/backup/backups.h"
@@ -14,10 +15,10 @@
 struct exposition {
 	FILE *out;
 	bool is_openmetrics;
-	const char *name, *suffix; /* of the samples that come next */
+	const char *name, *suffix; /* the name of the current metric family, and its suffix */
 };
 
-#define LABEL_SIZE 512 /* bytes of a value */
+#define LABEL_SIZE 512 /* the most bytes in a label's value */
 #define LABELS(...) ((const char *const[]){ __VA_ARGS__, NULL })
 
 static void begin_family(struct exposition *to, const char *type, const char *name,
@@ -30,11 +31,13 @@ static void begin_family(struct exposition *to, const char *type, const char *na
 	        suffix, type);
 }
 
-/* A value that is not UTF-8 would fail the whole scrape. */
+/* Writes one label. Its value is escaped first, because a single byte that is not valid UTF-8 would
+ * make Prometheus reject the whole page. */
 static void write_label(FILE *out, char separator, const char *name, const char *value)
 {
 	char escaped[LABEL_SIZE];
 	escape_controls(escaped, sizeof escaped, value);
+
 	fprintf(out, "%c%s=\"", separator, name);
 	for (value = escaped; *value; value++) {
 		if (*value == '"' || *value == '\\')
@@ -44,7 +47,8 @@ static void write_label(FILE *out, char separator, const char *name, const char 
 	fputc('"', out);
 }
 
-/* `labels`: name, value, name, value …, or NULL. */
+/* Writes one sample. `labels` is NULL, or a NULL-terminated list of alternating names and values.
+ */
 static void write_sample(const struct exposition *to, const char *const *labels, double value)
 {
 	fprintf(to->out, "craton_%s%s", to->name, to->suffix);
@@ -65,7 +69,7 @@ static void write_counter(struct exposition *to, const char *name, uint64_t valu
 	write_sample(to, NULL, (double)value);
 }
 
-/* ---- the families */
+/* ---- The metric families */
 
 static void write_node(struct exposition *to, struct node *node, const struct overview *overview)
 {
@@ -76,6 +80,7 @@ static void write_node(struct exposition *to, struct node *node, const struct ov
 	             LABELS("node", self->answer.name, "version", self->version, "cluster_id",
 	                    overview->cluster),
 	             1);
+
 	begin_family(to, "gauge", "node_state",
 	             "1 for the state that the node is in, as in craton status.");
 	for (int state = 0; state < NODE_STATE_COUNT; state++)
@@ -83,11 +88,13 @@ static void write_node(struct exposition *to, struct node *node, const struct ov
 		             LABELS("state",
 		                    view_name_own_state((enum node_state)state, self->is_witness)),
 		             state == self->vitals.numbers[VITAL_STATE]);
+
 	begin_family(to, "gauge", "node_duty",
 	             "1 for the duty that the cluster has given the node.");
 	for (int duty = 0; duty <= CRATON__DUTY__DUTY_DRAINING; duty++)
 		write_sample(to, LABELS("duty", duty_name((Craton__Duty)duty)),
 		             duty == (int)self->duty && !self->is_witness);
+
 	write_gauge(to, "node_witness", self->is_witness,
 	            "1 if the node is a witness: it has no token, and no metrics of one.");
 	write_gauge(to, "node_uptime_seconds", (clock_ms() - node->started_ms) / 1000,
@@ -107,6 +114,7 @@ static void write_histogram(struct exposition *to, struct request_stats *stats,
 		count += stats->kinds[kind].buckets[i];
 		write_sample(to, LABELS("kind", stats_kind_name(kind), "le", bound), (double)count);
 	}
+
 	to->suffix = "_count";
 	write_sample(to, LABELS("kind", stats_kind_name(kind)), (double)count);
 	to->suffix = "_sum";
@@ -118,6 +126,7 @@ static void write_requests(struct exposition *to, struct node *node)
 {
 	struct request_stats *stats = &node->stats;
 	struct stats_error error;
+
 	begin_family(to, "counter", "requests", "Requests answered, by kind and result.");
 	for (enum stats_kind kind = 0; kind < STATS_KIND_COUNT; kind++)
 		for (enum stats_result result = 0; result < STATS_RESULT_COUNT; result++)
@@ -125,15 +134,18 @@ static void write_requests(struct exposition *to, struct node *node)
 			             LABELS("kind", stats_kind_name(kind), "result",
 			                    stats_result_name(result)),
 			             (double)stats->kinds[kind].results[result]);
+
 	begin_family(to, "counter", "request_errors",
 	             "Requests with another result than ok, by kind and return code.");
 	for (size_t i = 0; stats_get_error(stats, i, &error); i++)
 		write_sample(to, LABELS("kind", stats_kind_name(error.kind), "code", error.code),
 		             (double)error.count);
+
 	begin_family(to, "histogram", "request_duration_seconds",
 	             "Time from a request's arrival until its reply is ready.");
 	for (enum stats_kind kind = 0; kind < STATS_KIND_COUNT; kind++)
 		write_histogram(to, stats, kind);
+
 	write_counter(to, "login_failures", counter_value(&node->counters, COUNTER_LOGIN_FAILED),
 	              "Wrong PINs.");
 }
@@ -143,6 +155,7 @@ static void write_token(struct exposition *to, struct node *node, const struct o
 	const struct vitals *vitals = &overview->view.members[0].vitals;
 	struct token_usage usage = token_get_usage(node->token);
 	struct key_cache_counts keys = key_cache_counts(node->key_cache);
+
 	begin_family(to, "gauge", "token_info", "The node's token.");
 	write_sample(to,
 	             LABELS("label", vitals->texts[VITAL_TOKEN_LABEL], "model",
@@ -151,6 +164,7 @@ static void write_token(struct exposition *to, struct node *node, const struct o
 	             1);
 	write_gauge(to, "token_up", node_token_state(node) == NODE_SERVING,
 	            "1 while the token works.");
+
 	begin_family(to, "counter", "token_busy_seconds",
 	             "Time for which sessions of the token were in use, added over all sessions.");
 	write_sample(to, NULL, (double)usage.busy_us / 1e6);
@@ -158,16 +172,19 @@ static void write_token(struct exposition *to, struct node *node, const struct o
 	            "Sessions of the token that are in use.");
 	write_gauge(to, "token_sessions_max", (int64_t)usage.sessions_max,
 	            "Sessions that requests can use at once.");
+
 	write_counter(to, "token_errors", counter_value(&node->counters, COUNTER_TOKEN_ERRORS),
 	              "Failures of the token that sent a request to another member.");
 	write_gauge(to, "tokens_disagreeing", (int64_t)status_count_odd_tokens(overview->status),
 	            "Members whose token does not open some keys of the others.");
+
 	write_gauge(to, "key_cache_keys", (int64_t)keys.loaded, "Keys loaded in the token.");
 	write_counter(to, "key_cache_hits", keys.hits, "Uses of a key that was loaded already.");
 	write_counter(to, "key_cache_misses", keys.misses,
 	              "Uses of a key that had to be loaded first.");
 	write_counter(to, "key_cache_evictions", keys.evictions,
 	              "Keys unloaded to make room for others.");
+
 	write_gauge(to, "token_computes_wrongly", *vitals->texts[VITAL_FAILING_ALGORITHMS] != '\0',
 	            "1 while the token fails one of the node's own tests.");
 	write_counter(to, "token_wrong_results", (uint64_t)vitals->numbers[VITAL_WRONG_RESULTS],
@@ -199,6 +216,7 @@ static void write_connections(struct exposition *to, struct node *node)
 		{ "evicted", COUNTER_CONNECTIONS_GAVE_WAY },
 		{ "error", COUNTER_CONNECTIONS_DROPPED },
 	};
+
 	write_gauge(to, "connections_open",
 	            (int64_t)counter_value(&node->counters, COUNTER_CONNECTIONS_OPEN),
 	            "Open connections of clients.");
@@ -207,6 +225,7 @@ static void write_connections(struct exposition *to, struct node *node)
 	write_counter(to, "connections_accepted",
 	              counter_value(&node->counters, COUNTER_CONNECTIONS),
 	              "Connections of clients accepted.");
+
 	begin_family(to, "counter", "connections_dropped",
 	             "Connections of clients that the node ended, by reason.");
 	for (size_t i = 0; i < COUNT(ends); i++)
@@ -218,15 +237,18 @@ static void write_raft(struct exposition *to, const struct overview *overview)
 {
 	const struct consensus_status *raft = &overview->consensus;
 	const struct view_member *self = &overview->view.members[0];
+
 	write_gauge(to, "raft_leader", raft->role == ROLE_LEADER, "1 on the leader.");
 	write_gauge(to, "raft_voter", raft->self.voter && !raft->abstains, "1 if the node votes.");
 	write_gauge(to, "raft_contact", self->vitals.numbers[VITAL_HAS_MAJORITY],
 	            "1 while the node is in contact with a leader that has a majority.");
 	write_gauge(to, "raft_suspended", self->is_suspended,
 	            "1 from a failed write until the disk works again.");
+
 	write_gauge(to, "raft_term", (int64_t)raft->term, "The current term.");
 	write_counter(to, "raft_elections", overview->elections,
 	              "Terms begun since the node first knew a leader.");
+
 	write_gauge(to, "raft_last_index", (int64_t)raft->last_index,
 	            "The last entry of the node's log.");
 	write_gauge(to, "raft_commit_index", (int64_t)raft->commit_index,
@@ -237,6 +259,7 @@ static void write_raft(struct exposition *to, const struct overview *overview)
 	            "The last entry that the snapshot covers.");
 	write_gauge(to, "raft_lag_entries", self->lag,
 	            "Entries known to be committed and not yet applied on this node.");
+
 	write_counter(to, "raft_log_syncs", raft->log_syncs, "Writes of the log to disk.");
 	write_counter(to, "raft_snapshots_taken", raft->snapshots_taken, "Snapshots written.");
 	write_counter(to, "raft_snapshots_installed", raft->snapshots_installed,
@@ -252,6 +275,7 @@ static void write_peers(struct exposition *to, const struct overview *overview)
 	             "1 if the node has heard from that member within three seconds.");
 	for (const struct view_member *peer = overview->view.members + 1; peer < end; peer++)
 		write_sample(to, LABELS("peer", peer->answer.name), peer->is_running);
+
 	begin_family(to, "gauge", "peer_silence_seconds",
 	             "Time since the node last heard from that member.");
 	for (const struct view_member *peer = overview->view.members + 1; peer < end; peer++)
@@ -302,18 +326,21 @@ static void write_resources(struct exposition *to, const struct overview *overvi
 {
 	const int64_t *numbers = overview->view.members[0].vitals.numbers;
 	int64_t now_s = overview->view.wall_ms / 1000;
+
 	begin_family(to, "gauge", "certificate_expiry_timestamp_seconds",
 	             "When the node's certificate and its authority's expire.");
 	write_sample(to, LABELS("certificate", "node"),
 	             (double)now_s + (double)numbers[VITAL_CERTIFICATE_S]);
 	write_sample(to, LABELS("certificate", "authority"),
 	             (double)now_s + (double)numbers[VITAL_AUTHORITY_S]);
+
 	if (numbers[VITAL_DISK_SIZE]) {
 		write_gauge(to, "disk_free_bytes", numbers[VITAL_DISK_FREE],
 		            "Free space on the file system of the state folder.");
 		write_gauge(to, "disk_size_bytes", numbers[VITAL_DISK_SIZE],
 		            "Size of the file system of the state folder.");
 	}
+
 	write_counter(to, "log_lines_dropped", log_dropped(),
 	              "Log lines that could not be written.");
 }
@@ -322,6 +349,7 @@ static void write_directory(struct exposition *to, const struct overview *overvi
 {
 	write_resident_keys(to, overview);
 	write_periods(to, overview->status->periods);
+
 	write_gauge(to, "directory_size_bytes", (int64_t)overview->status->directory_file_bytes,
 	            "Size of the directory's file.");
 	write_gauge(to, "objects", (int64_t)overview->status->objects, "Objects in all slots.");
@@ -330,6 +358,7 @@ static void write_directory(struct exposition *to, const struct overview *overvi
 	            "The grace period in force; 0: off.");
 	write_gauge(to, "destroyed_objects", (int64_t)overview->status->grace->objects,
 	            "Destroyed objects that can be undeleted.");
+
 	if (overview->status->level >= BACKUP_LEVEL)
 		write_gauge(to, "backup_timestamp_seconds", overview->status->backup_ms / 1000,
 		            "When the cluster's last complete backup was taken; 0: never.");
@@ -353,16 +382,19 @@ static void write_usage(struct exposition *to, struct node *node)
 	              "room.");
 }
 
-/* Every code has a sample, so that a series does not begin with its first finding. */
+/* Writes a sample for every finding's code, even with a count of 0. A time series then exists
+ * before its first finding. */
 static void write_findings(struct exposition *to, const struct cluster_view *view)
 {
 	size_t counts[FINDING_ID_COUNT], sum = 0;
 	status_count_findings(view, counts);
+
 	begin_family(to, "gauge", "findings",
 	             "Findings of the whole cluster as this node sees it, by code.");
 	for (enum finding_id id = 0; id < FINDING_ID_COUNT; id++) {
 		const struct finding_rule *rule = finding_get_rule(id);
 		sum += counts[id];
+		/* Neighbouring rules with the same code are added up into one sample. */
 		if (id + 1 < FINDING_ID_COUNT &&
 		    strcmp(finding_get_rule(id + 1)->code, rule->code) == 0)
 			continue;
@@ -377,6 +409,7 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
                    bool is_openmetrics)
 {
 	struct exposition to = { .out = out, .is_openmetrics = is_openmetrics };
+
 	write_node(&to, node, overview);
 	write_requests(&to, node);
 	if (!node->config->is_witness)
@@ -391,5 +424,6 @@ void metrics_write(FILE *out, struct node *node, const struct overview *overview
 	write_resources(&to, overview);
 	write_usage(&to, node);
 	write_findings(&to, &overview->view);
+
 	fputs("# EOF\n", out);
 }

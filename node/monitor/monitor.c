@@ -9,7 +9,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#define FIRST_REPORTS_MS (2 * OVERVIEW_SAMPLE_MS) /* after a start */
+/* For this long after the start, the peers' reports are read every FIRST_REPORTS_LOOK_MS. */
+#define FIRST_REPORTS_MS (2 * OVERVIEW_SAMPLE_MS)
 #define FIRST_REPORTS_LOOK_MS 100
 
 struct monitor {
@@ -17,13 +18,14 @@ struct monitor {
 	struct address_watch addresses;
 	struct routine *address_routine;
 	struct http *http;
-	int stop_fd, listening; /* listening -1: not yet, or [http] listen = off */
+	int stop_fd, listening; /* `listening` is -1 while there is no HTTP socket */
 	struct reminder cannot_listen;
 	bool was_preset_taken;
 	pthread_t thread;
 };
 
-/* The settings may say port 0. */
+/* Logs the address with the port that the socket really has, because the settings may say port 0.
+ */
 static void log_listening(struct address address, int fd)
 {
 	struct sockaddr_storage bound;
@@ -33,12 +35,14 @@ static void log_listening(struct address address, int fd)
 	    getnameinfo((struct sockaddr *)&bound, size, NULL, 0, port, sizeof port,
 	                NI_NUMERICSERV) == 0)
 		address.port = (uint16_t)strtoul(port, NULL, 10);
+
 	address_text(&address, text);
 	log_info("http", "serving status and metrics address=%s", text);
 }
 
-/* Several nodes of one host share the preset address without a mistake of the operator's: one has
- * it at a time. */
+/* Tries to open the HTTP socket, unless it is open already. If the default address is taken, that
+ * is logged only once and is no warning: several nodes on one host all have that default, and only
+ * one of them can listen on it. */
 static void try_listening(struct monitor *monitor)
 {
 	const struct node_config *config = monitor->sampler.node->config;
@@ -46,6 +50,7 @@ static void try_listening(struct monitor *monitor)
 	int fd;
 	if (!config->listens_http || monitor->listening >= 0)
 		return;
+
 	if (address_listen(&config->http_listen, 0, &fd, &why) == ERR_OK) {
 		monitor->listening = fd;
 		log_listening(config->http_listen, fd);
@@ -58,13 +63,15 @@ static void try_listening(struct monitor *monitor)
 	}
 }
 
-/* A client can fill a small disk between two samples, so the first reports of the other nodes are
- * taken up as they come. False: told to stop. */
+/* Serves HTTP until the next sample is due, and returns false if the thread must stop. Until
+ * `reports_due` it also reads the other nodes' reports frequently. Their disk limits must be known
+ * early, because a client can fill a small disk between two samples. */
 static bool serve_until_sample(struct monitor *monitor, deadline_ms reports_due)
 {
 	struct node *node = monitor->sampler.node;
 	struct consensus_status consensus;
 	deadline_ms sample_due = deadline_in(OVERVIEW_SAMPLE_MS);
+
 	while (!deadline_passed(reports_due) && deadline_left(sample_due) > FIRST_REPORTS_LOOK_MS) {
 		if (!http_serve_until(monitor->http, monitor->listening, monitor->stop_fd,
 		                      deadline_in(FIRST_REPORTS_LOOK_MS)))
@@ -73,6 +80,7 @@ static bool serve_until_sample(struct monitor *monitor, deadline_ms reports_due)
 		peer_disks_update(node, &consensus);
 		peer_pairs_update(node, &consensus);
 	}
+
 	return http_serve_until(monitor->http, monitor->listening, monitor->stop_fd, sample_due);
 }
 
@@ -116,6 +124,7 @@ struct monitor *monitor_start(struct node *node)
 			return monitor;
 		free_monitor(monitor);
 	}
+
 	log_error("http", "monitoring not started");
 	return NULL;
 }

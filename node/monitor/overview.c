@@ -18,12 +18,14 @@ bool overview_init(struct overview *overview, const struct sampler *sampler)
 	struct node *node = sampler->node;
 	struct view_answer own = { .name = node->config->name, .address = "", .is_listed = true };
 	*overview = (struct overview){ .status = NULL };
+
 	consensus_status(node->consensus, &overview->consensus);
 	if (directory_cluster_id(node->directory, &own.cluster))
 		id_text(&own.cluster, overview->cluster);
 	own.status = overview->status = node_describe(node, &overview->consensus);
 	if (!own.status || !view_init(&overview->view, &own, 1, NULL, NULL, clock_wall_ms()))
 		return false;
+
 	add_load(sampler, &overview->view.members[0].vitals);
 	overview->elections = sampler->first_term ? overview->consensus.term - sampler->first_term
 	                                          : 0;
@@ -37,7 +39,7 @@ void overview_finish(struct overview *overview)
 		craton__status__free_unpacked(overview->status, NULL);
 }
 
-/* ---- samples */
+/* ---- Samples */
 
 static void measure_load(struct sampler *sampler)
 {
@@ -47,24 +49,28 @@ static void measure_load(struct sampler *sampler)
 	                                   : token_get_usage(sampler->node->token);
 	int64_t now_us = clock_us();
 	double requests = 0, passed_us = (double)(now_us - sampler->sampled_us);
+
 	for (size_t i = 0; i < STATS_RESULT_COUNT; i++)
 		requests += (double)(totals.results[i] - sampler->totals.results[i]);
+
 	if (sampler->sample_count && passed_us > 0) {
 		sampler->requests_milli = (int64_t)(requests * 1e9 / passed_us);
 		sampler->latency_us = stats_percentile_us(&sampler->totals, &totals, 99);
 		sampler->token_permille =
 			(int64_t)((double)(usage.busy_us - sampler->token_busy_us) * 1000 /
 		                  passed_us / (double)usage.sessions_max);
-		if (sampler->token_permille > 1000) /* the pool has shrunk */
+		if (sampler->token_permille > 1000) /* possible if the pool has shrunk */
 			sampler->token_permille = 1000;
 	}
+
 	sampler->totals = totals;
 	sampler->token_busy_us = usage.busy_us;
 	sampler->sampled_us = now_us;
 	sampler->sample_count++;
 }
 
-/* The member's place, or else the one that was used longest ago. */
+/* Returns the index of the member's entry in the history. If it has none, returns the index of the
+ * least recently used entry. */
 static size_t find_place(const struct sampler *sampler, const char *name)
 {
 	size_t oldest = 0;
@@ -95,10 +101,13 @@ static void add_point(struct sampler *sampler, const struct view_member *member)
 		                            : -1,
 		[PLOT_LAG] = member->lag,
 	};
+
+	/* An entry that is taken over for another member starts with all points unknown (-1). */
 	if (strcmp(history->name, member->answer.name) != 0)
 		memset(history->points, 0xff, sizeof history->points);
 	snprintf(history->name, sizeof history->name, "%s", member->answer.name);
 	history->last_sample = sampler->sample_count;
+
 	for (size_t plot = 0; plot < PLOT_COUNT; plot++) {
 		memmove(history->points[plot], history->points[plot] + 1,
 		        (OVERVIEW_SAMPLES - 1) * sizeof(int64_t));
@@ -106,7 +115,8 @@ static void add_point(struct sampler *sampler, const struct view_member *member)
 	}
 }
 
-/* The other nodes depend on this, so it does not wait for the directory. */
+/* Reads the other nodes' reports and publishes this node's. The other nodes depend on that report,
+ * so nothing here may wait for the directory. */
 static void exchange_vitals(struct sampler *sampler)
 {
 	struct node *node = sampler->node;
@@ -114,11 +124,15 @@ static void exchange_vitals(struct sampler *sampler)
 	struct peer_report report = { .size = 0 };
 	struct vitals vitals;
 	consensus_status(node->consensus, &consensus);
+
 	peer_disks_update(node, &consensus);
 	peer_pairs_update(node, &consensus);
-	/* terms that passed while the node was away are not its elections */
+
+	/* Count elections only from the first leader that this process sees. Earlier terms passed
+	 * while the node was not running. */
 	if (!sampler->first_term && consensus.leader)
 		sampler->first_term = consensus.term;
+
 	node_measure_vitals(node, &consensus, &vitals);
 	add_load(sampler, &vitals);
 	if (directory_level(node->directory) >= VITALS_LEVEL &&

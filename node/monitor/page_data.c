@@ -11,10 +11,11 @@
 
 #define SLOTS_SHOWN 100
 #define EVENTS_SHOWN 30
-/* a finding that the node sees so soon after its start may be older */
+/* A finding that first appears this soon after the node's start may have existed before it. */
 #define FIRST_REPORTS_MS 10000
 
-/* A mark of direction would turn the text around it. */
+/* Adds a text with its control characters escaped. A Unicode direction mark, for example, would
+ * reverse the text around it on the page. */
 static void put_shown(json_t *object, const char *name, const char *value)
 {
 	char text[sizeof(struct finding_words)];
@@ -22,7 +23,7 @@ static void put_shown(json_t *object, const char *name, const char *value)
 	json_put_text(object, name, text);
 }
 
-/* ---- findings */
+/* ---- Findings */
 
 struct finding_list {
 	json_t *array;
@@ -44,7 +45,7 @@ static void add_finding(void *context, const struct cluster_finding *finding)
 	              since_ms - list->sampler->node->started_ms < FIRST_REPORTS_MS);
 }
 
-/* ---- members */
+/* ---- Members */
 
 static void add_vitals(json_t *object, const struct vitals *vitals)
 {
@@ -57,6 +58,7 @@ static void add_vitals(json_t *object, const struct vitals *vitals)
 		[VITAL_AUTHORITY_S] = "authority_s",
 		[VITAL_DISK_FREE] = "disk_free",
 	};
+
 	put_shown(object, "token_label", vitals->texts[VITAL_TOKEN_LABEL]);
 	put_shown(object, "token_model", vitals->texts[VITAL_TOKEN_MODEL]);
 	put_shown(object, "token_serial", vitals->texts[VITAL_TOKEN_SERIAL]);
@@ -123,7 +125,7 @@ static void add_spares(json_t *array, const Craton__Status *status)
 	}
 }
 
-/* ---- slots and events */
+/* ---- Slots and events */
 
 static bool is_open_to_all(struct directory *directory, uint32_t slot)
 {
@@ -142,6 +144,7 @@ static bool add_slots(json_t *document, struct directory *directory)
 	json_t *array = json_put(document, "slots", json_array());
 	if (directory_slots(directory, &slots, &count) != ERR_OK)
 		return false;
+
 	json_put_unsigned(document, "slot_count", count);
 	for (size_t i = 0; i < count && i < SLOTS_SHOWN; i++) {
 		bool is_open = is_open_to_all(directory, slots[i].slot);
@@ -151,11 +154,12 @@ static bool add_slots(json_t *document, struct directory *directory)
 		json_put_bool(object, "has_pin", pin_is_usable(&slots[i].user));
 		put_shown(object, "label", is_open ? slots[i].label : "");
 	}
+
 	free(slots);
 	return true;
 }
 
-/* Leaves the event's name: the words before the first key=value. */
+/* Cuts a log line before its first key=value field, so that only the event's name is left. */
 static void cut_facts(char *text)
 {
 	char *equals = strchr(text, '='),
@@ -164,12 +168,14 @@ static void cut_facts(char *text)
 		*(blank ? blank : text) = '\0';
 }
 
-/* The audit's facts are labels of keys and slots, and the names of their users. */
+/* Adds the latest log lines. Audit lines lose their fields, which hold the labels of keys and slots
+ * and the names of their users, and must not be shown without a login. */
 static bool add_events(json_t *array)
 {
 	struct log_event *events = calloc(EVENTS_SHOWN, sizeof *events);
 	if (!events)
 		return false;
+
 	size_t count = log_history_read(events, EVENTS_SHOWN);
 	for (size_t i = 0; i < count; i++) {
 		json_t *object = json_append(array, json_object());
@@ -179,6 +185,7 @@ static bool add_events(json_t *array)
 		put_shown(object, "text", events[i].text);
 		json_put_signed(object, "wall_ms", events[i].wall_ms);
 	}
+
 	free(events);
 	return true;
 }
@@ -197,14 +204,17 @@ bool page_write_data(FILE *out, const struct sampler *sampler, const struct over
 	json_put_unsigned(document, "term", overview->status->term);
 	json_put_unsigned(document, "voters", view->voters);
 	json_put_unsigned(document, "voters_working", view->voters_working);
+
 	status_judge(view, add_finding,
 	             &(struct finding_list){ json_put(document, "findings", json_array()), sampler,
 	                                     clock_ms() });
+
 	json_t *members = json_put(document, "members", json_array());
 	for (size_t i = 0; i < view->count; i++)
 		add_member(json_append(members, json_object()), sampler, view, &view->members[i]);
 	add_invited(json_put(document, "invited", json_array()), view);
 	add_spares(json_put(document, "spares", json_array()), overview->status);
+
 	bool has_slots = add_slots(document, sampler->node->directory);
 	bool ok = (has_slots || overview->status->is_partial) &&
 	          add_events(json_put(document, "events", json_array()));

@@ -4,9 +4,10 @@
 #include "store/size.h"
 #include <stdio.h>
 
-#define REPORT_AGE_MS_MAX 10000 /* a voter that is silent for longer limits nothing */
+#define REPORT_AGE_MS_MAX 10000 /* the disk in an older report is ignored */
 
-/* Release 0.2.0 reports only its free bytes. Its directory is taken to be as large as ours. */
+/* Estimates the limit for the directory on a peer of release 0.2.0, which reports only its free
+ * bytes. The peer's directory is assumed to be as large as this node's. */
 static uint64_t estimate_budget(struct node *node, uint64_t free_bytes)
 {
 	return disk_budget_directory(&(struct disk_usage){
@@ -24,6 +25,7 @@ static bool read_disk(struct node *node, const struct consensus_node *peer, stru
 	if (!vitals_unpack(report.data, report.size, &vitals) || numbers[VITAL_DISK_SIZE] <= 0 ||
 	    numbers[VITAL_DISK_FREE] < 0)
 		return false;
+
 	out->free = (uint64_t)numbers[VITAL_DISK_FREE];
 	out->directory_max = numbers[VITAL_DIRECTORY_MAX] < 0
 	                             ? estimate_budget(node, out->free)
@@ -43,5 +45,6 @@ void peer_disks_update(struct node *node, const struct consensus_status *consens
 		    read_disk(node, peer, &view.disks[view.disk_count]))
 			view.disk_count++;
 	}
+
 	space_set_view(&node->space, &view);
 }

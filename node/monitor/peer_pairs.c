@@ -2,8 +2,8 @@
 #include "node/monitor/monitor_private.h"
 #include "common/status/vitals.h"
 
-/* 0 if the peer has not reported it. An old report is good enough, because a token keeps its
- * pair. */
+/* Returns the id of the domain's RSA key pair in the peer's token, or 0 if the peer has not
+ * reported it. An old report is good enough, because a token keeps its pair. */
 static int64_t read_pair_id(struct node *node, uint64_t peer)
 {
 	struct peer_report report;

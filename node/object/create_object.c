@@ -5,7 +5,8 @@
 #include "node/rules/input.h"
 #include "common/cryptoki/key/key_types.h"
 
-/* The token does not see a public key before its first use. */
+/* Sets and checks the CKA_PUBLIC_KEY_INFO of a new public key. The node does that itself, because a
+ * public key does not reach the token before its first use. */
 static CK_RV set_key_info(struct attribute_list *attributes)
 {
 	bool is_public_key = attribute_list_ulong(attributes, CKA_CLASS, CKO_DATA) ==
@@ -13,7 +14,7 @@ static CK_RV set_key_info(struct attribute_list *attributes)
 	return is_public_key ? key_info_set(attributes) : CKR_OK;
 }
 
-/* The survey could not generate and seal a key of this type. */
+/* Returns true if the survey found that this token cannot generate and seal keys of this type. */
 static bool is_type_unsupported(const struct context *context, const Craton__Object *object)
 {
 	struct attribute_list view = object_list(object);
@@ -22,13 +23,15 @@ static bool is_type_unsupported(const struct context *context, const Craton__Obj
 	       !capabilities_find(&context->node->capabilities, type->generation);
 }
 
-/* Key material and private data must not be stored in the clear: the token seals them. */
+/* Has the token seal `secret` into `object` if that is a key or private data, which must not be
+ * stored in the clear. */
 static CK_RV seal_if_needed(struct context *context, const struct attribute_list *secret,
                             Craton__Object *object)
 {
 	struct attribute_list view = object_list(object);
 	if (!rules_is_sealed(&view))
 		return CKR_OK;
+
 	struct domain *domain = context->node->domain;
 	CK_RV rv = attribute_list_bool(&view, CKA_TOKEN, false)
 	                   ? seal_import(domain, secret, object)
@@ -37,6 +40,8 @@ static CK_RV seal_if_needed(struct context *context, const struct attribute_list
 		context,
 		input_fold_code(
 			&(struct key_call){ .use = USE_IMPORT, .other = object_list(object) }, rv));
+
+	/* A vague error for a type of key that the token lacks is blamed on the template. */
 	bool has_no_reason = rv == CKR_DEVICE_ERROR || answer_classify(rv) == ANSWER_AMBIGUOUS;
 	return has_no_reason && is_type_unsupported(context, object) ? CKR_ATTRIBUTE_VALUE_INVALID
 	                                                             : rv;
@@ -46,6 +51,7 @@ static CK_RV make_object(struct creation *creation)
 {
 	struct attribute_list attributes = { NULL, 0 }, secret = { NULL, 0 };
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
+
 	CK_RV rv = rules_create(&creation->context->asker, &creation->templates[0], &id,
 	                        &attributes);
 	if (rv == CKR_OK)
@@ -56,6 +62,7 @@ static CK_RV make_object(struct creation *creation)
 		rv = creation_add(creation, &id, &attributes);
 	if (rv == CKR_OK)
 		rv = seal_if_needed(creation->context, &secret, creation->objects[0]);
+
 	attribute_list_finish(&attributes);
 	attribute_list_finish(&secret);
 	return rv;
@@ -69,7 +76,8 @@ CK_RV answer_create_object(struct context *context)
 	                    &(struct attribute_list){ body->attributes, body->n_attributes }, 1);
 }
 
-/* Where the template does not say so, the copy is stored if the original is. */
+/* Makes the copy. It is a token object if the original is one, unless the template sets CKA_TOKEN.
+ * `complete` is the original with its deferred check value, if the rules need that. */
 static CK_RV copy(struct creation *creation, const Craton__Object *original,
                   const Craton__Object *complete)
 {
@@ -80,6 +88,7 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original,
 	creation->has_token_objects = attribute_list_bool(
 		wanted, CKA_TOKEN, attribute_list_bool(&view, CKA_TOKEN, false));
 	struct id id = creation_id(creation, 0, creation->has_token_objects);
+
 	CK_RV rv = rules_copy(&context->asker, &view, wanted, &id, &attributes);
 	if (rv == CKR_OK && rights_protect(context->client->rights, &view))
 		rv = CKR_ACTION_PROHIBITED;
@@ -97,6 +106,7 @@ static CK_RV copy(struct creation *creation, const Craton__Object *original,
 		creation->objects[0]->defers_check_value = check_value_is_deferred(complete);
 		rv = object_seal_anew(context, original, &secret, creation->objects[0]);
 	}
+
 	attribute_list_finish(&attributes);
 	attribute_list_finish(&secret);
 	return rv;
@@ -113,6 +123,7 @@ static CK_RV make_copy(struct creation *creation)
 		                                   &creation->templates[0], &complete);
 	if (rv == CKR_OK)
 		rv = copy(creation, found.object, complete ? complete : found.object);
+
 	object_destroy(complete);
 	object_destroy(found.object);
 	return rv;

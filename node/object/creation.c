@@ -11,11 +11,12 @@
 #include "common/cryptoki/key/parameter_set.h"
 #include <stdlib.h>
 
-/* A creation is quick if making and sealing, with the waits for the token, take less than this. A
- * commit takes about as long. */
+/* A creation counts as quick if making and sealing its objects, including the waits for the token,
+ * take less than this, which is about the time of a commit. The library prefers the leader for
+ * quick creations. */
 #define QUICK_US 2000
 
-/* ---- the reply */
+/* ---- The reply */
 
 static CK_RV stored_brief(struct context *context, const struct id *id, Craton__ObjectBrief **out)
 {
@@ -40,7 +41,8 @@ static CK_RV add_ciphertext(Craton__Created *created, const uint8_t *ciphertext,
 	return wire_set_bytes(&created->ciphertext, ciphertext, size) ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* Takes `object`, which store_with_ciphertext has made. */
+/* Copies the ciphertext from `object`, which store_with_ciphertext has made, into the reply, and
+ * frees `object`. */
 static CK_RV add_stored_ciphertext(Craton__Created *created, Craton__Object *object)
 {
 	struct attribute_list view = object_list(object);
@@ -50,8 +52,9 @@ static CK_RV add_stored_ciphertext(Craton__Created *created, Craton__Object *obj
 	return rv;
 }
 
-/* Adds the session half of a pair, or the ciphertext of an encapsulation. It went into the log with
- * the stored key, so that every attempt gets the one that belongs to that key. */
+/* Adds the part of the result that is no token object: the session key of a mixed key pair, or the
+ * ciphertext of an encapsulation. That part was committed together with the stored key, so that
+ * every attempt of the request gets the part that belongs to this key. */
 static CK_RV add_carried(struct context *context, const struct id *key, Craton__Created *created)
 {
 	Craton__Object *object;
@@ -70,9 +73,9 @@ static CK_RV add_carried(struct context *context, const struct id *key, Craton__
 	return CKR_HOST_MEMORY;
 }
 
-/* Replies with the objects that the directory recorded for this request, once every connected
- * member finds them. The reply is put together before that wait, in which another process may
- * destroy them. */
+/* Replies with the objects that the directory has recorded for this request, once every connected
+ * member has them. The reply is built before that wait, because another process may destroy the
+ * objects during it. */
 static CK_RV reply_stored(struct context *context, Craton__Created *created, const struct id *key,
                           const struct request_record *record)
 {
@@ -94,7 +97,7 @@ static CK_RV reply_stored(struct context *context, Craton__Created *created, con
 	return rv == CKR_OK ? change_spread(context, record) : rv;
 }
 
-/* ---- the objects */
+/* ---- The objects */
 
 void creation_obey(struct creation *creation, const struct attribute_list *key,
                    CK_ATTRIBUTE_TYPE type)
@@ -114,8 +117,9 @@ struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_
 	return id_random();
 }
 
-/* A copy is sealed as its original. A key that no other member's token could open would be lost
- * with this one's. */
+/* Checks that this node may create keys of this kind. It must not create a key that no other
+ * member's token could unseal, because that key would be lost with this token. A copy needs no
+ * check, because it is sealed in the same way as its original. */
 static CK_RV check_kind(struct context *context, const Craton__Object *object)
 {
 	enum request_creation creation = request_type(context->request)->creation;
@@ -142,9 +146,10 @@ static bool is_stored_key(const Craton__Object *object)
 	return object_is_stored(object) && (class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY);
 }
 
-/* The directory refuses such a key too, but only when it is in the log on every disk. The node
- * first catches up, because an earlier attempt of the request may have stored the key, or the slot
- * may allow it by now. */
+/* Refuses a new private or secret key in a slot that does not allow software keys. The directory
+ * would refuse it too, but only after the key had reached the log on every disk. The node first
+ * catches up, because an earlier attempt of the request may have stored the key, or the slot may
+ * allow such keys by now. */
 static CK_RV refuse_software_key(struct context *context)
 {
 	static struct seldom seldom;
@@ -188,7 +193,8 @@ CK_RV creation_add(struct creation *creation, const struct id *id,
 	return rv == CKR_OK ? check_kind(creation->context, object) : rv;
 }
 
-/* The curve of an unwrapped key is known only now. */
+/* Checks that the token can use the new key. The kind of an unwrapped key is checked again here,
+ * because its curve is known only after the unwrapping. */
 static CK_RV check_usable(struct context *context, const Craton__Object *object)
 {
 	static const enum key_origin origins[] = {
@@ -232,10 +238,10 @@ static CK_RV seal_session_objects(struct creation *creation)
 	return rv;
 }
 
-/* ---- the commit */
+/* ---- The commit */
 
-/* The token may have used up the deadline while heartbeats kept the client waiting, so the commit
- * gets a new deadline. */
+/* Commits the new objects, and builds the reply. The commit gets a new deadline, because the token
+ * may have used up the old one while heartbeats kept the client waiting. */
 static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *change,
                      Craton__Created *created)
 {
@@ -253,8 +259,9 @@ static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *cha
 	return rv == CKR_OK ? reply_stored(context, created, &creation->key, &record) : rv;
 }
 
-/* The ciphertext is the CKA_VALUE of a carried object without a seal, which nodes of every release
- * keep with the request's record. */
+/* Commits an encapsulation's key together with its ciphertext. The ciphertext is packed as the
+ * CKA_VALUE of an unsealed session object, because nodes of every release keep such an object
+ * (`carried`) with the request's record. */
 static CK_RV store_with_ciphertext(struct creation *creation, Craton__ObjectCreated change,
                                    Craton__Created *created)
 {
@@ -328,10 +335,11 @@ static CK_RV commit(struct creation *creation)
 	return hand_out(creation, created);
 }
 
-/* ---- the request */
+/* ---- The request */
 
-/* A backup has objects, but no records of requests. The client of a request that made the last of
- * them may still wait when it is restored. */
+/* Looks for the request's `count` objects by their ids, and builds a request record if all exist.
+ * This is needed after a restore: a backup has the objects but no records of requests, and the
+ * client that created the last of them may still be retrying. */
 static bool find_objects(const struct context *context, size_t count, struct request_record *out)
 {
 	const Craton__Request *request = context->request;
@@ -361,8 +369,9 @@ static CK_RV reply_earlier(struct creation *creation, const struct request_recor
 	return reply_stored(creation->context, created, &creation->key, record);
 }
 
-/* Looks for an earlier attempt of the same request, which makes `count` objects; its result becomes
- * the reply. */
+/* Looks for an earlier attempt of this request, which creates `count` objects. If there is one, it
+ * sets *is_done and replies with that result. Otherwise it reads the slot's state into `creation`.
+ */
 static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done)
 {
 	struct context *context = creation->context;
@@ -388,7 +397,7 @@ static CK_RV find_earlier(struct creation *creation, size_t count, bool *is_done
 	return CKR_OK;
 }
 
-/* Returns the level that the KMIP attributes of a template need, or 0 if it has none. */
+/* Returns the format level that the KMIP attributes of a template need, or 0 if it has none. */
 static uint32_t get_kmip_level(const struct attribute_list *wanted)
 {
 	const Craton__Attribute *record = attribute_list_get(wanted, CKA_CRATON_KMIP);
@@ -428,8 +437,8 @@ static CK_RV make(struct creation *creation, creation_step *make_objects)
 	return make_usable(creation, make_objects);
 }
 
-/* If this attempt fails, another one may still have succeeded, before the key that both need was
- * destroyed or changed. */
+/* Makes the objects and commits them. After a failure it looks once more for another attempt of the
+ * request, which may have succeeded before the key that both need was destroyed or changed. */
 static CK_RV make_and_commit(struct creation *creation, creation_step *make_objects,
                              bool may_be_stored)
 {

@@ -18,7 +18,8 @@ CK_RV deferred_check_read(struct context *context, const Craton__Object *object,
 	return value ? check_value_compute(context->node->domain, object, value) : CKR_HOST_MEMORY;
 }
 
-/* The value becomes an attribute, which may be stored. */
+/* Computes the check value twice and compares the results. The value becomes an attribute that may
+ * be stored, so a miscalculation of the token would be permanent. */
 static CK_RV compute_twice(struct domain *domain, const Craton__Object *object,
                            uint8_t out[CHECK_VALUE_SIZE])
 {
@@ -46,8 +47,8 @@ static CK_RV copy_with_check_value(struct context *context, const Craton__Object
 	return object_set_value(*out, CKA_CHECK_VALUE, (struct bytes){ value, sizeof value });
 }
 
-/* The way of computing depends on CKA_ENCRYPT, and the token has been tried with the present one
- * only. */
+/* A change of CKA_ENCRYPT needs the check value first. The method of computing it depends on that
+ * attribute, and the token has been tested only with the key's present setting. */
 CK_RV deferred_check_prepare_change(struct context *context, const Craton__Object *object,
                                     const struct attribute_list *changes, Craton__Object **out)
 {

@@ -14,7 +14,8 @@ struct names_page {
 	size_t objects;
 };
 
-/* ERR_TOO_BIG ends the iteration at a full page. */
+/* Adds the names of one destroyed object to the page. Returns ERR_TOO_BIG if the page is full,
+ * which ends the iteration. */
 static enum err add_kept_object(void *context, const Craton__Destroyed *destroyed)
 {
 	struct names_page *page = context;
@@ -63,7 +64,8 @@ static enum err read_trail(const struct context *context, struct names_page *pag
 	return ERR_OK;
 }
 
-/* The labels of private objects are secret without the PIN, and a hash would confirm a guess. */
+/* The request needs a login, although the reply has only hashes of the names. The labels of private
+ * objects are secret without the PIN, and a hash would let a client confirm a guess. */
 CK_RV answer_destroyed_names(struct context *context)
 {
 	if (!context_has_role(context, CRATON__ROLE__ROLE_USER))

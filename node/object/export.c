@@ -1,10 +1,8 @@
-/*
- * The audit record of a key that a client is about to give away. The node names the client and the
- * key itself, and only the recipient is the client's claim.
+/* Writes the audit record for a key that a client is about to export. The node itself determines
+ * the client and the key. Only the recipient is taken on the client's word.
  *
  * The record is written to the spool (node/usage/spool.h) before it is proposed to Raft. So it
- * is durable without a majority, and every release that has an audit trail can apply it.
- */
+ * is durable without a majority, and every release that has an audit trail can apply it. */
 #include "backend/key/physical.h"
 #include "common/base/array.h"
 #include "common/messages/bytes.h"
@@ -22,8 +20,9 @@ struct export_record {
 	char label[AUDIT_NAME_SIZE], recipient[CK_CRATON_RECIPIENT_MAX + 1];
 };
 
-/* A client cannot record the export of a key that it could not wrap. Like a change, the record
- * pushes older ones out of the trail, so it needs the rights for changes. */
+/* Checks that the client could really export `key`, by reading or wrapping it. It also needs the
+ * right to make changes, because this record pushes older ones out of the trail as a change does.
+ */
 static CK_RV check_key(const struct context *context, const Craton__Object *key)
 {
 	const struct attribute_list attributes = object_list(key), any_wrapper = { NULL, 0 };
@@ -53,8 +52,8 @@ static void describe_recipient(const char *claim, struct export_record *out)
 	audit_detail_add(&out->detail, "recipient=\"%s\"", out->recipient);
 }
 
-/* A key for escrow is still a session key, but has the label and id with which it will be stored.
- */
+/* Fills in the key's label and CKA_ID. A session key gets them too: a key that is exported for
+ * escrow is still a session key, but already has the label and id with which it will be stored. */
 static void describe_key(const Craton__Object *key, struct export_record *out)
 {
 	const struct attribute_list attributes = object_list(key);
@@ -89,7 +88,9 @@ static void describe_export(const struct context *context, const Craton__Object 
 	message->detail = out->detail.text;
 }
 
-/* The client chooses the request id, so a reused one must not pass for another record. */
+/* Returns the id under which the record is committed once. It also covers the key and the
+ * recipient, because the client chooses the request id, and must not suppress a different record by
+ * reusing one. */
 static struct id identify_record(const struct context *context, const struct export_record *record)
 {
 	struct id request = change_key(context->request->slot, &context->request->request_id, 0);
@@ -105,7 +106,8 @@ static struct id identify_record(const struct context *context, const struct exp
 	return request;
 }
 
-/* A record that the disk has not taken is counted in memory, like a use. */
+/* Counts the export in memory, like a use of the key, if its record could not be written to disk.
+ */
 static void count_unwritten(const struct context *context, const struct export_record *record)
 {
 	const Craton__AuditRecord *message = &record->message;
@@ -135,7 +137,7 @@ static CK_RV commit_record(struct context *context, const struct export_record *
 	if (err == ERR_OK)
 		return context_set_done(context);
 
-	/* Another member may have a majority, or a disk that works. */
+	/* Let the library try another member, which may have a majority, or a disk that works. */
 	context->reply->may_differ = true;
 	if (err == ERR_TIMEOUT)
 		return CKR_CRATON_RECORD_PENDING;

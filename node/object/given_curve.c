@@ -5,7 +5,8 @@
 #include "node/object/creation.h"
 #include "common/cryptoki/attribute/attribute_match.h"
 
-/* The seal covers the attributes. */
+/* Sets CKA_EC_PARAMS to `given`. A sealed key is sealed again, because its HMAC covers the
+ * attributes. */
 static CK_RV set_curve(struct context *context, const Craton__Attribute *given,
                        Craton__Object *object)
 {
@@ -33,8 +34,9 @@ CK_RV creation_keep_given_curve(struct creation *creation)
 	if (!given || !given->value.len)
 		return CKR_OK;
 
-	/* Older nodes pass some stored forms to their token, which knows only those of the
-	 * standard. */
+	/* A form outside the standard is kept only from the format level GIVEN_CURVE_LEVEL on.
+	 * Older nodes pass some stored forms straight to their token, which knows only the
+	 * standard's. */
 	bool is_standard =
 		curve_is_standard_form((struct bytes){ given->value.data, given->value.len });
 	if (!is_standard && directory_level(creation->context->node->directory) < GIVEN_CURVE_LEVEL)

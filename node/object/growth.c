@@ -6,11 +6,11 @@
 #include "store/size.h"
 #include <inttypes.h>
 
-#define PRUNING_ENTRIES_MAX 64 /* for one request */
-#define CLOCK_SKEW_MS 60000    /* records expire by the leader's clock */
+#define PRUNING_ENTRIES_MAX 64 /* the most pruning entries that one request proposes */
+#define CLOCK_SKEW_MS 60000    /* a margin, because records expire by the leader's clock */
 
-/* Only applying the event decides exactly. This check keeps an event that cannot fit out of the
- * log. */
+/* Checks the slot's quota in advance, to keep an event that cannot fit out of the log. The exact
+ * check is made when the event is applied. */
 static CK_RV check_quota(struct context *context, struct slot_usage added)
 {
 	struct slot_record slot;
@@ -23,8 +23,10 @@ static CK_RV check_quota(struct context *context, struct slot_usage added)
 	return quota_admits(&slot, added) ? CKR_OK : CKR_DEVICE_MEMORY;
 }
 
-/* Records of requests expire only as entries are applied, and a full directory gets none. This
- * entry destroys nothing, in every release. */
+/* Frees space by making the directory drop its expired request records, and returns true if it did.
+ * They are dropped only when a log entry is applied, and a full directory gets no new entries. So
+ * this commits the destruction of a random object id, which every release applies without effect.
+ */
 static bool prune_records(struct context *context)
 {
 	struct id key = id_random();
@@ -74,7 +76,8 @@ static CK_RV reserve_space(struct context *context, uint64_t size, bool grows)
 	return context_fail_err(context, err, "waiting for other changes on a small disk");
 }
 
-/* Destroying objects makes no room while there is a grace period. */
+/* Warns if destroyed objects still take up space. During their grace period they can be undeleted,
+ * so destroying objects does not make room. */
 static void log_kept_objects(const struct context *context, bool is_over_quota)
 {
 	static struct seldom seldom;
@@ -97,8 +100,9 @@ static void log_kept_objects(const struct context *context, bool is_over_quota)
 	         untold);
 }
 
-/* A refusal tells the client that nothing was stored. An earlier attempt of its request may still
- * be in a log, and only a majority decides about that. */
+/* Catches up with the majority before the request is refused for lack of space. A refusal tells the
+ * client that nothing was stored, but an earlier attempt of its request may still be in some node's
+ * log, and only a majority decides whether that is committed. */
 static CK_RV confirm_refusal(struct context *context)
 {
 	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));

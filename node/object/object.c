@@ -49,7 +49,8 @@ uint32_t object_get_level(const struct context *context, const Craton__Object *o
 	return directory_level(context->node->directory) >= KMIP_LEVEL ? KMIP_LEVEL : 0;
 }
 
-/* The node catches up before it refuses, because it may have missed the opening of the gate. */
+/* The node catches up before it refuses, because the cluster may have raised its format level in an
+ * entry that this node has not applied yet. */
 CK_RV object_require_level(struct context *context, uint32_t level)
 {
 	struct directory *directory = context->node->directory;
@@ -76,7 +77,7 @@ CK_RV object_template(struct attribute_list *out, Craton__Attribute *const *item
 	}
 }
 
-/* ---- session objects */
+/* ---- Session objects */
 
 #define SESSION_OBJECT_PURPOSE "carried"
 
@@ -138,9 +139,9 @@ static bool is_session_object_of(const Craton__Object *object, const struct cont
 	       !attribute_list_bool(&view, CKA_TOKEN, true);
 }
 
-/* CKR_OBJECT_HANDLE_INVALID: altered, not of this cluster or slot, or no session object. The
- * attributes' forms are checked before the token is asked: an object with a valid seal was made by
- * a node. */
+/* Verifies a session object that the client has sent. Returns CKR_OBJECT_HANDLE_INVALID if it was
+ * altered, belongs to another cluster or slot, or is no session object. Malformed attributes are
+ * refused without a token call, because no node would have sealed them. */
 static CK_RV check_session_object(struct context *context, const Craton__ObjectRef *ref)
 {
 	const Craton__Object *object = ref->carried;
@@ -161,7 +162,7 @@ static CK_RV check_session_object(struct context *context, const Craton__ObjectR
 	return context_check_opened(context, rv);
 }
 
-/* ---- finding */
+/* ---- Finding an object */
 
 static CK_RV find_session_object(struct context *context, const Craton__ObjectRef *ref,
                                  struct found_object *out)

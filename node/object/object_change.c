@@ -1,4 +1,5 @@
-/* C_SetAttributeValue: the whole object anew, in place of the version we read. */
+/* C_SetAttributeValue. The node builds the whole changed object, which replaces the version that
+ * the node has read. */
 #include "common/base/log/log_text.h"
 #include "node/object/creation.h"
 #include "node/object/period.h"
@@ -15,9 +16,12 @@ CK_RV object_seal_anew(struct context *context, const Craton__Object *before,
 	struct attribute_list view = object_list(after);
 	if (!rules_is_sealed(&view))
 		return CKR_OK;
-	/* a key only sheds a CKA_SEED that an earlier release stored unsealed */
+
+	/* Only a data object takes a new secret value. For a key, `secret` can only hold a CKA_SEED
+	 * that an earlier release stored unsealed, and that is dropped. */
 	if (secret->count && attribute_list_ulong(&view, CKA_CLASS, CKO_DATA) == CKO_DATA)
 		return context_check_sealed(context, seal_import(domain, secret, after));
+
 	CK_RV rv = reseal_key(domain, before, after);
 	bool is_about_change = rv == CKR_ATTRIBUTE_READ_ONLY || rv == CKR_ATTRIBUTE_VALUE_INVALID;
 	return is_about_change ? rv : context_check_opened(context, rv);
@@ -33,7 +37,8 @@ CK_RV object_check_key_info(const struct attribute_list *before,
 	return was.size ? CKR_ATTRIBUTE_VALUE_INVALID : key_info_set(after);
 }
 
-/* The standard's rules keep a resident key's other restrictions, but let any use be switched on. */
+/* Checks that a change gives a resident key no use that its record forbids. The standard's rules
+ * protect the key's other restrictions, but would let any use, such as CKA_SIGN, be switched on. */
 static CK_RV check_resident_uses(const Craton__Object *before, const struct attribute_list *after)
 {
 	Craton__ResidentRecord *record = resident_record_unpack(before);
@@ -45,6 +50,7 @@ static CK_RV check_resident_uses(const Craton__Object *before, const struct attr
 	return is_permitted ? CKR_OK : CKR_ATTRIBUTE_READ_ONLY;
 }
 
+/* Applies `changes` to the found object, and sets *out to the sealed result, which gets `id`. */
 static CK_RV changed_object(struct context *context, const struct found_object *found,
                             const struct id *id, const struct attribute_list *changes,
                             Craton__Object **out)
@@ -54,6 +60,7 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 	bool is_deferred = !complete && check_value_is_deferred(found->object);
 	struct attribute_list view = object_list(complete ? complete : found->object),
 			      attributes = { NULL, 0 }, secret = { NULL, 0 };
+
 	if (rv == CKR_OK)
 		rv = rules_change(&context->asker, &view, changes, &attributes);
 	if (rv == CKR_OK)
@@ -68,21 +75,25 @@ static CK_RV changed_object(struct context *context, const struct found_object *
 		rv = object_check_key_info(&view, changes, &attributes);
 	if (rv == CKR_OK)
 		rv = rules_take_secret(&attributes, &secret);
+
 	object_destroy(complete);
 	if (rv != CKR_OK) {
 		attribute_list_finish(&attributes);
 		return rv;
 	}
+
 	*out = object_create(context->request->slot, id, &attributes);
 	if (*out)
 		(*out)->defers_check_value = is_deferred;
 	rv = *out ? object_seal_anew(context, found->object, &secret, *out) : CKR_HOST_MEMORY;
+
 	attribute_list_finish(&secret);
 	return rv;
 }
 
-/* The change is committed, so the request has succeeded even if another one has destroyed the
- * object since. */
+/* Reads the summary of the changed object for the reply. If another request has destroyed the
+ * object since, the summary has only its id: the change is committed, so this request has still
+ * succeeded. */
 static CK_RV read_brief(struct context *context, Craton__ObjectBrief **out)
 {
 	const Craton__ObjectRef *ref = context->request->set_attributes->object;
@@ -96,6 +107,7 @@ static CK_RV read_brief(struct context *context, Craton__ObjectBrief **out)
 	}
 	if (rv != CKR_OK)
 		return rv;
+
 	object_brief(found.object, out);
 	object_destroy(found.object);
 	return *out ? CKR_OK : CKR_HOST_MEMORY;
@@ -106,6 +118,7 @@ static CK_RV answer_brief(struct context *context)
 	Craton__Created *body = REPLY_BODY(context->reply, CREATED, created);
 	if (!body)
 		return CKR_HOST_MEMORY;
+
 	body->list = calloc(1, sizeof(Craton__ObjectBrief *));
 	CK_RV rv = body->list ? read_brief(context, &body->list[0]) : CKR_HOST_MEMORY;
 	body->n_list = rv == CKR_OK;
@@ -120,23 +133,27 @@ static CK_RV store_change(struct context *context, const struct id *key, Craton_
 	change.object = object;
 	change.version = before->version;
 	event.level = object_get_level(context, object);
+
 	return growth_commit(
 		context, key, &event,
 		quota_subtract(quota_measure(&object, 1), quota_measure(&before->object, 1)),
 		record);
 }
 
-/* The new state is another object with another id: a node that has the old one loaded must not use
- * it for this one. */
+/* Changes a session object. The result is a new object with a new id, so that a node which has the
+ * old one in its key cache cannot use that in its place. */
 static CK_RV change_session_object(struct context *context, const struct found_object *found,
                                    const struct attribute_list *changes)
 {
 	struct id id = id_random();
 	struct attribute_list view = object_list(found->object);
 	Craton__Object *after = NULL;
-	/* a copy of a stored key must not gain a use */
+
+	/* A client with limited rights must not give a session copy of a stored key further uses.
+	 */
 	if (rights_protect(context->client->rights, &view))
 		return CKR_ACTION_PROHIBITED;
+
 	CK_RV rv = changed_object(context, found, &id, changes, &after);
 	if (rv == CKR_OK)
 		return creation_reply_changed(context, after);
@@ -153,16 +170,19 @@ static CK_RV change_found(struct context *context, const struct attribute_list *
 	CK_RV rv = object_find(context, context->request->set_attributes->object, &found);
 	if (rv != CKR_OK)
 		return rv;
+
 	id_from_bytes(&id, found.object->id.data, found.object->id.len);
 	rv = changed_object(context, &found, &id, changes, &after);
 	if (rv == CKR_OK)
 		rv = store_change(context, key, after, &found, record);
+
 	object_destroy(found.object);
 	object_destroy(after);
 	return rv;
 }
 
-/* What may be set but not taken back is no obstacle where this very request has set it. */
+/* Makes one attempt to change a token object. A retry that finds its own change applied already
+ * succeeds. Otherwise it could fail on an attribute that can be set only once. */
 static CK_RV change_stored(struct context *context, const struct attribute_list *changes,
                            unsigned attempt, struct request_record *record)
 {
@@ -173,8 +193,8 @@ static CK_RV change_stored(struct context *context, const struct attribute_list 
 	                        record);
 }
 
-/* Whoever loses has lost to somebody whose change was made, so all come to their turn, however many
- * they are. */
+/* Repeats the change while other clients' changes of the object get in first. Each conflict means
+ * that one of those has succeeded, so every client gets its turn, however many there are. */
 static CK_RV change_until_it_fits(struct context *context, const struct attribute_list *changes)
 {
 	struct request_record record = { .outcome = OUTCOME_CONFLICT };
@@ -185,10 +205,11 @@ static CK_RV change_until_it_fits(struct context *context, const struct attribut
 			                    "other clients keep changing this object; try again");
 		rv = change_stored(context, changes, i, &record);
 	}
+
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
 	if (rv == CKR_OK)
-		rv = change_settle_object(context, &record); /* it may have forbidden a use */
+		rv = change_settle_object(context, &record); /* the change may forbid a use */
 	return rv == CKR_OK ? answer_brief(context) : rv;
 }
 
@@ -197,6 +218,7 @@ CK_RV answer_set_attributes(struct context *context)
 	const Craton__SetAttributes *asked = context->request->set_attributes;
 	struct attribute_list changes = { NULL, 0 };
 	struct found_object found = { .object = NULL };
+
 	CK_RV rv = object_template(&changes, asked->attributes, asked->n_attributes);
 	if (rv == CKR_OK && asked->object && asked->object->carried) {
 		rv = object_find(context, asked->object, &found);
@@ -206,13 +228,15 @@ CK_RV answer_set_attributes(struct context *context)
 	} else if (rv == CKR_OK) {
 		rv = change_until_it_fits(context, &changes);
 	}
+
 	if (rv == CKR_OK)
 		count_one(&context->node->counters, COUNTER_CHANGE);
 	attribute_list_finish(&changes);
 	return rv;
 }
 
-/* Only of token objects, and only the types: a value may be secret. */
+/* Logs changes of token objects only. It names the attributes' types, because a value may be
+ * secret. */
 void audit_set_attributes(struct audit *audit)
 {
 	const Craton__SetAttributes *body = audit->request->set_attributes;
@@ -221,6 +245,7 @@ void audit_set_attributes(struct audit *audit)
 	if ((body->object && body->object->carried) ||
 	    audit->reply->fault == CRATON__FAULT__FAULT_UNKNOWN_OBJECT)
 		return;
+
 	for (size_t i = 0, used = 0; i < body->n_attributes && used < sizeof types; i++)
 		used += (size_t)snprintf(types + used, sizeof types - used, "%s0x%llx",
 		                         i ? "," : "",

@@ -1,4 +1,4 @@
-/* Objects as such: destroyed, read, measured, found. */
+/* The requests that destroy, read, measure and find objects. */
 #include "backend/key/physical.h"
 #include "common/cryptoki/key/resident_key.h"
 #include "node/holders.h"
@@ -13,15 +13,18 @@
 #include "tools/keys/interface.h"
 #include <stdlib.h>
 
-/* With a revision, the event destroys only the version that has it. */
+/* If the request names a KMIP revision, checks that the object has it, and restricts `event` to
+ * this version of the object. Some KMIP objects may be destroyed only by such a request. */
 static CK_RV require_revision(struct context *context, const struct found_object *found,
                               Craton__Event *event)
 {
 	uint64_t revision = context->request->destroy_object->kmip_revision;
 	struct attribute_list view = object_list(found->object);
 	struct kmip_head head;
+
 	if (!revision)
 		return kmip_needs_revision_to_destroy(&view) ? CKR_ACTION_PROHIBITED : CKR_OK;
+
 	event->object_destroyed->version = found->version;
 	event->level = object_get_level(context, found->object);
 	return event->level && kmip_head_of_object(&view, &head) && head.revision == revision
@@ -42,6 +45,7 @@ static CK_RV destroy_found(struct context *context, const struct id *key,
 	CK_RV rv = object_find(context, &ref, &found);
 	if (rv != CKR_OK)
 		return rv;
+
 	struct attribute_list view = object_list(found.object);
 	rv = rules_destroy(&context->asker, &view);
 	if (rv == CKR_ACTION_PROHIBITED)
@@ -51,21 +55,23 @@ static CK_RV destroy_found(struct context *context, const struct id *key,
 	object_destroy(found.object);
 	if (rv != CKR_OK)
 		return rv;
+
 	change.slot = context->request->slot;
 	change.id = *id;
 	return change_commit(context, key, &event, context->deadline, record);
 }
 
-/* A key that was destroyed signs nowhere any more, so it is not enough that this node has applied
- * it. */
+/* The reply waits until every node with a lease has applied the destruction, so that none of them
+ * uses the key after C_DestroyObject has returned. */
 CK_RV answer_destroy_object(struct context *context)
 {
 	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
 	struct request_record record;
 	CK_RV rv = change_is_known(context, &key, &record) ? CKR_OK
 	                                                   : destroy_found(context, &key, &record);
-	/* it may not have been found because it is done */
+	/* The object may be missing because another attempt of this request has destroyed it. */
 	rv = change_after_all(context, &key, rv, &record);
+
 	if (rv == CKR_OK)
 		rv = record.outcome == OUTCOME_CONFLICT
 		             ? CKR_ATTRIBUTE_VALUE_INVALID
@@ -74,6 +80,7 @@ CK_RV answer_destroy_object(struct context *context)
 		rv = change_settle_object(context, &record);
 	if (rv != CKR_OK)
 		return rv;
+
 	count_one(&context->node->counters, COUNTER_DESTROY);
 	return context_set_done(context);
 }
@@ -111,8 +118,10 @@ static CK_RV answer_residence(struct context *context, const Craton__Object *obj
 	return is_set ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* A KMIP server requests a value together with the flags that show whether the key is closed, and
- * reports that refusal itself. A claim hides no read beyond the client's rights. */
+/* Returns true if the client itself reports this refused read of a secret, so that the node need
+ * not note it. A KMIP server asks for a value together with the flags that show whether the key is
+ * non-extractable, and reports a refusal itself. The client must have all rights, so that a KMIP
+ * claim cannot hide a read beyond them. */
 static bool is_refusal_reported(const struct context *context, const struct attribute_list *object)
 {
 	const Craton__KmipClaim *claim = context->request->kmip_claim;
@@ -165,13 +174,15 @@ static CK_RV answer_value(struct context *context, const Craton__Object *object,
 	return rv;
 }
 
-/* A refusal of one attribute is that attribute's own; anything else is the whole call's. */
+/* Returns true if `rv` is the result for a single attribute. Any other code fails the whole
+ * request. */
 static bool is_attributes_own(CK_RV rv)
 {
 	return rv == CKR_OK || rv == CKR_ATTRIBUTE_SENSITIVE || rv == CKR_ATTRIBUTE_TYPE_INVALID;
 }
 
-/* What was asked before in this request: a sealed value goes through the token once. */
+/* Returns this request's earlier answer for the attribute `type`, or NULL. Reusing it keeps a
+ * sealed value from going through the token more than once. */
 static const Craton__AttributeAnswer *answered_before(const Craton__GetAttributesReply *body,
                                                       uint64_t type)
 {
@@ -202,17 +213,19 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
                            Craton__GetAttributesReply *body)
 {
 	const Craton__GetAttributes *asked = context->request->get_attributes;
-	size_t total = 0; /* one large value may be asked for many times */
+	size_t total = 0; /* limited, as a request may name one large value many times */
 	for (size_t i = 0; i < asked->n_types; i++) {
 		const Craton__AttributeAnswer *before = answered_before(body, asked->types[i]);
 		Craton__AttributeAnswer *answer = MESSAGE_APPEND(body, list);
 		if (!answer)
 			return CKR_HOST_MEMORY;
+
 		answer->type = asked->types[i];
 		CK_RV rv = before ? copy_answer(before, answer)
 		                  : read_answer(context, object, answer);
 		if (rv != CKR_OK)
 			return rv;
+
 		if ((total += answer->value.len) > FRAME_SIZE_MAX)
 			return CKR_DEVICE_MEMORY;
 		rv = context_claim_memory(context, total);
@@ -222,22 +235,24 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
 	return CKR_OK;
 }
 
-/* From the object's entry in the inventory. */
+/* Tells the client whether `object` is in a backup, as its entry in the inventory says. */
 static CK_RV answer_in_backup(struct context *context, const Craton__Object *object,
                               Craton__GetAttributesReply *body)
 {
 	struct attribute_list view = object_list(object);
-	/* read only */
+	/* The cast is safe, because the inventory only reads the attribute. */
 	Craton__Attribute *unique_id =
 		(Craton__Attribute *)(uintptr_t)attribute_list_get(&view, CKA_UNIQUE_ID);
 	Craton__InventoryRequest request = { .slot = object->slot,
 		                             .match = &unique_id,
 		                             .n_match = 1 };
+
 	Craton__InventoryPage *page = NULL;
 	enum err err = unique_id ? directory_inventory(context->node->directory, &request, &page)
 	                         : ERR_OK;
 	if (page && page->n_entries == 1)
 		body->in_backup = page->entries[0]->in_backup;
+
 	craton__inventory_page__free_unpacked(page, NULL);
 	return context_fail_err(context, err, "reading an object");
 }
@@ -249,18 +264,21 @@ CK_RV answer_get_attributes(struct context *context)
 	if (asked->n_types > ATTRIBUTES_MAX)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the request has more than %d attributes", ATTRIBUTES_MAX);
+
 	CK_RV rv = object_find(context, asked->object, &found);
 	if (rv != CKR_OK)
 		return rv;
+
 	Craton__GetAttributesReply *body = REPLY_BODY(context->reply, ATTRIBUTES, attributes);
 	rv = body ? answer_values(context, found.object, body) : CKR_HOST_MEMORY;
 	if (rv == CKR_OK && asked->wants_in_backup && !found.is_carried)
 		rv = answer_in_backup(context, found.object, body);
+
 	object_destroy(found.object);
 	return rv;
 }
 
-#define FIND_COUNT_MAX 4096 /* briefs in one answer; `more` says that there are others */
+#define FIND_COUNT_MAX 4096 /* objects in one reply; `more` says that there are others */
 
 static uint32_t find_limit(uint32_t asked)
 {
@@ -273,8 +291,10 @@ static bool match_with_rights(const void *rights, const struct attribute_list *o
 	return rights_match(*(const enum rights *)rights, object, wanted, cache);
 }
 
-/* A search that takes several answers goes on at any member. An older program knows only how to go
- * on by id: so that is the order of all of it while the asker, or another node, may be one. */
+/* Returns one page of the search, in the order of creation if possible. Any member may get the
+ * request for the next page, and older releases can continue a search only by object id. So a
+ * search of several pages goes in the order of ids if the client or another node may be that old.
+ */
 static enum err find(struct context *context, const struct attribute_list *wanted,
                      const struct id *after, Craton__FindReply *out)
 {
@@ -313,9 +333,11 @@ CK_RV answer_find(struct context *context)
 	if (asked->after.len && !id_from_bytes(&after, asked->after.data, asked->after.len))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "an object id must have %d bytes", ID_SIZE);
+
 	CK_RV rv = object_template(&wanted, asked->attributes, asked->n_attributes);
 	if (rv != CKR_OK)
 		return rv;
+
 	Craton__FindReply *body = malloc(sizeof *body);
 	enum err err = body ? find(context, &wanted, &after, body) : ERR_NO_MEMORY;
 	attribute_list_finish(&wanted);
@@ -323,20 +345,22 @@ CK_RV answer_find(struct context *context)
 		free(body);
 		return context_fail_err(context, err, "searching");
 	}
+
 	context->reply->body_case = CRATON__REPLY__BODY_FIND;
 	context->reply->find = body;
 	count_one(&context->node->counters, COUNTER_FIND);
 	return object_name_holders(context->node, body->list, body->n_list);
 }
 
-/* 5.7: "The size is given in bytes and is a measure of how much token memory the object takes up."
- * Ours is the directory, and what is kept there is the packed object. */
+/* PKCS#11, 5.7: "The size is given in bytes and is a measure of how much token memory the object
+ * takes up." The slot's memory is the directory, so the size is that of the packed object. */
 CK_RV answer_object_size(struct context *context)
 {
 	struct found_object found;
 	CK_RV rv = object_find(context, context->request->object_size->object, &found);
 	if (rv != CKR_OK)
 		return rv;
+
 	Craton__ObjectSizeReply *body = REPLY_BODY(context->reply, OBJECT_SIZE, object_size);
 	if (body)
 		body->size = craton__object__get_packed_size(found.object);
@@ -344,8 +368,8 @@ CK_RV answer_object_size(struct context *context)
 	return body ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* The handler only finds the object. node/server/count.c counts the report, also if the object has
- * been destroyed by now. */
+/* Handles a KMIP server's report for the audit trail. The handler only notes the object that it
+ * names. node/server/count.c counts the report, even if the object has been destroyed by now. */
 CK_RV answer_kmip_report(struct context *context)
 {
 	const ProtobufCBinaryData *named = &context->request->kmip_report->object;

@@ -28,7 +28,8 @@ CK_RV period_inherit(struct context *context, const Craton__Object *before,
 	    attribute_list_get(changes, CKA_CRATON_ROTATE_AFTER))
 		return CKR_OK;
 
-	/* This node may have missed a change of the period. */
+	/* Catch up first, because this node may have missed a change of the previous version's
+	 * period. */
 	struct master_predecessor predecessor;
 	enum err err = context_catch_up(context, NODE_ELECTIONS_MS(context->node));
 	if (err == ERR_OK)

@@ -9,7 +9,7 @@
 /* The maximum number of objects that one search examines. */
 #define CANDIDATES_MAX 256
 
-/* A locked certificate, and the public key that it certifies. */
+/* A certificate with CKA_DESTROYABLE false, and the public key that it certifies. */
 struct locked_certificate {
 	const Craton__Object *object;
 	EVP_PKEY *public_key;
@@ -43,7 +43,8 @@ static bool is_successor(const struct locked_certificate *locked, const Craton__
 	return has_same_key;
 }
 
-/* Returns ERR_NOT_FOUND unless an object of `class` has the attribute and passes `test`. */
+/* Searches the slot for an object of `class` whose attribute `type` has `value`, and that passes
+ * `test`. Returns ERR_NOT_FOUND if there is none. */
 static enum err find_candidate(struct directory *directory, const struct locked_certificate *locked,
                                CK_OBJECT_CLASS class, CK_ATTRIBUTE_TYPE type, struct bytes value,
                                candidate_test *test)

@@ -9,7 +9,7 @@
 #include "node/object/object.h"
 #include <string.h>
 
-/* This holds the RSAPrivateKey of a key with 16384 bits. */
+/* The size of a buffer that can hold the DER-encoded RSAPrivateKey of a 16384-bit key. */
 #define RSA_DER_SIZE_MAX 10240
 
 static bool is_of_other_group(const struct context *context, const struct attribute_list *object)
@@ -23,8 +23,9 @@ static bool is_of_other_group(const struct context *context, const struct attrib
 	return owner.size && !bytes_equal(owner, group);
 }
 
-/* Some KMIP clients fetch their key for each use, so it stays in the key cache. False after any
- * error, which unsealing it will then find and classify. */
+/* Reads the value of a KMIP secret key through the key cache, because some KMIP clients fetch their
+ * key for each use. Returns false for other objects, and after any error. The caller then unseals
+ * the value, which meets the error again and classifies it. */
 static bool read_cached_value(struct context *context, const Craton__Object *object,
                               struct buf *out)
 {
@@ -89,13 +90,14 @@ CK_RV secret_read_value(struct context *context, const Craton__Object *object,
 {
 	CK_RV rv = read_sealed_value(context, object, type, out);
 
-	/* Any other error fails the whole request, which is then counted as a failed read. */
+	/* Note the read for the audit trail, unless only this attribute was refused. After any
+	 * other error the whole request fails, and is counted as a failed read. */
 	if (rv != CKR_ATTRIBUTE_SENSITIVE && rv != CKR_ATTRIBUTE_TYPE_INVALID)
 		context->client->usage.has_read_secret = true;
 	return rv;
 }
 
-/* ---- digests */
+/* ---- Digests */
 
 static CK_RV read_permitted_value(struct context *context, const Craton__Object *object,
                                   CK_ATTRIBUTE_TYPE type, struct buf *out)

@@ -18,7 +18,8 @@
 #define ORPHAN_S 60 /* a worker whose node has died ends after this time at the latest */
 #define WRONG_PIN_FLAGS (CKF_USER_PIN_COUNT_LOW | CKF_USER_PIN_FINAL_TRY | CKF_USER_PIN_LOCKED)
 
-/* Both sides are the same program, so these two structures are sent as they are. */
+/* The node and its worker are the same program, so they exchange these two structures as raw bytes.
+ */
 struct trial_facts {
 	struct id digest, new_digest, file_stamp;
 	bool has_logged_in;
@@ -60,6 +61,7 @@ struct id pin_file_stamp(const char *path)
 	struct stat st;
 	if (stat(path, &st) != 0)
 		return stamp;
+
 	const int64_t facts[] = { (int64_t)st.st_ino, st.st_size, st.st_mtim.tv_sec,
 		                  st.st_mtim.tv_nsec };
 	sha256(&(struct bytes){ facts, sizeof facts }, 1, hash);
@@ -67,8 +69,9 @@ struct id pin_file_stamp(const char *path)
 	return stamp;
 }
 
-/* ---- in the worker */
+/* ---- In the worker */
 
+/* Reports the PIN as refused without trying it, because the token has refused it before. */
 static enum pin_verdict recall_refusal(const struct pin_trial *trial, struct complaint *why)
 {
 	const char *addition = trial->token.pin ? secret_text_find_addition(trial->token.pin)
@@ -90,6 +93,7 @@ static enum pin_verdict try_pin(struct pin_trial *trial, const struct secret *pi
 		pin_history_note_login(&trial->history, digest);
 	if (verdict != PIN_REFUSED)
 		return verdict;
+
 	if (trial->facts.has_logged_in)
 		pin_history_forget_refusals(&trial->history);
 	pin_history_add_refusal(&trial->history, digest);
@@ -100,15 +104,19 @@ static enum pin_verdict try_pin(struct pin_trial *trial, const struct secret *pi
 
 static enum pin_verdict verify_pin(struct pin_trial *trial, struct complaint *why)
 {
+	/* If the token's warning flags have gone, another program has logged in since the last
+	 * refusal, so refused PINs may be tried again. */
 	if (trial->history.is_count_low && !(trial->module.info.flags & WRONG_PIN_FLAGS))
 		pin_history_forget_refusals(&trial->history);
+
 	if (!trial->token.pin || pin_history_has_refusal(&trial->history, &trial->facts.digest))
 		return recall_refusal(trial, why);
 	return try_pin(trial, trial->token.pin, &trial->facts.digest, why);
 }
 
-/* If the old PIN is refused, the token's own tool or an interrupted command may have set the new
- * one. An operator has typed it, so it is always tried. */
+/* Changes the token's PIN. If the old PIN is refused, it tries the new one, which the token's own
+ * tool or an interrupted command may have set already. An operator has just typed the new PIN, so
+ * it is tried even if it was refused before. */
 static enum pin_verdict change_pin(struct pin_trial *trial, struct complaint *why)
 {
 	const struct secret *pin = trial->token.pin, *new_pin = trial->new_pin;
@@ -118,19 +126,23 @@ static enum pin_verdict change_pin(struct pin_trial *trial, struct complaint *wh
 		return try_pin(trial, new_pin, &trial->facts.new_digest, why);
 	if (verdict != PIN_ACCEPTED)
 		return verdict;
+
 	if (trial->is_node_running) {
 		complain(why, ERR_BUSY,
 		         "the node is running, and logged in with the old PIN: stop it first");
 		return PIN_UNCHECKED;
 	}
+
 	if (provision_change_pin(&trial->module, trial->session, pin, new_pin, why) != ERR_OK)
 		return PIN_UNCHECKED;
+
 	pin_history_forget_refusals(&trial->history);
 	pin_history_add_refusal(&trial->history, &trial->facts.digest);
 	return PIN_ACCEPTED;
 }
 
-/* No C_Logout: some tokens share a login among processes. */
+/* Opens the token, and verifies or changes the PIN. It never calls C_Logout, because some tokens
+ * share one login among all processes. */
 static enum pin_verdict use_token(struct pin_trial *trial, struct complaint *why)
 {
 	bool was_refused = !trial->new_pin &&
@@ -138,6 +150,7 @@ static enum pin_verdict use_token(struct pin_trial *trial, struct complaint *why
 	enum pin_verdict verdict = PIN_UNCHECKED;
 	if (was_refused && !trial->history.is_count_low)
 		return recall_refusal(trial, why);
+
 	if (module_open(&trial->token, &trial->module, why) == ERR_OK &&
 	    module_session(&trial->module, &trial->session, why) == ERR_OK) {
 		verdict = trial->new_pin ? change_pin(trial, why) : verify_pin(trial, why);
@@ -151,7 +164,8 @@ static void send_result(const struct trial_result *result)
 	worker_send(TOKEN_WORK_SHORT, result, sizeof *result);
 }
 
-/* The history is written before the module ends, which may crash or hang. */
+/* Runs the check and sends its result. Both the history and the result are written before the
+ * module is finalised, because that may crash or hang. */
 static void run_trial(struct pin_trial *trial)
 {
 	struct trial_result result = { PIN_UNCHECKED, { "" } };
@@ -162,6 +176,7 @@ static void run_trial(struct pin_trial *trial)
 		         trial->state_folder, strerror(errno));
 	else
 		result.verdict = use_token(trial, &result.why);
+
 	if (!id_is_zero(&trial->facts.file_stamp) &&
 	    (trial->new_pin ? result.verdict == PIN_ACCEPTED : result.verdict != PIN_UNCHECKED)) {
 		trial->history.file_stamp = trial->facts.file_stamp;
@@ -170,6 +185,7 @@ static void run_trial(struct pin_trial *trial)
 	if (fd >= 0)
 		pin_record_write(fd, &trial->history, sizeof trial->history);
 	send_result(&result);
+
 	module_close(&trial->module);
 	if (fd >= 0)
 		close(fd);
@@ -180,7 +196,8 @@ bool pin_check_is_worker(int argc, char *const argv[])
 	return argc == 2 && strcmp(argv[1], WORKER_VERB) == 0;
 }
 
-/* The worker outlives a node that is killed: SoftHSM rewrites the token's file during a login. */
+/* The worker goes on even if its node is killed, for at most ORPHAN_S. SoftHSM rewrites the token's
+ * file during a login, and must not be interrupted in that. */
 int pin_check_serve(void)
 {
 	struct pin_trial trial = { .new_pin = NULL };
@@ -188,22 +205,25 @@ int pin_check_serve(void)
 	prctl(PR_SET_NAME, "cratond-pin");
 	prctl(PR_SET_PDEATHSIG, 0);
 	alarm(ORPHAN_S);
+
 	buf_init(&request, WORKER_MESSAGE_SIZE_MAX);
 	enum err err = worker_attach(&request);
 	struct cursor cursor = cursor_over(request.data, request.size);
 	struct secret *pin = worker_read_token(&cursor, &trial.token);
 	trial.state_folder = worker_read_text(&cursor);
 	const uint8_t *facts = cursor_bytes(&cursor, sizeof trial.facts);
+
 	if (err == ERR_OK && !cursor.failed) {
 		memcpy(&trial.facts, facts, sizeof trial.facts);
 		run_trial(&trial);
 	}
+
 	secret_destroy(pin);
 	buf_finish(&request);
 	return err == ERR_OK && !cursor.failed ? EX_OK : EX_USAGE;
 }
 
-/* ---- in the supervisor */
+/* ---- In the worker's parent process */
 
 struct pin_supervisor {
 	const struct pin_check *check;
@@ -221,6 +241,7 @@ static void prepare_trial(const struct pin_check *check, struct pin_trial *out)
 		.is_node_running = check->is_node_running,
 		.facts = { .file_stamp = check->file_stamp, .has_logged_in = check->has_logged_in },
 	};
+
 	if (check->pin)
 		out->facts.digest = pin_history_digest(check->cluster_secret, check->pin);
 	if (check->new_pin)
@@ -265,14 +286,17 @@ static enum pin_verdict supervise_worker(struct worker_job *job, struct pin_supe
 	const struct node_config *config = supervisor->check->config;
 	const struct trial_result *result = &supervisor->result;
 	struct worker_end end;
+
 	prepare_trial(supervisor->check, &supervisor->trial);
 	job->limits_ms[TOKEN_WORK_SHORT] = config->answer_limit_ms;
 	job->limits_ms[TOKEN_WORK_LONG] = supervisor->check->new_pin ? config->generate_limit_ms
 	                                                             : 2 * config->answer_limit_ms;
 	job->receive = receive_result;
 	job->context = supervisor;
+
 	if (worker_run(job, &end, complaint) != ERR_OK)
 		return PIN_UNCHECKED;
+
 	if (result->verdict != PIN_UNCHECKED || *result->why.text)
 		*complaint = result->why;
 	else if (end.outcome == WORKER_HUNG)

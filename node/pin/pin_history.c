@@ -8,6 +8,7 @@ struct id pin_history_digest(const struct secret *cluster_secret, const struct s
 	static const char purpose[] = "craton refused token PIN";
 	uint8_t mac[SHA256_SIZE];
 	struct id digest;
+
 	hmac_sha256(cluster_secret->data, cluster_secret->size,
 	            (struct bytes[]){ { purpose, sizeof purpose }, { pin->data, pin->size } }, 2,
 	            mac);

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define TURN_MS 60000  /* between two looks at the PIN file */
-#define REST_MS 10000  /* at least, on average, between two checks for `craton status` */
-#define REST_FACTOR 20 /* a slow token rests for this multiple of the time of its check */
-#define BURST 6        /* checks in a row, after as many rests */
+#define TURN_MS 60000  /* the longest time between two looks at the PIN file */
+#define REST_MS 10000  /* the least average time between checks for `craton status` */
+#define REST_FACTOR 20 /* with a slow token, that time is this many times a check's */
+#define BURST 6        /* the most checks that can be saved up and run in a row */
 
 struct pin_watch {
 	struct node *node;
@@ -20,17 +20,17 @@ struct pin_watch {
 	_Atomic bool is_running;
 	_Atomic int state;
 
-	/* Only the routine uses these. */
-	struct id stamp_in_use; /* the version of a credential's file that has the PIN in use */
+	/* Only the watch's own thread uses these three fields. */
+	struct id stamp_in_use; /* the version of the credential file with the PIN in use */
 	struct id stamp_seen;
 	struct pin_facts facts;
 
 	pthread_mutex_t lock; /* guards all below */
 	pthread_cond_t turn_ended;
-	struct secret *pin; /* in use; NULL before the first login */
-	bool is_refused;    /* at the node's own login */
+	struct secret *pin; /* the PIN in use, or NULL before the first login */
+	bool is_refused;    /* true if the token refused it at the node's own login */
 	bool has_new_login;
-	/* the latter is the earliest time of a check for `craton status` */
+	/* The time of the last check, and the earliest time of the next one for `craton status`. */
 	int64_t checked_ms, next_check_ms;
 	uint64_t refreshes_asked, refreshes_done;
 };
@@ -45,6 +45,7 @@ Craton__TokenPinState pin_watch_judge(const struct pin_facts *facts)
 	if (facts->file == PIN_FILE_SAME)
 		return is_refused ? CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED
 		                  : CRATON__TOKEN_PIN_STATE__TOKEN_PIN_FITS;
+
 	if (facts->of_file == PIN_REFUSED ||
 	    (facts->file == PIN_FILE_OTHER && facts->in_use == PIN_ACCEPTED))
 		return CRATON__TOKEN_PIN_STATE__TOKEN_PIN_REFUSED;
@@ -81,7 +82,7 @@ static void replace_pin_locked(struct pin_watch *watch, const struct secret *pin
 	watch->pin = copy;
 }
 
-/* ---- one turn */
+/* ---- One turn of the thread */
 
 struct pin_watch_turn {
 	struct secret *pin, *file_pin;
@@ -102,6 +103,7 @@ static struct pin_watch_turn begin_turn(struct pin_watch *watch)
 		          (is_asked && now_ms >= watch->next_check_ms),
 		.refreshes = watch->refreshes_asked,
 	};
+
 	if (watch->has_new_login) {
 		watch->facts.in_use = watch->is_refused ? PIN_REFUSED : PIN_ACCEPTED;
 		turn.is_due |= watch->is_refused;
@@ -130,19 +132,22 @@ static void read_named_file(struct pin_watch *watch, struct pin_watch_turn *turn
 		                                                           : PIN_FILE_OTHER;
 }
 
-/* `cratond --check` and `cratond pin` can read the file, and leave their verdict. */
+/* Learns whether the PIN in a systemd credential's file is right. The node may not read that file,
+ * but `cratond --check` and `cratond pin` can, and they leave their result in the PIN history. */
 static void read_credential_verdict(struct pin_watch *watch, struct pin_watch_turn *turn)
 {
 	struct pin_history history;
 	watch->facts.file = id_is_zero(&turn->stamp)                       ? PIN_FILE_MISSING
 	                    : id_equal(&turn->stamp, &watch->stamp_in_use) ? PIN_FILE_SAME
 	                                                                   : PIN_FILE_HIDDEN;
+
 	int fd = watch->facts.file == PIN_FILE_HIDDEN
 	                 ? pin_history_open_existing(watch->node->config->state_folder, &history)
 	                 : -1;
 	if (fd < 0)
 		return;
 	close(fd);
+
 	if (!id_equal(&history.file_stamp, &turn->stamp) ||
 	    watch->facts.of_file == history.file_verdict)
 		return;
@@ -154,12 +159,14 @@ static void read_file(struct pin_watch *watch, struct pin_watch_turn *turn)
 {
 	if (watch->file.kind == PIN_FILE_NONE)
 		return;
+
 	turn->stamp = pin_file_stamp(watch->file.path);
 	if (!id_equal(&turn->stamp, &watch->stamp_seen)) {
 		watch->stamp_seen = turn->stamp;
 		watch->facts.of_file = PIN_UNCHECKED;
 		turn->is_due = true;
 	}
+
 	if (watch->file.kind == PIN_FILE_SETTING)
 		read_named_file(watch, turn);
 	else
@@ -180,11 +187,13 @@ static enum pin_verdict check_pin(struct pin_watch *watch, const struct secret *
 	return verdict;
 }
 
-/* While the token accepts the PIN in use, another one in the file is wrong, and is not tried. */
+/* Checks the PIN in use, and if the token refuses it, the PIN in the file. As long as the token
+ * accepts the PIN in use, a different PIN in the file must be wrong, and is not tried. */
 static void check_pins(struct pin_watch *watch, const struct pin_watch_turn *turn)
 {
 	struct pin_facts *facts = &watch->facts;
 	int64_t begun_ms = clock_ms();
+
 	facts->in_use = turn->is_refused
 	                        ? PIN_REFUSED
 	                        : check_pin(watch, turn->pin, facts->in_use != PIN_REFUSED);
@@ -192,9 +201,11 @@ static void check_pins(struct pin_watch *watch, const struct pin_watch_turn *tur
 		facts->of_file = facts->in_use == PIN_REFUSED
 		                         ? check_pin(watch, turn->file_pin, false)
 		                         : PIN_UNCHECKED;
+
 	if (facts->file == PIN_FILE_HIDDEN && facts->in_use == PIN_ACCEPTED &&
 	    facts->of_file == PIN_ACCEPTED)
 		watch->stamp_in_use = turn->stamp;
+
 	bool is_replaced = turn->file_pin && facts->file == PIN_FILE_OTHER &&
 	                   facts->of_file == PIN_ACCEPTED;
 	pthread_mutex_lock(&watch->lock);
@@ -206,6 +217,7 @@ static void check_pins(struct pin_watch *watch, const struct pin_watch_turn *tur
 		watch->is_refused = watch->has_new_login = false;
 	}
 	pthread_mutex_unlock(&watch->lock);
+
 	if (!is_replaced)
 		return;
 	*facts = (struct pin_facts){ .in_use = PIN_ACCEPTED, .file = PIN_FILE_SAME };
@@ -230,7 +242,8 @@ static void publish_state(struct pin_watch *watch)
 		log_warn("node", "token PIN needs attention state=%s", names[state]);
 }
 
-/* A token that is out or lent to another process is left alone. */
+/* Runs one turn of the thread. A token that is out of service or lent to another process is not
+ * checked, unless it has refused the node's own login. */
 static int64_t run_turn(void *context)
 {
 	struct pin_watch *watch = context;
@@ -246,7 +259,7 @@ static int64_t run_turn(void *context)
 	return interval_ms < TURN_MS ? interval_ms : TURN_MS;
 }
 
-/* ---- for other threads */
+/* ---- Functions for other threads */
 
 struct pin_watch *pin_watch_create(struct node *node)
 {
@@ -255,8 +268,9 @@ struct pin_watch *pin_watch_create(struct node *node)
 		free(watch);
 		return NULL;
 	}
+
 	watch->node = node;
-	/* a node that has just started has two checks */
+	/* Dating this back allows two checks in a row right after the start. */
 	watch->next_check_ms = clock_ms() - REST_MS;
 	pin_file_find(node->config, &watch->file);
 	watch->stamp_in_use = watch->stamp_seen = pin_file_stamp(watch->file.path);
@@ -303,6 +317,7 @@ void pin_watch_refresh(struct pin_watch *watch, deadline_ms deadline)
 {
 	if (!watch || !atomic_load(&watch->is_running))
 		return;
+
 	pthread_mutex_lock(&watch->lock);
 	uint64_t refresh = ++watch->refreshes_asked;
 	routine_wake(watch->routine);
@@ -318,6 +333,7 @@ static void record_login(const struct node *node, const struct secret *pin)
 	int fd = pin_history_open_existing(node->config->state_folder, &history);
 	if (fd < 0)
 		return;
+
 	struct id digest = pin_history_digest(node->cluster_secret, pin);
 	if (history.is_count_low || pin_history_has_refusal(&history, &digest)) {
 		pin_history_note_login(&history, &digest);
@@ -332,11 +348,13 @@ void pin_watch_note_login(struct pin_watch *watch, const struct secret *pin, boo
 		return;
 	if (is_accepted)
 		record_login(watch->node, pin);
+
 	pthread_mutex_lock(&watch->lock);
 	if (is_accepted || !watch->pin)
 		replace_pin_locked(watch, pin);
 	if (is_accepted)
 		watch->checked_ms = clock_ms();
+
 	bool is_new = is_accepted ||
 	              (!watch->is_refused && watch->pin && is_same_pin(watch->pin, pin));
 	if (is_new) {
@@ -344,6 +362,7 @@ void pin_watch_note_login(struct pin_watch *watch, const struct secret *pin, boo
 		watch->has_new_login = true;
 	}
 	pthread_mutex_unlock(&watch->lock);
+
 	if (is_new && !is_accepted)
 		routine_wake(watch->routine);
 }
@@ -352,6 +371,7 @@ struct secret *pin_watch_copy_new_pin(struct pin_watch *watch, const struct secr
 {
 	if (!watch)
 		return NULL;
+
 	pthread_mutex_lock(&watch->lock);
 	struct secret *copy = watch->pin && !is_same_pin(watch->pin, pin) ? secret_copy(watch->pin)
 	                                                                  : NULL;

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LOOK_MS 60000               /* between turns when nothing wakes the thread */
-#define RETRY_MS 1000               /* after a turn in which token or cluster failed */
-#define RECORD_SIZE_MAX (60u << 10) /* the directory's limit is 64 KiB */
+#define LOOK_MS 60000               /* the time between turns if nothing wakes the thread */
+#define RETRY_MS 1000               /* the time until the next turn after a failed one */
+#define RECORD_SIZE_MAX (60u << 10) /* the directory allows 64 KiB for a record */
 
-/* ---- the thread and its end */
+/* ---- Stopping and waking the thread */
 
 static void set_flag(struct proofs *proofs, bool *flag, bool value)
 {
@@ -61,7 +61,7 @@ void proofs_wake(struct proofs *proofs)
 		routine_wake(proofs->routine);
 }
 
-/* ---- conclusions from the records */
+/* ---- Conclusions from the members' records */
 
 static void log_kinds(uint64_t before, uint64_t now, const char *what)
 {
@@ -104,9 +104,9 @@ static void note_foreign(struct proofs *proofs, const struct proof_view *view,
 	}
 }
 
-/* Returns true if the token makes keys of this kind but cannot open them again. That the token has
- * the mechanism does not prove this, because other kinds use the same mechanism. Nor does a failure
- * that may have been transient. */
+/* Returns true if no member makes keys of this kind, and this token generates them but cannot
+ * unseal them again. That the token lists the generating mechanism proves nothing, because other
+ * kinds use the same one. A failure that may have been transient does not count. */
 static bool is_never_opened(const struct proofs *proofs, const struct proof_kind *judged,
                             uint32_t ours, size_t kind)
 {
@@ -116,7 +116,8 @@ static bool is_never_opened(const struct proofs *proofs, const struct proof_kind
 	       !answer_is_transient(own->shortfalls[kind].why);
 }
 
-/* A member that has no record yet is assumed to have the domain's key pair. */
+/* Returns true unless all other members lack the domain's RSA key pair. A member that has published
+ * no record yet is assumed to have it. */
 static bool is_pair_shared(const struct proof_view *view, const struct proof_member *self)
 {
 	size_t others = 0, lacking = 0;
@@ -200,10 +201,11 @@ static void take_offers(struct proofs *proofs, const struct proof_view *view)
 	free(before);
 }
 
-/* ---- one turn */
+/* ---- One turn of the thread */
 
-/* The first round tests the samples on which the kinds of keys depend. The second also tests the
- * domain keys of each single token, which takes longer in a large cluster. */
+/* Tests the other members' sample keys, in two rounds. The first tests only those that decide which
+ * kinds of keys this node creates. The second also tests the domain keys of each single token,
+ * which takes longer in a large cluster. */
 static enum err prove(struct proofs *proofs, const struct proof_view *view,
                       struct proof_member *self, struct buf *packed)
 {
@@ -223,7 +225,8 @@ static enum err prove(struct proofs *proofs, const struct proof_view *view,
 	return proofs_leave_token(proofs) ? err : ERR_CLOSED;
 }
 
-/* Another count needs a new record, even if no record in the directory has changed. */
+/* Counts the other domains in the token. A changed count forces a new record of this node, even if
+ * no record in the directory has changed. */
 static void note_other_domains(struct proofs *proofs)
 {
 	unsigned count = 0;
@@ -247,7 +250,7 @@ static enum err look(struct proofs *proofs)
 	enum err err = directory_settings_digest(node->directory, &(const char *){ SETTING_TOKEN },
 	                                         1, digest);
 	if (err != ERR_OK || memcmp(digest, proofs->seen, sizeof digest) == 0)
-		return err; /* other settings change often */
+		return err; /* most wake-ups are for other settings than the token records */
 
 	err = proof_view_read(node->directory, domain_id(node->domain), &view);
 	if (err != ERR_OK)
@@ -288,7 +291,7 @@ static int64_t take_turn(void *context)
 	return next_ms;
 }
 
-/* ---- beginning and end */
+/* ---- Creation and destruction */
 
 struct proofs *proofs_create(struct node *node)
 {
@@ -325,10 +328,10 @@ void proofs_destroy(struct proofs *proofs)
 	free(proofs);
 }
 
-/* ---- functions for requests */
+/* ---- Functions for request handlers */
 
-/* For requests that arrive before the thread's first result. *out is NULL while the cluster keeps
- * no records. */
+/* Reads the members' token records for a request that cannot rely on the thread's last result. *out
+ * is NULL while the cluster keeps no such records. */
 static enum err read_records(const struct node *node, struct proof_view **out)
 {
 	*out = NULL;
@@ -339,7 +342,8 @@ static enum err read_records(const struct node *node, struct proof_view **out)
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Reads the directory each time: a node that has just joined starts with an empty one. */
+/* Returns true if another member has published a record, or if the records cannot be read. The
+ * result is not cached, because a node that has just joined starts with an empty directory. */
 static bool has_samples_to_test(const struct node *node)
 {
 	struct proof_view *view;
@@ -354,8 +358,8 @@ static bool has_samples_to_test(const struct node *node)
 	return has;
 }
 
-/* The kinds that the thread has judged to be made nowhere, without those that later records show to
- * be made. */
+/* Returns the kinds of keys that no member creates. It takes the thread's last result, and removes
+ * the kinds that the newer records in `view` show to be created after all. */
 static uint64_t find_unmade(const struct proofs *proofs, const struct proof_view *view)
 {
 	uint64_t unmade = atomic_load(&proofs->nowhere);
@@ -365,7 +369,8 @@ static uint64_t find_unmade(const struct proofs *proofs, const struct proof_view
 	return unmade;
 }
 
-/* A refusal is final for the application, so it must not come from records that are out of date. */
+/* Checks in the current records that no member creates such keys. The application takes that
+ * refusal as final, so it must not rest on an outdated result of the thread. */
 static enum proof confirm_refusal(const struct node *node, uint64_t kinds)
 {
 	struct proof_view *view;
@@ -410,7 +415,8 @@ bool proofs_open_elsewhere(const struct node *node, const Craton__Object *object
 	return kind != SAMPLE_KIND_NONE && (atomic_load(&proofs->foreign[way]) & 1ull << kind);
 }
 
-/* NULL before the thread's first result, and without memory. */
+/* Returns a copy of the thread's list of offered mechanisms. Returns NULL if there is none yet, or
+ * if memory runs out. */
 static Craton__MechanismInfo *copy_offers(struct proofs *proofs, size_t *count)
 {
 	pthread_mutex_lock(&proofs->lock);
@@ -456,8 +462,8 @@ static bool is_offered_by(offer_source *source, struct node *node, CK_MECHANISM_
 	return offers;
 }
 
-/* The thread's list may be older than that of the member from which the application has learned the
- * mechanism. */
+/* If the thread's list lacks the mechanism, the current records are read too. The application may
+ * have learned of the mechanism from a member whose list is newer. */
 bool proofs_offers(struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
 {
 	return is_offered_by(proofs_list_offered, node, type, uses) ||

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FORMAT 1 /* of the samples: with another one, those in the directory are replaced */
+#define FORMAT 1 /* the samples' format; changing it replaces the published samples */
 
 struct samples {
 	Craton__KeySample *list[SAMPLE_KINDS_MAX * SAMPLE_WAY_COUNT];
@@ -39,8 +39,9 @@ static void add_sample(struct samples *samples, Craton__KeySample *sample)
 		samples->list[samples->count++] = sample;
 }
 
-/* Published samples stay, because the other members' verdicts name them. A later survey only adds
- * those that are missing. `published` may be NULL. */
+/* Chooses the sample keys for this node's record. Those that are published already stay, because
+ * the other members' results refer to them. A later survey only adds missing ones. `published` may
+ * be NULL. */
 static void choose_samples(const struct capabilities *found, const struct proof_member *published,
                            struct samples *out)
 {
@@ -62,7 +63,7 @@ static void describe_token(const CK_TOKEN_INFO *info, char *out, size_t size)
 	         info->firmwareVersion.minor);
 }
 
-/* The record with these samples and refusals, packed: nothing else of it is kept. */
+/* Builds this node's record with these samples and refusals, and packs it into `out`. */
 static enum err pack_record(const struct proofs *proofs, const uint8_t identity[SHA256_SIZE],
                             struct samples *samples, struct refusals *refusals, struct buf *out)
 {
@@ -76,12 +77,14 @@ static enum err pack_record(const struct proofs *proofs, const uint8_t identity[
 	char description[64];
 	if (!mechanisms)
 		return ERR_NO_MEMORY;
+
 	for (size_t i = 0; i < capabilities->count; i++)
 		mechanisms[i] = &capabilities->list[i];
 	sample_model(node->token, capabilities, model);
 	describe_token(&info, description, sizeof description);
+
 	record.identity = (ProtobufCBinaryData){ SHA256_SIZE, (uint8_t *)(uintptr_t)identity };
-	/* packing only reads it */
+	/* The casts are safe, because packing only reads the fields. */
 	record.domain = (ProtobufCBinaryData){ DOMAIN_ID_SIZE,
 		                               (uint8_t *)(uintptr_t)domain_id(node->domain) };
 	record.level = (char *)(uintptr_t)domain_level_name(domain_level(node->domain));
@@ -97,6 +100,7 @@ static enum err pack_record(const struct proofs *proofs, const uint8_t identity[
 	record.is_hardware = directory_level(node->directory) >= HARDWARE_LEVEL &&
 	                     token_is_hardware(node->token);
 	record.n_mechanisms = capabilities->count;
+
 	buf_reset(out);
 	bool is_packed = wire_pack_into(&record.base, out);
 	free(mechanisms);
@@ -111,15 +115,18 @@ enum err proof_record_update(struct proofs *proofs, const struct proof_view *vie
 	struct refusals *refusals = calloc(1, sizeof *refusals);
 	if (!refusals)
 		return ERR_NO_MEMORY;
+
 	digest_token(proofs->node, identity);
 	bool is_current = has_identity(self->record, identity);
 	choose_samples(&proofs->node->capabilities, is_current ? self : NULL, &samples);
 	if (is_current)
 		proof_samples_list_refusals(proofs, view, self, refusals);
+
 	enum err err = pack_record(proofs, identity, &samples, refusals, packed);
 	free(refusals);
 	if (err != ERR_OK)
 		return err;
+
 	Craton__TokenRecord *record = craton__token_record__unpack(NULL, packed->size,
 	                                                           packed->data);
 	if (record)

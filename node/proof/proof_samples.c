@@ -1,6 +1,6 @@
-/* The other members' samples. They are opened in the node's own process, like any key: some tokens
- * admit one process at a time, and others share sessions and logins between processes, so a worker
- * could interrupt the service. */
+/* Tests whether this token can unseal the other members' sample keys. The test runs in the node's
+ * own process, because a worker could interrupt the service: some tokens admit one process at a
+ * time, and others share sessions and logins between processes. */
 #include "backend/key/physical.h"
 #include "common/base/log/log.h"
 #include "node/proof/proof_private.h"
@@ -12,8 +12,9 @@ static bool is_of_model(const struct proof_member *a, const struct proof_member 
 	return x->len == y->len && memcmp(x->data, y->data, x->len) == 0;
 }
 
-/* One token of a model stands for all, except for the domain's keys, which each token holds by
- * itself. False: the sample has to be tried. */
+/* Finds out from earlier results whether this token unseals `sample`, and sets *rv. Returns false
+ * if the sample has to be tried. A result for one token counts for all tokens of its model, except
+ * for the samples that test the domain keys, of which each token has its own copy. */
 static bool find_verdict(const struct survey_cache *cache, const struct proof_view *view,
                          const struct proof_member *self, const struct proof_member *maker,
                          const Craton__KeySample *sample, CK_RV *rv)
@@ -24,6 +25,7 @@ static bool find_verdict(const struct survey_cache *cache, const struct proof_vi
 	bool is_known = survey_cache_find_verdict(cache, sample, rv);
 	if (is_known || kind == maker->open_kind)
 		return is_known;
+
 	is_known = is_of_model(self, maker) && self->samples[kind][way];
 	for (size_t i = 0; i < view->count && !is_known; i++) {
 		const struct proof_member *other = &view->members[i];
@@ -33,7 +35,8 @@ static bool find_verdict(const struct survey_cache *cache, const struct proof_vi
 	return is_known;
 }
 
-/* Walks through the samples of all other members; *place is 0 at first. NULL at the end. */
+/* Returns the next sample of any other member and sets *maker to that member, or returns NULL at
+ * the end. *place must be 0 in the first call. */
 static const Craton__KeySample *next_sample(const struct proof_view *view,
                                             const struct proof_member *self, size_t *place,
                                             const struct proof_member **maker)
@@ -51,25 +54,28 @@ static const Craton__KeySample *next_sample(const struct proof_view *view,
 	return NULL;
 }
 
-/* The survey has shown that the module survives its own encoding of private keys, but not another
- * model's. */
+/* Returns true if unsealing `sample` might crash the module. The survey has shown that the module
+ * survives its own encoding of private keys, but not that of another token model. */
 static bool may_crash_module(const struct proof_member *self, const struct proof_member *maker,
                              const Craton__KeySample *sample)
 {
 	return !is_of_model(self, maker) && object_class(sample->object) == CKO_PRIVATE_KEY;
 }
 
-/* A token that fails now proves nothing and disproves nothing. */
+/* Tries to unseal `sample`, and saves the result. If the token itself fails, that says nothing
+ * about the sample, so nothing is saved and ERR_IO is returned. */
 static enum err try_sample(struct proofs *proofs, const Craton__KeySample *sample, bool may_crash)
 {
 	const struct node *node = proofs->node;
 	bool is_final;
+
 	proofs_enter_token(proofs);
 	if (may_crash)
 		survey_cache_begin_verdict(node->survey_cache, &node->capabilities, sample);
 	CK_RV rv = sample_open(node->domain, &node->capabilities, sample, &is_final);
 	if (!proofs_leave_token(proofs))
 		return ERR_CLOSED;
+
 	if (rv != CKR_OK && is_final)
 		log_info("node", "sample key not unsealed kind=\"%s\" rv=0x%lx",
 		         sample_kind_name(sample_kind(sample->object)), rv);
@@ -105,6 +111,7 @@ void proof_samples_list_refusals(struct proofs *proofs, const struct proof_view 
 		if (!find_verdict(proofs->node->survey_cache, view, self, maker, sample, &rv) ||
 		    rv == CKR_OK)
 			continue;
+
 		Craton__KeyRefusal *refusal = &out->list[out->count];
 		craton__key_refusal__init(refusal);
 		refusal->sample = sample->object->sealed->mac;

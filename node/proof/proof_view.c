@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- records */
+/* ---- Records */
 
 void proof_member_set(struct proof_member *member, Craton__TokenRecord *record)
 {
@@ -105,7 +105,7 @@ enum err proof_view_read(struct directory *directory, const uint8_t domain[DOMAI
 	return err;
 }
 
-/* ---- judgement */
+/* ---- Deciding which members create a kind of key */
 
 CK_RV proof_refusal(const struct proof_member *member, const Craton__KeySample *sample)
 {
@@ -162,8 +162,9 @@ static int size_of(uint32_t group)
 	return __builtin_popcount(group);
 }
 
-/* Returns the largest group. Of two groups of equal size, the one with the oldest member wins,
- * because keys of its kind exist already. */
+/* Returns the largest group of members that can unseal each other's samples of this kind. Of two
+ * equal groups, the one with the oldest member wins, because keys made by that group exist already.
+ */
 static uint32_t find_group(const struct proof_view *view, size_t kind, enum sample_way way)
 {
 	uint32_t best = 0;
@@ -203,7 +204,7 @@ struct proof_kind proof_judge(const struct proof_view *view, size_t kind)
 	return out;
 }
 
-/* ---- mechanisms */
+/* ---- Mechanisms */
 
 /* Sorts the list by type, and merges the entries of each type into one that has all their uses and
  * key sizes. Returns the new count. */
@@ -230,7 +231,8 @@ static size_t merge_mechanisms(Craton__MechanismInfo *list, size_t count)
 	return kept;
 }
 
-/* A mechanism that makes only kinds of keys that no second member could open makes none. */
+/* Removes the generation flags from a mechanism if every kind of key that it generates is in
+ * `unmade`, the kinds that no second member could unseal. */
 static void drop_generation(uint64_t unmade, Craton__MechanismInfo *info)
 {
 	uint64_t kinds = 0;
@@ -242,7 +244,7 @@ static void drop_generation(uint64_t unmade, Craton__MechanismInfo *info)
 		info->flags &= ~(uint64_t)(CKF_GENERATE | CKF_GENERATE_KEY_PAIR);
 }
 
-/* The copy omits fields that only a later version knows. */
+/* Copies only the known fields, and so drops any that a later release has added to the message. */
 static Craton__MechanismInfo copy_mechanism(const Craton__MechanismInfo *from)
 {
 	Craton__MechanismInfo info = CRATON__MECHANISM_INFO__INIT;

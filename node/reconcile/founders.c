@@ -26,9 +26,11 @@ enum err founder_compare(const struct node_config *config, const struct node_fou
 			"add the node run: craton member add %s --address %s",
 			node_config_locate(config, "[founder %s] address", founder->name).text,
 			founder->name, founder->address_text);
+
 	if (node->address.port == founder->address.port &&
 	    strcasecmp(node->address.host, founder->address.host) == 0)
 		return ERR_OK;
+
 	address_text(&node->address, address);
 	return complain(complaint, ERR_CONFIG,
 	                "%s: %s has no effect, the cluster reaches %s at %s. If the node has moved "
@@ -55,7 +57,7 @@ void founders_list(const struct node_config *config, struct consensus_node found
 		founders[i] = (struct consensus_node){ .id = (uint64_t)from->id,
 			                               .address = from->address,
 			                               .voter = true };
-		/* judged by config_check.c */
+		/* The name fits, because config_check.c has checked its length. */
 		memcpy(founders[i].name, from->name, strlen(from->name) + 1);
 	}
 }

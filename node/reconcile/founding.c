@@ -9,8 +9,8 @@
 
 #define PROPOSAL_MS 1000 /* how long one request to the cluster may hold up the reconciler */
 
-/* The same on every node, so that of several proposals the first counts and the others come to
- * nothing. */
+/* Returns the request id for proposing the setting `name`. It is the same on every node, so if
+ * several founders propose the setting, only the first proposal takes effect. */
 static struct id founding_request(const char *name)
 {
 	uint8_t digest[SHA256_SIZE];
@@ -28,8 +28,8 @@ static enum err propose_setting(struct node *node, const char *name, const void 
 	return node_propose(node, &request, &setting.event, deadline_in(PROPOSAL_MS));
 }
 
-/* The level comes before the id: a cluster that has an id and no level was founded by release
- * 0.1.0. */
+/* The format level is recorded before the cluster's id, because a cluster with an id and no level
+ * is taken to have been founded by release 0.1.0. */
 enum founding_step founding_next(const struct founding_view *view)
 {
 	if (!view->has_cluster)
@@ -55,6 +55,7 @@ static enum err take_step(struct node *node, enum founding_step step)
 	struct id cluster = id_random();
 	char level[16];
 	snprintf(level, sizeof level, "%u", LEVEL_KNOWN);
+
 	if (step == FOUNDING_PROPOSES_LEVEL)
 		return propose_setting(node, SETTING_FOUNDED, level, strlen(level));
 	if (step == FOUNDING_PROPOSES_CLUSTER)
@@ -62,13 +63,14 @@ static enum err take_step(struct node *node, enum founding_step step)
 	return propose_setting(node, SETTING_DOMAIN, domain_id(node->domain), DOMAIN_ID_SIZE);
 }
 
-/* A barrier comes first, so that a node that is behind sees what was agreed long ago. Each step is
- * tried at most once. */
+/* Proposes the missing first entries, each at most once, and returns true if all exist. It catches
+ * up first, so that a node that is behind does not propose what was agreed long ago. */
 static bool reach_agreement(struct node *node)
 {
 	uint64_t index;
 	if (find_step(node) == FOUNDING_IS_DONE)
 		return true;
+
 	enum err err = consensus_barrier(node->consensus, deadline_in(PROPOSAL_MS), &index);
 	for (enum founding_step step = FOUNDING_PROPOSES_LEVEL;
 	     err == ERR_OK && step <= FOUNDING_PROPOSES_DOMAIN; step++)
@@ -84,11 +86,12 @@ bool founding_take_turn(struct node *node)
 	char text[ID_TEXT_SIZE];
 	if (!reach_agreement(node))
 		return false;
+
 	consensus_status(node->consensus, &status);
 	founders_compare(node->config, &status);
 	if (node_learn_domain(node) && directory_cluster_id(node->directory, &cluster)) {
 		if (node->health)
-			/* its next check records the cluster in the token */
+			/* The next health check writes the cluster's id to the token. */
 			health_tell(node->health);
 		id_text(&cluster, text);
 		log_info("node", "cluster identified cluster=%s", text);

@@ -6,12 +6,13 @@
 #include <string.h>
 
 #define PROPOSAL_MS 1000 /* how long one proposal may hold up the reconciler */
-#define RETRY_MS 1000    /* after a proposal that failed */
-/* between looks when nothing wakes the gate: who connects changes no setting */
+#define RETRY_MS 1000    /* the time until the next turn after a failed proposal */
+/* The time between turns. The gate must poll, because a peer that connects with another release
+ * changes no setting, and so does not wake the thread. */
 #define LOOK_MS 10000
-/* a smaller correction of the clock causes no new announcement */
+/* An announcement is repeated if its time is more than this far ahead of the clock. */
 #define CLOCK_AHEAD_MS_MAX 60000
-#define TEXT_SIZE 64 /* of the settings that this file reads and writes */
+#define TEXT_SIZE 64 /* the size of the settings that this file reads and writes */
 
 static bool read_text(struct directory *directory, const char *name, char text[TEXT_SIZE])
 {
@@ -25,7 +26,7 @@ static bool read_text(struct directory *directory, const char *name, char text[T
 	return ok;
 }
 
-/* ERR_OK: committed. `level`: Event.level. */
+/* Commits `text` as the setting `name`. `level` is the format level that the event needs. */
 static enum err write_text(struct node *node, const char *name, const char *text, uint32_t level)
 {
 	struct setting_event setting;
@@ -71,11 +72,13 @@ enum err gate_look(struct node *node, struct gate_view *view)
 	struct consensus_status *status = malloc(sizeof *status);
 	if (!status)
 		return ERR_NO_MEMORY;
+
 	*view = (struct gate_view){ .level = directory_level(node->directory),
 		                    .founded = LEVEL_FIRST,
 		                    .now_ms = clock_wall_ms() };
 	if (read_text(node->directory, SETTING_FOUNDED, text))
 		level_parse(&(struct bytes){ text, strlen(text) }, &view->founded);
+
 	consensus_status(node->consensus, status);
 	add_node(node, view, (uint64_t)node->config->id, LEVEL_KNOWN);
 	for (size_t i = 0; i < status->peer_count; i++)
@@ -91,13 +94,15 @@ static enum err open_gate(struct node *node)
 	return write_text(node, SETTING_LEVEL, text, LEVEL_KNOWN);
 }
 
-/* The leader's part. */
+/* Does the leader's part: corrects a downgraded node's announcement, or opens the gate if it is
+ * due. */
 static enum err lead(struct node *node)
 {
 	struct gate_view view;
 	enum err err = gate_look(node, &view);
 	if (err != ERR_OK)
 		return err;
+
 	struct gate_next next = gate_next(&view);
 	if (next.step == GATE_CORRECT) {
 		log_warn("node", "node downgraded id=%llu version=%s",
@@ -108,8 +113,8 @@ static enum err lead(struct node *node)
 	return next.step == GATE_OPENS ? open_gate(node) : ERR_OK;
 }
 
-/* An announcement by a clock that was ahead would keep the gate closed until a day after that
- * time. */
+/* Returns true if the announcement is dated in the future, because the clock was ahead when it was
+ * made. It must then be repeated, or the gate would stay closed until a day after that date. */
 static bool is_postdated(struct node *node, const struct announced_program *program)
 {
 	return directory_level(node->directory) < LEVEL_KNOWN &&
@@ -124,7 +129,8 @@ static bool is_announced(struct node *node)
 	       !is_postdated(node, &ours);
 }
 
-/* After a barrier, for the announcement may be in the log and not be applied here yet. */
+/* Announces this node's release. It catches up first, because the announcement may be in the log
+ * already without having been applied here. */
 static enum err announce_ourselves(struct node *node)
 {
 	uint64_t index;

@@ -1,4 +1,4 @@
-/* What the version gate does next, from what the cluster's nodes run. */
+/* Decides the version gate's next step from the releases that the cluster's nodes run. */
 #include "node/reconcile/gate.h"
 #include <stdlib.h>
 #include <string.h>
@@ -11,11 +11,13 @@ bool program_parse(const char *text, struct announced_program *program)
 	if (!time || time == version + 1 || time - version - 1 > PROGRAM_VERSION_MAX ||
 	    !level_parse(&(struct bytes){ text, (size_t)(version - text) }, &program->level))
 		return false;
+
 	memcpy(program->version, version + 1, (size_t)(time - version - 1));
 	program->announced_ms = strtoll(time + 1, &end, 10);
 	return end != time + 1 && !*end;
 }
 
+/* Returns true if the node has connected with an older release than it has announced. */
 static bool has_gone_back(const struct gate_node *node)
 {
 	return node->greeted && node->greeted < node->program.level;
@@ -41,6 +43,7 @@ struct gate_next gate_next(const struct gate_view *view)
 {
 	if (view->level >= LEVEL_KNOWN)
 		return (struct gate_next){ .step = GATE_IS_OPEN };
+
 	for (size_t i = 0; i < view->count; i++)
 		if (has_gone_back(&view->nodes[i]))
 			return (struct gate_next){ .step = GATE_CORRECT, .node = &view->nodes[i] };
@@ -48,6 +51,7 @@ struct gate_next gate_next(const struct gate_view *view)
 		if (view->nodes[i].program.level < LEVEL_KNOWN)
 			return (struct gate_next){ .step = GATE_WAITS_FOR_NODE,
 				                   .node = &view->nodes[i] };
+
 	int64_t open_ms = last_announcement(view) + GATE_WAIT_MS;
 	if (!view->is_asked && view->founded < LEVEL_KNOWN && view->now_ms < open_ms)
 		return (struct gate_next){ .step = GATE_WAITS_FOR_TIME, .open_ms = open_ms };

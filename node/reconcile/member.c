@@ -8,7 +8,7 @@
 
 #define WAITS_SIZE 1024
 
-/* ------------------------------------------------------------------ changes */
+/* ---- Changing a member's record */
 
 static enum err outcome_err(struct node *node, const struct id *request)
 {
@@ -28,6 +28,7 @@ static enum err propose_member(struct node *node, const Craton__Member *member, 
 	struct id request = id_random();
 	member_event_init(&event, member, version, 0);
 	event.event.source = source;
+
 	enum err err = node_propose(node, &request, &event.event, deadline);
 	return err == ERR_OK ? outcome_err(node, &request) : err;
 }
@@ -45,6 +46,7 @@ static enum err admit(struct node *node, uint64_t id, bool is_witness, Craton__E
 	enum err err = members_read(node->directory, &members);
 	if (err != ERR_OK)
 		return err;
+
 	const Craton__MemberRecord *record = members_find_id(&members, id);
 	if (!record || member_is_removed(record->member)) {
 		err = ERR_NOT_FOUND;
@@ -54,6 +56,7 @@ static enum err admit(struct node *node, uint64_t id, bool is_witness, Craton__E
 		member.is_witness = is_witness;
 		err = propose_member(node, &member, record->version, source, deadline);
 	}
+
 	members_finish(&members);
 	return err;
 }
@@ -65,13 +68,14 @@ enum err member_admitted(struct node *node, uint64_t id, bool is_witness,
 	enum err err = consensus_barrier(node->consensus, deadline, &index);
 	if (err != ERR_OK)
 		return err;
+
 	while ((err = admit(node, id, is_witness, source, deadline)) == ERR_BUSY &&
 	       !deadline_passed(deadline))
 		;
 	return err;
 }
 
-/* ------------------------------------------------------------------ description */
+/* ---- Describing a member */
 
 static const char *reason_to_wait(const struct membership_node *node)
 {
@@ -102,6 +106,7 @@ static const char *reason_of(const struct membership_view *view, const struct me
 	case MEMBERSHIP_IS_SETTLED:
 		break;
 	}
+
 	bool is_invited = node->member &&
 	                  node->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
 	return is_invited ? "its token has to be admitted to the domain: on its host run cratond "
@@ -109,13 +114,15 @@ static const char *reason_of(const struct membership_view *view, const struct me
 	                  : "";
 }
 
-/* The leader, if it has found that the member does not reach it; else NULL. */
+/* Returns the leader's record if the leader has found that messages from the member `id` do not
+ * reach it. Otherwise returns NULL. */
 static const Craton__Member *find_unreached_leader(struct node *node,
                                                    const struct membership_view *view, uint64_t id)
 {
 	struct peer_report report;
 	struct vitals vitals = { .numbers = { [VITAL_UNHEARD] = (int64_t)node->unheard_id } };
 	size_t leader = membership_view_find(view, view->leader);
+
 	if (view->leader != view->self &&
 	    !(consensus_get_report(node->consensus, view->leader, &report) &&
 	      vitals_unpack(report.data, report.size, &vitals)))
@@ -132,6 +139,7 @@ static void explain(struct node *node, const struct membership_view *view,
 	const char *reason = reason_of(view, at);
 	const Craton__Member *leader = *reason ? find_unreached_leader(node, view, at->id) : NULL;
 	membership_refusal(node->membership, at->id, &why);
+
 	if (at->member && at->member->is_revoked && !member_is_removed(at->member))
 		snprintf(text, WAITS_SIZE, "its certificates are revoked: craton member remove %s",
 		         at->member->name);
@@ -148,7 +156,7 @@ static void explain(struct node *node, const struct membership_view *view,
 		snprintf(text, WAITS_SIZE, "%s", reason);
 }
 
-/* The texts are copied; false without memory. */
+/* Gives `member` copies of the texts. Returns false if memory runs out. */
 static bool copy_texts(Craton__Member *member, const char *name, const char *address,
                        const char *client_address, const char *waits_for)
 {
@@ -171,6 +179,7 @@ Craton__Member *member_describe(struct node *node, const struct membership_state
 	Craton__Member *member = record || configured ? malloc(sizeof *member) : NULL;
 	if (!member)
 		return NULL;
+
 	craton__member__init(member);
 	member->id = id;
 	member->stage = record ? record->member->stage : CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
@@ -179,10 +188,12 @@ Craton__Member *member_describe(struct node *node, const struct membership_state
 	member->is_witness = record && record->member->is_witness;
 	member->is_voter = configured && configured->voter;
 	member->is_configured = configured != NULL;
+
 	if (at)
 		explain(node, &state->view, at, waits_for);
 	if (configured)
 		address_text(&configured->address, address);
+
 	if (copy_texts(member, record ? record->member->name : configured->name,
 	               record ? record->member->address : address,
 	               record ? record->member->client_address : "", waits_for))

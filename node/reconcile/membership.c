@@ -10,29 +10,38 @@
 #include <string.h>
 
 #define STEP_MS 2000  /* how long one step may hold up the reconciler */
-#define RETRY_MS 2000 /* after a step that failed */
+#define RETRY_MS 2000 /* the time until a failed step is tried again */
+
+/* A removed node stops after it has been out of contact for this many election timeouts. */
 #define ELECTIONS_AWAITED 10
-#define LOOK_MS 500 /* between looks while something is to be done: the leader may change */
-#define LOOK_SETTLED_MS 10000 /* and while nothing is: records that change wake the thread */
+
+/* The time between turns while a step is needed. It is short, because the leader may change. */
+#define LOOK_MS 500
+
+/* The time between turns while no step is needed. A changed record wakes the thread earlier. */
+#define LOOK_SETTLED_MS 10000
 
 struct refusal {
-	uint64_t id; /* of a node */
+	uint64_t id; /* the node whose step has failed */
 	int64_t retry_ms;
 	struct complaint why;
 };
 
 struct membership_task {
 	struct node *node;
-	struct reminder failure; /* the thread's */
-	/* the thread's: since when a removed node is out of contact; 0: it is not */
+	struct reminder failure; /* limits the log lines about failed steps */
+
+	/* The time since which this node has been both removed and out of contact, or 0. Only the
+	 * reconciler's thread uses this field and `failure`. */
 	int64_t alone_since_ms;
+
 	pthread_mutex_t lock;
-	/* under the lock; since the last step that was taken */
+	/* The steps that have failed since the last successful one. `lock` guards them. */
 	struct refusal refusals[MEMBERSHIP_NODES_MAX];
 	size_t refusal_count;
 };
 
-/* ------------------------------------------------------------------ steps that failed */
+/* ---- Failed steps */
 
 static void note_refusal(struct membership_task *membership, uint64_t id,
                          const struct complaint *why)
@@ -50,7 +59,8 @@ static void note_refusal(struct membership_task *membership, uint64_t id,
 	pthread_mutex_unlock(&membership->lock);
 }
 
-/* A step that was taken may have been what the others needed. */
+/* Lets all failed steps be retried at once. The step that has just succeeded may have removed their
+ * obstacle. */
 static void forget_refusals(struct membership_task *membership)
 {
 	pthread_mutex_lock(&membership->lock);
@@ -86,9 +96,10 @@ static void add_refusals(struct membership_task *membership, struct membership_v
 	pthread_mutex_unlock(&membership->lock);
 }
 
-/* ------------------------------------------------------------------ one step */
+/* ---- One step */
 
-/* The founders' records are the only ones that no administrator asked for. */
+/* Writes the member record of a founder. All other members get theirs from an administrator's
+ * request. */
 static enum err record_founder(struct node *node, const struct consensus_node *founder,
                                struct complaint *why)
 {
@@ -96,12 +107,13 @@ static enum err record_founder(struct node *node, const struct consensus_node *f
 	Craton__Member member = CRATON__MEMBER__INIT;
 	address_text(&founder->address, address);
 	member.id = founder->id;
-	/* protobuf-c's strings are not const; packing only reads them */
+	/* The casts are safe: protobuf-c's strings are not const, but packing only reads them. */
 	member.name = (char *)(uintptr_t)founder->name;
 	member.address = address;
 	member.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	if (founder->id == (uint64_t)node->config->id)
 		member.client_address = (char *)(uintptr_t)node->config->client_address;
+
 	enum err err = member_write(node, &member, 0, deadline_in(STEP_MS));
 	return err == ERR_OK ? err : complain(why, err, "its record was not written");
 }
@@ -114,6 +126,7 @@ static enum err add_node(struct node *node, const Craton__Member *member, struct
 		err = complain(why, ERR_CONFIG, "its name is too long");
 	if (err != ERR_OK)
 		return err;
+
 	memcpy(added.name, member->name, strlen(member->name) + 1);
 	return consensus_add(node->consensus, &added, deadline_in(STEP_MS), why);
 }
@@ -165,7 +178,8 @@ static const char *const step_names[] = {
 	[MEMBERSHIP_ADDS] = "add",       [MEMBERSHIP_PROMOTES] = "promote",
 };
 
-/* A node that is sent a large snapshot is not promoted for hours. */
+/* Logs a failed step, but the same failure only now and then. It may repeat for hours, as when a
+ * node that receives a large snapshot cannot be promoted. */
 static void note_failure(struct membership_task *membership, enum membership_step step, uint64_t id,
                          enum err err, const struct complaint *why)
 {
@@ -178,7 +192,7 @@ static void note_failure(struct membership_task *membership, enum membership_ste
 		         step_names[step], id, err_name(err), why->text);
 }
 
-/* Was the step taken? */
+/* Takes the step `next` as the leader, and returns true if it has succeeded. */
 static bool lead(struct membership_task *membership, const struct membership_view *view,
                  const struct membership_next *next)
 {
@@ -191,13 +205,14 @@ static bool lead(struct membership_task *membership, const struct membership_vie
 		forget_refusals(membership);
 		return true;
 	}
+
 	note_failure(membership, next->step, id, err, &why);
 	if (err != ERR_NOT_LEADER && err != ERR_CLOSED)
 		note_refusal(membership, id, &why);
 	return false;
 }
 
-/* ------------------------------------------------------------------ the thread */
+/* ---- The reconciler's turn */
 
 enum err membership_look(struct node *node, struct membership_state *state)
 {
@@ -215,7 +230,8 @@ void membership_state_release(struct membership_state *state)
 	members_finish(&state->records);
 }
 
-/* ERR_OK with the next step, and the state that it is about. */
+/* Reads the membership into `state`, and decides the next step. After ERR_OK the caller releases
+ * `state`. */
 static enum err decide(struct membership_task *membership, struct membership_state *state,
                        struct membership_next *next)
 {
@@ -227,8 +243,8 @@ static enum err decide(struct membership_task *membership, struct membership_sta
 	return ERR_OK;
 }
 
-/* A leader may not have applied yet what the last one did: it looks again after a barrier, before
- * it does anything. */
+/* Catches up, decides again, and takes the step if there still is one. A new leader may not yet
+ * have applied the changes that its predecessor made. Returns true if a step was taken. */
 static bool take_next_step(struct membership_task *membership)
 {
 	struct node *node = membership->node;
@@ -238,31 +254,35 @@ static bool take_next_step(struct membership_task *membership)
 	if (consensus_barrier(node->consensus, deadline_in(STEP_MS), &index) != ERR_OK ||
 	    decide(membership, &state, &next) != ERR_OK)
 		return false;
+
 	bool is_taken = state.status.role == ROLE_LEADER && next.step < MEMBERSHIP_WAITS &&
 	                lead(membership, &state.view, &next);
 	membership_state_release(&state);
 	return is_taken;
 }
 
-/* Each node keeps its own record up to date with where it serves applications. ERR_OK also where
- * there is nothing to do. */
+/* Updates the address for applications in this node's own record, if it differs from the settings.
+ * Returns ERR_OK also if there is nothing to do. */
 static enum err announce(struct node *node, const struct members *records)
 {
 	const Craton__MemberRecord *record = members_find_id(records, (uint64_t)node->config->id);
 	if (!record || member_is_removed(record->member) ||
 	    strcmp(record->member->client_address, node->config->client_address) == 0)
 		return ERR_OK;
-	/* a clone never has one, and must not lead applications to itself */
+
+	/* Require a majority. A clone of this node never has one, and must not direct applications
+	 * to itself. */
 	if (!consensus_has_majority(node->consensus))
 		return ERR_TIMEOUT;
+
 	Craton__Member member = *record->member;
 	member.client_address = (char *)(uintptr_t)node->config->client_address;
 	return member_write(node, &member, record->version, deadline_in(STEP_MS));
 }
 
-/* As long as the others may need its vote a removed node goes on. They tell it when it is out of
- * the configuration; where they can't, it ends once it has been out of contact for longer than an
- * election takes. */
+/* Stops this node if it has been removed and is out of contact. A removed node keeps running while
+ * the others may need its vote, and they normally tell it when it has left the Raft configuration.
+ * If they cannot, it stops after ELECTIONS_AWAITED election timeouts. */
 static void end_if_removed(struct membership_task *membership, const struct membership_state *state)
 {
 	struct node *node = membership->node;
@@ -285,12 +305,14 @@ int64_t membership_take_turn(struct membership_task *membership)
 		return LOOK_SETTLED_MS;
 	if (decide(membership, &state, &next) != ERR_OK)
 		return RETRY_MS;
+
 	bool leads = state.status.role == ROLE_LEADER;
 	end_if_removed(membership, &state);
 	enum err err = announce(membership->node, &state.records);
 	if (err == ERR_OK)
 		err = moves_complete(membership->node, &state, deadline_in(STEP_MS));
 	membership_state_release(&state);
+
 	if (err != ERR_OK)
 		return LOOK_MS;
 	if (next.step == MEMBERSHIP_IS_SETTLED)

@@ -1,9 +1,9 @@
-/* What the membership needs next, from records and configuration. */
+/* Decides the next change of the Raft configuration, by comparing it with the members' records. */
 #include "node/reconcile/membership.h"
 #include <string.h>
 
-/* that a learner may lack when it is to vote: it gets them within moments, and other changes have
- * to wait for it */
+/* The most log entries that a learner may lack when it is promoted to a voter. It must get them
+ * within moments, because other changes of the configuration wait for the promotion. */
 #define ENTRIES_CLOSE 1000
 
 size_t membership_view_find(const struct membership_view *view, uint64_t id)
@@ -14,7 +14,7 @@ size_t membership_view_find(const struct membership_view *view, uint64_t id)
 	return index;
 }
 
-/* `last_index`: the leader's; 0 on other nodes. */
+/* `last_index` is the end of the log if this node is the leader, and otherwise 0. */
 static void add_peer(struct membership_view *view, const struct consensus_peer *peer,
                      uint64_t last_index)
 {
@@ -27,7 +27,8 @@ static void add_peer(struct membership_view *view, const struct consensus_peer *
 	};
 }
 
-/* One that was removed and is out of the configuration is of no interest any more. */
+/* Adds a member's record to the view. A removed member is left out once it has left the Raft
+ * configuration. */
 static void add_record(struct membership_view *view, const Craton__Member *member)
 {
 	size_t index = membership_view_find(view, member->id);
@@ -42,6 +43,7 @@ void membership_view_init(struct membership_view *view, uint64_t self,
                           const struct members *records, const struct consensus_status *status)
 {
 	*view = (struct membership_view){ .self = self, .leader = status->leader };
+
 	if (status->self.id)
 		view->nodes[view->count++] = (struct membership_node){ .id = status->self.id,
 			                                               .configured = &status->self,
@@ -49,6 +51,7 @@ void membership_view_init(struct membership_view *view, uint64_t self,
 	for (size_t i = 0; i < status->peer_count; i++)
 		add_peer(view, &status->peers[i],
 		         status->role == ROLE_LEADER ? status->last_index : 0);
+
 	for (size_t i = 0; i < records->count; i++)
 		add_record(view, records->list[i]->member);
 }
@@ -91,8 +94,8 @@ const struct membership_node *membership_successor(const struct membership_view 
 	return best;
 }
 
-/* A leader does not hand over before the next one can remove it: two that are both to go would pass
- * leadership to and fro. */
+/* Returns the step for a removed member. If that is the leader, it hands over only when its
+ * successor can remove it. Otherwise two removed members could pass leadership back and forth. */
 static enum membership_step step_of_removed(const struct membership_view *view,
                                             const struct membership_node *node)
 {
@@ -113,10 +116,12 @@ enum membership_step membership_step_of(const struct membership_view *view,
 		return MEMBERSHIP_RECORDS;
 	if (member_is_removed(member))
 		return step_of_removed(view, node);
+
 	if (!node->configured)
 		return member->stage == CRATON__MEMBER_STAGE__MEMBER_ADMITTED
 		               ? MEMBERSHIP_ADDS
 		               : MEMBERSHIP_IS_SETTLED;
+
 	if (has_moved(node))
 		return MEMBERSHIP_MOVES;
 	if (node->configured->voter || member->learner || count_voters(view) >= VOTERS_MAX)

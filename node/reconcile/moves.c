@@ -16,6 +16,7 @@ void moves_advise(struct node *node)
 	    (status.self.address.port == config->raft_listen.port &&
 	     strcasecmp(status.self.address.host, config->raft_listen.host) == 0))
 		return;
+
 	address_text(&status.self.address, known);
 	log_warn("node",
 	         "node may have moved address=%s do=\"if the others no longer reach it there, run: "
@@ -29,9 +30,11 @@ void moves_begin(struct node *node, const char *name, const struct address *addr
 {
 	struct consensus_status status;
 	consensus_status(node->consensus, &status);
+
 	if (status.self.id && strcmp(status.self.name, name) == 0 &&
 	    !consensus_has_majority(node->consensus))
 		consensus_redirect(node->consensus, status.self.id, address);
+
 	for (size_t i = 0; i < status.peer_count; i++) {
 		const struct consensus_peer *peer = &status.peers[i];
 		if (strcmp(peer->node.name, name) == 0 &&
@@ -59,11 +62,14 @@ enum err moves_complete(struct node *node, const struct membership_state *state,
 		                                                     peer->node.id);
 		if (!peer->redirect.port || !record || member_is_removed(record->member))
 			continue;
+
 		address_text(&peer->node.address, configured);
 		address_text(&peer->redirect, wanted);
+		/* Skip a member whose record has changed already, or whose new address is taken. */
 		if (strcmp(record->member->address, configured) != 0 ||
 		    is_address_taken(&state->records, wanted))
 			continue;
+
 		Craton__Member member = *record->member;
 		member.address = wanted;
 		return consensus_has_majority(node->consensus)

@@ -23,7 +23,7 @@ static bool are_forms_equal(const struct key_forms *a, const struct key_forms *b
 	return a->count == b->count && memcmp(a->hashes, b->hashes, a->count * SHA256_SIZE) == 0;
 }
 
-/* Returns true if `own`, which it fills, has yet to be published. */
+/* Reads this node's TLS keys into `own`, and returns true if they have yet to be published. */
 static bool find_unpublished(struct node *node, struct member_keys *own)
 {
 	struct member_keys published;

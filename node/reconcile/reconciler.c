@@ -8,14 +8,16 @@
 
 #define FOUNDING_RETRY_MS 100
 #define PROPOSAL_MS 1000 /* the longest that a proposal holds up the reconciler */
-#define LOOK_MS 10000    /* nothing wakes the reconciler when a row begins to wait */
+#define LOOK_MS 10000    /* polls, because a new row that will expire wakes no thread */
 #define BACKLOG_PAUSE_MS 10
 
-/* A wall clock that is behind the log counts too: the Tick takes the log's time back to it. */
+/* A wall clock that is behind the log's time counts as idle time too, because the Tick then sets
+ * the log's time back to the wall clock. */
 int64_t tick_next(struct retention_time last, int64_t due_ms, int64_t wall_ms)
 {
 	if (due_ms == RETENTION_NEVER)
 		return RETENTION_NEVER;
+
 	int64_t idle_ms = wall_ms > last.log_ms ? wall_ms - last.log_ms : last.log_ms - wall_ms;
 	int64_t interval_ms = due_ms - last.now_ms < TICK_INTERVAL_MS ? due_ms - last.now_ms
 	                                                              : TICK_INTERVAL_MS;
@@ -30,7 +32,8 @@ static enum err propose_tick(struct node *node)
 	return node_propose(node, NULL, &event, deadline_in(PROPOSAL_MS));
 }
 
-/* Returns the ms until its next turn. */
+/* Proposes a Tick if this node leads and one is due. Returns the milliseconds until the next turn.
+ */
 static int64_t tick_take_turn(struct node *node)
 {
 	struct retention_time last;
@@ -38,6 +41,7 @@ static int64_t tick_take_turn(struct node *node)
 	if (directory_level(node->directory) < RETENTION_LEVEL || !node_leads(node) ||
 	    directory_retention(node->directory, &last, &due_ms) != ERR_OK)
 		return LOOK_MS;
+
 	int64_t pause_ms = tick_next(last, due_ms, clock_wall_ms());
 	if (pause_ms)
 		return pause_ms < LOOK_MS ? pause_ms : LOOK_MS;
@@ -49,13 +53,14 @@ static int64_t get_shorter(int64_t a_ms, int64_t b_ms)
 	return a_ms < b_ms ? a_ms : b_ms;
 }
 
-/* No part waits for another: a node that cannot found its cluster may still have to move a member,
- * or to end because it was removed. */
+/* Each task runs even if another has failed. A node that cannot found its cluster may still have to
+ * move a member, or to stop because it was removed. */
 int64_t reconciler_take_turn(void *context)
 {
 	struct node *node = context;
 	if (!node->is_founded)
 		node->is_founded = founding_take_turn(node);
+
 	int64_t pause_ms = gate_take_turn(node);
 	pause_ms = get_shorter(pause_ms, membership_take_turn(node->membership));
 	pause_ms = get_shorter(pause_ms, own_keys_take_turn(node));

@@ -6,8 +6,9 @@
 #include "store/cluster/cluster_setting.h"
 #include <string.h>
 
-/* A node that cannot reach the majority uses its local copy of the setting. Each attempt has a
- * request key of its own, so a replayed request id cannot use one approval twice. */
+/* A node that cannot reach the majority reads from its own directory whether approvals are on. Each
+ * attempt is committed under a new random key, so a replayed request id cannot use one approval
+ * twice. */
 CK_RV approval_take(struct context *context, const char *words, bool is_for_each_node,
                     Craton__SpareToken *spare)
 {
@@ -34,7 +35,7 @@ CK_RV approval_take(struct context *context, const char *words, bool is_for_each
 			context, CRATON__FAULT__FAULT_REFUSED,
 			"this change is too long for approvers to read; make it in smaller steps");
 
-	act.words = (char *)(uintptr_t)words; /* packing only reads it */
+	act.words = (char *)(uintptr_t)words; /* packing only reads the text */
 	act.is_for_each_node = is_for_each_node;
 	act.spare = spare;
 	event.level = APPROVALS_LEVEL;
@@ -45,7 +46,7 @@ CK_RV approval_take(struct context *context, const char *words, bool is_for_each
 	return change_rv(&record, CKR_FUNCTION_FAILED);
 }
 
-/* ---- the refusal */
+/* ---- Explaining why a request waits for approval */
 
 static const Craton__Act *find_act(const Craton__Approvals *approvals, uint32_t id)
 {
@@ -55,8 +56,8 @@ static const Craton__Act *find_act(const Craton__Approvals *approvals, uint32_t 
 	return NULL;
 }
 
-/* Returns another administrator's act with the words of `own`: an approved one, or else an earlier
- * one. */
+/* Returns another administrator's request for approval of the same change as `own`, or NULL. It
+ * prefers one that is approved, and otherwise returns one that is older than `own`. */
 static const Craton__Act *find_same_act(const Craton__Approvals *approvals, const Craton__Act *own)
 {
 	const Craton__Act *earlier = NULL;
@@ -96,7 +97,9 @@ void approval_explain_wait(struct context *context, uint32_t id)
 	if (approvals_read(context->node->directory, clock_wall_ms(), &approvals) == ERR_OK)
 		own = find_act(approvals, id);
 
-	/* Root's request to switch approvals off must not be withdrawn for a thief's. */
+	/* Root's request to switch approvals off, which has a due time, is not compared with
+	 * others. Root must not be advised to withdraw it in favour of a request that a thief may
+	 * have made. */
 	if (own && !own->due_ms)
 		other = find_same_act(approvals, own);
 

@@ -6,15 +6,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#define REFUSALS_MAX 20 /* lines a second for one client */
-#define QUOTAS 64       /* clients share one if their names have the same hash */
+#define REFUSALS_MAX 20 /* the most log lines a second about one client's refusals */
+#define QUOTAS 64       /* clients whose names have the same hash share a quota */
 
 const char *const audit_result_names[] = {
 	[AUDIT_OK] = "ok", [AUDIT_REFUSED] = "refused", [AUDIT_UNKNOWN] = "unknown"
 };
 
-/* Any client can cause refusals at any rate. A quota for each keeps its flood from hiding the
- * refusals of the others. */
+/* Any client can cause refusals at any rate. Each client has a quota of its own, so that one
+ * client's flood cannot push the others' refusals out of the log. */
 bool audit_claim_line(struct audit *audit)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -78,7 +78,7 @@ CK_RV audit_record_first(struct context *context, Craton__Fault fault, const cha
 	                    err == ERR_TOO_BIG ? "too many records wait" : err_name(err));
 }
 
-/* NOT_AUDITED: only its address is used. */
+/* The request table names this function as NOT_AUDITED. Only its address is used. */
 void audit_nothing(struct audit *audit)
 {
 	(void)audit;
@@ -105,7 +105,7 @@ struct certificate_facts audit_format_certificate(const Craton__CertificateInfo 
 	return facts;
 }
 
-/* A NUL byte becomes '?', so that it does not hide the rest. */
+/* Copies a label as a C string. A NUL byte in it becomes '?', so that it does not hide the rest. */
 static void format_label(char *text, size_t size, const ProtobufCBinaryData *bytes)
 {
 	size_t used = 0;

@@ -2,7 +2,7 @@
 #include "backend/token/pool/share.h"
 #include "common/base/wait.h"
 
-#define MEDIUM_SIZE_MAX (2u << 20) /* a part of a stream, or a page of a search */
+#define MEDIUM_SIZE_MAX (2u << 20) /* enough for a part of a stream, or a page of a search */
 
 void budget_init(struct frame_budget *budget, size_t size)
 {
@@ -32,8 +32,9 @@ static bool is_within(size_t used, size_t size, size_t limit)
 	return !used || used + size <= limit;
 }
 
-/* Waiting claims are granted in order, or smaller ones would overtake a large one for ever. A claim
- * that exceeds its client's share holds up only that client. Updates `exceeds_share`. */
+/* Returns true if `claim` may have `size` bytes now, and updates its `exceeds_share`. Waiting
+ * claims are granted in order, or small ones could overtake a large one for ever. But a claim that
+ * exceeds its client's share holds up only the later claims of that client. */
 static bool check_room_locked(struct budget_claim *claim, size_t size)
 {
 	const struct frame_budget *budget = claim->budget;

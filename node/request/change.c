@@ -42,8 +42,9 @@ struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id,
 	return derive("object", slot, request_id, (struct bytes){ &ordinal, 1 });
 }
 
-/* Any administrator's event can have these outcomes. The first fault stands, so no handler has to
- * know them. */
+/* Sets a fault if the event was not carried out for lack of approval. That can happen to any
+ * administrator's event. A reply keeps its first fault, so the handlers need not know these
+ * outcomes. */
 static void explain_approval(struct context *context, const struct request_record *record)
 {
 	if (record->outcome == OUTCOME_WAITS) {
@@ -94,7 +95,8 @@ CK_RV change_after_all(struct context *context, const struct id *key, CK_RV rv,
 	return CKR_OK;
 }
 
-/* Returns the level that an event with this actor needs. */
+/* Fills `actor` from the client's certificate. Returns the format level that an event with this
+ * actor needs. */
 static uint32_t describe_actor(const struct context *context, Craton__CertificateInfo *actor)
 {
 	bool has_forms = directory_level(context->node->directory) >= KEY_FORMS_LEVEL;
@@ -105,13 +107,14 @@ static uint32_t describe_actor(const struct context *context, Craton__Certificat
 	if (!has_forms)
 		actor->forms.len = 0;
 	if (actor->forms.len)
-		actor->key.data = actor->forms.data; /* the usual form's hash */
+		actor->key.data = actor->forms.data; /* the hash of the key's usual encoding */
 
 	return has_forms ? KEY_FORMS_LEVEL : CERTIFICATES_LEVEL;
 }
 
-/* This node may be behind, or the rights may be lowered while the token works, so the directory
- * checks them again. Root passes every list. */
+/* Names the client in the event, so that the directory checks its rights again when it applies the
+ * event. This node may be behind, or the rights may be lowered while the token works.
+ * Administrators are not named, so no access list stops them here. */
 static void name_slot_client(struct context *context, Craton__Event *event)
 {
 	if (!(request_type(context->request)->needs & NEEDS_SLOT) ||
@@ -218,17 +221,18 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 	return CKR_FUNCTION_FAILED;
 }
 
-/* ---- the apply barrier */
+/* ---- The apply barrier */
 
 #define UNSETTLED "the change is committed, but not confirmed by every member in contact"
 #define UNSPREAD "the creation is committed, but not confirmed by every connected member"
 
 typedef enum err apply_barrier(struct consensus *consensus, uint64_t index, deadline_ms deadline);
 
-/* Consensus ends a barrier after two election timeouts without a majority, so that the client can
- * finish on another member. A client without another member is better served by waiting up to its
- * own deadline. A barrier that ends much sooner is not repeated: the node was removed, or its disk
- * has failed. */
+/* Returns true if a barrier that has timed out should be repeated. Consensus ends a barrier after
+ * two election timeouts without a majority, so that the client can finish on another member. A
+ * client that has no other member is better served by waiting up to its own deadline. A barrier
+ * that has ended much sooner is not repeated, because the node was removed or its disk has failed.
+ */
 static bool should_wait_again(const struct context *context, int64_t waited_ms)
 {
 	return contact_is_last_resort(context) && !deadline_passed(context->deadline) &&

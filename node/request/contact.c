@@ -139,8 +139,8 @@ CK_RV contact_heed_minority(struct context *context, Craton__Fault fault, const 
 	return check_caller(context, needs_barrier, fault, act);
 }
 
-/* Catches up with the leader, so that a node that the apply barrier does not wait for still finds
- * the same objects as every other member. */
+/* Catches up with the leader, and returns true on success. The apply barrier does not wait for a
+ * node without a lease, so such a node needs this to find the same objects as the other members. */
 static bool ask_leader(struct context *context)
 {
 	struct node *node = context->node;
@@ -159,7 +159,8 @@ bool contact_reach(struct context *context, uint64_t index)
 	if (index <= consensus_applied(node->consensus))
 		return true;
 
-	/* The client knew the index before this barrier, so a true index is applied after it. */
+	/* The client is not sure that its index is valid. A valid one was committed before this
+	 * request, so after catching up the node has applied it, and need not wait any longer. */
 	if (context->request->doubts_index && consensus_in_contact(node->consensus) &&
 	    contact_catch_up(context))
 		return true;
@@ -207,7 +208,7 @@ void contact_await_disk(struct context *context)
 		return;
 
 	/* When a hung write returns, the node learns only a moment later that it lags. So the wait
-	 * outlasts the last sign of a lag by an election timeout. */
+	 * continues for one election timeout after the last sign of a lag. */
 	deadline_ms end = context_deadline_in(context, context->node->config->election_ms);
 	while (may_regain_contact(consensus) && !deadline_passed(end)) {
 		if (lags_behind_others(consensus))
@@ -242,11 +243,14 @@ bool contact_may_answer(struct context *context)
 		return defer_to_peer(context, "a write to this node's disk has failed");
 
 	context->reply->may_be_stale = true;
-	/* An entry that the node has heard of, but not applied, may destroy a key. */
+
+	/* First apply all entries that the node has heard of, because one of them may destroy a
+	 * key. */
 	if (!contact_reach(context, consensus_heard(node->consensus)))
 		return false;
 
-	/* So may an entry that did not wait for this node, and that it has not heard of yet. */
+	/* A key may also have been destroyed by an entry that did not wait for this node, and that
+	 * the node has not heard of yet. So if it is behind, it must catch up with the leader. */
 	if (consensus_is_behind(node->consensus) && !ask_leader(context))
 		return defer_to_peer(context, "this node is catching up");
 	return true;

@@ -23,7 +23,7 @@ void credentials_refused(struct context *context, const char *reason)
 	         client->name, client->origin, context->request->slot, reason, untold);
 }
 
-/* ---- the slot */
+/* ---- Access to the slot */
 
 /* Returns false, and sets the fault, if the rights cannot be determined now. */
 static bool read_rights(struct context *context)
@@ -50,8 +50,9 @@ static bool read_rights(struct context *context)
 	return is_decided || err == ERR_NOT_FOUND;
 }
 
-/* A slot's access list changes only with the applied index. So a slot that was visible at this very
- * index still is, with the same rights. */
+/* Returns true if the client has access to the request's slot. The result is cached for the
+ * connection while the applied log index stays the same, because only a new entry can change an
+ * access list. */
 static bool find_slot(struct context *context)
 {
 	struct client *client = context->client;
@@ -84,10 +85,11 @@ bool credentials_slot(struct context *context)
 	return is_visible;
 }
 
-/* ---- the ticket */
+/* ---- The login ticket */
 
-/* Whether this request's own change made the ticket void, and nothing has changed since. Until the
- * gate is open (LOGINS_LEVEL), a change of PIN also ends the login of the client that made it. */
+/* Returns true if an earlier attempt of this very request has invalidated the ticket, and the slot
+ * has not changed since. Below the format level LOGINS_LEVEL, a change of PIN also ends the login
+ * of the client that makes it. */
 static bool voided_it_itself(struct context *context, const struct ticket *ticket,
                              const struct slot_record *slot)
 {
@@ -97,7 +99,7 @@ static bool voided_it_itself(struct context *context, const struct ticket *ticke
 	       slot->generation == ticket->logins + 1 && change_is_known(context, &key, &record);
 }
 
-/* A ticket becomes void when the logins of its role are ended. */
+/* Returns false if the logins of the ticket's role have been ended since it was issued. */
 static bool is_current(struct context *context, const struct ticket *ticket, bool voids)
 {
 	struct slot_record slot;
@@ -111,7 +113,8 @@ static bool is_current(struct context *context, const struct ticket *ticket, boo
 }
 
 /* Returns true if the connection's last valid ticket has the same slot, mark and index, and no
- * login can have ended since. A busy log then costs a request no reading of tables. */
+ * login can have ended since. A request then need not read the table of ended logins, even while
+ * other entries keep the log busy. */
 static bool remembers_access(const struct context *context, const struct ticket *ticket)
 {
 	const struct client *client = context->client;
@@ -121,15 +124,17 @@ static bool remembers_access(const struct context *context, const struct ticket 
 	       !ended_logins_may_follow(context->node->directory, client->ticket_index);
 }
 
-/* A ticket also becomes void when the name to which it was issued loses access. An error sets its
- * own fault, so that the library keeps the login and tries another member. */
+/* Returns false if the name to which the ticket was issued has lost access to the slot since. If
+ * that cannot be read, it sets FAULT_NOT_SERVING, so that the library keeps its login and tries
+ * another member. */
 static bool check_kept_access(struct context *context, const struct ticket *ticket)
 {
 	const struct client *client = context->client;
 	if (remembers_access(context, ticket))
 		return true;
 
-	/* On the Unix socket, only the user with the ticket's uid gets this far. */
+	/* A ticket for any local user is judged by the caller's own name. On the Unix socket, the
+	 * ticket's check has already shown that the caller has the ticket's uid. */
 	uint64_t mark = ticket->mark;
 	if (mark == LOGIN_MARK_ANY_USER && client->identity.kind == IDENTITY_LOCAL_USER)
 		mark = access_compute_mark(&client->identity, client->called);
@@ -144,8 +149,8 @@ static bool check_kept_access(struct context *context, const struct ticket *tick
 	return ticket->index >= index_min;
 }
 
-/* Logins end only when the applied index changes. So a ticket that was valid at this very index
- * still is. */
+/* Returns true if the connection has found this ticket valid at the same applied log index. It is
+ * then still valid, because only a new entry can end a login. */
 static bool remembers_ticket(const struct context *context, uint64_t index)
 {
 	const struct client *client = context->client;

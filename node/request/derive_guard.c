@@ -6,10 +6,10 @@
 #include "store/object/find.h"
 #include "store/level.h"
 
-/* ---- the members' mechanisms */
+/* ---- The members' mechanisms */
 
-/* A missing record makes the result unknown, except that of the member `excused`, which may be 0.
- */
+/* Tells whether any member's token has a mechanism that copies bytes of a key. If a member has no
+ * record, the answer may be COPYING_UNKNOWN. The member `excused`, which may be 0, needs none. */
 static Craton__CopyingOffer find_offer(const struct proof_view *view, uint64_t excused)
 {
 	Craton__CopyingOffer offer = CRATON__COPYING_OFFER__COPYING_ABSENT;
@@ -41,7 +41,8 @@ static enum err read_records(struct node *node, struct proof_view **view)
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* The node's record in the directory may be missing, or describe an earlier token. */
+/* Returns true if this node's token has a copying mechanism. It asks the node's own survey, because
+ * the node's record in the directory may be missing, or describe an earlier token. */
 static bool does_own_token_copy(const struct node *node)
 {
 	for (size_t i = 0; i < COPYING_MECHANISM_COUNT; i++)
@@ -50,7 +51,7 @@ static bool does_own_token_copy(const struct node *node)
 	return false;
 }
 
-/* ---- requests of applications */
+/* ---- Requests of applications */
 
 static void log_refusal(const struct context *context, const char *reason)
 {
@@ -90,8 +91,9 @@ static CK_RV add_mark(struct attribute_list *key)
 	return attribute_list_rv(attribute_list_set_bool(key, CKA_CRATON_GAINED_DERIVE, true));
 }
 
-/* A node of an older release would ignore the mark. So until the gate opens, a key gains CKA_DERIVE
- * without it, and only if no token has a copying mechanism. */
+/* Decides whether a key may gain CKA_DERIVE in a cluster below the format level COPYING_LEVEL.
+ * Nodes of older releases would ignore CKA_CRATON_GAINED_DERIVE. So the key gains CKA_DERIVE
+ * without that mark, and only if no token has a copying mechanism. */
 static CK_RV gain_before_gate(struct context *context, struct attribute_list *key)
 {
 	struct node *node = context->node;
@@ -107,7 +109,7 @@ static CK_RV gain_before_gate(struct context *context, struct attribute_list *ke
 	if (!may_others_copy && !does_own_token_copy(node))
 		return CKR_OK;
 
-	/* This node may have missed the opening of the gate. */
+	/* Catch up before refusing, because the cluster may have raised its format level by now. */
 	err = context_catch_up(context, NODE_ELECTIONS_MS(node));
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the cluster's level");
@@ -134,7 +136,7 @@ CK_RV derive_guard_apply_change(struct context *context, const Craton__Object *b
 	return add_mark(after);
 }
 
-/* ---- the checkup */
+/* ---- `craton checkup` */
 
 enum err derive_guard_count_exposed(struct node *node, Craton__SlotListReply *list)
 {

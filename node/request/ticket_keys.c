@@ -1,8 +1,8 @@
 #include "node/request/ticket_keys.h"
 #include "store/slot/old_tickets.h"
 
-/* Until its gate first opens, a new cluster may have founders of older releases. They issue tickets
- * under the old key. */
+/* Returns true if a new cluster, whose version gate has not opened yet, has a founder of an older
+ * release. Such a node issues tickets under the old key. */
 static bool has_older_founder(struct node *node)
 {
 	struct consensus_status status;

@@ -7,11 +7,14 @@
 #include "common/messages/bytes.h"
 #include <string.h>
 
-/* A second repeat follows only a different code: a passing fault may precede the operation's own
- * error. */
+/* The most times that a handler runs again. It does so a second time only if the token's code has
+ * changed, because a transient fault may have come before the operation's own error. */
 #define REPEATS_MAX 2
+
 /* The libraries 0.1.0 and 0.2.0 prefer other members for this long after FAULT_NOT_SERVING. */
 #define REST_MS 200
+
+/* The most times in a row that defer_once holds back a code other than CKR_DEVICE_ERROR. */
 #define DEFERRALS_MAX 6
 
 static CK_RV fail_as_not_serving(struct context *context, CK_RV rv)
@@ -76,10 +79,10 @@ CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 	return rv;
 }
 
-/* ---- running the handler again */
+/* ---- Running the handler again */
 
-/* Returns true if the client has chosen numbers of the request's key. It can choose them so that a
- * sound token's results are right only some of the time. */
+/* Returns true if the client has chosen numbers of the request's key. It can choose them so that
+ * even a sound token's results are sometimes wrong, so these are not held against the token. */
 static bool has_client_numbers(const struct context *context)
 {
 	const Craton__Request *request = context->request;
@@ -105,7 +108,7 @@ static bool has_client_numbers(const struct context *context)
 	return attribute_list_ulong(&given, CKA_CLASS, CKO_PRIVATE_KEY) == CKO_PRIVATE_KEY;
 }
 
-/* Counts the failure of a request that has succeeded when it was repeated. */
+/* Counts a transient token error: the request failed first, and succeeded when it was repeated. */
 static void count_passing_failure(struct context *context)
 {
 	const struct token_failure *failure = &context->failure;
@@ -120,7 +123,8 @@ static void count_passing_failure(struct context *context)
 		count_one(&context->node->counters, COUNTER_TOKEN_ERRORS);
 }
 
-/* The pool's other sessions may have been lost together with the one that failed. */
+/* Runs the handler again. It gets newly opened token sessions, because the pool's other sessions
+ * may have been lost together with the one that failed. */
 static CK_RV repeat_handler(struct context *context, request_handler *handler)
 {
 	struct token_failure *failure = &context->failure;
@@ -140,7 +144,7 @@ static CK_RV repeat_handler(struct context *context, request_handler *handler)
 	return rv;
 }
 
-/* ---- leaving it to other members */
+/* ---- Leaving a request to other members */
 
 static bool is_mutation(const Craton__Request *request)
 {
@@ -148,7 +152,8 @@ static bool is_mutation(const Craton__Request *request)
 	       request->body_case != CRATON__REQUEST__BODY_WRAP_KEY;
 }
 
-/* Covers the fields that are the same in each attempt, and no PIN. */
+/* Computes a digest by which a retry of the request is recognised. It covers only fields that are
+ * the same in each attempt, and no PIN. */
 static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE])
 {
 	const Craton__Crypt *crypt = NULL;
@@ -174,10 +179,11 @@ static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE
 	sha256(parts, sizeof parts / sizeof *parts, out);
 }
 
-/* An older library tries other members only after a fault, and then until its deadline. It returns
- * with the same mutation, or within REST_MS, only when the others have failed too. So it gets a
- * fault first, and the code when it returns. Slow members may delay its return, so a code that it
- * used to get at once is deferred only a few times in a row. */
+/* Makes a library of 0.1.0 or 0.2.0 try the other members before it accepts the code `rv`. Such a
+ * library does that only after a fault, and then until its deadline. So it first gets a fault. If
+ * it returns with the same mutation, or with the same request within REST_MS, the others have
+ * failed too, and it gets `rv`. Slow members may delay its return, so any code but CKR_DEVICE_ERROR
+ * is deferred at most DEFERRALS_MAX times in a row. */
 static CK_RV defer_once(struct context *context, CK_RV rv, int64_t begun_ms)
 {
 	struct deferred_request *last = &context->client->deferred;
@@ -202,7 +208,8 @@ static CK_RV defer_once(struct context *context, CK_RV rv, int64_t begun_ms)
  * differ in their policies, or one may have a fault that the health check does not see. */
 static CK_RV mark_refusal(struct context *context, CK_RV rv, int64_t begun_ms)
 {
-	/* the library begins the operation again, a few times at most */
+	/* No other member can continue a multi-part operation. After a fault, the library begins
+	 * the operation again, at most a few times. */
 	if (context->failure.is_bound)
 		return rv == CKR_DEVICE_ERROR ? fail_as_not_serving(context, rv) : rv;
 
@@ -214,7 +221,7 @@ static CK_RV mark_refusal(struct context *context, CK_RV rv, int64_t begun_ms)
 	return rv;
 }
 
-/* ---- a token that fails its self-test */
+/* ---- A token that fails its self-test */
 
 CK_RV token_failure_check_algorithms(struct context *context, uint64_t needed)
 {
@@ -260,7 +267,9 @@ static bool has_connected_peer(struct node *node)
 	return false;
 }
 
-/* The library never repeats a stateful signature, whose mechanisms are not in the table. */
+/* Returns true if the library could retry this request on another member. It never retries a
+ * stateful signature. Such mechanisms are not in the table of mechanisms, so unknown ones stay
+ * here. */
 static bool may_go_elsewhere(const struct context *context)
 {
 	const Craton__Request *request = context->request;
@@ -275,8 +284,9 @@ static bool may_go_elsewhere(const struct context *context)
 	       mechanism_facts(crypt->mechanism->type);
 }
 
-/* Only the library knows whether another member can serve it. After this fault it returns with the
- * same request, or within REST_MS, if none can. */
+/* Sends a request away once while the token fails its self-test, because only the library knows
+ * whether another member can serve it. If none can, the library returns with the same request or
+ * within REST_MS, and is then served here. */
 static CK_RV prefer_other_members(struct context *context)
 {
 	struct deferred_request *last = &context->client->diverted;
@@ -305,7 +315,7 @@ static CK_RV admit_to_failing_token(struct context *context)
 	return prefer_other_members(context);
 }
 
-/* ---- running a request */
+/* ---- Running a request */
 
 CK_RV token_failure_run(struct context *context, request_handler *handler)
 {

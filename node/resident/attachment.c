@@ -39,7 +39,8 @@ struct id attachment_derive_id(const struct slot_record *slot, struct bytes iden
 	return id;
 }
 
-/* Tokens report an attribute that they lack as empty, and a length or date as zeros. */
+/* Returns true if the value only stands for an attribute that the object lacks. Tokens report such
+ * an attribute as empty, or as zeros if it is a length or a date. */
 static bool is_placeholder(const Craton__Attribute *attribute)
 {
 	const ProtobufCBinaryData *value = &attribute->value;
@@ -76,8 +77,10 @@ static CK_RV copy_attribute(const struct attribute_list *from, CK_ATTRIBUTE_TYPE
 
 /* ---- Public keys and certificates */
 
-/* The rules let only the SO trust a certificate, which the token's SO has done. They also change
- * the form of a curve, which an application may compare with that of the private key. */
+/* Makes the attributes for the copy of a public key or certificate. Two are taken from the original
+ * in spite of the rules. The rules let only the SO set CKA_TRUSTED, but the owner's SO has done so.
+ * And they change the encoding of CKA_EC_PARAMS, which an application may compare with that of the
+ * private key. */
 static CK_RV make_copy_attributes(const struct attribute_list *original, const struct id *id,
                                   struct attribute_list *out)
 {
@@ -99,8 +102,9 @@ static CK_RV make_copy_attributes(const struct attribute_list *original, const s
 	return rv == CKR_OK ? copy_attribute(original, CKA_EC_PARAMS, out) : rv;
 }
 
-/* Releases up to 0.5.0 did not read the locks. The id leaves them out, so that a copy which such a
- * release has made for another key is recognised. */
+/* Derives the copy's object id from its attributes, except the locks such as CKA_DESTROYABLE.
+ * Releases up to 0.5.0 did not read the locks, and a copy that such a release has made for another
+ * key must get the same id. */
 static CK_RV derive_copy_id(const struct slot_record *slot, const struct attribute_list *original,
                             struct id *out)
 {
@@ -171,8 +175,9 @@ static bool is_issuer_of_copy(const struct attribute_list *object, const Craton_
 	return false;
 }
 
-/* Copies the companions that hold the proved public key, and the chains of those certificates. The
- * first round finds the former, and each further round one more link of a chain. */
+/* Copies the token's public keys and certificates that contain the key's proved public key, and the
+ * chains of those certificates. The first round finds the former, and each further round adds one
+ * more issuer to each chain. */
 static CK_RV add_copies(const struct slot_record *slot, const struct source_key *key,
                         Craton__ResidentRecord *record, Craton__AttachedKey *out)
 {
@@ -208,8 +213,9 @@ static enum err copy_locks(const struct attribute_list *from, struct attribute_l
 	return err;
 }
 
-/* A copy that is shared with another resident key has the same object id, and is no duplicate. Nor
- * is an object without the copy's locks, which any client may have created. */
+/* Sets *is_found if the slot has an ordinary object that equals `copy`. A copy that is shared with
+ * another resident key has the same object id, and does not count. Nor does an object that lacks
+ * the copy's locks, such as CKA_DESTROYABLE false, because any client may have created it. */
 static enum err find_duplicate(struct directory *directory, const Craton__Object *copy,
                                bool *is_found)
 {
@@ -264,7 +270,8 @@ enum err attachment_drop_duplicates(struct directory *directory, Craton__Attache
 
 /* ---- The key */
 
-/* The rules for an unwrapped key give every attribute its default, and ask for no secret part. */
+/* Gives every attribute of the key its default. It uses the rules for an unwrapped key, because
+ * they do that without requiring the key's secret parts. */
 static CK_RV make_defaults(const struct attribute_list *original, const struct id *id,
                            struct attribute_list *out)
 {
@@ -326,7 +333,8 @@ static CK_RV set_number(const EVP_PKEY *key, const char *name, CK_ATTRIBUTE_TYPE
 	return attribute_list_rv(attribute_list_set(out, type, number, size));
 }
 
-/* The public values are those of the proof, whatever the token's attributes say. */
+/* Sets the public values from the key's proof, in place of any that the token's attributes state.
+ */
 static CK_RV set_public_values(const EVP_PKEY *public_key, const Craton__ResidentRecord *record,
                                struct attribute_list *out)
 {
@@ -341,8 +349,9 @@ static CK_RV set_public_values(const EVP_PKEY *public_key, const Craton__Residen
 	return rv;
 }
 
-/* An AES key gets that type although its token calls it a generic secret. Libraries and nodes of
- * all releases then let it encrypt. */
+/* Takes over the key's attributes from its token. A key that was proved with AES gets the type
+ * CKK_AES even if its token calls it a generic secret, so that libraries and nodes of all releases
+ * let it encrypt. */
 static CK_RV take_attributes(const struct source_key *key, const struct id *id,
                              const Craton__ResidentRecord *record, struct attribute_list *out)
 {

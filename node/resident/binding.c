@@ -28,7 +28,8 @@ static void set_binding(struct residents *residents, struct catalog_entry *entry
 
 /* ---- Proofs */
 
-/* The time for a series of proofs. It allows at least one test, so each series makes progress. */
+/* The time limit for a series of proofs. The first test may run even after the deadline, so that
+ * each series makes progress. */
 struct proof_budget {
 	deadline_ms deadline;
 	bool has_tested;
@@ -103,8 +104,8 @@ struct key_match {
 
 	Craton__ResidentRecord *record;
 
-	/* True once the object's MAC has been verified. That takes a token call, so it waits until
-	 * there is a key to try. */
+	/* True once the object's MAC has been verified. That takes a token call, so it is put off
+	 * until there is a key to try. */
 	bool is_verified;
 
 	/* The result: the entry that has been proved, and the binding that it may get. */
@@ -133,7 +134,8 @@ static enum key_presence try_entry(struct key_match *match, struct catalog_entry
 		return KEY_PRESENT;
 	}
 
-	/* The entry may have kept its binding from before the token was reopened. */
+	/* An entry may still be bound to this record from before the token was reopened. If the
+	 * proof now shows that it is another key, the entry is dropped. */
 	struct catalog_binding binding = residents_get_binding(residents, entry);
 	bool is_refuted = rv == CKR_KEY_CHANGED &&
 	                  id_equal(&binding.object, &match->binding.object);
@@ -142,8 +144,8 @@ static enum key_presence try_entry(struct key_match *match, struct catalog_entry
 	if (is_refuted || answer_classify(rv) == ANSWER_KEY)
 		residents_ask_for_search(residents);
 
-	/* The device may be at fault. A second token's test decides that before the key is denied.
-	 */
+	/* If a key that should fit fails its proof, the device may be at fault. With a second
+	 * token, the key stays pending until that token's test has decided. */
 	bool is_surprise = was_tested && rv != CKR_SESSION_COUNT &&
 	                   (likeness >= LIKENESS_NAME || is_refuted);
 	if (is_surprise)
@@ -250,7 +252,8 @@ static int compare_ids(const void *first, const void *second)
 	return memcmp(first, second, ID_SIZE);
 }
 
-/* Also ends the bindings to keys that were detached. */
+/* Marks the attached keys to which an entry of the catalog is bound. Entries whose key has been
+ * detached or dropped lose their binding. */
 static void mark_bound(struct residents *residents, struct attached_keys *keys)
 {
 	static const struct catalog_binding none;
@@ -309,7 +312,8 @@ static enum key_presence decide_key(struct residents *residents, const struct at
 	return bind_key(residents, &keys->list[index], budget);
 }
 
-/* Returns false if some keys are undecided. */
+/* Appends the ids of the keys that this node holds to `held`. An undecided key is listed only if
+ * the node has published it before. Returns false if some keys are undecided. */
 static bool list_held(struct residents *residents, const struct attached_keys *keys,
                       struct proof_budget *budget, struct buf *held)
 {

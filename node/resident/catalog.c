@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Up to this number of offers, each gets a search of its own. For more offers all keys are read,
- * because many tokens look at every object in each search. */
+/* Up to this number of offers, the token is searched once for each offer. With more offers, one
+ * search reads all keys, because many tokens look at every object in each search. */
 #define OFFER_SEARCHES_MAX 8
 
 struct key_catalog *key_catalog_create(void)
@@ -62,8 +62,9 @@ size_t key_catalog_find(const struct key_catalog *catalog, struct bytes referenc
 	return index;
 }
 
-/* Returns the entry of `catalog` that looks like `entry` and is `object`. Handles mean nothing
- * across generations of the token, so the look alone counts then. */
+/* Returns the entry of `catalog` that has the attributes of `entry` and the handle of `object`, or
+ * NULL. If the token was reopened in between, handles cannot be compared, and the attributes alone
+ * decide. */
 static const struct catalog_entry *find_same(const struct key_catalog *catalog,
                                              const struct catalog_entry *entry,
                                              struct source_object object)
@@ -124,7 +125,8 @@ const char *key_catalog_explain_refusal(const struct catalog_entry *entry)
 
 /* ---- Searching */
 
-/* Listing the mechanisms takes a token call for each, so it is done once in a generation. */
+/* Describes the token and its mechanisms. Listing these takes a token call for each, so the
+ * previous catalog's description is reused unless the token has been reopened. */
 static CK_RV describe_token(const struct catalog_search *search, struct source_description *out)
 {
 	const struct source_description *known = &search->previous->token;
@@ -229,7 +231,8 @@ static CK_RV add_entry(const struct catalog_search *search, const struct found_k
 	for (size_t i = 0; i < found->companions.count; i++)
 		owner_object_hash(&found->companions.list[i], entry.companions);
 
-	/* Too many new keys must not displace one that is in use. */
+	/* At the limit, only keys that are bound already are added, so that a flood of new keys
+	 * cannot displace one that is in use. */
 	const struct catalog_entry *known = find_same(search->previous, &entry, found->object);
 	if (catalog->count >= RESIDENT_KEYS_MAX && !is_bound(known)) {
 		catalog->is_cut = true;
@@ -313,7 +316,8 @@ static CK_RV add_keys(const struct catalog_search *search, struct key_catalog *c
 	return rv;
 }
 
-/* An ambiguous key cannot take over another generation's binding, which may be its twin's. */
+/* Sorts the entries, and marks those that cannot be told from another as ambiguous. An ambiguous
+ * key must not keep a binding from before the token was reopened, which may belong to its twin. */
 static void sort_entries(struct key_catalog *catalog)
 {
 	if (!catalog->count)

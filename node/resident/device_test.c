@@ -1,6 +1,6 @@
-/* The node's own test of the token with the resident keys. It uses a key, because a module can
- * answer any other call from memory. It runs only after a failure, because an HSM's own log counts
- * each use. */
+/* Tests whether the token with the resident keys still works. The test uses a key, because a module
+ * can answer any other call from memory. It runs only after a failure, because an HSM's own log
+ * counts each use of a key. */
 #include "backend/token/answer.h"
 #include "common/base/routine.h"
 #include "common/base/wait.h"
@@ -35,7 +35,8 @@ struct test_waiter {
 	TAILQ_ENTRY(test_waiter) link;
 };
 
-/* Returns true if `waiter` is to run a test. Otherwise it has got a verdict, or must give up. */
+/* Waits for the turn of `waiter`, and returns true if it is to run a test. Returns false if another
+ * thread's test has given it a verdict, or if it must give up. */
 static bool await_turn_locked(struct residents *residents, const struct test_waiter *waiter,
                               deadline_ms deadline)
 {
@@ -97,8 +98,9 @@ enum retest_verdict residents_test_key(struct residents *residents, struct sourc
 
 /* ---- The recovery of a second token */
 
-/* A result that does not fit the record passes too, because the device has computed it. The proof
- * before the key's next use will refuse such a key. */
+/* Uses `key` once, and returns the token's code. A result that does not match the record counts as
+ * success too, because the device has worked. The proof before the key's next use will refuse it.
+ */
 static CK_RV use_key(const struct found_key *key, const Craton__ResidentRecord *record)
 {
 	if (record->test_input.len == PROOF_SEED_SIZE) {
@@ -123,8 +125,8 @@ static bool is_offered(const struct residents *residents, const struct catalog_e
 	return false;
 }
 
-/* Returns the offered key that should work as `object`, or NULL. It has been proved before, or has
- * the object's name or public values. */
+/* Returns the offered key that is expected to be the key of `object`, or NULL. That is one which
+ * has been proved to be so before, or which has the object's name or public values. */
 static const struct catalog_entry *find_expected(const struct residents *residents,
                                                  const struct id *id, const Craton__Object *object,
                                                  const Craton__ResidentRecord *record)
@@ -174,9 +176,10 @@ static uint64_t get_generation(const struct residents *residents)
 	return residents->source->ops->get_generation(residents->source);
 }
 
-/* A test begins with the key that passed the last one, or else after the keys that failed. So it
- * gets past any number of broken keys, even if they crash the module. A token without an attached
- * key is judged by its last search. */
+/* Tests the token by using attached keys until one works. It begins with the key that passed the
+ * last test, or else after the keys that failed. Successive tests thus get past any number of
+ * broken keys, even if they crash the module. A token without an attached key is judged by its last
+ * search. */
 static CK_RV test_device(struct residents *residents, uint64_t generation)
 {
 	CK_RV rv = residents->search_rv;

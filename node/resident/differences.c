@@ -52,8 +52,8 @@ static const char *name_rare_mechanism(CK_MECHANISM_TYPE type)
 	return NULL;
 }
 
-/* Only the key's own list tells which keys a vendor's mechanism takes, so without one it may fit.
- */
+/* Returns true if the mechanism `type` may work with the key. For a vendor's mechanism only the
+ * key's CKA_ALLOWED_MECHANISMS can tell, so without that list it is assumed to work. */
 static bool may_take_key(const struct comparison *comparison, CK_MECHANISM_TYPE type)
 {
 	const struct mechanism_facts *facts = mechanism_facts(type);
@@ -99,7 +99,8 @@ CK_FLAGS differences_list_software_uses(struct mechanism_row mechanism)
 	return form && form->kind == FORM_PSS ? CKF_VERIFY : 0;
 }
 
-/* ---- Causes. The owner's token lists the mechanism with this use. */
+/* ---- Causes of a difference. These functions judge only a mechanism and use that the owner's
+ * token lists. */
 
 static Craton__DifferenceCause judge_key_use(const struct comparison *comparison,
                                              CK_MECHANISM_TYPE type, CK_FLAGS use)
@@ -108,8 +109,8 @@ static Craton__DifferenceCause judge_key_use(const struct comparison *comparison
 	if (!key_allows_mechanism(comparison->attributes, type))
 		return NO_CAUSE;
 
-	/* A module may list a use that cannot work, such as signing by OAEP. Wrapping is no such
-	 * use, because a token may wrap with any cipher. */
+	/* A listed use that cannot work, such as signing by OAEP, is no difference. Wrapping with a
+	 * cipher does not belong to these, because a token may wrap with any cipher. */
 	bool may_wrap = facts && facts->uses & CKF_ENCRYPT && use & (CKF_WRAP | CKF_UNWRAP);
 	if (facts && !(facts->uses & use) && !may_wrap)
 		return NO_CAUSE;
@@ -123,7 +124,9 @@ static Craton__DifferenceCause judge_key_use(const struct comparison *comparison
 	if (facts ? !(facts->uses & use) : !has_use_in_own_token(comparison, type, use))
 		return CAUSE(UNKNOWN_MECHANISM);
 
-	/* The library hashes the data unless the key's list excludes the raw mechanism. */
+	/* For a mechanism that hashes and signs, the library computes the hash and uses the raw
+	 * mechanism, unless the key's CKA_ALLOWED_MECHANISMS forbids that. The owner's token must
+	 * then have the raw mechanism. */
 	bool is_hashed_first = facts && facts->is_split &&
 	                       key_allows_mechanism(comparison->attributes, facts->raw) &&
 	                       has_use_in_own_token(comparison, facts->raw, use);
@@ -139,8 +142,8 @@ static Craton__DifferenceCause judge_public_use(const struct comparison *compari
 	if (differences_list_software_uses(row) & use)
 		return NO_CAUSE;
 
-	/* The survey leaves EdDSA out if the token cannot seal its keys, but the token may verify.
-	 */
+	/* The survey omits EdDSA if the node's token cannot seal such keys, although that token may
+	 * still verify. So EdDSA is not reported as a missing mechanism. */
 	if (type == CKM_EDDSA)
 		return CAUSE(PUBLIC_PARAMETERS);
 
@@ -219,8 +222,8 @@ static bool compare_use(const struct comparison *comparison, const struct key_us
 	return is_complete;
 }
 
-/* The uses that a module performs although it does not state them. The slot goes by the attributes.
- */
+/* Uses that certain modules perform although they do not declare them. The slot follows the key's
+ * attributes and refuses these uses, so they are reported as differences. */
 static const struct unstated_use {
 	/* The beginning of CK_INFO.libraryDescription. */
 	const char *library;
@@ -252,7 +255,9 @@ static bool add_unstated_uses(const struct comparison *comparison)
 
 /* ---- Templates */
 
-/* A node makes a new key as a session object, and seals it by wrapping. */
+/* Sets *forbids_sealing if the template demands CKA_TOKEN true or CKA_EXTRACTABLE false. A node
+ * could not store such a new key, because it makes it as a session object and seals it by wrapping.
+ */
 static CK_RV check_template(struct bytes packed, bool *forbids_sealing)
 {
 	Craton__Attributes *template = craton__attributes__unpack(NULL, packed.size, packed.data);
@@ -341,7 +346,8 @@ CK_RV differences_list(const struct compared_tokens *tokens, const struct source
 		.out = out,
 	};
 
-	/* A node's own token serves the copy of a public key as it served the original. */
+	/* The public key can differ only if it comes from a second token. The node's own token
+	 * serves the copy just as it served the original. */
 	CK_RV rv = CKR_OK;
 	if (source_key_is_in_second_token(key))
 		comparison.public_key = find_public_key(&found->companions);

@@ -22,7 +22,7 @@ static bool add_matches(struct key_source *source, uint64_t generation,
 	return is_listed;
 }
 
-/* Sorts the objects, and joins those that several offers match. */
+/* Sorts the objects by handle, and merges the entries of an object that several offers match. */
 static void merge_objects(struct object_listing *listing)
 {
 	struct listed_object *objects = listing->objects;

@@ -3,18 +3,19 @@
 #include "common/base/array.h"
 #include <stdlib.h>
 
-/* The pause doubles from the first value to the last. Together they outlast a limit per second. */
+/* The pause before a failed call is repeated doubles from the first value to the last. Together the
+ * pauses last longer than a second, in case the HSM limits its calls per second. */
 #define PAUSE_FIRST_MS 50
 #define PAUSE_LAST_MS 800
 
-/* After this many calls have failed in spite of the pauses, a search makes no further ones. */
+/* Once this many calls have failed in spite of all pauses, a search repeats no further calls. */
 #define GIVEN_UP_MAX 2
 
 struct object_reading {
 	/* The handle comes first, so that array_compare_keys sorts by it. */
 	uint64_t handle;
 
-	/* The class decides which attributes were read. */
+	/* The object's class, on which it depends which attributes were read. */
 	CK_OBJECT_CLASS class;
 
 	/* The list is empty if the object was unreadable. */
@@ -34,8 +35,8 @@ static bool is_local_failure(const struct object_reader *reader, CK_RV rv)
 	return reader->token->ops->get_generation(reader->token) == reader->generation;
 }
 
-/* Returns true after a pause if the call that has returned `rv` is to be repeated. `*pause_ms` is 0
- * before its first repetition. */
+/* Decides whether to repeat a call that has returned `rv`, and if so pauses and returns true. The
+ * caller sets `*pause_ms` to 0 before the first attempt. */
 static bool await_repetition(struct object_reader *reader, CK_RV rv, int64_t *pause_ms)
 {
 	if (!is_local_failure(reader, rv) || answer_classify(rv) == ANSWER_KEY)
@@ -82,7 +83,8 @@ static CK_RV find_objects(struct key_source *source, uint64_t generation,
 	return CKR_OK;
 }
 
-/* Returns the previous search's reading of an object that has kept its place in the listing. */
+/* Returns the attributes that the previous search has read for `handle`. Returns NULL if there are
+ * none, or if the listing shows that the object may have changed since. */
 static const struct attribute_list *find_earlier(const struct object_reader *reader,
                                                  uint64_t handle)
 {
@@ -109,7 +111,8 @@ static CK_RV keep_reading(struct object_reader *reader, uint64_t handle,
 	return CKR_HOST_MEMORY;
 }
 
-/* An unreadable object gets an empty list, and so belongs to no class. */
+/* Reads an object's attributes from the token, or takes them from the previous search. An object
+ * that is unreadable gets an empty list. It then has no CKA_CLASS, and the search ignores it. */
 static CK_RV read_attributes(struct key_source *source, struct source_object object,
                              const CK_ATTRIBUTE_TYPE *types, size_t count,
                              struct attribute_list *out)

@@ -73,7 +73,8 @@ static bool has_reserved_label(const struct attribute_list *attributes)
 	return reserved_labels_include(attribute_list_bytes(attributes, CKA_LABEL));
 }
 
-/* The sealed keys of all slots are in the token as session objects. */
+/* Returns true for a private or secret key that belongs to the token's owner. Session objects are
+ * excluded, because the node loads the sealed keys of all slots as session objects. */
 static bool is_owners_key(const struct attribute_list *attributes)
 {
 	CK_OBJECT_CLASS class = attribute_list_ulong(attributes, CKA_CLASS, CKO_DATA);

@@ -15,7 +15,8 @@
 /* The maximum number of entries in Holdings.offered_slots. */
 #define OFFERED_SLOTS_MAX 64
 
-/* The maximum size in bytes of Holdings.setup. The ids of the keys need most of the setting. */
+/* The maximum size in bytes of Holdings.setup. It is small, because the ids of the held keys need
+ * most of the space that the directory allows for the record. */
 #define SETUP_SIZE_MAX 6000
 
 static bool set_text(char **field, const char *text)
@@ -78,7 +79,8 @@ static int compare_texts(const void *first, const void *second)
 	return strcmp(*(const char *const *)first, *(const char *const *)second);
 }
 
-/* An empty list stands for all slots, so it is right for too many as well. */
+/* Lists the slots to which the node offers keys. If there are too many, the list stays empty, which
+ * readers take to mean all slots. */
 static bool add_offered_slots(const struct key_offers *offers, Craton__Holdings *out)
 {
 	const char *serials[OFFERED_SLOTS_MAX];
@@ -101,8 +103,9 @@ static bool add_offered_slots(const struct key_offers *offers, Craton__Holdings 
 	return true;
 }
 
-/* Applications read the slot's flags and mechanisms once, so these do not follow an outage of the
- * token. Until the first search, they are those that the node has published before. */
+/* Adds the token's hardware flag and mechanisms. They stay the same during an outage of the token,
+ * because applications read them only once. Until the first search, the node repeats the values
+ * that it has published before. */
 static bool add_token(struct residents *residents, Craton__Holdings *out)
 {
 	struct node *node = residents->node;

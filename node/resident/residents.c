@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The time between two turns, in which the thread looks for changed settings and a reopened token.
- * The shorter time holds while work is left. */
+/* The time between two turns of the thread, each of which looks for changed settings and a reopened
+ * token. The shorter time applies while work is left. */
 #define TURN_INTERVAL_MS 2000
 #define TURN_RETRY_MS 250
 
@@ -27,8 +27,8 @@ void residents_set_trouble(struct residents *residents, struct complaint *field,
 
 /* ---- The offers */
 
-/* A file that cannot be read leaves the offers as they are, so that a typing error in it stops no
- * application. */
+/* Reads the offers again if the settings file has changed. If the file cannot be read, the earlier
+ * offers stay in force, so that a typing error in it stops no application. */
 static void follow_offers(struct residents *residents, bool is_fresh)
 {
 	const char *path = residents->node->config->file;
@@ -61,7 +61,8 @@ static void follow_offers(struct residents *residents, bool is_fresh)
 
 /* ---- The holdings */
 
-/* residents_stop waits for this function, because consensus ends afterwards. */
+/* Publishes the node's holdings in the directory. `is_publishing` makes residents_stop wait for
+ * that, because consensus is shut down once residents_stop has returned. */
 static enum err publish_holdings(struct residents *residents, const struct buf *holdings,
                                  size_t held_count)
 {
@@ -88,7 +89,8 @@ static enum err publish_holdings(struct residents *residents, const struct buf *
 	return err;
 }
 
-/* Returns false if work is left. */
+/* Binds the directory's resident keys to the token's, and publishes which ones the node holds, if
+ * that is due. Returns false if work is left. */
 static bool follow_directory(struct residents *residents, deadline_ms deadline)
 {
 	if (directory_level(residents->node->directory) < RESIDENT_LEVEL ||
@@ -138,8 +140,9 @@ static void end_turn(struct residents *residents)
 	pthread_mutex_unlock(&residents->lock);
 }
 
-/* Nothing can be proved while the node's own token is out, because it verifies the records. Status
- * knows that such a member serves no key, so its published list stays as it is. */
+/* While the node's own token is out of service, no key can be proved, because that token verifies
+ * the records' MACs. The published list of held keys then stays as it is: the cluster's status
+ * knows that such a member serves no key. */
 bool residents_update(struct residents *residents, bool is_fresh, deadline_ms deadline)
 {
 	if (!begin_turn(residents, deadline))

@@ -16,7 +16,7 @@
 #define REREAD_PAUSE_MAX_MS 60000
 
 /* The time for which a token may be out of service before its keys count as absent. Until then,
- * calls wait for it. */
+ * clients are told to retry their calls. */
 #define OUTAGE_GRACE_MS 5000
 
 enum search_need {
@@ -76,7 +76,8 @@ static void replace_catalog(struct residents *residents, struct key_catalog *cat
 	key_catalog_release(previous);
 }
 
-/* A token that has lost its login shows no private objects, and reports no error. */
+/* Checks that the token is still logged in. A token that has lost its login hides its private
+ * objects from a search, without reporting an error. */
 static CK_RV check_login(struct residents *residents, uint64_t generation)
 {
 	if (residents->second) {
@@ -110,7 +111,8 @@ static CK_RV search_token(struct residents *residents, const struct catalog_sear
 	struct key_catalog *catalog = NULL;
 	CK_RV rv = key_catalog_search(search, &catalog);
 
-	/* One failed call must not make the node deny a key, so a loss is confirmed. */
+	/* If keys have gone, search again and check the login before believing it. One failed call
+	 * must not make the node deny that it has a key. */
 	if (rv == CKR_OK && catalog->count < residents->catalog->count) {
 		key_catalog_release(catalog);
 		catalog = NULL;
@@ -146,7 +148,8 @@ static void run_search(struct residents *residents, enum search_need need, bool 
 		.previous = residents->catalog,
 		.reads_all = need == SEARCH_ALL,
 		.forgets_misfits = is_fresh,
-		/* Proofs that have failed during an outage say nothing about their keys. */
+		/* After an outage, keys are proved again at once: their failed proofs meant
+		 * nothing. */
 		.ends_pauses = residents->is_token_lost && residents->second,
 		.pause = pause_search,
 		.context = residents,
@@ -177,8 +180,9 @@ static bool has_listing_changed(struct residents *residents)
 	return has_changed;
 }
 
-/* Some modules answer a search from memory, and others a request for random bytes. An HSM's log may
- * have few entries, so the checks take turns between the two and do not send both. */
+/* Runs the periodic check, which alternates between a search and a request for random bytes. Some
+ * modules answer the one from memory, and some the other. A check does not send both, because an
+ * HSM's log may have space for only a few entries. */
 static enum search_need check_token(struct residents *residents)
 {
 	unsigned number = ++residents->check_count;
@@ -228,8 +232,9 @@ static bool has_lasted(int64_t since_ms)
 	return since_ms && clock_ms() - since_ms >= OUTAGE_GRACE_MS;
 }
 
-/* A failed search alone loses no key, because the handles of the last search stay valid until the
- * token is reopened. Returns false while the grace of an outage lasts. */
+/* Decides whether the token counts as lost. A failed search alone does not make it so, because the
+ * handles of the last search stay valid until the token is reopened. Returns false while an outage
+ * is younger than OUTAGE_GRACE_MS. */
 static bool judge_token(struct residents *residents)
 {
 	struct complaint trouble = { "" };
@@ -252,7 +257,8 @@ static bool judge_token(struct residents *residents)
 	       (!failure_start_ms && !residents->failing_since_ms);
 }
 
-/* A search can wait long for a failing device, so a suspect token is tested before it too. */
+/* A second token that is under suspicion is tested before the search as well as after it, because a
+ * search can wait a long time for a failing device. */
 bool token_search_follow(struct residents *residents, bool is_fresh)
 {
 	if (!residents->has_offers && !residents->second && !residents->catalog->count && !is_fresh)

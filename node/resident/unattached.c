@@ -45,7 +45,8 @@ static enum err find_equal(const struct unattached_search *search,
 		if (types[i] == CKA_MODULUS)
 			value = bytes_skip_zeros(value);
 
-		/* An empty name is all that tells some data objects from the others. */
+		/* Data objects are compared by their empty attributes too. An empty name may be all
+		 * that distinguishes one of them from the others. */
 		if (value.size || types == data_types)
 			err = attribute_list_set(&wanted, types[i], value.data, value.size);
 	}
@@ -63,7 +64,8 @@ static enum err find_equal(const struct unattached_search *search,
 	return err;
 }
 
-/* Holders may have one public key under different names, and in different encodings. */
+/* Looks for the public key in the slot, first by its CKA_PUBLIC_KEY_INFO. Different holders may
+ * have the same public key under different names, and in different encodings. */
 static enum err find_public_key(const struct unattached_search *search,
                                 struct attribute_list *object)
 {
@@ -104,7 +106,7 @@ static bool matches_offer(const Craton__OfferState *offer, const struct attribut
 	struct bytes id = attribute_list_bytes(object, CKA_ID);
 	struct uri uri;
 
-	/* Only the count shows that a URI names another token. */
+	/* An offer that covers no key is ignored, because its URI may name another token. */
 	return offer->keys && uri_parse(offer->uri, URI_SYNTAX_SETTING, &uri, NULL) == ERR_OK &&
 	       uri.class == URI_CLASS_ANY &&
 	       uri_value_matches(&uri.values[URI_OBJECT], label.data, label.size) &&
@@ -156,7 +158,7 @@ static CK_RV check_object(const struct unattached_search *search,
 	                                     (struct source_object){ search->generation, handle },
 	                                     reading->types, reading->count, &object);
 
-	/* An object that cannot be read was not copied either. */
+	/* An unreadable object is reported as left behind, because it cannot have been copied. */
 	enum err err = ERR_NOT_FOUND;
 	if (answer_classify(rv) == ANSWER_KEY ||
 	    reserved_labels_include(attribute_list_bytes(&object, CKA_LABEL)))

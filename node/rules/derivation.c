@@ -19,7 +19,8 @@ static bool has_type(const struct attribute_list *key, CK_KEY_TYPE type)
 	return attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE) == type;
 }
 
-/* Such a key cannot be read even if CKA_SENSITIVE is false. */
+/* Returns true for a secret key whose CKA_EXTRACTABLE is false. An application cannot read the
+ * value of such a key, even if CKA_SENSITIVE is false. */
 static bool is_unextractable_secret(const struct attribute_list *key)
 {
 	return has_class(key, CKO_SECRET_KEY) && !attribute_is_true(key, CKA_EXTRACTABLE);
@@ -32,22 +33,27 @@ static bool is_readable(const struct attribute_list *key)
 
 /* ---- deriving */
 
-/* HKDF with neither of its two steps would return the base key. */
+/* Returns true for HKDF with both of its steps, extract and expand, switched off. The derived key
+ * would then be the base key itself. */
 static bool is_empty_hkdf(const Craton__Mechanism *mechanism)
 {
 	return mechanism->parameter_case == CRATON__MECHANISM__PARAMETER_HKDF &&
 	       !mechanism->hkdf->extract && !mechanism->hkdf->expand;
 }
 
-/* The standard's derivations that take no parameter hash their base key. */
+/* Returns true if the derivation is taken to produce a hash of its base key, as
+ * CKM_SHA256_KEY_DERIVATION does. This applies to each mechanism of the standard that has no known
+ * parameter. */
 static bool hashes_key(CK_MECHANISM_TYPE type)
 {
 	const struct form *form = mechanism_find(type).form;
 	return type < CKM_VENDOR_DEFINED && (!form || form->kind == FORM_NOTHING);
 }
 
-/* HMAC replaces a key that is longer than a block by its hash (RFC 2104, 2), and EdDSA signs with
- * the hash of its key (RFC 8032, 5.1.5). A secret of unknown length counts as long. */
+/* Returns true if the hash of `key` can be used in place of the key, so that deriving the hash
+ * gives the key away. HMAC replaces a key that is longer than a block by its hash (RFC 2104, 2),
+ * and EdDSA signs with the hash of its key (RFC 8032, 5.1.5). A secret of unknown length counts as
+ * long. */
 static bool does_hash_work_as_key(const struct attribute_list *key)
 {
 	if (has_class(key, CKO_PRIVATE_KEY))
@@ -58,6 +64,8 @@ static bool does_hash_work_as_key(const struct attribute_list *key)
 	       attribute_list_ulong(key, CKA_VALUE_LEN, UINT64_MAX) > HMAC_BLOCK_SIZE_MIN;
 }
 
+/* Returns true if derivations that could reveal `key` are refused whatever the slot's setting says.
+ * That holds for a resident key, and for a key that got CKA_DERIVE only after its creation. */
 static bool is_always_guarded(const Craton__Object *key)
 {
 	struct attribute_list attributes = object_list(key);
@@ -69,8 +77,10 @@ enum derivation_verdict derivation_judge_use(const Craton__Object *key,
 {
 	struct attribute_list attributes = object_list(key);
 	bool is_private = has_class(&attributes, CKO_PRIVATE_KEY);
+
 	if (is_private && mechanism_copies_key(mechanism->type))
 		return DERIVATION_REFUSED;
+
 	if (!rules_has_secret(&attributes) || is_readable(&attributes))
 		return DERIVATION_ALLOWED;
 	if (is_empty_hkdf(mechanism))
@@ -99,9 +109,10 @@ bool derivation_exposes_key(const Craton__Object *key)
 
 /* ---- gaining CKA_DERIVE */
 
-/* An application can change a master key's label and id, so they cannot identify it. But `craton
- * key` of every release gives it a CKA_WRAP_TEMPLATE that has only CKA_EXTRACTABLE false. That
- * cannot be changed, and an application has no use for it, because no such key can be wrapped. */
+/* Returns true if `key` is a master key that `craton key` has generated. Its label and id cannot
+ * show that, because an application can change them. But every release gives such a key a
+ * CKA_WRAP_TEMPLATE whose only attribute is CKA_EXTRACTABLE false. That template cannot be changed,
+ * and an application has no reason to set it, because it lets the key wrap nothing. */
 static bool is_generated_master(const struct attribute_list *key)
 {
 	if (!has_type(key, CKK_AES) || !attribute_is_true(key, CKA_LOCAL))
@@ -109,7 +120,7 @@ static bool is_generated_master(const struct attribute_list *key)
 
 	Craton__Attributes *wrappable;
 	if (rules_template(key, CKA_WRAP_TEMPLATE, &wrappable) != CKR_OK)
-		return true; /* Without memory, refusing is the safe side. */
+		return true; /* Memory has run out. The result true refuses the change. */
 
 	bool wraps_nothing = wrappable && wrappable->n_list == 1 &&
 	                     wrappable->list[0]->type == CKA_EXTRACTABLE &&

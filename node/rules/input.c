@@ -8,12 +8,13 @@
 #define KDF_MAX 0x1a          /* CKD_BLAKE2B_512_KDF, the last of PKCS#11 3.2 */
 #define KDF_VENDOR_DEFINED 0x80000000
 #define CTR_BLOCK_SIZE 16
-#define SEMIBLOCK_SIZE 8 /* of AES key wrap (RFC 3394, 2) */
+#define SEMIBLOCK_SIZE 8 /* the bytes in half a block of AES key wrap (RFC 3394, 2) */
 
 const struct mechanism_facts *input_get_facts(const struct key_call *call)
 {
 	if (call->row.facts)
 		return call->row.facts;
+
 	switch (call->row.type) {
 	case CKM_CAMELLIA_ECB:
 	case CKM_ARIA_ECB:
@@ -42,6 +43,7 @@ const struct mechanism_facts *input_get_facts(const struct key_call *call)
 	}
 }
 
+/* Returns true if the call's input is a ciphertext, that is, if the call decrypts or unwraps. */
 static bool is_opening(const struct key_call *call)
 {
 	return call->use == CKF_DECRYPT || call->use == CKF_UNWRAP;
@@ -58,11 +60,12 @@ static CK_RV get_length_code(const struct key_call *call)
 
 /* ---- ciphers */
 
-/* Whether the counter would wrap around within so many bytes, and so repeat the key stream or leave
- * its field. */
+/* Returns true if the counter of CTR mode would overflow while `size` bytes are processed. A token
+ * would then repeat the key stream, or carry into the bits of the block that are not part of the
+ * counter. */
 static bool overflows_counter(const Craton__CtrParameter *ctr, size_t size)
 {
-	uint64_t further = 0; /* blocks after the first */
+	uint64_t further = 0; /* the number of increments that the counter has left */
 	if (!size || ctr->block.len != CTR_BLOCK_SIZE ||
 	    ctr->counter_bits > 8 * (uint64_t)CTR_BLOCK_SIZE)
 		return false;
@@ -83,6 +86,7 @@ static bool is_length_right(const struct key_call *call)
 	const struct mechanism_facts *facts = input_get_facts(call);
 	size_t size = call->data.size;
 	bool is_exact;
+
 	switch (facts->result) {
 	case RESULT_INPUT:
 		return !facts->block_size || size % facts->block_size == 0;
@@ -117,7 +121,7 @@ static CK_RV check_cipher(const struct key_call *call)
 	return call->is_unfinished || is_length_right(call) ? CKR_OK : get_length_code(call);
 }
 
-/* ---- RSA, for mechanisms that do not hash */
+/* ---- RSA mechanisms that do not hash their input */
 
 static bool exceeds_modulus(const struct key_call *call, struct bytes number, size_t modulus_size)
 {
@@ -162,11 +166,13 @@ static CK_RV check_rsa_signature(const struct key_call *call, struct bytes signa
 	return CKR_OK;
 }
 
-/* A wrapped key of the wrong length is CKR_WRAPPED_KEY_INVALID, as it has been since the first
- * release. */
+/* Checks the length and the range of the input of an RSA operation against the key's modulus. A
+ * wrapped key of the wrong length gets CKR_WRAPPED_KEY_INVALID instead of a length code, because
+ * every release returns that code. */
 static CK_RV check_rsa(const struct key_call *call, size_t modulus_size)
 {
 	bool is_too_large = exceeds_modulus(call, call->data, modulus_size);
+
 	switch (call->use) {
 	case CKF_VERIFY:
 		return check_rsa_signature(call, call->signature, modulus_size);
@@ -226,7 +232,8 @@ static size_t get_shared_secret_size(const Craton__Attribute *curve)
 	return size;
 }
 
-/* The bytes that a derivation gives; 0: any number, or not known. */
+/* Returns the number of bytes that the derivation produces. Returns 0 if it can produce any number,
+ * or if the number is not known. */
 static size_t get_derived_size(const struct key_call *call)
 {
 	const Craton__Mechanism *wire = call->wire;
@@ -245,7 +252,8 @@ static size_t get_derived_size(const struct key_call *call)
 	}
 }
 
-/* Returns 0 if the template leaves the key's size to the mechanism. */
+/* Returns the size in bytes that `template` asks for, either by CKA_VALUE_LEN or by a key type of
+ * fixed size. Returns 0 if the template leaves the size to the mechanism. */
 static uint64_t get_wanted_size(const struct attribute_list *template)
 {
 	const struct key_type *type = key_type_of(template);
@@ -270,8 +278,9 @@ static size_t get_data_block_size(const struct key_call *call)
 	}
 }
 
-/* "If the data is too short to make the requested key then the mechanism returns
- * CKR_DATA_LEN_RANGE." (PKCS#11 3.2, 6.17) */
+/* Checks a derivation that encrypts the data in its parameter. The data must consist of whole
+ * blocks. Also, "if the data is too short to make the requested key then the mechanism returns
+ * CKR_DATA_LEN_RANGE" (PKCS#11 3.2, 6.17). */
 static CK_RV check_data_encryption(const struct key_call *call, size_t block_size)
 {
 	const Craton__Mechanism *wire = call->wire;
@@ -309,7 +318,8 @@ static CK_RV check_derivation(const struct key_call *call)
 
 /* ---- keys with a parameter set */
 
-/* CKM_HASH_ML_DSA and CKM_HASH_SLH_DSA sign a digest of the hash that their parameter names. */
+/* Returns true if the data is not as long as a digest of the hash that the mechanism's parameter
+ * names. CKM_HASH_ML_DSA and CKM_HASH_SLH_DSA take such a digest as their input. */
 static bool is_prehash_wrong(const struct key_call *call)
 {
 	if (call->wire->parameter_case != CRATON__MECHANISM__PARAMETER_SIGN_CONTEXT)
@@ -348,7 +358,8 @@ static bool is_cbc_mac(CK_MECHANISM_TYPE type)
 	return false;
 }
 
-/* FIPS 113 defines no MAC of no data, and RFC 5649 wraps at least one byte. */
+/* Empty data is refused for a CBC-MAC, because FIPS 113 defines no MAC for it, and for encryption
+ * with AES key wrap, because RFC 5649 needs at least one byte. */
 CK_RV input_check_undefined(const struct key_call *call)
 {
 	if (call->wire && call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM &&
@@ -397,7 +408,7 @@ CK_RV input_check(const struct key_call *call)
 	return CKR_OK;
 }
 
-/* ---- the token's codes */
+/* ---- translating the token's return codes */
 
 CK_RV input_get_verdict(const struct key_call *call)
 {
@@ -418,8 +429,9 @@ CK_RV input_get_verdict(const struct key_call *call)
 #define USES_PLAINTEXT (CKF_ENCRYPT | CKF_SIGN | CKF_SIGN_RECOVER)
 #define USES_GENERATING (CKF_GENERATE | CKF_GENERATE_KEY_PAIR)
 
-/* All failures of unwrapping that depend on the plaintext have one code, so that a valid padding
- * can't be told from an invalid one. */
+/* In an operation that is among `uses`, the token's code `from` is replaced by `to`. All failures
+ * of unwrapping that depend on the plaintext get the same code, so that an attacker cannot tell a
+ * valid padding from an invalid one. */
 static const struct {
 	CK_FLAGS uses;
 	CK_RV from, to;
@@ -461,7 +473,8 @@ static CK_RV fold_by_table(CK_FLAGS use, CK_RV rv)
 	return rv;
 }
 
-/* SP 800-38D, 5.2.1.2. */
+/* Returns true for GCM with a tag shorter than 96 bits, except for the two short lengths that SP
+ * 800-38D, 5.2.1.2 allows: 32 and 64 bits. */
 static bool has_unusual_tag(const Craton__Mechanism *wire)
 {
 	if (wire->parameter_case != CRATON__MECHANISM__PARAMETER_GCM)
@@ -471,8 +484,10 @@ static bool has_unusual_tag(const Craton__Mechanism *wire)
 	return bits < 96 && bits != 32 && bits != 64;
 }
 
-/* The node passes valid arguments and an offered mechanism, so these codes are about the parameter.
- * Some tokens report any failure to set up a cipher as lack of memory. */
+/* Returns true if the token's code `rv` means that it rejects the mechanism's parameter. The node
+ * passes only valid arguments and mechanisms that the token offers, so CKR_ARGUMENTS_BAD and
+ * CKR_MECHANISM_INVALID can have no other cause. Some tokens return CKR_HOST_MEMORY for any failure
+ * to set up a cipher, such as a tag length that they do not support. */
 static bool is_about_parameter(const struct key_call *call, CK_RV rv)
 {
 	if (!call->wire || call->wire->parameter_case == CRATON__MECHANISM__PARAMETER__NOT_SET)
@@ -485,8 +500,9 @@ static bool is_about_parameter(const struct key_call *call, CK_RV rv)
 	return rv == CKR_ARGUMENTS_BAD;
 }
 
-/* The rules have checked the template, and the unwrapping key of a known mechanism. So a private
- * key's values are missing, or of another type. */
+/* Returns true if the code `rv` from unwrapping a private key means that the wrapped data lacks
+ * values, or holds a key of another type. These codes normally blame the template or the unwrapping
+ * key. But the node has checked the template, and for a known mechanism also the unwrapping key. */
 static bool is_about_wrapped_values(const struct key_call *call, CK_RV rv)
 {
 	return rv == CKR_TEMPLATE_INCOMPLETE ||
@@ -498,10 +514,14 @@ CK_RV input_fold_code(const struct key_call *call, CK_RV rv)
 {
 	if (is_about_parameter(call, rv))
 		return CKR_MECHANISM_PARAM_INVALID;
-	/* This is the node's buffer. The application would enlarge its own without end. */
+
+	/* The buffer that was too small is the node's. If the application got this code, it would
+	 * enlarge its own buffer and retry without end. */
 	if (rv == CKR_BUFFER_TOO_SMALL)
 		return CKR_FUNCTION_FAILED;
-	/* The rules have checked the form of the curve's parameters. */
+
+	/* The node has checked that CKA_EC_PARAMS is well-formed, so the token's complaint means
+	 * that it does not support the curve. */
 	if (rv == CKR_DOMAIN_PARAMS_INVALID && attribute_list_get(&call->other, CKA_EC_PARAMS))
 		return CKR_CURVE_NOT_SUPPORTED;
 
@@ -518,7 +538,8 @@ CK_RV input_fold_code(const struct key_call *call, CK_RV rv)
 
 	bool takes_whole_blocks = call->row.facts && call->row.facts->result == RESULT_INPUT &&
 	                          call->row.facts->block_size;
-	/* The private key's encoding ends within a block. */
+	/* A cipher without padding cannot wrap a private key whose encoding is not a whole number
+	 * of blocks. Some tokens report that as CKR_GENERAL_ERROR. */
 	if (call->use == CKF_WRAP && is_private_key && takes_whole_blocks &&
 	    rv == CKR_GENERAL_ERROR)
 		return CKR_KEY_NOT_WRAPPABLE;

@@ -6,9 +6,11 @@
 #include "common/messages/bytes.h"
 #include <string.h>
 
-#define TLS_DIGEST_SIZE 36 /* MD5 and SHA-1, which TLS 1.0 and 1.1 sign without a DigestInfo */
+/* The size of an MD5 and a SHA-1 hash together. TLS 1.0 and 1.1 sign these without a DigestInfo. */
+#define TLS_DIGEST_SIZE 36
 
-/* The CKA_ID of a master key's version (common/naming/naming.h). */
+/* The CKA_ID of each version of a master key has this prefix and this size
+ * (common/naming/naming.h). */
 #define MASTER_ID_PREFIX "ck"
 #define MASTER_ID_SIZE 16
 
@@ -27,10 +29,12 @@ bool rights_protect(enum rights rights, const struct attribute_list *object)
 	return rights != RIGHTS_ALL && rules_has_secret(object) && is_stored_or_copy(object);
 }
 
-/* ---- `use`: calls that reveal the key */
+/* ---- calls that reveal the key, which need all rights */
 
-/* Key agreement, encryption of data and the KDFs hide their key. The others join, cut or hash it,
- * and the hash of a long HMAC key is as good as the key. An unknown mechanism may do either. */
+/* Returns true if the derived key tells nothing about the base key. That holds for key agreement,
+ * for derivation by encrypting data, and for the KDFs. The other derivations concatenate, cut or
+ * hash the base key, and the hash of a long HMAC key works like the key itself. An unknown
+ * mechanism might do the same, so it gives false. */
 static bool is_one_way_derivation(const struct key_call *call)
 {
 	switch (call->row.type) {
@@ -47,24 +51,28 @@ static bool is_one_way_derivation(const struct key_call *call)
 	}
 }
 
-/* A Poly1305 key is for one message: two tags give its value (RFC 8439, 2.5). */
+/* Returns true if the client could compute the key's value from the results of such calls. That
+ * includes Poly1305, whose key is meant for a single message: two tags give its value (RFC 8439,
+ * 2.5). */
 static bool reveals_key(const struct key_call *call)
 {
 	return call->row.type == CKM_POLY1305 ||
 	       (call->use == CKF_DERIVE && !is_one_way_derivation(call));
 }
 
-/* No client may sign with a stored, non-extractable Poly1305 key, or with a copy of one. */
+/* Returns true if the call signs by Poly1305 with a stored, non-extractable key, or with a copy of
+ * one. Two tags would reveal that key, so this is refused even for a client with all rights. */
 static bool reveals_unextractable_key(const struct key_call *call)
 {
 	return call->row.type == CKM_POLY1305 && call->use == CKF_SIGN &&
 	       is_stored_or_copy(&call->key) && !attribute_is_true(&call->key, CKA_EXTRACTABLE);
 }
 
-/* ---- `sign`: signatures that decrypt */
+/* ---- calls that could decrypt, which the rights `sign` do not allow */
 
-/* A signature of chosen bytes is a decryption of them. Only a padding that fills most of the
- * modulus prevents that. */
+/* Returns true if this RSA signature could serve to decrypt. Signing bytes that the client has
+ * chosen is the same computation as decrypting them. That is prevented only if the mechanism
+ * hashes, or if its padding fills most of the modulus, as it does around a digest. */
 static bool is_raw_rsa(const struct key_call *call)
 {
 	if (call->row.type == CKM_RSA_PKCS)
@@ -73,7 +81,8 @@ static bool is_raw_rsa(const struct key_call *call)
 	return !call->row.facts->hash && call->row.type != CKM_RSA_PKCS_PSS;
 }
 
-/* The flags of a session copy may differ from those of its source. */
+/* Returns true if the key may also serve a purpose other than signing and verifying. This is
+ * assumed for every session copy, because its flags may differ from those of the stored key. */
 static bool may_have_other_use(const struct attribute_list *key)
 {
 	for (size_t i = 0; i < KEY_USE_FLAG_COUNT; i++)
@@ -83,8 +92,10 @@ static bool may_have_other_use(const struct attribute_list *key)
 	return !is_stored(key);
 }
 
-/* A block cipher's MAC encrypts chosen blocks, which gives the key stream of CTR and GCM. Verifying
- * does so too, byte by byte with a short MAC. */
+/* Returns true if a client that may only sign could use this call to decrypt. Besides raw RSA, that
+ * is possible with the MAC of a block cipher whose key also encrypts. The MAC of a chosen block is
+ * its encryption, which is the key stream of CTR and GCM. Verification gives the same away, because
+ * a client can guess a short MAC byte by byte. */
 static bool could_decrypt(const struct key_call *call)
 {
 	const struct mechanism_facts *facts = call->row.facts;
@@ -102,7 +113,8 @@ static bool could_decrypt(const struct key_call *call)
 	return is_cipher_mac && may_have_other_use(&call->key);
 }
 
-/* The mechanism comes first, so that a signature costs no search of the key's attributes. */
+/* Each condition tests the mechanism before the key, so that an ordinary signature needs no search
+ * through the key's attributes. */
 CK_RV rights_check_call(enum rights rights, const struct key_call *call)
 {
 	if (reveals_unextractable_key(call))
@@ -129,15 +141,19 @@ static bool is_master_version(const struct attribute_list *key)
 	       memcmp(id.data, MASTER_ID_PREFIX, strlen(MASTER_ID_PREFIX)) == 0;
 }
 
-/* Programs of every release trust a version that is local, sensitive and not extractable. A version
- * that other clients can read must not pass for such a one. */
+/* Returns true if CKA_LOCAL must be shown as false for this version of a master key. Programs of
+ * every release trust a version that is local, sensitive and not extractable. A client with limited
+ * rights sees every key as sensitive and not extractable, so it would otherwise trust a version
+ * that other clients can read. */
 static bool hides_origin(const struct attribute_list *key)
 {
 	return is_master_version(key) &&
 	       (!attribute_is_true(key, CKA_SENSITIVE) || attribute_is_true(key, CKA_EXTRACTABLE));
 }
 
-/* The uses of a master key's version stay visible, because they are its state. */
+/* Returns true if the usage flag `type`, such as CKA_DECRYPT, must be shown as false, because the
+ * client's rights do not allow that use. The flags of a master key's version are never hidden,
+ * because programs read the version's state from them. */
 static bool hides_use(enum rights rights, const struct attribute_list *key, uint64_t type)
 {
 	if (rights == RIGHTS_USE || is_master_version(key))
@@ -150,9 +166,10 @@ static bool hides_use(enum rights rights, const struct attribute_list *key, uint
 	return is_cipher && may_have_other_use(key);
 }
 
-/* Returns the value that replaces the flag `type` for this client, or NULL. Java reads each key
- * that looks readable, and pkcs11-provider copies each that looks copyable. Both fail if they
- * cannot. */
+/* Returns the value that this client sees in place of the flag `type`, or NULL if it sees the
+ * stored value. The flags must match the client's rights, because Java tries to read each key that
+ * looks readable, and pkcs11-provider tries to copy each key that looks copyable. Both fail if that
+ * is refused. */
 static const Craton__Attribute *find_limited_flag(enum rights rights,
                                                   const struct attribute_list *object,
                                                   uint64_t type)

@@ -20,7 +20,9 @@ static enum err check_file(struct node *node, const char *folder, struct complai
 	return err;
 }
 
-/* The caller calls drop_rebuilt, also after an error. */
+/* Builds a new directory file in the folder next/, by replaying the snapshot and the log up to the
+ * index `applied`, and checks that file. The caller must pass `out` to drop_rebuilt, also after an
+ * error. */
 static enum err build_file(struct node *node, uint64_t applied, struct rebuilt *out,
                            struct complaint *complaint)
 {
@@ -50,7 +52,8 @@ static void drop_rebuilt(struct node *node, struct rebuilt *rebuilt)
 	free(rebuilt->folder);
 }
 
-/* Puts the directory's damage before the cause of the failed repair, which is in `complaint`. */
+/* On entry, `complaint` says why the rebuild has failed. This prefixes that text with the
+ * description of the original `damage`. */
 static void explain_failure(struct complaint damage, struct complaint *complaint)
 {
 	struct complaint cause = *complaint;

@@ -8,6 +8,8 @@
 
 #define BODY_SIZE (1 + (REPAIRS_KEPT * 8))
 #define FILE_SIZE (BODY_SIZE + SHA256_SIZE)
+
+/* The node's status counts the repairs of this period. */
 #define COUNTED_S (INT64_C(30) * 24 * 3600)
 
 static const char *const part_names[] = {
@@ -42,7 +44,8 @@ static bool is_intact(const struct buf *file)
 	return memcmp(hash, file->data + BODY_SIZE, sizeof hash) == 0;
 }
 
-/* A damaged file may have said that the directory is behind. */
+/* Loads the flag `is_behind` and the times of earlier repairs. If the file is damaged or
+ * unreadable, the flag may have been set in it, so the directory counts as behind. */
 static void load_file(struct repairs *repairs)
 {
 	struct path path = make_path(repairs);
@@ -90,7 +93,9 @@ static enum err save_locked(const struct repairs *repairs, struct complaint *com
 
 /* ---- the account */
 
-/* Status has room for one text. The parts are in the order of their gravity. */
+/* Publishes the present damage and the number of recent repairs in node->damage. The status has
+ * room for only one text, so it gets that of the first damaged part. The parts are ordered with the
+ * most serious first. */
 static void publish_locked(const struct repairs *repairs)
 {
 	struct disk_damage disk = { .repaired_s = repairs->repaired_s[0],

@@ -27,12 +27,12 @@
 #define SNAPSHOT_WAIT_MS 1000
 #define LOG_WAIT_MS 60000
 
-/* In the background, a check works and rests in turns. */
+/* A scrub in the background works for WORK_US, and then sleeps for REST_US, to limit its load. */
 #define WORK_US 1000
 #define REST_US 40000
 
-/* The directory's write-ahead log grows for as long as a check lasts. So a check stops resting
- * when this many entries have been applied since it began. */
+/* SQLite cannot reset the directory's write-ahead log while a check is reading, so that file grows.
+ * A check therefore stops sleeping once this many entries have been applied since it began. */
 #define RESTING_ENTRIES_MAX 256
 
 static const char *const database_files[] = { "directory.db", "directory.db-wal", "log.db" };
@@ -43,10 +43,11 @@ struct scrub {
 	struct repairs repairs;
 	_Atomic bool is_stopping, is_wanted;
 
-	/* True from a suspicion of damage until a scrub passes. Checks then do not rest. */
+	/* True from a suspicion of damage until a scrub passes. Checks then run at full speed. */
 	_Atomic bool is_urgent;
 
-	/* The number of calls of scrub_check_now that wait or run. Checks then do not rest. */
+	/* The number of calls of scrub_check_now that wait or run. While there are any, checks run
+	 * at full speed. */
 	_Atomic unsigned callers;
 
 	/* The thread that checks or repairs holds this lock, and uses the fields below. */
@@ -67,6 +68,8 @@ struct scrub {
 
 /* ---- the checks of the parts */
 
+/* A check calls this between its steps. Sleeps if a rest is due, and returns false if the check
+ * must end because the node is stopping. */
 static bool pause_check(void *context)
 {
 	struct scrub *scrub = context;
@@ -80,7 +83,8 @@ static bool pause_check(void *context)
 	return !scrub->is_stopping && node_state(scrub->node) != NODE_STOPPING;
 }
 
-/* A file that a repair has replaced keeps its space until it is closed. */
+/* Closes the descriptors of database files that a repair has replaced. A removed file keeps its
+ * disk space for as long as it is open. */
 static void close_removed_files(struct scrub *scrub)
 {
 	for (size_t i = 0; i < COUNT(database_files); i++) {
@@ -93,7 +97,8 @@ static void close_removed_files(struct scrub *scrub)
 	}
 }
 
-/* A sound page in the kernel's cache would hide a damaged one on the disk until the next boot. */
+/* Drops the database files from the kernel's cache, so that the checks read the disk. An intact
+ * page in the cache would hide a damaged one on the disk until the next boot. */
 static void drop_cached_pages(struct scrub *scrub)
 {
 	const char *folder = scrub->node->config->state_folder;
@@ -117,7 +122,8 @@ static enum err check_log(struct scrub *scrub, struct complaint *complaint)
 	return err;
 }
 
-/* The raft thread notices the damage too, reports it, and repairs it. */
+/* Checks the directory's file, but starts no repair. The Raft thread also notices any damage that
+ * this check finds, and reports and repairs it. */
 static enum err check_directory(struct scrub *scrub, struct complaint *complaint)
 {
 	struct complaint what = { "" };
@@ -232,7 +238,8 @@ enum err scrub_check_now(struct node *node, struct complaint *complaint)
 
 /* ---- the thread */
 
-/* Returns the time until the next attempt. */
+/* Tries to repair a damaged snapshot or small file, with a growing pause between the attempts.
+ * Returns the time in milliseconds until the thread must run again. */
 static int64_t try_repairs(struct scrub *scrub)
 {
 	struct complaint why;
@@ -266,7 +273,8 @@ static int64_t take_turn(void *context)
 	small_files_learn(scrub->small_files);
 	close_removed_files(scrub);
 
-	/* The start has checked the other parts. */
+	/* The snapshot is checked on the thread's first run, because it is the only part that was
+	 * not checked when the node started. */
 	if (!scrub->has_seen_snapshot)
 		check_snapshot_with(scrub, NULL, &why);
 	scrub->has_seen_snapshot = true;
@@ -328,7 +336,8 @@ bool scrub_is_behind(struct scrub *scrub)
 	return repairs_is_behind(&scrub->repairs);
 }
 
-/* If this is not saved, the next start waits for a leader once more. */
+/* A failure to save the flag is ignored. Its only effect is that the node waits for a leader again
+ * after its next start. */
 void scrub_note_caught_up(struct scrub *scrub)
 {
 	repairs_set_behind(&scrub->repairs, false, NULL);
@@ -372,7 +381,8 @@ void scrub_stop(struct scrub *scrub)
 	scrub->is_stopping = true;
 	routine_stop(scrub->routine);
 
-	/* The copies in memory end with the process. */
+	/* Repair any damaged small file now, because its copy in memory is lost when the process
+	 * ends. */
 	struct complaint why;
 	pthread_mutex_lock(&scrub->turn);
 	check_small_files(scrub, &why);

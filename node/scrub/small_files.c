@@ -15,8 +15,9 @@
 static const struct {
 	const char *name;
 
-	/* An owner may overwrite the file in place. A new modification time then tells that from
-	 * damage, if the node can use the new content. */
+	/* True if the node's owner may overwrite the file in place. A change then counts as an edit
+	 * instead of damage, if the file has a new modification time and the node can use its
+	 * content. */
 	bool may_be_edited;
 } kinds[] = {
 	{ "node", false },          { "member", false },           { "state", false },
@@ -28,8 +29,9 @@ struct file_copy {
 	/* The file's bytes, which may hold a private key. NULL if there is no copy. */
 	struct secret *content;
 
-	/* The file stays open, so that no other file gets its inode's number. A repair writes
-	 * through this descriptor, so it cannot undo a rename that happens at the same time. */
+	/* The file is kept open, so that no other file can get its inode number. A repair writes
+	 * through this descriptor, so it cannot overwrite a newer file that is renamed over this
+	 * one at the same time. */
 	int fd;
 
 	struct stat about;
@@ -88,6 +90,8 @@ static bool is_usable_for_tls(const struct small_files *files, const char *path)
 	       !strstr(why.text, path);
 }
 
+/* Returns true if the copy still says what the file should contain, that is, if the file was
+ * neither replaced nor validly edited since the copy was made. */
 static bool is_copy_current(const struct small_files *files, size_t kind, const char *path)
 {
 	const struct file_copy *copy = &files->copies[kind];
@@ -102,8 +106,9 @@ static bool is_copy_current(const struct small_files *files, size_t kind, const 
 	return !kinds[kind].may_be_edited || has_same_time || !is_usable_for_tls(files, path);
 }
 
-/* A missing file is no damage in tls/, or if log.db is missing too, as when the owner empties the
- * folder. */
+/* Returns true if the file was deleted, and must be restored from its copy. That does not apply to
+ * the files in tls/, which the owner may delete. Nor does it apply if log.db is missing too, as
+ * when the owner empties the state folder. */
 static bool is_lost(const struct small_files *files, size_t kind)
 {
 	return files->copies[kind].content && !kinds[kind].may_be_edited &&
@@ -130,7 +135,8 @@ void small_files_learn(struct small_files *files)
 	}
 }
 
-/* The kernel's cache is dropped first, so that the bytes come from the disk. */
+/* Returns true if the file's content equals the copy. The kernel's cache of the file is dropped
+ * first, so that the bytes come from the disk. */
 static bool compare_with_disk(const struct file_copy *copy)
 {
 	struct stat about;
@@ -153,7 +159,8 @@ static bool write_back(struct file_copy *copy)
 	return is_written && compare_with_disk(copy);
 }
 
-/* Unlike a rename, this cannot replace a newer file that the node has just written. */
+/* Creates a deleted file again from its copy. It uses O_EXCL instead of a temporary file and a
+ * rename, so that it cannot replace a newer file that the node has just written. */
 static bool create_again(const struct file_copy *copy, struct path path)
 {
 	int fd = open(path.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

@@ -2,8 +2,8 @@
 #include "backend/token/answer.h"
 #include "node/request/audit.h"
 
-/* A handler that failed for lack of a majority, a token or a peer may have made its change
- * before. */
+/* Returns the result for the request's log line. It is AUDIT_UNKNOWN if the handler failed for lack
+ * of a majority, a token, a peer or memory, because it may have made its change before that. */
 static enum audit_result classify_reply(const Craton__Reply *reply)
 {
 	switch (reply->fault) {

@@ -127,9 +127,9 @@ static bool is_queue_advancing_locked(struct connection *connection, int64_t now
 	return queue && now_ms <= progress_get_deadline(queue, connection->patience_ms);
 }
 
-/* Whether the request still earns heartbeats. It may wait in a queue as long as that advances, and
- * a token call may last as long as the limit for its kind. Otherwise the limit is the time that the
- * client would wait without heartbeats. */
+/* Returns true if the client should still get heartbeats for its request. A request may wait in a
+ * queue as long as that advances, and a token call may last as long as the limit for its kind.
+ * Anything else may last only as long as the client would wait without heartbeats. */
 static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 {
 	const struct node *node = connection->node;
@@ -154,7 +154,7 @@ static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 	return call.age_ms <= node->config->answer_limit_ms;
 }
 
-/* A reply that no handler made. */
+/* Returns an empty reply with the fields that every reply has, for use outside of a handler. */
 static Craton__Reply make_bare_reply(struct node *node)
 {
 	Craton__Reply reply = CRATON__REPLY__INIT;
@@ -164,9 +164,9 @@ static Craton__Reply make_bare_reply(struct node *node)
 	return reply;
 }
 
-/* The reply is a result, not a fault: after a fault or silence, every library sends the request to
- * the next member. The connection's thread is still in the token, so the connection cannot serve
- * another request. */
+/* Fails a key generation that has exceeded its time limit. The reply is a CK_RV and not a fault,
+ * because after a fault or a timeout every library would start the generation on the next member.
+ * The connection is then closed, because its thread is still in the token. */
 static void abandon_generation_locked(struct connection *connection)
 {
 	struct node *node = connection->node;
@@ -184,8 +184,8 @@ static void abandon_generation_locked(struct connection *connection)
 	         (long long)node->config->generate_limit_ms);
 }
 
-/* The watchdog serves all connections, so it waits for none: a client whose buffer is full is not
- * waiting for a heartbeat. */
+/* Sends a heartbeat without waiting, because one watchdog thread serves all connections. If it
+ * cannot be sent, the connection is ended: a client whose buffer is full is not waiting for it. */
 static void send_heartbeat_locked(struct connection *connection)
 {
 	if (channel_send(connection->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(0)) != ERR_OK)
@@ -220,8 +220,8 @@ static void watch_call_locked(struct connection *connection, int64_t now_ms)
 	}
 }
 
-/* The lock is held while the heartbeat goes out, so that none follows the reply; it goes out at
- * once or not at all. */
+/* The lock is held while the heartbeat is sent, so that no heartbeat can follow the reply. That is
+ * safe because the sending never waits. */
 int64_t connection_heartbeat(struct connection *connection, int64_t now_ms)
 {
 	pthread_mutex_lock(&connection->lock);
@@ -265,8 +265,8 @@ static bool call_end(struct connection *connection)
 	return go_on;
 }
 
-/* Sending the reply is part of the call, so a stopping node waits for it. No heartbeat follows it.
- * If the reply is too big for a frame, nothing of it is sent, and the client gets CKR_DEVICE_MEMORY
+/* Stops the heartbeats and sends the reply. The sending counts as part of the call, so a stopping
+ * node waits for it. If the reply is too big for a frame, the client gets CKR_DEVICE_MEMORY
  * instead. */
 static enum err send_reply(struct connection *connection, const Craton__Reply *reply,
                            const struct message_envelope *envelope)
@@ -288,8 +288,8 @@ static enum err send_reply(struct connection *connection, const Craton__Reply *r
 	return call_answer(connection->channel, &too_big, deadline_in(frame_ms));
 }
 
-/* While a multi-part operation is open, the connection serves nothing else. Any fault or error ends
- * the operation, because the client then regards the connection as free. */
+/* Runs the request's handler. Any fault or error ends an open multi-part operation. The client then
+ * regards the connection as free, and it can serve nothing else while an operation is open. */
 static Craton__Reply *answer(struct connection *connection, struct client *client,
                              const Craton__Request *request)
 {
@@ -305,14 +305,15 @@ static Craton__Reply *answer(struct connection *connection, struct client *clien
 	return reply;
 }
 
-/* The client gets heartbeats meanwhile, as it does while its request waits for a token session. */
+/* Waits until the memory budget has room for a request of `size` bytes. The client gets heartbeats
+ * during the wait, as it does while its request waits for a token session. */
 static enum err await_memory(struct connection *connection, size_t size)
 {
 	int64_t patience_ms = connection->node->config->command_ms;
 	int64_t idle_since_ms = connection->idle_since_ms;
 
 	bool go_on = call_begin(connection, patience_ms, false);
-	/* Until the request is complete, the connection can be displaced like an idle one. */
+	/* Until the request has been read, the connection counts as idle, and may be evicted. */
 	connection->idle_since_ms = idle_since_ms;
 
 	bool is_granted = false;
@@ -338,9 +339,10 @@ static enum err receive_request(struct connection *connection, Craton__Request *
 	return call_receive(connection->channel, FRAME_SIZE_MAX, DEADLINE_NEVER, frame_ms, out);
 }
 
-/* Any request but Crypt may be sent again, so FAULT_BUSY replaces its reply if the budget has no
- * room for it. The reply to Crypt is about as large as the request, or belongs to one of the few
- * multi-part operations. Sets the envelope, unless *reply ends up NULL. */
+/* Claims memory for the reply, and sets the envelope unless *reply ends up NULL. If the budget has
+ * no room, the reply is replaced by FAULT_BUSY, which is safe because the request can be sent
+ * again. That does not hold for Crypt, which is exempt: its reply is about as large as the request,
+ * or belongs to one of the few multi-part operations. */
 static void claim_reply(struct connection *connection, const Craton__Request *request,
                         Craton__Reply **reply, struct message_envelope *envelope)
 {
@@ -370,8 +372,9 @@ static void release_memory(struct connection *connection)
 	budget_release(&connection->claim);
 }
 
-/* The result of a request that was under way when its certificate was revoked is withheld. An
- * administrator's revocation of their own gets its reply. */
+/* Returns false if the client's certificate was revoked while its request ran, so that the result
+ * is withheld. A revocation is exempt: administrators who revoke their own certificate get the
+ * reply. */
 static bool may_reply(struct connection *connection, struct client *client,
                       const Craton__Request *request)
 {
@@ -383,8 +386,8 @@ static bool may_reply(struct connection *connection, struct client *client,
 	return connection_heed_verdict(connection, verdict);
 }
 
-/* One request, one reply. Work that the client need not wait for follows it: the next signature is
- * prepared, and evicted keys leave the token. */
+/* Receives one request and replies to it. Afterwards it does the work for which the client need not
+ * wait: it preinitialises the next signature, and removes evicted keys from the token. */
 static enum err serve_one(struct connection *connection, struct client *client)
 {
 	struct node *node = connection->node;
@@ -418,7 +421,7 @@ static enum err serve_one(struct connection *connection, struct client *client)
 		request = NULL;
 	}
 
-	/* The connection may be displaced from here on, but its reply still goes out first. */
+	/* From here on the connection may be evicted as idle, but its reply is still sent first. */
 	connection->idle_since_ms = client->multipart ? 0 : clock_ms();
 	if (is_withheld)
 		err = ERR_CLOSED;
@@ -504,7 +507,7 @@ static enum err serve(struct connection *connection, struct client *client)
 		return err;
 	connection->has_spoken = true;
 
-	/* a reload may come during the handshake */
+	/* Note the TLS generation first, because the files may be reloaded during the handshake. */
 	client->trust.tls_generation = connection->tls ? tls_generation(connection->tls) : 0;
 	err = shake_hands(connection, deadline);
 	if (err == ERR_OK)
@@ -563,8 +566,9 @@ static void note_end(struct connection *connection, const struct client *client,
 		         connection->is_busy_here ? "busy" : err_name(err), untold);
 }
 
-/* A revoked library keeps trying to connect. That must not hide the end of another client's
- * connection. */
+/* Counts and logs a rejected certificate. New and established connections have separate rate
+ * limits, because a revoked library keeps trying to connect, and its log lines must not hide the
+ * end of another client's connection. */
 static void note_rejection(struct connection *connection, const struct client *client)
 {
 	static struct seldom refused, ended;

@@ -5,7 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define UNFINISHED "unfinished" /* a multi-part operation that may have given output */
+/* The detail for a multi-part operation that was broken off, but may have returned some output. */
+#define UNFINISHED "unfinished"
 
 static struct usage_call begin_call(const struct client *client, uint32_t slot)
 {
@@ -15,7 +16,8 @@ static struct usage_call begin_call(const struct client *client, uint32_t slot)
 		                    .slot = slot };
 }
 
-/* Returns false for a fault after which the client tries again. */
+/* Sets *failure to the name of the reply's failure, or to NULL for a success. Returns false if the
+ * reply is a fault after which the client retries, and which is therefore not counted. */
 static bool describe_failure(const Craton__Reply *reply, struct answer_text *name,
                              const char **failure)
 {
@@ -39,7 +41,7 @@ static bool describe_failure(const Craton__Reply *reply, struct answer_text *nam
 	}
 }
 
-/* ---- uses of keys */
+/* ---- Uses of keys */
 
 static void count_object(struct node *node, struct usage_call call,
                          const struct usage_object *object)
@@ -51,16 +53,16 @@ static void count_object(struct node *node, struct usage_call call,
 	if (object && object->is_copy && !call.detail)
 		call.detail = AUDIT_DETAIL_COPY;
 
-	/* `craton key` finds the users of copies by that exact detail, which a claim would
-	 * change. */
+	/* `craton key` finds the users of session copies by the exact text of their detail. A KMIP
+	 * client's name would be added to that text, so it is left out. */
 	if (object && object->is_copy)
 		call.kmip_client = NULL;
 
 	usage_count(node->usage, &call);
 }
 
-/* Counts one use of each object that the handler has found. A success without an object has only
- * repeated the reply to an earlier attempt. */
+/* Counts one use of each object that the handler has found. A success without any object is not
+ * counted, because the handler has then only repeated the reply to an earlier attempt. */
 static void count_objects(struct node *node, const struct usage_notes *notes,
                           struct usage_call call, const char *action)
 {
@@ -87,8 +89,8 @@ static void count_open_operation(struct node *node, struct client *client, const
 	notes->open_action = NULL;
 }
 
-/* A multi-part operation counts once, when it ends. C_*Init alone uses no key, so only its refusal
- * counts. */
+/* Counts a Crypt request. A multi-part operation is counted once, when it ends. A TRY request
+ * (C_SignInit and the like) does not use the key, so it is counted only if it is refused. */
 static void count_crypt(const struct context *context, const struct usage_call *call, bool is_final)
 {
 	const Craton__Crypt *crypt = context->request->crypt;
@@ -111,7 +113,7 @@ static void count_crypt(const struct context *context, const struct usage_call *
 	}
 }
 
-/* Counts the key that left or entered the slot. The detail names the wrapping key. */
+/* Counts the key that was wrapped or unwrapped. The record's detail names the wrapping key. */
 static void count_transported_key(const struct context *context, struct usage_call call,
                                   const struct usage_object *object)
 {
@@ -159,8 +161,8 @@ static void count_read(const struct context *context, struct usage_call call)
 {
 	const struct usage_notes *notes = &context->client->usage;
 
-	/* A digest is no use of the key. But it allows guessing a password, so it leaves a
-	 * record. */
+	/* Reading a secret's digest is not counted as a use of the key. It still gets a record,
+	 * because a digest allows guessing a password. */
 	call.action = "digest";
 	if (notes->has_read_digest && notes->count)
 		count_object(context->node, call, &notes->objects[0]);
@@ -173,7 +175,7 @@ static void count_read(const struct context *context, struct usage_call call)
 	count_objects(context->node, notes, call, "read");
 }
 
-/* ---- logins and refusals */
+/* ---- Logins and refusals */
 
 static void count_login(const struct context *context, struct usage_call call, Craton__Role role)
 {
@@ -200,8 +202,8 @@ static bool is_about_session_object(const Craton__Request *request)
 	       request->set_attributes->object->carried;
 }
 
-/* Returns the action that the audit trail's chain of changes would record. For most requests that
- * is the name in the protocol, with dots. */
+/* Returns the action under which the audit trail records the request as a change. For most requests
+ * that is the name in the protocol, with dots in place of underscores. */
 static const char *name_request(const Craton__Request *request, char text[AUDIT_WORD_SIZE])
 {
 	if (request_type(request)->action)
@@ -231,7 +233,8 @@ static void count_refusal(const struct context *context, struct usage_call call)
 	count_object(context->node, call, notes->count ? &notes->objects[0] : NULL);
 }
 
-/* The prefix keeps a client's report from passing for an action that the node has seen. */
+/* Counts an operation that a KMIP server reports. Its action gets the prefix "kmip.", so that a
+ * client's report cannot pass for an action that the node has seen itself. */
 static void count_kmip_report(const struct context *context, struct usage_call call)
 {
 	const Craton__KmipReport *report = context->request->kmip_report;
@@ -251,7 +254,7 @@ static void count_kmip_report(const struct context *context, struct usage_call c
 	count_object(context->node, call, notes->count ? &notes->objects[0] : NULL);
 }
 
-/* ---- requests */
+/* ---- Requests */
 
 void count_begin_request(struct client *client)
 {
@@ -264,7 +267,8 @@ void count_begin_request(struct client *client)
 	notes->open_action = NULL;
 }
 
-/* A refusal counts if the request is a mutation, or only for administrators. */
+/* Counts a finished request other than Crypt. Apart from uses of keys and logins, only refusals are
+ * counted, and only those of mutations and of administrators' requests. */
 static void count_result(const struct context *context, const struct usage_call *call)
 {
 	const Craton__Request *request = context->request;

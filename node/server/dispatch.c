@@ -10,17 +10,18 @@
 
 #define PATIENCE_MS_MAX 600000
 
-/* Indexed like request_types. An unknown request has no handler. */
+/* The handler and the logging function of each request, indexed like request_types. The entry of an
+ * unknown request has no handler. */
 #define HANDLING(name, handler, needs, log_function, ...) [BODY(name)] = { handler, log_function },
 static const struct handling {
 	request_handler *answer;
 	auditor *log_request;
 } handlings[REQUEST_NUMBERS] = { REQUEST_TABLE(HANDLING) };
 
-/* A process that has seen no index yet may still know of a committed change, such as a key that the
- * previous command made through another node. So the first request of such a connection waits for
- * every change that any client has been told of. Without a leader the node cannot find out which
- * those are. */
+/* Catches up with the cluster before the first request of a client that knows no log index yet.
+ * That process may still know of a committed change, such as a key that the previous command made
+ * through another node. Without a leader the node cannot learn what is committed, and does not
+ * wait. */
 static void await_all(struct context *context)
 {
 	struct node *node = context->node;
@@ -75,8 +76,9 @@ static bool check_role(struct context *context, unsigned needs)
 	return true;
 }
 
-/* Root on the host of a witness is no administrator of the cluster, so it changes nothing through
- * the log. A client with a certificate tries another member. */
+/* Returns true if a witness serves this request. It takes no mutation from its Unix socket, because
+ * root on a witness's host is no administrator of the cluster. After the fault, a client with a
+ * certificate tries another member. */
 static bool check_witness(struct context *context, unsigned needs)
 {
 	bool is_local = !context->client->certificate;
@@ -115,7 +117,8 @@ static bool may_ask(struct context *context, unsigned needs)
 	return true;
 }
 
-/* Runs after the node has caught up, because it may just have learned of a revocation. */
+/* Returns false if the client's certificate is revoked. This check follows the catching up, in
+ * which the node may have learned of the revocation. */
 static bool check_certificate(struct context *context)
 {
 	struct client *client = context->client;
@@ -205,8 +208,9 @@ static void run_handler(struct context *context)
 		token_end_use(token, classify_use(context->request));
 }
 
-/* Tells the client whether its key has passed through this node's memory. A handler that has used
- * no key has repeated the reply to an earlier attempt, about which it knows nothing. */
+/* Runs the handler of a wrap or unwrap, and tells the client whether its key has passed through
+ * this node's memory. If the handler has used no key, it has only repeated the reply to an earlier
+ * attempt, and the exposure stays unknown. */
 static void run_transport_handler(struct context *context)
 {
 	transfer_take_exposure();
@@ -226,7 +230,8 @@ int64_t dispatch_patience_ms(const struct node *node, const Craton__Request *req
 	return ms - ms / 10;
 }
 
-/* The act's id replaces any body that the handler has begun. */
+/* Puts the number of the waiting request for approval into the reply, in place of any body that the
+ * handler has begun. */
 static void name_waiting_act(Craton__Reply *reply, uint32_t act)
 {
 	if (reply->body_case != CRATON__REPLY__BODY__NOT_SET)
@@ -235,8 +240,8 @@ static void name_waiting_act(Craton__Reply *reply, uint32_t act)
 		reply->waiting_act->id = act;
 }
 
-/* A handler may have taken a failed read for an absent row, so its whole answer is dropped. Only
- * the requests that report damage keep theirs. */
+/* Replaces the reply with a fault after a read of the directory has failed, because the handler may
+ * have mistaken that for a missing row. Replies that report the damage are kept. */
 static void withhold_reply(struct context *context)
 {
 	const Craton__Request *request = context->request;
@@ -253,7 +258,7 @@ static void withhold_reply(struct context *context)
 	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node's directory is damaged");
 }
 
-/* The index is read last, so every change that the reply shows was applied at or before it. */
+/* The reply's log index is read last, so that it covers every change that the reply shows. */
 Craton__Reply *dispatch_request(struct node *node, struct client *client,
                                 const Craton__Request *request)
 {

@@ -48,8 +48,9 @@ static enum err refuse_as_damaged(Craton__Reply *reply)
 	return ERR_DAMAGED;
 }
 
-/* After a failed read, the greeting may lack the cluster's id or the revoked nodes. Only an
- * administrator's command gets it then, to see the node's status. */
+/* Fills the reply for an accepted client. If a read of the directory fails, the reply may lack the
+ * cluster's id or the revoked nodes. The client is then refused, unless it is an administrator's
+ * command that asks for the node's status. */
 static enum err welcome_client(struct node *node, const struct client *client,
                                const Craton__Hello *hello, Craton__Reply *reply)
 {
@@ -62,8 +63,9 @@ static enum err welcome_client(struct node *node, const struct client *client,
 	return client->may_administer && hello->wants_health ? ERR_OK : refuse_as_damaged(reply);
 }
 
-/* A revocation code in the reply tells the client that other members refuse it too. A node that is
- * out of contact may lack the record of a new key, so it sends the code only for a revoked key. */
+/* Refuses a client's certificate. A revocation code in the reply tells the client that the other
+ * members refuse it too. A node that is out of contact sends that code only for a revoked key,
+ * because it may not know that a revoked name has got a new key since. */
 static void refuse_certificate(struct node *node, const struct client *client,
                                struct trust_verdict verdict, Craton__Reply *reply)
 {
@@ -88,8 +90,8 @@ static void refuse_certificate(struct node *node, const struct client *client,
 		reply->revocation = verdict.revocation;
 }
 
-/* Decides whether the client may connect, and replies to its Hello. ERR_OK: the client is accepted,
- * and has been told so. */
+/* Decides whether the client may connect, and replies to its Hello. Returns ERR_OK if the client is
+ * accepted, and has been told so. */
 static enum err answer_hello(struct connection *connection, struct client *client,
                              const Craton__Request *request)
 {
@@ -161,7 +163,8 @@ uint64_t greeting_number_client(const struct client *client)
 	return hash_parts(&(struct bytes){ client->name, strlen(client->name) }, 1);
 }
 
-/* On the Unix socket, the origin is the process. Over TLS, libraries up to 0.5.0 name none, so all
+/* Returns a number that identifies the client's process in the node's queues. On the Unix socket,
+ * the origin is the process id. Over TLS, libraries up to 0.5.0 send none, so all their processes
  * of one program on one host count as one. */
 static uint64_t number_process(const struct client *client, const Craton__Hello *hello)
 {

@@ -10,8 +10,8 @@ struct pace pace_make(bool is_local)
 	return (struct pace){ .processors = (unsigned)CPU_COUNT(&allowed) };
 }
 
-/* A thread that is only preempted makes no voluntary context switch. -1 if the kernel does not
- * tell. */
+/* Returns how often the thread has slept, or -1 if the kernel does not tell. That is its count of
+ * voluntary context switches, which leaves out preemptions. */
 static long count_sleeps(void)
 {
 	struct rusage usage;
@@ -34,7 +34,8 @@ void pace_end(struct pace *pace, Craton__Reply *reply)
 		return;
 	pace->requests = 0;
 
-	/* a thread that has waited for requests has slept, unless the kernel does not count */
+	/* The thread has slept while it waited for earlier requests. So a count of 0 means that the
+	 * kernel does not count, and the sample is dropped. */
 	if (!reply || pace->sleeps <= 0)
 		return;
 

@@ -1,5 +1,5 @@
-/* Places for clients, places for unauthenticated connections, and which connection gives way when
- * they are taken. */
+/* Enforces the limits on the number of connections, which are separate for authenticated clients
+ * and for unauthenticated connections. It also chooses which connection is closed at a limit. */
 #include "common/base/log/log.h"
 #include "common/base/log/reminder.h"
 #include "common/base/wait.h"
@@ -10,12 +10,17 @@
 
 /* The most connections of one listener that have sent nothing. */
 #define SILENT_MAX 128
-/* The most unauthenticated connections of one listener. When a server's workers start together on a
- * busy host, all their handshakes are open at once, and closing one only adds another. */
+
+/* The most unauthenticated connections of one listener. It is high because, when an application's
+ * workers start together on a busy host, all their handshakes are open at once, and a worker whose
+ * connection is closed only opens another. */
 #define UNKNOWN_MAX 1024
-/* Each has two descriptors, so those of both listeners get at most half of the process's. */
+
+/* A listener may have one unauthenticated connection for this many of the process's descriptors.
+ * Each such connection takes two, so both listeners together use at most half of them. */
 #define DESCRIPTORS_PER_UNKNOWN 8
 #define DESCRIPTORS_WANTED 65536
+
 /* The most unauthenticated connections that were told to close and whose threads still run. At this
  * limit a new connection waits. */
 #define ENDING_MAX 128
@@ -40,7 +45,7 @@ static bool is_staying(const struct connection *connection)
 	return connection->is_known && !connection->is_closing;
 }
 
-/* The connections of one client, or of all. */
+/* A summary of the authenticated connections of one client, or of all clients. */
 struct places {
 	size_t count;
 	struct connection *idle; /* the one that has been idle longest; NULL if all are busy */
@@ -71,8 +76,8 @@ static struct places count_places_locked(struct server *server, uint64_t client)
 	return places;
 }
 
-/* The client with more than half of the connections if there is one, else any (Boyer and Moore's
- * majority vote). */
+/* Returns the client that has more than half of the connections. If there is none, it returns an
+ * arbitrary client. This is Boyer and Moore's majority vote. */
 static uint64_t find_majority_locked(const struct server *server)
 {
 	uint64_t client = 0;
@@ -95,8 +100,8 @@ static uint64_t find_majority_locked(const struct server *server)
 }
 
 /* Returns the connection to close in favour of a new one, or NULL. A client that has half of the
- * places displaces only its own connections. A client that has more loses even a busy connection,
- * but not to an administrator, for whom there are further places. */
+ * allowed connections can displace only its own. A client that has more than half loses even a busy
+ * connection, except to an administrator, who may exceed the limit instead. */
 static struct connection *choose_displaced_locked(struct server *server,
                                                   const struct connection *newcomer,
                                                   bool may_administer)
@@ -136,7 +141,7 @@ bool server_accept_client(struct server *server, struct connection *connection, 
 	return has_room;
 }
 
-/* ---- unauthenticated connections */
+/* ---- Unauthenticated connections */
 
 void server_fit_to_descriptors(struct server *server)
 {
@@ -180,7 +185,7 @@ static void list_unknown_locked(const struct server *server, bool has_tls, struc
 {
 	unknown->staying_count = unknown->silent_count = unknown->ending_count = 0;
 	if (server->count - server->known < SILENT_MAX)
-		return; /* below all limits in any case: no need to count */
+		return; /* too few to reach any limit, so there is no need to count */
 
 	for (struct connection *connection = LIST_FIRST(&server->connections); connection;
 	     connection = LIST_NEXT(connection, link)) {
@@ -199,7 +204,8 @@ static void list_unknown_locked(const struct server *server, bool has_tls, struc
 	}
 }
 
-/* Closes at most one connection, so that both limits hold with one more from `source`. */
+/* Closes at most one connection, so that a new one from `source` exceeds neither the limit on
+ * silent connections nor that on unauthenticated ones. */
 static void make_room_locked(struct server *server, const struct unknown *unknown, uint64_t source)
 {
 	if (unknown->silent_count >= SILENT_MAX) {
@@ -217,8 +223,9 @@ static void make_room_locked(struct server *server, const struct unknown *unknow
 		            server->unknown_max);
 }
 
-/* Unauthenticated connections have places of their own, so they take none from clients. A thread
- * that was told to end does so at once, unless it is blocked in the user database. */
+/* Unauthenticated connections have a limit of their own, so they cannot displace clients. The wait
+ * for closing connections is short: their threads end at once, unless they are blocked in a lookup
+ * in the user database. */
 bool server_expect_locked(struct server *server, bool has_tls, uint64_t source)
 {
 	deadline_ms deadline = deadline_in(ENDING_MS);

@@ -12,9 +12,9 @@
 struct client_chain {
 	char identity[IDENTITY_TEXT_SIZE];
 	uint8_t issuer[SHA256_SIZE];
-	struct buf text;         /* the chain of the last connection */
-	int64_t connected_ms;    /* wall clock */
-	atomic_uint connections; /* rises only under the lock */
+	struct buf text;         /* the PEM chain of the latest connection */
+	int64_t connected_ms;    /* the wall clock time of that connection */
+	atomic_uint connections; /* open ones; incremented only under the lock */
 };
 
 struct client_chains {
@@ -35,25 +35,30 @@ void client_chains_destroy(struct client_chains *chains)
 {
 	if (!chains)
 		return;
+
 	for (size_t i = 0; i < chains->count; i++)
 		buf_finish(&chains->entries[i].text);
 	pthread_mutex_destroy(&chains->lock);
 	free(chains);
 }
 
-/* Two authorities may have the same name, so the identifier of the issuer's key counts too. */
+/* Computes a hash that identifies the certificate's issuer. It covers the issuer's key identifier
+ * as well as its name, because two authorities may have the same name. */
 static void hash_issuer(X509 *certificate, uint8_t out[SHA256_SIZE])
 {
 	const ASN1_OCTET_STRING *key = X509_get0_authority_key_id(certificate);
 	const unsigned char *name = NULL;
 	size_t name_size = 0;
 	X509_NAME_get0_der(X509_get_issuer_name(certificate), &name, &name_size);
+
 	struct bytes parts[] = { { name, name_size },
 		                 { key ? ASN1_STRING_get0_data(key) : NULL,
 		                   key ? (size_t)ASN1_STRING_length(key) : 0 } };
 	sha256(parts, key ? 2 : 1, out);
 }
 
+/* Returns the entry for this identity and issuer. If there is none, returns an unused entry, or
+ * else the oldest without an open connection, or NULL. */
 static struct client_chain *find_entry_locked(struct client_chains *chains, const char *identity,
                                               const uint8_t issuer[SHA256_SIZE])
 {
@@ -66,6 +71,7 @@ static struct client_chain *find_entry_locked(struct client_chains *chains, cons
 		if (!entry->connections && (!oldest || entry->connected_ms < oldest->connected_ms))
 			oldest = entry;
 	}
+
 	return chains->count < CLIENT_CHAINS_MAX ? &chains->entries[chains->count++] : oldest;
 }
 
@@ -75,6 +81,7 @@ static void fill_entry_locked(struct client_chain *entry, const struct peer_cert
 	STACK_OF(X509) *chain = peer->sent ? sk_X509_dup(peer->sent) : sk_X509_new_null();
 	memcpy(entry->identity, peer->summary.identity, sizeof entry->identity);
 	memcpy(entry->issuer, issuer, SHA256_SIZE);
+
 	buf_finish(&entry->text);
 	buf_init(&entry->text, CHAIN_SIZE_MAX);
 	if (chain && sk_X509_unshift(chain, peer->certificate))
@@ -88,6 +95,7 @@ struct client_chain *client_chains_open(struct client_chains *chains,
 	uint8_t issuer[SHA256_SIZE];
 	if (!chains || !peer)
 		return NULL;
+
 	hash_issuer(peer->certificate, issuer);
 	pthread_mutex_lock(&chains->lock);
 	struct client_chain *entry = find_entry_locked(chains, peer->summary.identity, issuer);
@@ -111,6 +119,7 @@ static bool report_entry_locked(const struct client_chain *entry, Craton__TlsSta
 	Craton__TlsClient *client = MESSAGE_APPEND(out, clients);
 	if (!client)
 		return false;
+
 	client->connections = entry->connections;
 	client->connected_ms = entry->connected_ms;
 	client->chain = strndup((const char *)entry->text.data, entry->text.size);

@@ -12,8 +12,11 @@
 #include <unistd.h>
 
 #define HEAD_START "replaces "
-/* bytes, with the line end */
+
+/* The size of a stored file's first line, "replaces HASH", with its line end. */
 #define HEAD_SIZE (sizeof HEAD_START - 1 + 2 * (size_t)SHA256_SIZE + 1)
+
+/* A first line that differs in at most this many digits counts as damaged (has_other_head). */
 #define DAMAGED_DIGITS_MAX 16
 #define STORED_SIZE_MAX (1u << 20)
 
@@ -30,10 +33,11 @@ static const char *get_configured(const struct node_config *config, enum tls_fil
 	return file == TLS_FILE_AUTHORITY ? config->authority_file : config->certificate_file;
 }
 
-/* ---- reading */
+/* ---- Reading */
 
-/* The first line of a stored file. It has the hash of the certificates alone, so that saving the
- * configured file in another way changes nothing. */
+/* Builds the first line of a stored file, which has the hash of the configured certificates. Only
+ * the certificates are hashed, so that reformatting the configured file does not change the line.
+ */
 static enum err make_head(const struct node_config *config, enum tls_file file,
                           char head[HEAD_SIZE + 1], struct complaint *complaint)
 {
@@ -42,6 +46,7 @@ static enum err make_head(const struct node_config *config, enum tls_file file,
 	uint8_t hash[SHA256_SIZE];
 	struct buf text;
 	buf_init(&text, TLS_PEM_SIZE_MAX);
+
 	enum err err = file_read(path, &text);
 	if (err == ERR_OK)
 		err = pem_read_certificates((struct bytes){ text.data, text.size }, path,
@@ -49,13 +54,16 @@ static enum err make_head(const struct node_config *config, enum tls_file file,
 	else
 		err = complain(complaint, ERR_CONFIG, "%s: cannot be read: %s", path,
 		               strerror(errno));
+
 	buf_reset(&text);
 	pem_write_certificates(&text, certificates);
 	if (text.failed)
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	sha256(&(struct bytes){ text.data, text.size }, 1, hash);
 	snprintf(head, HEAD_SIZE + 1, HEAD_START "%.*s\n", 2 * SHA256_SIZE,
 	         hex_format(hash, sizeof hash).text);
+
 	pem_free_certificates(certificates);
 	buf_finish(&text);
 	return err;
@@ -66,18 +74,20 @@ static struct secret *read_descriptor(int fd)
 	struct stat found;
 	if (fstat(fd, &found) != 0)
 		return NULL;
+
 	errno = found.st_size > STORED_SIZE_MAX ? EFBIG : EIO;
 	struct secret *text = found.st_size > STORED_SIZE_MAX
 	                              ? NULL
 	                              : secret_create(NULL, (size_t)found.st_size);
 	if (text && read(fd, text->data, text->size) == found.st_size)
 		return text;
+
 	secret_destroy(text);
 	return NULL;
 }
 
-/* The state folder guards these files, so their mode is not judged: Kubernetes gives a volume's
- * files to its group. */
+/* Reads a TLS file from the state folder. Its mode is not checked, because the folder protects it,
+ * and Kubernetes makes a volume's files accessible to its group. */
 static enum err read_stored(const struct node_config *config, enum tls_file file,
                             struct secret **out, struct complaint *complaint)
 {
@@ -85,9 +95,11 @@ static enum err read_stored(const struct node_config *config, enum tls_file file
 	*out = NULL;
 	if (!config->state_folder)
 		return ERR_NOT_FOUND;
+
 	struct path path = tls_files_locate(config, file);
 	if (stat(path.text, &found) != 0 && errno != EIO)
 		return ERR_NOT_FOUND;
+
 	int fd = open(path.text, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
 	*out = fd >= 0 ? read_descriptor(fd) : NULL;
 	if (!*out)
@@ -97,9 +109,10 @@ static enum err read_stored(const struct node_config *config, enum tls_file file
 	return *out ? ERR_OK : ERR_IO;
 }
 
-/* Returns true if the stored `text` replaces other certificates than those that give `head`. Two
- * hashes differ in nearly all digits, so a small difference is damage, as is a missing head. Damage
- * must not bring back an expired certificate or a withdrawn authority. */
+/* Returns true if the first line of the stored `text` names other configured certificates than
+ * `head` does. Two different hashes differ in nearly all digits, so a small difference or a missing
+ * line is taken for damage, and gives false. Otherwise damage could bring back the configured file,
+ * with an expired certificate or a withdrawn authority. */
 static bool has_other_head(const struct secret *text, const char head[HEAD_SIZE + 1])
 {
 	if (text->size <= HEAD_SIZE || memcmp(text->data, HEAD_START, strlen(HEAD_START)) != 0)
@@ -111,8 +124,9 @@ static bool has_other_head(const struct secret *text, const char head[HEAD_SIZE 
 	return differences > DAMAGED_DIGITS_MAX;
 }
 
-/* ERR_NOT_FOUND: the configured file is in force. That is also so if it is unusable, which loading
- * it reports. */
+/* Reads the stored file if it is in force. Returns ERR_NOT_FOUND if the configured file is in force
+ * instead. That includes a configured file that is unusable, so that loading it reports the error.
+ */
 static enum err read_in_force(const struct node_config *config, enum tls_file file,
                               struct secret **out, struct complaint *complaint)
 {
@@ -120,9 +134,11 @@ static enum err read_in_force(const struct node_config *config, enum tls_file fi
 	enum err err = read_stored(config, file, out, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	err = make_head(config, file, head, complaint);
 	if (err == ERR_OK && !has_other_head(*out, head))
 		return ERR_OK;
+
 	secret_destroy(*out);
 	*out = NULL;
 	return err == ERR_NO_MEMORY ? err : ERR_NOT_FOUND;
@@ -146,6 +162,7 @@ enum err tls_files_read_key(const struct node_config *config, EVP_PKEY **out,
 	if (err == ERR_NOT_FOUND)
 		err = secret_load(config->key_file, NULL, NULL, 1, TLS_KEY_SIZE_MAX, &text,
 		                  complaint);
+
 	if (err == ERR_OK)
 		err = pem_read_key((struct bytes){ text->data, text->size }, "the node's key", NULL,
 		                   digest_context(), out, complaint);
@@ -165,17 +182,18 @@ enum err tls_files_read_next_key(const struct node_config *config, EVP_PKEY **ou
 	return err;
 }
 
-/* ---- loading */
+/* ---- Loading */
 
 /* The certificate or authority file in force, while it is loaded. */
 struct tls_file_in_force {
-	const char *name;      /* for complaints; also its path, if `text` is empty */
+	const char *name;      /* for error messages; the file's path if `text` is empty */
 	struct buf text;       /* borrowed from `stored`, or from the caller */
-	struct secret *stored; /* NULL: the stored file is not in force */
-	struct path path;      /* of the stored file */
+	struct secret *stored; /* NULL unless the stored file is in force */
+	struct path path;      /* the path of the stored file */
 };
 
-/* A proposed text comes before the stored file, and that before the configured one. */
+/* Chooses the source of `file`: the `proposed` text if there is one, or else the stored file if it
+ * is in force, or else the configured file. */
 static enum err choose_file(const struct node_config *config, enum tls_file file,
                             const struct buf *proposed, const char *name,
                             struct tls_file_in_force *out, struct complaint *complaint)
@@ -187,6 +205,7 @@ static enum err choose_file(const struct node_config *config, enum tls_file file
 	                              : read_in_force(config, file, &out->stored, complaint);
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? ERR_OK : err;
+
 	out->path = tls_files_locate(config, file);
 	out->name = out->path.text;
 	out->text = (struct buf){ .data = out->stored->data, .size = out->stored->size };
@@ -200,28 +219,33 @@ static enum err create_tls(const struct node_config *config, const struct tls_te
 	struct identity expected = { .kind = IDENTITY_NODE };
 	struct tls_file_in_force authority, certificate = { .stored = NULL };
 	snprintf(expected.name, sizeof expected.name, "%s", config->name);
+
 	enum err err = choose_file(config, TLS_FILE_AUTHORITY, &proposed->authority, name,
 	                           &authority, complaint);
 	if (err == ERR_OK)
 		err = choose_file(config, TLS_FILE_CERTIFICATE, &proposed->certificate, name,
 		                  &certificate, complaint);
+
 	struct tls_texts texts = { authority.text, certificate.text,
 		                   certificate.stored ? certificate.stored : proposed->key };
 	struct tls_source source = { authority.name, certificate.name,
 		                     texts.key ? certificate.name : config->key_file, &texts,
 		                     .faulty_file = faulty_file };
-	/* A cluster of one that runs with a certificate for servers only may go on with it. */
+	/* A running cluster of one node may keep a certificate that is valid only for TLS servers.
+	 */
 	source.is_alone = config->founder_count == 1 && !config->has_joined &&
 	                  state_folder_is_claimed(config->state_folder);
+
 	if (err == ERR_OK)
 		err = tls_create_from(&source, &expected, out, complaint);
+
 	secret_destroy(authority.stored);
 	secret_destroy(certificate.stored);
 	return err;
 }
 
-/* The node had tried a stored file before it saved it. So unless that has expired, it is damaged.
- */
+/* Adds advice to an error about a file in the state folder. The node tested that file before it
+ * saved it, so unless it has expired, it must be damaged. */
 static void advise_on_stored_file(const struct node_config *config, enum err err,
                                   struct complaint *complaint)
 {
@@ -242,12 +266,14 @@ static enum err load_current(const struct node_config *config, struct tls **out,
 {
 	struct stat key;
 	*faulty_file = config->key_file;
-	/* The service could not use the files that root would make. */
+	/* Do not run as root with another user's key: the service could not use the files that root
+	 * would create. */
 	if (geteuid() == 0 && stat(config->key_file, &key) == 0 && key.st_uid != 0)
 		return complain(
 			complaint, ERR_CONFIG,
 			"file %s: belongs to user %u; run the node as that user, not as root",
 			config->key_file, key.st_uid);
+
 	*faulty_file = NULL;
 	enum err err = create_tls(config, &(struct tls_texts){ .key = NULL }, NULL, out,
 	                          faulty_file, complaint);
@@ -275,7 +301,7 @@ enum err tls_files_check(const struct node_config *config, const char **setting,
 	return err;
 }
 
-/* ---- writing */
+/* ---- Writing */
 
 static enum err write_stored(const struct node_config *config, enum tls_file file,
                              const struct secret *text, struct complaint *complaint)
@@ -298,9 +324,11 @@ static enum err save_texts(const struct node_config *config, enum tls_file file,
 	if (size > STORED_SIZE_MAX)
 		return complain(complaint, ERR_CONFIG, "the certificates take more than %u MiB",
 		                STORED_SIZE_MAX >> 20);
+
 	enum err err = make_head(config, file, head, complaint);
 	if (err != ERR_OK)
 		return err;
+
 	struct secret *text = secret_create(NULL, size);
 	if (!text)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -308,6 +336,7 @@ static enum err save_texts(const struct node_config *config, enum tls_file file,
 	                       certificates->size);
 	if (key_size)
 		memcpy(end, texts->key->data, key_size);
+
 	err = write_stored(config, file, text, complaint);
 	secret_destroy(text);
 	return err;
@@ -345,11 +374,13 @@ void tls_files_remove(const struct node_config *config, enum tls_file file)
 	if (file_check_links(path.text, NULL) != ERR_OK)
 		return;
 
-	/* The node has written the next key through any link, and no copy of it may stay there. */
+	/* If the next key's path is a symbolic link, the key was written to the link's target. So
+	 * the target is deleted, and no copy of the key remains. */
 	unlink(file == TLS_FILE_NEXT_KEY ? file_resolve(path.text).text : path.text);
 }
 
-/* A configured file that cannot be read at the moment supersedes nothing. */
+/* Returns true if the operator has put other certificates into the configured file since `file` was
+ * stored. Returns false if the configured file cannot be read at the moment. */
 static bool is_superseded(const struct node_config *config, enum tls_file file)
 {
 	char head[HEAD_SIZE + 1];

@@ -4,7 +4,7 @@
 #include <openssl/err.h>
 #include <stdio.h>
 
-/* ---- keys */
+/* ---- Keys */
 
 static enum err create_next_key(const struct node_config *config, EVP_PKEY **out,
                                 struct complaint *complaint)
@@ -18,12 +18,14 @@ static enum err create_next_key(const struct node_config *config, EVP_PKEY **out
 		err = pki_key_encode(*out, &text, complaint);
 	if (err == ERR_OK)
 		err = tls_files_save_next_key(config, text, complaint);
+
 	secret_destroy(text);
 	EVP_PKEY_free(present);
 	return err;
 }
 
-/* A node that was killed during an installation has left the key that it now uses. */
+/* Returns true if the node already uses `key`. The stored next key can be that key, if the node was
+ * killed while it installed the key's certificate. */
 static bool is_present_key(const struct node_config *config, const EVP_PKEY *key)
 {
 	EVP_PKEY *present = NULL;
@@ -40,22 +42,24 @@ enum err tls_renewal_make_request(const struct node_config *config, struct buf *
 	struct identity identity = { .kind = IDENTITY_NODE };
 	EVP_PKEY *key = NULL;
 	snprintf(identity.name, sizeof identity.name, "%s", config->name);
+
 	enum err err = tls_files_read_next_key(config, &key, complaint);
 	if (err == ERR_NOT_FOUND || (err == ERR_OK && is_present_key(config, key))) {
 		EVP_PKEY_free(key);
 		key = NULL;
 		err = create_next_key(config, &key, complaint);
 	}
+
 	if (err == ERR_OK)
 		err = pki_csr_create(key, &identity, out, complaint);
 	EVP_PKEY_free(key);
 	return err;
 }
 
-/* ---- certificates */
+/* ---- Certificates */
 
-/* Finds the key that `chain` certifies: the next one, or else the present one. The caller frees
- * *out, also after an error. */
+/* Finds the key that `chain` certifies, which is either that of the last signing request
+ * (*is_for_next) or the node's present key. The caller frees *out, also after an error. */
 static enum err find_certified_key(const struct node_config *config, const pki_certificates *chain,
                                    const char *name, EVP_PKEY **out, bool *is_for_next,
                                    struct complaint *complaint)
@@ -137,7 +141,7 @@ enum err tls_renewal_install(const struct node_config *config, struct bytes chai
 	return err;
 }
 
-/* ---- authorities */
+/* ---- Authorities */
 
 static enum err parse_optional(struct bytes text, pki_certificates **out,
                                struct complaint *complaint)
@@ -160,19 +164,21 @@ static enum err encode_changed_list(const pki_certificates *present,
 	if (err == ERR_OK && sk_X509_num(list) == 0)
 		err = complain(complaint, ERR_CONFIG,
 		               "the node would trust no authority; add the new one first");
+
 	if (err == ERR_OK)
 		err = pki_certificates_encode(list, out, complaint);
 	if (differs)
 		*differs = !authority_list_has_all(present, list) ||
 		           !authority_list_has_all(list, present);
+
 	pki_certificates_free(list);
 	pki_certificates_free(removed);
 	pki_certificates_free(added);
 	return err;
 }
 
-/* The authorities come from the files, not from the running node: the operator's last change must
- * not be overwritten. */
+/* The present authorities are read from the files, and not taken from the running node, so that an
+ * edit which the operator has just made is not overwritten. */
 enum err tls_renewal_change_authorities(const struct node_config *config,
                                         const struct authority_change *change,
                                         struct bytes signature, bool *would_differ,
@@ -183,6 +189,7 @@ enum err tls_renewal_change_authorities(const struct node_config *config,
 	struct tls_credentials present = { .key = NULL };
 	struct tls_texts texts = { .key = NULL };
 	buf_init(&texts.authority, PKI_CERTIFICATES_SIZE_MAX);
+
 	enum err err = node_load_tls(config, &tls, complaint);
 	if (err == ERR_OK && !tls_get_credentials(tls, &present))
 		err = complain(complaint, ERR_NO_MEMORY, "out of memory");
@@ -191,6 +198,7 @@ enum err tls_renewal_change_authorities(const struct node_config *config,
 		               "the change is not signed with the key of an authority that this "
 		               "node trusts; make it in %s on its host",
 		               config->authority_file);
+
 	if (err == ERR_OK)
 		err = encode_changed_list(present.authorities, change, &texts.authority,
 		                          would_differ, complaint);
@@ -198,6 +206,7 @@ enum err tls_renewal_change_authorities(const struct node_config *config,
 		err = would_differ
 		              ? tls_files_try(config, &texts, name, NULL, complaint)
 		              : tls_files_save(config, TLS_FILE_AUTHORITY, &texts, name, complaint);
+
 	buf_finish(&texts.authority);
 	tls_release_credentials(&present);
 	tls_destroy(tls);

@@ -8,7 +8,8 @@
 
 #define WATCHED_FILES 5
 
-/* The hashes of the node's keys, and the state in which they were read. */
+/* The hashes of the node's keys, with the TLS generation and the next key's file stamp at the time
+ * of reading. */
 struct hashed_keys {
 	struct key_forms present, next;
 	uint64_t generation;
@@ -18,14 +19,16 @@ struct hashed_keys {
 struct tls_watch {
 	const struct node_config *config;
 	struct tls *tls;
-	/* held while the files are read or written; guards the next five */
+
+	/* This lock is held while the files are read or written. It guards the next five fields. */
 	pthread_mutex_t files_lock;
 	struct file_stamp stamps[WATCHED_FILES]; /* taken before the files were read */
 	deadline_ms load_at;
-	bool has_failed; /* with the files as they are now */
+	bool has_failed; /* true if loading the files in their present state has failed */
 	struct id challenge;
 	struct hashed_keys keys;
-	/* a lock of its own, so that a status never waits for a disk */
+
+	/* `failure` has a lock of its own, so that a status request never waits for the disk. */
 	pthread_mutex_t failure_lock;
 	struct complaint failure;
 };
@@ -38,6 +41,7 @@ static bool update_stamps_locked(struct tls_watch *watch)
 	const char *const paths[WATCHED_FILES] = { config->authority_file, config->certificate_file,
 		                                   config->key_file, certificate.text,
 		                                   authority.text };
+
 	bool has_changed = false;
 	for (size_t i = 0; i < WATCHED_FILES; i++) {
 		struct file_stamp stamp = file_stamp_take(paths[i]);
@@ -47,7 +51,7 @@ static bool update_stamps_locked(struct tls_watch *watch)
 	return has_changed;
 }
 
-/* True if the reason is another than before. */
+/* Records why the files cannot be used, and returns true if the reason has changed. */
 static bool set_failure(struct tls_watch *watch, const struct complaint *reason)
 {
 	pthread_mutex_lock(&watch->failure_lock);
@@ -71,6 +75,7 @@ static enum err load_locked(struct tls_watch *watch, int64_t now_ms, struct comp
 	watch->load_at = err == ERR_OK ? DEADLINE_NEVER : now_ms + TLS_WATCH_RETRY_MS;
 	if (err != ERR_OK)
 		return err;
+
 	tls_replace(watch->tls, fresh);
 	tls_files_remove_superseded(watch->config);
 	set_failure(watch, &(struct complaint){ "" });
@@ -86,6 +91,7 @@ void tls_watch_look(struct tls_watch *watch, int64_t now_ms)
 		watch->load_at = now_ms + TLS_WATCH_LOOK_MS;
 		watch->has_failed = false;
 	}
+
 	bool is_retry = watch->has_failed;
 	if (now_ms >= watch->load_at && load_locked(watch, now_ms, &reason) != ERR_OK && is_retry &&
 	    set_failure(watch, &reason))
@@ -110,13 +116,14 @@ struct complaint tls_watch_get_failure(struct tls_watch *watch)
 {
 	if (!watch)
 		return (struct complaint){ "" };
+
 	pthread_mutex_lock(&watch->failure_lock);
 	struct complaint failure = watch->failure;
 	pthread_mutex_unlock(&watch->failure_lock);
 	return failure;
 }
 
-/* ---- the keys */
+/* ---- The keys */
 
 static struct file_stamp stamp_next_key(const struct tls_watch *watch)
 {
@@ -179,7 +186,7 @@ void tls_watch_drop_next_key(struct tls_watch *watch, const struct key_forms *ne
 	pthread_mutex_unlock(&watch->files_lock);
 }
 
-/* ---- changes by an administrator */
+/* ---- Changes by an administrator */
 
 enum err tls_watch_make_request(struct tls_watch *watch, struct buf *out,
                                 struct complaint *complaint)
@@ -227,7 +234,7 @@ struct id tls_watch_get_challenge(struct tls_watch *watch)
 	return challenge;
 }
 
-/* ---- its life */
+/* ---- Creation and destruction */
 
 enum err tls_watch_open(const struct node_config *config, struct tls_watch **out, struct tls **tls,
                         struct complaint *complaint)
@@ -235,17 +242,20 @@ enum err tls_watch_open(const struct node_config *config, struct tls_watch **out
 	struct tls_watch *watch = malloc(sizeof *watch);
 	if (!watch)
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
+
 	*watch = (struct tls_watch){ .config = config,
 		                     .load_at = DEADLINE_NEVER,
 		                     .challenge = id_random() };
 	pthread_mutex_init(&watch->files_lock, NULL);
 	pthread_mutex_init(&watch->failure_lock, NULL);
+
 	update_stamps_locked(watch);
 	enum err err = node_load_tls(config, &watch->tls, complaint);
 	if (err != ERR_OK) {
 		tls_watch_destroy(watch);
 		return err;
 	}
+
 	tls_files_remove_superseded(config);
 	*tls = watch->tls;
 	*out = watch;

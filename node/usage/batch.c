@@ -5,9 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define EVENT_SUMS_MAX 256 /* applying an event delays other changes for a few milliseconds */
+/* The most sums in one event. The limit keeps events short, because applying one delays other
+ * changes for a few milliseconds. */
+#define EVENT_SUMS_MAX 256
 
-/* The message of one sum. It points into the sum. */
+/* The protobuf messages for one struct sum. Their strings point into that sum, which must outlive
+ * them. */
 struct sum_message {
 	Craton__UsageSum sum;
 	Craton__AuditRecord record;
@@ -47,6 +50,7 @@ static Craton__UsageSum *make_message(struct sum *sum, struct sum_message *out)
 	Craton__AuditRecord *record = &out->record;
 	craton__usage_sum__init(&out->sum);
 	craton__audit_record__init(record);
+
 	record->chain = CRATON__AUDIT_CHAIN__AUDIT_USES;
 	record->time_ms = sum->first_ms - sum->first_ms % MINUTE_MS;
 	record->client = sum->client;
@@ -60,6 +64,7 @@ static Craton__UsageSum *make_message(struct sum *sum, struct sum_message *out)
 	record->detail = describe_sum(sum, &out->detail);
 	record->outcome = sum->failure;
 	record->count = sum->count;
+
 	out->sum.record = record;
 	out->sum.used_ms = sum->is_use ? sum->last_ms : 0;
 	out->sum.is_use_only = sum->is_use_only;
@@ -73,12 +78,14 @@ static void pack_sorted(struct buf *out, struct sum **sums, size_t count)
 	Craton__UsageCounted event = begin_batch();
 	event.sums = list;
 	out->failed |= !messages;
+
 	for (size_t done = 0; messages && done < count; done += event.n_sums) {
 		event.n_sums = count - done < EVENT_SUMS_MAX ? count - done : EVENT_SUMS_MAX;
 		for (size_t i = 0; i < event.n_sums; i++)
 			list[i] = make_message(sums[done + i], &messages[i]);
 		add_event(out, &event);
 	}
+
 	free(messages);
 }
 
@@ -93,13 +100,16 @@ size_t batch_pack_sums(struct buf *out, struct sum *list)
 {
 	struct sum **sums = NULL;
 	size_t count = 0, listed = 0;
+
 	for (struct sum *sum = list; sum; sum = sum->next, count++)
 		out->failed |= !ARRAY_APPEND(sums, listed, sum);
+
 	if (sums && !out->failed) {
 		qsort(sums, count, sizeof(struct sum *), compare_sums);
 		pack_sorted(out, sums, count);
 	}
 	free(sums);
+
 	for (struct sum *next; list; list = next) {
 		next = list->next;
 		free(list);

@@ -11,7 +11,8 @@ static bool admit_locked(struct claims *claims, uint64_t client, uint64_t name)
 		taken++;
 	}
 
-	/* As the list fills, each client leaves half of the free entries to the others. */
+	/* A client gets a further name only while it has fewer names than the list has free
+	 * entries. So it takes at most half of the room that the other clients have left. */
 	if (taken >= CLIENT_CLAIMS_MAX || taken >= CLAIMS_MAX - claims->count)
 		return false;
 
@@ -23,7 +24,8 @@ bool claims_admit(struct claims *claims, uint64_t client, uint64_t name, int64_t
 {
 	pthread_mutex_lock(&claims->lock);
 
-	/* A call from the end of one minute may arrive after a call of the next. */
+	/* A new minute empties the list. The previous minute does not, because a call from the end
+	 * of one minute may arrive after a call of the next. */
 	if (minute != claims->minute && minute != claims->minute - 1) {
 		claims->minute = minute;
 		claims->count = 0;

@@ -2,7 +2,8 @@
 #include "common/cryptoki/key/key_state.h"
 #include <string.h>
 
-/* Escaping waits until a sum is created, unless the label does not fit. */
+/* Copies the label's bytes as they are. They are escaped only when a sum is created for the audit
+ * trail, and not on every call. A label that is too long is escaped and shortened here. */
 static void copy_label(struct usage_object *out, const ProtobufCBinaryData *label)
 {
 	if (label->len > sizeof out->label) {

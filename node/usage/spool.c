@@ -11,9 +11,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#define NAME_LENGTH (16 + 1 + 16) /* order and checksum, in hexadecimal */
+/* A file's name is its position in the queue, a hyphen and a checksum, all in hexadecimal. */
+#define NAME_LENGTH (16 + 1 + 16)
 
-/* A checksum begins with these digits. Releases up to 0.5.0 put a random number in its place. */
+/* The checksum in a file's name begins with these digits. A name without them comes from a release
+ * up to 0.5.0, which puts a random number there, so that file is not checked. */
 #define CHECKSUM_MARK "c4ec5000"
 #define CHECKSUM_SIZE 4
 
@@ -28,6 +30,7 @@ static enum err list_files(const char *state_folder, struct spool_listing *out)
 	DIR *entries = opendir(path_format("%s/" SPOOL_FOLDER, state_folder).text);
 	if (!entries)
 		return errno == ENOENT ? ERR_OK : ERR_IO;
+
 	for (const struct dirent *entry; (entry = readdir(entries));) {
 		const char *name = entry->d_name;
 		if (strspn(name, "0123456789abcdef-") != NAME_LENGTH)
@@ -35,11 +38,13 @@ static enum err list_files(const char *state_folder, struct spool_listing *out)
 		if (!name[NAME_LENGTH] && (out->count++ == 0 || strcmp(name, out->first) < 0))
 			memcpy(out->first, name, sizeof out->first);
 	}
+
 	closedir(entries);
 	return ERR_OK;
 }
 
-/* Each batch holds a random number, so the checksum also makes the file's name unique. */
+/* Returns the end of the file's name: a hyphen and the checksum of `batch`. Each batch holds a
+ * random number, so the checksum also makes the name unique. */
 static struct path make_name_end(const struct buf *batch)
 {
 	uint8_t hash[SHA256_SIZE];
@@ -53,6 +58,7 @@ static enum err add_file(const char *state_folder, int64_t order_us, const struc
 	struct spool_listing listing;
 	struct path path = path_format("%s/" SPOOL_FOLDER "/%016" PRIx64 "%s", state_folder,
 	                               (uint64_t)order_us, make_name_end(batch).text);
+
 	enum err err = batch->failed ? ERR_NO_MEMORY : list_files(state_folder, &listing);
 	if (err == ERR_OK && listing.count >= files_max)
 		err = ERR_TOO_BIG;
@@ -73,8 +79,10 @@ static enum err add_change(const char *state_folder, const Craton__AuditRecord *
 	struct buf batch;
 	change.chain = CRATON__AUDIT_CHAIN__AUDIT_CHANGES;
 	change.time_ms = clock_wall_ms();
+
 	buf_init(&batch, BATCH_SIZE_MAX);
 	batch_pack_record(&batch, &change, request);
+
 	enum err err = add_file(state_folder, clock_wall_us(), &batch, files_max);
 	buf_finish(&batch);
 	return err;

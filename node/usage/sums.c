@@ -7,30 +7,38 @@
 
 #define STRIPE_COUNT 64
 #define STRIPE_BUCKETS 128
-#define SHARE_COUNTERS 1024 /* in each row */
+#define SHARE_COUNTERS 1024 /* the counters in each row of the sketch `shares` */
 #define SHARE_ROWS 4
-#define REFUSAL_WEIGHT 16 /* a sum of refusals takes so many times the share */
+
+/* A sum of refused calls counts this many times against its client's share of the table. */
+#define REFUSAL_WEIGHT 16
 
 enum sum_kind { SUM_FULL, SUM_NO_OBJECT, SUM_NO_SLOT, SUM_NO_CLIENT, SUM_LAST_USE };
 enum add_result { ADD_NO_ROOM, ADD_EXACT, ADD_TO_EARLIER_MINUTE };
 
 struct stripe {
 	pthread_mutex_t lock;
-	struct sum *buckets[STRIPE_BUCKETS]; /* the newest sum first */
+
+	/* Each bucket is a list that has the newest sum first. */
+	struct sum *buckets[STRIPE_BUCKETS];
 };
 
 struct sums {
 	uint64_t seed;
 	struct stripe stripes[STRIPE_COUNT];
 	atomic_size_t count, last_use_count;
-	/* the sums of each client and of each of its KMIP clients, as a count-min sketch */
+
+	/* A count-min sketch that estimates how many sums each client, and each of its KMIP
+	 * clients, has in the table. */
 	atomic_uint shares[SHARE_ROWS][SHARE_COUNTERS];
+
 	struct claims claims;
 	atomic_bool is_crowded;
 	_Atomic uint64_t merged;
 };
 
-/* A call without NULL texts, and without the fields that its kind of sum omits. */
+/* The key under which a call is counted. In `call`, NULL texts are replaced by empty ones, and the
+ * fields that this `kind` of sum omits are cleared. */
 struct sum_key {
 	struct usage_call call;
 	enum sum_kind kind;
@@ -82,6 +90,8 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 	return hash_number(hash, 0);
 }
 
+/* Replaces the NULL texts of `call` by empty ones, and clears the fields that a sum of this `kind`
+ * does not distinguish. */
 static void reduce_call(struct usage_call *call, enum sum_kind kind)
 {
 	const char **texts[] = { &call->client, &call->origin,  &call->program,    &call->action,
@@ -156,7 +166,8 @@ static bool has_key(const struct sum *sum, const struct sum_key *key)
 	       strcmp(sum->detail, call->detail) == 0 && strcmp(sum->failure, call->failure) == 0;
 }
 
-/* ---- room. Threads that ask at the same moment may exceed a bound by one sum for each stripe. */
+/* ---- limits of the table. Threads that check a limit at the same moment may exceed it by one sum
+ * for each stripe. */
 
 static atomic_uint *find_counter(struct sums *sums, uint64_t share, unsigned row)
 {
@@ -179,7 +190,8 @@ static bool has_room(struct sums *sums, const struct sum_key *key, enum sum_kind
 	size_t room = count < SUMS_MAX ? SUMS_MAX - count : 0;
 	size_t taken = count_share(sums, key->share);
 
-	/* The own sums of a KMIP client weigh more, so it runs out of room before the others. */
+	/* The sums of this KMIP client are counted once more, at half weight. So a busy KMIP client
+	 * runs out of room before the other KMIP clients of the same client do. */
 	if (*key->call.kmip_client)
 		taken += count_share(sums, key->claim_share) / 2;
 	if (has_small_share(&key->call))
@@ -190,7 +202,7 @@ static bool has_room(struct sums *sums, const struct sum_key *key, enum sum_kind
 		return taken < room;
 	case SUM_NO_OBJECT:
 		return taken < 2 * room;
-	case SUM_NO_SLOT: /* a client has at most two of these for each action */
+	case SUM_NO_SLOT: /* No share applies: a client has at most two of these per action. */
 		return room > 0;
 	case SUM_NO_CLIENT:
 		return true;
@@ -274,8 +286,9 @@ static struct sum *create_sum(const struct sum_key *key, int64_t now_ms)
 	return sum;
 }
 
-/* Shortens `common` to the part that it shares with `origin`: the host for two connections of one
- * host, and nothing for two processes on the Unix socket. */
+/* Shortens `common`, the origin of a sum, to the part that it shares with the `origin` of a further
+ * call. Two connections from one host leave the host without a port. Different hosts, or two
+ * processes on the Unix socket, leave an empty text. */
 static void merge_origin(char *common, const char *origin)
 {
 	if (!*common || strcmp(common, origin) == 0)
@@ -306,8 +319,10 @@ static bool is_same_minute(int64_t a_ms, int64_t b_ms)
 
 /* ---- the table */
 
-/* A call that read the clock just before the minute ended may come after one of the next, so the
- * search goes on behind the newest sum. */
+/* Returns the newest sum with this `key` that did not begin in a later minute than `now_ms`. A
+ * later one can exist, because a call that read the clock just before the minute ended may arrive
+ * after a call of the next. If there are only later sums, returns the newest. Returns NULL if there
+ * is none. */
 static struct sum *find_sum(struct sum *list, const struct sum_key *key, int64_t now_ms)
 {
 	struct sum *newest = NULL;
@@ -371,6 +386,7 @@ static bool add_or_merge(struct sums *sums, const struct usage_call *call, int64
 	     kind++)
 		result = add_as(sums, call, kind, now_ms);
 
+	/* A merged sum names no object, so the object's last use needs an entry of its own. */
 	if (!call->object || !call->is_use || (call->failure && *call->failure))
 		return false;
 	add_as(sums, call, SUM_LAST_USE, now_ms);

@@ -1,6 +1,7 @@
-/* One batch is under way at a time, and one event of it. The directory remembers each node's last
- * event (store/apply/usage.c). So an event whose fate is unknown must be the next to be proposed,
- * also after a restart. */
+/* The node proposes one batch of audit records at a time, and one event of that batch at a time.
+ * The directory recognises a repeated event only if it is the node's last one, or an earlier one of
+ * the same batch (store/apply/usage.c). So an event that may or may not have been applied must be
+ * proposed again before any other, also after a restart. */
 #include "node/usage/usage.h"
 #include "common/base/file.h"
 #include "common/base/log/log.h"
@@ -15,7 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The thread's longest wait for a majority. Stopping the node may have to wait as long. */
+/* The longest time for which the thread waits for its events to be committed. Stopping the node may
+ * be delayed by this time. */
 #define TURN_MS 1000
 #define RETRY_MS 2000
 #define STOP_MS 200
@@ -27,12 +29,15 @@ struct usage {
 	struct routine *routine;
 	deadline_ms first_turn;
 	atomic_bool is_urgent;
-	atomic_size_t batch_sums; /* the sums in the batch; 0 if it was read from a file */
+	atomic_size_t batch_sums; /* the number of sums in `batch`; 0 if it is from a file */
 	pthread_mutex_t lock;
 	pthread_cond_t released;
-	bool is_claimed; /* under the lock; the fields below belong to the thread that has set it */
+
+	/* True while a thread works on the batch. `lock` guards this flag. Only the thread that has
+	 * set it may use the fields below. */
+	bool is_claimed;
 	struct buf batch;
-	size_t applied_size; /* the bytes of the batch whose events are applied */
+	size_t applied_size; /* the size of the batch's events that are applied already */
 	char *file;          /* the batch's file in the spool, or NULL */
 };
 
@@ -75,7 +80,9 @@ static void clear_batch(struct usage *usage)
 
 /* ---- proposing */
 
-/* A failed write suspends consensus, and with it the leases. Counts are not worth that. */
+/* Returns ERR_OK if events may be proposed now, ERR_TIMEOUT if no leader is known, and ERR_BUSY if
+ * a voter's disk is nearly full. A failed write would suspend consensus on that voter and end its
+ * lease, which counts of uses must not cause. */
 static enum err check_cluster(struct node *node)
 {
 	if (!node->consensus || !(consensus_has_majority(node->consensus) || node_has_leader(node)))
@@ -131,7 +138,8 @@ static enum err propose_next_event(struct usage *usage, deadline_ms deadline)
 	return err;
 }
 
-/* A damaged file must not hold up those behind it. */
+/* Deletes a spool file that cannot be proposed, so that it does not block the files after it. Its
+ * audit records are lost. */
 static enum err drop_file(struct usage *usage, enum err why)
 {
 	log_warn("node", "pending audit records dropped file=%s err=%s", usage->file,
@@ -155,7 +163,9 @@ static enum err finish_batch(struct usage *usage, deadline_ms deadline)
 	return err;
 }
 
-/* ERR_NOT_FOUND: the spool is empty, or cannot be listed, which must not hold up the sums. */
+/* Proposes the events in the spool's first file, and deletes that file. Returns ERR_NOT_FOUND if
+ * the spool is empty. It does so too if the spool cannot be listed, so that the caller still goes
+ * on to the sums in memory. */
 static enum err propose_first_file(struct usage *usage, deadline_ms deadline)
 {
 	enum err err = spool_find_first(usage->node->config->state_folder, &usage->file);
@@ -186,7 +196,9 @@ static void pack_sums(struct usage *usage, int64_t keep_ms)
 	clear_batch(usage);
 }
 
-/* Sums stay in their table until they can be proposed, because only there can they be merged. */
+/* Proposes the unfinished batch, then the spool's files, and then the sums. The sums are taken from
+ * their table only when the cluster can accept them, because only the table can merge sums to bound
+ * their memory. */
 static enum err propose_waiting(struct usage *usage, int64_t keep_ms, deadline_ms deadline)
 {
 	enum err err = finish_batch(usage, deadline);
@@ -222,7 +234,9 @@ enum err usage_flush(struct usage *usage, deadline_ms deadline)
 	return claim_and_propose(usage, 0, deadline);
 }
 
-/* The first turn comes a full minute after the start, when the node has caught up. */
+/* One run of the thread. Proposes the waiting records, and returns the time in milliseconds until
+ * the next run. Unless a record is urgent, nothing is proposed in the first minute after the start,
+ * so that the node has caught up by then. */
 static int64_t run_turn(void *context)
 {
 	struct usage *usage = context;
@@ -293,7 +307,10 @@ void usage_stop(struct usage *usage, deadline_ms deadline)
 
 	if (!claim_batch(usage, deadline))
 		return;
-	save_batch(usage, 0); /* it may have been applied, so it comes first */
+
+	/* A part of the unfinished batch may have been applied already. Position 0 in the spool
+	 * makes it the first to be proposed after the restart, so that the repeat is recognised. */
+	save_batch(usage, 0);
 	pack_sums(usage, 0);
 	save_batch(usage, clock_wall_us());
 	release_batch(usage);
@@ -355,7 +372,8 @@ enum err usage_commit_change(struct usage *usage, const Craton__AuditRecord *rec
 	if (err != ERR_OK)
 		return err;
 
-	/* Another thread or node may commit the record, so only the directory knows the result. */
+	/* Another thread or node may commit the record, so the result of this attempt is ignored,
+	 * and the request id is looked up in the directory instead. */
 	struct request_record applied;
 	claim_and_propose(usage, clock_wall_ms(), deadline);
 	if (directory_request(usage->node->directory, request, &applied) == ERR_OK)

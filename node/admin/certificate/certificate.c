@@ -5,6 +5,7 @@
 
 #define DAY_S (24 * 3600)
 
+/* Reports a certificate with 0 seconds left as expired, so that the result is never 0. */
 static int64_t never_zero(int64_t left_s)
 {
 	return left_s ? left_s : -1;
@@ -27,17 +28,21 @@ static enum certificate judge(int64_t left_s)
 	return left_s < CERTIFICATE_SOON_S ? CERTIFICATE_ENDS_SOON : CERTIFICATE_GOOD;
 }
 
+/* Logs a line if the certificate in `file` has changed between good, soon expiring and expired.
+ * *last holds the state of the previous call. */
 static void log_change(const struct node *node, enum tls_file file, int *last, int64_t left_s)
 {
 	enum certificate now = judge(left_s);
 	if (now == (enum certificate) * last)
 		return;
+
 	*last = (int)now;
 	const char *whose = file == TLS_FILE_AUTHORITY ? "authority" : "node";
 	const char *remedy = file == TLS_FILE_AUTHORITY ? "run craton authority add"
 	                                                : "run craton certificate renew";
 	char path[PATH_MAX];
 	tls_files_find_current(node->config, file, path);
+
 	if (now == CERTIFICATE_HAS_ENDED)
 		log_error("node", "certificate has expired of=%s file=%s do=\"%s\"", whose, path,
 		          "see certificates.md#expired-certificates");

@@ -11,22 +11,27 @@
 #include <string.h>
 
 #define SUBJECT_SIZE 256
-#define REQUESTS_SIZE_MAX (8u << 20) /* bytes in one reply */
+#define REQUESTS_SIZE_MAX (8u << 20) /* bytes of renewal requests in one reply */
 
-/* The request's own forms do not count: false ones would be revoked with its key. An older craton
- * sends only the hash. */
+/* Computes the hashes of all encodings (forms) of the certificate's key. The hashes in entry->forms
+ * are ignored, because a client could list other keys there, which would then be revoked with this
+ * one. An older `craton` sends only one hash, and not the key. Returns false if key and hash do not
+ * match. */
 static bool read_forms(const Craton__CertificateInfo *entry, struct key_forms *out)
 {
 	uint8_t written[SHA256_SIZE];
 	*out = (struct key_forms){ .count = 0 };
 	key_forms_add(out, entry->key.data);
+
 	return !entry->key_info.len ||
 	       (key_forms_parse((struct bytes){ entry->key_info.data, entry->key_info.len },
 	                        written, out) &&
 	        memcmp(written, entry->key.data, SHA256_SIZE) == 0);
 }
 
-/* Below KEY_FORMS_LEVEL only this node finds the revocation of another form. */
+/* Commits the record of a certificate, unless its key is revoked. The node checks that before it
+ * proposes the event. Below KEY_FORMS_LEVEL the event carries only one hash, so the directory would
+ * miss a revocation of the same key in another encoding. */
 static CK_RV commit_record(struct context *context, struct key_forms *forms,
                            struct request_record *record)
 {
@@ -34,11 +39,13 @@ static CK_RV commit_record(struct context *context, struct key_forms *forms,
 	Craton__CertificateInfo entry = *context->request->certificate_record;
 	Craton__Event event = EVENT_OF(CERTIFICATE_RECORDED, certificate_recorded, &entry);
 	Craton__Revocation revocation;
+
 	enum err err = certificates_judge(directory, entry.identity, forms, &revocation);
 	record->outcome = revocation == CRATON__REVOCATION__REVOKED_KEY ? OUTCOME_CONFLICT
 	                                                                : OUTCOME_MALFORMED;
 	if (err != ERR_OK || record->outcome == OUTCOME_CONFLICT)
 		return context_fail_err(context, err, "reading the certificates");
+
 	event.level = directory_level(directory) >= KEY_FORMS_LEVEL ? KEY_FORMS_LEVEL
 	                                                            : CERTIFICATES_LEVEL;
 	entry.forms = (ProtobufCBinaryData){ event.level == KEY_FORMS_LEVEL
@@ -47,6 +54,7 @@ static CK_RV commit_record(struct context *context, struct key_forms *forms,
 		                             (uint8_t *)forms->hashes };
 	entry.key_info.len = 0;
 	entry.issuers.len = event.level >= RENEWALS_LEVEL ? entry.issuers.len : 0;
+
 	return change_once(context, &event, CKR_FUNCTION_FAILED, record);
 }
 
@@ -55,6 +63,7 @@ CK_RV answer_certificate_record(struct context *context)
 	const Craton__CertificateInfo *entry = context->request->certificate_record;
 	struct request_record record;
 	struct key_forms forms;
+
 	if (!certificate_entry_is_well_formed(entry) || !entry->key.len)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the certificate must have exactly one subjectAltName "
@@ -64,6 +73,7 @@ CK_RV answer_certificate_record(struct context *context)
 		                    "the key hash is not that of the certificate's key");
 	if (directory_level(context->node->directory) < CERTIFICATES_LEVEL)
 		return context_set_done(context);
+
 	CK_RV rv = commit_record(context, &forms, &record);
 	if (record.outcome == OUTCOME_CONFLICT)
 		return context_fail(context, CRATON__FAULT__FAULT_REFUSED,
@@ -91,6 +101,7 @@ CK_RV answer_certificate_forget(struct context *context)
 	Craton__Event event = EVENT_OF(CERTIFICATE_FORGET, certificate_forget,
 	                               context->request->certificate_forget);
 	const Craton__CertificateInfo *author = event.certificate_forget->author;
+
 	if (!access_is_root(&context->client->identity)) {
 		credentials_refused(context, "may not forget certificates");
 		return context_fail(
@@ -100,6 +111,7 @@ CK_RV answer_certificate_forget(struct context *context)
 	if (author && !(certificate_entry_is_well_formed(author) && author->key.len))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the author needs an identity and a key hash");
+
 	return change_once(context, &event, CKR_FUNCTION_FAILED, NULL);
 }
 
@@ -111,11 +123,13 @@ void audit_certificate_forget(struct audit *audit)
 	          (long long)body->until_ms);
 }
 
-/* `info` is NULL if there was no memory for it. */
+/* Returns false if memory runs out. `info` may be NULL, which means that its allocation has failed.
+ */
 static bool copy_summary(Craton__CertificateInfo *info, const struct certificate_summary *summary)
 {
 	if (!info)
 		return false;
+
 	info->identity = strdup(summary->identity);
 	info->expires_ms = summary->expires_ms;
 	return info->identity && wire_set_bytes(&info->key, summary->key, sizeof summary->key) &&
@@ -149,6 +163,7 @@ static bool add_authority(Craton__CertificateListReply *list, X509 *certificate)
 	Craton__AuthorityInfo *authority = MESSAGE_APPEND(list, authorities);
 	if (!authority)
 		return false;
+
 	authority->subject = strdup(
 		X509_NAME_oneline(X509_get_subject_name(certificate), subject, sizeof subject)
 			? subject
@@ -157,22 +172,25 @@ static bool add_authority(Craton__CertificateListReply *list, X509 *certificate)
 	authority->begins_ms = ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &begin)
 	                               ? (int64_t)timegm(&begin) * 1000
 	                               : 0;
+
 	return authority->subject && certificate_summarise(certificate, &summary) &&
 	       copy_summary(authority->certificate, &summary) &&
 	       wire_set_bytes(&authority->certificate->issuers, marks.bytes, marks.size);
 }
 
-/* Those of the authority's file, and the intermediate ones that only the node's own certificate
- * file has. */
+/* Lists the authorities that this node trusts, and the intermediate authorities that appear only in
+ * its own certificate file. */
 static bool add_authorities(struct node *node, Craton__CertificateListReply *list)
 {
 	struct tls_credentials own;
 	bool is_done = tls_get_credentials(node->tls, &own);
+
 	for (int i = 1; is_done && i < sk_X509_num(own.chain); i++)
 		is_done = X509_add_cert(own.authorities, sk_X509_value(own.chain, i),
 		                        X509_ADD_FLAG_UP_REF | X509_ADD_FLAG_NO_DUP);
 	for (int i = 0; is_done && i < sk_X509_num(own.authorities); i++)
 		is_done = add_authority(list, sk_X509_value(own.authorities, i));
+
 	tls_release_credentials(&own);
 	return is_done;
 }
@@ -185,7 +203,8 @@ static enum err add_renewals(struct directory *directory,
 {
 	enum err err = renewals_read(directory, NULL, list);
 
-	/* Contested requests are left out, because a `craton` of release 0.4.0 would sign them. */
+	/* The reply leaves out the signing requests of contested renewals, which come first in the
+	 * list. A `craton` of release 0.4.0 would sign them. */
 	size_t contested_count = renewal_select_contested(list), size = 0;
 	for (size_t i = 0; i < list->n_renewals; i++) {
 		Craton__Renewal *renewal = list->renewals[i];
@@ -198,6 +217,7 @@ static enum err add_renewals(struct directory *directory,
 		    renewal->holder->expires_ms > clock_wall_ms() &&
 		    (size += craton__renewal__get_packed_size(renewal)) <= REQUESTS_SIZE_MAX)
 			continue;
+
 		craton__renewal_request__free_unpacked(renewal->request, NULL);
 		renewal->request = NULL;
 	}
@@ -211,9 +231,11 @@ CK_RV answer_certificate_list(struct context *context)
 	                                                certificate_list);
 	if (!list)
 		return CKR_HOST_MEMORY;
+
 	list->keeps_entries = directory_level(node->directory) >= CERTIFICATES_LEVEL;
 	if (node->tls && !(add_nodes(node, list) && add_authorities(node, list)))
 		return CKR_HOST_MEMORY;
+
 	enum err err = certificates_read(node->directory, list);
 	if (err == ERR_OK)
 		err = add_renewals(node->directory, context->request->certificate_list, list);

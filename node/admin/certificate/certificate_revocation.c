@@ -8,27 +8,33 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ROOT_ENTRIES 1000 /* the last of CERTIFICATES_MAX, until the list has a reserve */
+#define ROOT_ENTRIES 1000 /* entries kept for root below CERTIFICATE_AUTHORS_LEVEL */
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 
+/* The state of one request to revoke a key or an identity. */
 struct revocation {
-	Craton__CertificateInfo *target; /* a copy of the request's */
+	Craton__CertificateInfo *target; /* a copy of the request's target */
 	struct consensus_status status;
 	struct certificate_summary own;
-	struct key_forms key; /* the target's */
+	struct key_forms key; /* the hashes of the target's key; none if an identity is revoked */
 	Craton__CertificateListReply list;
-	/* Further key hashes to revoke: those that this node has seen under a revoked identity, so
-	 * that they cannot be recorded again; the usual form, which bars all others; and the forms
-	 * in use, because programs of 0.3.0 compare only those. */
+
+	/* Further key hashes that are revoked together with the target:
+	 * - The keys that this node has seen under a revoked identity, so that they cannot be
+	 *   recorded again.
+	 * - The hash of a key's usual encoding, which also bars all its other encodings.
+	 * - The hashes of the encodings in use, because programs of release 0.3.0 compare only
+	 *   those. */
 	struct certificate_summary seen[REVOCATION_TARGETS_MAX - 1];
 	size_t seen_count;
+
 	Craton__CertificateInfo messages[REVOCATION_TARGETS_MAX - 1],
 		*targets[REVOCATION_TARGETS_MAX];
 	Craton__CertificatesRevoked change;
 };
 
-/* ---- further keys */
+/* ---- Further keys to revoke */
 
 static bool hits_certificate(const struct revocation *revocation, const char *identity,
                              const struct key_forms *key)
@@ -37,6 +43,8 @@ static bool hits_certificate(const struct revocation *revocation, const char *id
 	                             : strcmp(identity, revocation->target->identity) == 0;
 }
 
+/* Adds the certificate's key hash to the further keys, unless it is listed already or the list is
+ * full. */
 static void add_target(struct revocation *revocation, const struct certificate_summary *certificate)
 {
 	const ProtobufCBinaryData *key = &revocation->target->key;
@@ -46,6 +54,7 @@ static void add_target(struct revocation *revocation, const struct certificate_s
 	for (size_t i = 0; i < revocation->seen_count; i++)
 		if (memcmp(revocation->seen[i].key, certificate->key, SHA256_SIZE) == 0)
 			return;
+
 	revocation->seen[revocation->seen_count++] = *certificate;
 }
 
@@ -58,11 +67,14 @@ static void add_hash(struct revocation *revocation, const char *identity,
 	add_target(revocation, &certificate);
 }
 
+/* If the revocation covers `certificate`, adds its key hash and the hash of the key's usual
+ * encoding. */
 static void add_seen(struct revocation *revocation, const struct certificate_summary *certificate)
 {
 	if (!certificate->identity[0] ||
 	    !hits_certificate(revocation, certificate->identity, &certificate->forms))
 		return;
+
 	add_target(revocation, certificate);
 	if (certificate->forms.count)
 		add_hash(revocation, certificate->identity, certificate->forms.hashes[0]);
@@ -73,18 +85,21 @@ static void add_recorded(struct revocation *revocation, const Craton__Certificat
 	struct key_forms key = certificate_get_forms(entry);
 	if (entry->revoked_ms || !hits_certificate(revocation, entry->identity, &key))
 		return;
+
 	if (revocation->key.count)
 		add_hash(revocation, entry->identity, entry->key.data);
 	if (entry->forms.len)
 		add_hash(revocation, entry->identity, key.hashes[0]);
 }
 
-/* Without memory the identity is revoked all the same. */
+/* Adds the key with which a revoked client last connected to this node. If memory runs out, that
+ * key is left out, and the revocation goes ahead without it. */
 static void add_last_client_key(struct node *node, struct revocation *revocation)
 {
 	Craton__ClientListReply *list = message_create(&craton__client_list_reply__descriptor);
 	if (!list)
 		return;
+
 	bool is_whole = client_table_list(node->clients, list);
 	for (size_t i = 0; is_whole && i < list->n_clients; i++) {
 		struct certificate_summary certificate = { .expires_ms =
@@ -95,6 +110,7 @@ static void add_last_client_key(struct node *node, struct revocation *revocation
 		key_forms_add(&certificate.forms, certificate.key);
 		add_seen(revocation, &certificate);
 	}
+
 	craton__client_list_reply__free_unpacked(list, NULL);
 }
 
@@ -108,8 +124,10 @@ static void collect_targets(struct context *context, struct revocation *revocati
 	if (context->client->certificate)
 		add_seen(revocation, &context->client->certificate->summary);
 	add_last_client_key(context->node, revocation);
+
 	for (size_t i = 0; i < revocation->list.n_entries; i++)
 		add_recorded(revocation, revocation->list.entries[i]);
+
 	revocation->target->forms.len = 0;
 	revocation->targets[0] = revocation->target;
 	for (size_t i = 0; i < revocation->seen_count; i++) {
@@ -121,9 +139,10 @@ static void collect_targets(struct context *context, struct revocation *revocati
 	revocation->change.n_targets = revocation->seen_count + 1;
 }
 
-/* ---- the majority */
+/* ---- Keeping a majority */
 
-/* A node's key may also have been recorded under the identity that is revoked. */
+/* Returns true if the key of a node's `certificate` would be revoked. That also happens if the key
+ * has been recorded under the identity that is revoked. */
 static bool has_target_key(const struct revocation *revocation,
                            const struct certificate_summary *certificate)
 {
@@ -151,28 +170,32 @@ static bool hits_self(const struct revocation *revocation)
 	       (!revocation->key.count && names_node(revocation, revocation->status.self.name));
 }
 
-/* A peer may have a newer certificate than it showed when it connected, so any key under its name
- * counts. */
+/* Returns true if the revocation may shut out `peer`. The peer may have a newer certificate than it
+ * showed when it connected, so revoking any key under its name counts. */
 static bool hits_peer(const struct revocation *revocation, const struct consensus_peer *peer)
 {
 	return names_node(revocation, peer->node.name) ||
 	       has_target_key(revocation, &peer->certificate);
 }
 
-/* The connections of a node that was just revoked may not have ended yet. */
+/* Returns true if `peer` can help to form a majority. Being connected is not enough, because the
+ * connections of a node that was just revoked may not have ended yet. */
 static bool is_available(struct node *node, const struct consensus_peer *peer)
 {
 	return peer->connected && !peer->is_suspended &&
 	       trust_judge_peer(node, peer->node.id, &peer->certificate, true) == PEER_ACCEPTED;
 }
 
-/* A revoked voter counts as a failed one until it is removed, and removing it needs a majority. */
+/* Refuses to revoke a voter if the remaining voters would not form a majority. A revoked voter
+ * counts as a failed one until it is removed, and removing it needs a majority. */
 static CK_RV check_majority(struct context *context, struct revocation *revocation)
 {
 	const struct consensus_status *status = &revocation->status;
 	const char *hit = status->self.voter && hits_self(revocation) ? status->self.name : NULL;
 	size_t voters = status->self.voter, left = status->self.voter && !hit;
-	/* also for a learner: approvals go by it */
+
+	/* The event is marked as conditional if it hits any node, even a learner. The directory
+	 * reads this flag to decide whether the revocation needs approval. */
 	revocation->change.is_conditional = hits_self(revocation);
 	for (size_t i = 0; i < status->peer_count; i++) {
 		const struct consensus_peer *peer = &status->peers[i];
@@ -183,6 +206,7 @@ static CK_RV check_majority(struct context *context, struct revocation *revocati
 		else
 			left += peer->node.voter && is_available(context->node, peer);
 	}
+
 	if (!hit || left > voters / 2)
 		return CKR_OK;
 	return REFUSE(context,
@@ -196,10 +220,12 @@ static CK_RV check_majority(struct context *context, struct revocation *revocati
 	              hit);
 }
 
-/* ---- the request */
+/* ---- The request */
 
-/* Below CERTIFICATE_AUTHORS_LEVEL this node keeps room for root. Near the limit it leaves out the
- * further keys, so that an entry can always be revoked. */
+/* Returns true if the cluster's list of certificates has room for the revocation. From
+ * CERTIFICATE_AUTHORS_LEVEL on, the directory decides that. Below that format level, this node
+ * keeps the last entries for root. Near the limit it drops the further keys, so that a certificate
+ * with an entry can always be revoked. */
 static bool fit_targets(const struct context *context, struct revocation *revocation)
 {
 	const Craton__CertificateListReply *list = &revocation->list;
@@ -209,6 +235,7 @@ static bool fit_targets(const struct context *context, struct revocation *revoca
 	                                            : CERTIFICATES_MAX;
 	if (has_reserve || list->n_entries + revocation->change.n_targets <= limit)
 		return true;
+
 	revocation->change.n_targets = 1;
 	for (size_t i = 0; i < list->n_entries; i++) {
 		const Craton__CertificateInfo *entry = list->entries[i];
@@ -227,6 +254,7 @@ static CK_RV commit_revocation(struct context *context, struct revocation *revoc
 	                               &revocation->change);
 	struct request_record record = { .outcome = OUTCOME_OVER_QUOTA };
 	event.level = CERTIFICATES_LEVEL;
+
 	CK_RV rv = fit_targets(context, revocation)
 	                   ? change_once(context, &event, CKR_FUNCTION_FAILED, &record)
 	                   : CKR_OK;
@@ -248,10 +276,12 @@ static CK_RV revoke_target(struct context *context, struct revocation *revocatio
 	struct node *node = context->node;
 	struct id key = change_key(0, &context->request->request_id, 0);
 	struct request_record record;
+
 	revocation->change.revocations = directory_revocations(node->directory);
 	consensus_status(node->consensus, &revocation->status);
 	if (node->tls && !certificate_summarise_own(node->tls, &revocation->own))
 		return CKR_HOST_MEMORY;
+
 	collect_targets(context, revocation);
 	CK_RV rv = change_is_known(context, &key, &record) ? CKR_OK
 	                                                   : check_majority(context, revocation);
@@ -266,9 +296,11 @@ CK_RV answer_certificate_revoke(struct context *context)
 		                    "\"%.80s\" is not an identity; use client:NAME, admin:NAME, "
 		                    "backup:NAME, auditor:NAME or node:NAME",
 		                    target.identity);
+
 	CK_RV rv = gate_require(context, CERTIFICATES_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
+
 	struct revocation revocation = { .target = &target,
 		                         .key = certificate_get_forms(&target),
 		                         .change = CRATON__CERTIFICATES_REVOKED__INIT };

@@ -11,6 +11,7 @@ CK_RV answer_client_list(struct context *context)
 	Craton__ClientListReply *body = REPLY_BODY(context->reply, CLIENT_LIST, client_list);
 	if (!body || !local_users_list(&context->node->local_users, body))
 		return CKR_HOST_MEMORY;
+
 	if (context->request->client_list->wants_upkeep)
 		return upkeep_describe(context->node, body) ? CKR_OK : CKR_HOST_MEMORY;
 	return client_table_list(context->node->clients, body) ? CKR_OK : CKR_HOST_MEMORY;

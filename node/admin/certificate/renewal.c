@@ -1,5 +1,5 @@
-/* Handlers that carry requests for renewal to the authority, and its answers back
- * (store/cluster/renewals.h). */
+/* Handlers that carry a client's request for a new certificate to the certificate authority, and
+ * the authority's answer back (store/cluster/renewals.h). */
 #include "node/admin/approver_state.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
@@ -11,8 +11,9 @@
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 
-/* Proposes the change if it would be done. A change that is not needed succeeds, with its outcome.
- * The reply gets no body. */
+/* Proposes one step of a renewal, but only if the directory would accept it, so that a client
+ * cannot fill the log. A step that is not proposed also returns CKR_OK, and *outcome gives the
+ * reason. The caller sets the reply's body. */
 static CK_RV commit_change(struct context *context, const Craton__CertificateListReply *list,
                            Craton__Renewal *change, enum outcome *outcome)
 {
@@ -20,10 +21,12 @@ static CK_RV commit_change(struct context *context, const Craton__CertificateLis
 	struct id key = change_key(0, &context->request->request_id, change->is_contested ? 1 : 0);
 	struct request_record record = { .index = 0 };
 	CK_RV rv = CKR_OK;
+
 	if (!change_is_known(context, &key, &record) &&
 	    (record.outcome = renewals_judge(list, change, clock_wall_ms())) == OUTCOME_DONE)
 		rv = change_commit(context, &key, &event, context->deadline, &record);
 	*outcome = record.outcome;
+
 	if (rv == CKR_OK &&
 	    (record.outcome == OUTCOME_STALE || record.outcome == OUTCOME_MALFORMED))
 		return CKR_FUNCTION_FAILED;
@@ -31,7 +34,8 @@ static CK_RV commit_change(struct context *context, const Craton__CertificateLis
 	                                                      : rv;
 }
 
-/* The usual hash names the key. The message points into `summary`. */
+/* Returns a message that names the certificate's key by the hash of its usual encoding. The message
+ * points into `summary`. */
 static Craton__CertificateInfo describe_key(struct certificate_summary *summary)
 {
 	Craton__CertificateInfo info = certificate_summary_message(summary);
@@ -40,7 +44,8 @@ static Craton__CertificateInfo describe_key(struct certificate_summary *summary)
 	return info;
 }
 
-/* Refuses the request if `renewal`, which is in `list` or NULL, waits for an administrator. */
+/* Refuses the request if `renewal` is contested, or follows a contested one, and so waits for an
+ * administrator. `renewal` is an entry of `list`, or NULL. */
 static CK_RV refuse_if_contested(struct context *context, const Craton__CertificateListReply *list,
                                  const Craton__Renewal *renewal)
 {
@@ -51,7 +56,7 @@ static CK_RV refuse_if_contested(struct context *context, const Craton__Certific
 	return CKR_OK;
 }
 
-/* ---- the holder */
+/* ---- Requests of the certificate's holder */
 
 static CK_RV store_request(struct context *context, const Craton__CertificateListReply *list,
                            const struct renewal_claim *claim)
@@ -62,10 +67,12 @@ static CK_RV store_request(struct context *context, const Craton__CertificateLis
 	Craton__CertificateInfo holder = describe_key(&own), successor = describe_key(&next);
 	Craton__Renewal change = CRATON__RENEWAL__INIT;
 	enum outcome outcome;
+
 	change.holder = &holder;
 	change.successor = &successor;
 	change.stage = CRATON__RENEWAL_STAGE__RENEWAL_REQUESTED;
 	change.request = context->request->renewal_request;
+
 	CK_RV rv = commit_change(context, list, &change, &outcome);
 	if (rv == CKR_OK && outcome == OUTCOME_OVER_QUOTA)
 		return REFUSE(context,
@@ -74,19 +81,24 @@ static CK_RV store_request(struct context *context, const Craton__CertificateLis
 		              own.identity, RENEWALS_OPEN_MAX, RENEWALS_KEPT_MAX);
 	if (rv != CKR_OK || outcome != OUTCOME_CONFLICT)
 		return rv;
+
+	/* A different new key has been requested for this certificate before, so the old key may be
+	 * stolen. Mark the renewal as contested. */
 	change.is_contested = true;
 	change.request = NULL;
 	rv = commit_change(context, list, &change, &outcome);
 	return rv != CKR_OK ? rv : REFUSE(context, RENEWAL_CONTESTED_FORMAT, own.identity);
 }
 
-/* A `craton` of release 0.4.0 gives the whole text of the signing request to a company's PKI. So
- * the node accepts only a text that equals the rebuilt request. */
+/* Verifies a request for renewal, and stores it. The text of its signing request must be exactly
+ * what the node rebuilds from the verified parts. A `craton` of release 0.4.0 passes the whole text
+ * to a company's PKI, so nothing else may be hidden in it. */
 static CK_RV take_request(struct context *context, const Craton__CertificateListReply *list)
 {
 	struct complaint complaint = { "" };
 	struct renewal_claim claim;
 	CK_RV rv;
+
 	if (renewal_request_verify(context->request->renewal_request, &claim, &complaint) != ERR_OK)
 		rv = REFUSE(context, "%s", complaint.text);
 	else if (X509_cmp(sk_X509_value(claim.chain, 0),
@@ -99,10 +111,13 @@ static CK_RV take_request(struct context *context, const Craton__CertificateList
 		rv = REFUSE(context, "the request for renewal holds more than its signing request");
 	else
 		rv = store_request(context, list, &claim);
+
 	renewal_claim_finish(&claim);
 	return rv;
 }
 
+/* Records that a renewal is complete, if the caller has connected with the certificate that was
+ * issued for it. */
 static CK_RV note_use(struct context *context, const Craton__CertificateListReply *list)
 {
 	for (size_t i = 0; i < list->n_renewals; i++) {
@@ -113,6 +128,7 @@ static CK_RV note_use(struct context *context, const Craton__CertificateListRepl
 		                   change.successor->key.data) ||
 		    renewal_is_open_for(&change, &context->client->certificate->summary))
 			continue;
+
 		change.stage = CRATON__RENEWAL_STAGE__RENEWAL_IN_USE;
 		change.answer = NULL;
 		change.is_contested = false;
@@ -142,6 +158,7 @@ CK_RV answer_renewal_request(struct context *context)
 		return REFUSE(context, "only a client, an auditor or a backup renews its "
 		                       "certificate this way, over TLS, and an approver once the "
 		                       "upgrade is finished");
+
 	CK_RV rv = context_fail_err(
 		context,
 		renewals_read(context->node->directory, certificate->summary.identity, &list),
@@ -157,11 +174,12 @@ CK_RV answer_renewal_request(struct context *context)
 		rv = refuse_if_contested(context, &list, own);
 	if (rv == CKR_OK)
 		rv = reply_with_state(context, own);
+
 	certificates_release(&list);
 	return rv;
 }
 
-/* ---- the authority */
+/* ---- Answers of the authority */
 
 static CK_RV store_answer(struct context *context, const Craton__CertificateListReply *list,
                           const pki_certificates *chain, struct certificate_summary *issued)
@@ -174,6 +192,7 @@ static CK_RV store_answer(struct context *context, const Craton__CertificateList
 	Craton__Renewal change = CRATON__RENEWAL__INIT;
 	struct issuer_marks issuers = issuers_mark_chain(chain);
 	enum outcome outcome = OUTCOME_NOT_FOUND;
+
 	successor.issuers = (ProtobufCBinaryData){ issuers.size, issuers.bytes };
 	change.holder = present ? present->holder : NULL;
 	change.successor = &successor;
@@ -185,6 +204,7 @@ static CK_RV store_answer(struct context *context, const Craton__CertificateList
 		rv = commit_change(context, list, &change, &outcome);
 	if (rv != CKR_OK || outcome == OUTCOME_DONE)
 		return rv == CKR_OK ? context_set_done(context) : rv;
+
 	if (outcome == OUTCOME_OVER_QUOTA)
 		return REFUSE(
 			context,
@@ -202,6 +222,7 @@ CK_RV answer_renewal_answer(struct context *context)
 	struct certificate_summary issued;
 	pki_certificates *chain = NULL;
 	CK_RV rv = CKR_OK;
+
 	if (craton__renewal_answer__get_packed_size(answer) > RENEWAL_ANSWER_SIZE_MAX ||
 	    pki_certificates_parse(answer->chain, strlen(answer->chain), "", &chain, NULL) !=
 	            ERR_OK ||
@@ -212,6 +233,7 @@ CK_RV answer_renewal_answer(struct context *context)
 			  context, renewals_read(context->node->directory, issued.identity, &list),
 			  "reading the renewals")) == CKR_OK)
 		rv = store_answer(context, &list, chain, &issued);
+
 	certificates_release(&list);
 	pki_certificates_free(chain);
 	return rv;

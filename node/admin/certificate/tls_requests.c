@@ -1,5 +1,6 @@
-/* Handlers for this node's own certificate and authorities: `craton certificate renew` and `craton
- * authority`. They need no token, and under `minority = serve` no majority. */
+/* Handlers that change this node's own certificate and its trusted authorities, for `craton
+ * certificate renew` and `craton authority`. They need no token. With the setting `minority =
+ * serve` they need no majority either. */
 #include "common/base/crypto/digest.h"
 #include "common/base/log/log_text.h"
 #include "common/base/text/format.h"
@@ -17,7 +18,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* An hourly timer has several chances to renew a certificate that lasts this long. */
+/* The remaining lifetime in hours below which a new certificate may need approval. An hourly timer
+ * has several chances to renew a certificate that lasts this long. */
 #define SHORT_LIFE_H 12
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
@@ -62,8 +64,9 @@ CK_RV answer_tls_show(struct context *context)
 	               : CKR_HOST_MEMORY;
 }
 
-/* The key is published before the administrator learns it. From then on, revoking it needs votes,
- * and recording it needs none. */
+/* Replies with a signing request for the node's next key. The node publishes that key in the
+ * directory before the administrator learns it. From then on, revoking the key needs approval, and
+ * recording a certificate for it needs none. */
 CK_RV answer_tls_request(struct context *context)
 {
 	struct complaint complaint = { "" };
@@ -91,8 +94,9 @@ void audit_tls_request(struct audit *audit)
 	audit_note_change(audit, "tls.request", audit->node->config->name, NULL);
 }
 
-/* Returns true if approvals keep this caller from stopping the node. Root on its host can do that
- * in any case. A setting that cannot be read counts as on. */
+/* Returns true if this caller needs approval for a change that could stop the node. A local
+ * administrator does not, since it can stop the node in any case. If the setting cannot be read,
+ * approvals count as on. */
 static bool is_guarded(const struct context *context)
 {
 	struct directory *directory = context->node->directory;
@@ -104,13 +108,15 @@ static bool is_guarded(const struct context *context)
 	       required;
 }
 
-/* A published key cannot have been revoked without votes. Of any other key, only a node that is up
- * to date can tell. */
+/* Refuses the new certificate if this node cannot tell whether its key is revoked. A node that has
+ * caught up with the majority can tell. Without a majority, only a key that the node has published
+ * is accepted, because revoking such a key needs approval. */
 static CK_RV check_key_known(struct context *context, const struct certificate_summary *offered)
 {
 	struct node *node = context->node;
 	struct member_keys published;
 	own_keys_publish(node);
+
 	if (contact_catch_up(context))
 		return CKR_OK;
 
@@ -152,13 +158,15 @@ static int64_t find_chain_left_s(struct tls *tls)
 	return own_s < issuers_s ? own_s : issuers_s;
 }
 
-/* A certificate that is about to expire stops the node as a revocation does. The words leave out
- * its serial number, because the repeated command issues another certificate. */
+/* Requires approval for a certificate that expires within SHORT_LIFE_H hours and before the present
+ * one, because its expiry stops the node as a revocation would. The request for approval leaves out
+ * the serial number, since the repeated command issues another certificate. */
 static CK_RV check_lifetime(struct context *context, struct tls *trial)
 {
 	char words[IDENTITY_TEXT_SIZE + 80];
 
-	/* In this order, a tick of the clock cannot make an equal end look earlier. */
+	/* The offered certificate is measured first. If both expire at the same time, a tick of the
+	 * clock between the two calls then cannot make it look shorter-lived. */
 	int64_t offered_s = find_chain_left_s(trial);
 	int64_t present_s = find_chain_left_s(context->node->tls);
 	if (offered_s >= present_s || offered_s >= SHORT_LIFE_H * INT64_C(3600))
@@ -207,6 +215,7 @@ CK_RV answer_tls_install(struct context *context)
 	struct complaint complaint = { "" };
 	if (check_contact(context) != CKR_OK || permit_install(context) != CKR_OK)
 		return CKR_FUNCTION_FAILED;
+
 	enum err err = tls_watch_install(context->node->tls_watch,
 	                                 view_text(context->request->tls_install->chain),
 	                                 &complaint);
@@ -215,7 +224,7 @@ CK_RV answer_tls_install(struct context *context)
 	                     : refuse_unless_ok(context, err, &complaint);
 }
 
-/* NULL if the text has none. */
+/* Returns the certificates in the text `pem`, or NULL if it has none or cannot be parsed. */
 static pki_certificates *read_certificates(const char *pem)
 {
 	pki_certificates *certificates = NULL;
@@ -242,6 +251,7 @@ void audit_tls_install(struct audit *audit)
 	pki_certificates *chain = audit->result == AUDIT_OK
 	                                  ? read_certificates(audit->request->tls_install->chain)
 	                                  : NULL;
+
 	log_audit(audit, "install node certificate");
 	write_detail(sk_X509_value(chain, 0), "", detail);
 	audit_note_change(audit, "tls.install", audit->node->config->name, detail);
@@ -270,6 +280,7 @@ static void describe_authorities(const char *verb, const pki_certificates *autho
 		uint8_t hash[SHA256_SIZE] = { 0 };
 		words->failed |= !subject ||
 		                 !X509_digest(authority, digest_algorithm("SHA256"), hash, NULL);
+
 		buf_add_format(words, "%s%s the authority ", words->size ? ", and " : "", verb);
 		act_add_quoted(words, subject ? subject : "");
 		buf_add_format(words, " with the SHA-256 %s", hex_format(hash, sizeof hash).text);
@@ -277,25 +288,30 @@ static void describe_authorities(const char *verb, const pki_certificates *autho
 	}
 }
 
-/* The dry run has read both texts, so only a lack of memory can fail here. */
+/* Takes the approval for a change of authorities, and writes its audit records. The dry run has
+ * parsed both texts already, so parsing can fail here only for lack of memory. */
 static CK_RV permit_trust(struct context *context, const Craton__TlsTrust *body)
 {
 	pki_certificates *added = read_certificates(body->added),
 			 *removed = read_certificates(body->removed);
 	struct buf words;
+
 	buf_init(&words, (size_t)4 * PKI_CERTIFICATES_SIZE_MAX);
 	describe_authorities("trust", added, &words);
 	describe_authorities("withdraw", removed, &words);
 	buf_add_u8(&words, 0);
+
 	bool is_complete = !words.failed && (added || !*body->added) &&
 	                   (removed || !*body->removed);
 	CK_RV rv = is_complete ? approval_take(context, (const char *)words.data, true, NULL)
 	                       : CKR_HOST_MEMORY;
 	buf_finish(&words);
+
 	if (rv == CKR_OK)
 		rv = record_authorities(context, "add ", added);
 	if (rv == CKR_OK)
 		rv = record_authorities(context, "remove ", removed);
+
 	pem_free_certificates(added);
 	pem_free_certificates(removed);
 	return rv;
@@ -312,8 +328,9 @@ static CK_RV change_authorities(struct context *context, const Craton__TlsTrust 
 	return refuse_unless_ok(context, err, &complaint);
 }
 
-/* Another change between the dry run and this one replaces the challenge, and so voids the
- * signature. */
+/* Changes the trusted authorities, after a dry run and the approval. No other change can slip in
+ * after the dry run: it would replace the challenge that this request has signed, so the second
+ * call would fail. */
 CK_RV answer_tls_trust(struct context *context)
 {
 	const Craton__TlsTrust *body = context->request->tls_trust;

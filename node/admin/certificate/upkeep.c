@@ -11,13 +11,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The cluster's records, and this node's sightings. */
+/* The cluster's records of certificates and renewals, and the certificates that this node has seen
+ * on connections. */
 struct upkeep_sources {
 	Craton__CertificateListReply records;
 	Craton__Upkeep *seen;
 };
 
-/* The caller calls release_sources also after a failure. */
+/* Returns false on failure. The caller must call release_sources in either case. */
 static bool read_sources(struct node *node, struct upkeep_sources *out)
 {
 	craton__certificate_list_reply__init(&out->records);
@@ -40,7 +41,7 @@ static bool visit_used(const struct upkeep_sources *sources, const Craton__Appro
 	return expiry_visit_used(&facts, visit, context);
 }
 
-/* ---- the status */
+/* ---- For the status */
 
 static bool append_copy(Craton__CertificateInfo ***list, size_t *count,
                         const Craton__CertificateInfo *certificate)
@@ -53,7 +54,8 @@ static bool append_copy(Craton__CertificateInfo ***list, size_t *count,
 	return false;
 }
 
-/* A command of 0.3.0 takes every due certificate for one with less than 14 days left. */
+/* Adds a certificate to the status if it needs renewal. There are two lists, because a command of
+ * release 0.3.0 reports every entry of due_certificates as having less than 14 days left. */
 static bool add_if_due(void *context, const Craton__Sighting *used,
                        const Craton__CertificateInfo *record)
 {
@@ -82,7 +84,8 @@ static int compare_expiries(const void *first, const void *second)
 	return (a->expires_ms > b->expires_ms) - (a->expires_ms < b->expires_ms);
 }
 
-/* Older commands name the first certificate of a list as the most urgent. */
+/* Sorts the earliest expiry to the front, because older commands name the first certificate of a
+ * list as the most urgent. */
 static void sort_by_expiry(Craton__CertificateInfo **list, size_t count)
 {
 	if (count)
@@ -107,7 +110,7 @@ bool upkeep_add_due_certificates(struct node *node, Craton__Status *status)
 	return is_done;
 }
 
-/* ---- the checkup */
+/* ---- For `craton checkup` */
 
 static bool add_used(void *upkeep, const Craton__Sighting *used,
                      const Craton__CertificateInfo *record)

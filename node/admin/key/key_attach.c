@@ -1,5 +1,6 @@
-/* Attaching resident keys: this node proves keys that it offers to a slot, and has the directory
- * record them. A key that cannot be proved is refused alone, and the others are attached. */
+/* Handles the request to attach resident keys. This node proves each key that it offers to the
+ * slot, by using the key in a test, and has the directory record it. A key that cannot be proved is
+ * refused, but the other keys of the request are still attached. */
 #include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "node/object/object.h"
@@ -17,9 +18,10 @@ struct attaching {
 	struct slot_record slot;
 	struct key_catalog *catalog;
 
-	/* The input for the tests of secret keys. It comes from a domain's HMAC key, so no client
-	 * chooses it, and a key gets the same identity in the act that approvers read and in its
-	 * repetition. */
+	/* The input for the tests of secret keys, whose results identify these keys. It is derived
+	 * from a domain's HMAC key, so no client chooses it. It is also constant, so a key has the
+	 * same identity in the request for approval and when the command is repeated after the
+	 * vote. */
 	uint8_t test_input[PROOF_SEED_SIZE];
 
 	/* The event's contents, with the keys that are proved and not yet in the slot. */
@@ -36,6 +38,8 @@ static CK_RV refuse_key(Craton__AttachResult *result, const char *reason)
 	return CKR_OK;
 }
 
+/* Fails the request because the list of offered keys may be out of date, and starts a new search of
+ * the token. */
 static CK_RV fail_as_outdated(struct attaching *attaching)
 {
 	residents_ask_for_search(attaching->context->node->residents);
@@ -198,7 +202,8 @@ static CK_RV commit_keys(struct attaching *attaching)
 			return context_fail_err(context, err, "searching the slot");
 	}
 
-	/* The directory checks the quota, since it knows which copies the slot has already. */
+	/* The growth is given as a nominal byte. The directory checks the real quota, since only it
+	 * knows which copies of public keys and certificates the slot has already. */
 	CK_RV rv = growth_commit(context, &key, &event, (struct slot_usage){ .bytes = 1 }, &record);
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_SLOT_ID_INVALID);
@@ -227,8 +232,9 @@ static CK_RV read_test_input(struct attaching *attaching, const struct resident_
 	return rv;
 }
 
-/* The attached keys keep their input when the domain keys are replaced. Further keys get the same
- * input, because a key with two identities could be attached twice. */
+/* Takes the test input from a key that is attached already, or else derives it from the domain
+ * keys. Attached keys keep their input when the domain keys are replaced. New keys must use the
+ * same input, because otherwise one key could get two identities and be attached twice. */
 static CK_RV choose_test_input(struct attaching *attaching)
 {
 	struct context *context = attaching->context;
@@ -264,11 +270,13 @@ static CK_RV attach_keys(struct attaching *attaching, const Craton__KeyAttach *b
 	if (rv != CKR_OK || !attaching->change->n_keys)
 		return rv;
 
-	/* The proofs may have taken long. */
+	/* Testing the keys may have used up the request's time, so the commit gets a new deadline.
+	 */
 	context->deadline = deadline_in(context->patience_ms);
 	rv = commit_keys(attaching);
 
-	/* The other members send an application here once this node is listed as a holder. */
+	/* Wait briefly until this node has published that it holds the new keys. Only then do the
+	 * other members send applications here. */
 	if (rv == CKR_OK) {
 		residents_wake(node->residents);
 		residents_update(node->residents, false,

@@ -1,5 +1,5 @@
-/* The request of `craton key detach`. It changes only the directory, so it needs no holder of the
- * keys. */
+/* Handles the request of `craton key detach`. It changes only the directory, so it works even if no
+ * member holds the keys. */
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "store/object/resident.h"

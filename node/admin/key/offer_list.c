@@ -26,7 +26,8 @@ static CK_RV add_slot_ids(struct context *context, Craton__OfferList *list)
 
 /* ---- What differs between the token and a slot */
 
-/* Only a generic secret can have got another type when it was attached. */
+/* Returns the type that the offered key has in its slot. It can differ from the type in the token
+ * only for a generic secret, which may have been attached as an AES key. */
 static CK_KEY_TYPE find_slot_type(struct node *node, const Craton__OfferedKey *key)
 {
 	Craton__Object *object = NULL;
@@ -43,8 +44,9 @@ static CK_KEY_TYPE find_slot_type(struct node *node, const Craton__OfferedKey *k
 	return is_aes ? CKK_AES : key->key_type;
 }
 
-/* Also sets search->source, if the node offers a key to the slot. Returns false if the result is
- * incomplete. */
+/* Lists, for each key that is offered to the slot, how its use through the slot differs from its
+ * use in the token. Also sets search->source, if there is such a key. Returns false if the result
+ * is incomplete. */
 static bool compare_keys(struct node *node, const struct key_catalog *catalog,
                          struct unattached_search *search, Craton__OfferList *list)
 {
@@ -106,7 +108,8 @@ CK_RV answer_offer_list(struct context *context)
 	struct node *node = context->node;
 	bool is_finished = true;
 
-	/* Half of the time is left for the last proof, for publishing and for the reply. */
+	/* The search gets half of the request's time. The other half is left for finishing the last
+	 * key's proof, for publishing the held keys, and for the reply. */
 	if (context->request->offer_list->is_fresh)
 		is_finished =
 			residents_update(node->residents, true,

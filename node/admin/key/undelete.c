@@ -1,9 +1,11 @@
-/* Administrators' requests about destroyed objects and slots (store/object/destroyed.h). */
+/* Handlers that undelete or purge destroyed objects and slots (store/object/destroyed.h). */
 #include "node/admin/admin_private.h"
 #include "node/request/audit.h"
 #include "node/request/change.h"
 #include "store/object/destroyed.h"
 
+/* Returns the reason that the directory refused to undelete, or NULL if `outcome` is no such
+ * refusal. */
 static const char *explain_refusal(const Craton__Undelete *body, enum outcome outcome)
 {
 	if (outcome == OUTCOME_NOT_FOUND)
@@ -38,9 +40,11 @@ CK_RV answer_undelete(struct context *context)
 		                    "most %d bytes without "
 		                    "control characters",
 		                    UNDELETE_NUMBERS_MAX, SLOT_LABEL_SIZE_MAX);
+
 	CK_RV rv = gate_require(context, DESTROYED_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
+
 	rv = change_once(context, &event, CKR_FUNCTION_FAILED, &record);
 	const char *reason = explain_refusal(event.undelete, record.outcome);
 	return reason ? context_fail(context, CRATON__FAULT__FAULT_REFUSED,
@@ -63,6 +67,7 @@ static CK_RV reply_purged(struct context *context)
 	                                       &has_more);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the destroyed objects");
+
 	Craton__PurgeReply *body = REPLY_BODY(context->reply, PURGE, purge);
 	if (!body)
 		return CKR_HOST_MEMORY;
@@ -70,19 +75,22 @@ static CK_RV reply_purged(struct context *context)
 	return CKR_OK;
 }
 
-/* The period protects from a stolen administrator's certificate. No key becomes unusable, so
- * nothing waits at the apply barrier. */
+/* Only root may purge, because the grace period is meant to protect against a stolen
+ * administrator's certificate. A purge makes no usable key unusable, so the handler does not wait
+ * at the apply barrier. */
 CK_RV answer_purge(struct context *context)
 {
 	Craton__Event event = EVENT_OF(PURGE, purge, context->request->purge);
 	struct id key = change_key(0, &context->request->request_id, 0);
 	struct request_record record;
+
 	if (!access_is_root(&context->client->identity)) {
 		credentials_refused(context, "may not purge");
 		return context_fail(
 			context, CRATON__FAULT__FAULT_REFUSED,
 			"only root on a node's Unix socket may purge before the grace period ends");
 	}
+
 	event.level = DESTROYED_LEVEL;
 	CK_RV rv = gate_require(context, DESTROYED_LEVEL);
 	if (rv == CKR_OK && !change_is_known(context, &key, &record))

@@ -21,7 +21,8 @@ CK_RV answer_verify_state(struct context *context)
 
 	context->reply->may_be_stale = !contact_catch_up(context);
 
-	/* This comes first, because the repair after the check may hold up readers. */
+	/* Find the end of the stored objects before the check. If the check finds damage, the
+	 * repair that follows may hold up readers of the directory. */
 	enum err place_err = directory_walk_find_end(node->directory, &body->last_place);
 	if (place_err != ERR_OK)
 		body->last_place = INT64_MAX;
@@ -43,9 +44,10 @@ void audit_verify_state(struct audit *audit)
 	log_audit(audit, "verify state");
 }
 
-/* ---- the record */
+/* ---- The record of the result */
 
-/* A restore, a recovery and a replacement of the domain keep the setting, but begin a new era. */
+/* A result from another era is ignored. A restore, a recovery and a replacement of the domain keys
+ * keep the setting, but the earlier check says nothing about the new state. */
 enum err verify_describe(struct node *node, Craton__Status *status)
 {
 	struct buf record;

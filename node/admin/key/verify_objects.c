@@ -1,5 +1,6 @@
-/* One page of `craton cluster verify`: the node opens stored objects from their seals. It uses one
- * token session at a time and bypasses the key cache, so applications keep their loaded keys. */
+/* Handles one page of `craton cluster verify`: the node unseals a range of the stored objects to
+ * test them. It uses one token session at a time and bypasses the key cache, so applications keep
+ * their loaded keys. */
 #include "backend/key/check/opening.h"
 #include "backend/key/physical.h"
 #include "backend/token/answer.h"
@@ -17,8 +18,10 @@
 #define NAME_SIZE_MAX 128
 #define ATTEMPTS_MAX 3
 
-/* ---- opening a seal */
+/* ---- Opening a seal */
 
+/* Unseals `object` as a test. If the token fails, or was full and keys could be evicted, the test
+ * is repeated on new sessions. */
 static enum seal_verdict open_seal(struct node *node, const Craton__Object *object, CK_RV *rv)
 {
 	enum seal_verdict verdict = SEAL_TOKEN_FAILED;
@@ -36,6 +39,7 @@ static enum seal_verdict open_seal(struct node *node, const Craton__Object *obje
 	return verdict;
 }
 
+/* Returns the result to report for an object whose seal is intact. */
 static Craton__VerifyResult classify_sound(struct node *node, const Craton__Object *object,
                                            const struct id *id)
 {
@@ -44,7 +48,8 @@ static Craton__VerifyResult classify_sound(struct node *node, const Craton__Obje
 	if (!object_is_resident(object))
 		return CRATON__VERIFY_RESULT__VERIFY_OPENED;
 
-	/* A new proof would sign with the owner's key. */
+	/* For a resident key, report only whether this node is listed as a holder. Testing the key
+	 * again would sign with the owner's key. */
 	const struct holder_view *view = holders_borrow(node->holders);
 	const struct holder *self = holder_view_find(view, (uint64_t)node->config->id);
 	bool is_held = self && holder_has_key(self, id);
@@ -53,8 +58,10 @@ static Craton__VerifyResult classify_sound(struct node *node, const Craton__Obje
 	               : CRATON__VERIFY_RESULT__VERIFY_NOT_HELD;
 }
 
-/* A refusal is excused if the members' tests have foreseen it, or if a token of another model may
- * have made the key. But every token supports AES-256, which the domain keys use. */
+/* Returns true if this node's token may refuse the key merely because it does not support it. That
+ * is plausible if the members' sample keys have shown it, or if a token of another model may have
+ * made the key. The second reason does not apply to AES-256, which every token supports for the
+ * domain keys. */
 static bool may_lack_support(const struct node *node, const Craton__Object *object)
 {
 	struct attribute_list attributes = object_list(object);
@@ -79,7 +86,8 @@ static CK_RV judge_object(struct context *context, const Craton__Object *object,
 	if (verdict != SEAL_DAMAGED)
 		complain(&reason, ERR_OK, "the token answered %s", answer_describe(rv).text);
 
-	/* The error of a token that is full or out of order says nothing about this object. */
+	/* If the token is full or out of order, its error says nothing about this object. So the
+	 * whole request fails instead. */
 	if (verdict == SEAL_TOKEN_FAILED &&
 	    (answer_classify(rv) == ANSWER_MEMORY || domain_probe(node->domain) != CKR_OK)) {
 		health_tell(node->health);
@@ -93,7 +101,7 @@ static CK_RV judge_object(struct context *context, const Craton__Object *object,
 	return out->reason ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* ---- the page */
+/* ---- The page */
 
 static bool copy_name(const Craton__Object *object, CK_ATTRIBUTE_TYPE type,
                       ProtobufCBinaryData *out)
@@ -125,7 +133,8 @@ static bool describe_object(const struct walked_object *walked, Craton__Verified
 	       copy_name(object, CKA_LABEL, &out->label) && copy_name(object, CKA_ID, &out->key_id);
 }
 
-/* `epoch` is that of the key cache before the object was read. */
+/* Verifies one object, adds the result to the reply, and tells the key cache whether the key is
+ * damaged. `epoch` is the key cache's epoch from before the object was read. */
 static CK_RV add_object(struct context *context, const struct walked_object *walked, uint64_t epoch)
 {
 	Craton__VerifyPage *page = context->reply->verify_objects;
@@ -142,7 +151,8 @@ static CK_RV add_object(struct context *context, const struct walked_object *wal
 	return rv;
 }
 
-/* Clears page->more if the range has no further object. */
+/* Verifies the object that follows the last one in `page`. Clears page->more if the requested range
+ * has no further object. */
 static CK_RV add_next_object(struct context *context, Craton__VerifyPage *page)
 {
 	const Craton__VerifyObjects *range = context->request->verify_objects;

@@ -1,5 +1,6 @@
-/* Handlers for craton member add | admit and craton spare admit. The node that gets the request is
- * the sponsor (node/enrol/sponsor.h). */
+/* Handlers that admit a new host or a spare token, for `craton member add`, `craton member admit`
+ * and `craton spare admit`. The node that gets the request is the sponsor: it hands out the domain
+ * keys (node/enrol/sponsor.h). */
 #include "common/base/crypto/join_code.h"
 #include "common/base/log/log_text.h"
 #include "common/base/path.h"
@@ -19,7 +20,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* craton repeats a request after FAULT_NOT_SERVING. */
+/* An error that may pass by itself becomes FAULT_NOT_SERVING, after which the `craton` command
+ * repeats its request. Any other error is a final refusal. */
 CK_RV admission_fail(struct context *context, enum err err, const struct complaint *why)
 {
 	bool may_pass = err == ERR_CLOSED || err == ERR_TIMEOUT || err == ERR_BUSY;
@@ -28,7 +30,9 @@ CK_RV admission_fail(struct context *context, enum err err, const struct complai
 		"%s", *why->text ? why->text : err_name(err));
 }
 
-/* For the choice of the PIN, and the question for it. False without memory. */
+/* Copies the label and serial number of this node's token, and the folder of its settings file. The
+ * command needs them to find the token's SO PIN, or to prompt for it. Returns false if memory runs
+ * out. */
 static bool describe_token(struct node *node, char **label, char **serial, char **folder)
 {
 	CK_TOKEN_INFO info = token_info(node->token);
@@ -39,6 +43,8 @@ static bool describe_token(struct node *node, char **label, char **serial, char 
 	return *label && *serial && *folder;
 }
 
+/* Returns a copy of the name of the new token's protection level if that is lower than this node's,
+ * and otherwise a copy of "". */
 static char *copy_lower_level(const struct node *node, const struct enrol_request *request)
 {
 	return strdup(request->level < domain_level(node->domain)
@@ -46,20 +52,22 @@ static char *copy_lower_level(const struct node *node, const struct enrol_reques
 	                      : "");
 }
 
-/* ---- the steps between the token's consent and the sending */
+/* ---- Approval and audit, after the token has wrapped the domain keys and before they are sent */
 
 #define EXPORT_ACT "export the domain keys"
 
+/* The recipient to which this node is about to give the domain keys or the cluster secret. */
 struct export
 {
 	const char *name;
-	const struct enrol_request *request; /* NULL: the recipient's token has the domain keys */
-	const struct sponsor_call *call;     /* NULL: the recipient is `spare` */
+	const struct enrol_request *request; /* NULL if the recipient needs no domain keys */
+	const struct sponsor_call *call;     /* NULL if the recipient is `spare` */
 	Craton__SpareToken *spare;
 };
 
-/* The reply without a majority. A new member needs one anyway, so its command goes on waiting.
- * `member` may be NULL. */
+/* Returns the fault to report if this node has no majority. An invited member cannot join without a
+ * majority anyway, so its command gets a fault after which it goes on waiting. All others are
+ * refused. `member` may be NULL. */
 static Craton__Fault choose_fault(const Craton__Member *member)
 {
 	return member && member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED
@@ -79,19 +87,22 @@ static void describe_recipient(const struct export *export, struct buf *words)
 	               : export->call->is_witness ? "witness"
 	                                          : "member");
 	act_add_quoted(words, export->name);
+
 	if (export->call) {
 		buf_add_format(words, " (id %" PRIu64 ") at ", export->call->member->id);
 		act_add_quoted(words, export->call->member->address);
 		return;
 	}
+
 	buf_add_format(words, " with the label ");
 	act_add_quoted(words, export->spare->label);
 	buf_add_format(words, " and the serial ");
 	act_add_quoted(words, export->spare->serial);
 }
 
-/* The host's certificate is issued again when the command is repeated, so the words name its
- * key. */
+/* Uses up the administrators' approval of the export, or sets a fault if votes are missing. The
+ * request for approval names the host's TLS key rather than its certificate, because a repeated
+ * command issues a new certificate. */
 static CK_RV approve_export(struct context *context, const struct export *export)
 {
 	char fingerprint[ENROL_FINGERPRINT_TEXT_SIZE];
@@ -111,6 +122,7 @@ static CK_RV approve_export(struct context *context, const struct export *export
 		buf_add_format(&words, ", and give the cluster secret to the TLS key %s",
 		               format_tls_key(export->call).text);
 	buf_add_u8(&words, 0);
+
 	CK_RV rv = words.failed
 	                   ? CKR_HOST_MEMORY
 	                   : approval_take(context, (const char *)words.data, false, export->spare);
@@ -118,6 +130,8 @@ static CK_RV approve_export(struct context *context, const struct export *export
 	return rv;
 }
 
+/* Writes the audit records of the export to this node's disk: one for the domain keys, and one for
+ * the cluster secret if the host joins with a code. */
 static CK_RV record_export(struct context *context, const struct export *export)
 {
 	char detail[LOG_TEXT_SIZE];
@@ -130,38 +144,44 @@ static CK_RV record_export(struct context *context, const struct export *export)
 	}
 	if (rv != CKR_OK || !export->call || !export->call->code)
 		return rv;
+
 	snprintf(detail, sizeof detail, "key_hash=%s address=%s", format_tls_key(export->call).text,
 	         export->call->member->address);
 	return audit_record_first(context, CRATON__FAULT__FAULT_REFUSED, "member.secret",
 	                          export->name, detail);
 }
 
-/* Root needs neither a committed record nor, out of contact, an approval. Other callers may have
- * been revoked while the token worked, so their check comes last. */
+/* Decides whether the export may be sent, and records it in the audit trail. A local administrator
+ * may go on if the record cannot be committed, and needs no approval while the node has no
+ * majority. Any other caller may have been revoked while the token worked, so its certificate is
+ * checked last. */
 static CK_RV permit_export(struct context *context, const struct export *export)
 {
 	Craton__Fault fault = choose_fault(export->call ? export->call->member : NULL);
 	bool is_root = context->client->identity.kind == IDENTITY_LOCAL_USER;
 	if (is_root && !contact_catch_up(context))
 		return record_export(context, export);
+
 	CK_RV rv = approve_export(context, export);
 	if (rv == CKR_OK)
 		rv = record_export(context, export);
 	if (rv != CKR_OK)
 		return rv;
+
 	enum err err = usage_flush(context->node->usage, context->deadline);
 	if (err != ERR_OK && !is_root)
 		return context_fail(context, fault,
 		                    "the audit record cannot be committed (%s), so nothing was "
 		                    "sent; see craton status",
 		                    err_name(err));
+
 	return contact_confirm_caller(context, fault, EXPORT_ACT);
 }
 
-/* ---- members */
+/* ---- Members */
 
-/* The leader may have added the member a moment ago, so this node catches up before it misses one.
- * Without a majority it judges by what it has. */
+/* Reads the members' records. If `name` is missing, the leader may have added it a moment ago, so
+ * this node catches up and reads them again. Without a majority it uses the records that it has. */
 static enum err read_members(struct context *context, const char *name,
                              struct membership_state *state)
 {
@@ -169,12 +189,14 @@ static enum err read_members(struct context *context, const char *name,
 	enum err err = membership_look(node, state);
 	if (err != ERR_OK || members_find_name(&state->records, name))
 		return err;
+
 	membership_state_release(state);
 	context_catch_up(context, node->config->catch_up_ms);
 	return membership_look(node, state);
 }
 
-/* NULL with a fault, also for a caller that may not export the domain keys now. */
+/* Returns a description of the member `name`, which the caller frees. Sets a fault and returns NULL
+ * if there is no such member, or if the client may not export the domain keys now. */
 static Craton__Member *find_member(struct context *context, const char *name)
 {
 	struct membership_state state;
@@ -183,10 +205,12 @@ static Craton__Member *find_member(struct context *context, const char *name)
 		context_fail_err(context, err, "reading the members' records");
 		return NULL;
 	}
+
 	const Craton__MemberRecord *record = members_find_name(&state.records, name);
 	Craton__Member *member = record ? member_describe(context->node, &state, record->member->id)
 	                                : NULL;
 	membership_state_release(&state);
+
 	if (!record)
 		context_fail(context, CRATON__FAULT__FAULT_REFUSED,
 		             "the cluster has no member %.64s: craton member add %.64s --address "
@@ -196,6 +220,7 @@ static Craton__Member *find_member(struct context *context, const char *name)
 		context_fail_err(context, ERR_NO_MEMORY, "reading the members' records");
 	else if (contact_confirm_caller(context, choose_fault(member), EXPORT_ACT) == CKR_OK)
 		return member;
+
 	craton__member__free_unpacked(member, NULL);
 	return NULL;
 }
@@ -207,10 +232,12 @@ CK_RV answer_member_probe(struct context *context)
 	Craton__Member *member = find_member(context, context->request->member_probe->name);
 	if (!member)
 		return CKR_FUNCTION_FAILED;
+
 	enum err err = sponsor_probe_host(context->node, member, &needs_code, &why);
 	craton__member__free_unpacked(member, NULL);
 	if (err != ERR_OK)
 		return admission_fail(context, err, &why);
+
 	Craton__MemberProbeReply *reply = REPLY_BODY(context->reply, MEMBER_PROBE, member_probe);
 	if (!reply)
 		return CKR_HOST_MEMORY;
@@ -218,16 +245,17 @@ CK_RV answer_member_probe(struct context *context)
 	return CKR_OK;
 }
 
-/* One request's call, with the memory that the call borrows. */
+/* The state of one request: its call to the joining host, and the memory that the call borrows. */
 struct admission {
 	struct context *context;
 	Craton__Member *member;
 	struct secret *code;
 	struct sponsor_call call;
-	bool is_approved; /* together with the export */
+	bool is_approved; /* true once the export, and with it the admission, is approved */
 };
 
-/* A member stays what it was admitted as, so a witness never gets the domain keys. */
+/* Checks that the cluster can take an invited witness, and refuses a member that was admitted as a
+ * witness. A member keeps its role, so a witness never gets the domain keys. */
 static enum err check_role(const struct admission *admission, struct complaint *complaint)
 {
 	const Craton__Member *member = admission->member;
@@ -235,6 +263,7 @@ static enum err check_role(const struct admission *admission, struct complaint *
 		return admission->call.is_witness
 		               ? witness_check_cluster(admission->context->node, complaint)
 		               : ERR_OK;
+
 	if (!member->is_witness)
 		return ERR_OK;
 	return complain(complaint, ERR_REFUSED,
@@ -256,6 +285,8 @@ CK_RV admission_copy_code(struct context *context, const ProtobufCBinaryData *co
 	return *out ? CKR_OK : CKR_HOST_MEMORY;
 }
 
+/* Opens the call to the host of the member `name`. The caller must call end_admission, also after a
+ * failure. */
 static CK_RV begin_admission(struct admission *admission, struct context *context, const char *name,
                              const ProtobufCBinaryData *code)
 {
@@ -263,9 +294,11 @@ static CK_RV begin_admission(struct admission *admission, struct context *contex
 	*admission = (struct admission){ .context = context, .member = find_member(context, name) };
 	if (!admission->member)
 		return CKR_FUNCTION_FAILED;
+
 	CK_RV rv = admission_copy_code(context, code, &admission->code);
 	if (rv != CKR_OK)
 		return rv;
+
 	admission->call = (struct sponsor_call){ .node = context->node,
 		                                 .member = admission->member,
 		                                 .code = admission->code };
@@ -274,6 +307,7 @@ static CK_RV begin_admission(struct admission *admission, struct context *contex
 		err = check_role(admission, &why);
 	if (err != ERR_OK)
 		return admission_fail(context, err, &why);
+
 	if (admission->call.is_running &&
 	    admission->member->stage != CRATON__MEMBER_STAGE__MEMBER_INVITED)
 		return context_fail(
@@ -291,13 +325,16 @@ static void end_admission(struct admission *admission)
 	craton__member__free_unpacked(admission->member, NULL);
 }
 
-/* A host with a join code always lacks some of its files. */
+/* Returns true if the host needs neither the domain keys nor any files from this node. A host with
+ * a join code always lacks some of its files. */
 static bool needs_nothing(const struct sponsor_call *call)
 {
 	return !call->code && (call->is_running || call->reply.is_enrolled);
 }
 
-/* The host has the keys and has stored its id, so the leader may add it. */
+/* Records an invited member as admitted, so that the leader may add it to the Raft configuration.
+ * Its host has the domain keys by now, and has stored its member id. The admission needs an
+ * approval of its own if no export was approved. */
 static CK_RV record_admission(struct admission *admission)
 {
 	struct context *context = admission->context;
@@ -308,6 +345,7 @@ static CK_RV record_admission(struct admission *admission)
 	                                                 : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
+
 	bool is_witness = admission->call.is_witness;
 	enum err err = is_invited ? member_admitted(context->node, admission->member->id,
 	                                            is_witness, source_describe(context, &source),
@@ -335,6 +373,7 @@ static bool describe_credentials(const struct sponsor_call *call, Craton__Member
 	struct complaint why = { "" };
 	struct buf chain;
 	buf_init(&chain, ENROL_TEXT_SIZE_MAX);
+
 	bool is_refused = call->reply.certificate.size &&
 	                  sponsor_call_check_certificate(call, &call->reply.certificate, &chain,
 	                                                 &why) != ERR_OK;
@@ -343,6 +382,7 @@ static bool describe_credentials(const struct sponsor_call *call, Craton__Member
 	                 wire_set_bytes(&reply->certificate, chain.data,
 	                                is_refused ? 0 : chain.size) &&
 	                 wire_set_bytes(&reply->csr, call->reply.csr.data, call->reply.csr.size);
+
 	buf_finish(&chain);
 	return is_copied;
 }
@@ -368,6 +408,7 @@ static CK_RV set_meet_reply(struct admission *admission)
 	Craton__MemberMeetReply *reply = REPLY_BODY(context->reply, MEMBER_MEET, member_meet);
 	if (!reply)
 		return CKR_HOST_MEMORY;
+
 	reply->member = admission->member;
 	admission->member = NULL;
 	return admission_describe_host(call, reply) ? CKR_OK : CKR_HOST_MEMORY;
@@ -386,7 +427,8 @@ CK_RV answer_member_meet(struct context *context)
 	return rv;
 }
 
-/* The command repeats this request until the new host answers; those attempts are not logged. */
+/* The command repeats this request until the new host answers. So only a success or a refusal is
+ * logged. */
 void audit_member_meet(struct audit *audit)
 {
 	if (audit->result == AUDIT_OK || audit->reply->fault == CRATON__FAULT__FAULT_REFUSED)
@@ -394,7 +436,9 @@ void audit_member_meet(struct audit *audit)
 		          audit->request->member_meet->name);
 }
 
-/* With a code, sponsor_call_open has compared the transport key. */
+/* Sends the host the domain keys and the files that it lacks. Without a join code, the host's
+ * transport key must have the fingerprint that the administrator has confirmed. With a code,
+ * sponsor_call_open has checked that key already. */
 static CK_RV admit_host(struct admission *admission)
 {
 	struct context *context = admission->context;
@@ -404,6 +448,7 @@ static CK_RV admit_host(struct admission *admission)
 		                             body->accept_level,
 		                             context->deadline };
 	struct complaint why = { "" };
+
 	if (!call->code && !secret_equal(body->transport_key.data, body->transport_key.len,
 	                                 call->request.fingerprint, SHA256_SIZE))
 		return context_fail(
@@ -411,17 +456,20 @@ static CK_RV admit_host(struct admission *admission)
 			"%s has another transport key than before: its command was repeated. "
 			"Compare the fingerprint again",
 			body->name);
+
 	enum err err = sponsor_call_prepare(
 		call, &terms, &(struct bytes){ body->certificate.data, body->certificate.len },
 		&why);
 	if (err != ERR_OK)
 		return admission_fail(context, err, &why);
+
 	CK_RV rv = permit_export(context,
 	                         &(struct export){ call->member->name,
 	                                           call->reply.is_enrolled ? NULL : &call->request,
 	                                           call, NULL });
 	if (rv != CKR_OK)
 		return rv;
+
 	admission->is_approved = true;
 	err = sponsor_call_send(call, context->deadline, &why);
 	return err == ERR_OK ? CKR_OK : admission_fail(context, err, &why);
@@ -448,6 +496,7 @@ CK_RV answer_member_admit(struct context *context)
 		rv = record_admission(&admission);
 	if (rv == CKR_OK)
 		rv = set_member_reply(&admission);
+
 	end_admission(&admission);
 	return rv;
 }
@@ -461,7 +510,7 @@ void audit_member_admit(struct audit *audit)
 	          fingerprint, body->accept_level);
 }
 
-/* ---- spare tokens */
+/* ---- Spare tokens */
 
 static bool describe_spare(struct node *node, const struct enrol_request *request,
                            Craton__SpareAdmitReply *reply)
@@ -469,6 +518,7 @@ static bool describe_spare(struct node *node, const struct enrol_request *reques
 	Craton__SpareToken *token = reply->token = message_create(&craton__spare_token__descriptor);
 	if (!token)
 		return false;
+
 	token->name = strdup(request->name);
 	token->label = strdup(request->label);
 	token->serial = strdup(request->serial);
@@ -476,6 +526,7 @@ static bool describe_spare(struct node *node, const struct enrol_request *reques
 	                                &reply->node_folder);
 	reply->token_level = strdup(domain_level_name(domain_level(node->domain)));
 	reply->lower_level = copy_lower_level(node, request);
+
 	return token->name && token->label && token->serial && has_token && reply->token_level &&
 	       reply->lower_level &&
 	       wire_set_bytes(&reply->transport_key, request->fingerprint, SHA256_SIZE);
@@ -491,12 +542,14 @@ static CK_RV answer_spare(struct context *context, const struct enrol_request *r
 	struct complaint why = { "" };
 	struct buf answer;
 	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
+
 	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, &why);
 	CK_RV rv = err == ERR_OK ? permit_export(context, &(struct export){ request->name, request,
 	                                                                    NULL, reply->token })
 	                         : admission_fail(context, err, &why);
 	if (rv == CKR_OK && !wire_set_bytes(&reply->answer, answer.data, answer.size))
 		rv = CKR_HOST_MEMORY;
+
 	buf_finish(&answer);
 	return rv;
 }
@@ -509,6 +562,7 @@ CK_RV answer_spare_admit(struct context *context)
 	Craton__SpareAdmitReply *reply = REPLY_BODY(context->reply, SPARE_ADMIT, spare_admit);
 	if (!reply)
 		return CKR_HOST_MEMORY;
+
 	enum err err = enrol_request_read(context->node->tls,
 	                                  &(struct bytes){ body->request.data, body->request.len },
 	                                  &request, &why);
@@ -525,7 +579,8 @@ CK_RV answer_spare_admit(struct context *context)
 	return rv == CKR_OK && body->so_pin.len ? answer_spare(context, &request, reply) : rv;
 }
 
-/* Without a PIN the request only asks for the fingerprint. */
+/* A request without an SO PIN only asks for the transport key's fingerprint. It exports nothing, so
+ * it is logged only if it fails. */
 void audit_spare_admit(struct audit *audit)
 {
 	const Craton__SpareAdmitReply *spare = audit->reply->body_case ==
@@ -535,11 +590,13 @@ void audit_spare_admit(struct audit *audit)
 	char fingerprint[2 * SHA256_SIZE + 1] = "", detail[LOG_TEXT_SIZE];
 	if (audit->result == AUDIT_OK && spare && !spare->answer.len)
 		return;
+
 	if (spare)
 		audit_format_hex(fingerprint, sizeof fingerprint, &spare->transport_key);
 	const char *name = spare && spare->token && spare->token->name ? spare->token->name : "";
 	log_audit(audit, "admit spare token name=%s fingerprint=%s accept_level=%s", name,
 	          fingerprint, audit->request->spare_admit->accept_level);
+
 	snprintf(detail, sizeof detail, "fingerprint=%s", fingerprint);
 	audit_note_change(audit, "spare.admit", name, detail);
 }

@@ -1,5 +1,5 @@
-/* What the cluster wants each member to do: active ones serve, standby ones where no active one is
- * left, draining ones finish what they have. */
+/* The duty that the cluster gives each member. Active members serve, standby members serve if no
+ * active one is left, and draining members finish the work that they have. */
 #include "node/admin/admin_private.h"
 #include "node/admin/settings.h"
 #include "node/request/audit.h"
@@ -15,7 +15,7 @@ Craton__Duty duty_of(struct node *node, uint64_t id)
 	return err == ERR_OK && duty_named(text, &duty) ? duty : CRATON__DUTY__DUTY_ACTIVE;
 }
 
-/* The duties of all other members. */
+/* The names of the duty settings of all other members that have a token. */
 struct others {
 	struct setting_name names[NODES_MAX + 1];
 	char *list[NODES_MAX + 1];
@@ -40,10 +40,10 @@ static void list_others(struct node *node, const struct consensus_status *status
 			add_other(others, status->peers[i].node.id);
 }
 
-/* Without any member that serves every application stands still: that is not what an operator means
- * who drains the members one by one. A standby member serves where no active one is left, so it
- * counts. Which one is the last only the log can tell: several may be drained at once, through
- * several nodes. */
+/* Refuses to drain the last member that serves, because all applications would stop. A standby
+ * member counts as serving. Several members may be drained at once through different nodes, so only
+ * the directory can tell which is the last. It refuses the event if all settings in `unless` say
+ * "draining" already. */
 static CK_RV refuse_last(struct context *context)
 {
 	return context_fail(
@@ -60,6 +60,7 @@ static CK_RV give_duty(struct context *context, const struct consensus_status *s
 	struct setting_event event;
 	struct request_record record;
 	uint64_t id;
+
 	if (!members_find(context->node, status, node, &id))
 		return context_fail(
 			context, CRATON__FAULT__FAULT_MALFORMED,
@@ -69,32 +70,37 @@ static CK_RV give_duty(struct context *context, const struct consensus_status *s
 		return context_fail(
 			context, CRATON__FAULT__FAULT_MALFORMED,
 			"%.64s is a witness, which serves no application and so has no duty", node);
+
 	if (duty == CRATON__DUTY__DUTY_DRAINING) {
 		list_others(context->node, status, id, &others);
 		if (!others.count)
 			return refuse_last(context);
 	}
+
 	struct setting_name name = setting_name_member(SETTING_DUTY, id);
 	setting_event_init(&event, name.text, duty_name(duty), strlen(duty_name(duty)));
 	event.change.unless = others.list;
 	event.change.n_unless = others.count;
+
 	CK_RV rv = change_once(context, &event.event, CKR_FUNCTION_FAILED, &record);
 	return rv != CKR_OK && record.outcome == OUTCOME_CONFLICT ? refuse_last(context) : rv;
 }
 
-/* Who is a member is judged as of now: a node that has not applied a removal yet would count on one
- * that is gone. */
+/* The node catches up with the leader before it reads the list of members. Otherwise it might count
+ * on a member whose removal it has not applied yet. */
 CK_RV answer_member_set(struct context *context)
 {
 	Craton__Duty duty = context->request->member_set->duty;
 	if (!duty_name(duty))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "unknown duty; use active, standby or draining");
+
 	struct consensus_status status;
 	uint64_t index;
 	enum err err = consensus_barrier(context->node->consensus, context->deadline, &index);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the list of members");
+
 	consensus_status(context->node->consensus, &status);
 	return give_duty(context, &status, duty);
 }

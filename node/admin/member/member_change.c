@@ -1,6 +1,7 @@
-/* craton member add | promote | move | remove: each changes a record, and the leader makes the
- * configuration follow (membership.h). What is asked twice is done once, and a change that another
- * one comes before is judged again. */
+/* Handlers for `craton member add`, `promote`, `move` and `remove`. Each changes a member's record
+ * in the directory, and the leader then adapts the Raft configuration
+ * (node/reconcile/membership.h). A repeated request takes effect only once. If another change of
+ * the members comes first, the request is checked again. */
 #include "node/admin/admin_private.h"
 #include "node/admin/member/member_replace.h"
 #include "node/reconcile/member.h"
@@ -15,21 +16,22 @@
 #define ATTEMPTS 4
 #define LOOK_MS 50
 
-/* The record that a request asks for. */
+/* The member's record as a request wants it to be. */
 struct wish {
 	Craton__Member member;
-	char address[ADDRESS_TEXT_SIZE]; /* member.address, if it is a new one */
+	char address[ADDRESS_TEXT_SIZE]; /* the memory for a new member.address */
 	uint64_t version, above;
-	bool is_fulfilled; /* the record says so already */
+	bool is_fulfilled; /* true if the stored record needs no change */
 };
 
-/* Sets the wish, or a fault that says why not. */
+/* Checks one kind of request against `state`. Fills `wish` if the request is allowed, and otherwise
+ * sets a fault that gives the reason. */
 typedef CK_RV judge(struct context *context, const struct membership_state *state,
                     struct wish *wish);
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_MALFORMED, __VA_ARGS__)
 
-/* ------------------------------------------------------------------ what is checked */
+/* ---- Common checks */
 
 static CK_RV check_name(struct context *context, const char *name)
 {
@@ -52,12 +54,14 @@ static CK_RV check_address(struct context *context, const char *text, struct wis
 		              "\"%.100s\" is not an address that other nodes can connect to: write "
 		              "HOST:PORT, as in the node's [raft] listen",
 		              text);
+
 	address_text(&address, wish->address);
 	wish->member.address = wish->address;
 	return CKR_OK;
 }
 
-/* The leader has just begun to make them, after the gate opened. */
+/* Fails as busy while a node of the Raft configuration has no member record. That is the case just
+ * after an upgrade, until the leader has created the records. */
 static CK_RV check_records(struct context *context, const struct membership_view *view)
 {
 	for (size_t i = 0; i < view->count; i++)
@@ -68,8 +72,8 @@ static CK_RV check_records(struct context *context, const struct membership_view
 	return CKR_OK;
 }
 
-/* One that was removed has its name and address for as long as the configuration has it: the two
- * could never be in it together. */
+/* Checks that no other node has the wanted name or address. A removed member keeps both until it
+ * has left the Raft configuration, which cannot hold two nodes with the same name or address. */
 static CK_RV check_free(struct context *context, const struct membership_view *view,
                         const struct wish *wish)
 {
@@ -79,6 +83,7 @@ static CK_RV check_free(struct context *context, const struct membership_view *v
 		if (other->id == wish->member.id ||
 		    (!has_address && strcmp(other->name, wish->member.name) != 0))
 			continue;
+
 		if (member_is_removed(other))
 			return context_fail(context, CRATON__FAULT__FAULT_BUSY,
 			                    "%s (id %" PRIu64
@@ -101,12 +106,13 @@ static CK_RV find_present(struct context *context, const struct membership_state
 	const Craton__MemberRecord *record = members_find_name(&state->records, name);
 	if (!record)
 		return REFUSE(context, "the cluster has no member %.64s", name);
+
 	wish->member = *record->member;
 	wish->version = record->version;
 	return CKR_OK;
 }
 
-/* ------------------------------------------------------------------ the four requests */
+/* ---- The checks of the four requests */
 
 static uint64_t highest_id(const struct membership_view *view)
 {
@@ -127,7 +133,8 @@ static CK_RV check_size(struct context *context, const struct members *records)
 	return REFUSE(context, "a cluster has at most %d nodes: remove one first", NODES_MAX);
 }
 
-/* Its host has not answered yet, perhaps because the address was mistyped. */
+/* Changes the address of a member that is only invited. Its host has not answered yet, perhaps
+ * because the first address was mistyped. */
 static CK_RV correct_invitation(struct context *context, const struct membership_state *state,
                                 const Craton__MemberRecord *present, struct wish *wish)
 {
@@ -147,11 +154,13 @@ static CK_RV judge_add(struct context *context, const struct membership_state *s
 	wish->member.name = body->name;
 	wish->member.learner = body->learner;
 	wish->above = highest_id(&state->view);
+
 	CK_RV rv = check_name(context, body->name);
 	if (rv == CKR_OK)
 		rv = check_address(context, body->address, wish);
 	if (rv != CKR_OK)
 		return rv;
+
 	if (present && present->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED)
 		return correct_invitation(context, state, present, wish);
 	if (present && strcmp(present->member->address, wish->address) != 0)
@@ -161,6 +170,7 @@ static CK_RV judge_add(struct context *context, const struct membership_state *s
 		              body->name, present->member->address, body->name, wish->address);
 	if (present)
 		return CKR_OK;
+
 	rv = check_size(context, &state->records);
 	return rv == CKR_OK ? check_free(context, &state->view, wish) : rv;
 }
@@ -173,6 +183,7 @@ static CK_RV judge_promote(struct context *context, const struct membership_stat
 	CK_RV rv = find_present(context, state, name, wish);
 	if (rv != CKR_OK)
 		return rv;
+
 	for (size_t i = 0; i < state->view.count; i++)
 		voters += state->view.nodes[i].configured &&
 		          state->view.nodes[i].configured->voter &&
@@ -182,6 +193,7 @@ static CK_RV judge_promote(struct context *context, const struct membership_stat
 		              "%d nodes vote already, and more would only make each change slower: "
 		              "remove one first",
 		              VOTERS_MAX);
+
 	wish->is_fulfilled = !wish->member.learner;
 	wish->member.learner = false;
 	return CKR_OK;
@@ -197,17 +209,19 @@ static CK_RV judge_move(struct context *context, const struct membership_state *
 		rv = check_address(context, body->address, wish);
 	if (rv != CKR_OK)
 		return rv;
+
 	wish->is_fulfilled = strcmp(before, wish->address) == 0;
 	return check_free(context, &state->view, wish);
 }
 
-/* Voters without a node, and how many of them answer this one. */
+/* The voters that would remain without one node, and how many of them are connected. */
 struct rest {
 	size_t voters, answer;
-	bool has_token; /* a member with a token answers */
+	bool has_token; /* true if a remaining member with a token is connected */
 };
 
-/* Members whose removal is not complete yet don't count. */
+/* Counts the voters other than the node `without`. A member that is recorded as removed does not
+ * count, even if the Raft configuration still has it. */
 static struct rest count_rest(const struct membership_view *view, uint64_t without)
 {
 	struct rest rest = { 0 };
@@ -223,7 +237,9 @@ static struct rest count_rest(const struct membership_view *view, uint64_t witho
 	return rest;
 }
 
-/* A node that has just started connects to the others one after the other. */
+/* Counts the voters other than `without`, and waits a while for a majority of them and a token to
+ * be connected. The wait is needed because a node that has just started connects to its peers one
+ * after the other. Returns ERR_OK also if the time runs out. */
 static enum err await_majority(struct context *context, uint64_t without, struct rest *rest)
 {
 	struct membership_state state;
@@ -232,15 +248,18 @@ static enum err await_majority(struct context *context, uint64_t without, struct
 		enum err err = membership_look(context->node, &state);
 		if (err != ERR_OK)
 			return err;
+
 		*rest = count_rest(&state.view, without);
 		membership_state_release(&state);
 		if ((rest->answer > rest->voters / 2 && rest->has_token) || deadline_passed(until))
 			return ERR_OK;
+
 		poll(NULL, 0, LOOK_MS);
 	}
 }
 
-/* What would be left has to go on by itself. */
+/* Refuses the removal of a voter unless the remaining members can work without it. They need enough
+ * voters, a connected majority, and a connected node with a token. */
 static CK_RV check_majority(struct context *context, const struct wish *wish)
 {
 	struct rest rest;
@@ -248,6 +267,7 @@ static CK_RV check_majority(struct context *context, const struct wish *wish)
 	enum err err = await_majority(context, wish->member.id, &rest);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "checking which members answer");
+
 	if (rest.voters < MEMBER_VOTERS_MIN)
 		return REFUSE(context,
 		              "without %s only %zu node%s would vote, and a running cluster needs "
@@ -266,7 +286,8 @@ static CK_RV check_majority(struct context *context, const struct wish *wish)
 	return CKR_OK;
 }
 
-/* The member of this name, or the last one that was removed. */
+/* Returns the id of the member called `name`, or else of the last removed member with that name, or
+ * else 0. */
 static uint64_t find_last(const struct members *records, const char *name)
 {
 	const Craton__MemberRecord *record = members_find_latest(records, name);
@@ -285,11 +306,13 @@ static bool has_witness(const struct members *records)
 static CK_RV judge_removal_of(struct context *context, const struct membership_state *state,
                               const char *name, struct wish *wish)
 {
-	/* by a command that was ended before it heard so */
+	/* The member may have been removed already, by a command that was interrupted before it got
+	 * the reply. The request then succeeds without a change. */
 	wish->is_fulfilled = !members_find_name(&state->records, name) &&
 	                     find_last(&state->records, name);
 	if (wish->is_fulfilled)
 		return CKR_OK;
+
 	CK_RV rv = find_present(context, state, name, wish);
 	if (rv == CKR_OK && has_witness(&state->records) &&
 	    members_is_last_token(&state->records, &wish->member))
@@ -297,11 +320,13 @@ static CK_RV judge_removal_of(struct context *context, const struct membership_s
 		              "%s has the cluster's last token, and a witness holds no copy of the "
 		              "domain keys: add a node with a token first",
 		              name);
+
 	for (size_t i = 0; rv == CKR_OK && i < state->view.count; i++) {
 		const struct membership_node *node = &state->view.nodes[i];
 		if (node->id == wish->member.id && node->configured && node->configured->voter)
 			rv = check_majority(context, wish);
 	}
+
 	wish->member.stage = CRATON__MEMBER_STAGE__MEMBER_REMOVED;
 	return rv;
 }
@@ -331,7 +356,7 @@ CK_RV member_check_replacement(struct context *context, const struct membership_
 	return judge_removal_of(context, state, old->name, &wish);
 }
 
-/* ------------------------------------------------------------------ doing it */
+/* ---- Making the change */
 
 static CK_RV commit(struct context *context, const struct id *key, const struct wish *wish,
                     struct request_record *record)
@@ -341,7 +366,8 @@ static CK_RV commit(struct context *context, const struct id *key, const struct 
 	return change_commit(context, key, &event.event, context->deadline, record);
 }
 
-/* One attempt. record->outcome is OUTCOME_CONFLICT where another change came first. */
+/* Checks the request against the present records, and commits the change if one is needed. Sets
+ * record->outcome to OUTCOME_CONFLICT if another change of the members came first. */
 static CK_RV attempt(struct context *context, const struct id *key, judge *judge_request,
                      struct request_record *record)
 {
@@ -350,6 +376,7 @@ static CK_RV attempt(struct context *context, const struct id *key, judge *judge
 	enum err err = membership_look(context->node, &state);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' records");
+
 	CK_RV rv = check_records(context, &state.view);
 	if (rv == CKR_OK)
 		rv = judge_request(context, &state, &wish);
@@ -357,6 +384,7 @@ static CK_RV attempt(struct context *context, const struct id *key, judge *judge
 	record->index = state.records.version;
 	if (rv == CKR_OK && !wish.is_fulfilled)
 		rv = commit(context, key, &wish, record);
+
 	membership_state_release(&state);
 	return rv;
 }
@@ -367,14 +395,18 @@ static CK_RV set_member(struct context *context, const char *name)
 	Craton__MemberReply *body = REPLY_BODY(context->reply, MEMBER, member);
 	if (!body)
 		return CKR_HOST_MEMORY;
+
 	enum err err = membership_look(context->node, &state);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' records");
+
 	body->member = member_describe(context->node, &state, find_last(&state.records, name));
 	membership_state_release(&state);
 	return body->member ? CKR_OK : CKR_HOST_MEMORY;
 }
 
+/* Handles one of the four requests, with up to ATTEMPTS attempts. Replies with the record of the
+ * member `name`. */
 static CK_RV change(struct context *context, const char *name, judge *judge_request)
 {
 	struct request_record record = { .outcome = OUTCOME_CONFLICT };
@@ -385,6 +417,7 @@ static CK_RV change(struct context *context, const char *name, judge *judge_requ
 			context,
 			consensus_barrier(context->node->consensus, context->deadline, &index),
 			"reading the list of members");
+
 	for (unsigned i = 0; rv == CKR_OK && record.outcome == OUTCOME_CONFLICT && i < ATTEMPTS;
 	     i++) {
 		struct id key = change_key(0, &context->request->request_id, i);
@@ -394,6 +427,7 @@ static CK_RV change(struct context *context, const char *name, judge *judge_requ
 	if (rv == CKR_OK && record.outcome != OUTCOME_DONE)
 		rv = context_fail(context, CRATON__FAULT__FAULT_BUSY,
 		                  "another command is changing the members; try again");
+
 	if (rv == CKR_OK)
 		rv = change_settle(context, &record);
 	return rv == CKR_OK ? set_member(context, name) : rv;
@@ -421,8 +455,9 @@ void audit_member_promote(struct audit *audit)
 	log_audit(audit, "promote member name=%s", audit->request->member_promote->name);
 }
 
-/* Without a majority the node soon gives up, so that the command tells the next node of the
- * address, too. */
+/* Lets this node look for a moved member at its new address before the move is recorded, because
+ * the majority may depend on that member. If no majority forms soon, the request fails, so that the
+ * command can give the address to the next node too. */
 static CK_RV prepare_move(struct context *context, const Craton__MemberMove *body)
 {
 	struct node *node = context->node;
@@ -430,18 +465,22 @@ static CK_RV prepare_move(struct context *context, const Craton__MemberMove *bod
 	struct address address;
 	if (address_parse(&address, body->address, &why) != ERR_OK || address.is_unix ||
 	    !address.port)
-		return CKR_OK; /* judge_move refuses it */
+		return CKR_OK; /* judge_move refuses such an address later */
+
 	uint64_t approvals;
+
+	/* While approvals are on, a move needs votes, and so a majority. Only a local administrator
+	 * can then move a member without a majority. */
 	if (context->client->certificate &&
 	    (directory_cluster_setting(node->directory, SETTING_APPROVALS, &approvals) != ERR_OK ||
 	     approvals))
-		/* the move needs votes, and so a majority; only root can move a member without
-		 * one */
 		return CKR_OK;
+
 	moves_begin(node, body->name, &address);
 	if (consensus_has_majority(node->consensus) ||
 	    context_catch_up(context, NODE_ELECTIONS_MS(node)) == ERR_OK)
 		return CKR_OK;
+
 	return context_fail(context, CRATON__FAULT__FAULT_NO_MAJORITY,
 	                    "no majority yet. The running nodes look for %.64s at the new address, "
 	                    "and record the move "

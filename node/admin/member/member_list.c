@@ -1,4 +1,4 @@
-/* The members: by name, in craton member list, and as applications learn of them. */
+/* Finds members by name or id, and lists them for `craton member list` and for applications. */
 #include "node/admin/admin_private.h"
 #include "node/client_table.h"
 #include "node/reconcile/member.h"
@@ -27,7 +27,8 @@ bool members_find(const struct node *node, const struct consensus_status *status
 	return *id != 0;
 }
 
-/* Nodes of a cluster without records, too. */
+/* Lists all members for an administrator. This includes the nodes of the Raft configuration that
+ * have no member record, as in a cluster that does not keep records yet. */
 static bool add_all(struct node *node, const struct membership_state *state,
                     Craton__MemberListReply *body)
 {
@@ -46,6 +47,7 @@ bool members_describe(struct node *node, Craton__Status *status)
 	struct membership_state state;
 	if (membership_look(node, &state) != ERR_OK)
 		return false;
+
 	bool ok = add_all(node, &state, &list);
 	membership_state_release(&state);
 	status->members = list.members;
@@ -53,7 +55,8 @@ bool members_describe(struct node *node, Craton__Status *status)
 	return ok;
 }
 
-/* Of removed members, too: an application's craton.conf may name them. */
+/* Returns true if applications need to know of `member`. That includes removed and revoked members,
+ * because an application's craton.conf may still name them. */
 static bool concerns_clients(const Craton__Member *member)
 {
 	if (member->is_witness)
@@ -69,8 +72,8 @@ static void clear_text(char **text)
 	*text = (char *)(uintptr_t)protobuf_c_empty_string;
 }
 
-/* Facts for administrators only. Libraries of every release drop a member that is listed as
- * removed. */
+/* Removes the facts that only administrators may see. A revoked member is reported as removed,
+ * because libraries of every release stop using a removed member. */
 static void hide_details(Craton__Member *member)
 {
 	if (member->is_revoked)
@@ -95,8 +98,9 @@ static bool add_for_clients(struct node *node, const struct membership_state *st
 	return true;
 }
 
-/* A library may have an administrator's identity. Those of every release ignore a member without an
- * address. */
+/* Clears the client addresses of witnesses, which serve no application. A library may connect with
+ * an administrator's identity, and then gets the full list. Libraries of every release ignore a
+ * member without an address. */
 static void hide_witnesses(Craton__MemberListReply *body)
 {
 	for (size_t i = 0; i < body->n_members; i++)
@@ -104,7 +108,7 @@ static void hide_witnesses(Craton__MemberListReply *body)
 			clear_text(&body->members[i]->client_address);
 }
 
-/* Answered also without a majority: then it is most needed. */
+/* This request is answered even without a majority, because the list is most needed then. */
 CK_RV answer_member_list(struct context *context)
 {
 	struct membership_state state;
@@ -120,12 +124,15 @@ CK_RV answer_member_list(struct context *context)
 	Craton__MemberListReply *body = REPLY_BODY(context->reply, MEMBER_LIST, member_list);
 	if (!body)
 		return CKR_HOST_MEMORY;
+
 	enum err err = membership_look(node, &state);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the members' records");
+
 	body->version = state.records.version;
 	bool ok = (context->client->may_administer ? add_all : add_for_clients)(node, &state, body);
 	membership_state_release(&state);
+
 	if (!context->request->member_list->with_witnesses)
 		hide_witnesses(body);
 	return ok && reply_add_revoked_keys(node, context->reply) ? CKR_OK : CKR_HOST_MEMORY;

@@ -31,7 +31,7 @@ struct replace_request {
 	struct sponsor_call call;
 };
 
-/* ---- the old member */
+/* ---- The old member */
 
 static const struct consensus_peer *find_old_peer(const struct replace_request *request)
 {
@@ -53,7 +53,8 @@ static bool is_old_heard(const struct replace_request *request)
 	return peer && view_is_heard(peer->connected, peer->heard_ms_ago);
 }
 
-/* Calls the old member's address, because two nodes connect only a while after one has started. */
+/* Returns true if the old member's node still answers at its address. The address is called
+ * directly, because a node that has just started may not have connected to this one yet. */
 static bool probe_old_member(const struct replace_request *request)
 {
 	const Craton__Member *old = request->old->member;
@@ -103,7 +104,7 @@ static CK_RV report_answering_member(struct replace_request *request)
 	              old->name, old->id, old->name);
 }
 
-/* ---- the new host */
+/* ---- The new host */
 
 static bool is_old_key(const struct replace_request *request, const struct key_forms *key)
 {
@@ -135,7 +136,8 @@ static bool is_same_field(ProtobufCBinaryData a, ProtobufCBinaryData b)
 	return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
 }
 
-/* The operator has confirmed the member and the keys that the trial reported. */
+/* Commits the replacement, if the old member and the new host's keys are still those that the trial
+ * request reported. The operator has confirmed only those. */
 static CK_RV commit_confirmed(struct replace_request *request, const Craton__Replacement *host)
 {
 	const Craton__MemberReplace *body = request->body;
@@ -210,8 +212,8 @@ static CK_RV find_new_host(struct replace_request *request)
 	if (err != ERR_OK)
 		return admission_fail(request->context, err, &why);
 
-	/* A call to a dead host takes seconds. A trial makes it only if the host that has just
-	 * answered may be the old member. */
+	/* Check that the old member has stopped. A call to a dead host takes seconds, so a trial
+	 * request makes it only if the host that has just answered may be the old member. */
 	bool is_elsewhere = strcmp(request->address, request->old->member->address) != 0;
 	bool needs_probe = is_elsewhere ? !request->body->is_trial : !needs_code;
 	if (needs_probe && probe_old_member(request))
@@ -225,7 +227,7 @@ static CK_RV find_new_host(struct replace_request *request)
 	return meet_new_host(request);
 }
 
-/* ---- the request */
+/* ---- The request */
 
 static CK_RV judge_replacement(struct replace_request *request)
 {

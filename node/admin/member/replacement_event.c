@@ -18,7 +18,7 @@
  * canonical one. */
 #define TARGETS_MAX 3
 
-/* ---- the host */
+/* ---- The host */
 
 void replacement_hash_code(const struct secret *code, uint8_t hash[SHA256_SIZE])
 {
@@ -68,7 +68,7 @@ bool replacement_covers_call(struct context *context, const struct sponsor_call 
 	return is_covered;
 }
 
-/* ---- the certificates */
+/* ---- The certificates */
 
 /* The certificates of the event, with the memory that its messages borrow. */
 struct replaced_certificates {
@@ -88,7 +88,9 @@ static enum err summarise_chain(const pki_certificates *chain, struct replaced_c
 	return ERR_OK;
 }
 
-/* A host without a code has shown its certificate in the handshake. */
+/* Reads the new host's certificate into `out`. A host without a join code has shown it in the TLS
+ * handshake. For a host with a code, it is the `given` certificate, or else the one that the host
+ * has sent. */
 static enum err read_new_certificate(const struct sponsor_call *call, ProtobufCBinaryData given,
                                      struct replaced_certificates *out, struct complaint *complaint)
 {
@@ -120,8 +122,9 @@ static void spare_key(struct buf *spared, const struct key_forms *key)
 	buf_add(spared, key->hashes, key->count * SHA256_SIZE);
 }
 
-/* Revoking a name also revokes each key that was recorded under it. The act does not name other
- * members or approvers, so their keys are spared, like that of the new host. */
+/* Lists the keys that the revocation must leave valid: those of the new host, the other members and
+ * the approvers. Revoking a name also revokes each key that was recorded under it, but the request
+ * for approval names only the old member. Also stores the old member's certificate in out->old. */
 static enum err spare_other_keys(struct node *node, const struct consensus_status *status,
                                  uint64_t old_id, struct replaced_certificates *out)
 {
@@ -150,8 +153,9 @@ static enum err spare_other_keys(struct node *node, const struct consensus_statu
 	return out->spared.failed ? ERR_NO_MEMORY : err;
 }
 
-/* This node has not seen a member's next key, or the key of a member that is down. A published key
- * is only a claim, so it cannot protect the key that the old member has shown. */
+/* Also keeps valid the keys that the other members have published. That covers keys which this node
+ * has not seen: a member's next key, and the key of a member that is down. A member can publish any
+ * key, so a published key is not spared if the old member has shown it. */
 static enum err spare_published_keys(struct node *node, const struct members *members,
                                      uint64_t old_id, struct replaced_certificates *out)
 {
@@ -196,8 +200,9 @@ static void add_revoked_entry(struct replaced_certificates *out, Craton__Certifi
 	out->targets[index] = &out->entries[index];
 }
 
-/* The old key may never have been recorded. It is revoked by its hash, so
- * that clients refuse it too. */
+/* Lists the entries to revoke: the member's name, and the old key unless the new host uses it too.
+ * The old key is revoked by its hash, because it may never have been recorded, and so that clients
+ * refuse it too. */
 static void list_revoked_entries(struct replaced_certificates *out)
 {
 	craton__certificates_revoked__init(&out->revoked);
@@ -216,10 +221,11 @@ static void list_revoked_entries(struct replaced_certificates *out)
 		add_revoked_entry(out, entry);
 }
 
-/* ---- the event */
+/* ---- The event */
 
-/* Each attempt has its own request key. A repetition is harmless, because the event depends on the
- * version of the old member's record. */
+/* Commits the event under a random request key, so a retry is not recognised as such. That is
+ * harmless: the event names the version of the old member's record, and so takes effect only once.
+ */
 static CK_RV commit_change(struct context *context, Craton__MemberReplaced *change)
 {
 	Craton__Event event = EVENT_OF(MEMBER_REPLACED, member_replaced, change);

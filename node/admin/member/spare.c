@@ -1,6 +1,6 @@
-/* Spare tokens: they hold the domain's keys and are no node's, for the day on which all others are
- * lost. The cluster only keeps a note of each, in a setting of its own, so that `craton status` can
- * remind of a domain without one. */
+/* The cluster's records of spare tokens. A spare token holds the domain keys but belongs to no
+ * node, and is kept in case all other tokens are lost. The cluster only stores a note of each spare
+ * in a setting, so that `craton status` can warn if there is none. */
 #include "common/base/array.h"
 #include "node/admin/admin_private.h"
 #include "node/admin/settings.h"
@@ -11,9 +11,9 @@
 
 #define SPARE_NAME_MAX 56  /* bytes */
 #define SPARE_SIZE_MAX 512 /* bytes, packed */
-#define SPARE_TEXT_MAX 64  /* of label and serial */
+#define SPARE_TEXT_MAX 64  /* bytes of the label, and of the serial number */
 
-/* ------------------------------------------------------------------ reading */
+/* ---- Reading */
 
 static enum err add_spare(void *context, const char *name, void *spare)
 {
@@ -30,7 +30,7 @@ enum err spares_describe(struct node *node, Craton__Status *status)
 	return directory_records(node->directory, SETTING_SPARE, add_spare, status);
 }
 
-/* ------------------------------------------------------------------ changing */
+/* ---- Changing */
 
 static CK_RV check_token(struct context *context, const Craton__SpareToken *token)
 {
@@ -47,8 +47,9 @@ static CK_RV check_token(struct context *context, const Craton__SpareToken *toke
 	return CKR_OK;
 }
 
-/* Removing a spare succeeds if it is removed already, which leaves an empty value. The request may
- * be a retry, or `cratond extract` may have unregistered the spare. */
+/* Refuses to remove a spare that the cluster has never known. A spare that is removed already still
+ * has a setting with an empty value, and removing it again succeeds. The request may be a retry, or
+ * `cratond extract` may have unregistered the spare. */
 static CK_RV check_removal(struct context *context, const char *name, const char *setting)
 {
 	struct id key = change_key(0, &context->request->request_id, 0);
@@ -56,10 +57,12 @@ static CK_RV check_removal(struct context *context, const char *name, const char
 	struct buf value;
 	if (change_is_known(context, &key, &record))
 		return CKR_OK;
+
 	buf_init(&value, SPARE_SIZE_MAX);
 	enum err err = directory_setting(context->node->directory, setting, &value);
 	bool is_there = err == ERR_OK;
 	buf_finish(&value);
+
 	if (err != ERR_OK && err != ERR_NOT_FOUND)
 		return context_fail_err(context, err, "reading the spare tokens");
 	return is_there ? CKR_OK
@@ -68,8 +71,9 @@ static CK_RV check_removal(struct context *context, const char *name, const char
 	                               name);
 }
 
-/* A token of a former domain still passes a check with an old backup. Recording that check would
- * make the token count as enrolled. */
+/* Refuses to record a passed check for a spare that lacks the present domain keys. Such a token
+ * still passes a check with a backup of the former domain, and recording that would make it count
+ * as enrolled. */
 static CK_RV require_enrolled_spare(struct context *context, const char *name, const char *setting)
 {
 	Craton__SpareToken *stored = NULL;
@@ -95,11 +99,12 @@ static CK_RV require_enrolled_spare(struct context *context, const char *name, c
 	                    name);
 }
 
-/* `now_ms` where the request names no time. */
+/* Packs a spare token's record into `out`, and returns its size. `now_ms` becomes the time of
+ * enrolment if the request names none. */
 static size_t pack_token(const Craton__SpareToken *from, int64_t now_ms,
                          uint8_t out[SPARE_SIZE_MAX])
 {
-	/* the fields that this version knows */
+	/* Copy field by field, so that fields unknown to this release are not stored. */
 	Craton__SpareToken token = CRATON__SPARE_TOKEN__INIT;
 	token.name = from->name;
 	token.label = from->label;
@@ -115,12 +120,14 @@ CK_RV answer_spare_set(struct context *context)
 	struct setting_event event;
 	char setting[sizeof SETTING_SPARE + SPARE_NAME_MAX];
 	uint8_t packed[SPARE_SIZE_MAX];
+
 	CK_RV rv = check_token(context, body->token);
 	if (rv == CKR_OK)
 		rv = gate_require(context,
 		                  body->token->passed_ms ? SPARE_PASSED_LEVEL : SPARE_LEVEL);
 	if (rv != CKR_OK)
 		return rv;
+
 	snprintf(setting, sizeof setting, SETTING_SPARE "%s", body->token->name);
 	if (body->is_removed)
 		rv = check_removal(context, body->token->name, setting);
@@ -128,6 +135,7 @@ CK_RV answer_spare_set(struct context *context)
 		rv = require_enrolled_spare(context, body->token->name, setting);
 	if (rv != CKR_OK)
 		return rv;
+
 	size_t size = body->is_removed ? 0 : pack_token(body->token, clock_wall_ms(), packed);
 	setting_event_init(&event, setting, packed, size);
 	return change_once(context, &event.event, CKR_FUNCTION_FAILED, NULL);

@@ -54,7 +54,8 @@ bool diagnosis_is_stalled(struct node *node)
 	return view_is_stalled(health.voters, health.voters_working, health.voters_stalled);
 }
 
-/* As view_may_serve: a peer that runs and has not reported yet counts as serving. */
+/* Returns true if `peer` serves applications, as far as this node knows. As in view_may_serve, a
+ * peer that runs but has not reported its state yet counts as serving. */
 static bool may_serve(struct node *node, const struct consensus_peer *peer)
 {
 	struct vitals vitals;
@@ -63,16 +64,19 @@ static bool may_serve(struct node *node, const struct consensus_peer *peer)
 	       (!has_vitals || vitals.numbers[VITAL_STATE] == NODE_SERVING);
 }
 
-/* The numbers stay 0 if the directory can't be read. */
+/* Counts the witnesses, the members with a token, and the working tokens. The numbers stay 0 if the
+ * directory cannot be read. */
 static void count_tokens(struct node *node, const struct consensus_status *status,
                          Craton__NodeHealth *health)
 {
 	struct members records;
 	if (members_read(node->directory, &records) != ERR_OK)
 		return;
+
 	health->witnesses = node->config->is_witness;
 	health->tokens = !health->is_witness;
 	health->tokens_working = !health->is_witness && node_state(node) == NODE_SERVING;
+
 	for (size_t i = 0; i < status->peer_count; i++) {
 		const Craton__MemberRecord *record = members_find_id(&records,
 		                                                     status->peers[i].node.id);
@@ -81,6 +85,7 @@ static void count_tokens(struct node *node, const struct consensus_status *statu
 		health->tokens += !is_witness;
 		health->tokens_working += !is_witness && may_serve(node, &status->peers[i]);
 	}
+
 	members_finish(&records);
 }
 
@@ -91,10 +96,12 @@ bool diagnosis_add_health(struct node *node, const struct client *client,
 	struct consensus_status status;
 	if (!hello->wants_health)
 		return true;
+
 	Craton__NodeHealth *health = reply->health =
 		message_create(&craton__node_health__descriptor);
 	if (!health)
 		return false;
+
 	access_name(&client->identity, name);
 	health->client = strdup(name);
 	health->version = strdup(CRATON_VERSION);
@@ -106,9 +113,11 @@ bool diagnosis_add_health(struct node *node, const struct client *client,
 		health->disk_stall_ms = consensus_get_disk_stall_ms(node->consensus);
 	health->wall_ms = clock_wall_ms();
 	health->is_witness = node->config->is_witness;
+
 	consensus_status(node->consensus, &status);
 	count_voters(node, &status, health);
 	count_tokens(node, &status, health);
+
 	return health->client && health->version && health->state &&
 	       tokens_add_own_kinds(node, health);
 }
@@ -118,6 +127,7 @@ static bool add_event(Craton__Status *status, const struct log_event *from)
 	Craton__LogEvent *event = MESSAGE_APPEND(status, events);
 	if (!event)
 		return false;
+
 	event->wall_ms = from->wall_ms;
 	event->level = strdup(log_level_name(from->level));
 	event->module = strdup(from->module);

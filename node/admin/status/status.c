@@ -1,4 +1,5 @@
-/* What an operator wants to know of a node, and the few things an operator may tell it. */
+/* Builds a node's status, and handles the small administrative requests: probing an address, taking
+ * a snapshot, and transferring leadership. */
 #include "node/admin/status/status.h"
 #include "common/base/array.h"
 #include "node/admin/admin_private.h"
@@ -46,6 +47,7 @@ static bool add_counter(Craton__Status *body, const char *name, uint64_t value)
 	Craton__Counter *counter = MESSAGE_APPEND(body, counters);
 	if (!counter)
 		return false;
+
 	counter->name = strdup(name);
 	counter->value = value;
 	return counter->name;
@@ -72,6 +74,7 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 		{ "log_syncs", consensus->log_syncs },
 		{ "log_lines_dropped", log_dropped() },
 	};
+
 	bool ok = true;
 	for (unsigned i = 0; ok && i < COUNTER_COUNT; i++)
 		ok = add_counter(body, counter_name((enum counter)i),
@@ -81,7 +84,9 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 	return ok;
 }
 
-/* The last report of a peer that is away still says what runs it. */
+/* Adds the peer's last report of its vitals. An old report of a connected peer is left out. That of
+ * a disconnected peer is kept at any age, because it still tells how the peer is started, for
+ * example by systemd. */
 static bool add_report(struct node *node, uint64_t id, Craton__PeerStatus *peer)
 {
 	struct peer_report report;
@@ -108,6 +113,7 @@ static bool add_peers(struct node *node, const struct consensus_status *consensu
 		Craton__PeerStatus *peer = MESSAGE_APPEND(body, peers);
 		if (!peer)
 			return false;
+
 		peer->name = strdup(from->node.name);
 		peer->voter = from->node.voter;
 		peer->connected = from->connected;
@@ -118,6 +124,7 @@ static bool add_peers(struct node *node, const struct consensus_status *consensu
 		program_of(node, from->node.id, &program.program);
 		program.greeted = from->level;
 		peer->version = strdup(gate_node_version(&program));
+
 		char clone[ADDRESS_TEXT_SIZE] = "";
 		if (from->clone.seen_ms)
 			address_text(&from->clone.address, clone);
@@ -139,6 +146,7 @@ static void describe_isolation(const struct consensus_status *consensus, char *t
 	size_t connected = 0;
 	for (size_t i = 0; i < consensus->peer_count; i++)
 		connected += consensus->peers[i].connected;
+
 	if (consensus->self.id)
 		snprintf(text, size,
 		         "waits for a majority: it is connected to %zu of %zu other nodes; check "
@@ -148,14 +156,16 @@ static void describe_isolation(const struct consensus_status *consensus, char *t
 		snprintf(text, size, "waits until a cluster has added it: `craton member add`");
 }
 
-/* The reason that the node does not serve: its token, its disk, or the other nodes. Releases up to
- * 0.2.0 print this sentence; later ones judge the vitals. */
+/* Returns a sentence that says why the node does not serve: its token, its disk, or the other
+ * nodes. It is empty if all is well. Commands up to release 0.2.0 print this sentence, while later
+ * ones derive the reason from the vitals. */
 static char *describe_wait(struct node *node, const struct consensus_status *consensus)
 {
 	struct complaint why;
 	struct complaint damage = damage_get_disk(&node->damage).unrepaired;
 	char text[sizeof why.text + 256] = "";
 	node_token_why(node, &why);
+
 	if (*why.text)
 		snprintf(text, sizeof text, "waits for its token: %s", why.text);
 	else if (*damage.text)
@@ -179,13 +189,14 @@ static bool add_backup_mark(struct node *node, Craton__Status *body)
 	struct backup_mark mark;
 	if (directory_backup_mark(node->directory, &mark) != ERR_OK)
 		return false;
+
 	body->change_index = mark.change_index;
 	body->backup_index = mark.backup_index;
 	body->unsaved_since_ms = mark.unsaved_ms;
 	return true;
 }
 
-/* The part that the role `backup` gets, too. */
+/* Adds the part of the status that a client with the role `backup` also gets. */
 static bool add_basics(struct node *node, const struct consensus_status *consensus,
                        Craton__Status *body)
 {
@@ -204,6 +215,7 @@ static bool add_own_token(struct node *node, Craton__Status *body)
 {
 	if (node->config->is_witness)
 		return true;
+
 	body->holds_back_so_pins = so_pin_guard_holds_back(node);
 	CK_TOKEN_INFO token = token_info(node->token);
 	body->token_label = copy_text(token.label, sizeof token.label);
@@ -217,11 +229,13 @@ static bool add_self(struct node *node, const struct consensus_status *consensus
 	body->role = strdup(role_name(consensus->role));
 	body->version = strdup(CRATON_VERSION);
 	body->waits_for = describe_wait(node, consensus);
+
 	body->term = consensus->term;
 	body->last_index = consensus->last_index;
 	body->commit_index = consensus->commit_index;
 	body->applied_index = consensus->applied_index;
 	body->snapshot_index = consensus->snapshot_index;
+
 	body->started_ms_ago = clock_ms() - node->started_ms;
 	body->duty = (Craton__Duty)atomic_load(&node->settings.duty);
 	body->is_suspended = consensus_is_suspended(node->consensus, NULL);
@@ -240,6 +254,7 @@ static bool add_level(struct node *node, Craton__Status *body)
 	                            ticket_keys_accept_old(node);
 	if (gate_look(node, &view) != ERR_OK)
 		return false;
+
 	struct gate_next next = gate_next(&view);
 	if (next.step == GATE_WAITS_FOR_TIME)
 		body->gate_seconds = (next.open_ms - view.now_ms) / 1000 + 1;
@@ -253,6 +268,7 @@ static bool add_settings(const struct node *node, Craton__Status *body)
 		Craton__ClusterSetting *setting = MESSAGE_APPEND(body, settings);
 		if (!setting)
 			return false;
+
 		setting->name = strdup(cluster_settings[id].name);
 		setting->value = strdup(settings_value(node, id, text));
 		if (!setting->name || !setting->value)
@@ -261,14 +277,15 @@ static bool add_settings(const struct node *node, Craton__Status *body)
 	return true;
 }
 
-/* The digest is of one moment: applied_index says which, so that two nodes' answers can be
- * compared. */
+/* Adds a digest of the directory. applied_index is overwritten with the log index at which the
+ * digest was taken, so that the digests of two nodes can be compared. */
 static bool add_digest(struct node *node, Craton__Status *body)
 {
 	uint64_t index, objects;
 	uint8_t digest[DIRECTORY_DIGEST_SIZE];
 	if (directory_digest(node->directory, digest, &index, &objects) != ERR_OK)
 		return false;
+
 	body->applied_index = index;
 	body->objects = objects;
 	return wire_set_bytes(&body->digest, digest, sizeof digest);
@@ -290,20 +307,23 @@ static bool add_grace(struct node *node, Craton__Status *body)
 	return body->grace && directory_grace_status(node->directory, body->grace) == ERR_OK;
 }
 
-/* The status page shows this too, so the acts lose their words. */
+/* Adds the approvers and the open requests for approval. The requests' descriptions are blanked,
+ * because the status page shows this message without a login. */
 static bool add_approvals(struct node *node, Craton__Status *body)
 {
 	if (directory_level(node->directory) < APPROVALS_LEVEL)
 		return true;
 	if (approvers_read_state(node, &body->approvals) != ERR_OK)
 		return false;
+
 	for (size_t i = 0; i < body->approvals->n_acts; i++)
 		if (body->approvals->acts[i]->words[0])
 			body->approvals->acts[i]->words[0] = '\0';
 	return true;
 }
 
-/* A witness knows the domain only from the directory, once it has caught up. */
+/* Adds the domain's id, and the time at which the domain keys were last replaced. A witness has no
+ * token, so it takes the id from the directory, and reports none until it has caught up. */
 static bool add_domain(struct node *node, Craton__Status *body)
 {
 	struct former_domain former;
@@ -313,6 +333,7 @@ static bool add_domain(struct node *node, Craton__Status *body)
 
 	if (!node->config->is_witness)
 		return wire_set_bytes(&body->domain, domain_id(node->domain), DOMAIN_ID_SIZE);
+
 	struct buf agreed;
 	buf_init(&agreed, DOMAIN_ID_SIZE);
 	enum err err = directory_setting(node->directory, SETTING_DOMAIN, &agreed);
@@ -335,12 +356,14 @@ static bool add_cluster_facts(struct node *node, bool names_keys, Craton__Status
 	       resident_keys_describe(node, names_keys, body);
 }
 
-/* This part needs no readable directory. */
+/* Builds the part of the status that describes this node and its peers. It works even if the
+ * directory cannot be read. */
 static Craton__Status *build_own_status(struct node *node, const struct consensus_status *consensus)
 {
 	Craton__Status *body = message_create(&craton__status__descriptor);
 	if (!body)
 		return NULL;
+
 	if (add_self(node, consensus, body) && add_vitals(node, consensus, body) &&
 	    add_peers(node, consensus, body) && add_basics(node, consensus, body) &&
 	    add_settings(node, body) && add_counters(node, consensus, body))
@@ -360,7 +383,8 @@ static Craton__Status *build_status(struct node *node, const struct consensus_st
 	if (add_cluster_facts(node, names_keys, body) && !directory_take_failed_read())
 		return body;
 
-	/* Half of the facts would be taken for all of them. */
+	/* The cluster's facts could not all be read. Drop them and mark the status as partial,
+	 * because a client would take an incomplete set for the whole. */
 	craton__status__free_unpacked(body, NULL);
 	body = build_own_status(node, consensus);
 	if (body)
@@ -384,14 +408,17 @@ static CK_RV fail_as_unreadable(struct context *context)
 static CK_RV answer_full_status(struct context *context)
 {
 	struct consensus_status consensus;
-	/* The check of the PIN writes its record to the disk. */
+
+	/* Checking the PIN writes a record to the disk, so it is skipped while the disk hangs. */
 	if (context->request->status->checks_pin &&
 	    !consensus_get_disk_stall_ms(context->node->consensus))
 		pin_watch_refresh(context->node->pin_watch, deadline_in(context->patience_ms / 2));
+
 	consensus_status(context->node->consensus, &consensus);
 	Craton__Status *body = build_status(context->node, &consensus, true);
 	if (!body)
 		return CKR_HOST_MEMORY;
+
 	context->reply->body_case = CRATON__REPLY__BODY_STATUS;
 	context->reply->status = body;
 	if (body->is_partial && !context->request->status->accepts_partial)
@@ -402,14 +429,15 @@ static CK_RV answer_full_status(struct context *context)
 	               : CKR_HOST_MEMORY;
 }
 
-/* The status that the role `backup` gets: only what `craton backup save` needs to choose a member,
- * and the backup mark. */
+/* Answers a client with the role `backup`. It gets only what `craton backup save` needs to choose a
+ * member, and the log indexes that show whether the last backup is current. */
 static CK_RV answer_backup_status(struct context *context)
 {
 	struct node *node = context->node;
 	Craton__Status *status = REPLY_BODY(context->reply, STATUS, status);
 	if (!status)
 		return CKR_HOST_MEMORY;
+
 	struct consensus_status consensus;
 	consensus_status(node->consensus, &consensus);
 	status->role = strdup(consensus_leads(node->consensus) ? "leader" : "follower");
@@ -434,9 +462,11 @@ CK_RV answer_address_probe(struct context *context)
 	    address.is_unix || !address.port)
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
 		                    "the address is not HOST:PORT");
+
 	Craton__AddressProbeReply *body = REPLY_BODY(context->reply, ADDRESS_PROBE, address_probe);
 	if (!body)
 		return CKR_HOST_MEMORY;
+
 	enum err err = consensus_probe(context->node->consensus, &address, name);
 	body->is_unresolved = err == ERR_NOT_FOUND;
 	body->node = strdup(name);
@@ -449,6 +479,7 @@ CK_RV answer_snapshot(struct context *context)
 	enum err err = consensus_snapshot(context->node->consensus, context->deadline, &index);
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "taking a snapshot");
+
 	Craton__SnapshotReply *body = REPLY_BODY(context->reply, SNAPSHOT, snapshot);
 	if (!body)
 		return CKR_HOST_MEMORY;
@@ -467,9 +498,10 @@ CK_RV answer_transfer(struct context *context)
 	struct node *node = context->node;
 	const char *name = context->request->transfer->node;
 	struct complaint why = { "" };
-	uint64_t id = 0; /* whoever is furthest */
+	uint64_t id = 0; /* 0 lets consensus choose the most up-to-date voter */
 	struct consensus_status status;
 	consensus_status(node->consensus, &status);
+
 	if (*name && !members_find(node, &status, name, &id))
 		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED, "there is no node %s",
 		                    name);
@@ -478,6 +510,7 @@ CK_RV answer_transfer(struct context *context)
 		                    "%s is a witness, which leads only while no other node can; "
 		                    "name a node with a token",
 		                    name);
+
 	enum err err = consensus_transfer(node->consensus, id, context->deadline, &why);
 	if (err == ERR_NOT_LEADER)
 		return context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING,

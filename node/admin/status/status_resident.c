@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The number of keys that a group names, and the number of bytes of each label. */
+/* The most keys that a group names as examples, and the most bytes of each example's label. */
 #define EXAMPLES_MAX 3
 #define EXAMPLE_LABEL_SIZE_MAX 64
 
@@ -17,12 +17,14 @@
 #define HOLDERS_MAX 64
 
 struct held_key {
-	/* Bit i stands for the member i of the holder view. */
+	/* The members that hold the key. Bit i stands for members[i] of the holder_view. */
 	uint64_t holders;
 
 	const struct resident_entry *entry;
 };
 
+/* Orders keys by their set of holders, and keys with the same holders by their place in the
+ * directory's list. */
 static int compare_held_keys(const void *first, const void *second)
 {
 	const struct held_key *left = first;
@@ -34,7 +36,8 @@ static int compare_held_keys(const void *first, const void *second)
 	return (left->entry > right->entry) - (left->entry < right->entry);
 }
 
-/* The paths and labels of the set-up are only for administrators. */
+/* Describes one member's token with resident keys. The member's set-up contains paths and labels,
+ * so it is included only with `names_keys`, that is, for administrators. */
 static bool describe_holdings(const char *node, const Craton__Holdings *holdings, bool names_keys,
                               Craton__MemberHoldings *out)
 {
@@ -63,7 +66,9 @@ static bool add_members(const struct holder_view *view, bool names_keys,
 	return true;
 }
 
-/* Also counts the key for its holders, whose own lists may still have keys that were detached. */
+/* Returns the key with its set of holders, and adds it to each holder's count of keys. The length
+ * of a holder's own list cannot serve as that count, because the list may still have keys that were
+ * detached. */
 static struct held_key count_holders(const struct holder_view *view,
                                      const struct resident_entry *entry,
                                      Craton__ResidentStatus *resident)
@@ -177,8 +182,8 @@ struct resident_report {
 	Craton__ResidentStatus *resident;
 };
 
-/* Reads the holdings of the last removed member named `name` that had any. *out is NULL if there is
- * none. */
+/* Reads the holdings (the published list of resident keys) of the last removed member called `name`
+ * that had any. Sets *out to NULL if there is no such member. */
 static enum err read_former(struct directory *directory, const struct members *members,
                             const char *name, Craton__Holdings **out)
 {
@@ -199,8 +204,9 @@ static enum err read_former(struct directory *directory, const struct members *m
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* A member whose token failed before its removal has listed no key. It is taken to have held those
- * of the slots to which it made offers, unless its successor has found keys of its own. */
+/* Returns true if the removed member `former` held the key `entry`. A member whose token failed
+ * before its removal has listed no keys. It is then assumed to have held all keys of the slots to
+ * which it made offers, unless its successor has found keys of its own. */
 static bool was_holder(struct directory *directory, const struct holder *former,
                        const struct holder *successor, const struct resident_entry *entry)
 {
@@ -233,7 +239,9 @@ static Craton__LostHolder *append_lost(const struct resident_report *report, con
 	return is_complete ? lost : NULL;
 }
 
-/* A successor whose token is out of service has a finding of its own. */
+/* Reports the keys that the removed member `former` held, and that its successor `member` lacks.
+ * Nothing is reported while the successor's token is out of service, because the status shows that
+ * as a separate problem. */
 static bool add_lost_keys(const struct resident_report *report, const Craton__Member *member,
                           const struct holder *former)
 {
@@ -292,6 +300,8 @@ struct copy_list {
 	size_t count;
 };
 
+/* Appends to `copies` the ids of the public key and certificates that were copied into the slot
+ * when `key` was attached. */
 static bool list_copies(struct directory *directory, const struct resident_entry *key,
                         struct copy_list *copies)
 {
@@ -329,7 +339,8 @@ static int compare_copies(const void *first, const void *second)
 	return memcmp(left->id.bytes, right->id.bytes, ID_SIZE);
 }
 
-/* Keys may share the certificates of a chain, and an application may have destroyed a copy. */
+/* Returns the number of different objects in `copies` that still exist. Several keys may share the
+ * certificates of a chain, and an application may have destroyed a copy. */
 static uint64_t count_copies(struct directory *directory, struct copy_list *copies)
 {
 	uint64_t count = 0, version;
@@ -351,7 +362,9 @@ static uint64_t count_copies(struct directory *directory, struct copy_list *copi
 	return count;
 }
 
-/* This reads each key, so a cluster, which has no use for the number, is spared it. */
+/* Counts the resident keys together with the copies of their public keys and certificates. This
+ * reads every key, so it is done only on a standalone server. A cluster has no use for the number.
+ */
 static bool add_object_count(const struct resident_report *report)
 {
 	uint64_t layout;

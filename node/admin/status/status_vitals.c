@@ -34,8 +34,9 @@ static void describe_token(struct node *node, struct vitals *out)
 	                                                                    0);
 }
 
-/* The texts are escaped as those of a node's own token, which may be the same device. A TPM has no
- * serial number, but is part of its host. */
+/* Returns a mark by which `craton status` can tell whether two tokens are the same device. Model
+ * and serial number are escaped like those of a node's own token, so that the marks are comparable.
+ * A TPM has no serial number, so its host's mark takes that place. */
 static int64_t mark_second_token(const struct source_description *token)
 {
 	const CK_TOKEN_INFO *info = &token->info;
@@ -76,6 +77,7 @@ static void describe_consensus(struct node *node, const struct consensus_status 
 		 applied = consensus_applied(node->consensus);
 	int64_t *numbers = out->numbers;
 	struct complaint why;
+
 	numbers[VITAL_HAS_MAJORITY] = consensus_has_majority(node->consensus);
 	numbers[VITAL_ABSTAINS] = consensus->abstains;
 	numbers[VITAL_APPLIED] = (int64_t)applied;
@@ -84,10 +86,12 @@ static void describe_consensus(struct node *node, const struct consensus_status 
 	numbers[VITAL_IS_OUTSIDE] = !consensus->self.id;
 	numbers[VITAL_MISADDRESSED] = (int64_t)node->misaddressed_id;
 	numbers[VITAL_UNHEARD] = (int64_t)node->unheard_id;
+
 	for (size_t i = 0; i < consensus->peer_count; i++)
 		if (consensus->peers[i].node.id == consensus->leader)
 			numbers[VITAL_FOLLOWS_LEADER] = consensus->role == ROLE_LEARNER &&
 			                                consensus->peers[i].connected;
+
 	if (consensus_is_suspended(node->consensus, &why))
 		vitals_set_text(out, VITAL_WRITE_FAILURE, why.text, strlen(why.text));
 }
@@ -112,13 +116,16 @@ static void measure_resources(struct node *node, int64_t numbers[VITAL_COUNT])
 	numbers[VITAL_DIRECTORY_MAX] = disk_usage_measure(node->config->state_folder, &usage)
 	                                       ? (int64_t)disk_budget_directory(&usage)
 	                                       : -1;
+
 	if (statvfs(node->config->state_folder, &disk) != 0)
 		return;
+
 	numbers[VITAL_DISK_FREE] = (int64_t)(disk.f_bavail * disk.f_frsize);
 	numbers[VITAL_DISK_SIZE] = (int64_t)(disk.f_blocks * disk.f_frsize);
 }
 
-/* A time in the future, from a clock that was ahead, counts as unknown. */
+/* Returns the age of `then_ms` in seconds, at least 1, or 0 if it is unknown. A time in the future,
+ * from a clock that was ahead, counts as unknown. */
 static int64_t measure_age_s(int64_t then_ms, int64_t now_ms)
 {
 	if (!then_ms || then_ms > now_ms)
@@ -153,12 +160,14 @@ void node_measure_vitals(struct node *node, const struct consensus_status *conse
 					[VITAL_FAILED_AGO_S] =
 						failed_ms ? (now_ms - failed_ms) / 1000 : -1,
 				} };
+
 	if (!node->config->is_witness)
 		describe_token(node, out);
 	describe_consensus(node, consensus, out);
 	describe_credentials(node, out);
 	describe_marks(node, out->numbers);
 	describe_damage(node, out);
+
 	out->numbers[VITAL_UNCONVERTED_STATES] =
 		(int64_t)unconverted_visit(node->config->state_folder, NULL, NULL);
 	measure_resources(node, out->numbers);

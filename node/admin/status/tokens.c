@@ -1,4 +1,5 @@
-/* What the members' tokens do together, in an operator's words. */
+/* Describes for the status which kinds of keys each member's token creates, and explains to the
+ * operator why a member leaves a kind to the others (node/proof/proof_view.h). */
 #include "common/base/array.h"
 #include "node/admin/admin_private.h"
 #include "node/agreement/agreement.h"
@@ -16,7 +17,7 @@ static bool add_text_once(char ***list, size_t *count, const char *text)
 	return message_append_text(list, count, text);
 }
 
-/* "a, b and c" */
+/* Writes the names of the members in the bit mask `set`, in the form "a, b and c". */
 static void name_members(const struct proof_view *view, uint32_t set, char out[NAMES_SIZE])
 {
 	size_t size = 0;
@@ -33,7 +34,8 @@ static void name_members(const struct proof_view *view, uint32_t set, char out[N
 	}
 }
 
-/* Does its operator not allow the node to hold keys that another node holds? */
+/* Returns true if `member` has refused a sample key that a node generated in software, because its
+ * own setting `node_generated` does not allow that kind of key. */
 static bool is_forbidden(const struct proof_view *view, const struct proof_member *member,
                          size_t kind)
 {
@@ -46,8 +48,10 @@ static bool is_forbidden(const struct proof_view *view, const struct proof_membe
 	return is;
 }
 
-/* A token without the mechanisms of a post-quantum kind refuses its samples with
- * CKR_MECHANISM_INVALID. An older release ignores them. */
+/* Returns true if the member's node might generate keys of this kind in software, in place of its
+ * token. For a post-quantum kind, the member must have shown that it knows the kind: by a sample
+ * key of its own, or by refusing another's sample with a code other than CKR_MECHANISM_INVALID. A
+ * token without the mechanisms returns that code, and an older release ignores such samples. */
 static bool may_hold(const struct proof_view *view, const struct proof_member *member, size_t kind)
 {
 	bool may = !sample_kind_is_post_quantum(kind) || member->samples[kind][SAMPLE_CLOSED] ||
@@ -60,8 +64,9 @@ static bool may_hold(const struct proof_view *view, const struct proof_member *m
 	return may && sample_kind_held(kind);
 }
 
-/* A node with node_generated for the kind publishes a held sample if its token takes one, and a
- * node without it refuses those of the others. */
+/* Returns true if the setting `node_generated` may be the reason that the member `index` does not
+ * create this kind of key. A node with the setting publishes a SAMPLE_HELD sample key if its token
+ * accepts one, and a node without it refuses such samples of the others. */
 static bool lacks_setting(const struct proof_view *view, size_t index, size_t kind, uint32_t makers)
 {
 	bool has_held = false, is_refused = false;
@@ -73,8 +78,8 @@ static bool lacks_setting(const struct proof_view *view, size_t index, size_t ki
 	return has_held ? is_refused : may_hold(view, &view->members[index], kind);
 }
 
-/* Whether a sample of these members has the result of an operation. A token may make and seal keys
- * that it cannot use, as openCryptoki does with Ed448. */
+/* Returns true if a member in `set` has used a sample key of this kind in an operation. A token may
+ * create and seal keys that it cannot use, as openCryptoki does with Ed448. */
 static bool has_used_kind(const struct proof_view *view, uint32_t set, size_t kind)
 {
 	for (size_t i = 0; i < view->count; i++)
@@ -85,8 +90,9 @@ static bool has_used_kind(const struct proof_view *view, uint32_t set, size_t ki
 	return false;
 }
 
-/* Tokens of which only one side can use the kind differ in what they offer, which no operator can
- * change. */
+/* Returns true if the member `index` and the members that create this kind cannot unseal each
+ * other's keys, and the operator should look into that. If only one side can use such keys, the
+ * tokens simply offer different mechanisms, which no operator can change. */
 static bool is_disputed(const struct proof_view *view, size_t index, size_t kind,
                         const struct proof_kind *judged)
 {
@@ -94,7 +100,8 @@ static bool is_disputed(const struct proof_view *view, size_t index, size_t kind
 	       has_used_kind(view, 1u << index, kind) == has_used_kind(view, judged->makers, kind);
 }
 
-/* "": it makes them. */
+/* Writes to `out` why the member `index` does not create keys of this kind. Writes "" if it does
+ * create them, or if there is nothing to report. */
 static void explain(const struct proof_view *view, size_t index, size_t kind,
                     const struct proof_kind *judged, char *out, size_t size)
 {
@@ -104,6 +111,7 @@ static void explain(const struct proof_view *view, size_t index, size_t kind,
 	bool is_other = judged->others & bit, disputes = is_disputed(view, index, kind, judged);
 	bool is_lacking = judged->lacking & bit ||
 	                  (is_other && !disputes && !has_used_kind(view, bit, kind));
+
 	*out = '\0';
 	if ((is_lacking || is_other) && judged->makers &&
 	    lacks_setting(view, index, kind, judged->makers))
@@ -131,16 +139,19 @@ static Craton__KeyTrouble *find_trouble(Craton__MemberToken *token, const char *
 	for (size_t i = 0; i < token->n_troubles; i++)
 		if (strcmp(token->troubles[i]->why, why) == 0)
 			return token->troubles[i];
+
 	Craton__KeyTrouble *trouble = MESSAGE_APPEND(token, troubles);
 	return trouble && (trouble->why = strdup(why)) ? trouble : NULL;
 }
 
-/* X25519 keys come under two key types, and have one name. */
+/* Lists `kind` under the reason `why`. Each name is listed only once, because X25519 keys have two
+ * key types, and so are two kinds with the same name. */
 static bool add_kind(Craton__MemberToken *token, size_t kind, const char *why, bool needs_attention)
 {
 	Craton__KeyTrouble *trouble = find_trouble(token, why);
 	if (!trouble)
 		return false;
+
 	trouble->needs_attention |= needs_attention;
 	return add_text_once(&trouble->kinds, &trouble->n_kinds, sample_kind_name(kind));
 }
@@ -160,8 +171,9 @@ static bool add_troubles(const struct proof_view *view,
 	return ok;
 }
 
-/* A member that has no record yet is not known to open anything. Nor is one whose release ignores
- * the sample: it lacks that kind itself. */
+/* Returns true if a member other than `index` can unseal `sample`, or, if that is NULL, has the
+ * domain's RSA pair. A member that has published no record yet does not count. Nor does one without
+ * a sample of the same post-quantum kind, because its release may simply ignore such samples. */
 static bool is_opened_by_other(const struct proof_view *view, size_t index,
                                const Craton__KeySample *sample)
 {
@@ -179,7 +191,8 @@ static bool is_opened_by_other(const struct proof_view *view, size_t index,
 	return is;
 }
 
-/* The RSA pair has no sample. */
+/* Lists the kinds of keys that only the member `index` can unseal. Keys that are sealed under the
+ * domain's RSA pair are checked separately, because there is no sample key for them. */
 static bool add_sole_kinds(const struct proof_view *view, size_t index, Craton__MemberToken *token)
 {
 	const struct proof_member *member = &view->members[index];
@@ -203,6 +216,7 @@ static bool add_token(const struct proof_view *view,
 	Craton__MemberToken *token = MESSAGE_APPEND(status, tokens);
 	if (!token)
 		return false;
+
 	token->node = strdup(member->name);
 	token->level = strdup(member->record->level);
 	token->other_domains = member->record->other_domains;
@@ -217,9 +231,11 @@ static bool add_openers(const struct proof_view *view, size_t kind, const struct
 	Craton__KeyOpeners *openers = MESSAGE_APPEND(status, post_quantum_keys);
 	if (!openers)
 		return false;
+
 	openers->kind = strdup(sample_kind_name(kind));
 	openers->members = (uint32_t)view->count;
 	openers->is_made = judged->is_made;
+
 	bool ok = openers->kind;
 	for (size_t i = 0; ok && i < view->count; i++)
 		ok = !(judged->makers & 1u << i) ||
@@ -227,6 +243,7 @@ static bool add_openers(const struct proof_view *view, size_t kind, const struct
 	return ok;
 }
 
+/* Sets the cluster's protection level, which is the lowest of all members' tokens. */
 static bool set_level(const struct proof_view *view, Craton__Status *status)
 {
 	enum domain_level lowest = DOMAIN_LEVEL_COUNT, level;
@@ -234,6 +251,7 @@ static bool set_level(const struct proof_view *view, Craton__Status *status)
 		if (view->members[i].record &&
 		    domain_level_parse(view->members[i].record->level, &level) && level < lowest)
 			lowest = level;
+
 	status->protection_level = strdup(lowest == DOMAIN_LEVEL_COUNT ? ""
 	                                                               : domain_level_name(lowest));
 	return status->protection_level;
@@ -244,6 +262,7 @@ bool tokens_describe_view(const struct proof_view *view, Craton__Status *status)
 	struct proof_kind judged[SAMPLE_KINDS_MAX];
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++)
 		judged[kind] = proof_judge(view, kind);
+
 	bool ok = set_level(view, status);
 	for (size_t i = 0; ok && i < view->count; i++)
 		if (view->members[i].record)
@@ -254,11 +273,13 @@ bool tokens_describe_view(const struct proof_view *view, Craton__Status *status)
 	return ok;
 }
 
-/* A witness serves no calls, so it keeps no judgement of them. */
+/* Adds the notes about calls in which the members' tokens differ. A witness serves no calls and so
+ * has no cached rulings. It computes them here from the directory. */
 static enum err describe_calls(struct node *node, Craton__Status *status)
 {
 	if (!node->config->is_witness)
 		return agreement_describe(node->agreement, status);
+
 	struct agreement_view *view = NULL;
 	struct rulings rulings = { 0 };
 	enum err err = agreement_view_read(node->directory, &view);
@@ -266,6 +287,7 @@ static enum err describe_calls(struct node *node, Craton__Status *status)
 		err = rulings_judge(view, &rulings);
 	if (err == ERR_OK)
 		err = report_cluster(&rulings, view, status);
+
 	rulings_finish(&rulings);
 	agreement_view_free(view);
 	return err;
@@ -280,6 +302,7 @@ enum err tokens_describe(struct node *node, Craton__Status *status)
 	                           : ERR_NOT_FOUND;
 	if (err != ERR_OK)
 		return err == ERR_NOT_FOUND ? describe_calls(node, status) : err;
+
 	bool ok = tokens_describe_view(view, status);
 	proof_view_free(view);
 	return ok ? describe_calls(node, status) : ERR_NO_MEMORY;
@@ -294,11 +317,13 @@ bool tokens_add_own_kinds(struct node *node, Craton__NodeHealth *health)
 	    directory_level(node->directory) < PROOF_LEVEL ||
 	    proof_view_read(node->directory, domain_id(node->domain), &view) != ERR_OK)
 		return true;
+
 	const struct proof_member *self = proof_view_find(view, (uint64_t)node->config->id);
 	for (size_t kind = 0; ok && self && kind < SAMPLE_KINDS_MAX; kind++)
 		if (proof_judge(view, kind).makers & 1u << (self - view->members))
 			ok = message_append_text(&health->key_kinds, &health->n_key_kinds,
 			                         sample_kind_name(kind));
+
 	proof_view_free(view);
 	return ok;
 }
