@@ -502,10 +502,6 @@ enum err era_read(struct database *database, uint64_t *era);
 
 /* ---- store/cluster/certificates.c: the list of certificates (store/cluster/certificates.h) */
 
-/* Loads the numbers of certificate entries and of revocations from the database into `directory`.
- * It is part of directory_take_state. */
-enum err directory_take_certificates(struct directory *directory);
-
 /* Checks a setting from a backup. Returns false if `name` is that of a certificate entry, of a
  * renewal or of the list of revoked node keys, and `value` is invalid for it. Returns true for
  * every other setting. */
@@ -526,6 +522,27 @@ enum err certificates_find_entry(struct database *database, const uint8_t *key,
 enum err certificates_judge_entry(struct database *database, const Craton__CertificateInfo *entry,
                                   Craton__Revocation *out);
 
+/* Appends the first 24 hex digits of the SHA-256 value `hash` to the setting name `name`. */
+void certificates_append_hash(struct setting_name *name, const uint8_t *hash);
+
+/* Returns the name of the setting that stores the entry for the key hash `key` and `identity`.
+ * `key` is NULL for the entry that revokes a whole identity. If `identity` is NULL, the result is
+ * the prefix that all entries of that key share. */
+struct setting_name certificates_name_entry(const uint8_t *key, const char *identity);
+
+/* Returns the key hash of `entry`, or NULL if the entry revokes a whole identity. */
+const uint8_t *certificates_get_key(const Craton__CertificateInfo *entry);
+
+/* Checks whether `key` or `identity` is revoked, and stores the result in *out. */
+enum err certificates_judge_key(struct database *database, const char *identity,
+                                const struct key_forms *key, Craton__Revocation *out);
+
+/* ---- store/cluster/certificate_events.c: changes to the list of certificates */
+
+/* Loads the numbers of certificate entries and of revocations from the database into `directory`.
+ * It is part of directory_take_state. */
+enum err directory_take_certificates(struct directory *directory);
+
 /* Returns true if the cluster's level allows revocations, and `event` has 1 to
  * REVOCATION_TARGETS_MAX targets that are all well-formed. */
 bool certificates_revocation_is_applicable(const struct directory *directory,
@@ -535,9 +552,6 @@ bool certificates_revocation_is_applicable(const struct directory *directory,
  * revoked. `actor` may be NULL, and then counts as not revoked. */
 enum err certificates_judge_actor(struct directory *directory, const Craton__CertificateInfo *actor,
                                   bool *is_revoked);
-
-/* Appends the first 24 hex digits of the SHA-256 value `hash` to the setting name `name`. */
-void certificates_append_hash(struct setting_name *name, const uint8_t *hash);
 
 /* Stores `entry`, which must have a key hash, in the list of certificates. The sender of `event`
  * becomes its author. Sets record->outcome to OUTCOME_DONE, to OUTCOME_CONFLICT if the key is
