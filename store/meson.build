@@ -19,7 +19,7 @@ event_kinds = custom_target('event_kinds.h', input: 'events.proto', output: 'eve
 store_records_deps = [audit_dep, backup_dep, events_pb_dep, naming_dep, sqlite_wal_dep,
   declare_dependency(sources: event_kinds)]
 store_records_lib = static_library('store-records',
-  'cluster/backup_mark.c', 'cluster/certificate_events.c', 'cluster/certificates.c', 'cluster/era.c', 'object/grace.c', 'slot/guesses.c', 'level.c', 'cluster/members.c',
+  'cluster/backup_mark.c', 'cluster/certificate_events.c', 'cluster/certificates.c', 'cluster/era.c', 'object/grace.c', 'slot/guesses.c', 'level.c', 'cluster/member_events.c', 'cluster/members.c',
   'cluster/cluster_setting.c', 'cluster/renewals.c', 'object/resident.c', 'object/retention.c', 'setting_types.c', 'size.c',
   'slot/ended_logins.c', 'slot/slot_access.c', 'read/master_keys.c', 'read/resident.c',
   'cluster/domain_history.c', 'cluster/former_domains.c', 'cluster/replacement.c', 'slot/so_pin_reset.c',

@@ -467,6 +467,22 @@ enum err directory_take_era(struct directory *directory);
  * without a token). `machine` is the struct directory. */
 bool directory_is_witness(void *machine, uint64_t id);
 
+/* Returns true if `member` has a name and an address, and all its fields are within their
+ * limits. */
+bool member_is_well_formed(const Craton__Member *member);
+
+struct members;
+
+/* Reads all member records through the connection `database`. After ERR_OK the caller frees `out`
+ * with members_finish. */
+enum err members_load(struct database *database, struct members *out);
+
+/* Reads the cluster's era from the settings. *era is 0 if the cluster was never restored or
+ * recovered. Returns ERR_DAMAGED if the setting is not a number. */
+enum err era_read(struct database *database, uint64_t *era);
+
+/* ---- store/cluster/member_events.c: changes to the member records */
+
 /* Creates or replaces the record of `member`. The log index `index` becomes the record's
  * version. */
 enum err table_member_write(struct directory *directory, const Craton__Member *member,
@@ -485,20 +501,6 @@ enum member_mark { MEMBER_MARK_RECORDED, MEMBER_MARK_KEY_REVOKED, MEMBER_MARK_RE
  * there is no such member, or if MEMBER_MARK_RECORDED finds the member not revoked. */
 enum err table_member_mark(struct directory *directory, const char *name, enum member_mark mark,
                            uint64_t index);
-
-/* Returns true if `member` has a name and an address, and all its fields are within their
- * limits. */
-bool member_is_well_formed(const Craton__Member *member);
-
-struct members;
-
-/* Reads all member records through the connection `database`. After ERR_OK the caller frees `out`
- * with members_finish. */
-enum err members_load(struct database *database, struct members *out);
-
-/* Reads the cluster's era from the settings. *era is 0 if the cluster was never restored or
- * recovered. Returns ERR_DAMAGED if the setting is not a number. */
-enum err era_read(struct database *database, uint64_t *era);
 
 /* ---- store/cluster/certificates.c: the list of certificates (store/cluster/certificates.h) */
 
