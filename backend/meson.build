@@ -7,7 +7,7 @@
 # A vendor's module, one token of it, sessions on that, and the queues for them.
 backend_token_deps = [token_access_dep, wire_dep, craton_pb_dep, p11kit, crypto, threads]
 backend_token_lib = static_library('backend-token',
-  'token/adapt.c', 'token/answer.c', 'token/pool/background.c', 'token/identity.c', 'token/key_source.c', 'token/known_key.c', 'token/marker.c', 'token/module.c', 'token/new_keys.c', 'token/offered.c', 'token/pool/pool_size.c', 'token/records.c', 'token/pool/share.c', 'token/token.c', 'token/pool/token_pool.c', 'token/token_watch.c', 'token/traits.c', 'token/unwrap.c',
+  'token/adapt.c', 'token/answer.c', 'token/pool/background.c', 'token/identity.c', 'token/key_source.c', 'token/known_key.c', 'token/marker.c', 'token/module.c', 'token/module_login.c', 'token/new_keys.c', 'token/offered.c', 'token/pool/pool_size.c', 'token/records.c', 'token/pool/share.c', 'token/token.c', 'token/pool/token_pool.c', 'token/token_watch.c', 'token/traits.c', 'token/unwrap.c',
   'token/known_mac.c', 'token/pool/pause.c', 'token/provision.c', 'token/recovery.c', 'token/softhsm_files.c',
   'queue/depth.c', 'queue/fair_queue.c', 'queue/progress.c',
   include_directories: top, dependencies: backend_token_deps)

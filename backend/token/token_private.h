@@ -227,6 +227,15 @@ struct token {
  * entry beyond that size may be in use. The caller holds the token's lock. */
 void pool_reset_locked(struct token *token);
 
+/* ---- Error messages about the token, for module.c and module_login.c */
+
+/* Returns the length of a text field of CK_TOKEN_INFO, for "%.*s". Such fields are padded with
+ * blanks, and have no terminating zero. */
+int module_text_width(const unsigned char *text, size_t size_max);
+
+/* Reports that the slot of the token with this `info` has no token. Returns ERR_CLOSED. */
+enum err module_complain_absent(const CK_TOKEN_INFO *info, struct complaint *complaint);
+
 /* ---- The queue for sessions (share.c)
  *
  * A borrowing thread calls share_make_waiter_locked, and then share_judge_locked and
