@@ -29,6 +29,13 @@ bool reference_compute_mac(const struct question_input *input, const struct fixe
 
 bool reference_compute_hash(CK_MECHANISM_TYPE hash, const struct blob *in, struct blob *out);
 
+/* Computes the MAC of `in` under `key`. `mac` is "HMAC" or "CMAC", and `algorithm` is OpenSSL's
+ * name of its hash or cipher. Returns false if OpenSSL cannot compute it. */
+bool reference_compute_named_mac(const char *mac, const char *algorithm, const struct blob *key,
+                                 const struct blob *in, struct blob *out);
+
+/* ---- question_derive.c: derived keys */
+
 /* Computes into `out` the value of the key that the call in `input` derives from `key`. The
  * standard truncates a raw shared secret to its last bytes. In that case `leading` receives the
  * first bytes, which some tokens return instead, and otherwise it is empty. Returns false if the
