@@ -1,4 +1,7 @@
+/* The steps that all ceremonies share (ceremony.h): opening the token, changing between the SO and
+ * the user, and finding the domain keys. The shortest ceremonies consist of these steps alone. */
 #include "backend/domain/ceremony.h"
+#include "backend/domain/domain.h"
 #include "backend/domain/domain_pair.h"
 #include "backend/domain/domain_search.h"
 #include "backend/domain/template.h"
@@ -166,4 +169,40 @@ enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *
 	                "can then no longer open the keys of the old domain). If the cluster's "
 	                "domain keys were replaced, enrol it with --new-domain instead",
 	                domain_key_labels(keys.level, keys.number).text);
+}
+
+/* ---- Ceremonies that only examine the token */
+
+enum err domain_try_token(const struct token_config *config, struct complaint *complaint)
+{
+	struct ceremony ceremony;
+	enum err err = ceremony_begin(config, NULL, &ceremony, complaint);
+	if (err == ERR_OK)
+		ceremony_end(&ceremony);
+	return err;
+}
+
+enum err domain_verify_pins(const struct token_config *config, const struct secret *so_pin,
+                            struct complaint *complaint)
+{
+	struct ceremony ceremony;
+	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
+	if (err == ERR_OK && so_pin)
+		err = ceremony_be_so(&ceremony, complaint);
+	ceremony_end(&ceremony);
+	return err;
+}
+
+enum err domain_look(const struct token_config *config, enum domain_level *out,
+                     struct complaint *complaint)
+{
+	struct ceremony ceremony;
+	struct domain_keys keys;
+	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
+	if (err == ERR_OK)
+		err = ceremony_find_keys(&ceremony, &keys, complaint);
+	if (err == ERR_OK)
+		*out = keys.level;
+	ceremony_end(&ceremony);
+	return err;
 }

@@ -437,40 +437,6 @@ enum err domain_admit(const struct token_config *config, const struct secret *so
 	                       wrapped, complaint);
 }
 
-enum err domain_try_token(const struct token_config *config, struct complaint *complaint)
-{
-	struct ceremony ceremony;
-	enum err err = ceremony_begin(config, NULL, &ceremony, complaint);
-	if (err == ERR_OK)
-		ceremony_end(&ceremony);
-	return err;
-}
-
-enum err domain_verify_pins(const struct token_config *config, const struct secret *so_pin,
-                            struct complaint *complaint)
-{
-	struct ceremony ceremony;
-	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
-	if (err == ERR_OK && so_pin)
-		err = ceremony_be_so(&ceremony, complaint);
-	ceremony_end(&ceremony);
-	return err;
-}
-
-enum err domain_look(const struct token_config *config, enum domain_level *out,
-                     struct complaint *complaint)
-{
-	struct ceremony ceremony;
-	struct domain_keys keys;
-	enum err err = ceremony_begin_as_user(config, NULL, &ceremony, complaint);
-	if (err == ERR_OK)
-		err = ceremony_find_keys(&ceremony, &keys, complaint);
-	if (err == ERR_OK)
-		*out = keys.level;
-	ceremony_end(&ceremony);
-	return err;
-}
-
 /* ---- The new token unwraps and stores the domain keys */
 
 /* Reports a failed unwrapping of the domain keys. Tokens differ in their code for a ciphertext that
