@@ -14,7 +14,7 @@ backend_token_lib = static_library('backend-token',
 backend_token_dep = declare_dependency(link_with: backend_token_lib, include_directories: top, dependencies: backend_token_deps)
 # The keys that tokens share, and how a token gets them.
 backend_domain_lib = static_library('backend-domain',
-  'domain/ceremony.c', 'domain/creation.c', 'domain/domain.c', 'domain/domain_check.c', 'domain/domain_keys.c', 'domain/domain_pair.c', 'domain/enrolment.c', 'domain/mac_sessions.c',
+  'domain/ceremony.c', 'domain/creation.c', 'domain/domain.c', 'domain/domain_check.c', 'domain/domain_keys.c', 'domain/domain_pair.c', 'domain/enrolment.c', 'domain/enrolment_export.c', 'domain/mac_sessions.c',
   'domain/disclosure_test.c', 'domain/exposure.c', 'domain/key_trials.c', 'domain/domain_renew.c', 'domain/own_objects.c',
   'domain/domain_mac.c', 'domain/domain_label.c', 'domain/domain_list.c', 'domain/domain_search.c', 'domain/successor.c', 'domain/successor_adopted.c',
   include_directories: top, dependencies: backend_token_dep)

@@ -131,3 +131,29 @@ CK_RV domain_keys_mac(const struct module *module, CK_SESSION_HANDLE session,
  * the same HMAC key. The user must be logged in. */
 CK_RV domain_keys_id(const struct module *module, CK_SESSION_HANDLE session,
                      const struct domain_keys *keys, uint8_t out[SHA256_SIZE]);
+
+/* ---- Shared by the two sides of an enrolment (enrolment.c and enrolment_export.c) */
+
+/* The size of the transport key, the new token's RSA key under which the domain keys travel. */
+#define ENROLMENT_TRANSPORT_BITS 4096
+
+/* The first four bytes of the wrapped domain keys: "CDK1". */
+#define ENROLMENT_MAGIC 0x43444b31u
+
+/* The maximum size in bytes of an encoded transport key, and of a buffer of wrapped keys. */
+#define ENROLMENT_SIZE_MAX (16u << 10)
+
+/* The purpose of the HMAC that authenticates the wrapped RSA pair (domain_keys_mac). */
+#define ENROLMENT_PAIR_PURPOSE "domain pair"
+
+/* Imports the new token's public transport key as a session object, which is trusted if the SO is
+ * logged in. `der` comes from the network, so anything but an RSA key of at least 4096 bits is
+ * rejected. */
+enum err ceremony_import_transport(struct ceremony *ceremony, const void *der, size_t size,
+                                   CK_OBJECT_HANDLE *out, struct complaint *complaint);
+
+/* Appends to `out` ENROLMENT_MAGIC, the domain's id, and the three domain `keys` wrapped under the
+ * public key `transport`. The user must be logged in. */
+enum err ceremony_wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
+                            const struct domain_keys *keys, struct buf *out,
+                            struct complaint *complaint);

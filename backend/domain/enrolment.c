@@ -8,6 +8,8 @@
  * 3. In the new token, the SO unwraps the keys as public session objects. The user checks that they
  *    give the same id, and copies them to private token objects.
  *
+ * This file has the new token's steps, and enrolment_export.c has step 2.
+ *
  * A logout destroys a session's private objects but keeps its public ones, so the SO and the user
  * share one session on each token. At level user there is no SO: the user performs all steps, and
  * unwraps the domain keys directly as private token objects.
@@ -27,13 +29,7 @@
 #include "common/base/secret.h"
 #include "common/cryptoki/key/openssl_key.h"
 #include <openssl/evp.h>
-#include <openssl/core_names.h>
 #include <stdlib.h>
-
-#define TRANSPORT_BITS 4096
-#define WRAPPED_MAGIC 0x43444b31u /* "CDK1" */
-#define WRAPPED_SIZE_MAX (16u << 10)
-#define PAIR_PURPOSE "domain pair"
 
 static CK_OBJECT_CLASS public_class = CKO_PUBLIC_KEY;
 static CK_KEY_TYPE key_rsa = CKK_RSA;
@@ -63,7 +59,7 @@ struct enrolment {
 static CK_RV make_transport(struct enrolment *enrolment, CK_OBJECT_HANDLE *public_half)
 {
 	CK_MECHANISM mechanism = { CKM_RSA_PKCS_KEY_PAIR_GEN, NULL, 0 };
-	CK_ULONG bits = TRANSPORT_BITS;
+	CK_ULONG bits = ENROLMENT_TRANSPORT_BITS;
 	CK_BYTE exponent[] = { 1, 0, 1 };
 
 	/* At protection level trusted the SO generates the key, and the SO can create only public
@@ -112,7 +108,7 @@ static enum err offer_transport(struct enrolment *enrolment, struct buf *der,
 {
 	struct ceremony *ceremony = &enrolment->ceremony;
 	CK_OBJECT_HANDLE public_half;
-	CK_BYTE n[TRANSPORT_BITS / 8 + 1], e[16];
+	CK_BYTE n[ENROLMENT_TRANSPORT_BITS / 8 + 1], e[16];
 	CK_ATTRIBUTE key[] = {
 		{ CKA_MODULUS, n, sizeof n },
 		{ CKA_PUBLIC_EXPONENT, e, sizeof e },
@@ -237,206 +233,6 @@ void enrolment_destroy(struct enrolment *enrolment)
 	free(enrolment);
 }
 
-/* ---- A token of the domain wraps the domain keys */
-
-/* Imports the new token's public transport key as a session object, which is trusted if the SO is
- * logged in. `der` comes from the network, so anything but an RSA key of at least 4096 bits is
- * rejected. */
-static enum err import_transport(struct ceremony *ceremony, const void *der, size_t size,
-                                 CK_OBJECT_HANDLE *out, struct complaint *complaint)
-{
-	CK_BYTE n[2048], e[16];
-	size_t n_size, e_size;
-
-	EVP_PKEY *key = size <= WRAPPED_SIZE_MAX
-	                        ? openssl_key_from_info((struct bytes){ der, size }, true)
-	                        : NULL;
-	bool good = key && EVP_PKEY_is_a(key, "RSA") && EVP_PKEY_get_bits(key) >= TRANSPORT_BITS &&
-	            openssl_key_copy_number(key, OSSL_PKEY_PARAM_RSA_N, n, sizeof n, &n_size) &&
-	            openssl_key_copy_number(key, OSSL_PKEY_PARAM_RSA_E, e, sizeof e, &e_size);
-	EVP_PKEY_free(key);
-
-	if (!good)
-		return complain(
-			complaint, ERR_MALFORMED,
-			"the new token's transport key is not an RSA key of at least %d bits",
-			TRANSPORT_BITS);
-
-	CK_ATTRIBUTE template_[] = {
-		{ CKA_CLASS, &public_class, sizeof public_class },
-		{ CKA_KEY_TYPE, &key_rsa, sizeof key_rsa },
-		NO(CKA_TOKEN),
-		NO(CKA_PRIVATE),
-		YES(CKA_WRAP),
-		NO(CKA_ENCRYPT),
-		NO(CKA_VERIFY),
-		{ CKA_MODULUS, n, n_size },
-		{ CKA_PUBLIC_EXPONENT, e, e_size },
-		YES(CKA_TRUSTED),
-	};
-	CK_ULONG count = COUNT(template_) - (ceremony->user == CKU_SO ? 0 : 1);
-
-	CK_RV rv = module_create_object(&ceremony->module, ceremony->session, template_, count,
-	                                out);
-	if (rv == CKR_OK)
-		rv = module_confirm_attribute(&ceremony->module, ceremony->session, *out,
-		                              CKA_MODULUS, (struct bytes){ n, n_size });
-	return rv == CKR_OK ? ERR_OK
-	                    : module_complain_unfit(&ceremony->module, complaint,
-	                                            "it can't import the transport key", rv);
-}
-
-static enum err wrap_keys(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
-                          const struct domain_keys *keys, struct buf *out,
-                          struct complaint *complaint)
-{
-	uint8_t id[DOMAIN_ID_SIZE];
-	CK_RV rv = domain_keys_id(&ceremony->module, ceremony->session, keys, id);
-	buf_add_u32(out, WRAPPED_MAGIC);
-	buf_add_block(out, id, sizeof id);
-
-	for (int i = 0; rv == CKR_OK && i < DOMAIN_KEY_COUNT; i++) {
-		CK_BYTE wrapped[2048];
-		CK_ULONG size = sizeof wrapped;
-		rv = ceremony->module.p11->C_WrapKey(ceremony->session, &domain_pair_mechanism,
-		                                     transport, keys->key[i], wrapped, &size);
-		if (rv == CKR_OK)
-			buf_add_block(out, wrapped, size);
-	}
-
-	if (rv != CKR_OK && keys->level == DOMAIN_ADOPTED)
-		return complain(complaint, ERR_CONFIG,
-		                "the token refuses to export its adopted domain keys: %s. Copy "
-		                "them to the other token with the "
-		                "tool of their maker, and run there: cratond -c FILE domain adopt",
-		                answer_describe(rv).text);
-	if (rv != CKR_OK)
-		return module_complain_unfit(&ceremony->module, complaint,
-		                             "it can't wrap the domain keys by CKM_RSA_PKCS_OAEP",
-		                             rv);
-	return out->failed ? complain(complaint, ERR_NO_MEMORY, "no memory") : ERR_OK;
-}
-
-/* Appends the domain's RSA pair, if the token has one, to the wrapped domain keys in `out`. An HMAC
- * under the domain key follows, by which the new token knows that the pair comes from the domain.
- * The authenticated data ends with a sample key wrapped under each of the two wrapping keys.
- * Releases up to 0.5.0 neither send nor read these samples. */
-static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
-                      CK_OBJECT_HANDLE courier, const struct domain_keys *keys, struct buf *out)
-{
-	struct domain_pair pair;
-	struct buf blocks;
-	uint8_t mac[SHA256_SIZE];
-
-	CK_RV rv = domain_pair_find(&ceremony->module, ceremony->session, keys->level, keys->number,
-	                            &pair);
-	if (rv != CKR_OK || !pair.private_half)
-		return rv;
-
-	buf_init(&blocks, WRAPPED_SIZE_MAX);
-	rv = domain_pair_wrap(ceremony, &pair, courier, transport, &blocks);
-	if (rv == CKR_OK)
-		rv = domain_keys_seal_samples(&ceremony->module, ceremony->session, *keys, &blocks);
-	if (rv == CKR_OK)
-		rv = domain_keys_mac(&ceremony->module, ceremony->session, keys, PAIR_PURPOSE,
-		                     &(struct bytes){ blocks.data, blocks.size }, mac);
-
-	if (rv == CKR_OK) {
-		buf_add_block(out, blocks.data, blocks.size);
-		buf_add_block(out, mac, sizeof mac);
-	}
-
-	buf_finish(&blocks);
-	return rv;
-}
-
-/* Wraps the domain keys, and with `takes_pair` also the RSA pair, under the transport key in `der`.
- * At protection level trusted only a trusted key can wrap the domain keys, so the SO logs in to
- * import the transport key. A failure to export the pair is only logged. */
-static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size, bool takes_pair,
-                         struct buf *wrapped, struct complaint *complaint)
-{
-	CK_OBJECT_HANDLE transport = 0, courier = 0;
-	struct domain_keys keys;
-	CK_RV rv = CKR_OK;
-
-	enum err err = ceremony_find_keys(ceremony, &keys, complaint);
-	if (err == ERR_OK)
-		err = domain_keys_check(&ceremony->module, ceremony->session, &keys, false,
-		                        complaint);
-
-	ceremony->level = keys.level;
-	if (err == ERR_OK && keys.level == DOMAIN_TRUSTED)
-		err = ceremony_be_so(ceremony, complaint);
-	if (err == ERR_OK)
-		err = import_transport(ceremony, der, size, &transport, complaint);
-	if (err == ERR_OK && takes_pair)
-		rv = domain_pair_make_courier(ceremony, &courier);
-
-	if (err == ERR_OK && keys.level == DOMAIN_TRUSTED)
-		err = ceremony_be_user(ceremony, complaint);
-	/* A logout invalidates the handles of private objects, so search for the domain keys again.
-	 */
-	if (err == ERR_OK)
-		err = domain_keys_find_at(&ceremony->module, ceremony->session, keys.level,
-		                          keys.number, &keys, complaint);
-	if (err == ERR_OK)
-		err = wrap_keys(ceremony, transport, &keys, wrapped, complaint);
-
-	if (err != ERR_OK || !takes_pair)
-		return err;
-
-	if (rv == CKR_OK)
-		rv = add_pair(ceremony, transport, courier, &keys, wrapped);
-	if (rv != CKR_OK)
-		log_warn("backend", "domain RSA pair not exported rv=%s", answer_name(rv).text);
-	return ERR_OK;
-}
-
-/* Makes the ceremony use the domain `id`. Returns ERR_NOT_FOUND if the token does not hold it. */
-static enum err require_domain(struct ceremony *ceremony, const uint8_t *id,
-                               struct complaint *complaint)
-{
-	struct domain_keys keys;
-	uint8_t found[DOMAIN_ID_SIZE];
-	ceremony->preferred_domain = id;
-
-	enum err err = ceremony_find_keys(ceremony, &keys, complaint);
-	if (err != ERR_OK)
-		return err;
-
-	CK_RV rv = domain_keys_id(&ceremony->module, ceremony->session, &keys, found);
-	if (rv != CKR_OK)
-		return module_complain(&ceremony->module, complaint, "its domain key can't sign",
-		                       rv);
-	if (memcmp(found, id, sizeof found) != 0)
-		return domain_complain_absent(id, complaint);
-	return ERR_OK;
-}
-
-enum err domain_admit_id(const struct token_config *config, const struct secret *so_pin,
-                         const uint8_t *id, const void *transport_public_der, size_t size,
-                         bool takes_pair, struct buf *wrapped, struct complaint *complaint)
-{
-	struct ceremony ceremony;
-	enum err err = ceremony_begin_as_user(config, so_pin, &ceremony, complaint);
-	if (err == ERR_OK && id)
-		err = require_domain(&ceremony, id, complaint);
-	if (err == ERR_OK)
-		err = admit_in(&ceremony, transport_public_der, size, takes_pair, wrapped,
-		               complaint);
-	ceremony_end(&ceremony);
-	return err;
-}
-
-enum err domain_admit(const struct token_config *config, const struct secret *so_pin,
-                      const void *transport_public_der, size_t size, bool takes_pair,
-                      struct buf *wrapped, struct complaint *complaint)
-{
-	return domain_admit_id(config, so_pin, NULL, transport_public_der, size, takes_pair,
-	                       wrapped, complaint);
-}
-
 /* ---- The new token unwraps and stores the domain keys */
 
 /* Reports a failed unwrapping of the domain keys. Tokens differ in their code for a ciphertext that
@@ -528,8 +324,8 @@ static enum err keep_pair(struct ceremony *ceremony, const struct domain_keys *k
 	if (!arrived->pair.private_half)
 		return ERR_OK;
 
-	CK_RV rv = domain_keys_mac(&ceremony->module, ceremony->session, keys, PAIR_PURPOSE,
-	                           &arrived->blocks, mac);
+	CK_RV rv = domain_keys_mac(&ceremony->module, ceremony->session, keys,
+	                           ENROLMENT_PAIR_PURPOSE, &arrived->blocks, mac);
 	if (rv != CKR_OK)
 		return module_complain(&ceremony->module, complaint, "its domain key can't sign",
 		                       rv);
@@ -609,7 +405,7 @@ static enum err store_domain(struct enrolment *enrolment, struct cursor in,
 	struct arrived_pair pair = { .mac = NULL };
 	const struct cursor wrapped_keys = in;
 	struct buf own_samples;
-	buf_init(&own_samples, WRAPPED_SIZE_MAX);
+	buf_init(&own_samples, ENROLMENT_SIZE_MAX);
 
 	enum err err = unwrap_keys(enrolment, &in, &made, complaint);
 	if (err == ERR_OK)
@@ -693,7 +489,7 @@ enum err enrolment_finish(struct enrolment *enrolment, const void *wrapped, size
 {
 	struct cursor in = cursor_over(wrapped, size);
 	size_t id_size = 0;
-	bool known = cursor_u32(&in) == WRAPPED_MAGIC;
+	bool known = cursor_u32(&in) == ENROLMENT_MAGIC;
 	const uint8_t *id = cursor_block(&in, &id_size);
 	if (!known || !id || id_size != DOMAIN_ID_SIZE)
 		return complain(complaint, ERR_MALFORMED,
@@ -724,9 +520,9 @@ static enum err pass_keys(struct enrolment *enrolment, CK_OBJECT_HANDLE transpor
 	struct ceremony *ceremony = &enrolment->ceremony;
 	struct buf wrapped;
 	size_t id_size = 0;
-	buf_init(&wrapped, WRAPPED_SIZE_MAX);
+	buf_init(&wrapped, ENROLMENT_SIZE_MAX);
 
-	enum err err = wrap_keys(ceremony, transport, given, &wrapped, complaint);
+	enum err err = ceremony_wrap_keys(ceremony, transport, given, &wrapped, complaint);
 	struct cursor in = cursor_over(wrapped.data, wrapped.size);
 	cursor_u32(&in);
 	const uint8_t *id = cursor_block(&in, &id_size);
@@ -747,12 +543,12 @@ enum err ceremony_try_transport(struct ceremony *ceremony, struct complaint *com
 	CK_OBJECT_HANDLE transport = 0;
 	struct buf der;
 	enrolment.ceremony.level = DOMAIN_USER;
-	buf_init(&der, WRAPPED_SIZE_MAX);
+	buf_init(&der, ENROLMENT_SIZE_MAX);
 
 	enum err err = offer_transport(&enrolment, &der, complaint);
 	if (err == ERR_OK)
-		err = import_transport(&enrolment.ceremony, der.data, der.size, &transport,
-		                       complaint);
+		err = ceremony_import_transport(&enrolment.ceremony, der.data, der.size, &transport,
+		                                complaint);
 	buf_finish(&der);
 
 	if (err == ERR_OK)
