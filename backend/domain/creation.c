@@ -1,14 +1,13 @@
 /* Creates the domain keys in the first token of a cluster. At protection level trusted, the SO
  * generates them as public session objects, and the user stores copies as private token objects. At
  * level user, the user generates the token objects directly. This file also adopts the operator's
- * keys, removes incomplete keys, and tests a token's storage. */
+ * keys, and removes incomplete keys. */
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
 #include "backend/domain/domain_pair.h"
 #include "backend/domain/own_objects.h"
 #include "backend/domain/successor.h"
-#include "backend/token/marker.h"
 
 enum err ceremony_make_keys(struct ceremony *ceremony, struct domain_keys *made,
                             struct complaint *complaint)
@@ -271,64 +270,4 @@ enum err domain_discard(const struct token_config *config, struct complaint *com
 		                                keys.number, complaint);
 	ceremony_end(&ceremony);
 	return err;
-}
-
-/* ---- Testing that the token can store a member's token objects: a domain key and a node's record.
- * The test objects have the real templates, but the label CEREMONY_TRIAL_LABEL. */
-
-/* Destroys all test objects, including those that an interrupted earlier test has left. */
-static enum err remove_objects(const struct ceremony *ceremony, struct complaint *complaint)
-{
-	CK_RV rv = ceremony_destroy_labelled(ceremony, CEREMONY_TRIAL_LABEL);
-	return rv == CKR_OK ? ERR_OK
-	                    : module_complain_unfit(&ceremony->module, complaint,
-	                                            "the objects labelled " CEREMONY_TRIAL_LABEL
-	                                            " can't be removed",
-	                                            rv);
-}
-
-static enum err store_key(const struct ceremony *ceremony, struct complaint *complaint)
-{
-	static const struct domain_key_origin generated = { .how = DOMAIN_KEY_GENERATED };
-	struct domain_keys keys = { .level = DOMAIN_USER, .trial_label = CEREMONY_TRIAL_LABEL };
-	CK_RV rv = domain_key_make(&ceremony->module, ceremony->session, DOMAIN_CLOSED, &generated,
-	                           &keys);
-	domain_keys_destroy(&ceremony->module, ceremony->session, &keys);
-	return rv == CKR_OK
-	               ? ERR_OK
-	               : module_complain_unfit(&ceremony->module, complaint, "C_GenerateKey", rv);
-}
-
-static void store_record(const struct ceremony *ceremony, struct complaint *lack)
-{
-	const struct marker written = { id_random(), 1 };
-	struct marker found;
-
-	CK_RV rv = marker_write(&ceremony->module, ceremony->session, CEREMONY_TRIAL_LABEL,
-	                        &written);
-	if (rv == CKR_OK)
-		rv = marker_read(ceremony->module.p11, ceremony->session, CEREMONY_TRIAL_LABEL,
-		                 &found);
-
-	if (rv != CKR_OK)
-		module_complain(&ceremony->module, lack, "it can't store the node's records", rv);
-	else if (!id_equal(&found.id, &written.id))
-		complain(lack, ERR_CONFIG,
-		         "it does not return the node's records as they were stored");
-}
-
-enum err ceremony_try_storage(const struct ceremony *ceremony, struct complaint *lack,
-                              struct complaint *complaint)
-{
-	struct complaint unheeded;
-	enum err err = remove_objects(ceremony, complaint);
-	if (err != ERR_OK)
-		return err;
-
-	err = store_key(ceremony, complaint);
-	if (err == ERR_OK)
-		store_record(ceremony, lack);
-
-	enum err removed = remove_objects(ceremony, err == ERR_OK ? complaint : &unheeded);
-	return err == ERR_OK ? removed : err;
 }
