@@ -23,7 +23,7 @@ backend_domain_dep = declare_dependency(link_with: backend_domain_lib, include_d
 backend_key_lib = static_library('backend-key',
   'key/use/control.c', 'key/use/rsa_signature.c', 'key/use/unpad.c', 'key/use/usable.c',
   'key/make/generate.c', 'key/held.c', 'key/make/import.c', 'key/use/key_cache.c', 'key/format/key_info.c', 'key/use/key_table.c', 'key/make/learn.c', 'key/use/operate.c', 'key/use/parts.c',
-  'key/make/parity.c', 'key/make/peer_value.c', 'key/physical.c', 'key/make/plan.c', 'key/use/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/format/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/unseal_value.c', 'key/value.c', 'key/wrap.c',
+  'key/make/parity.c', 'key/make/peer_value.c', 'key/physical.c', 'key/make/plan.c', 'key/use/preinit.c', 'key/public_key.c', 'key/reseal.c', 'key/format/rsa_parts.c', 'key/seal.c', 'key/trial.c', 'key/unseal.c', 'key/unseal_value.c', 'key/value.c', 'key/wrap.c',
   'key/check_value.c', 'key/make/encapsulate.c', 'key/length.c', 'key/make/made_key.c', 'key/format/pkcs8.c', 'key/make/public_point.c', 'key/format/rfc5649.c', 'key/transfer.c', 'key/wrap_exact.c',
   'key/check/new_seal.c', 'key/check/opening.c', 'key/check/pair_exchange.c', 'key/check/pair_test.c', 'key/check/repetition.c',
   'key/convert/evidence.c', 'key/convert/rewrap.c', 'key/convert/seal_conversion.c',

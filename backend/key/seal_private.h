@@ -22,6 +22,17 @@
  * templates and wrapping formats. */
 struct plan_token seal_token(struct domain *domain);
 
+/* The mechanism and the keys that wrap and unwrap one kind of seal. */
+struct sealer {
+	CK_MECHANISM mechanism;
+	CK_OBJECT_HANDLE wrapping, unwrapping;
+};
+
+/* Finds the mechanism and the domain keys for seals that are made as `way` says. Returns
+ * CKR_FUNCTION_NOT_SUPPORTED for the format SEAL_OAEP if the token has no RSA pair. */
+CK_RV seal_find_sealer(struct domain *domain, CK_SESSION_HANDLE session, struct seal_way way,
+                       struct sealer *out);
+
 /* Returns true if the token's work on this seal must be checked. That holds for a token object, and
  * for a generated, extractable session secret with a CKA_ID: a key for escrow begins as one, and
  * the key that is wrapped for the recipient must be the one that is stored afterwards. */
