@@ -45,7 +45,7 @@ store_approval_dep = declare_dependency(link_with: store_approval_lib,
 
 # The state machine: it applies events, and writes and reads snapshots and backups.
 store_lib = static_library('store',
-  'directory.c', 'repair.c', 'suspend.c', 'apply/apply.c', 'apply/destroyed.c', 'apply/destroyed_prune.c',
+  'directory.c', 'repair.c', 'suspend.c', 'apply/access_lists.c', 'apply/apply.c', 'apply/destroyed.c', 'apply/destroyed_prune.c',
   'apply/holdings.c', 'apply/kmip_names.c', 'apply/logins.c', 'apply/objects.c', 'apply/quota.c',
   'apply/resident.c', 'apply/settings.c',
   'apply/slot_identity.c', 'apply/slots.c', 'apply/usage.c', 'transfer/audit_heads.c',

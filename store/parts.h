@@ -385,11 +385,6 @@ bool object_is_well_formed(const Craton__Object *object, struct id *id);
 enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generation,
                    struct slot_record *out, struct request_record *record);
 
-/* Sets *is_read_only to true if `event` names a client (Event.slot_client) to which the slot's
- * access list does not give all rights. The caller then refuses the event. */
-enum err slot_judge_client(struct directory *directory, const Craton__Event *event,
-                           bool *is_read_only);
-
 /* Returns the PIN record of `role` inside `slot`, or NULL if `role` is neither the user nor the
  * SO. */
 struct pin_record *slot_pin(struct slot_record *slot, Craton__Role role);
@@ -397,6 +392,25 @@ struct pin_record *slot_pin(struct slot_record *slot, Craton__Role role);
 /* Ends all logins to `slot` by advancing its two login counters, which invalidates the tickets
  * issued so far. Only the struct is changed. The caller writes it with table_slot_change. */
 void slot_end_logins(const struct directory *directory, struct slot_record *slot);
+
+/* ---- store/apply/access_lists.c: the access lists of slots */
+
+/* Sets *is_read_only to true if `event` names a client (Event.slot_client) to which the slot's
+ * access list does not give all rights. The caller then refuses the event. */
+enum err slot_judge_client(struct directory *directory, const Craton__Event *event,
+                           bool *is_read_only);
+
+/* Returns true if an access list gives a client limited rights although the cluster is below
+ * RIGHTS_LEVEL. The event then counts as malformed, because nodes of earlier releases treat it so.
+ */
+bool slot_names_rights_early(const struct directory *directory, char *const *entries, size_t count);
+
+struct event_record;
+
+/* Appends an audit record with `action` about the event's slot, which lists the `count` entries of
+ * its access list. */
+enum err slot_record_access_list(struct event_record *record, const char *action,
+                                 char *const *names, size_t count);
 
 /* ---- store/apply/slot_identity.c: the ids and labels of slots */
 

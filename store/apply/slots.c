@@ -1,5 +1,4 @@
-/* Applies the events that create, remove and initialise slots, and that change their access lists
- * and PINs. */
+/* Applies the events that create, remove and initialise slots, and that change their PINs. */
 #include "store/audit/audit_trail.h"
 #include "store/apply/holdings.h"
 #include "store/event.h"
@@ -48,19 +47,6 @@ enum err slot_find(struct directory *directory, uint32_t slot, uint64_t generati
 	return ERR_OK;
 }
 
-enum err slot_judge_client(struct directory *directory, const Craton__Event *event,
-                           bool *is_read_only)
-{
-	struct slot_access access = { NULL, 0 };
-	enum err err = *event->slot_client && directory->level >= RIGHTS_LEVEL
-	                       ? table_slot_access(directory, event->client_slot, &access)
-	                       : ERR_OK;
-
-	*is_read_only = slot_access_get_rights(&access, event->slot_client) != RIGHTS_ALL;
-	slot_access_finish(&access);
-	return err == ERR_NOT_FOUND ? ERR_OK : err;
-}
-
 /* Advances the slot's generation, which counts the changes of its PINs. An event names the
  * generation that it is based on, and is rejected if that is outdated. Below LOGINS_LEVEL, a new
  * generation also ends all logins. */
@@ -77,20 +63,11 @@ void slot_end_logins(const struct directory *directory, struct slot_record *slot
 	slot->user_logins = era_next_number(directory, slot->user_logins);
 }
 
-/* Returns true if an access list gives a client limited rights although the cluster is below
- * RIGHTS_LEVEL. The event then counts as malformed, because nodes of earlier releases treat it so.
- */
-static bool names_rights_early(const struct directory *directory, char *const *entries,
-                               size_t count)
-{
-	return directory->level < RIGHTS_LEVEL && access_list_names_rights(entries, count);
-}
-
 static enum err add_slot(struct directory *directory, const struct slot_record *slot,
                          char *const *allowed, size_t count, struct request_record *record)
 {
 	struct slot_access access;
-	if (names_rights_early(directory, allowed, count))
+	if (slot_names_rights_early(directory, allowed, count))
 		return ERR_OK;
 
 	enum err err = slot_access_replace(&(struct slot_access){ NULL, 0 }, allowed, count,
@@ -140,128 +117,14 @@ static enum err apply_slot_created(struct directory *directory, const Craton__Ev
 	return add_slot(directory, &slot, change->allowed, change->n_allowed, record);
 }
 
-static enum err record_access_list(struct event_record *record, const char *action,
-                                   char *const *names, size_t count)
-{
-	audit_detail_add(&record->detail, "allowed=%s", count ? "" : "all");
-	for (size_t i = 0; i < count; i++)
-		audit_detail_add(&record->detail, "%s%s", i ? "," : "", names[i]);
-	return audit_record_slot(record, action);
-}
-
 static enum err record_creation(struct event_record *record, const Craton__Event *event)
 {
-	return record_access_list(record, "slot.create", event->slot_created->allowed,
-	                          event->slot_created->n_allowed);
+	return slot_record_access_list(record, "slot.create", event->slot_created->allowed,
+	                               event->slot_created->n_allowed);
 }
 
 const struct event_kind event_slot_created = { apply_slot_created, NULL, record_creation,
 	                                       EVENT_MAY_REVOKE };
-
-/* Stores the slot's new access list, and ends the logins of clients that lose access. Otherwise
- * such a client could use its old ticket under another of its names, or when it is admitted again.
- * Below ACCESS_LOSS_LEVEL, the only way to do that is to end all logins of the slot. Admitting a
- * client ends no login. Nor does a change of rights, because a ticket does not contain them. */
-static enum err store_access(struct directory *directory, struct slot_record *slot,
-                             const struct access_change *change, uint64_t index)
-{
-	bool is_replaced = change->event->change_case == CRATON__EVENT__CHANGE_SLOT_ACCESS_SET;
-	bool ends_all = directory->level >= LOGINS_LEVEL && directory->level < ACCESS_LOSS_LEVEL;
-	if (is_replaced && ends_all && slot_access_drops_name(change->before, change->after))
-		slot_end_logins(directory, slot);
-
-	enum err err = ended_logins_note_list(directory, slot->slot, change, index);
-	return err == ERR_OK ? table_slot_change(directory, slot, change->after) : err;
-}
-
-/* Applies an event that replaces or edits the access list of the slot `id`. */
-static enum err change_access(struct directory *directory, const Craton__Event *event, uint32_t id,
-                              struct request_record *record)
-{
-	struct slot_record slot;
-	enum err err = slot_find(directory, id, 0, &slot, record);
-	if (record->outcome != OUTCOME_DONE)
-		return err;
-
-	struct slot_access before, after = { NULL, 0 };
-	err = table_slot_access(directory, id, &before);
-	if (err == ERR_OK)
-		err = slot_access_apply(&before, event, &after);
-
-	if (err == ERR_TOO_BIG || err == ERR_REFUSED) {
-		record->outcome = err == ERR_TOO_BIG ? OUTCOME_OVER_QUOTA : OUTCOME_CONFLICT;
-		err = ERR_OK;
-	} else if (err == ERR_OK) {
-		struct access_change change = { &before, &after, event };
-		err = store_access(directory, &slot, &change, record->index);
-	}
-
-	slot_access_finish(&before);
-	slot_access_finish(&after);
-	return err;
-}
-
-static enum err apply_slot_access_set(struct directory *directory, const Craton__Event *event,
-                                      struct request_record *record)
-{
-	const Craton__SlotAccessSet *change = event->slot_access_set;
-	struct slot_access access;
-	if (names_rights_early(directory, change->allowed, change->n_allowed))
-		return ERR_OK;
-
-	enum err err = slot_access_copy(&access, change->allowed, change->n_allowed);
-	if (err != ERR_OK)
-		return err == ERR_MALFORMED ? ERR_OK : err;
-	slot_access_finish(&access);
-
-	return change_access(directory, event, change->slot, record);
-}
-
-static enum err record_access(struct event_record *record, const Craton__Event *event)
-{
-	return record_access_list(record, "slot.access", event->slot_access_set->allowed,
-	                          event->slot_access_set->n_allowed);
-}
-
-const struct event_kind event_slot_access_set = { apply_slot_access_set, NULL, record_access,
-	                                          EVENT_MAY_REVOKE };
-
-static enum err apply_slot_access_edited(struct directory *directory, const Craton__Event *event,
-                                         struct request_record *record)
-{
-	const Craton__SlotAccessEdit *edit = event->slot_access_edited;
-	if (!slot_access_edit_is_valid(edit) || directory->level < slot_access_edit_get_level(edit))
-		return ERR_OK;
-
-	return change_access(directory, event, edit->slot, record);
-}
-
-static enum err record_entries(struct event_record *record, const char *verb, char *const *entries,
-                               size_t count)
-{
-	enum err err = ERR_OK;
-	for (size_t i = 0; err == ERR_OK && i < count; i++) {
-		audit_detail_begin(&record->detail);
-		audit_detail_add(&record->detail, "%s=%s", verb, entries[i]);
-		err = audit_record_slot(record, "slot.access");
-	}
-	return err;
-}
-
-/* Appends one audit record for each name that the edit adds to the access list or removes from it.
- */
-static enum err record_access_edit(struct event_record *record, const Craton__Event *event)
-{
-	struct edit_lists lists = slot_access_edit_get_lists(event->slot_access_edited);
-	enum err err = record_entries(record, "added", lists.added, lists.added_count);
-	if (err != ERR_OK)
-		return err;
-
-	return record_entries(record, "removed", lists.removed, lists.removed_count);
-}
-
-const struct event_kind event_slot_access_edited = { apply_slot_access_edited, NULL,
-	                                             record_access_edit, EVENT_MAY_REVOKE };
 
 /* Destroys all objects of a slot that is being removed or initialised, or keeps them for an
  * undelete if the grace period is on. It must be called before the slot's row is changed, because
