@@ -1,96 +1,13 @@
-/* The requests that destroy, read, measure and find objects. */
-#include "backend/key/physical.h"
+/* Handles the requests that read one object: for its attributes, for its size, and for a KMIP
+ * server's report about it. */
 #include "common/cryptoki/key/resident_key.h"
 #include "node/holders.h"
 #include "node/object/object.h"
 #include "node/object/period.h"
-#include "node/object/renewed_copy.h"
 #include "node/object/secret_read.h"
-#include "node/request/audit.h"
-#include "store/object/find.h"
 #include "store/object/history.h"
 #include "common/cryptoki/key/kmip_head.h"
 #include "tools/keys/interface.h"
-#include <stdlib.h>
-
-/* If the request names a KMIP revision, checks that the object has it, and restricts `event` to
- * this version of the object. Some KMIP objects may be destroyed only by such a request. */
-static CK_RV require_revision(struct context *context, const struct found_object *found,
-                              Craton__Event *event)
-{
-	uint64_t revision = context->request->destroy_object->kmip_revision;
-	struct attribute_list view = object_list(found->object);
-	struct kmip_head head;
-
-	if (!revision)
-		return kmip_needs_revision_to_destroy(&view) ? CKR_ACTION_PROHIBITED : CKR_OK;
-
-	event->object_destroyed->version = found->version;
-	event->level = object_get_level(context, found->object);
-	return event->level && kmip_head_of_object(&view, &head) && head.revision == revision
-	               ? CKR_OK
-	               : CKR_ATTRIBUTE_VALUE_INVALID;
-}
-
-static CK_RV destroy_found(struct context *context, const struct id *key,
-                           struct request_record *record)
-{
-	ProtobufCBinaryData *id = &context->request->destroy_object->id;
-	Craton__ObjectRef ref = CRATON__OBJECT_REF__INIT;
-	Craton__ObjectDestroyed change = CRATON__OBJECT_DESTROYED__INIT;
-	Craton__Event event = EVENT_OF(OBJECT_DESTROYED, object_destroyed, &change);
-	struct found_object found;
-
-	ref.id = *id;
-	CK_RV rv = object_find(context, &ref, &found);
-	if (rv != CKR_OK)
-		return rv;
-
-	struct attribute_list view = object_list(found.object);
-	rv = rules_destroy(&context->asker, &view);
-	if (rv == CKR_ACTION_PROHIBITED)
-		rv = renewed_copy_check_destruction(context, found.object);
-	if (rv == CKR_OK)
-		rv = require_revision(context, &found, &event);
-	object_destroy(found.object);
-	if (rv != CKR_OK)
-		return rv;
-
-	change.slot = context->request->slot;
-	change.id = *id;
-	return change_commit(context, key, &event, context->deadline, record);
-}
-
-/* The reply waits until every node with a lease has applied the destruction, so that none of them
- * uses the key after C_DestroyObject has returned. */
-CK_RV answer_destroy_object(struct context *context)
-{
-	struct id key = change_key(context->request->slot, &context->request->request_id, 0);
-	struct request_record record;
-	CK_RV rv = change_is_known(context, &key, &record) ? CKR_OK
-	                                                   : destroy_found(context, &key, &record);
-	/* The object may be missing because another attempt of this request has destroyed it. */
-	rv = change_after_all(context, &key, rv, &record);
-
-	if (rv == CKR_OK)
-		rv = record.outcome == OUTCOME_CONFLICT
-		             ? CKR_ATTRIBUTE_VALUE_INVALID
-		             : change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
-	if (rv == CKR_OK)
-		rv = change_settle_object(context, &record);
-	if (rv != CKR_OK)
-		return rv;
-
-	count_one(&context->node->counters, COUNTER_DESTROY);
-	return context_set_done(context);
-}
-
-void audit_destroy_object(struct audit *audit)
-{
-	const struct audit_target *target = audit->target;
-	log_audit(audit, "destroy object slot=%u label=\"%s\" id=%s class=%s object=%s",
-	          target->slot, target->label, target->id, target->class, target->object);
-}
 
 /* Gives `answer` the value of CKA_CRATON_RESIDENT, which no object stores. */
 static CK_RV answer_residence(struct context *context, const Craton__Object *object,
@@ -276,80 +193,6 @@ CK_RV answer_get_attributes(struct context *context)
 
 	object_destroy(found.object);
 	return rv;
-}
-
-#define FIND_COUNT_MAX 4096 /* objects in one reply; `more` says that there are others */
-
-static uint32_t find_limit(uint32_t asked)
-{
-	return asked && asked < FIND_COUNT_MAX ? asked : FIND_COUNT_MAX;
-}
-
-static bool match_with_rights(const void *rights, const struct attribute_list *object,
-                              const struct attribute_list *wanted, struct match_cache *cache)
-{
-	return rights_match(*(const enum rights *)rights, object, wanted, cache);
-}
-
-/* Returns one page of the search, in the order of creation if possible. Any member may get the
- * request for the next page, and older releases can continue a search only by object id. So a
- * search of several pages goes in the order of ids if the client or another node may be that old.
- */
-static enum err find(struct context *context, const struct attribute_list *wanted,
-                     const struct id *after, Craton__FindReply *out)
-{
-	const Craton__Find *asked = context->request->find;
-	struct directory *directory = context->node->directory;
-	bool with_private = context_has_role(context, CRATON__ROLE__ROLE_USER);
-	struct find_query query = { .slot = context->request->slot,
-		                    .wanted = wanted,
-		                    .with_private = with_private,
-		                    .count_max = find_limit(asked->count_max),
-		                    .is_in_order = id_is_zero(after),
-		                    .place = asked->place,
-		                    .after = *after,
-		                    .context = &context->client->rights };
-	if (context->client->rights != RIGHTS_ALL)
-		query.matcher = match_with_rights;
-
-	if (query.is_in_order) {
-		enum err err = directory_find_page(directory, &query, out);
-		bool goes_on = asked->by_place &&
-		               (asked->place || directory_level(directory) >= PLACES_LEVEL);
-		if (err != ERR_OK || !out->more || goes_on)
-			return err;
-		directory_find_release(out);
-	}
-
-	query.is_in_order = false;
-	return directory_find_page(directory, &query, out);
-}
-
-CK_RV answer_find(struct context *context)
-{
-	const Craton__Find *asked = context->request->find;
-	struct attribute_list wanted = { NULL, 0 };
-	struct id after = { { 0 } };
-	if (asked->after.len && !id_from_bytes(&after, asked->after.data, asked->after.len))
-		return context_fail(context, CRATON__FAULT__FAULT_MALFORMED,
-		                    "an object id must have %d bytes", ID_SIZE);
-
-	CK_RV rv = object_template(&wanted, asked->attributes, asked->n_attributes);
-	if (rv != CKR_OK)
-		return rv;
-
-	Craton__FindReply *body = malloc(sizeof *body);
-	enum err err = body ? find(context, &wanted, &after, body) : ERR_NO_MEMORY;
-	attribute_list_finish(&wanted);
-	if (err != ERR_OK) {
-		free(body);
-		return context_fail_err(context, err, "searching");
-	}
-
-	context->reply->body_case = CRATON__REPLY__BODY_FIND;
-	context->reply->find = body;
-	count_one(&context->node->counters, COUNTER_FIND);
-	return object_name_holders(context->node, body->list, body->n_list);
 }
 
 /* PKCS#11, 5.7: "The size is given in bytes and is a measure of how much token memory the object
