@@ -1,6 +1,5 @@
-/* The two reports of a node about its resident keys: Holdings for the directory, and OfferList for
- * an administrator. */
-#include "backend/token/answer.h"
+/* Builds a node's Holdings, the report about its resident keys that it publishes in the
+ * directory. */
 #include "common/base/array.h"
 #include "common/cryptoki/mechanism/mechanism_table.h"
 #include "node/holders.h"
@@ -19,15 +18,13 @@
  * most of the space that the directory allows for the record. */
 #define SETUP_SIZE_MAX 6000
 
-static bool set_text(char **field, const char *text)
+bool report_set_text(char **field, const char *text)
 {
 	char *copy = strdup(text);
 	if (copy)
 		*field = copy;
 	return copy != NULL;
 }
-
-/* ---- Holdings */
 
 /* Returns the uses that `mechanism` has with the keys that the node offers. */
 static CK_FLAGS find_offered_uses(const struct key_catalog *catalog,
@@ -141,7 +138,7 @@ static bool name_second_token(struct residents *residents, Craton__ResidentSetup
 {
 	struct node *node = residents->node;
 	const CK_TOKEN_INFO *info = &residents->catalog->token.info;
-	if (!set_text(&out->module, node->config->resident.module))
+	if (!report_set_text(&out->module, node->config->resident.module))
 		return false;
 	if (residents->catalog->generation)
 		return set_padded(&out->token_label, info->label, sizeof info->label) &&
@@ -150,8 +147,8 @@ static bool name_second_token(struct residents *residents, Craton__ResidentSetup
 	const struct holder_view *view = holders_borrow(node->holders);
 	const struct holder *self = holder_view_find(view, (uint64_t)node->config->id);
 	const Craton__ResidentSetup *before = self ? self->holdings->setup : NULL;
-	bool is_complete = !before || (set_text(&out->token_label, before->token_label) &&
-	                               set_text(&out->token_model, before->token_model));
+	bool is_complete = !before || (report_set_text(&out->token_label, before->token_label) &&
+	                               report_set_text(&out->token_model, before->token_model));
 	holders_return(node->holders, view);
 	return is_complete;
 }
@@ -159,8 +156,9 @@ static bool name_second_token(struct residents *residents, Craton__ResidentSetup
 static bool append_offer(Craton__ResidentSetup *out, const struct node_offer *offer)
 {
 	Craton__OfferState *state = MESSAGE_APPEND(out, offers);
-	return state && set_text(&state->name, offer->name) && set_text(&state->uri, offer->uri) &&
-	       set_text(&state->slot_serial, offer->slot);
+	return state && report_set_text(&state->name, offer->name) &&
+	       report_set_text(&state->uri, offer->uri) &&
+	       report_set_text(&state->slot_serial, offer->slot);
 }
 
 static bool add_setup(struct residents *residents, Craton__Holdings *out)
@@ -197,156 +195,11 @@ bool report_pack_holdings(struct residents *residents, const struct buf *held, s
 
 	const char *trouble = residents->is_token_lost ? residents->token_trouble.text : "";
 	bool is_packed = wire_set_bytes(&holdings->keys, held->data, held->size) &&
-	                 set_text(&holdings->trouble, trouble) && add_token(residents, holdings) &&
+	                 report_set_text(&holdings->trouble, trouble) &&
+	                 add_token(residents, holdings) &&
 	                 add_offered_slots(&residents->offers, holdings) &&
 	                 add_setup(residents, holdings) && wire_pack_into(&holdings->base, out);
 
 	craton__holdings__free_unpacked(holdings, NULL);
 	return is_packed;
-}
-
-/* ---- OfferList */
-
-static bool set_attribute(ProtobufCBinaryData *field, const struct attribute_list *key,
-                          CK_ATTRIBUTE_TYPE type)
-{
-	struct bytes value = attribute_list_bytes(key, type);
-	return wire_set_bytes(field, value.data, value.size);
-}
-
-static bool describe_attributes(const struct attribute_list *key, Craton__OfferedKey *out)
-{
-	const Craton__Attribute *modulus = attribute_list_get(key, CKA_MODULUS);
-	out->object_class = attribute_list_ulong(key, CKA_CLASS, CKO_DATA);
-	out->key_type = attribute_list_ulong(key, CKA_KEY_TYPE, KEY_TYPE_NONE);
-	if (modulus)
-		out->bits = attribute_count_bits(modulus);
-	else
-		out->bits = 8 * attribute_list_ulong(key, CKA_VALUE_LEN, 0);
-
-	return set_attribute(&out->label, key, CKA_LABEL) &&
-	       set_attribute(&out->key_id, key, CKA_ID) &&
-	       set_attribute(&out->curve, key, CKA_EC_PARAMS) &&
-	       set_attribute(&out->check_value, key, CKA_CHECK_VALUE);
-}
-
-static bool describe_key_locked(const struct catalog_entry *entry, Craton__OfferedKey *out)
-{
-	const uint8_t *identity = source_key_get_identity(entry->key);
-	const char *refusal = key_catalog_explain_refusal(entry);
-
-	if (!id_is_zero(&entry->binding.object)) {
-		identity = entry->binding.identity;
-		refusal = NULL;
-		if (!wire_set_bytes(&out->object, entry->binding.object.bytes, ID_SIZE))
-			return false;
-	}
-	if (identity && !wire_set_bytes(&out->identity, identity, RESIDENT_IDENTITY_SIZE))
-		return false;
-	if (refusal && !set_text(&out->refusal, refusal))
-		return false;
-
-	return wire_set_bytes(&out->reference, entry->reference, sizeof entry->reference) &&
-	       set_text(&out->slot_serial, entry->slot_serial) &&
-	       describe_attributes(&source_key_get_found(entry->key)->attributes, out);
-}
-
-static bool add_keys_locked(const struct key_catalog *catalog, Craton__OfferList *out)
-{
-	for (size_t i = 0; i < catalog->count; i++) {
-		if (!source_key_is_current(catalog->entries[i].key))
-			continue;
-
-		Craton__OfferedKey *key = MESSAGE_APPEND(out, keys);
-		if (!key || !describe_key_locked(&catalog->entries[i], key))
-			return false;
-	}
-	return true;
-}
-
-static bool set_skipped(const struct key_catalog *catalog, const struct uri *uri,
-                        Craton__OfferState *state)
-{
-	struct complaint why;
-	if (!catalog->generation || offer_check_skipped(uri, &catalog->token, &why) == ERR_OK)
-		return true;
-	return set_text(&state->skipped, why.text);
-}
-
-static bool add_planned(const struct key_catalog *catalog, const char *text, Craton__OfferList *out)
-{
-	struct uri uri;
-	if (!catalog->generation || uri_parse(text, URI_SYNTAX_SETTING, &uri, NULL) != ERR_OK)
-		return true;
-
-	out->planned = malloc(sizeof *out->planned);
-	if (!out->planned)
-		return false;
-	craton__offer_state__init(out->planned);
-	return set_skipped(catalog, &uri, out->planned);
-}
-
-static bool add_offer(const struct key_catalog *catalog, const struct key_offer *offer,
-                      Craton__OfferList *out)
-{
-	Craton__OfferState *state = MESSAGE_APPEND(out, offers);
-	if (!state)
-		return false;
-
-	for (size_t i = 0; i < catalog->count; i++)
-		if (key_catalog_is_offered(catalog, &catalog->entries[i], offer))
-			state->keys++;
-
-	return set_text(&state->name, offer->section->name) &&
-	       set_text(&state->uri, offer->section->uri) &&
-	       set_text(&state->slot_serial, offer->section->slot) &&
-	       set_skipped(catalog, &offer->uri, state);
-}
-
-static struct complaint explain_trouble_locked(const struct residents *residents)
-{
-	const struct object_readings *readings = &residents->catalog->readings;
-	struct complaint trouble = residents->token_trouble;
-	if (residents->settings_trouble.text[0])
-		complain(&trouble, ERR_CONFIG, "the node keeps its earlier offers: %s",
-		         residents->settings_trouble.text);
-	else if (residents->catalog->is_cut)
-		complain(
-			&trouble, ERR_TOO_BIG,
-			"the offers cover more than %d keys, and the rest is left out; narrow them",
-			RESIDENT_KEYS_MAX);
-	else if (!trouble.text[0] && readings->unread_keys)
-		complain(&trouble, ERR_TOKEN,
-		         "offered keys are left out, because the token does not let the node read "
-		         "them: %s; check the rights of the token's user",
-		         answer_name(readings->unread_rv).text);
-	return trouble;
-}
-
-static bool list_locked(const struct residents *residents, Craton__OfferList *out)
-{
-	const struct key_catalog *catalog = residents->catalog;
-	const CK_TOKEN_INFO *token = &catalog->token.info;
-	char label[sizeof token->label + 1] = "";
-	memcpy(label, token->label, token_text_size(token->label, sizeof token->label));
-
-	struct complaint trouble = explain_trouble_locked(residents);
-	if (trouble.text[0] && !set_text(&out->trouble, trouble.text))
-		return false;
-
-	for (size_t i = 0; i < residents->offers.count; i++)
-		if (!add_offer(catalog, &residents->offers.list[i], out))
-			return false;
-
-	out->is_second_token = residents->second != NULL;
-	return set_text(&out->token_label, label) && add_keys_locked(catalog, out);
-}
-
-bool residents_list(struct residents *residents, const char *planned_uri, Craton__OfferList *out)
-{
-	pthread_mutex_lock(&residents->lock);
-	bool is_complete = list_locked(residents, out) &&
-	                   add_planned(residents->catalog, planned_uri, out);
-	pthread_mutex_unlock(&residents->lock);
-	return is_complete;
 }

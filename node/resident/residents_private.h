@@ -107,3 +107,7 @@ enum err binding_update(struct residents *residents, deadline_ms deadline, struc
 /* Appends the node's Holdings to `out`, with the key ids in `held`. It appends nothing if the node
  * has neither offers nor a second token. Returns false if memory runs out. */
 bool report_pack_holdings(struct residents *residents, const struct buf *held, struct buf *out);
+
+/* Sets a message's string `field` to a copy of `text`. Returns false and leaves the field as it is
+ * if memory runs out. */
+bool report_set_text(char **field, const char *text);
