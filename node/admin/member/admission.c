@@ -4,19 +4,14 @@
 #include "common/base/crypto/join_code.h"
 #include "common/base/log/log_text.h"
 #include "common/base/path.h"
-#include "common/base/text/format.h"
 #include "node/admin/member/member_replace.h"
 #include "node/reconcile/member.h"
-#include "node/request/approval.h"
 #include "node/request/audit.h"
 #include "node/request/contact.h"
 #include "node/request/source.h"
-#include "node/usage/usage.h"
 #include "node/witness.h"
-#include "store/approvals.h"
 #include "common/wire/transport/tls_group.h"
 #include "common/token/choice.h"
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -50,132 +45,6 @@ static char *copy_lower_level(const struct node *node, const struct enrol_reques
 	return strdup(request->level < domain_level(node->domain)
 	                      ? domain_level_name(request->level)
 	                      : "");
-}
-
-/* ---- Approval and audit, after the token has wrapped the domain keys and before they are sent */
-
-#define EXPORT_ACT "export the domain keys"
-
-/* The recipient to which this node is about to give the domain keys or the cluster secret. */
-struct export
-{
-	const char *name;
-	const struct enrol_request *request; /* NULL if the recipient needs no domain keys */
-	const struct sponsor_call *call;     /* NULL if the recipient is `spare` */
-	Craton__SpareToken *spare;
-};
-
-/* Returns the fault to report if this node has no majority. An invited member cannot join without a
- * majority anyway, so its command gets a fault after which it goes on waiting. All others are
- * refused. `member` may be NULL. */
-static Craton__Fault choose_fault(const Craton__Member *member)
-{
-	return member && member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED
-	               ? CRATON__FAULT__FAULT_NO_MAJORITY
-	               : CRATON__FAULT__FAULT_REFUSED;
-}
-
-static struct hex_text format_tls_key(const struct sponsor_call *call)
-{
-	return hex_format(call->introduction.key.hashes[0], SHA256_SIZE);
-}
-
-static void describe_recipient(const struct export *export, struct buf *words)
-{
-	buf_add_format(words, "admit the %s ",
-	               !export->call              ? "spare token"
-	               : export->call->is_witness ? "witness"
-	                                          : "member");
-	act_add_quoted(words, export->name);
-
-	if (export->call) {
-		buf_add_format(words, " (id %" PRIu64 ") at ", export->call->member->id);
-		act_add_quoted(words, export->call->member->address);
-		return;
-	}
-
-	buf_add_format(words, " with the label ");
-	act_add_quoted(words, export->spare->label);
-	buf_add_format(words, " and the serial ");
-	act_add_quoted(words, export->spare->serial);
-}
-
-/* Uses up the administrators' approval of the export, or sets a fault if votes are missing. The
- * request for approval names the host's TLS key rather than its certificate, because a repeated
- * command issues a new certificate. */
-static CK_RV approve_export(struct context *context, const struct export *export)
-{
-	char fingerprint[ENROL_FINGERPRINT_TEXT_SIZE];
-	struct buf words;
-	if (export->call && replacement_covers_call(context, export->call))
-		return CKR_OK;
-
-	buf_init(&words, ACT_WORDS_MAX);
-	describe_recipient(export, &words);
-	if (export->request) {
-		enrol_format_fingerprint(export->request, fingerprint);
-		buf_add_format(&words,
-		               ", and give the domain keys at level %s to the transport key %s",
-		               domain_level_name(export->request->level), fingerprint);
-	}
-	if (export->call && export->call->code)
-		buf_add_format(&words, ", and give the cluster secret to the TLS key %s",
-		               format_tls_key(export->call).text);
-	buf_add_u8(&words, 0);
-
-	CK_RV rv = words.failed
-	                   ? CKR_HOST_MEMORY
-	                   : approval_take(context, (const char *)words.data, false, export->spare);
-	buf_finish(&words);
-	return rv;
-}
-
-/* Writes the audit records of the export to this node's disk: one for the domain keys, and one for
- * the cluster secret if the host joins with a code. */
-static CK_RV record_export(struct context *context, const struct export *export)
-{
-	char detail[LOG_TEXT_SIZE];
-	CK_RV rv = CKR_OK;
-	if (export->request) {
-		snprintf(detail, sizeof detail, "fingerprint=%s",
-		         hex_format(export->request->fingerprint, SHA256_SIZE).text);
-		rv = audit_record_first(context, CRATON__FAULT__FAULT_REFUSED, "token.admit",
-		                        export->name, detail);
-	}
-	if (rv != CKR_OK || !export->call || !export->call->code)
-		return rv;
-
-	snprintf(detail, sizeof detail, "key_hash=%s address=%s", format_tls_key(export->call).text,
-	         export->call->member->address);
-	return audit_record_first(context, CRATON__FAULT__FAULT_REFUSED, "member.secret",
-	                          export->name, detail);
-}
-
-/* Decides whether the export may be sent, and records it in the audit trail. A local administrator
- * may go on if the record cannot be committed, and needs no approval while the node has no
- * majority. Any other caller may have been revoked while the token worked, so its certificate is
- * checked last. */
-static CK_RV permit_export(struct context *context, const struct export *export)
-{
-	Craton__Fault fault = choose_fault(export->call ? export->call->member : NULL);
-	bool is_root = context->client->identity.kind == IDENTITY_LOCAL_USER;
-	if (is_root && !contact_catch_up(context))
-		return record_export(context, export);
-
-	CK_RV rv = approve_export(context, export);
-	if (rv == CKR_OK)
-		rv = record_export(context, export);
-	if (rv != CKR_OK)
-		return rv;
-
-	enum err err = usage_flush(context->node->usage, context->deadline);
-	if (err != ERR_OK && !is_root)
-		return context_fail(context, fault,
-		                    "the audit record cannot be committed (%s), so nothing was "
-		                    "sent; see craton status",
-		                    err_name(err));
-
-	return contact_confirm_caller(context, fault, EXPORT_ACT);
 }
 
 /* ---- Members */
@@ -218,7 +87,8 @@ static Craton__Member *find_member(struct context *context, const char *name)
 		             name, name);
 	else if (!member)
 		context_fail_err(context, ERR_NO_MEMORY, "reading the members' records");
-	else if (contact_confirm_caller(context, choose_fault(member), EXPORT_ACT) == CKR_OK)
+	else if (contact_confirm_caller(context, admission_choose_fault(member), EXPORT_ACT) ==
+	         CKR_OK)
 		return member;
 
 	craton__member__free_unpacked(member, NULL);
@@ -341,8 +211,9 @@ static CK_RV record_admission(struct admission *admission)
 	struct request_source source;
 	bool is_invited = admission->member->stage == CRATON__MEMBER_STAGE__MEMBER_INVITED;
 	const struct export nothing = { .name = admission->member->name, .call = &admission->call };
-	CK_RV rv = is_invited && !admission->is_approved ? approve_export(context, &nothing)
-	                                                 : CKR_OK;
+	CK_RV rv = is_invited && !admission->is_approved
+	                   ? admission_approve_export(context, &nothing)
+	                   : CKR_OK;
 	if (rv != CKR_OK)
 		return rv;
 
@@ -463,10 +334,10 @@ static CK_RV admit_host(struct admission *admission)
 	if (err != ERR_OK)
 		return admission_fail(context, err, &why);
 
-	CK_RV rv = permit_export(context,
-	                         &(struct export){ call->member->name,
-	                                           call->reply.is_enrolled ? NULL : &call->request,
-	                                           call, NULL });
+	CK_RV rv = admission_permit_export(
+		context,
+		&(struct export){ call->member->name,
+	                          call->reply.is_enrolled ? NULL : &call->request, call, NULL });
 	if (rv != CKR_OK)
 		return rv;
 
@@ -544,8 +415,9 @@ static CK_RV answer_spare(struct context *context, const struct enrol_request *r
 	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
 
 	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, &why);
-	CK_RV rv = err == ERR_OK ? permit_export(context, &(struct export){ request->name, request,
-	                                                                    NULL, reply->token })
+	CK_RV rv = err == ERR_OK ? admission_permit_export(context,
+	                                                   &(struct export){ request->name, request,
+	                                                                     NULL, reply->token })
 	                         : admission_fail(context, err, &why);
 	if (rv == CKR_OK && !wire_set_bytes(&reply->answer, answer.data, answer.size))
 		rv = CKR_HOST_MEMORY;

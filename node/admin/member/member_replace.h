@@ -1,6 +1,6 @@
 /* The parts of `craton member replace` on a node (store/cluster/replacement.h), and the steps that
- * it shares with the other changes of members. A function that takes a `context` reports a fault by
- * setting it in the request's reply. */
+ * admissions and the other changes of members share. A function that takes a `context` reports a
+ * fault by setting it in the request's reply. */
 #pragma once
 #include "node/enrol/sponsor.h"
 #include "node/reconcile/membership.h"
@@ -17,6 +17,36 @@ CK_RV admission_copy_code(struct context *context, const ProtobufCBinaryData *co
 
 /* Describes the host of the open `call`, and this node's token. Returns false without memory. */
 bool admission_describe_host(const struct sponsor_call *call, Craton__MemberMeetReply *reply);
+
+/* ---- export_approval.c */
+
+/* The name of the act in the error texts of contact_confirm_caller. */
+#define EXPORT_ACT "export the domain keys"
+
+/* The recipient to which this node is about to give the domain keys or the cluster secret. */
+struct export
+{
+	const char *name;
+	const struct enrol_request *request; /* NULL if the recipient needs no domain keys */
+	const struct sponsor_call *call;     /* NULL if the recipient is `spare` */
+	Craton__SpareToken *spare;
+};
+
+/* Returns the fault to report if this node has no majority. An invited member cannot join without a
+ * majority anyway, so its command gets a fault after which it goes on waiting. All others are
+ * refused. `member` may be NULL. */
+Craton__Fault admission_choose_fault(const Craton__Member *member);
+
+/* Uses up the administrators' approval of the export, or sets a fault if votes are missing. The
+ * request for approval names the host's TLS key rather than its certificate, because a repeated
+ * command issues a new certificate. */
+CK_RV admission_approve_export(struct context *context, const struct export *export);
+
+/* Decides whether the export may be sent, and records it in the audit trail. A local administrator
+ * may go on if the record cannot be committed, and needs no approval while the node has no
+ * majority. Any other caller may have been revoked while the token worked, so its certificate is
+ * checked last. */
+CK_RV admission_permit_export(struct context *context, const struct export *export);
 
 /* ---- member_change.c */
 
