@@ -1,8 +1,6 @@
-/* Handlers that admit a new host or a spare token, for `craton member add`, `craton member admit`
- * and `craton spare admit`. The node that gets the request is the sponsor: it hands out the domain
- * keys (node/enrol/sponsor.h). */
+/* Handlers that admit a new host, for `craton member add` and `craton member admit`. The node that
+ * gets the request is the sponsor: it hands out the domain keys (node/enrol/sponsor.h). */
 #include "common/base/crypto/join_code.h"
-#include "common/base/log/log_text.h"
 #include "common/base/path.h"
 #include "node/admin/member/member_replace.h"
 #include "node/reconcile/member.h"
@@ -12,7 +10,6 @@
 #include "node/witness.h"
 #include "common/wire/transport/tls_group.h"
 #include "common/token/choice.h"
-#include <stdio.h>
 #include <string.h>
 
 /* An error that may pass by itself becomes FAULT_NOT_SERVING, after which the `craton` command
@@ -25,10 +22,7 @@ CK_RV admission_fail(struct context *context, enum err err, const struct complai
 		"%s", *why->text ? why->text : err_name(err));
 }
 
-/* Copies the label and serial number of this node's token, and the folder of its settings file. The
- * command needs them to find the token's SO PIN, or to prompt for it. Returns false if memory runs
- * out. */
-static bool describe_token(struct node *node, char **label, char **serial, char **folder)
+bool admission_describe_token(struct node *node, char **label, char **serial, char **folder)
 {
 	CK_TOKEN_INFO info = token_info(node->token);
 	*label = strndup((const char *)info.label, token_text_size(info.label, sizeof info.label));
@@ -38,16 +32,12 @@ static bool describe_token(struct node *node, char **label, char **serial, char 
 	return *label && *serial && *folder;
 }
 
-/* Returns a copy of the name of the new token's protection level if that is lower than this node's,
- * and otherwise a copy of "". */
-static char *copy_lower_level(const struct node *node, const struct enrol_request *request)
+char *admission_copy_lower_level(const struct node *node, const struct enrol_request *request)
 {
 	return strdup(request->level < domain_level(node->domain)
 	                      ? domain_level_name(request->level)
 	                      : "");
 }
-
-/* ---- Members */
 
 /* Reads the members' records. If `name` is missing, the leader may have added it a moment ago, so
  * this node catches up and reads them again. Without a majority it uses the records that it has. */
@@ -233,7 +223,7 @@ static bool describe_request(const struct node *node, const struct sponsor_call 
                              Craton__MemberMeetReply *reply)
 {
 	reply->level = strdup(domain_level_name(call->request.level));
-	reply->lower_level = copy_lower_level(node, &call->request);
+	reply->lower_level = admission_copy_lower_level(node, &call->request);
 	reply->host_serial = strdup(call->request.serial);
 	return reply->level && reply->lower_level && reply->host_serial &&
 	       wire_set_bytes(&reply->transport_key, call->request.fingerprint, SHA256_SIZE);
@@ -263,8 +253,8 @@ bool admission_describe_host(const struct sponsor_call *call, Craton__MemberMeet
 	reply->is_enrolled = call->is_running || call->reply.is_enrolled;
 	reply->is_witness = call->is_witness;
 	reply->is_post_quantum = !tls_is_classical(call->introduction.stream.ssl);
-	bool has_token = describe_token(call->node, &reply->token_label, &reply->token_serial,
-	                                &reply->node_folder);
+	bool has_token = admission_describe_token(call->node, &reply->token_label,
+	                                          &reply->token_serial, &reply->node_folder);
 	reply->token_level = strdup(domain_level_name(domain_level(call->node->domain)));
 
 	return has_token && reply->token_level &&
@@ -379,96 +369,4 @@ void audit_member_admit(struct audit *audit)
 	audit_format_hex(fingerprint, sizeof fingerprint, &body->transport_key);
 	log_audit(audit, "admit member token name=%s fingerprint=%s accept_level=%s", body->name,
 	          fingerprint, body->accept_level);
-}
-
-/* ---- Spare tokens */
-
-static bool describe_spare(struct node *node, const struct enrol_request *request,
-                           Craton__SpareAdmitReply *reply)
-{
-	Craton__SpareToken *token = reply->token = message_create(&craton__spare_token__descriptor);
-	if (!token)
-		return false;
-
-	token->name = strdup(request->name);
-	token->label = strdup(request->label);
-	token->serial = strdup(request->serial);
-	bool has_token = describe_token(node, &reply->token_label, &reply->token_serial,
-	                                &reply->node_folder);
-	reply->token_level = strdup(domain_level_name(domain_level(node->domain)));
-	reply->lower_level = copy_lower_level(node, request);
-
-	return token->name && token->label && token->serial && has_token && reply->token_level &&
-	       reply->lower_level &&
-	       wire_set_bytes(&reply->transport_key, request->fingerprint, SHA256_SIZE);
-}
-
-static CK_RV answer_spare(struct context *context, const struct enrol_request *request,
-                          Craton__SpareAdmitReply *reply)
-{
-	const Craton__SpareAdmit *body = context->request->spare_admit;
-	const struct sponsor_terms terms = { { body->so_pin.data, body->so_pin.len },
-		                             body->accept_level,
-		                             context->deadline };
-	struct complaint why = { "" };
-	struct buf answer;
-	buf_init(&answer, ENROL_TEXT_SIZE_MAX);
-
-	enum err err = sponsor_answer_by_worker(context->node, request, &terms, &answer, &why);
-	CK_RV rv = err == ERR_OK ? admission_permit_export(context,
-	                                                   &(struct export){ request->name, request,
-	                                                                     NULL, reply->token })
-	                         : admission_fail(context, err, &why);
-	if (rv == CKR_OK && !wire_set_bytes(&reply->answer, answer.data, answer.size))
-		rv = CKR_HOST_MEMORY;
-
-	buf_finish(&answer);
-	return rv;
-}
-
-CK_RV answer_spare_admit(struct context *context)
-{
-	const Craton__SpareAdmit *body = context->request->spare_admit;
-	struct complaint why = { "" };
-	struct enrol_request request;
-	Craton__SpareAdmitReply *reply = REPLY_BODY(context->reply, SPARE_ADMIT, spare_admit);
-	if (!reply)
-		return CKR_HOST_MEMORY;
-
-	enum err err = enrol_request_read(context->node->tls,
-	                                  &(struct bytes){ body->request.data, body->request.len },
-	                                  &request, &why);
-	if (err == ERR_OK && (request.is_signed || !request.is_spare))
-		err = complain(
-			&why, ERR_REFUSED,
-			"this request is a node's, not a spare token's: use craton member admit");
-	if (err == ERR_OK && !describe_spare(context->node, &request, reply))
-		err = ERR_NO_MEMORY;
-	if (err != ERR_OK)
-		return admission_fail(context, err, &why);
-
-	CK_RV rv = contact_confirm_caller(context, CRATON__FAULT__FAULT_REFUSED, EXPORT_ACT);
-	return rv == CKR_OK && body->so_pin.len ? answer_spare(context, &request, reply) : rv;
-}
-
-/* A request without an SO PIN only asks for the transport key's fingerprint. It exports nothing, so
- * it is logged only if it fails. */
-void audit_spare_admit(struct audit *audit)
-{
-	const Craton__SpareAdmitReply *spare = audit->reply->body_case ==
-	                                                       CRATON__REPLY__BODY_SPARE_ADMIT
-	                                               ? audit->reply->spare_admit
-	                                               : NULL;
-	char fingerprint[2 * SHA256_SIZE + 1] = "", detail[LOG_TEXT_SIZE];
-	if (audit->result == AUDIT_OK && spare && !spare->answer.len)
-		return;
-
-	if (spare)
-		audit_format_hex(fingerprint, sizeof fingerprint, &spare->transport_key);
-	const char *name = spare && spare->token && spare->token->name ? spare->token->name : "";
-	log_audit(audit, "admit spare token name=%s fingerprint=%s accept_level=%s", name,
-	          fingerprint, audit->request->spare_admit->accept_level);
-
-	snprintf(detail, sizeof detail, "fingerprint=%s", fingerprint);
-	audit_note_change(audit, "spare.admit", name, detail);
 }

@@ -18,6 +18,15 @@ CK_RV admission_copy_code(struct context *context, const ProtobufCBinaryData *co
 /* Describes the host of the open `call`, and this node's token. Returns false without memory. */
 bool admission_describe_host(const struct sponsor_call *call, Craton__MemberMeetReply *reply);
 
+/* Copies the label and serial number of this node's token, and the folder of its settings file. The
+ * command needs them to find the token's SO PIN, or to prompt for it. Returns false if memory runs
+ * out. */
+bool admission_describe_token(struct node *node, char **label, char **serial, char **folder);
+
+/* Returns a copy of the name of the new token's protection level if that is lower than this node's,
+ * and otherwise a copy of "". */
+char *admission_copy_lower_level(const struct node *node, const struct enrol_request *request);
+
 /* ---- export_approval.c */
 
 /* The name of the act in the error texts of contact_confirm_caller. */
