@@ -4,16 +4,11 @@
 #include "backend/worker/worker.h"
 #include "common/base/array.h"
 #include "common/base/path.h"
-#include "common/base/state/state_access.h"
 #include "node/config/config_private.h"
-#include "node/config/service_user.h"
-#include "node/node.h"
 #include "node/node_secrets.h"
 #include "node/access.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -458,40 +453,6 @@ enum err node_config_try_host(const struct node_config *config, struct complaint
 		try_socket_folder,  access_find_users,    NULL
 	};
 	return take_steps(steps, config, complaint);
-}
-
-bool config_stat_state_owner(const struct node_config *config, struct stat *out)
-{
-	struct path lock = path_format("%s/node.lock", config->state_folder);
-	struct stat file;
-	if (stat(config->state_folder, out) != 0)
-		return false;
-
-	if (out->st_uid == 0 && state_access_is_group_volume(out) &&
-	    (lstat(lock.text, &file) == 0 || stat(config->key_file, &file) == 0))
-		out->st_uid = file.st_uid;
-	return true;
-}
-
-enum err config_become_owner(const struct node_config *config, struct complaint *complaint)
-{
-	struct stat st;
-	if (geteuid() != 0 ||
-	    (!config_stat_state_owner(config, &st) && !service_user_find(config, &st)) ||
-	    st.st_uid == 0)
-		return ERR_OK;
-
-	struct passwd *user = getpwuid(st.st_uid);
-	bool is_done = user ? initgroups(user->pw_name, user->pw_gid) == 0
-	                    : setgroups(0, NULL) == 0;
-	bool is_by_group = !user || (S_ISDIR(st.st_mode) && state_access_is_group_volume(&st));
-	if (is_done && setgid(is_by_group ? st.st_gid : user->pw_gid) == 0 &&
-	    setuid(st.st_uid) == 0)
-		return ERR_OK;
-
-	return complain(complaint, ERR_IO,
-	                "cannot switch to user %u, who owns the node's files: %s",
-	                (unsigned)st.st_uid, strerror(errno));
 }
 
 enum err node_config_review(const struct node_config *config, struct complaint *complaint)

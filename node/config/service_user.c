@@ -97,6 +97,19 @@ static enum err set_user_variables(const struct node_config *config)
 	return ERR_OK;
 }
 
+bool config_stat_state_owner(const struct node_config *config, struct stat *out)
+{
+	struct path lock = path_format("%s/node.lock", config->state_folder);
+	struct stat file;
+	if (stat(config->state_folder, out) != 0)
+		return false;
+
+	if (out->st_uid == 0 && state_access_is_group_volume(out) &&
+	    (lstat(lock.text, &file) == 0 || stat(config->key_file, &file) == 0))
+		out->st_uid = file.st_uid;
+	return true;
+}
+
 bool service_user_find(const struct node_config *config, struct stat *owner)
 {
 	struct stat state;
@@ -116,6 +129,27 @@ bool service_user_find(const struct node_config *config, struct stat *owner)
 	if (user && user->pw_gid == owner->st_gid)
 		owner->st_uid = user->pw_uid;
 	return true;
+}
+
+enum err config_become_owner(const struct node_config *config, struct complaint *complaint)
+{
+	struct stat st;
+	if (geteuid() != 0 ||
+	    (!config_stat_state_owner(config, &st) && !service_user_find(config, &st)) ||
+	    st.st_uid == 0)
+		return ERR_OK;
+
+	struct passwd *user = getpwuid(st.st_uid);
+	bool is_done = user ? initgroups(user->pw_name, user->pw_gid) == 0
+	                    : setgroups(0, NULL) == 0;
+	bool is_by_group = !user || (S_ISDIR(st.st_mode) && state_access_is_group_volume(&st));
+	if (is_done && setgid(is_by_group ? st.st_gid : user->pw_gid) == 0 &&
+	    setuid(st.st_uid) == 0)
+		return ERR_OK;
+
+	return complain(complaint, ERR_IO,
+	                "cannot switch to user %u, who owns the node's files: %s",
+	                (unsigned)st.st_uid, strerror(errno));
 }
 
 enum err service_user_become(struct node_config *config, struct so_pin_source *so_pin,
