@@ -190,7 +190,7 @@ static inline enum reason call_fail(struct batch_item *call, enum reason reason,
 	return reason;
 }
 
-/* ---- slot.c: the login, the view of the slot, and PKCS#11 return codes */
+/* ---- slot.c: the login and the view of the slot */
 
 /* Begins an attempt. Opens the connection's PKCS#11 session and logs in if necessary, and sets
  * call->now_s. If call->needs_current is set, also calls slot_synchronize. Returns REASON_RETRY on
@@ -211,6 +211,11 @@ enum reason slot_require_current(struct batch_item *call);
  * REASON_RETRY. That requires an up-to-date view (slot_require_current) and a login that has lasted
  * for the whole attempt, because a search without a login finds nothing. */
 enum reason slot_require_complete(struct batch_item *call);
+
+/* ---- slot_result.c: PKCS#11 return codes */
+
+/* Returns the meaning of the return code `rv`, in words for the operator. */
+struct complaint slot_explain_code(CK_RV rv);
 
 /* Translates the return code `rv` of a PKCS#11 search or read. CKR_OK becomes REASON_NONE. Every
  * error becomes REASON_RETRY, because some KMIP clients take any failure to mean that the object
