@@ -79,8 +79,8 @@ const struct option_text command_option_texts[] = {
 	{ "spare create", "so-pin-file", "FILE",
 	  "read the spare token's SO PIN from this file; mode 0600, default: ask" },
 	{ "spare create", "from-pin-file", "FILE",
-	  "read the user PIN of the node's token from this file, if its level is not trusted; "
-	  "default: ask" },
+	  "read the user PIN of the node's token from this file, if its protection level is not "
+	  "trusted; default: ask" },
 	{ "audit", "key", "KEY",
 	  "only records of this key; a label, an id in hex or a PKCS#11 URI, also of a key that is "
 	  "gone" },
@@ -114,13 +114,13 @@ const struct option_text command_option_texts[] = {
 	ROW(checkup_run, ANY_VIEW, "checkup", NULL, "authority conf", \
 	    "tell whether the cluster is ready for production", \
 	    "Checks redundancy, backups, the spare token, the grace period, renewal timers, " \
-	    "the authority's key, open slots,\n" \
+	    "the authority's key, open slots, " \
 	    "approvers and the protection level, and says what to do. Exits with 1 if a check " \
 	    "fails or is unknown; warnings do not count.") \
 	ROW(doctor_run, PLAIN, "doctor", NULL, "conf login pin-file", \
 	    "find out why an application cannot use its slot", \
 	    "Run it as the application's user, with the application's CRATON_CONF. It checks " \
-	    "craton.conf, certificates, each member,\n" \
+	    "craton.conf, certificates, each member, " \
 	    "the majority, clocks, versions and the slot, and says what to do. Exits with 1 if " \
 	    "it finds an error; warnings do not count.") \
 	ROW(debug_run, PLAIN, "debug", "FILE.tar", "conf force", \
@@ -160,7 +160,7 @@ const struct option_text command_option_texts[] = {
 	    "conf new-pin-file pin-file reset so so-pin-file", \
 	    "change the user PIN of SLOT (an id or a label), or the security officer's", \
 	    "Needs the current PIN: from its file, from $CRATON_PIN or $CRATON_SO_PIN, or from " \
-	    "the terminal. The new one comes from\n" \
+	    "the terminal. The new one comes from " \
 	    "--new-pin-file, $CRATON_NEW_PIN or the terminal. Applications stay logged in, " \
 	    "except after --reset.") \
 	ROW(slot_reset_so_pin_run, CURRENT_VIEW, "slot reset-so-pin", "SLOT", \
@@ -195,9 +195,9 @@ const struct option_text command_option_texts[] = {
 	    " escrow extractable folder if-missing mechanisms require rotate-after rotation type", \
 	    "create a master key, or a key of another type", \
 	    "Types: aes-128, aes-192, aes-256; hmac-sha256, hmac-sha384, hmac-sha512; rsa-2048, " \
-	    "rsa-3072, rsa-4096;\n" \
+	    "rsa-3072, rsa-4096; " \
 	    "ec-p256, ec-p384, ec-p521, ec-secp256k1; ed25519, ed448; ml-dsa-44, ml-dsa-65, " \
-	    "ml-dsa-87; ml-kem-512, ml-kem-768, ml-kem-1024;\n" \
+	    "ml-dsa-87; ml-kem-512, ml-kem-768, ml-kem-1024; " \
 	    "slh-dsa-sha2-SIZE and slh-dsa-shake-SIZE, where SIZE is 128s, 128f, 192s, 192f, " \
 	    "256s or 256f.\n" \
 	    "Without --extractable, the key can never be exported. A label that is in use is " \
@@ -252,7 +252,7 @@ const struct option_text command_option_texts[] = {
 	    "import a key with its certificates, or move keys from another token", \
 	    "FILE is PEM, DER, PKCS#12 or a key of OpenSSH; - is stdin. A certificate alone " \
 	    "joins its key in the slot, and replaces an earlier one.\n" \
-	    "With --type, FILE is an AES or HMAC key. The key is sensitive and not extractable.\n" \
+	    "With --type, FILE is an AES or HMAC key. The key is sensitive and non-extractable.\n" \
 	    "With --all and --from-module, each object of the token is copied as it is; exits " \
 	    "with 1 unless the slot then has all that were not skipped.\n" \
 	    "It names each key that was destroyed in the slot, and on a terminal asks before it " \
@@ -367,9 +367,9 @@ const struct option_text command_option_texts[] = {
 	    "withdraw the old authority, or those in FILE", \
 	    "Refuses if a node or you would be cut off, and without --force if a client would.") \
 	ROW(approve_run, ANY_VIEW, "approve", "[ID]", "conf withdraw yes", \
-	    "list the acts that wait for approval, or show the act ID and vote for it", \
-	    "When an act has its votes, the administrator who asked for it repeats the command. " \
-	    "An act expires after a day.") \
+	    "list the requests for approval, or show one and vote for it", \
+	    "When a request for approval has its votes, the administrator who made it repeats " \
+	    "the command. A request expires after a day.") \
 	ROW(approver_add_run, CURRENT_VIEW, "approver add", "NAME", "certificate conf if-missing", \
 	    "let the key of an administrator's certificate vote", \
 	    "Needs --certificate. Approvers make their own keys: `craton certificate issue " \
@@ -393,15 +393,15 @@ const struct option_text command_option_texts[] = {
 	    "made or seen (default)\n" \
 	    "reads linearizable    a reply reflects every completed change; each call costs a " \
 	    "round trip between nodes\n" \
-	    "approvals 2           dangerous acts need the votes of so many approvers, or off " \
-	    "(default); see `craton approver`\n" \
+	    "approvals 2           dangerous commands need the votes of so many approvers, or " \
+	    "off (default); see `craton approver`\n" \
 	    "approvals-wait 1d     root on a node can switch approvals off without votes, so " \
 	    "long after asking\n" \
 	    "audit-retention 400d  how long the audit trail keeps a record\n" \
 	    "audit-size 256MiB     the most that the audit trail takes on each node\n" \
 	    "keep-destroyed 7d     destroyed keys and removed slots can be undeleted for so long " \
-	    "(s, m, h, d, w), or off (default);\n" \
-	    "                      a shorter period takes effect only after the present one\n" \
+	    "(s, m, h, d, w), or off (default); a shorter period takes effect only after the " \
+	    "present one\n" \
 	    "layout standalone     status and checkup judge one server with its HSMs, or a " \
 	    "cluster (default)") \
 	ROW(cluster_verify_run, ANY_VIEW, "cluster verify", NULL, "conf", \
@@ -416,12 +416,12 @@ const struct option_text command_option_texts[] = {
 	ROW(cluster_upgrade_run, CURRENT_VIEW, "cluster upgrade", NULL, "conf", \
 	    "enable the new data formats after all nodes were upgraded", \
 	    "Afterwards no node can be downgraded. Without this command the formats are enabled " \
-	    "a day after the last\n" \
+	    "a day after the last " \
 	    "node's upgrade. `craton status` shows each node's version.") \
 	ROW(cluster_end_old_logins_run, CURRENT_VIEW, "cluster end-old-logins", NULL, "conf", \
 	    "refuse login tickets of release 0.1.0 from now on", \
 	    "For a cluster that 0.1.0 founded: such tickets can be forged with the cluster " \
-	    "secret. Applications that logged in\n" \
+	    "secret. Applications that logged in " \
 	    "before the upgrade from 0.1.0 was finished must log in again. This cannot be " \
 	    "undone.") \
 	ROW(cluster_choose_run, CURRENT_VIEW, "cluster choose", "MECHANISM NODE", "conf force", \
@@ -438,7 +438,7 @@ const struct option_text command_option_texts[] = {
 	    "passphrase-file pin-file so-pin-file through timeout", \
 	    "add a node to the cluster", \
 	    "Needs --address. Run `cratond join` on the new host, and paste here the code that " \
-	    "it shows. A host without a certificate\n" \
+	    "it shows. A host without a certificate " \
 	    "gets one from the authority. A host that has its certificate and the cluster secret " \
 	    "shows a fingerprint instead.\n" \
 	    "Returns when the node is a member. If the command is interrupted, run it again to " \
@@ -448,7 +448,7 @@ const struct option_text command_option_texts[] = {
 	    "lifetime passphrase-file pin-file so-pin-file through timeout yes", \
 	    "replace a dead node or witness by a new host", \
 	    "Run `cratond join --name NAME` on the new host, and paste here the code that it " \
-	    "shows. The old member is removed,\n" \
+	    "shows. The old member is removed, " \
 	    "its certificates are revoked, and the host is added, all with one approval. The " \
 	    "default of --address is the old member's.\n" \
 	    "If the command is interrupted, run it again to continue." TOKEN_PINS) \
@@ -480,16 +480,16 @@ const struct option_text command_option_texts[] = {
 	ROW(certificate_revoke_run, CURRENT_VIEW, "certificate revoke", "WHAT", \
 	    "conf passphrase-file yes", \
 	    "revoke an identity or one key on all members, open connections included", \
-	    "client:NAME, or admin:, auditor:, backup:, node:    every certificate of that " \
-	    "identity, recorded or not\n" \
-	    "a certificate's file, a serial or a key hash        every certificate for that key\n" \
+	    "If WHAT is client:NAME, or the same with admin:, auditor:, backup: or node:, it " \
+	    "means every certificate of that identity, recorded or not.\n" \
+	    "A certificate's file, a serial or a key hash means every certificate for that key.\n" \
 	    "No administrator can undo this. Asks for confirmation for a member, your own " \
 	    "certificate and the last administrator's.") \
 	ROW(certificate_forget_run, CURRENT_VIEW, "certificate forget", "[WHAT]", \
 	    "conf passphrase-file since socket until yes", \
 	    "remove the records and revocations that a stolen certificate has made", \
 	    "WHAT is that certificate's file, serial or key hash. Needs --since. Without WHAT it " \
-	    "needs --until too, and removes all\n" \
+	    "needs --until too, and removes all " \
 	    "entries of that time, whoever made them. Only for root on a node. Asks for " \
 	    "confirmation on the terminal.") \
 	ROW(certificate_record_run, CURRENT_VIEW, "certificate record", "FILE", \
@@ -507,7 +507,7 @@ const struct option_text command_option_texts[] = {
 	ROW(audit_export_run, PLAIN, "audit export", NULL, "conf follow format head output", \
 	    "write the whole audit trail, or its new records, for a collector", \
 	    "With --head and --output no record is lost or repeated, whenever the command is " \
-	    "stopped. Records that were pruned before the\n" \
+	    "stopped. Records that were pruned before the " \
 	    "export, or lost in a restore, are reported on stderr and by a line of the type gap " \
 	    "or fork.") \
 	ROW(audit_head_run, PLAIN, "audit head", NULL, "conf", \
@@ -515,7 +515,7 @@ const struct option_text command_option_texts[] = {
 	ROW(audit_verify_run, PLAIN, "audit verify", "FILE...", "after allow-gaps head", \
 	    "check exported records against a head that was kept", \
 	    "Name the files in their order; - is stdin. Needs no node and no secret. Exits with " \
-	    "1, and names the file and the line, if a\n" \
+	    "1, and names the file and the line, if a " \
 	    "record was changed, removed, added, repeated, moved or cut off.") \
 	ROW(backup_save_run, PLAIN, "backup save", "[FILE]", "conf folder force keep", \
 	    "back up all keys and settings while the cluster serves", \
@@ -569,8 +569,7 @@ const struct option_text command_option_texts[] = {
 	    "dir nodes module no-copying resident token transport witness kmip", \
 	    "create a cluster on this machine, or start an existing one (or one node of it)", \
 	    "An existing cluster keeps its settings and keys. DIR holds ordinary settings files, " \
-	    "so\n" \
-	    "`cratond -c DIR/NODE/cratond.conf` also runs a node. Source DIR/env to use the " \
+	    "so `cratond -c DIR/NODE/cratond.conf` also runs a node. Source DIR/env to use the " \
 	    "cluster from a shell.\n" \
 	    "One of the nodes serves a status page at http://localhost:9740/, if that port is " \
 	    "free.") \
@@ -631,7 +630,7 @@ const struct command_group command_groups[] = {
 	{ "client", "add, renew, list and remove applications' hosts" },
 	{ "certificate", "issue, renew and revoke certificates" },
 	{ "authority", "change to a new certificate authority" },
-	{ "approver", "manage the administrators who vote on dangerous acts" },
+	{ "approver", "manage the administrators who vote on requests for approval" },
 	{ "cluster", "verify the cluster, and show and change its settings" },
 	{ "member", "add, change and remove nodes" },
 	{ "audit", "read, export and verify the audit trail" },
@@ -639,6 +638,14 @@ const struct command_group command_groups[] = {
 	{ "spare", "manage spare tokens" },
 	{ "dev", "run a test cluster on this machine" },
 	{ NULL, NULL },
+};
+
+const struct command_section command_sections[] = {
+	{ "Try out and diagnose", "dev status checkup doctor", "debug" },
+	{ "Serve applications", "slot key client", NULL },
+	{ "Run the cluster", "member cluster backup spare", "snapshot transfer" },
+	{ "Control access", "certificate authority approve audit", "approver" },
+	{ NULL, NULL, NULL },
 };
 
 const struct command_choice command_choices[] = {

@@ -133,7 +133,7 @@
 	FLAG(no_server, "no-server", "let calls fail at once while no node answers") \
 	VALUE(nodes, "nodes", "N", "the number of nodes; 1 to 9, default: 3") \
 	FLAG(not_extractable, "not-extractable", \
-	     "with --all, make the keys sensitive and not extractable in the slot") \
+	     "with --all, make the keys sensitive and non-extractable in the slot") \
 	VALUE(number, "number", "N", \
 	      "which one, if the slot is kept several times; `craton slot list` shows the " \
 	      "numbers") \
@@ -220,7 +220,7 @@
 	VALUE(user, "user", "USER", "the user who owns the key, on the host that gets the files") \
 	VALUE(version, "version", "N|all", "one version of a master key, or all") \
 	FLAG(withdraw, "withdraw", \
-	     "take back your vote, or the whole act if you have asked for it") \
+	     "take back your vote, or the whole request for approval if you have made it") \
 	FLAG(kmip, "kmip", "also run craton-kmip, from now on; NODE may then be kmip") \
 	VALUE(action, "action", "ACTION", "only records of this action; such as key.rotate") \
 	VALUE(kmip_client, "kmip-client", "NAME", "only records that name this KMIP client") \

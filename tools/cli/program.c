@@ -19,6 +19,7 @@ static const struct program program = {
 	.options = command_options,
 	.option_texts = command_option_texts,
 	.groups = command_groups,
+	.sections = command_sections,
 	.choices = command_choices,
 };
 

@@ -7,6 +7,7 @@ extern const struct option command_options[];
 extern const struct option_text command_option_texts[];
 extern const struct command commands[];
 extern const struct command_group command_groups[];
+extern const struct command_section command_sections[];
 extern const struct command_choice command_choices[];
 
 /* Runs the command that the arguments name, and returns the process's exit status. */

@@ -341,7 +341,7 @@ static const struct command command_rows[] = {
 	  "dir pin-file so-pin-file from-so-pin-file slot-pin-file level environment "
 	  "init-arguments set allow allow-usb resident-no-pin resident-check-interval port "
 	  "client-port http-port",
-	  "set up one server with its HSMs, or add a token, key or user to it",
+	  "set up one server with its HSMs, or add a token, key or user",
 	  "Asks for the HSMs' user PINs and for the slot's new PIN. Without --new-keys it writes "
 	  "nothing into the HSMs.\n"
 	  "Give an option of a token once for all tokens, or once for each, in the order of "
@@ -367,13 +367,14 @@ static const struct command command_rows[] = {
 	  "The node stops serving the offer's keys. They stay in the token, and stay attached.",
 	  false, withdraw_run },
 	{ "recover", NULL, "config address end-logins yes",
-	  "continue with this node alone, after the majority of the nodes is lost for good", NULL,
-	  false, recover_run },
+	  "continue with this node alone, if the majority is lost for good", NULL, false,
+	  recover_run },
 	{ "restore", "BACKUP", "config address copy end-logins yes",
-	  "rebuild a cluster from a backup, on this node alone, after all nodes are lost", NULL,
-	  false, restore_run },
+	  "rebuild a cluster from a backup, after all nodes are lost",
+	  "The cluster then has only this node.", false, restore_run },
 	{ "extract", "BACKUP", "config slot pin-file dry-run accept-missing yes",
-	  "make a slot's objects ordinary objects of a spare token, for use without Craton",
+	  "put a slot's objects into a spare token, for use without Craton",
+	  "They become ordinary objects of that token.\n"
 	  "Ends by removing the token's domain keys, so it must not be the domain's last token.\n"
 	  "Needs no running cluster. If the command is interrupted, run it again to continue.",
 	  false, extract_run },
@@ -463,6 +464,14 @@ static const struct command_group groups[] = {
 	{ NULL, NULL },
 };
 
+static const struct command_section sections[] = {
+	{ "Set up a node", "init join standalone", "found" },
+	{ "Manage its token and certificate", "domain pin offer certificate",
+	  "offers withdraw token reload" },
+	{ "Recover from a loss, or leave", "recover restore extract", NULL },
+	{ NULL, NULL, NULL },
+};
+
 static const struct command_choice choices[] = {
 	{ "-c", "FILE" },
 	{ "--conf", "FILE" },
@@ -486,11 +495,13 @@ static const char *const getopt_releases[] = {
 const struct program cratond_program = {
 	.name = "cratond",
 	.version = CRATON_VERSION,
-	.synopsis = "init|join|standalone [OPTION]...  or  cratond -c FILE [COMMAND] [OPTION]...",
+	.synopsis = "init|join|standalone [OPTION]...",
+	.second_synopsis = "-c FILE [COMMAND] [OPTION]...",
 	.settings_option = "config",
 	.commands = command_rows,
 	.options = option_rows,
 	.groups = groups,
+	.sections = sections,
 	.choices = choices,
 	.option_texts = option_texts,
 	.getopt_releases = getopt_releases,

@@ -130,7 +130,8 @@ static const struct option option_rows[] = {
 	  .summary = "a further name or address for the server's certificate; may be repeated",
 	  .is_list = true },
 	{ "keys", "readable|closed", offsetof(struct options, keys),
-	  .summary = "whether clients can fetch new keys; default readable" },
+	  .summary = "whether clients can fetch new keys; closed makes them non-extractable; "
+	             "default readable" },
 	{ "group", "GROUP", offsetof(struct options, group),
 	  .summary = "a group of clients, which share their objects" },
 	{ "from-group", "GROUP", offsetof(struct options, from_group),
@@ -186,7 +187,7 @@ static const struct command command_rows[] = {
 	{ "", NULL, "conf no-json", "the same as serve", .run = run_serve },
 	{ "serve", NULL, "conf no-json", "serve KMIP until SIGTERM", .run = run_serve },
 	{ "init", NULL, "conf user client group listen name keys cipher-suites key-type",
-	  "write the settings and TLS files, and print the database's settings",
+	  "write the settings and TLS files; print the database's settings",
 	  "It uses the craton.conf beside the settings, or else that of any application. It asks "
 	  "for the slot's PIN unless $CRATON_PIN is set.\n"
 	  "It can be repeated, and overwrites no key.",
@@ -250,6 +251,12 @@ static const struct option_text option_texts[] = {
 	{ .command = NULL },
 };
 
+static const struct command_section sections[] = {
+	{ "Set up and run the server", "init serve client renew", NULL },
+	{ "Manage its objects", "list create revoke destroy assign import", NULL },
+	{ NULL, NULL, NULL },
+};
+
 static const struct program program = {
 	.name = "craton-kmip",
 	.version = CRATON_VERSION,
@@ -258,6 +265,7 @@ static const struct program program = {
 	.commands = command_rows,
 	.options = option_rows,
 	.option_texts = option_texts,
+	.sections = sections,
 	.groups = (const struct command_group[]){ { "client", "add, list and remove KMIP clients" },
 	                                          { .name = NULL } },
 };

@@ -3,7 +3,8 @@
  *
  * An option may appear anywhere on the line, as --name VALUE or --name=VALUE. The argument `--`
  * ends the options. The only short options are -c and -h. The spellings -c, --conf and --config
- * mean the same option. */
+ * mean the same option. A line that begins with the word `help` asks for the help on the words
+ * after it. */
 #pragma once
 #include "common/base/err.h"
 #include <stdbool.h>
@@ -19,6 +20,9 @@
 
 /* The most times that a repeatable option may be given. */
 #define OPTION_LIST_MAX 64
+
+/* The width to which all help is wrapped. */
+#define COMMAND_HELP_COLUMNS 80
 
 /* The parsed option values of a command line. Each program defines this struct for itself. */
 struct options;
@@ -69,7 +73,9 @@ struct command {
 	/* A description of the command in one line. */
 	const char *summary;
 
-	/* Further text for the command's --help, or NULL. */
+	/* Further text for the command's --help, or NULL. It is wrapped when it is printed, so it
+	 * needs a line end only between paragraphs. A line with two spaces in a row is a row of a
+	 * table, and continues under its second column. */
 	const char *help;
 
 	/* True if the command is meant only for other programs, and is left out of the help. */
@@ -93,6 +99,20 @@ struct command_group {
 	const char *summary;
 };
 
+/* A heading in the help, with the commands under it. Both lists have the names of groups and of
+ * one-word commands, separated by spaces. A command that is in no section is still shown: the
+ * overview names it, and the list of all commands has it under "Other commands". */
+struct command_section {
+	const char *heading;
+
+	/* The names that get a row with their summary in the overview, which has to fit on a screen
+	 * of 24 lines. */
+	const char *main_words;
+
+	/* The names that the overview only mentions at its end, or NULL. */
+	const char *further_words;
+};
+
 /* Tells shell completion which values to offer where the help text's placeholder does not say. */
 struct command_choice {
 	/* The place on the command line where the values are offered: after this option, or after
@@ -111,12 +131,16 @@ struct program {
 	/* The text that follows the program's name in the "usage:" line of the overview. */
 	const char *synopsis;
 
+	/* Another form of the command line, which gets a line of its own. May be NULL. */
+	const char *second_synopsis;
+
 	/* The long name of the option that -c stands for. */
 	const char *settings_option;
 
 	const struct command *commands;
 	const struct option *options;
 	const struct command_group *groups;
+	const struct command_section *sections;
 	const struct command_choice *choices;
 
 	/* Help texts of options that differ in certain commands. May be NULL. */
@@ -152,11 +176,14 @@ struct command_line {
 	const char *given[COMMAND_OPTIONS_MAX];
 
 	bool wants_help, wants_version;
+
+	/* True if the line has --all. With `wants_help`, it asks for the list of all commands. */
+	bool wants_all;
 };
 
 /* Parses the arguments into `line`, and stores the option values in `options`, which the caller
  * must have zeroed. If the command line is invalid, prints the reason to `messages` and returns
- * false. */
+ * false. For a mistyped command or option it also prints the nearest ones. */
 bool command_parse(const struct program *program, int argc, char **argv, FILE *messages,
                    struct options *options, struct command_line *line);
 
@@ -170,8 +197,12 @@ bool command_lists(const char *list, const char *name);
  * Otherwise returns false, and the caller runs the command. */
 bool command_answer(const struct program *program, const struct command_line *line);
 
-/* Prints the usage line and the list of commands. If `group` is the name of a group of commands,
- * only the commands of that group are listed. */
+/* Prints the help that `line` asks for: that of its command or its group, the list of all commands,
+ * or the overview. */
+void command_print_help(const struct program *program, const struct command_line *line, FILE *out);
+
+/* Prints the overview, which shows the groups and commands under their headings on one screen. If
+ * `group` is the name of a group, it lists the commands of that group instead. */
 void command_print_overview(const struct program *program, const char *group, FILE *out);
 
 /* Returns a copy of `option` with the placeholder and summary that apply to `command` (see struct

@@ -1,6 +1,9 @@
 /* From the arguments to a command, its operands and its options. */
-#include "common/base/command/command.h"
+#include "common/base/command/command_private.h"
 #include <string.h>
+
+#define NO_SUCH_OPTION "no such option:"
+#define ALL_ARGUMENT "--all"
 
 static const struct option help_option = { .name = "help" }, version_option = { .name = "version" };
 
@@ -11,6 +14,8 @@ struct command_parser {
 	struct command_line *line;
 	/* the first mistake; it is reported once the command is known */
 	const char *error, *culprit;
+	/* True if the help was asked for only by the word `help` before other words. */
+	bool has_help_word;
 };
 
 bool command_lists(const char *list, const char *name)
@@ -37,6 +42,11 @@ static void note_error(struct command_parser *parser, const char *error, const c
 		return;
 	parser->error = error;
 	parser->culprit = culprit;
+}
+
+static bool begins_with_help(const struct command_line *line)
+{
+	return line->word_count > 0 && strcmp(line->words[0], "help") == 0;
 }
 
 /* ---- options */
@@ -106,7 +116,7 @@ static void take_option(struct command_parser *parser, const struct option *opti
                         const char *joined, const char *argument)
 {
 	if (!option)
-		note_error(parser, "no such option:", argument);
+		note_error(parser, NO_SUCH_OPTION, argument);
 	else if (!option->value && joined)
 		note_error(parser, "this option takes no value:", argument);
 	else if (option == &help_option)
@@ -144,6 +154,12 @@ static void take_long_option(struct command_parser *parser, const char *argument
 	const char *name = argument + 2, *equals = strchr(name, '=');
 	size_t size = strcspn(name, "=");
 	const struct option *option = find_option(parser->program, name, size);
+	if (strcmp(argument, ALL_ARGUMENT) == 0) {
+		parser->line->wants_all = true;
+		if (!option)
+			return; /* check_all_option decides, when the whole line is known */
+	}
+
 	if (!option && (name = expand_abbreviation(parser->program, name, &size)))
 		option = find_option(parser->program, name, size);
 	take_option(parser, option == &version_option ? choose_version_option(parser) : option,
@@ -186,7 +202,38 @@ static void read_arguments(struct command_parser *parser)
 	}
 }
 
+/* Every program accepts --all in a request for help, even if it has no such option. */
+static void check_all_option(struct command_parser *parser)
+{
+	struct command_line *line = parser->line;
+
+	/* With getopt's rules, the arguments after --help have not been read. */
+	for (char **unread = parser->next; unread < parser->end; unread++)
+		if (line->wants_help && strcmp(*unread, ALL_ARGUMENT) == 0)
+			line->wants_all = true;
+
+	bool is_help = line->wants_help || begins_with_help(line);
+	if (line->wants_all && !is_help && !find_option(parser->program, "all", strlen("all")))
+		note_error(parser, NO_SUCH_OPTION, ALL_ARGUMENT);
+}
+
 /* ---- words */
+
+/* Turns `help WORDS` into `WORDS --help`. */
+static void take_help_word(struct command_parser *parser)
+{
+	struct command_line *line = parser->line;
+	if (!begins_with_help(line) || line->word_count == 1)
+		return;
+
+	line->word_count--;
+	for (int i = 0; i < line->word_count; i++)
+		line->words[i] = line->words[i + 1];
+	line->words[line->word_count] = NULL;
+
+	parser->has_help_word = !line->wants_help && !line->wants_version;
+	line->wants_help = true;
+}
 
 /* The number of words in the command's name, if the line begins with them; else -1. */
 static int match_words(const struct command *command, const struct command_line *line)
@@ -241,9 +288,17 @@ static bool report_error(const struct command_parser *parser, const char *dashes
 {
 	const char *program = parser->program->name,
 		   *command = parser->line->command ? parser->line->command->name : "";
+	bool is_unknown_option = strcmp(parser->error, NO_SUCH_OPTION) == 0;
+	struct shown_argument option = command_show_argument(parser->culprit);
+
 	fprintf(messages, "%s: %s%s%s %s%s; see `%s %s%s--help`\n", program, command,
-	        *command ? ": " : "", parser->error, dashes, parser->culprit, program, command,
+	        *command ? ": " : "", parser->error, dashes,
+	        is_unknown_option ? option.text : parser->culprit, program, command,
 	        *command ? " " : "");
+
+	if (is_unknown_option)
+		command_suggest_option(parser->program, parser->line->command,
+		                       parser->culprit + strspn(parser->culprit, "-"), messages);
 	return false;
 }
 
@@ -257,45 +312,25 @@ static const char *find_foreign_option(const struct program *program,
 	return line->wants_version && *line->command->name ? "version" : NULL;
 }
 
-static bool report_second_word(const struct program *program, const struct command_line *line,
-                               FILE *messages)
-{
-	const char *previous = NULL, *separator = "";
-	size_t size = strlen(line->words[0]);
-	fprintf(messages, "%s: %s %s: no such command; there are ", program->name, line->words[0],
-	        line->words[1]);
-	for (const struct command *command = program->commands; command->name; command++) {
-		if (command->hidden || strncmp(command->name, line->words[0], size) != 0 ||
-		    command->name[size] != ' ')
-			continue;
-		if (previous) {
-			fprintf(messages, "%s%s", separator, previous);
-			separator = ", ";
-		}
-		previous = command->name + size + 1;
-	}
-	fprintf(messages, "%s%s\n", *separator ? " and " : "", previous ? previous : "");
-	return false;
-}
-
 static bool check_without_command(const struct command_parser *parser, FILE *messages)
 {
 	const struct program *program = parser->program;
 	struct command_line *line = parser->line;
 	const char *first = line->word_count ? line->words[0] : "";
 	bool is_group = command_is_group(program, first);
-	if (line->word_count == 1 && strcmp(first, "help") == 0)
+	bool ignores_words = program->getopt_releases && !parser->has_help_word;
+
+	if (line->word_count == 1 && begins_with_help(line))
 		return line->wants_help = true;
-	if ((line->wants_help || line->wants_version) &&
-	    (program->getopt_releases || !line->word_count))
+	if ((line->wants_help || line->wants_version) && (ignores_words || !line->word_count))
 		return true;
 	if (line->wants_help && is_group && line->word_count == 1)
 		return true;
-	if (is_group && line->word_count > 1)
-		return report_second_word(program, line, messages);
-	if (!is_group && line->word_count)
-		fprintf(messages, "%s: no such command: %s\n", program->name, first);
-	command_print_overview(program, first, messages);
+
+	if (!line->word_count || (is_group && line->word_count == 1))
+		command_print_overview(program, first, messages);
+	else
+		command_report_unknown(program, line, messages);
 	return false;
 }
 
@@ -309,6 +344,8 @@ bool command_parse(const struct program *program, int argc, char **argv, FILE *m
 		                         .line = line };
 	*line = (struct command_line){ .command = NULL };
 	read_arguments(&parser);
+	check_all_option(&parser);
+	take_help_word(&parser);
 	find_command(&parser);
 	if (parser.error && (line->command || !line->word_count || program->getopt_releases))
 		return report_error(&parser, "", messages);
@@ -316,6 +353,6 @@ bool command_parse(const struct program *program, int argc, char **argv, FILE *m
 		return check_without_command(&parser, messages);
 	if (program->getopt_releases || !(parser.culprit = find_foreign_option(program, line)))
 		return true;
-	parser.error = "no such option:";
+	parser.error = NO_SUCH_OPTION;
 	return report_error(&parser, "--", messages);
 }

@@ -42,7 +42,10 @@ class Release:
 
     def list_commands(self, program):
         """Each command with its options. The command "" of cratond runs the node."""
-        names = [re.match(r"[a-z-]+( [a-z-]+)?", line[2:24])[0] for line in self.read_help(program).splitlines() if re.match(r"  [a-z]", line)]
+        listing = self.read_help(program)
+        if "help --all" in listing:    # after 0.5.0, --help alone is an overview
+            listing = self.read_help(program, "--all")
+        names = [re.match(r"[a-z-]+( [a-z-]+)?", line[2:24])[0] for line in listing.splitlines() if re.match(r"  [a-z]", line)]
         commands = {name: set(re.findall(r"^  (--[a-z-]+)", self.read_help(program, *name.split()), re.M)) for name in names}
         if program != "cratond":
             return commands

@@ -10,6 +10,7 @@ SKIPPED_FILES = {"debian/changelog"}
 # Arguments of a format that hold the beginning of a command, as patterns for their C expressions.
 COMMAND_ARGUMENTS = {
     r"craton\.text|format_craton\(.*": "craton",
+    r"program->name": "craton",    # the shared parser; each program has the same help
     r"command_session_name_program\(.*": "craton-kmip",
     r"(\w+(->|\.))?renewal\.text": "craton-kmip renew",
     r"standalone_format_command\(.*": "cratond standalone",

@@ -20,3 +20,10 @@ test('base: crypto_policy', executable('test-base-crypto_policy', 'crypto_policy
   suite: ['unit', 'base'], timeout: 300, depends: approved_provider, env: ['APPROVED_PROVIDER=' + approved_provider.full_path()])
 test('base: sqlite_wal', executable('test-base-sqlite_wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite_wal_dep, base_dep, cunit]),
   suite: ['unit', 'base'], timeout: 300)
+test('base: command_line', executable('test-base-command_line', 'command_line.c', include_directories: top, dependencies: [command_dep, cunit]),
+  suite: ['unit', 'base'], timeout: 300)
+foreach name, parts : { 'craton': [craton, cli_dep], 'cratond': [cratond, cratond_dep], 'craton-kmip': [craton_kmip, kmip_dep] }
+  test('help: ' + name, executable('test-help-' + name, 'program_help.c', objects: parts[0].extract_all_objects(recursive: false),
+    include_directories: top, dependencies: [parts[1], cunit], link_args: ['-Wl,--wrap=command_parse', '-Wl,--strip-debug']),
+    suite: ['unit', 'base'], timeout: 300)
+endforeach

@@ -253,7 +253,7 @@ static void audit_is_a_command_and_a_group(void)
 {
 	check_command("--help", 0, "--key KEY ");
 	check_printed("--help", "audit verify FILE...");
-	check_command("exprot", 2, "there are export, head and verify");
+	check_command("exprot", 2, "Did you mean `craton audit export`?");
 	check_command("verify", 2, "missing argument");
 }
 

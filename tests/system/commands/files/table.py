@@ -6,7 +6,7 @@ FOLLOWS, FOLLOWS_OWN, REFUSES = "follows", "follows only a link of the user's ow
 
 @dataclasses.dataclass
 class Row:
-    command: str      # as --help lists it
+    command: str      # as `help --all` lists it
     arguments: str    # the rest of a line for bash
     scene: str        # the function of scenes.sh that fills the folder d. If it makes the file, the command replaces it.
     file: str         # in d; a pattern if the command chooses the name
