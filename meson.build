@@ -16,6 +16,13 @@ add_project_arguments(cc.get_supported_arguments(
 add_project_arguments('-DCRATON_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 version_numbers = ['-DCRATON_MAJOR=' + meson.project_version().split('.')[0], '-DCRATON_MINOR=' + meson.project_version().split('.')[1]]
 
+# The default build type is for trying out and for development, so it saves the compiler's time. Its debug information has lines but no variables,
+# and code whose speed hardly matters, such as the commands', is compiled with `lightly_optimised`. Packages have another build type, and get neither saving.
+lightly_optimised = []
+if get_option('debug') and get_option('optimization') == '2'
+  add_project_arguments('-g1', language: 'c')
+  lightly_optimised = ['-Og']
+endif
 if get_option('b_sanitize') != 'none'
   add_project_arguments('-DPATIENCE_FACTOR=4', language: 'c') # tests/support/await.h
 endif
@@ -62,10 +69,10 @@ endforeach
 # The programs, declared here so that they land at the top of the build folder.
 # (each: cratond, craton, craton-kmip, libcraton-pkcs11.so)
 cratond = executable('cratond', 'tools/commands/main.c', dependencies: cratond_dep, include_directories: top,
-  c_args: escaped_output, install: true, install_dir: get_option('sbindir'))
+  c_args: command_args, install: true, install_dir: get_option('sbindir'))
 craton = executable('craton', 'tools/cli/main.c', dependencies: cli_dep, include_directories: top, install: true)
 craton_kmip = executable('craton-kmip', 'tools/kmip/main.c', dependencies: kmip_dep, include_directories: top,
-  c_args: escaped_output, install: true, install_dir: get_option('sbindir'))
+  c_args: command_args, install: true, install_dir: get_option('sbindir'))
 # What an application loads. It stays mapped once loaded (nodelete): an application may call dlclose without
 # C_Finalize while another of its threads, or the one that probes lost members, is inside. Its function lists hold its own
 # functions (Bsymbolic), whatever else in the process has the same names.

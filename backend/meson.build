@@ -50,6 +50,6 @@ backend_lib = static_library('backend',
   'survey/question/question.c', 'survey/question/question_answers.c', 'survey/question/question_cases.c', 'survey/question/question_classify.c',
   'survey/question/question_calls.c', 'survey/question/question_exchange.c', 'survey/question/question_fixed.c', 'survey/question/question_input.c', 'survey/question/question_judge.c', 'survey/question/question_keys.c',
   'survey/question/question_derive.c', 'survey/question/question_reference.c', 'survey/question/question_run.c', 'survey/question/question_set_keys.c',
-  include_directories: top, dependencies: [backend_key_dep, backend_worker_dep])
+  include_directories: top, dependencies: [backend_key_dep, backend_worker_dep], c_args: lightly_optimised)
 backend_dep = declare_dependency(link_with: backend_lib, include_directories: top, dependencies: [backend_key_dep, backend_worker_dep, backend_second_dep])
 subdir('selftest')

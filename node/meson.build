@@ -48,7 +48,7 @@ subdir('crypt')
 # Checks of all that the settings name, and the user that the node's files belong to.
 node_config_lib = static_library('node-config',
   'config/config_addresses.c', 'config/config_files.c', 'config/service_user.c', 'config/so_pin.c', 'config/so_pin_guard.c',
-  include_directories: top, dependencies: node_state_dep, c_args: escaped_output)
+  include_directories: top, dependencies: node_state_dep, c_args: command_args)
 node_config_dep = declare_dependency(link_with: node_config_lib, include_directories: top, dependencies: node_state_dep)
 # The domain keys for a further token, and joining by a code.
 subdir('enrol')

@@ -22,14 +22,15 @@
  *    of the entry being applied, so it is the same on every node. */
 #pragma once
 #include "common/base/crypto/digest.h"
-#include "store/setting_types.h"
-#include "store/sql/database.h"
+#include "common/base/err.h"
 #include "common/wire/levels.h"
+#include "store/setting_types.h"
 #include <inttypes.h>
 
 /* The level (format version) of release 0.1.0. The events of that release have Event.level 0. */
 #define LEVEL_FIRST 1
 
+struct database;
 struct directory;
 
 /* Returns the cluster's level (the version of its formats) as of the last committed transaction.

@@ -12,8 +12,13 @@
  * CUnit's comparisons are replaced by ones that print both values when they fail. */
 #pragma once
 #include "tests/support/await.h"
+/* CUnit includes <math.h> only for its comparison of doubles, and that header takes a fifth of a
+ * test's compile time. So its guard is set here. A test that needs it includes it itself. */
+#pragma push_macro("_MATH_H")
+#define _MATH_H 1
 #include <CUnit/Basic.h>
 #include <CUnit/CUnit.h>
+#pragma pop_macro("_MATH_H")
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>

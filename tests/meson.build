@@ -1,7 +1,5 @@
 # Optimising the tests' own code would take longer than running it.
-# Its debug information has lines but no variables, unless the whole build is unoptimised (-Doptimization=0).
-lines_only = declare_dependency(compile_args: get_option('debug') and get_option('optimization') != '0' ? ['-g1'] : [])
-unoptimised = declare_dependency(compile_args: ['-O0', '-U_FORTIFY_SOURCE'], dependencies: lines_only)
+unoptimised = declare_dependency(compile_args: ['-O0', '-U_FORTIFY_SOURCE'])
 # GNU ld takes more than twice as long for the hundreds of test programs. Builds with clang name their own linker.
 # mold 1.10 is no alternative: it loops without end on some inputs.
 quick_link = declare_dependency(link_args: cc.get_id() == 'gcc' ? cc.get_supported_link_arguments('-fuse-ld=lld') : [])

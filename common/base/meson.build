@@ -9,11 +9,11 @@ base_lib = static_library('base',
   'write/access.c', 'write/draft.c', 'write/place.c',
   include_directories: top, dependencies: [crypto, threads], pic: true)
 base_dep = declare_dependency(link_with: base_lib, include_directories: top, dependencies: [crypto, threads])
-# For the sources that print to a terminal.
-escaped_output = ['-include', 'common/base/terminal/output_stdio.h']
+# For the sources of commands. The header escapes what they print to a terminal.
+command_args = ['-include', 'common/base/terminal/output_stdio.h'] + lightly_optimised
 # The command lines of both programs.
 command_lib = static_library('command', 'command/completion.c', 'command/help.c', 'command/parse.c', 'command/suggest.c', 'command/wrap.c', include_directories: top, dependencies: base_dep,
-  c_args: escaped_output)
+  c_args: command_args)
 command_dep = declare_dependency(link_with: command_lib, include_directories: top, dependencies: base_dep)
 # For the modules that keep their data in SQLite.
 sqlite_wal_lib = static_library('sqlite-wal', 'sqlite_wal.c', include_directories: top, dependencies: [sqlite, threads])

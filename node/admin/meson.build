@@ -5,5 +5,5 @@ node_admin_lib = static_library('node-admin',
   'followers.c', 'member/member_change.c', 'member/member_list.c', 'certificate/renewal.c', 'settings.c', 'member/spare.c', 'member/spare_admission.c', 'status/status.c', 'status/status_pins.c', 'status/status_periods.c', 'status/status_resident.c', 'status/status_vitals.c', 'certificate/tls_requests.c', 'status/tokens.c', 'key/undelete.c', 'upgrade.c', 'certificate/upkeep.c',
   'key/verify.c', 'key/verify_objects.c',
   include_directories: top,
-  dependencies: node_admin_deps)
+  dependencies: node_admin_deps, c_args: lightly_optimised)
 node_admin_dep = declare_dependency(link_with: node_admin_lib, include_directories: top, dependencies: node_admin_deps)

@@ -7,5 +7,5 @@ enrolment_pb_lib = static_library('enrolment-pb', enrolment_pb, include_director
 node_enrol_deps = [node_health_dep, node_config_dep]
 node_enrol_lib = static_library('node-enrol',
   'applicant.c', 'certificates.c', 'connection_messages.c', 'host_files.c', 'listener.c', 'message.c', 'sponsor.c', 'sponsor_call.c', enrolment_pb[1],
-  link_with: enrolment_pb_lib, include_directories: top, dependencies: node_enrol_deps, c_args: escaped_output)
+  link_with: enrolment_pb_lib, include_directories: top, dependencies: node_enrol_deps, c_args: command_args)
 node_enrol_dep = declare_dependency(link_with: node_enrol_lib, include_directories: top, dependencies: node_enrol_deps)

@@ -9,6 +9,7 @@
  * write. */
 #pragma once
 #include "store/audit.h"
+#include "store/sql/database.h"
 #include "store/sql/rows.h"
 
 /* One row of an audit chain's table. The column `body` has this format:

@@ -1,7 +1,7 @@
 # The cluster simulator: at least 2,000 seeds over 1 to 15 nodes, and one build for each mistake that it must find.
 sim_sources = files('access.c', 'client.c', 'connection.c', 'copies.c', 'disk.c', 'era.c', 'hang.c', 'health.c', 'link.c', 'machine.c', 'main.c', 'nemesis.c', 'network.c', 'node.c', 'operator.c',
   'oracle.c', 'oracle_configuration.c', 'random.c', 'restart.c', 'run.c', 'stop.c', 'witness.c')
-sim = executable('sim', sim_sources, dependencies: [raft_dep, lines_only, quick_link])
+sim = executable('sim', sim_sources, dependencies: [raft_dep, quick_link])
 # what a sanitizer finds ends the seed
 sim_environment = ['UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1']
 # Name, arguments, the number of seeds for scripts/test, and of further ones for scripts/soak. Sanitizers are slow, and get a tenth of the first.
@@ -46,7 +46,7 @@ foreach mistake, file : get_option('b_sanitize') == 'none' ? {
 } : {}
   test('sim: finds ' + mistake.replace('_', ' '),
     executable('sim-' + mistake.replace('_', '-'), '../../raft' / file, objects: sim.extract_all_objects(recursive: false),
-      dependencies: [raft_dep, lines_only, quick_link], c_args: '-DPLANT_' + mistake.to_upper()),
+      dependencies: [raft_dep, quick_link], c_args: '-DPLANT_' + mistake.to_upper()),
     suite: ['sim', 'soak'], timeout: 900, env: sim_environment,
     args: {'wait_for_far': ['--far-learners', '--nodes', '15'], 'no_loyalty': ['--broken-link'],
       'wait_for_hung': ['--hung-disk', '--nodes', '3']}.get(mistake, ['--nodes', '3']) +

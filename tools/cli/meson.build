@@ -16,7 +16,7 @@
 # For all commands: an administrator's settings, tables, archives, and the cluster's status.
 cli_shared_deps = [admin_dep, command_dep, pki_dep]
 cli_shared_lib = static_library('cli-shared', 'command.c', 'print.c', 'status.c', 'tar.c',
-  dependencies: cli_shared_deps, c_args: escaped_output)
+  dependencies: cli_shared_deps, c_args: command_args)
 cli_shared_dep = declare_dependency(link_with: cli_shared_lib, dependencies: cli_shared_deps)
 
 foreach part : [
@@ -29,5 +29,5 @@ endforeach
 # The program: its table of commands, its entry point, and craton cluster.
 cli_deps = [cli_backup_dep, cli_certificate_dep, cli_checkup_dep, cli_debug_dep, cli_dev_dep, cli_install_dep, cli_resident_dep, cli_verify_dep]
 cli_lib = static_library('cli', 'cluster.c', 'commands.c', 'program.c',
-  dependencies: cli_deps, c_args: escaped_output)
+  dependencies: cli_deps, c_args: command_args)
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: cli_deps)

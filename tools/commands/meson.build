@@ -10,5 +10,5 @@ cratond_lib = static_library('cratond-commands',
   'replace/old_state_copy.c', 'replace/old_states.c', 'replace/other_tokens.c', 'replace/replace.c', 'replace/replace_objects.c',
   'replace/replace_report.c', 'replace/replace_state.c', 'replace/replace_token.c', 'replace/retire.c',
   'recover.c', 'recovery_source.c', 'refound.c', 'restore.c', 'running_member.c', 'tls_commands.c', 'token_pin.c',
-  include_directories: top, dependencies: standalone_dep, c_args: escaped_output)
+  include_directories: top, dependencies: standalone_dep, c_args: command_args)
 cratond_dep = declare_dependency(link_with: cratond_lib, include_directories: top, dependencies: standalone_dep)

@@ -27,5 +27,5 @@ kmip_lib = static_library('kmip-program',
   'setup/tls_pair.c',
   'trust.c',
   include_directories: top,
-  dependencies: [audit_dep, command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd], c_args: escaped_output)
+  dependencies: [audit_dep, command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd], c_args: command_args)
 kmip_dep = declare_dependency(link_with: kmip_lib, dependencies: [kmip_import_dep, audit_dep, command_dep, exam_dep, json_output_dep, kmip_service_dep, loader_dep, pki_dep, systemd])

@@ -28,7 +28,7 @@ foreach function : ['clock_gettime', 'poll', '__poll_chk', 'group_wait', 'call_n
   call_simulation_wraps += '-Wl,--wrap=' + function
 endforeach
 call_simulation = executable('test-ha-call_simulation', 'call_simulation.c', 'call_simulation_clock.c', 'call_simulation_cluster.c',
-  'call_simulation_members.c', 'call_simulation_mistakes.c', '../../sim/random.c', include_directories: top, dependencies: [ha_dep, threads, lines_only, quick_link],
+  'call_simulation_members.c', 'call_simulation_mistakes.c', '../../sim/random.c', include_directories: top, dependencies: [ha_dep, threads, quick_link],
   link_args: call_simulation_wraps)
 test('ha: call simulation', call_simulation, suite: ['unit', 'ha'], timeout: 300,
   args: ['--seeds', get_option('b_sanitize') == 'none' ? '20000' : '2000']) # sanitizers are slow

@@ -129,7 +129,7 @@ endforeach
 test('node: program', executable('test-node-program', 'program.c', include_directories: top, dependencies: node_house_dep),
   suite: ['unit', 'node', 'long'], timeout: 300, depends: [cratond, fault_token], env: ['CRATOND=' + cratond.full_path(), 'FAULT_TOKEN=' + fault_token.full_path()])
 test('node: membership_simulation', executable('test-node-membership_simulation', 'membership_simulation.c', include_directories: top,
-  link_with: store_world, dependencies: [cratond_dep, threads, lines_only, quick_link]), suite: ['unit', 'node', 'no-tsan'], timeout: 300)
+  link_with: store_world, dependencies: [cratond_dep, threads, quick_link]), suite: ['unit', 'node', 'no-tsan'], timeout: 300)
 test('node: resident_keys', executable('test-node-resident_keys', 'resident_keys.c', include_directories: top,
   dependencies: [node_helpers['asks'], node_helpers['key_asks']], link_args: [patches_token, '-Wl,--wrap=key_test_secret']),
   suite: ['unit', 'node'], timeout: 300)

@@ -17,5 +17,5 @@ cli_key_lib = static_library('cli-key',
   'transfer/other_token.c', 'transfer/transport.c', 'transfer/wrapping.c',
   'period/by_label.c', 'period/due.c', 'period/period.c', 'period/plan.c', 'period/set.c',
   'wrapped/locked_file.c', 'wrapped/rewrap.c', 'wrapped/wrap.c', 'wrapped/wrap_cipher.c',
-  dependencies: cli_key_deps, c_args: escaped_output)
+  dependencies: cli_key_deps, c_args: command_args)
 cli_key_dep = declare_dependency(link_with: cli_key_lib, dependencies: cli_key_deps)

@@ -5,5 +5,5 @@ kmip_import_lib = static_library('kmip-import',
   'inventory.c',
   'original.c',
   'remote.c',
-  include_directories: top, dependencies: [json_output_dep, kmip_service_dep])
+  include_directories: top, dependencies: [json_output_dep, kmip_service_dep], c_args: lightly_optimised)
 kmip_import_dep = declare_dependency(link_with: kmip_import_lib, dependencies: [json_output_dep, kmip_service_dep])
