@@ -11,6 +11,6 @@ inih = dependency('inih')
 
 # README.md says what each folder is for. A folder comes after those whose programs it uses.
 foreach folder : ['support', 'fault', 'unit', 'sim', 'fuzz', 'conformance', 'released', 'system',
-                  'fault/approvals', 'fault/damage', 'fault/master_keys', 'fault/power', 'interop', 'package', 'sources', 'mistakes']
+                  'fault/access', 'fault/damage', 'fault/keys', 'fault/power', 'interop', 'package', 'sources', 'mistakes']
   subdir(folder)
 endforeach
