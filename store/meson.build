@@ -1,7 +1,9 @@
 # The directory, in three libraries. tests/sources/layers links each with those below it alone, so a call
 # upward does not link.
 #
-#	store (apply/, transfer/) → approval → records (sql/, read/, audit/)
+#	store (apply/, transfer/) → approval → records (sql/, read/, audit/, cluster/, slot/, object/)
+#
+# The last three hold what the directory knows about the cluster, about a slot and about an object.
 
 events_pb = custom_target('events.pb-c',
   input: 'events.proto', output: ['events.pb-c.c', 'events.pb-c.h'],

@@ -1,4 +1,4 @@
-# PKCS#11's constants and tables (attributes, mechanisms, key types, curves), and their encodings.
+# PKCS#11's constants. attribute/, key/ and mechanism/ have the tables and encodings of those, uri/ reads URIs, and proof/ makes the calls that prove a key.
 cryptoki_deps = [messages_dep, p11kit_header]
 cryptoki_lib = static_library('cryptoki',
   'attribute/attribute_form.c', 'attribute/attribute_match.c', 'attribute/attributes.c', 'attribute/attributes_native.c', 'mechanism/copying.c', 'key/curve.c',

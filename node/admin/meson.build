@@ -1,3 +1,4 @@
+# The handlers of administrators' requests. Those about certificates, keys, members and the status have a folder each.
 node_admin_deps = [node_resident_dep, node_backup_dep, node_enrol_dep, node_scrub_dep]
 node_admin_lib = static_library('node-admin',
   'member/admission.c', 'approvals.c', 'approver_state.c', 'audit_trail.c', 'backup.c', 'certificate/certificate.c', 'certificate/certificate_records.c', 'certificate/certificate_revocation.c', 'choice.c', 'consensus_requests.c', 'certificate/clients.c', 'status/diagnosis.c', 'member/duty.c', 'member/export_approval.c',

@@ -1,3 +1,5 @@
+# The KMIP service. message/ reads and writes KMIP's messages, operation/ performs the operations, and object/ maps managed objects to the slot's.
+# The files at the top hold the login to the slot, and the limits on time and memory.
 kmip_service_lib = static_library('kmip-service',
   'operation/admission.c',
   'message/attribute.c',
