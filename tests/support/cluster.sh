@@ -16,16 +16,17 @@ finish() {
 }
 trap finish EXIT
 
-# must_run COMMAND...: its output is in $dir/out, and is shown if it fails.
-must_run() { "$@" >"$dir/out" 2>&1 || { cat "$dir/out"; fail "${1##*/} ${*:2}"; }; }
+# admin ARGUMENT...: runs craton as the administrator of $cluster. It checks and redirects nothing, so most tests write `must_run admin ...`.
+admin() { "$craton" -c "$cluster/admin.conf" "$@"; }
 
-# must_refuse TEXT COMMAND...: it fails, and its output has this text.
-must_refuse() {
-	if "${@:2}" >"$dir/out" 2>&1 </dev/null || ! grep -qF -- "$1" "$dir/out"; then
-		cat "$dir/out"
-		fail "not refused with \"$1\": ${*:2}"
-	fi
-}
+# as NAME ARGUMENT...: runs craton as another administrator, whose files the test has put into $dir/NAME.
+as() { "$craton" -c "$dir/$1/admin.conf" "${@:2}"; }
+
+# on_node NODE ARGUMENT...: runs cratond with the settings of this node of $cluster. Its stdin is /dev/null.
+on_node() { "$cratond" -c "$cluster/$1/cratond.conf" "${@:2}" </dev/null; }
+
+# slot_tool OPTION...: runs pkcs11-tool with Craton's library, logged in as the user.
+slot_tool() { pkcs11-tool --module "$CRATON_MODULE" --login --pin env:CRATON_PIN "$@"; }
 
 start_cluster() { # start_cluster NODES [craton dev start's options]
 	"$tests/support/with-prime-pool" "$craton" dev start --nodes "$1" --dir "$cluster" "${@:2}" >"$dir/start.out" 2>&1 || { cat "$dir/start.out"; fail "craton dev start"; }
@@ -35,14 +36,17 @@ start_cluster() { # start_cluster NODES [craton dev start's options]
 	[ "$craton" != "$CRATON_BUILD/craton" ] || until_true "the cluster has the records of its members" has_member_records "$count"
 }
 # Nodes serve before that, and a record needs a majority. Release 0.1.0 has none.
-has_member_records() { [ "$("$craton" -c "$cluster/admin.conf" member list --json 2>/dev/null | grep -o '"client_address":"[^"]' | wc -l)" = "$1" ]; }
-status() { "$craton" -c "$cluster/admin.conf" status "$@"; }
+has_member_records() { [ "$(admin member list --json 2>/dev/null | grep -o '"client_address":"[^"]' | wc -l)" = "$1" ]; }
+status() { admin status "$@"; }
+is_healthy() { status >/dev/null 2>&1; } # `craton status` succeeds
+status_matches() { status "${@:2}" | grep -q -- "$1"; } # status_matches PATTERN [OPTION...]: a line of `craton status` matches
+has_finding() { status --json | grep -q "\"code\":\"$1\""; } # has_finding CODE: `craton status` reports this finding
 leader() { status | awk '$3 == "leader" && $4 == "serving" { print $1 }'; }
 has_leader() { [ "$(leader | wc -l)" = 1 ]; }
 # await_leader VARIABLE [NODE]: the name of a leader, other than this node.
 await_leader() { until_true "a leader" read_leader "$@"; }
 read_leader() { printf -v "$1" %s "$(leader)" && [[ ${!1} =~ ^[a-z]+$ && ${!1} != "${2:-}" ]]; }
-transfer_to() { [ "$(leader)" = "$1" ] || { "$craton" -c "$cluster/admin.conf" transfer "$1" >/dev/null 2>&1; false; }; } # for until_true
+transfer_to() { [ "$(leader)" = "$1" ] || { admin transfer "$1" >/dev/null 2>&1; false; }; } # for until_true
 state_of() { status | awk -v node="$1" '$1 == node { print $4 }'; }
 # What the nodes tell of themselves, "NODE FACT VALUE" a line: counters, and other texts and numbers of --json, but not what they say of each other. It
 # is asked again and again by tests that wait, so it costs little.
@@ -56,6 +60,7 @@ facts() {
 	}'
 }
 fact() { facts | awk -v of="$1 $2 " 'index($0, of) == 1 { value = substr($0, length(of) + 1) } END { print value ? value : 0 }'; } # fact NODE FACT
+has_level() { [ "$(fact a level)" -ge "$1" ]; } # has_level LEVEL: on node a, the version gate is open to this level or a higher one
 is_logged() { grep -q "$1" "$cluster"/*/log; }
 audited() { until_true "a node logs: $1" is_logged "audit: $1.* client=[cu].* result=${2:-ok}"; } # audited EVENT [RESULT]
 kill_node() { "$craton" dev kill "$1" --dir "$cluster" >/dev/null || fail "craton dev kill $1"; }

@@ -32,6 +32,64 @@ skip_without() { # skip_without PROGRAM...
 	for program; do command -v "$program" >/dev/null || skip "${0##*/}" "$program is not installed"; done
 }
 
+# must_run COMMAND...: the test fails unless the command succeeds. Like must_refuse and must_exit, it leaves the command's stdout and stderr in $dir/out.
+must_run() { "$@" >"$dir/out" 2>&1 || fail_with_output "${1##*/} ${*:2}"; }
+
+# must_refuse TEXT COMMAND...: the test fails unless the command fails and prints this fixed text. The command's stdin is /dev/null.
+must_refuse() { fails_with "$@" || fail_with_output "not refused with \"$1\": ${*:2}"; }
+
+# must_refuse_pattern PATTERN COMMAND...: like must_refuse, with a basic regular expression.
+must_refuse_pattern() {
+	must_refuse "" "${@:2}"
+	says_pattern "$1"
+}
+
+# must_exit STATUS TEXT COMMAND...: the test fails unless the command ends with exactly this status and prints this fixed text.
+# The command inherits stdin, so this is also the check for a refusal of input.
+must_exit() {
+	"${@:3}" >"$dir/out" 2>&1
+	local status=$?
+
+	[ $status = "$1" ] || fail_with_output "status $status, not $1: ${*:3}"
+	grep -qF -- "$2" "$dir/out" || fail_with_output "not refused with \"$2\": ${*:3}"
+}
+
+# The next two only return a status, and do not end the test. Use them with until_true, with `|| fail` or under `set -e`.
+# fails_with TEXT COMMAND...: the condition that must_refuse checks.
+fails_with() { ! "${@:2}" >"$dir/out" 2>&1 </dev/null && grep -qF -- "$1" "$dir/out"; }
+
+# refused COMMAND...: the command exists and fails, but not by a signal or a timeout. Nothing is redirected.
+refused() {
+	local status=0
+	"$@" || status=$?
+	[ $status != 0 ] && [ $status -lt 124 ]
+}
+
+# The checks of the last command's output, $dir/out, or of another file. Each ends the test if it does not hold.
+# says TEXT [FILE]: the output has this fixed text.
+says() { grep -qF -- "$1" "${2:-$dir/out}" || fail_with_output "the output lacks: $1" "${2:-}"; }
+
+# says_pattern PATTERN [FILE]: a line of the output matches this basic regular expression.
+says_pattern() { grep -q -- "$1" "${2:-$dir/out}" || fail_with_output "no line of the output matches: $1" "${2:-}"; }
+
+# lacks TEXT [FILE]: the output exists, and does not have this fixed text.
+lacks() {
+	[ -r "${2:-$dir/out}" ] || fail "there is no output to search for: $1"
+	! grep -qF -- "$1" "${2:-$dir/out}" || fail_with_output "the output has: $1" "${2:-}"
+}
+
+# fail_with_output MESSAGE [FILE]: prints the output, with its control characters made visible, and ends the test.
+fail_with_output() {
+	cat -v "${2:-$dir/out}"
+	fail "$1"
+}
+
+# check_equal WHAT ACTUAL EXPECTED: the test fails unless the two strings are equal.
+check_equal() { [ "$2" = "$3" ] || fail "$1: '$2', expected '$3'"; }
+
+# ahead COMMAND...: runs the command with a clock that is 200 days ahead. It finds a certificate of 250 days due for renewal.
+ahead() { LD_PRELOAD=$CRATON_BUILD/tests/support/programs/libclock-ahead.so ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 "$@"; }
+
 # The limit of every wait that is expected to end. It only ends a test that has failed. The scripts set PATIENCE_FACTOR for builds with a sanitizer.
 patience_seconds=$((120 * ${PATIENCE_FACTOR:-1}))
 

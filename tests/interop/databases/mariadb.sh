@@ -11,7 +11,6 @@ needs mariadbd mariadb-backup
 sql() { mariadb --no-defaults --socket "$PWD/socket" --user root -Ns ${1:+-e "$1"}; }
 get_status() { sql "SHOW STATUS LIKE 'Craton_$1'" | cut -f 2; }
 has_status() { [[ $(get_status "$1") == $2 ]]; } # has_status NAME PATTERN
-expect() { [ "$2" = "$3" ] || fail "$1: '$2', expected '$3'"; }
 
 # A server that starts removes the temporary tables in its tmpdir, also those of another server.
 write_settings() {
@@ -81,7 +80,7 @@ make_tables() {
 		CREATE TABLE other ENCRYPTION_KEY_ID = 77 SELECT * FROM cards; CREATE TABLE aria ENGINE = Aria SELECT * FROM cards"
 }
 check_tables() {
-	expect "the rows" "$(sql "USE shop; SELECT cards.number, other.number, aria.number FROM cards JOIN other USING (id) JOIN aria USING (id)" | xargs)" "$row $row $row"
+	check_equal "the rows" "$(sql "USE shop; SELECT cards.number, other.number, aria.number FROM cards JOIN other USING (id) JOIN aria USING (id)" | xargs)" "$row $row $row"
 }
 
 # new_server NAME [MASTER]: it runs, and has the tables.

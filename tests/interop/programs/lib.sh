@@ -35,13 +35,6 @@ check() {
 	fi
 }
 
-# refused COMMAND...: fails, and of its own will: neither a signal's nor a time-out's status.
-refused() {
-	local status=0
-	"$@" || status=$?
-	[ $status != 0 ] && [ $status -lt 124 ]
-}
-
 # absent GREP-ARGUMENTS...: no line is like that, and all of it could be read. (`set -e` takes no notice of a command after `!`.)
 absent() {
 	grep "$@" && return 1

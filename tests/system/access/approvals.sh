@@ -1,14 +1,8 @@
 # shellcheck shell=bash disable=SC2154
 # The common part of the tests of approvals on a `craton dev` cluster with TLS; sourced after cluster.sh, with $dir as the working folder.
-as() { "$craton" -c "$dir/$1/admin.conf" "${@:2}"; } # as ADMINISTRATOR WORD...
 as_root() { "$craton" -c "$dir/root.conf" "$@"; }    # on node a
-says() { grep -qF -- "$1" "$dir/out" || { cat "$dir/out"; fail "the output lacks: $1"; }; }
-refused() { # refused TEXT COMMAND...
-	! "${@:2}" >"$dir/out" 2>&1 || { cat "$dir/out"; fail "accepted: ${*:2}"; }
-	says "$1"
-}
 waits() { # waits COMMAND...: the act's id is then in $act
-	refused "waits for approval" "$@"
+	must_refuse "waits for approval" "$@"
 	# shellcheck disable=SC2034
 	act=$(sed -n 's/.*act \([0-9]*\) waits for approval.*/\1/p' "$dir/out" | head -n 1)
 }

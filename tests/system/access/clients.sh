@@ -1,12 +1,6 @@
 # The common part of the tests of `craton client` and `craton certificate issue`; sourced after cluster.sh.
-admin() { "$craton" "$@" --conf "$cluster/admin.conf" </dev/null; }
+exec </dev/null # when a test is run by hand, craton must not find a terminal to ask on
 
-check_equal() { [ "$2" = "$3" ] || fail "$1: \"$2\", not \"$3\""; } # check_equal WHAT ACTUAL EXPECTED
-says() { grep -qF -- "$1" "$dir/out" || { cat "$dir/out"; fail "the output lacks: $1"; }; }
-refused() { # refused TEXT COMMAND...
-	! "${@:2}" >"$dir/out" 2>&1 || fail "accepted: ${*:2}"
-	says "$1"
-}
 unpack() { mkdir -p "$1" && tar -xpf "$1.tar" -C "$1" || fail "unpacking $1.tar"; }
 check_doctor() { must_run env CRATON_CONF="$1/craton.conf" "$craton" doctor; }
 

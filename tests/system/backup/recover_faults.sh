@@ -4,7 +4,7 @@ shown() { awk -v what="$1" '$1 == what { sub(/:$/, "", $2); print $2 }' "$dir/re
 put_back() { rm -rf "$state"; cp -a "$dir/survivor" "$state"; }
 
 cp -a "$state" "$dir/survivor"
-refuses "a recovery without a yes" "say --yes"
+must_refuse_recovery "a recovery without a yes" "say --yes"
 old=$(shown entry) objects=$(shown objects)
 [ "$objects" -ge $((2 * $(count_keys maker))) ] || fail "$objects objects for $(count_keys maker) keys"
 grep -q "^    b  *id 2" "$dir/recover.out" && grep -q "^    c  *id 3" "$dir/recover.out" || { cat "$dir/recover.out"; fail "the lost nodes are not named"; }
@@ -13,7 +13,7 @@ grep -q "^    b  *id 2" "$dir/recover.out" && grep -q "^    c  *id 3" "$dir/reco
 without() { # without FILES TEXT
 	put_back
 	(cd "$state" && rm -f $1)
-	refuses "without $1" "$2"
+	must_refuse_recovery "without $1" "$2"
 }
 without "directory.db directory.db-wal directory.db-shm" "made again from the log"
 [ "$(shown entry) $(shown objects)" = "$old $objects" ] || { cat "$dir/recover.out"; fail "the log alone does not lead to entry $old, $objects objects"; }
@@ -22,15 +22,15 @@ without "log.db directory.db" "Restore the cluster from a backup"
 # A node that was left behind goes on in a still later era, if it must.
 put_back
 echo 2999999999000000 >"$state/later-era"
-refuses "a node that was left behind" "went on without this node"
+must_refuse_recovery "a node that was left behind" "went on without this node"
 recover --yes || { cat "$dir/recover.out"; fail "a node that was left behind can't be recovered"; }
-refuses "its next recovery" "say --yes" >/dev/null
+must_refuse_recovery "its next recovery" "say --yes" >/dev/null
 [ "$(shown entry)" -gt $((2999999999000000 + 2 ** 32)) ] && [ ! -e "$state/later-era" ] || fail "it goes on from $(shown entry)"
 
 put_back
 mv "$cluster/a/cluster.secret" "$dir/secret"
 (umask 077 && openssl rand -hex 32 >"$cluster/a/cluster.secret")
-refuses "another cluster's secret" "made with another cluster secret" --yes
+must_refuse_recovery "another cluster's secret" "made with another cluster secret" --yes
 mv "$dir/secret" "$cluster/a/cluster.secret"
 
 # Killed at one change of a file after the other.
@@ -39,7 +39,7 @@ for ((call = 1; ; call += stride)); do
 	put_back
 	"$CRATON_BUILD/tests/support/kill-at" $call "$cratond" -c "$settings" recover --yes >"$dir/killed.out" 2>&1
 	killed=$?
-	refuses "killed at change $call" "say --yes" >/dev/null
+	must_refuse_recovery "killed at change $call" "say --yes" >/dev/null
 	[ "$(shown objects)" = "$objects" ] || { cat "$dir/recover.out"; fail "killed at change $call: $(shown objects) objects, not $objects"; }
 	if [ "$(shown entry)" = "$old" ]; then
 		unfinished=$((unfinished + 1))
@@ -72,6 +72,6 @@ for file in directory.db log.db snapshot; do
 	printf 'write_error = ENOSPC\nfile = %s\n' $file >"$dir/disk.conf"
 	! CRATON_DISK_FOLDER=$state/ CRATON_DISK_CONTROL=$dir/disk.conf LD_PRELOAD=$CRATON_BUILD/tests/fault/libfault-disk.so \
 		"$cratond" -c "$settings" recover --yes >"$dir/full.out" 2>&1 || { cat "$dir/full.out"; fail "a full disk was not noticed: $file"; }
-	refuses "a full disk for $file" "say --yes"
+	must_refuse_recovery "a full disk for $file" "say --yes"
 	[ "$(shown entry)" = "$old" ] || fail "a full disk changed something: $(shown entry), not $old"
 done

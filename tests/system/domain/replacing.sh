@@ -35,5 +35,3 @@ locate_tokens() { sed -n 's/^directories.tokendir *= *//p' "$cluster/$1/softhsm2
 # count_domains NODE: the number of closed domain keys at level trusted in its token.
 count_domains() { on_token "$1" --list-objects --type secrkey 2>/dev/null | grep -c 'label: *craton domain.* closed$'; }
 expect_domains() { [ "$(count_domains "$1")" = "$2" ] || fail "the token of $1 has $(count_domains "$1") domains, not $2"; } # expect_domains NODE COUNT
-
-expect_output() { grep -qF -- "$1" "$dir/out" || { cat "$dir/out"; fail "the output lacks: $1"; }; } # expect_output TEXT

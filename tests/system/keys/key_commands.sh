@@ -2,16 +2,13 @@
 . "$tests/system/tokens/operator.sh"
 
 key() { must_run "$craton" key "$@"; }
-tool() { must_run pkcs11-tool --module "$CRATON_MODULE" --login --pin env:CRATON_PIN "$@"; }
-shows() { grep -qF -- "$1" "$dir/out" || { cat "$dir/out"; fail "the output lacks: $1"; }; }
 
-refuses() { # refuses TEXT VERB ARGUMENT...: with status 1 and this text; unwrap must print nothing
-	"$craton" key "${@:2}" >"$dir/refused" 2>"$dir/out"
-	local status=$?
-	[ $status = 1 ] || { cat "$dir/out"; fail "key ${*:2}: status $status"; }
+# must_refuse_key TEXT VERB ARGUMENT...: `craton key` ends with status 1 and has the text on stderr. A refused unwrap must print nothing.
+must_refuse_key() {
+	must_exit 1 "$1" run_key_into "$dir/refused" "${@:2}"
 	[ "$2" != unwrap ] || [ ! -s "$dir/refused" ] || fail "key ${*:2} has printed something"
-	shows "$1"
 }
+run_key_into() { "$craton" key "${@:2}" >"$1"; } # run_key_into FILE VERB ARGUMENT...
 
 wrap() { "$craton" key wrap "$1" <"$2" >"$3" 2>"$dir/out" || { cat "$dir/out"; fail "key wrap $1 <$2"; }; } # wrap LABEL PLAIN FILE
 unwraps_to() { # unwraps_to PLAIN FILE [ARGUMENT...]

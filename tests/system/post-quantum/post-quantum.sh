@@ -1,6 +1,5 @@
 # The common part of the tests of post-quantum keys on the stand-in; sourced after cluster.sh.
 standin=$CRATON_BUILD/tests/support/standin/standin-token.so
-admin() { "$craton" -c "$cluster/admin.conf" "$@"; }
 run_step() { must_run "$CRATON_BUILD/tests/support/programs/post-quantum-program" "$@"; } # post_quantum.c has the steps
 run_step_on() { only "$1" && run_step "${@:2}" && all; }                       # run_step_on NODE STEP [LABEL]
 

@@ -61,8 +61,11 @@ stop_host() { kill "${nodes[$1]}" && until_true "node $1 ends" is_folder_free "$
 add() {
 	member add "$1" --address "127.0.0.1:${ports[$1]}" --code-file "$dir/$1.code" --so-pin-file "$cluster/a/token.so-pin" --through a "${@:2}" </dev/null
 }
-is_refused() { # is_refused TEXT COMMAND...
-	! "${@:2}" >"$dir/out" 2>"$dir/err" || fail "${*:2} succeeds"
-	grep -q -e "$1" "$dir/err" || { cat "$dir/err"; fail "${*:2} does not say: $1"; }
+
+# must_refuse_on_stderr TEXT COMMAND...: the text must be on stderr, which is left in $dir/err.
+must_refuse_on_stderr() {
+	refused "${@:2}" >"$dir/out" 2>"$dir/err" || fail_with_output "not refused: ${*:2}" "$dir/err"
+	says "$1" "$dir/err"
 }
+
 has_nothing() { [ ! -e "$dir/$1/cluster.secret" ] && [ ! -e "$dir/$1/authority.pem" ] || fail "host $1 got the cluster's files"; }

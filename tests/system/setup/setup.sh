@@ -48,13 +48,10 @@ finish_setup() {
 }
 trap finish_setup EXIT
 
-# refused STATUS TEXT COMMAND...
-refused() {
-	"${@:3}" >"$dir/out" 2>&1
-	local status=$?
-	[ $status = "$1" ] && grep -qF -- "$2" "$dir/out" || { cat "$dir/out"; fail "status $status, not $1 with \"$2\": ${*:4}"; }
-}
-says() { grep -qF -- "$1" "$dir/out" || { cat "$dir/out"; fail "it does not say: $1"; }; }
+# cratond_on NAME ARGUMENT...: runs cratond with the settings of this node of $nodes. Its stdin is /dev/null.
+cratond_on() { "$cratond" -c "$nodes/$1/cratond.conf" "${@:2}" </dev/null; }
+node_serves() { "$craton" status 2>&1 | grep -qE "^$1 .* serving "; }
+
 list_files() { find "$nodes" "$authority" \( -name state -o -name tokens \) -prune -o -type f -printf '%p %m %i %T@\n' | sort; }
 create_slot() { CRATON_PIN=123456 CRATON_SO_PIN=12345678 must_run "$craton" slot create --label "$1"; }
 

@@ -11,7 +11,6 @@ old_level=1 # release 0.1.0 has no gate
 [ "$version" = 0.1.0 ] || old_level=$(read_level "$released")
 ((old_level >= 1 && new_level >= old_level)) || fail "the release has level '$old_level', this build '$new_level'"
 
-admin() { "$craton" -c "$cluster/admin.conf" "$@"; }
 is_serving() { [ "$(state_of "$1")" = serving ] && has_leader; }
 is_level() { [ "$(status --json | grep -o '"level":[0-9]*' | sort -u)" = "\"level\":$1" ]; }
 # All three nodes at one index with one digest, under load. What is seen on the way is kept: no index may ever have two digests.

@@ -20,4 +20,3 @@ start_clients() { # start_clients NAME...
 }
 
 change_access() { must_run admin slot access craton "$@"; }
-has_level_5() { (($(fact a level) >= 5)); }

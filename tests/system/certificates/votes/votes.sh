@@ -4,10 +4,7 @@
 . "$tests/system/access/approvals.sh"
 cd "$dir" || exit
 
-# Runs a command whose clock is 200 days ahead. It finds a certificate of 250 days due.
-ahead() { LD_PRELOAD=$CRATON_BUILD/tests/support/programs/libclock-ahead.so ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 "$@"; }
 hash_key() { openssl pkey -in "$1" -pubout -outform DER | sha256sum | cut -d' ' -f1; }
-lacks() { ! grep -F -- "$1" "$dir/out" || fail "the output has: $1"; }
 has_state() { as_root approver list | grep -q "^$1  *admin:$1  *$2 "; } # has_state APPROVER STATE
 
 make_folders() { # make_folders NAME...: alice, and these further administrators

@@ -7,8 +7,6 @@
 # shellcheck source=tests/system/cluster/replace/replacing.sh
 . "$tests/system/cluster/replace/replacing.sh"
 
-admin() { "$craton" -c "$cluster/admin.conf" "$@"; }
-
 # Alice asks, and Bob gives the second vote.
 switch_approvals_on() {
 	make_administrators alice bob

@@ -5,14 +5,12 @@
 export PYTHONDONTWRITEBYTECODE=1
 search=$tests/system/domain/exposure/search
 
-expect() { grep -q -- "$1" "$dir/out" || { cat "$dir/out"; fail "the output lacks: $1"; }; }
-
 list_finding() { # list_finding CODE: the nodes that have it
 	status --json | python3 -c '
 import json, sys
 print(*sorted(finding["member"] for finding in json.load(sys.stdin)["findings"] if finding["code"] == sys.argv[1]))' "$1"
 }
-has_finding() { [ "$(list_finding "$1")" = "$2" ]; } # has_finding CODE NODES
+has_finding_for() { [ "$(list_finding "$1")" = "$2" ]; } # has_finding_for CODE NODES
 
 # check_search WHAT CRATOND.CONF: the search finds no fault in four steps.
 check_search() {

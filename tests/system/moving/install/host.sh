@@ -27,6 +27,5 @@ export HOME=/nonexistent PATH=/run/bin:$PATH CRATON_MODULE=/run/bin/libcraton-pk
 add_client() { must_run admin client add "$1" --slot "$2" --output "$1.tar" --force "${@:3}"; } # add_client NAME SLOT [OPTION...]
 install_client() { setsid -w "$craton" client install "$@"; }
 as_user() { setpriv --reuid "$1" --regid "$1" --init-groups env -C / "${@:2}"; }
-is_equal() { [ "$2" = "$3" ] || fail "$1: '$2', expected '$3'"; }
 list_slots() { as_user "$1" pkcs11-tool --module "$CRATON_MODULE" -L 2>&1 | sed -n 's/.*token label *: //p' | xargs; }
-sees() { is_equal "the slots of $1" "$(list_slots "$1")" "$2"; } # sees USER LABELS
+sees() { check_equal "the slots of $1" "$(list_slots "$1")" "$2"; } # sees USER LABELS

@@ -22,7 +22,6 @@ trap destroy_clusters EXIT
 # A program that sits out `wait` does not end in time.
 run_program() { must_run timeout "$patience_seconds" "$@"; }
 run_tool() { run_program pkcs11-tool --module "$module" "$@"; }
-must_show() { grep -q -- "$1" out || { cat out; fail "no line has: $1"; }; }
 
 prepare_slot() { # prepare_slot NAME: the slot of $CRATON_CONF
 	run_tool --init-token --label "$1" --so-pin env:CRATON_SO_PIN
