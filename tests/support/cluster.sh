@@ -1,4 +1,5 @@
 # The common part of the system tests; sourced.
+# shellcheck source=tests/support/shell.sh
 . "$(dirname "${BASH_SOURCE[0]}")/shell.sh"
 craton=$CRATON_BUILD/craton
 cratond=$CRATON_BUILD/cratond

@@ -1,5 +1,6 @@
 # The common part of the clients' tests; sourced. `with-slot` has made a slot: MODULE, PIN, SOPIN and TOKEN are in the
 # environment. A test works in a folder of its own, which is also its HOME, and tells each check in a line.
+# shellcheck source=tests/support/shell.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../support/shell.sh"
 cd "$dir" || exit 1
 export HOME=$dir

@@ -4,7 +4,6 @@ import os
 import secrets
 import subprocess
 from datetime import datetime, timedelta, timezone
-from pathlib import Path
 
 from engine import WORK, run, run_apart, try_run
 from checks import Untrue, until
