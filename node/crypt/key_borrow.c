@@ -4,6 +4,7 @@
 #include "node/crypt/resident_use.h"
 #include "node/proof/proof.h"
 #include "node/object/object.h"
+#include <assert.h>
 
 static bool is_key(const Craton__Object *object)
 {
@@ -114,6 +115,7 @@ CK_RV key_borrow(struct context *context, const Craton__ObjectRef *ref, struct l
 	if (rv != CKR_OK)
 		return rv;
 
+	assert(*out);
 	usage_note_object(&context->client->usage, (*out)->object);
 	if (!(*out)->resident)
 		return CKR_OK;
