@@ -12,8 +12,9 @@ enum err ceremony_begin(const struct token_config *config, const struct secret *
 {
 	struct token_config own = *config;
 
-	/* With has_worked set, a token that lacks a needed feature would be reported as a transient
-	 * failure (ERR_TOKEN). A ceremony must report it as unsuitable (ERR_CONFIG). */
+	/* has_worked says that the token has worked with these settings before. A missing feature
+	 * is then reported as a transient failure (ERR_TOKEN). Clear the flag, because setting up
+	 * domain keys must report such a token as unsuitable (ERR_CONFIG). */
 	own.has_worked = false;
 
 	*out = (struct ceremony){ .level = so_pin ? DOMAIN_TRUSTED : DOMAIN_USER,
@@ -171,7 +172,7 @@ enum err ceremony_expect_no_domain(struct ceremony *ceremony, struct complaint *
 	                domain_key_labels(keys.level, keys.number).text);
 }
 
-/* ---- Ceremonies that only examine the token */
+/* ---- Commands that only examine the token */
 
 enum err domain_try_token(const struct token_config *config, struct complaint *complaint)
 {

@@ -1,7 +1,7 @@
 /* Creates the domain keys in the first token of a cluster. At protection level trusted, the SO
  * generates them as public session objects, and the user stores copies as private token objects. At
- * level user, the user generates the token objects directly. This file also adopts the operator's
- * keys, and removes incomplete keys. */
+ * level user, the user generates the token objects directly. This file also accepts keys that the
+ * operator has created with the vendor's tool (level adopted), and removes incomplete keys. */
 #include "backend/domain/ceremony.h"
 #include "backend/domain/domain.h"
 #include "backend/domain/domain_keys.h"
@@ -36,9 +36,10 @@ enum err ceremony_try_keys(struct ceremony *ceremony, struct complaint *complain
 	return err;
 }
 
-/* After a failure at protection level trusted, returns true if temporary domain keys work at level
- * user. A token that is simply broken fails this test too, so the operator is not advised to lower
- * the level. */
+/* Returns true if temporary domain keys work at protection level user, after level trusted has
+ * failed. The caller then advises the operator to lower the level. Returns false without a test if
+ * another level has failed, or if a PIN was refused. A token that is simply broken fails at level
+ * user too, so it causes no such advice. */
 static bool try_user_level(struct ceremony *ceremony)
 {
 	struct complaint unheeded;
@@ -134,8 +135,8 @@ enum err domain_add_pair(const struct token_config *config, const struct secret 
 /* ---- Adopting domain keys that the operator has created with the vendor's tool */
 
 /* Returns ERR_BUSY if the token has domain keys with the ceremony's number at protection level
- * trusted or user. A search by label finds those levels first, so they would hide the adopted keys.
- */
+ * trusted or user. A search by label finds those levels first. Such keys would therefore hide the
+ * keys that the operator has created with the vendor's tool (level adopted). */
 static enum err expect_no_others(const struct ceremony *ceremony, struct complaint *complaint)
 {
 	static const enum domain_level others[] = { DOMAIN_TRUSTED, DOMAIN_USER };
@@ -157,8 +158,9 @@ static enum err expect_no_others(const struct ceremony *ceremony, struct complai
 	                          domain_key_labels(keys.level, keys.number).text);
 }
 
-/* Selects the domain with the highest number for adoption. If the token also has an earlier adopted
- * domain, the new keys must be fit to succeed it (successor_check). */
+/* Selects the token's domain with the highest number as the one to adopt, that is, as the one whose
+ * keys the operator has created with the vendor's tool. If the token has an earlier complete domain
+ * of such keys, successor_check verifies that the new keys may replace them. */
 static enum err choose_adopted(struct ceremony *ceremony, struct complaint *complaint)
 {
 	struct domain_list list;
@@ -211,8 +213,9 @@ enum err domain_adopt(const struct token_config *config, struct complaint *lack,
 
 /* ---- Removing the keys of a failed creation or enrolment */
 
-/* Removes the keys of domain 1 if they are incomplete. If the token fails during a search, their
- * state is unknown, so nothing is removed. */
+/* Removes the keys of domain 1 if a failed creation or enrolment has left them incomplete. Nothing
+ * is removed if the token's keys belong to a later domain. Nor is anything removed if the token
+ * fails during a search, because the state of the keys is then unknown. */
 static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair,
                              struct complaint *complaint)
 {
@@ -230,8 +233,8 @@ static enum err discard_keys(const struct ceremony *ceremony, bool needs_pair,
 	CK_RV rv = domain_pair_look(&ceremony->module, ceremony->session, &level, &has_half);
 	if (rv == CKR_OK && err == ERR_OK)
 		rv = domain_pair_find(&ceremony->module, ceremony->session, keys.level, 1, &pair);
-	/* The keys are complete if they have a whole RSA pair, or if they need no pair and no
-	 * single half of one is left. */
+	/* Keep the secret keys if they were all found, and the RSA pair is in order. It is in order
+	 * if both of its keys exist, or if no pair is needed and neither of its keys exists. */
 	if (rv == CKR_OK && err == ERR_OK && (pair.private_half || (!has_half && !needs_pair)))
 		return ERR_OK;
 	if (rv != CKR_OK)

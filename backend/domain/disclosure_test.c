@@ -17,9 +17,9 @@ struct key_shape {
 	CK_ULONG length; /* 0 leaves the length to the token */
 };
 
-/* The types and lengths that the test requests for a piece of the sample key. There are several,
- * because a token may refuse very short keys, generic secrets, or any template that states a
- * length. */
+/* The test tries to make the token copy a part of a protected sample key into a new key. These are
+ * the types and lengths that it requests for that new key. There are several, because a token may
+ * refuse very short keys, generic secrets, or any template that states a length. */
 static struct key_shape pieces[] = {
 	{ CKK_GENERIC_SECRET, 1 }, { CKK_GENERIC_SECRET, 16 }, { CKK_GENERIC_SECRET, 24 },
 	{ CKK_AES, 16 },           { CKK_GENERIC_SECRET, 0 },  { CKK_AES, SAMPLE_SIZE },
@@ -38,7 +38,7 @@ struct disclosure_trial {
 	const struct domain_keys *keys;
 	unsigned avoided;
 	CK_OBJECT_HANDLE sample;
-	struct wrapped_sample sealed; /* the sample key, wrapped as it would be in the directory */
+	struct wrapped_sample sealed; /* the sample key, wrapped like an application's stored key */
 	struct disclosure result;
 };
 
@@ -210,8 +210,9 @@ static void add_derive_flag(struct disclosure_trial *it, CK_OBJECT_HANDLE *key)
 	}
 }
 
-/* Unwraps the sample as a key of this `type`, and tries each copying mechanism on it. The findings
- * go into it->result. The return code only says whether the unwrapping has worked. */
+/* Unwraps the sample as a key of this `type`, and tries to derive a key from it with each mechanism
+ * that copies bytes of the base key. The findings go into it->result. The return code only says
+ * whether the unwrapping has worked. */
 static CK_RV try_deriving_as(struct disclosure_trial *it, CK_KEY_TYPE type)
 {
 	CK_OBJECT_HANDLE closed;
@@ -285,8 +286,9 @@ static void unwrap_pieces(struct disclosure_trial *it, struct wrapped_sample *fr
 			unwrap_piece(it, from, &pieces[i]);
 }
 
-/* A holder of the user PIN can wrap a non-extractable key again with any mechanism that the domain
- * key allows. So shortening is tried with each variant of AES key wrap, not only the node's. */
+/* Tests whether the token shortens the sample key when it unwraps it with AES key wrap. Every
+ * variant of that mechanism is tried, not only the one that the node uses. A holder of the user PIN
+ * could wrap a protected key again with any variant that the domain key allows. */
 static void try_shortening_by_aes(struct disclosure_trial *it)
 {
 	static const CK_MECHANISM_TYPE types[] = { CKM_AES_KEY_WRAP, CKM_AES_KEY_WRAP_PAD,

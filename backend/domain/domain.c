@@ -22,7 +22,8 @@ struct domain {
 	_Atomic unsigned number, other_count;
 	_Atomic bool is_trusted;
 
-	/* The handles in `keys` and `pair` are valid only while the token is in `generation`. */
+	/* The handles in `keys` and `pair` are valid only until the token is restarted, that is,
+	 * while token_generation equals the field `generation`. */
 	struct domain_keys keys;  /* guarded by lock */
 	struct domain_pair pair;  /* guarded by lock */
 	struct exposure exposure; /* guarded by lock */
@@ -38,8 +39,10 @@ struct domain {
 	_Atomic uint32_t cluster_level;
 	_Atomic unsigned wrong_results;
 
-	/* Each element holds twice the token's generation at the time of the observation, plus 1 if
-	 * the observation was true. A restart of the token thus invalidates all of them. */
+	/* The token's abilities that the node has observed, indexed by enum observation. Each
+	 * element holds 2 * token_generation at the time of the observation, plus 1 if the token
+	 * had the ability. A restart of the token changes its generation, and so invalidates all
+	 * elements. */
 	_Atomic uint64_t observations[OBSERVATION_COUNT];
 
 	/* Only the thread that finds the keys uses these fields. */
@@ -263,8 +266,8 @@ struct domain *domain_new(struct token *token)
 	return NULL;
 }
 
-/* Stores the domain's id when the keys are first found. Later it refuses any other id, because the
- * cluster's objects are sealed under the keys of the first domain. */
+/* Stores the domain's id when the domain keys are first found. Later calls return ERR_REFUSED for
+ * any other id, because the cluster's objects are wrapped under the keys that were found first. */
 static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
                         struct complaint *complaint)
 {
@@ -362,8 +365,8 @@ static const uint8_t *get_wanted_id(const struct domain *domain)
 	return domain->has_preferred_id ? domain->preferred_id : NULL;
 }
 
-/* Returns true if the node knows which domain to use in a token that holds several. That is so
- * after domain_prefer, and once the keys have been found. */
+/* Returns true if the node knows which domain to use in a token that holds several. It knows that
+ * if domain_prefer has been called, or if it has already found its domain keys. */
 static bool may_choose(const struct domain *domain)
 {
 	return domain->is_known || domain->may_choose;
@@ -519,8 +522,8 @@ unsigned domain_disclosure_flags(const struct domain *domain)
 	return domain->disclosure_flags;
 }
 
-/* This callback runs before each key that the search for exposures tests. The time limit for a
- * hanging token then applies to each key, and not to the whole search. */
+/* Restarts the timer that detects a hanging token. exposure_search_token calls this function before
+ * each key that it tests, so the time limit applies to each key and not to the whole search. */
 static void restart_hang_timer(void *token)
 {
 	token_note_progress(token);
@@ -585,8 +588,8 @@ static enum err make_trial_keys(struct domain *domain, CK_SESSION_HANDLE session
 	return err;
 }
 
-/* The temporary domain keys are session objects, so they are created in the keeper session, which
- * stays open as long as the token does. */
+/* Opens a domain with temporary keys, for testing a token. The keys are session objects. They are
+ * created in a keeper session, which stays open as long as the token does, so that they last. */
 enum err domain_open_trial(struct token *token, struct domain **out, struct complaint *complaint)
 {
 	CK_SESSION_HANDLE keeper;
@@ -613,8 +616,9 @@ enum err domain_open_trial(struct token *token, struct domain **out, struct comp
 
 /* ---- Health check */
 
-/* Checks that the keeper session `index`, which owns loaded keys, is still logged in. Returns
- * CKR_OK also if the token has no keeper session with this index. */
+/* Checks that the keeper session `index` is still logged in. Keeper sessions stay open permanently,
+ * and own the keys that are loaded into the token. Returns CKR_OK also if the token has no keeper
+ * session with this index. */
 static CK_RV probe_keeper(struct token *token, size_t index)
 {
 	CK_SESSION_HANDLE keeper;

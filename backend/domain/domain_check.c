@@ -68,8 +68,9 @@ static bool fail(struct domain_check *check, enum domain_key which, const char *
 
 /* ---- Sample keys that stand in for an application's keys */
 
-/* Returns true if a sample for the domain key `under` needs CKA_WRAP_WITH_TRUSTED. Only samples for
- * DOMAIN_CLOSED get that flag, and only if that domain key is trusted and so can wrap them. */
+/* Returns true if a sample key that will be wrapped under the domain key `under` needs
+ * CKA_WRAP_WITH_TRUSTED. Only samples for DOMAIN_CLOSED, which wraps non-extractable keys, get that
+ * flag. That domain key must also be trusted, or else it could not wrap them. */
 static bool wants_trust(const struct domain_check *check, enum domain_key under)
 {
 	return under == DOMAIN_CLOSED && check->keys->is_trusted;
@@ -103,8 +104,9 @@ static CK_RV unwrap(const struct domain_check *check, enum domain_key under,
 	};
 	CK_ULONG count = COUNT(template_) - (wants_trust(check, under) ? 0 : 1);
 
-	/* The checks must see what the token itself does. So these traits keep unwrap_key_as from
-	 * changing CKA_SENSITIVE in the template, and from setting it afterwards. */
+	/* unwrap_key_as normally works around a token's quirks: it may change CKA_SENSITIVE in the
+	 * template, or set it after unwrapping. The checks must see what the token itself does, so
+	 * switch these workarounds off in this copy of the token's traits. */
 	module.traits.hides_secrets = false;
 	module.traits.unwraps_sensitive = module.traits.unwraps_named_open = true;
 	CK_RV rv = unwrap_key_as(&module, check->session, &from, template_, count, out);
@@ -148,9 +150,10 @@ static bool is_readable(const struct domain_check *check, CK_OBJECT_HANDLE key)
 
 /* ---- Checks at every protection level */
 
-/* Sets keys->is_trusted. At protection level adopted, the operator may or may not have given the
- * key DOMAIN_CLOSED CKA_TRUSTED. So this function tests whether it wraps a sample that has
- * CKA_WRAP_WITH_TRUSTED. */
+/* Sets keys->is_trusted, which says whether the key DOMAIN_CLOSED has CKA_TRUSTED. It is true at
+ * protection level trusted, and false at level user. At level adopted the operator has created the
+ * key with the vendor's tool, with or without that flag. So this function then tests whether the
+ * key wraps a sample that has CKA_WRAP_WITH_TRUSTED. */
 static void find_trust(struct domain_check *check)
 {
 	CK_OBJECT_HANDLE sample = 0;
@@ -245,8 +248,9 @@ static bool is_told_as(const struct domain_check *check, CK_OBJECT_HANDLE key,
 }
 
 /* Compares the flags of the domain key `which` with the table `facts`, and records the first wrong
- * one. CKA_WRAP_WITH_TRUSTED is ignored for a key with CKA_EXTRACTABLE false, as an adopted key may
- * be, because no key can wrap that one anyway. */
+ * one. CKA_WRAP_WITH_TRUSTED is ignored if the domain key has CKA_EXTRACTABLE false, because it
+ * then cannot be wrapped at all. A key that the operator has created with the vendor's tool may be
+ * like that. */
 static void check_attributes(struct domain_check *check, enum domain_key which)
 {
 	bool stays = is_told_as(check, check->keys->key[which], CKA_EXTRACTABLE, false);
@@ -366,8 +370,9 @@ static bool try_rest_of_token(struct domain_check *check)
 }
 
 /* Tests the protections that the keys' protection level promises, and records a missing one in
- * check->lack. Adopted keys get the full tests only when they are new. Returns false only if the
- * token fails. */
+ * check->lack. The attributes are checked at every level. Forbidden operations are also tried at
+ * level trusted, and on keys from the vendor's tool (level adopted) if `is_new` is true. Returns
+ * false only if the token fails. */
 static bool check_promises(struct domain_check *check, bool is_new)
 {
 	bool has_promised = check->keys->level == DOMAIN_TRUSTED ||
@@ -409,9 +414,9 @@ enum err domain_keys_check(const struct module *module, CK_SESSION_HANDLE sessio
 	struct complaint lack;
 	enum err err = domain_keys_judge(module, session, keys, is_new, &lack, complaint);
 
-	/* The message below tells the operator to remove the keys. A single wrong result of the
-	 * token must not cause that, so a finding about existing keys is confirmed by a second run.
-	 */
+	/* If keys that are already in use lack a protection, the error message below tells the
+	 * operator to remove them. A single wrong result of the token must not cause that, so run
+	 * the tests a second time. */
 	if (err == ERR_OK && *lack.text && !is_new && keys->level != DOMAIN_ADOPTED)
 		err = domain_keys_judge(module, session, keys, is_new, &lack, complaint);
 	if (err != ERR_OK || !*lack.text || keys->level == DOMAIN_ADOPTED)

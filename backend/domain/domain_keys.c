@@ -128,8 +128,9 @@ static void append_uses(struct new_domain_key *key)
 }
 
 /* The uses that the standard does not define for a generic secret such as the HMAC key. Some tokens
- * set them to true by default, and others refuse a template that names them, so they are optional.
- * They come first in each list `wanted` below, where the AES keys skip them. */
+ * set them to true by default, so the template should set them to false. Other tokens refuse a
+ * template that names them, so they are optional. They must come first in each list `wanted` below,
+ * because the AES keys skip that many entries. */
 #define FOREIGN_USES NO(CKA_ENCRYPT), NO(CKA_DECRYPT), NO(CKA_WRAP), NO(CKA_UNWRAP)
 #define FOREIGN_USE_COUNT 4
 
@@ -137,8 +138,9 @@ static void append_uses(struct new_domain_key *key)
  * object, because the SO cannot access private objects. */
 static void append_trust(struct new_domain_key *key)
 {
-	/* If the token refuses CKA_EXTRACTABLE in a template for C_UnwrapKey, the unwrap template
-	 * must not demand it. So its last entry is cut off. */
+	/* Some tokens refuse CKA_EXTRACTABLE in a template for C_UnwrapKey, so CKA_UNWRAP_TEMPLATE
+	 * must not demand it there. `unnamed` is the size of that last entry of unwrap_template if
+	 * it must be cut off, and otherwise 0. */
 	size_t unnamed = key->module->traits.unwraps_named_open ? 0 : sizeof *unwrap_template;
 	APPEND(&key->template_, NO(CKA_TOKEN), NO(CKA_PRIVATE), YES(CKA_SENSITIVE),
 	       YES(CKA_WRAP_WITH_TRUSTED));
@@ -160,9 +162,10 @@ static void append_place(struct new_domain_key *key)
 	       LABELLED(label));
 }
 
-/* Returns the CKA_ALLOWED_MECHANISMS of the new key. Any other mechanism could reveal the keys that
- * a domain key has wrapped; CKM_AES_CBC_PAD does so byte by byte. Both standard mechanisms for RFC
- * 5649 are allowed, because a later firmware may offer the other one. */
+/* Returns the CKA_ALLOWED_MECHANISMS of the new key: HMAC for the HMAC key, and otherwise AES key
+ * wrap with padding (RFC 5649). Any other mechanism could reveal the keys that a domain key has
+ * wrapped; CKM_AES_CBC_PAD does so byte by byte. Besides the mechanism that this token uses for RFC
+ * 5649, both standard ones are allowed, because a later firmware may switch between them. */
 static CK_ATTRIBUTE allow_mechanisms(struct new_domain_key *key)
 {
 	const CK_MECHANISM_TYPE wraps[MECHANISMS_MAX] = { CKM_AES_KEY_WRAP_KWP,
@@ -230,8 +233,9 @@ static CK_RV make_protected(struct new_domain_key *key, const CK_ATTRIBUTE *want
 	return rv;
 }
 
-/* Creates a domain key at protection level user. CKA_EXTRACTABLE is optional, because some tokens
- * refuse it when they unwrap, and the standard makes it true by default then. */
+/* Creates a domain key at protection level user. The attributes in `wanted` are left out if the
+ * token refuses them. CKA_EXTRACTABLE is among them, because some tokens refuse it in C_UnwrapKey.
+ * The standard makes it true by default for an unwrapped key. */
 static CK_RV make_of_user(struct new_domain_key *key, CK_OBJECT_HANDLE *out)
 {
 	const CK_ATTRIBUTE wanted[] = { FOREIGN_USES,          YES(CKA_EXTRACTABLE),
@@ -239,9 +243,9 @@ static CK_RV make_of_user(struct new_domain_key *key, CK_OBJECT_HANDLE *out)
 		                        NO(CKA_COPYABLE),      NO(CKA_MODIFIABLE) };
 	size_t first = key->which == DOMAIN_MAC ? 0 : FOREIGN_USE_COUNT;
 
-	/* Some tokens hide an unwrapped key only when CKA_SENSITIVE is set a second time.
-	 * CKA_MODIFIABLE false, the last entry of `wanted`, would prevent that, so it is left out
-	 * for them. */
+	/* On some tokens an unwrapped key stays readable until C_SetAttributeValue sets
+	 * CKA_SENSITIVE again. CKA_MODIFIABLE false would forbid that call. So on these tokens that
+	 * attribute, the last entry of `wanted`, is left out. */
 	bool is_readable = key->origin->how == DOMAIN_KEY_UNWRAPPED &&
 	                   !key->module->traits.unwraps_sensitive;
 

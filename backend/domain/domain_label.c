@@ -67,8 +67,9 @@ static unsigned collect_digits(struct bytes text)
 	return number && number <= DOMAIN_NUMBER_MAX ? number : 1;
 }
 
-/* This function generates every label of the domain whose number is in `text`, and compares `text`
- * with each. So other spellings, such as a number with a leading zero, are rejected. */
+/* Returns true if `text` is the label of one of a domain's objects, and fills `*out`. It takes the
+ * domain number from `text`, generates every label of that domain, and compares `text` with each.
+ * So other spellings, such as a number with a leading zero, are rejected. */
 bool domain_label_parse(struct bytes text, struct parsed_domain_label *out)
 {
 	unsigned number = collect_digits(text);

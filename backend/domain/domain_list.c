@@ -44,9 +44,10 @@ enum err domain_list_load(const struct token_config *config, struct domain_list 
 	return err;
 }
 
-/* Two domains have the same id if the operator has reused an adopted HMAC key. The search then
- * returns the domain with the lower number, because the cluster's keys are sealed under that one.
- */
+/* Returns the complete domain with this `id`, or NULL. If `id` is NULL, returns the complete domain
+ * with the highest number. The id is computed from the domain's HMAC key, so two domains share it
+ * if the operator has reused that key. The one with the lower number is then returned, because the
+ * cluster's keys are wrapped under it. */
 const struct domain_entry *domain_list_find(const struct domain_list *list, const uint8_t *id)
 {
 	const struct domain_entry *highest = NULL;

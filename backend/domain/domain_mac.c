@@ -69,8 +69,9 @@ static CK_RV mac_twice_with(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK
 	return rv;
 }
 
-/* The domain's id may not be known yet, so it cannot serve as a known-answer test as it does in
- * domain_mac_confirmed. Two computations must agree instead, and a mismatch is retried once. */
+/* Computes an HMAC with the HMAC key in `keys`. To detect a wrong result of the token, it computes
+ * the HMAC twice, and starts over once if the results differ. domain_mac_confirmed also has the
+ * token compute the domain's id as a known-answer test, but here that id may not be known yet. */
 CK_RV domain_keys_mac(const struct module *module, CK_SESSION_HANDLE session,
                       const struct domain_keys *keys, const char *purpose, const struct bytes *part,
                       uint8_t out[SHA256_SIZE])
@@ -160,8 +161,8 @@ CK_RV domain_keys_confirm_id(struct domain *domain, CK_SESSION_HANDLE session,
 	if (rv != CKR_OK || memcmp(id, domain_id(domain), sizeof id) == 0)
 		return rv;
 
-	/* The id differs. Compute it again to tell other keys from a single wrong result of the
-	 * token. */
+	/* The id differs. Either the token holds other keys now, or it has computed wrongly this
+	 * once. Compute the id again to find out which. */
 	rv = domain_keys_id(module, session, keys, id);
 	if (rv == CKR_OK && memcmp(id, domain_id(domain), sizeof id) != 0)
 		return CKR_TOKEN_NOT_RECOGNIZED;

@@ -9,9 +9,9 @@
 #define WRAPPED_MAX 4096 /* the size limit of the wrapped private key */
 #define COURIER_SIZE 32
 
-/* The length in bytes of the secret key with which the pair is tested. It is no multiple of 8, like
- * the keys that need the pair. It also exceeds the 64 bytes up to which padding with zeros leaves
- * an HMAC key equivalent. */
+/* The length in bytes of the secret key with which the RSA pair is tested. The pair wraps the keys
+ * that AES key wrap would pad on some tokens, so this length is no multiple of 8. It also exceeds
+ * 64 bytes, because only then does padding with zeros change the result of an HMAC key. */
 #define ODD_SIZE 70
 
 static CK_OBJECT_CLASS secret_class = CKO_SECRET_KEY, private_class = CKO_PRIVATE_KEY,
@@ -128,9 +128,9 @@ static void describe_private(struct domain_template *template, const struct cere
 		         sizeof domain_pair_mechanism.mechanism });
 }
 
-/* If `rv` is a refusal, removes CKA_ALLOWED_MECHANISMS from the end of the private key's template.
- * Returns true if it has, so that the caller tries again. A token without that attribute can still
- * pass the pair's check, if it supports no RSA unwrapping other than OAEP. */
+/* If `rv` is a refusal and the private key's template ends with CKA_ALLOWED_MECHANISMS, removes
+ * that attribute and returns true. The caller then tries again. The attribute restricts the key to
+ * OAEP, so the key is still safe without it on a token that unwraps with no other RSA mechanism. */
 static bool drop_mechanisms(struct domain_template *template, CK_RV rv)
 {
 	if (!answer_is_refusal(rv) ||
@@ -211,9 +211,9 @@ static CK_RV seal_sample(struct pair_trial *trial)
 	return rv;
 }
 
-/* Unwraps the sealed sample with CKA_SENSITIVE as in `is_sensitive`. The traits are overridden so
- * that unwrap_key_as passes this value on unchanged, and the test sees the token's own behaviour.
- */
+/* Unwraps the wrapped sample key with CKA_SENSITIVE as in `is_sensitive`. unwrap_key_as would
+ * normally adjust that flag to the token's quirks. The traits are overridden to prevent that, so
+ * that the test sees the token's own behaviour. */
 static CK_RV open_sample(struct pair_trial *trial, bool is_sensitive, CK_OBJECT_HANDLE *out)
 {
 	struct module module = trial->ceremony->module;
@@ -239,9 +239,9 @@ static CK_RV open_sample(struct pair_trial *trial, bool is_sensitive, CK_OBJECT_
 	                     out);
 }
 
-/* Returns true if the token unwraps the sample as a readable key, despite the unwrap template. A
- * token that hides all secret keys may accept CKA_SENSITIVE false and ignore it, so on such a token
- * the value must really be readable. */
+/* Returns true if the token unwraps the sample with CKA_SENSITIVE false, which the private key's
+ * CKA_UNWRAP_TEMPLATE forbids. A token that never reveals secret keys may accept that value and
+ * ignore it. On such a token the result is true only if CKA_VALUE can really be read. */
 static bool may_unwrap_as_readable(struct pair_trial *trial)
 {
 	const struct module *module = &trial->ceremony->module;
@@ -546,8 +546,9 @@ static enum err complain_unless_done(const struct ceremony *ceremony, CK_RV rv,
 	                                      "it can't copy the domain's RSA pair", rv);
 }
 
-/* Only the user can access the stored private key, and only the SO can create trusted keys. So this
- * function switches between the two logins several times. */
+/* Creates a second copy of the token's RSA pair, by wrapping the private key and unwrapping it with
+ * stricter attributes. Only the user can access the stored private key, and only the SO can create
+ * trusted keys. So this function switches between the two logins several times. */
 enum err domain_pair_remake(struct ceremony *ceremony, struct domain_pair *made,
                             struct complaint *complaint)
 {

@@ -129,8 +129,9 @@ static enum err repair_pair(struct ceremony *ceremony, struct complaint *complai
 	return err == ERR_OK ? replace_halves(ceremony, &made, complaint) : err;
 }
 
-/* Generates the pair in a token that lacks its private key. A killed process may have left the
- * public key alone. That key would not match the new private key, so it is destroyed first. */
+/* Generates the RSA pair in a token that lacks the pair's private key. A killed process may have
+ * stored only the public key. That key would not match the new private key, so it is destroyed
+ * first. */
 static enum err add_pair(struct ceremony *ceremony, struct complaint *complaint)
 {
 	enum err err = require_so_pin(ceremony, complaint);
@@ -153,7 +154,8 @@ enum err ceremony_complete_pair(struct ceremony *ceremony, struct complaint *com
 	return add_pair(ceremony, complaint);
 }
 
-/* Sets `*out` to the change that the pair of the preferred domain needs, but does not make it. */
+/* Sets `*out` to say whether the RSA pair of the ceremony's preferred domain must be added,
+ * repaired or left unchanged. It does not change the pair. */
 static enum err decide_change(struct ceremony *ceremony, enum pair_change *out,
                               struct complaint *complaint)
 {

@@ -14,9 +14,10 @@
 #define QUICK_NUMBER_MAX 32
 #define QUICK_GAP 2
 
-/* Maps to CKR_OK the codes that only concern one object, so that the search goes on without it.
- * Another process may destroy an object at any time, and tokens differ in their code for that.
- * CKR_BUFFER_TOO_SMALL comes from a label that is too long to be a domain's. */
+/* Returns CKR_OK if the error `rv` concerns only one object, so that the search goes on without
+ * that object. That covers any refusal by the token. It also covers an invalid handle, because
+ * another process may destroy an object at any time. CKR_BUFFER_TOO_SMALL comes from a label that
+ * is too long to be a domain's. Other codes are returned unchanged. */
 static CK_RV ignore_unusable_object(CK_RV rv)
 {
 	if (rv == CKR_OBJECT_HANDLE_INVALID || rv == CKR_KEY_HANDLE_INVALID ||
@@ -137,9 +138,9 @@ static CK_RV try_label(const struct domain_search *search, struct domain_label l
 	return rv;
 }
 
-/* Adds the domain `number` to `list` if the token has it at protection level `lowest` or higher. A
- * search for the HMAC key is enough, because a removal destroys that key after the other domain
- * keys. */
+/* Adds the domain `number` to `list` if the token has it at protection level `lowest` or higher. Of
+ * the domain's keys, only the HMAC key is searched for. A removal destroys that key last, so even a
+ * half-removed domain is found. */
 static CK_RV try_number(const struct domain_search *search, enum domain_level lowest,
                         unsigned number, struct domain_list *list)
 {
@@ -223,8 +224,8 @@ enum err domain_search_all(const struct domain_search *search, struct domain_lis
 	return describe_entries(search, out, complaint);
 }
 
-/* Computes the ids of the listed domains if there is a choice to make. If the token has only one
- * domain, that one is chosen whatever its id is, so the token calls are saved. */
+/* Computes the ids of the listed domains, by which one of them is chosen. It does nothing if the
+ * token is known to have at most one domain, because that one is chosen whatever its id is. */
 static enum err describe_choices(const struct domain_search *search, struct domain_list *list,
                                  struct complaint *complaint)
 {

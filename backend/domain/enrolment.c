@@ -164,8 +164,9 @@ static enum err check_used_token(struct enrolment *enrolment, struct complaint *
 	if (err != ERR_OK)
 		return err;
 
-	/* After a failure, ceremony_try_level suggests protection level user. A new domain must not
-	 * have a lower level than the present one, so that advice is given only if the present
+	/* Test that the token can hold the new keys. Both functions below do that, but after a
+	 * failure ceremony_try_level also suggests protection level user. A new domain must not
+	 * have a lower level than the present one, so that advice is right only if the present
 	 * level is user. */
 	if (present->level == DOMAIN_USER)
 		return ceremony_try_level(ceremony, complaint);
@@ -356,8 +357,9 @@ static enum err check_id(struct ceremony *ceremony, const struct domain_keys *ke
 	                          "enrol again");
 }
 
-/* Creates the wrapped sample keys for check_stored if the sender has included none. It unwraps the
- * domain keys a second time as session objects, and wraps the samples under these copies. */
+/* Creates the wrapped sample keys with which check_stored tests the stored domain keys. This is
+ * needed if the exporting token has sent no samples. It unwraps the domain keys a second time as
+ * session objects, and wraps the samples under these copies. */
 static enum err make_own_samples(struct enrolment *enrolment, struct cursor in, struct buf *out,
                                  struct complaint *complaint)
 {
@@ -441,7 +443,8 @@ static enum err store_domain(struct enrolment *enrolment, struct cursor in,
 	return err;
 }
 
-/* Removes the unfinished domains from the token, and lists the others. */
+/* Removes the domains whose creation or enrolment was interrupted, and puts the others into `list`.
+ * Keys that the operator has created with the vendor's tool (DOMAIN_ADOPTED) are never removed. */
 static enum err remove_unfinished(const struct ceremony *ceremony, struct domain_list *list,
                                   struct complaint *complaint)
 {
@@ -461,9 +464,9 @@ static enum err remove_unfinished(const struct ceremony *ceremony, struct domain
 	return err;
 }
 
-/* Stores the received keys beside the token's other domains, unless the token has them already. The
- * domains are listed again, because they may have changed during a long wait since
- * enrolment_begin_beside. */
+/* Stores the received domain keys in addition to the token's other domains, unless the token has
+ * these keys already. enrolment_begin_beside has listed the domains before. They are listed again,
+ * because they may have changed during the long wait for the keys. */
 static enum err store_beside(struct enrolment *enrolment, struct cursor in,
                              struct complaint *complaint)
 {

@@ -38,8 +38,9 @@ const char *exposure_describe(const struct exposure *exposure)
 	return *exposure->by_other.text ? exposure->by_other.text : NULL;
 }
 
-/* Returns the field of the result that should receive a new finding. Only the first finding of each
- * kind is kept, so the result is NULL if the field is already in use. complain() accepts NULL. */
+/* Returns the field of the result that should receive a new finding: `by_pair` if the domain's RSA
+ * pair is the cause, and otherwise `by_other`. Each field keeps its first finding, so NULL is
+ * returned if the field is already in use. complain() accepts NULL. */
 static struct complaint *choose_place(const struct exposure_trial *it, bool is_by_pair)
 {
 	struct complaint *place = is_by_pair ? &it->exposure->by_pair : &it->exposure->by_other;
@@ -80,9 +81,10 @@ static struct searched_key describe_key(const struct exposure_trial *it, CK_OBJE
 	key.is_of_other_domain = is_parsed && parsed.number != own_number;
 	key.is_pair_half = is_parsed && parsed.is_pair && parsed.level == keys->level;
 
-	/* For domain 1, every label with the prefix of its protection level counts as a domain key.
-	 * A later domain needs an exact label, because a key that merely has the prefix may be a
-	 * copy of an old domain's key. */
+	/* Decide whether this is one of the domain's own keys. For domain 1, any label that begins
+	 * with the prefix of the protection level qualifies, unless it names another domain. For a
+	 * later domain, the whole label must be one that Craton gives to that domain's objects. A
+	 * key that merely has the prefix may be a copy of an old domain's key. */
 	const char *prefix = domain_label_prefix(keys->level);
 	key.is_domain_key = !key.is_of_other_domain && (is_parsed || own_number == 1) &&
 	                    strncmp(key.name, prefix, strlen(prefix)) == 0;
@@ -167,8 +169,8 @@ static void try_oracles(const struct exposure_trial *it, const struct searched_k
 }
 
 /* Reports a token that lets CKA_SENSITIVE or CKA_WRAP_WITH_TRUSTED be switched off, which the
- * standard forbids. Applications' non-extractable keys are modifiable in the token, so only this
- * rule protects them. */
+ * standard forbids. Applications' non-extractable keys have CKA_MODIFIABLE true in the token, so on
+ * such a token a holder of the user PIN could remove their protection. */
 static void try_opening_sample(const struct exposure_trial *it)
 {
 	const char *function = key_try_change(&it->session, it->sample, CKA_SENSITIVE, false);
@@ -206,9 +208,9 @@ static CK_RV try_wrapping_key(struct exposure_trial *it, CK_OBJECT_HANDLE handle
 	for (size_t i = 0; i < it->target_count; i++)
 		is_judged |= try_target(it, &key, is_trusted, &it->targets[i]);
 
-	/* The domain's own keys are meant to wrap non-extractable keys, so that is no finding. It
-	 * is tolerated for another domain's keys too, because the cluster's status already warns of
-	 * that domain. */
+	/* Below, a key is reported if it can wrap applications' non-extractable keys. Skip this
+	 * domain's own keys, which are meant to do that. Skip another domain's keys too, because
+	 * the cluster's status already warns that the token holds another domain. */
 	if (key.is_domain_key || key.is_of_other_domain)
 		return CKR_OK;
 	if (key_try_wrap(&it->session, handle, key.type, is_trusted, it->sample) == WRAP_DONE)

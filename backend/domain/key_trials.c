@@ -102,9 +102,10 @@ enum wrap_result key_try_wrap(const struct trial_session *session, CK_OBJECT_HAN
 
 /* ---- Unwrapping without an integrity check */
 
-/* Encrypts a constant secret with RSA and the padding of PKCS #1 v1.5 (RFC 8017, 7.2.1). This is
- * computed with big numbers, because neither the token's public key nor OpenSSL's FIPS provider is
- * allowed to do it. The ciphertext in `out` is as long as the modulus. */
+/* Encrypts a constant secret with RSA and the padding of PKCS #1 v1.5 (RFC 8017, 7.2.1). The RSA
+ * operation is computed by hand, because the public key in the token lacks CKA_ENCRYPT, and
+ * OpenSSL's FIPS provider forbids this padding. The ciphertext in `out` is as long as the
+ * modulus. */
 static bool encrypt_constant(const CK_ATTRIBUTE *modulus, const CK_ATTRIBUTE *exponent,
                              uint8_t *out)
 {

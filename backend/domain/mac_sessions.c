@@ -13,7 +13,8 @@ struct mac_sessions {
 	/* The number of calls of mac_sessions_take since the last refill. Needs no lock. */
 	_Atomic size_t wanted;
 
-	/* The numbers of ready sessions and of those being prepared, and the limit of their sum. */
+	/* The number of sessions that are ready for C_Sign, the number that are being prepared, and
+	 * the upper limit for `count + preparing`. */
 	size_t count, preparing, count_max;
 
 	/* The numbers by which token_take_up finds the `count` ready sessions. */
@@ -61,8 +62,9 @@ static uint64_t take_ticket(struct mac_sessions *sessions)
 	return ticket;
 }
 
-/* A prepared session may have been closed, by the pool or by a restart of the token. So the loop
- * tries one after another until it gets a session that is still open. */
+/* Borrows a session on which C_SignInit was called in advance, or returns false if there is none.
+ * The pool or a restart of the token may have closed such a session. So the loop tries one after
+ * another until it gets one that is still open. */
 bool mac_sessions_take(struct mac_sessions *sessions, CK_SESSION_HANDLE *out)
 {
 	sessions->wanted++;

@@ -25,10 +25,10 @@ static CK_RV apply_to_labelled(const struct domain_search *search, const char *l
 typedef enum err label_visitor(const struct domain_search *search, const char *label,
                                struct complaint *complaint);
 
-/* Calls `visit` for each label of one domain, in an order that makes an interrupted removal safe.
- * The first step makes the domain incomplete, so it is no longer used. The HMAC key, which gives
- * the domain's id, and the mark of an unfinished domain come last, because they identify the
- * remains. */
+/* Calls `visit` for the label of each object of one domain, in an order that makes an interrupted
+ * removal safe. A wrapping key comes first: without it the domain is incomplete, and is no longer
+ * used. The HMAC key and the object that marks a domain as unfinished come last. A later run needs
+ * them to recognise the leftover objects, because the domain's id is computed with the HMAC key. */
 static enum err visit_domain(const struct domain_search *search, enum domain_level level,
                              unsigned number, label_visitor *visit, struct complaint *complaint)
 {
@@ -69,8 +69,9 @@ static enum err visit_all(const struct domain_search *search, label_visitor *vis
 	for (size_t i = 0; err == ERR_OK && i < list.count; i++)
 		err = visit_levels(search, list.entries[i].number, visit, complaint);
 
-	/* The list is not built from the labels of private keys. So visit domain 1 in any case: a
-	 * token that was cleared by hand may have kept the private key of its RSA pair. */
+	/* A token that was cleared by hand may have kept the private key of domain 1's RSA pair.
+	 * domain_search_labels reads no labels of private keys, so it misses that key. Therefore
+	 * visit domain 1 even if it is not in the list. */
 	if (err == ERR_OK && !domain_list_find_number(&list, 1))
 		err = visit_levels(search, 1, visit, complaint);
 

@@ -131,8 +131,10 @@ static enum err plan_creation(struct ceremony *ceremony, const uint8_t *present_
 		return complain(complaint, ERR_NOT_FOUND,
 		                "the token does not hold the domain that is to be replaced");
 
-	/* Refuse a number that a domain of another protection level uses. Unfinished domains are
-	 * exempt, because one that consists only of its mark is always listed at level user. */
+	/* Refuse a number that is not above the present domain's, or that a domain of another
+	 * protection level uses. The level of an unfinished domain is not compared, because it may
+	 * be wrong. Such a domain may have only the object that marks it as unfinished, and is then
+	 * always listed at level user. */
 	const struct domain_entry *found = domain_list_find_number(&list, number);
 	bool is_foreign = found && !found->is_unfinished && found->level != present->level;
 	if (number <= present->number || is_foreign)

@@ -39,9 +39,10 @@ static bool wraps_alike(const struct trial_session *session, const CK_OBJECT_HAN
 	return sizes[0] == sizes[1] && memcmp(wrapped[0], wrapped[1], sizes[0]) == 0;
 }
 
-/* Returns true if two wrapping keys have the same value. Their CKA_WRAP_TEMPLATE may demand or
- * forbid the last two attributes of the sample, so the comparison uses samples with none, one and
- * both of them. */
+/* Returns true if two wrapping keys have the same value, which shows when they wrap a sample key to
+ * the same bytes. Their CKA_WRAP_TEMPLATE may demand or forbid CKA_SENSITIVE and
+ * CKA_WRAP_WITH_TRUSTED in the sample. So three samples are tried: with neither flag, with the
+ * first, and with both. */
 static bool compare_values(const struct trial_session *session, CK_OBJECT_HANDLE first,
                            CK_OBJECT_HANDLE second)
 {
@@ -168,9 +169,10 @@ static enum err judge_keys(const struct key_comparison *it, struct domain_keys *
 	                         it->complaint);
 }
 
-/* If the old keys pass the tests of protection level trusted, the new keys must pass them too. The
- * tests leave out the token's other keys, because otherwise each set would be blamed for the faults
- * of the other. */
+/* Returns ERR_CONFIG if the old key DOMAIN_CLOSED has CKA_TRUSTED, and the new keys are protected
+ * less well. The new key must have that flag too. If the old keys pass the tests of protection
+ * level trusted, so must the new ones. Each set of keys is tested without the token's other keys,
+ * so that it is not blamed for the faults of the other set. */
 static enum err refuse_lost_trust(const struct key_comparison *it)
 {
 	if (!it->old->is_trusted)
@@ -198,8 +200,9 @@ static enum err refuse_lost_trust(const struct key_comparison *it)
 	if (*old_lack.text || !*lack.text)
 		return ERR_OK;
 
-	/* The message in `lack` names the keys by the labels of protection level trusted. Run the
-	 * tests again at level adopted, to get a message with the real labels. */
+	/* The tests above ran as if the keys had protection level trusted, so the message in `lack`
+	 * uses that level's labels. Run them again with the keys' real level, to get a message with
+	 * the real labels. */
 	judge_keys(it, it->next, true, &lack);
 	return complain(it->complaint, ERR_CONFIG,
 	                "the token protects the new keys less than the old ones: %s. Create them "

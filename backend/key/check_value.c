@@ -168,8 +168,9 @@ CK_RV check_value_complete(struct domain *domain, CK_SESSION_HANDLE session, CK_
 
 /* ---- Deferring the computation until an application asks for the check value */
 
-/* Returns true for the lengths of secret keys that every token unwraps exactly as they were sealed.
- * Only for these can any member compute the check value later. */
+/* Returns true for the lengths of secret keys that every token unwraps without changing them, such
+ * as by padding. Only such a key's check value can be deferred, because any member must be able to
+ * compute it later from the unwrapped key. */
 static bool is_usual_length(uint64_t length)
 {
 	return length % 8 == 0 && length >= DEFERRED_LENGTH_MIN && length <= DEFERRED_LENGTH_MAX;
@@ -198,9 +199,10 @@ static enum observation choose_observation(const Craton__Object *object)
 	return check_value_needs_seal(object) ? OBSERVED_AES_CHECK_ONLY : OBSERVED_AES_CHECK;
 }
 
-/* A token may report the check value of a new key, and yet refuse AES-ECB or SHA-1, which a later
- * computation needs. So check values are deferred only after check_value_try has succeeded once on
- * this token. */
+/* Decides whether the check value of the new key `object` is computed now, or deferred until an
+ * application asks for it. The later computation needs AES-ECB or SHA-1, which a token may refuse
+ * although it reports the check values of new keys. So a check value is deferred only after
+ * check_value_try has succeeded once on this token. */
 struct check_plan check_value_plan(struct domain *domain, Craton__Object *object)
 {
 	bool is_given = object_get(object, CKA_CHECK_VALUE);

@@ -19,15 +19,16 @@
 static const struct held_row {
 	enum held kind;
 
-	/* The kind's name in the configuration. For a curve it is also OpenSSL's name. */
+	/* The algorithm's name in the configuration. For a curve it is also OpenSSL's name. */
 	const char *name;
 
 	/* For a curve: its object identifier (RFC 8410), and the size in bytes of both the private
-	 * and the public value. The size is 0 for a post-quantum kind. */
+	 * and the public value. The size is 0 for a post-quantum algorithm. */
 	uint8_t oid[5];
 	size_t size;
 
-	/* For a post-quantum kind: its key type. The kind covers all parameter sets of the type. */
+	/* For a post-quantum algorithm: its key type. One row covers all parameter sets of that
+	 * type. */
 	CK_KEY_TYPE set_type;
 } rows[] = {
 	{ HELD_ED25519, "Ed25519", .oid = { 0x06, 0x03, 0x2b, 0x65, 0x70 }, .size = 32 },
@@ -152,8 +153,9 @@ static CK_RV generate_value(const struct parameter_set *set, struct secret *valu
 
 /* Generates a private value on an Edwards or Montgomery curve, and computes its public value. On
  * these curves any random string of the right length is a private value. OpenSSL makes a copy of
- * it, which it wipes but does not lock in memory. Its secure heap would lock the copy, but is not
- * used: the token's module would share that heap, and allocations fail when it is full. */
+ * the private value, which it wipes but does not lock in memory. OpenSSL's secure heap would lock
+ * the copy, but the node does not enable it. The token's PKCS#11 module would share that heap, and
+ * allocations fail when it is full. */
 static CK_RV make_values(const struct held_row *curve, struct secret *private,
                          uint8_t public[POINT_SIZE_MAX])
 {
@@ -205,8 +207,9 @@ static CK_RV describe(CK_ATTRIBUTE_TYPE type, struct bytes public, Craton__Objec
 
 /* Seals `value`, a private key that the node has in its memory, into object->sealed. A post-quantum
  * key is sealed like a data object, because its expanded value is longer than the secrets that some
- * tokens unwrap. It is then loaded once, because the survey has not tried every parameter set and
- * every form of a key. If the token refuses it, that code is returned. */
+ * tokens unwrap. Such a key is also loaded into the token once, as a test, because the node has not
+ * tried every parameter set and key form on this token in advance. If the token refuses the key,
+ * the token's return code is returned. */
 static CK_RV seal_held(struct domain *domain, struct bytes value, Craton__Object *object)
 {
 	bool has_set = find_set(object) != NULL;

@@ -4,9 +4,9 @@
 #include "common/base/array.h"
 #include "common/cryptoki/cryptoki3.h"
 
-/* HMAC itself pads a short key with zeros (RFC 2104), so appended zeros do not change its result.
- * The same holds for the KDFs of SP 800-108, because HMAC is their only function that accepts keys
- * of any length. */
+/* Returns true if appending zeros to a short secret key may change the result of `mechanism`. It is
+ * false for HMAC, which pads a short key with zeros itself (RFC 2104). It is also false for the
+ * KDFs of SP 800-108, because with a key of arbitrary length they can only be based on HMAC. */
 bool length_matters_to(const struct mechanism_row *mechanism)
 {
 	const struct mechanism_facts *facts = mechanism->facts;
@@ -87,9 +87,10 @@ CK_RV length_replace_key(const struct module *module, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* Tries to unwrap the key with the right length, and then two derivation mechanisms. Both give a
- * result that begins with the bytes of the base key and is cut off at the template's CKA_VALUE_LEN.
- */
+/* Replaces `*key` with a key that consists of its first `length` bytes. It first tries to unwrap
+ * the key again with that CKA_VALUE_LEN, and then tries two derivation mechanisms. Each of these
+ * two produces a key that begins with the bytes of the base key, and is cut off at the template's
+ * CKA_VALUE_LEN. */
 CK_RV length_cut(const struct module *module, CK_SESSION_HANDLE session,
                  const struct unwrap_source *from, const struct physical *template_,
                  CK_ULONG length, CK_OBJECT_HANDLE *key)

@@ -15,9 +15,9 @@ static CK_RV prove_seal(struct domain *domain, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* If `after` is a copy that will be stored, proves that the seal of its source `before` opens. That
- * seal may never have been proved, if the source is a session object or comes from an earlier
- * release. */
+/* Checks that the seal of `before` can be opened, if `after` is a copy of it that will be stored as
+ * a token object. The copy gets its key from that seal. The seal may never have been checked, if
+ * `before` is a session object or comes from an earlier release. */
 static CK_RV prove_source(struct domain *domain, CK_SESSION_HANDLE session,
                           const Craton__Object *before, const Craton__Object *after)
 {
@@ -78,9 +78,10 @@ static CK_RV close_key(struct domain *domain, CK_SESSION_HANDLE session,
 	return rv == CKR_OK ? prove_seal(domain, session, after, *key) : rv;
 }
 
-/* Returns true if the key can be moved under the domain key DOMAIN_CLOSED. A private key that is
- * sealed as a plain value cannot, because the tokens do not wrap such keys. It keeps its seal,
- * whatever its attributes become. */
+/* Returns true if the key can be sealed again under DOMAIN_CLOSED, the domain key for
+ * non-extractable keys. That is impossible for a private key whose bare value the node has sealed
+ * (SEAL_VALUE), because tokens do not wrap such keys. Such a key keeps its seal, whatever its
+ * attributes become. */
 static bool can_be_closed(const Craton__Object *before)
 {
 	return before->sealed->kind == SEAL_OPEN ||

@@ -4,9 +4,9 @@
 #include "backend/key/seal_private.h"
 #include "backend/token/answer.h"
 
-/* Returns true if the pairwise consistency test can prove this key. Only generated keys qualify. An
- * imported or unwrapped key may have parts that do not fit together, so its failure would not show
- * a faulty seal. */
+/* Returns true if a sign-and-verify test can show that this private key was sealed correctly. Only
+ * generated keys qualify. An imported or unwrapped key may have parts that do not fit together, so
+ * it could fail the test although its seal is correct. */
 static bool is_testable_pair(const Craton__Object *object)
 {
 	return object_flag(object, CKA_LOCAL, false) && pair_test_applies(object);
@@ -20,9 +20,9 @@ static bool is_conclusive(const Craton__Object *object, enum key_match match)
 	return match == KEY_MATCHES && object_key_type(object) != CKK_RSA;
 }
 
-/* Wraps the original key again, and returns CKR_WRONG_RESULT if the result differs from the seal.
- * If the seal's format allows no such comparison, the original must wrap to the same bytes as the
- * copy that was unwrapped from the seal. */
+/* Wraps the original key again, and returns CKR_WRONG_RESULT if the result differs from the wrapped
+ * key in the seal. Some seals, such as those made by RSA-OAEP, cannot be reproduced. Then the copy
+ * that was unwrapped from the seal is wrapped too, and the two results are compared. */
 static CK_RV compare_original(const struct new_seal *seal)
 {
 	struct key_print print, expected = key_print_of_seal(seal->sealed.object);
@@ -42,8 +42,10 @@ static CK_RV explain_unopened(const struct new_seal *seal, CK_RV refusal)
 	if (!seal->original)
 		return refusal;
 
-	/* The seal is faulty if it is damaged. It is also faulty if it uses the domain's RSA pair,
-	 * because a token keeps that pair only after it has shown that it can unwrap with it. */
+	/* CKR_ENCRYPTED_DATA_INVALID means that the seal is damaged. A refused seal in a format
+	 * that uses the domain's RSA pair is faulty too. The token cannot lack support for that
+	 * format, because it has passed a test of unwrapping with the pair before the pair was
+	 * stored. */
 	if (refusal == CKR_ENCRYPTED_DATA_INVALID ||
 	    seal->sealed.object->sealed->format != SEAL_KEY_WRAP)
 		return CKR_WRONG_RESULT;
@@ -52,9 +54,10 @@ static CK_RV explain_unopened(const struct new_seal *seal, CK_RV refusal)
 	return rv == CKR_OK ? refusal : rv;
 }
 
-/* Proves the seal by wrapping the keys again, when no test of the copy was conclusive. A check
- * value that the copy has not reproduced is tolerated as a quirk of the token, provided that the
- * original gives the same check value again. */
+/* Checks the seal by wrapping the original key and the copy that was unwrapped from the seal, and
+ * comparing the results with the seal. This is the fallback if no test of the copy was conclusive.
+ * The copy may have failed to give the key's check value. That is tolerated as a quirk of the
+ * token, provided that the original still gives this check value. */
 static CK_RV prove_by_wrapping(const struct new_seal *seal)
 {
 	const struct sealed_key *sealed = &seal->sealed;
@@ -92,9 +95,11 @@ static CK_RV prove_copy(const struct new_seal *seal, bool is_padded)
 	return prove_by_wrapping(seal);
 }
 
-/* Unwraps one part of a SEAL_KEY_WRAP_AND_OAEP seal, and checks that the key wraps to the bytes of
- * the first part. The comparison is made only on a token that pads keys. Only such tokens create
- * these seals, and they wrap the exact and the padded key to the same bytes. */
+/* Checks one part of a SEAL_KEY_WRAP_AND_OAEP seal: the RSA-OAEP part if `is_exact` is true, and
+ * otherwise the AES key wrap part. It unwraps that part and wraps the key by AES key wrap. The
+ * result must equal the seal's AES key wrap part. This is compared only on a token that pads keys
+ * with zeros when it wraps them. Only such tokens create these seals, and only they give the same
+ * bytes for the padded and the unpadded key. */
 static CK_RV prove_part(const struct sealed_key *sealed, bool is_exact)
 {
 	struct key_print print, expected = key_print_of_seal(sealed->object);
@@ -137,8 +142,9 @@ static CK_RV open_and_prove(struct new_seal *seal)
 	if (rv == CKR_OK)
 		rv = prove_parts(seal);
 
-	/* A padded copy is not handed to the caller either. The key cache must know that a key is
-	 * padded, and learns that only when it loads the key itself. */
+	/* Destroy the unwrapped copy after a failure, and also if the token has padded it with
+	 * zeros. The caller would put a padded copy into the key cache. The cache must know that a
+	 * key is padded, and finds that out only when it loads the key itself. */
 	if (rv != CKR_OK || is_padded) {
 		token_key_destroy(domain_token(seal->sealed.domain), &seal->copy);
 		seal->copy.handle = 0;

@@ -45,7 +45,8 @@ static CK_RV wrap_like_seal(const struct sealed_key *sealed, CK_OBJECT_HANDLE ke
 	return seal_wrap(sealed->domain, sealed->session, way, key, out);
 }
 
-/* ---- Prints. A key's print is the hash of its wrapping, so equal keys have equal prints. */
+/* ---- Prints. A key's print is the hash of the key wrapped under a domain key. AES key wrap is
+ * deterministic, so equal keys have equal prints. */
 
 static struct key_print hash_wrapping(struct bytes wrapped)
 {
@@ -61,8 +62,8 @@ bool key_prints_differ(const struct key_print *first, const struct key_print *se
 	       memcmp(first->hash, second->hash, SHA256_SIZE) != 0;
 }
 
-/* Returns true for a private key that the node seals as a plain value (held.h). That is done
- * because tokens cannot wrap such a key, so it has no print. */
+/* Returns true for a private key whose bare value the node has sealed, because tokens cannot wrap
+ * such a key (held.h). For the same reason, it cannot be wrapped to compare it with another key. */
 static bool is_held(const Craton__Object *object)
 {
 	return object->sealed->kind == SEAL_VALUE && object_class(object) == CKO_PRIVATE_KEY;
@@ -158,9 +159,10 @@ static CK_RV try_control_key(const struct sealed_key *sealed, CK_KEY_TYPE type, 
 	return rv;
 }
 
-/* Tokens return the same codes for a damaged seal as for a key that they do not support. To tell
- * the two apart, the seal is unwrapped as a generic secret. It is damaged if that fails too,
- * although a new test key of the same size can be wrapped and unwrapped. */
+/* Finds out why the token has refused to unwrap a seal, because tokens return the same codes for a
+ * damaged seal as for a key that they do not support. It unwraps the seal as a generic secret. If
+ * that fails too, it wraps and unwraps a new test key of the same size. If the test key works, the
+ * seal is damaged, and the result is CKR_ENCRYPTED_DATA_INVALID. */
 CK_RV opening_explain_refusal(const struct sealed_key *sealed, CK_RV refusal)
 {
 	if (sealed->object->sealed->format == SEAL_ENCRYPTED)
@@ -229,9 +231,10 @@ CK_RV opening_confirm(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
 	if (rv != CKR_OK || match == KEY_MATCHES)
 		return rv;
 
-	/* An AES key has only one encoding, so different prints mean a wrong key. Another kind of
-	 * key may just be encoded differently by this token, and is compared with a second copy
-	 * below. */
+	/* If `has_both` is true here, wrapping `key` has given other bytes than the seal has. An
+	 * AES key has only one encoding, so `key` is then wrong. A key of another type may just be
+	 * encoded differently by this token, so it is compared below with a second copy from the
+	 * seal. */
 	if (has_both && object_key_type(sealed->object) == CKK_AES)
 		return CKR_WRONG_RESULT;
 	if (!print.is_known && match == KEY_UNTESTED)
@@ -273,9 +276,10 @@ CK_RV opening_load(const struct sealed_key *sealed, struct token_key *out, bool 
 
 /* ---- Attributes */
 
-/* Returns CKR_WRONG_RESULT if `key` contradicts the modulus or the check value in its object. Only
- * the check value of a generated AES key is compared. For derived keys, early releases stored a
- * value from the token that can be wrong, and for other key types the tokens disagree. */
+/* Returns CKR_WRONG_RESULT if `key` contradicts the modulus or the check value in its object. The
+ * check value is compared only for a generated AES key. For a derived key, early releases stored
+ * the check value that the token reported, which can be wrong. For other key types, tokens compute
+ * different check values. */
 static CK_RV compare_attributes(const struct sealed_key *sealed, CK_OBJECT_HANDLE key)
 {
 	const Craton__Object *object = sealed->object;

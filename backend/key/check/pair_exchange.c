@@ -63,8 +63,8 @@ static CK_RV test_signature(struct pair_exchange *test, CK_MECHANISM_TYPE type)
 	if (rv != CKR_OK)
 		return rv;
 
-	/* SHA-1 gives the test input, because PKCS#11 specifies a digest of 20 bytes for CKM_DSA.
-	 */
+	/* The value to sign has the form of a SHA-1 digest, because PKCS#11 specifies an input of
+	 * 20 bytes for CKM_DSA. */
 	const struct proof_method method = { type, CKA_SIGN, KEY_TEST_ANY, CKM_SHA_1 };
 	struct attribute_list list = object_list(test->sealed->object);
 	struct proof_call call;

@@ -74,8 +74,9 @@ static CK_RV sign_and_verify(const struct sealed_key *sealed, CK_OBJECT_HANDLE k
 	if (method.mechanism == CKM_ECDSA && EVP_PKEY_get_bits(public_key) < 8 * SHA256_SIZE)
 		call.input_size = SHORT_DIGEST_SIZE;
 
-	/* This test delays the creation of every key pair. So if the token refuses to sign, no
-	 * other mechanism is tried, and the key stays untested. */
+	/* Sign with this one mechanism. If the token refuses it, the key stays untested. Trying
+	 * further mechanisms would cost too much time, because this test runs whenever a key pair
+	 * is created. */
 	const struct bytes data = { call.input, call.input_size };
 	struct buf signature;
 	buf_init(&signature, ATTRIBUTE_SIZE_MAX);
@@ -151,7 +152,8 @@ CK_RV pair_test_confirm_loaded(const struct sealed_key *sealed, CK_OBJECT_HANDLE
 	if (match != KEY_DIFFERS)
 		return rv;
 
-	/* The key has failed. Blame the loading only if a second copy from the same seal passes. */
+	/* The loaded key has made a wrong signature. Unwrap a second copy from the same seal and
+	 * test it. Only if that copy passes has the token loaded the first one wrongly. */
 	rv = pair_test_run_on_copy(sealed, &match);
 	return match == KEY_MATCHES ? CKR_WRONG_RESULT : rv;
 }

@@ -10,8 +10,9 @@ struct made_print {
 	uint8_t attributes[SHA256_SIZE];
 };
 
-/* Returns true for the attributes that are left out of the comparison. The second key is created
- * without them, so that it is treated as an ordinary session key. */
+/* Returns true for the attributes that are ignored when a new key is compared with a second one
+ * made from the same inputs. The second key is created without them, so that it is treated as an
+ * ordinary session key. */
 static bool is_omitted(uint64_t type)
 {
 	return type == CKA_TOKEN || type == CKA_ID;
@@ -81,9 +82,9 @@ static CK_RV make_again(struct domain *domain, const struct key_recipe *recipe,
 static CK_RV confirm_key(struct domain *domain, const struct key_recipe *recipe,
                          const Craton__Object *blank, const Craton__Object *object)
 {
-	/* A matching check value saves the second creation, but only if the token has computed it.
-	 * One from the application's template proves nothing, because the token may not have
-	 * verified it. */
+	/* Skip the second creation if the key's check value shows that the key is right. That holds
+	 * only for a check value that the token has computed. One from the application's template
+	 * proves nothing, because the token may not have verified it. */
 	if (recipe->is_evident && !object_get(blank, CKA_CHECK_VALUE) &&
 	    recipe->is_evident(recipe->input, object))
 		return CKR_OK;
@@ -97,17 +98,17 @@ static CK_RV confirm_key(struct domain *domain, const struct key_recipe *recipe,
 	if (is_same_key(&first, &second))
 		return CKR_OK;
 
-	/* If the mechanism may be randomised, the difference is accepted when a third key differs
-	 * from both. */
+	/* The two keys differ. That is no fault if the mechanism is randomised. So if it may be,
+	 * create a third key, and accept the result if all three differ. */
 	bool is_random = recipe->may_be_random &&
 	                 make_again(domain, recipe, blank, &third) == CKR_OK &&
 	                 !is_same_key(&first, &third) && !is_same_key(&second, &third);
 	return is_random ? CKR_OK : CKR_WRONG_RESULT;
 }
 
-/* Returns true for the codes that the node itself gives when the token's result contradicts the
- * template. A wrong result of the token could cause them too, so the caller repeats the creation to
- * find out. */
+/* Returns true for the codes with which the node rejects a new key whose attributes, as the token
+ * reports them, contradict the template. The template may be wrong, but so may the token's answer.
+ * The caller creates the key again to find out which. */
 static bool may_follow_wrong_result(CK_RV rv)
 {
 	return rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT ||

@@ -55,10 +55,10 @@ CK_RV evidence_hash_wrapping(struct seal_conversion *conversion, struct domain *
 	return conversion_explain(conversion, rv, "this token cannot wrap such a key");
 }
 
-/* Returns the domain under whose key two keys are wrapped to compare them. That is normally the old
- * domain, so that a fault in wrapping under the new keys cannot hide itself. But if only the new
- * domain is trusted, the keys that it unwraps have CKA_WRAP_WITH_TRUSTED, and the old domain cannot
- * wrap them. */
+/* Returns the domain whose wrapping key is used to compare two keys, by wrapping both. That is
+ * normally the old domain, so that the comparison does not depend on the new domain keys that it is
+ * meant to test. The exception is a trusted new domain after an untrusted old one. The keys that
+ * the new domain unwraps then have CKA_WRAP_WITH_TRUSTED, so the old domain cannot wrap them. */
 static struct domain *choose_comparing_domain(const struct seal_conversion *conversion)
 {
 	if (conversion->new_domain && domain_is_trusted(conversion->new_domain) &&

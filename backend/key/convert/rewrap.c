@@ -18,7 +18,8 @@
 #include "common/messages/bytes.h"
 #include <string.h>
 
-/* The bytes that RFC 5649 adds to a padded key, and that seal_value adds to a value. */
+/* The number of bytes that AES key wrap (RFC 5649) adds to a padded key, and the size of the length
+ * prefix that seal_value puts before a value. */
 #define WRAP_OVERHEAD 8
 #define VALUE_OVERHEAD 8
 
@@ -148,9 +149,9 @@ static CK_RV add_part(struct seal_conversion *conversion, struct domain *domain,
 	return rv;
 }
 
-/* Makes the new seal in this `format`, and proves it. Its AES key wrap part holds `key`, and its
- * RSA-OAEP part holds `exact`, the key without padding. Does nothing during seal_conversion_check.
- */
+/* Makes the new seal in this `format`, and checks that it unwraps to the same key. `key` goes into
+ * the seal's AES key wrap part. `exact`, the same key without zero padding, goes into its RSA-OAEP
+ * part. Does nothing if there is no new domain, as during seal_conversion_check. */
 static CK_RV make_seal(struct seal_conversion *conversion, enum seal_format format,
                        struct rewrap_key key, struct rewrap_key exact)
 {
@@ -204,10 +205,10 @@ static CK_RV try_form(struct seal_conversion *conversion, const Craton__Sealed *
 	return compare_with_old(conversion, part, key->handle, is_faithful);
 }
 
-/* Unwraps `part`, an AES key wrap from the old seal. `*is_faithful` says whether wrapping the
- * result gives the same bytes again. If the key's own type does not, a generic secret is tried.
- * That happens only after the token has unwrapped and wrapped the key as its own type, so that it
- * never evades the token's policy. */
+/* Unwraps `part`, the AES key wrap part of the old seal, into `key`. Sets `*is_faithful` if
+ * wrapping the key again gives the same bytes. The key is first unwrapped with its real type. If
+ * that gives other bytes, it is unwrapped as a generic secret. This second attempt is not made
+ * after a refusal, so it never evades the token's policy for the real type. */
 static CK_RV load_old_part(struct seal_conversion *conversion, const Craton__Sealed *part,
                            struct rewrap_key *key, bool *is_faithful)
 {
@@ -292,9 +293,9 @@ static CK_RV reseal_as_value(struct seal_conversion *conversion, struct rewrap_k
 	return rv;
 }
 
-/* Converts a secret key whose length is no multiple of 8 bytes. Another token has sealed it in its
- * exact length, but this token's AES key wrap would pad it. So the key gets the kind of seal that
- * it would have if this token had created it. */
+/* Converts the seal of a secret key whose length is no multiple of 8 bytes. Another token has
+ * wrapped the key without padding, but this token's AES key wrap would append zeros. So the key is
+ * sealed in the way that this token uses for its own keys of that length. */
 static CK_RV reseal_odd_secret(struct seal_conversion *conversion, struct rewrap_key key)
 {
 	bool is_confirmed;
@@ -334,16 +335,17 @@ static CK_RV reseal_foreign(struct seal_conversion *conversion, struct rewrap_ke
 	if (key.form == FORM_KEY)
 		return reseal_odd_secret(conversion, key);
 
-	/* The secret is a sealed value, which begins with its length. So padding at its end does no
-	 * harm. */
+	/* Here the unwrapped secret is no key, but a value that seal_value has prefixed with its
+	 * length. So zeros that the token appends do no harm. */
 	return make_seal(conversion, SEAL_KEY_WRAP, key, key);
 }
 
 /* ---- Converting each of the three seal formats */
 
-/* Tries the usual, quick conversion: makes the new seal, and sets `*is_proved` if converting it
- * back gives the old seal. Only a transient failure is returned, because after any other the caller
- * takes the slower path. */
+/* Tries the quick conversion, which works for most keys. It makes the new seal, unwraps it, and
+ * wraps that key under the old domain. Sets `*is_proved` if the result equals the old seal. Only a
+ * transient failure is returned as an error. After any other, `*is_proved` stays false, and the
+ * caller converts the key step by step. */
 static CK_RV try_round_trip(struct seal_conversion *conversion, bool *is_proved)
 {
 	const Craton__Sealed *old = conversion->object->sealed;
@@ -415,8 +417,8 @@ static CK_RV convert_oaep(struct seal_conversion *conversion)
 	if (rv != CKR_OK)
 		return conversion_explain(conversion, rv, REASON_OTHER_PAIR);
 
-	/* A mismatch of the check value is fatal only for a generated key. For derived keys, early
-	 * releases stored a value from the token that can be wrong. */
+	/* A wrong check value stops the conversion only for a generated key. For a derived key,
+	 * early releases stored the check value that the token reported, which can be wrong. */
 	bool is_confirmed;
 	rv = evidence_test_check_value(conversion, key.handle, &is_confirmed);
 	if (rv == CONVERSION_REFUSED && !object_flag(conversion->object, CKA_LOCAL, false))
@@ -431,9 +433,10 @@ static CK_RV convert_oaep(struct seal_conversion *conversion)
 	return make_seal(conversion, SEAL_OAEP, key, key);
 }
 
-/* Loads the key of a SEAL_KEY_WRAP_AND_OAEP seal in its exact length, either with the RSA pair or
- * by cutting off the padding. The result is checked against `padded`, or against the check value.
- * `exact->handle` is 0 if this token can do neither. */
+/* Loads the key of a SEAL_KEY_WRAP_AND_OAEP seal into `exact`, without zero padding. It either
+ * unwraps the RSA-OAEP part, or has the token cut the padding off. `exact->handle` is 0 if this
+ * token can do neither. The loaded key is compared with `padded`, the key from the AES key wrap
+ * part, or with the check value. */
 static CK_RV load_exact(struct seal_conversion *conversion, struct rewrap_key padded,
                         struct rewrap_key *exact)
 {
@@ -451,8 +454,8 @@ static CK_RV load_exact(struct seal_conversion *conversion, struct rewrap_key pa
 		return CKR_OK;
 	}
 
-	/* A token that pads when it wraps gives the exact and the padded key the same wrapping, so
-	 * the two can be compared directly. */
+	/* A token that pads keys when it wraps them gives the same bytes for the unpadded and the
+	 * padded key. So on such a token the two can be compared by wrapping them. */
 	if (!conversion->module->traits.keeps_length)
 		return evidence_compare_keys(conversion, padded.handle, exact->handle);
 
@@ -481,9 +484,9 @@ static CK_RV convert_both(struct seal_conversion *conversion)
 	if (exact.handle && (has_new_pair(conversion) || domain_has_pair(conversion->old_domain)))
 		return make_seal(conversion, SEAL_KEY_WRAP_AND_OAEP, padded, exact);
 
-	/* The new seal can only have the padded part. That contains the whole value, and gives the
-	 * same HMAC. But a derivation needs the exact key, so refuse if this token cannot recover
-	 * it. */
+	/* The new seal can hold only the key with zero padding, and no RSA-OAEP part. The padded
+	 * key contains the whole value, and gives the same HMACs. But it would derive different
+	 * keys. So refuse a key with CKA_DERIVE if this token cannot recover the unpadded key. */
 	if (!exact.handle && object_flag(conversion->object, CKA_DERIVE, false))
 		return conversion_refuse(conversion, "its exact length is sealed under an RSA pair "
 		                                     "that this token lacks");

@@ -179,8 +179,8 @@ enum err seal_convert(struct domain *old_domain, struct domain *new_domain, Crat
 /* ---- The two domains */
 
 /* Refuses a new wrapping key that equals an old one, or the other new one. That can happen if the
- * operator has copied an old key to a new label for adoption. Equal keys are recognised because
- * they wrap a test key to the same bytes. */
+ * operator supplies the new keys, and has just copied an old key to a new label. Equal keys are
+ * recognised because they wrap a test key to the same bytes. */
 static CK_RV compare_wrapping_keys(struct seal_conversion *conversion)
 {
 	enum { OLD_CLOSED, OLD_OPEN, NEW_CLOSED, NEW_OPEN, KEY_COUNT };

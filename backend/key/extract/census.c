@@ -68,8 +68,9 @@ void census_free(struct placement *placement)
 /* ---- Tokens that overwrite an object when another with the same id is stored. Each id that is in
  * use is recorded in the census as an empty group. */
 
-/* Hashes the attributes by which such a token identifies an object: its class and CKA_ID, or a
- * certificate's issuer and serial number. Returns false if the id or serial number is empty. */
+/* Hashes the attributes by which a token that overwrites objects decides that two are the same: the
+ * class and CKA_ID, or a certificate's issuer and serial number. Returns false if the id or serial
+ * number is empty. */
 static bool digest_id(const struct attribute_list *object, uint8_t out[SHA256_SIZE])
 {
 	CK_ATTRIBUTE_TYPE types[] = { CKA_ID, CKA_CLASS, CKA_ISSUER };
@@ -133,8 +134,9 @@ CK_RV census_check_overwriting(struct placement *placement, const struct attribu
 /* ---- Reading the token */
 
 /* Returns true for an object that a killed process has left half-written. SoftHSM writes an object
- * in several steps. Until the last one, the object has no valid class or type, or is marked as a
- * session object. It cannot be a real session object, because this process has created none yet. */
+ * in several steps. Before the last step, reading the object gives CKR_ATTRIBUTE_VALUE_INVALID,
+ * because it has no valid class or type, or its CKA_TOKEN is still false. It cannot be a real
+ * session object, because this process has created none yet. */
 static bool is_fragment(const struct placement *placement, CK_OBJECT_HANDLE handle)
 {
 	CK_BBOOL is_stored = CK_TRUE;
@@ -181,8 +183,9 @@ enum err census_take(struct placement *placement, struct complaint *complaint)
 	struct journal_entry fragments = { JOURNAL_FRAGMENTS, JOURNAL_BEGUN, 0 };
 	struct handle_list all;
 
-	/* Half-written objects are removed only if an earlier run has recorded that the token had
-	 * none. Otherwise they may belong to the token's owner, and all of them stay. */
+	/* Remove half-written objects only if the journal shows that the token had none when an
+	 * earlier run of `cratond extract` began. They must then come from that run. Otherwise they
+	 * may belong to the token's owner, and are only counted. A dry run removes nothing. */
 	bool removes = earlier.step == JOURNAL_BEGUN && !earlier.number && !placement->is_dry;
 
 	CK_RV rv = template_find_all(placement->module, placement->session, NULL, 0, &all);

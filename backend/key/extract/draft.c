@@ -5,8 +5,9 @@
 #include "common/cryptoki/key/key_types.h"
 #include <stdlib.h>
 
-/* The flags that lock an object when they are false. The least important comes first, and is the
- * first to be given up if the token refuses a lock. */
+/* The locks: the flags that forbid copying, destroying or modifying an object when they are false.
+ * The least important comes first, and is the first to be given up if the token refuses to set them
+ * all. */
 static const CK_ATTRIBUTE_TYPE locks[] = { CKA_COPYABLE, CKA_DESTROYABLE, CKA_MODIFIABLE };
 
 bool draft_omits(CK_ATTRIBUTE_TYPE type)
@@ -46,8 +47,9 @@ static void set_attribute(struct physical *template_, const CK_ATTRIBUTE *attrib
 
 enum attribute_need { NEED_NONE, NEED_OPTIONAL, NEED_REQUIRED };
 
-/* Says whether the draft's template must contain the attribute `type`, may lose it if the token
- * refuses it, or leaves it out. */
+/* Says whether the attribute `type` is required, optional or left out in the template of the draft,
+ * the session object that is created before the token object. An optional attribute is dropped if
+ * the token refuses it. */
 static enum attribute_need find_need(const struct object_draft *draft, CK_ATTRIBUTE_TYPE type)
 {
 	struct attribute_list list = object_list(draft->object);
@@ -126,8 +128,8 @@ static CK_RV plan_required(struct object_draft *draft)
 
 /* ---- The session object */
 
-/* Creates the draft's object in the token with this template. The template is passed by value,
- * because the functions that load a key append attributes to it. */
+/* Creates an object in the token from draft->object, with this template. The template is passed by
+ * value, because the functions that load a key append attributes to it. */
 static CK_RV create_object(struct object_draft *draft, struct physical template_,
                            CK_OBJECT_HANDLE *out)
 {
@@ -149,10 +151,11 @@ static CK_RV create_object(struct object_draft *draft, struct physical template_
 	return rv;
 }
 
-/* Gives the draft's key the CKA_SENSITIVE and CKA_EXTRACTABLE of its object, or returns
- * CKR_KEY_UNEXTRACTABLE. This must happen before the key is copied to a token object. The copy's
- * template would come too late, because SoftHSM writes a copy to disk before it applies the
- * template. */
+/* Makes sure that the session key draft->handle is as sensitive and as unextractable as
+ * draft->object demands. If necessary it clears CKA_EXTRACTABLE. Returns CKR_KEY_UNEXTRACTABLE if
+ * the key still lacks its protection. This must happen before the key is copied to a token object.
+ * Setting the flags in C_CopyObject would be too late, because SoftHSM writes the copy to disk
+ * before it applies the template. */
 static CK_RV guard_key(struct object_draft *draft)
 {
 	const struct placement *placement = draft->placement;
@@ -173,8 +176,8 @@ static CK_RV guard_key(struct object_draft *draft)
 	return CKR_OK;
 }
 
-/* Clears CKA_DERIVE if the key has it although its object does not. NSS sets that flag on every EC
- * key that it unwraps, whatever the template says. */
+/* Clears CKA_DERIVE on the key in the token if draft->object, from which it was unwrapped, does not
+ * have that flag. NSS sets it on every EC key that it unwraps, whatever the template says. */
 static void correct_derivation(const struct object_draft *draft)
 {
 	CK_FUNCTION_LIST *p11 = draft->placement->module->p11;
@@ -206,7 +209,8 @@ static CK_RV check_dates(const struct object_draft *draft, const struct physical
 	return rv;
 }
 
-/* Replaces the draft's session object by one with this template. */
+/* Destroys the session object draft->handle, if there is one, and creates it again with this
+ * template. Returns an error if the token refuses the template, or does not protect the key. */
 static CK_RV try_template(struct object_draft *draft, struct physical template_)
 {
 	discard_object(draft);
@@ -301,9 +305,10 @@ static CK_RV store_by_copying(struct object_draft *draft, unsigned mask, CK_OBJE
 	                          changes.count, out);
 }
 
-/* Stores the draft with the locks in `mask`. A private or secret key is copied from the draft. If
- * the token refuses that, the key is unwrapped again as a token object, unless it would then be
- * unprotected for a moment. */
+/* Creates the token object. Bit i of `mask` sets the flag locks[i], such as CKA_MODIFIABLE, to
+ * false. A private or secret key is copied from the session object draft->handle. If the token
+ * refuses that, the key is unwrapped again as a token object, unless it would then be unprotected
+ * for a moment. Other objects are created from the template. */
 static CK_RV store_with_locks(struct object_draft *draft, unsigned mask, CK_OBJECT_HANDLE *out)
 {
 	if (is_sealed_key(draft)) {
@@ -324,8 +329,9 @@ static CK_RV store_with_most_locks(struct object_draft *draft, CK_OBJECT_HANDLE 
 		if (!object_flag(draft->object, locks[i], true))
 			wanted |= 1u << i;
 
-	/* Try all wanted locks first, and then ever less important subsets of them, down to none.
-	 */
+	/* `wanted` has a bit for each of CKA_COPYABLE, CKA_DESTROYABLE and CKA_MODIFIABLE that
+	 * should be false. Try all of them first. While the token refuses, go through the subsets
+	 * in descending order, which gives up the least important flag first. */
 	for (unsigned mask = wanted;; mask = (mask - 1) & wanted) {
 		CK_RV rv = store_with_locks(draft, mask, out);
 		if (!answer_is_refusal(rv) || !mask)
@@ -353,8 +359,9 @@ static struct physical shorten_template(const struct object_draft *draft,
 	return shorter;
 }
 
-/* NSS accepts some attributes on a session object that its database cannot store. So after a
- * refusal, each optional attribute is left out in turn, and finally all of them. */
+/* Creates the token object, with as many attributes as the token accepts. NSS accepts some
+ * attributes on a session object that its database cannot store. So after a refusal, each optional
+ * attribute is left out in turn, and finally all of them. */
 CK_RV draft_store(struct object_draft *draft, CK_OBJECT_HANDLE *out)
 {
 	const struct physical whole = draft->accepted;

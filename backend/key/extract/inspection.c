@@ -186,8 +186,9 @@ static bool is_kept(const struct attribute_list *object, const struct attribute_
 	return !attribute->value.len || attribute_matches(copy, attribute);
 }
 
-/* Returns true if the copy is expected to have the attribute `type`, so that its loss is reported.
- * That includes CKA_TRUSTED and vendor-defined attributes, although they are never put into a
+/* Returns true if the copy of `object` in the token should have the attribute `type`, so that the
+ * operator is told if it is missing. That covers the attributes in the template `portable`. It also
+ * covers a true CKA_TRUSTED and vendor-defined attributes, although they are never put into a
  * template. */
 static bool is_expected(const struct attribute_list *object, const struct attribute_list *portable,
                         CK_ATTRIBUTE_TYPE type)

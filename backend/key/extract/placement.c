@@ -6,11 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The greatest number of the token's objects with the same name and value whose attributes are
- * compared with those of one object from the slot. */
+/* To find out whether the token has an object already, its attributes are compared with those of
+ * the token's objects that have the same class, key type, label, id and value. This is the greatest
+ * number of such comparisons for one object. */
 #define COMPARISONS_MAX 8
 
-/* The state of placing one object of the slot in the token. */
+/* The state of copying one object from a Craton slot into the target token. */
 struct placement_job {
 	struct placement *placement;
 	const Craton__Object *object;
@@ -47,8 +48,8 @@ static CK_RV explain_failure(struct placement_job *job, const char *what, CK_RV 
 }
 
 /* Records the object's progress in the journal. The entry is synced to disk if the object is a key
- * that cannot be tested, because after a crash only the journal can tell whether that key was
- * stored. */
+ * whose value no test operation can identify. After a crash, such a key cannot be recognised in the
+ * token, so only the journal can tell whether it was stored. */
 static CK_RV record_step(struct placement_job *job, enum journal_step step, uint32_t number)
 {
 	const struct journal_entry entry = { job->entry.id, step, number };
@@ -155,9 +156,9 @@ static bool is_same_value(const struct value_proof *first, const struct value_pr
 	       memcmp(first->check, second->check, sizeof first->check) == 0;
 }
 
-/* Guards against a key that the token has unsealed wrongly. A key with a known public key has
- * already been tested against that. Any other is unsealed a second time, and both drafts must give
- * the same test result. */
+/* Checks that the token has unwrapped a private or secret key correctly. A key with a known public
+ * key needs nothing more, because prepare_draft has tested it against that public key. Any other
+ * key is unwrapped a second time, and both copies must give the same result in a test operation. */
 static CK_RV confirm_draft(struct placement_job *job)
 {
 	if (!portable_is_wrapped(&job->attributes) ||
@@ -176,8 +177,9 @@ static CK_RV confirm_draft(struct placement_job *job)
 
 /* ---- Objects that the token has already */
 
-/* Computes the value proofs of the token's objects that have the same class, key type, label and id
- * as the job's object. */
+/* Finds the token's objects that have the same class, key type, label and id as the job's object.
+ * For each, it computes a digest that identifies the object's value, unless that has been done
+ * before. */
 static CK_RV test_namesakes(struct placement_job *job)
 {
 	job->namesakes = census_find(job->placement, &job->attributes);
@@ -194,9 +196,10 @@ static CK_RV test_namesakes(struct placement_job *job)
 		if (answer_is_transient(rv))
 			return rv;
 
-		/* An Edwards key can be tested only against the right public key. If it does not
-		 * fit this object's, it stays untested, because a later object with the same name
-		 * may match it. */
+		/* An Edwards private key can be identified only by verifying its signature with the
+		 * right public key. If the signature does not fit the public key of the job's
+		 * object, leave the token's key marked as untested. A later object with the same
+		 * label and id may then still match it. */
 		other->is_tested = other->proof.is_known || rv != CKR_SIGNATURE_INVALID;
 	}
 	return CKR_OK;
@@ -218,8 +221,9 @@ static void forget_namesake(struct placement_job *job, struct namesake *namesake
 }
 
 /* Destroys a key that an earlier run was storing when it was killed, because that key may lack its
- * value. This is done only if the key is certain to be that one: it cannot be tested, it is the
- * only such key with this name, and the journal says that there was none before. */
+ * value. The key must be identified beyond doubt. It must be the only key with this class, type,
+ * label and id on which no test operation works. The journal must also say that the token had no
+ * such key before that run began to store it. */
 static void discard_interrupted_key(struct placement_job *job)
 {
 	const struct placement *placement = job->placement;
@@ -237,9 +241,10 @@ static void discard_interrupted_key(struct placement_job *job)
 	}
 }
 
-/* Returns true if the journal shows that an earlier run has, or may have, stored this object. If
- * that run was interrupted and the key cannot be tested, the token must now have more untestable
- * keys of this name than it had then. */
+/* Returns true if the journal shows that an earlier run has stored this object, or may have. A run
+ * may have been killed after it began to store the object. If the object's value can be tested, the
+ * result is then true. Otherwise the token must now have more untestable keys with this label and
+ * id than the journal counted before the storing began. */
 static bool is_in_journal(const struct placement_job *job)
 {
 	if (job->entry.step == JOURNAL_BEGUN)
@@ -257,9 +262,11 @@ static bool is_as_good_as_draft(const struct dropped_attributes *dropped,
 	return shared == dropped->count;
 }
 
-/* Sets `*out` to the token's existing copy of the object, and leaves it NULL if there is none.
- * Unless the journal shows that an earlier run has placed the object, a copy must have the same
- * tested value, and lack no attribute that the draft has. */
+/* Sets `*out` to the token's existing copy of the object, and leaves it NULL if there is none. A
+ * copy must have the same value, as shown by a test, and every attribute that the token accepted
+ * for the trial session object (job->draft). The rules are looser if the journal shows that an
+ * earlier run has stored the object. An untestable key then qualifies too, and so does the copy
+ * that lacks the fewest attributes. */
 static CK_RV find_existing(struct placement_job *job, struct namesake **out)
 {
 	const struct dropped_attributes of_draft = job->result->dropped;
@@ -360,9 +367,10 @@ static CK_RV place_object(struct placement_job *job)
 	return record_step(job, JOURNAL_PLACED, 0);
 }
 
-/* Decides whether a failure concerns one object or the whole token, which its code does not show.
- * The token must compute an HMAC. If it cannot, the run ends, and the journal's entry stays as it
- * is, because the object may or may not have been stored. */
+/* After an object has failed, finds out whether the whole token has stopped working, which the
+ * return code does not show. It has the token compute an HMAC. If that works, only this object has
+ * failed. Otherwise an error ends the run, and the object's journal entry stays as it is, because
+ * the object may or may not have been stored. */
 static enum err judge_failure(struct placement_job *job)
 {
 	const struct placement *placement = job->placement;

@@ -53,9 +53,10 @@ CK_RV expansion_compute_private(const struct parameter_set *set, struct bytes se
 	return rv;
 }
 
-/* OpenSSL is tried first, because it also validates the private key. If it lacks the algorithm, the
- * public key is copied from the private value, which contains it for ML-KEM and ends with it for
- * SLH-DSA (FIPS 205, 9.1). */
+/* Computes the public key of a post-quantum private key. OpenSSL is tried first, because it also
+ * validates the private key. If OpenSSL lacks the algorithm, the public key is copied out of the
+ * private value. An ML-KEM value contains it, and an SLH-DSA value ends with it (FIPS 205, 9.1). An
+ * ML-DSA value does not contain it, so the result is then CKR_FUNCTION_NOT_SUPPORTED. */
 CK_RV expansion_compute_public(const struct parameter_set *set, struct bytes private_value,
                                uint8_t out[PARAMETER_SET_PUBLIC_SIZE_MAX])
 {

@@ -91,8 +91,8 @@ CK_RV key_info_set(struct attribute_list *list)
 
 /* ---- EC keys, and keys whose attributes were read from the token */
 
-/* Returns the point in CKA_EC_POINT without the DER OCTET STRING header that it has in the
- * directory. The result is empty if the attribute is missing, or has 256 bytes or more. */
+/* Returns the point in CKA_EC_POINT without the DER OCTET STRING header with which the node stores
+ * it. The result is empty if the attribute is missing, or has 256 bytes or more. */
 static struct bytes point_of(const struct attribute_list *key)
 {
 	struct bytes octets = attribute_list_bytes(key, CKA_EC_POINT);

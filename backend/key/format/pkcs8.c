@@ -273,9 +273,10 @@ static struct cursor find_rsa_number(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 	return (struct cursor){ .failed = true };
 }
 
-/* Finds the part `type` in the contents of privateKey. The structure alone shows the kind of key.
- * It is an INTEGER for DSA and DH, and an OCTET STRING for RFC 8410. For EC and RSA it is a
- * SEQUENCE with a version, followed by an OCTET STRING (EC) or by INTEGERs (RSA). */
+/* Returns the value of the attribute `type` from the contents of the PKCS #8 field privateKey. The
+ * structure alone shows the key's algorithm. The field holds an INTEGER for DSA and DH, and an
+ * OCTET STRING for Edwards and Montgomery keys (RFC 8410). For EC and RSA it holds a SEQUENCE with
+ * a version, followed by an OCTET STRING (EC) or by INTEGERs (RSA). */
 static struct cursor find_in_key(struct cursor *key, CK_ATTRIBUTE_TYPE type)
 {
 	struct cursor fields = *key;

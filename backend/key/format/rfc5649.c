@@ -81,8 +81,9 @@ static void encrypt_block(const unsigned char in[BLOCK_SIZE], unsigned char out[
 	secret_wipe(block, sizeof block);
 }
 
-/* OpenSSL wraps in place, so a failure leaves parts of the plaintext in its output. It therefore
- * writes into locked memory, and the result is copied to `out` only after a success. */
+/* Wraps `value` by RFC 5649 under the token's AES `key`. OpenSSL runs the algorithm, and the token
+ * encrypts each block. OpenSSL works in place, so a failure leaves parts of the plaintext in its
+ * output. That output is therefore locked memory, and is copied to `out` only after a success. */
 CK_RV rfc5649_wrap_by_ecb(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                           struct bytes value, struct buf *out)
 {

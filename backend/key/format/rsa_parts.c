@@ -39,10 +39,10 @@ static enum factoring_result split(struct rsa *rsa, BIGNUM *root)
 	return done ? FOUND : NO_KEY;
 }
 
-/* Tries to factor n with one base g (SP 800-56B, appendix C.2). With d * e - 1 = t * 2^doublings,
- * the caller passes x = g^t mod n. x is squared until the result is 1. If x itself is neither 1 nor
- * n - 1 then, gcd(x - 1, n) is a prime factor. If 1 is never reached, d and e do not belong to this
- * modulus. */
+/* Tries to factor n with one base g (SP 800-56B, appendix C.2). The caller writes d * e - 1 as t *
+ * 2^doublings with an odd t, and passes x = g^t mod n. x is squared until its square is 1. If x is
+ * then neither 1 nor n - 1, gcd(x - 1, n) is a prime factor; otherwise the result is NEXT_BASE. If
+ * no square is 1, d and e do not belong to this modulus, and the result is NO_KEY. */
 static enum factoring_result try_base(struct rsa *rsa, BIGNUM *x, BIGNUM *square,
                                       const BIGNUM *n_less_1, int doublings)
 {
@@ -94,8 +94,9 @@ static bool factor(struct rsa *rsa)
 /* The greatest public exponent that find_exponent tries. Real keys typically have 3 or 65537. */
 #define EXPONENT_MAX 65537
 
-/* Finds the public exponent when only n and d are known. The right e gives (2^d)^e = 2 modulo n.
- * Testing each further odd candidate costs only one multiplication. */
+/* Finds the public exponent when only n and d are known. The right e gives (2^d)^e = 2 modulo n. It
+ * tries 65537 first, and then the odd numbers from 3 upwards, each of which costs only one
+ * multiplication. Returns false if none fits. */
 static bool find_exponent(struct rsa *rsa)
 {
 	BIGNUM *root = BN_CTX_get(rsa->context), *square = BN_CTX_get(rsa->context),
@@ -122,8 +123,8 @@ static bool find_exponent(struct rsa *rsa)
 	return false;
 }
 
-/* Computes the public exponent from d and the primes. It is the inverse of d modulo lcm(p - 1, q -
- * 1) (RFC 8017, 3.1 and 3.2). */
+/* Computes the public exponent from d and the primes. It is the inverse of d modulo
+ * lcm(p - 1, q - 1) (RFC 8017, 3.1 and 3.2). */
 static bool exponent_of_primes(struct rsa *rsa)
 {
 	BIGNUM *p_less_1 = BN_CTX_get(rsa->context), *q_less_1 = BN_CTX_get(rsa->context),

@@ -8,9 +8,9 @@
 #include "backend/token/adapt.h"
 #include "backend/token/answer.h"
 
-/* Calls C_GenerateKey. If the key's check value is deferred, the template gets an empty
- * CKA_CHECK_VALUE, which saves the token from computing one (PKCS#11 3.1, 4.11). A token that
- * refuses this is remembered, and does not get it again. */
+/* Calls C_GenerateKey. If the key's check value is to be computed only on demand, the template gets
+ * an empty CKA_CHECK_VALUE, which saves the token from computing one now (PKCS#11 3.1, 4.11). If
+ * the token refuses the empty attribute, the node remembers that and leaves it out from then on. */
 static CK_RV call_generate(const struct made_key *key, CK_SESSION_HANDLE session,
                            CK_MECHANISM *mechanism, struct physical *physical,
                            CK_OBJECT_HANDLE *out)
@@ -52,9 +52,10 @@ static CK_RV make_secret(struct made_key *key, const CK_MECHANISM *mechanism,
 	return rv;
 }
 
-/* Generates a key that stays in the token for its first use. It is created directly in a keeper
- * session, a permanent session that owns loaded keys, so it needs no copy. It is then sealed on a
- * borrowed session. */
+/* Generates a key that remains loaded in the token, so that its first use needs no unwrapping.
+ * Loaded keys belong to keeper sessions, which stay open permanently. The key is created directly
+ * in such a session, so it need not be copied there. It is then sealed on a session from the
+ * pool. */
 static CK_RV generate_kept(struct made_key *key, const CK_MECHANISM *mechanism)
 {
 	struct token *token = domain_token(key->domain);
@@ -121,8 +122,9 @@ static CK_RV learn_public(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 	if (pair->key.needs_proof && !is_point_tested(pair->public_object))
 		return learn_twice(p11, session, pair->key.public_handle, pair->public_object);
 
-	/* After a failure, remove the point that was read. overlap_end repeats a failed job, and
-	 * learn() would then skip the malformed point as already known. */
+	/* After a failure, remove the point that was read, which may be malformed. This function
+	 * runs in a background job, which overlap_end repeats if it fails. learn() skips attributes
+	 * that the object already has, so the repetition would otherwise keep that point. */
 	CK_RV rv = learn(p11, session, pair->key.public_handle, pair->public_object);
 	if (rv != CKR_OK)
 		object_remove(pair->public_object, CKA_EC_POINT);
@@ -149,9 +151,10 @@ static CK_RV learn_pair(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HAND
 	return rv;
 }
 
-/* Ends the session's status as a long call, by setting it aside and taking it up again. The pool
- * lends no spare sessions during a long call, and the next steps want them. If the token was
- * suspended in between, the session and its keys are gone, so their handles are cleared. */
+/* Tells the session pool that the long call on key->session is over, by setting the session aside
+ * and borrowing it again. During a long call the pool lends no sessions for background jobs, and
+ * the next steps run such jobs. If the token is suspended between the two calls below, the session
+ * and its keys are lost, so their handles are cleared. */
 static CK_RV end_long_work(struct made_key *key)
 {
 	struct token *token = domain_token(key->domain);
@@ -162,8 +165,8 @@ static CK_RV end_long_work(struct made_key *key)
 	return rv;
 }
 
-/* Returns true for keys on a curve, and for ML-DSA and ML-KEM keys, which take no longer to
- * generate. */
+/* Returns true if the key pair is generated quickly. That holds for keys on a curve, and for ML-DSA
+ * and ML-KEM keys. */
 static bool is_quickly_generated(const Craton__Object *public_object)
 {
 	CK_KEY_TYPE type = object_key_type(public_object);

@@ -41,8 +41,9 @@ static CK_RV set_point(const struct attribute_list *secret, Craton__Object *obje
 	return rv;
 }
 
-/* Sets CKA_VALUE_LEN of an imported secret key from the size of its value. The node may have to
- * pass the value to the token wrapped, and a token may then not report its length. */
+/* Sets CKA_VALUE_LEN of an imported secret key from the size of its value. The length cannot always
+ * be read from the token. Some tokens accept a key only by C_UnwrapKey, and may not report the
+ * length of an unwrapped key. */
 static CK_RV set_length(const struct attribute_list *secret, Craton__Object *object)
 {
 	const Craton__Attribute *value = attribute_list_get(secret, CKA_VALUE);

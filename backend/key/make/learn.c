@@ -23,7 +23,8 @@ struct fact {
 	enum part_need need;
 };
 
-/* The buffer size in bytes for each attribute. It also holds the modulus of RSA-16384. */
+/* The buffer size in bytes for each attribute. The largest post-quantum public key sets this size,
+ * which is also enough for the modulus of RSA-16384. */
 #define FACT_SIZE PARAMETER_SET_PUBLIC_SIZE_MAX
 
 bool has_fixed_length(CK_KEY_TYPE type)
@@ -34,7 +35,7 @@ bool has_fixed_length(CK_KEY_TYPE type)
 }
 
 /* Stores an attribute that was read from the token in `list`. A CK_ULONG is converted from the
- * host's size to the eight bytes that it has in the directory. */
+ * host's size to the eight bytes with which the cluster stores every such number. */
 static enum err set_learned(struct attribute_list *list, CK_ATTRIBUTE_TYPE type,
                             const struct bytes *value)
 {

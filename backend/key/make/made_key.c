@@ -22,9 +22,11 @@ void made_key_begin(struct made_key *key, struct domain *domain, Craton__Object 
 
 /* ---- Keeping a copy in the token for the key's first use */
 
-/* Returns true if the copy may stay in the token. A key that an application can export (SEAL_OPEN)
- * must be exactly what unsealing would give, so it qualifies only as a secret key with
- * CKA_VALUE_LEN. That excludes DES keys, whose parity some tokens change when they load them. */
+/* Returns true if the copy of the new key that a background job makes may remain loaded in the
+ * token for the key's first use. That always holds for a non-extractable key (SEAL_CLOSED). The
+ * copy of an exportable key (SEAL_OPEN) must have the very bytes that unsealing would give. So it
+ * is kept only for a secret key with CKA_VALUE_LEN. That excludes DES keys, whose parity bits some
+ * tokens change when they load them. */
 static bool is_copy_kept(const struct made_key *key)
 {
 	bool is_sized_secret = object_class(key->object) == CKO_SECRET_KEY &&
@@ -33,8 +35,9 @@ static bool is_copy_kept(const struct made_key *key)
 	return key->copying.run && (kind == SEAL_CLOSED || (kind == SEAL_OPEN && is_sized_secret));
 }
 
-/* Copies the new key into a keeper session, which owns the loaded keys. A failure is ignored,
- * because it only costs time: the key is then unsealed for its first use. */
+/* Copies the new key into a keeper session, one of the permanent sessions that own the keys loaded
+ * in the token. A failure is ignored, because it only costs time: the key is then unsealed for its
+ * first use. */
 static CK_RV copy_to_keeper(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
 {
 	struct made_key *key = context;
@@ -54,9 +57,10 @@ static CK_RV copy_to_keeper(void *context, CK_SESSION_HANDLE session, CK_OBJECT_
 	return CKR_OK;
 }
 
-/* Starts copying the key in the background, if the copy is likely to be kept. That is not certain
- * before the key's length is known. But starting now lets the copy run in parallel with both the
- * wrapping and the HMAC. */
+/* Starts a background job that copies the new key, so that it is already loaded for its first use.
+ * Whether the copy can be kept is certain only once the key's length is known, so the job is
+ * started if that is likely. Starting this early lets it run while the key is wrapped and the HMAC
+ * of its object is computed. */
 static void begin_copying(struct made_key *key, const struct traits *traits)
 {
 	static struct job_timer timer;
@@ -71,8 +75,9 @@ static void begin_copying(struct made_key *key, const struct traits *traits)
 
 /* ---- Wrapping */
 
-/* The kind and format of the seal are chosen here, when a secret key's length may still be unknown.
- * A few lengths need another choice, and seal_made then wraps the key again. */
+/* Wraps the new key while the job `learning` reads its attributes in parallel, and returns the
+ * job's result. So the wrapping key and the seal's format are chosen when a secret key's length may
+ * still be unknown. A few lengths need another choice, and seal_made then wraps the key again. */
 CK_RV made_key_wrap(struct made_key *key, struct overlap *learning)
 {
 	struct plan_token token = seal_token(key->domain);
@@ -230,8 +235,9 @@ CK_RV made_key_end(struct made_key *key, CK_RV rv)
 		rv = seal_made(key);
 	bool is_kept = end_keeping(key, rv);
 
-	/* Test whether this token can compute a check value from the seal. A failure does not fail
-	 * the key's creation; its code only decides whether the session can be reused. */
+	/* If this is not known yet, test whether the token can compute the key's check value from
+	 * its seal, so that later keys can defer theirs. A failure of this test does not fail the
+	 * key's creation. The test's return code only decides whether the session can be reused. */
 	CK_RV last_rv = rv;
 	if (rv == CKR_OK && key->check.is_trial)
 		last_rv = check_value_try(key->domain, key->session, key->object);

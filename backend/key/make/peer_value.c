@@ -59,7 +59,8 @@ static bool has_order(const BIGNUM *value, const BIGNUM *order, const BIGNUM *pr
 /* Returns false if `value` is known to lie outside the key's subgroup. A value of small order would
  * reveal the private key modulo that order (RFC 2785). An X9.42 key states its subgroup's order. A
  * CKK_DH key does not, so the value is checked only in a group that OpenSSL knows by name, such as
- * those of RFC 5114. A group with a safe prime needs no check. */
+ * those of RFC 5114. A group with a safe prime needs no check, because its only values of small
+ * order are 1 and prime - 1, which is_public_value rejects. */
 static bool is_in_subgroup(const BIGNUM *value, const BIGNUM *prime, const Craton__Object *base)
 {
 	const Craton__Attribute *subprime = object_get(base, CKA_SUBPRIME);

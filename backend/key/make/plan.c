@@ -105,9 +105,9 @@ static bool may_change_length(const struct plan_token *token, const Craton__Obje
 	return !token->traits.keeps_length && object_class(object) == CKO_SECRET_KEY && !is_whole;
 }
 
-/* Adds the attributes of a non-extractable key in the token, as the domain key DOMAIN_CLOSED
- * demands them. In the token such a key is sensitive but extractable, so that this domain key can
- * wrap it. */
+/* Adds the protective attributes for a key that applications see as non-extractable. In the token
+ * such a key is sensitive but has CKA_EXTRACTABLE true, so that the domain key DOMAIN_CLOSED can
+ * wrap it. If that domain key is trusted, the key also gets CKA_WRAP_WITH_TRUSTED. */
 static void guard_closed(struct physical *template_, const struct plan_token *token)
 {
 	physical_guard(template_, true, true);
@@ -115,9 +115,10 @@ static void guard_closed(struct physical *template_, const struct plan_token *to
 		physical_flag(template_, CKA_WRAP_WITH_TRUSTED, true);
 }
 
-/* A key that may leave the token (SEAL_OPEN) is made readable if the application asks for that. It
- * is also made readable if the token may pad it, because the node must then read its value to seal
- * it. */
+/* Returns true if the new key is created in the token with CKA_SENSITIVE false. This applies only
+ * to a key that may leave the token (SEAL_OPEN). Such a key is readable if the application asks for
+ * that. It is also readable if the token's wrapping may pad it with zeros, because the node then
+ * reads the value and seals it itself. */
 bool plan_is_made_readable(const struct plan_token *token, const Craton__Object *object)
 {
 	return seal_kind_for(object) == SEAL_OPEN &&
@@ -134,8 +135,9 @@ void plan_new_key(struct physical *template_, const struct plan_token *token,
 		physical_guard(template_, !plan_is_made_readable(token, object), true);
 }
 
-/* The template names only the flags that must change, because some tokens refuse to set a flag to
- * the value that it already has. */
+/* Builds the C_CopyObject template that gives the copy of a new key its final protection. It names
+ * CKA_SENSITIVE and CKA_EXTRACTABLE only if they must change, because some tokens refuse to set a
+ * flag to the value that it already has. */
 void plan_kept_copy(struct physical *template_, const struct plan_token *token,
                     const Craton__Object *object)
 {
@@ -219,10 +221,12 @@ enum seal_format plan_data_format(const struct plan_token *token)
 	return token->cluster_level >= SEAL_ENCRYPTED_LEVEL ? SEAL_ENCRYPTED : SEAL_KEY_WRAP;
 }
 
-/* Chooses the seal format for a short non-extractable secret that this token would pad. Both forms
- * are stored where possible, even without CKA_DERIVE, because that flag may be set later, when the
- * key cannot be sealed again. With only the padded form, the token that loads the key must shorten
- * it, or leave the uses that depend on its length to other members. */
+/* Chooses the seal format for a short non-extractable secret that this token's AES key wrap would
+ * pad with zeros. Where possible, the seal has both the padded key and, by RSA-OAEP, the unpadded
+ * key. Derivation needs the unpadded key. It is included even without CKA_DERIVE, because that flag
+ * may be set later, when the key cannot be sealed again. If a seal has only the padded key, a token
+ * that loads it must cut the zeros off. A token that cannot do so leaves the operations that depend
+ * on the length to other members. */
 static enum seal_format choose_short_format(const struct plan_token *token,
                                             const Craton__Object *object)
 {

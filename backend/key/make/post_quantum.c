@@ -15,8 +15,8 @@ static const struct public_derivation {
 	CK_MECHANISM_TYPE type, listed;
 } public_derivations[] = {
 	{ 0x403aUL, 0x403aUL }, /* CKM_PUB_KEY_FROM_PRIV_KEY */
-	/* NSS has CKM_NSS_PUB_FROM_PRIV but does not list it, so it is recognised by
-	 * CKM_NSS_AES_KEY_WRAP. */
+	/* NSS supports CKM_NSS_PUB_FROM_PRIV but does not list it. So it is tried on any token that
+	 * lists another NSS mechanism, CKM_NSS_AES_KEY_WRAP. */
 	{ 0xce534378UL, 0xce534351UL },
 };
 
@@ -39,8 +39,8 @@ bool post_quantum_is_private_key(const Craton__Object *object)
 
 /* ---- Reading the secret values */
 
-/* For a part that the key lacks, a token returns either an empty value or
- * CKR_ATTRIBUTE_TYPE_INVALID. This function returns an empty value in both cases. */
+/* Reads the secret attribute `type` of the key into `*out`, which is empty if the key lacks it.
+ * Tokens report a missing attribute either as an empty value or with CKR_ATTRIBUTE_TYPE_INVALID. */
 static CK_RV read_part(const struct key_inquiry *it, CK_ATTRIBUTE_TYPE type, struct secret **out)
 {
 	CK_RV rv = transfer_read_value(it->module, it->session, it->key, type, out);
@@ -187,9 +187,10 @@ static CK_RV ask_twin(struct key_inquiry *it, const Craton__Object *object,
 	return rv == CKR_OK ? destroyed : rv;
 }
 
-/* Expands the imported `seed` to find the public key, and checks that the result equals `value` if
- * that was given too. Some tokens accept a seed and a value of different keys, and the other
- * members' tokens would then refuse the key. */
+/* Expands the imported `seed` to the full private value, and finds the public key. If the
+ * application has given a `value` too, returns CKR_ATTRIBUTE_VALUE_INVALID unless it equals the
+ * expanded seed. Some tokens accept a seed and a value of different keys, and the other members'
+ * tokens would then refuse the key. */
 static CK_RV inspect_seed(struct key_inquiry *it, const Craton__Object *object,
                           const Craton__Attribute *seed, const Craton__Attribute *value)
 {

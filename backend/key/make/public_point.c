@@ -8,9 +8,9 @@
 
 /* ---- Computing the public point from ECDSA signatures */
 
-/* Computes one of the two public points that fit an ECDSA signature (r, s) of the digest e: Q = (s
- * R - e G) / r. R is the point with the x coordinate r, and `y_bit` selects one of its two y
- * coordinates. */
+/* Computes one of the two public points Q that fit an ECDSA signature (r, s) of the digest e:
+ * Q = (s * R - e * G) / r. G is the curve's generator. R is the point with the x coordinate r, and
+ * `y_bit` selects one of its two y coordinates. */
 static bool recover_candidate(const EC_GROUP *group, const struct point_signature *signature,
                               int y_bit, EC_POINT *out, BN_CTX *context)
 {

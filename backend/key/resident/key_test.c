@@ -10,9 +10,10 @@
 
 #define IDENTITY_PREFIX "craton resident key test "
 
-/* The time for which a test goes on trying other methods after CKR_DEVICE_ERROR. That code may mean
- * a refused method or a lost device. A refusal comes quickly, whereas each call to a lost device
- * may wait for a timeout, so this limit ends the test. */
+/* The time in milliseconds for which the test of a key goes on trying other mechanisms after
+ * CKR_DEVICE_ERROR. That return code may mean that the token refuses the mechanism, or that the
+ * device is lost. Refusals come quickly, so they fit into this time. Each call to a lost device may
+ * wait for a timeout, so the limit then ends the test early. */
 #define DOUBT_MS 2000
 
 CK_RV found_key_operate(const struct found_key *key, Craton__CryptKind kind,
@@ -73,23 +74,25 @@ static CK_RV run_method(const struct found_key *key, const struct proof_method *
 	return proof_call_run(call, &tested, out);
 }
 
-/* ---- The choice of a method */
+/* ---- Choosing the method of a test: a mechanism, and the operation that is performed with it */
 
 static struct proof_walk begin_walk(const struct found_key *key)
 {
 	return (struct proof_walk){ .suspects_aes = key->source != NULL };
 }
 
-/* Returns true if `method` can identify a resident key. Every member must compute the same
- * identity, so the method must be a numbered test, or have a result that a public key can verify.
- */
+/* Returns true if the operation `method` yields a hash by which all members recognise the same key
+ * in their tokens. For a secret key, it must be one of the fixed tests in enum key_test, whose
+ * output is the same on every token. For a private key, a public key must be able to verify its
+ * result. */
 static bool gives_identity(const struct proof_method *method)
 {
 	return method->test != KEY_TEST_ANY || proof_method_is_checkable(method);
 }
 
-/* Returns false for a method that creates an object, such as a derivation, if the key is in a
- * second token. The node never creates objects in such a token, not even session objects. */
+/* Returns false if the test operation `method` would create an object, as a derivation does, and
+ * the key is in a second token. That is a token which the node uses besides its own, only for keys
+ * that are already in it. The node never creates objects there, not even session objects. */
 static bool suits_token(const struct found_key *key, const struct proof_method *method)
 {
 	return !proof_use_makes_object(method->use) || !key->source || key->source->ops->prove;
@@ -140,24 +143,25 @@ static bool is_clear_refusal(CK_RV rv)
 	return rv != CKR_OK && answer_classify(rv) == ANSWER_CALL;
 }
 
-/* The outcome of the methods that a test has tried so far. */
+/* The combined outcome of the mechanisms with which a key has been tested so far. */
 struct attempts {
 	CK_RV rv;
 
-	/* The deadline for trying further methods after the first CKR_DEVICE_ERROR, or 0 if that
-	 * code has not occurred. */
+	/* The deadline for trying further mechanisms. The first CKR_DEVICE_ERROR sets it, and it is
+	 * 0 until then. */
 	deadline_ms doubt_until;
 };
 
-/* Merges the result `rv` of one method into the outcome so far. An earlier failure that may be
- * transient is kept, so that the refusal of a later method does not make the outcome look final. */
+/* Merges the result `rv` of testing a key with one mechanism into `attempts`. An earlier failure
+ * that may be transient is not replaced by the refusal of a later mechanism. Otherwise the key
+ * would seem unusable for good. */
 static void note_attempt(struct attempts *attempts, CK_RV rv, deadline_ms doubt_until)
 {
 	if (rv == CKR_DEVICE_ERROR && !attempts->doubt_until)
 		attempts->doubt_until = doubt_until;
 
-	/* Keep CKR_TEMPLATE_INCONSISTENT, which tells more about the cause than a later method's
-	 * refusal of its parameter. */
+	/* An earlier CKR_TEMPLATE_INCONSISTENT tells more about the cause than a later mechanism's
+	 * refusal, such as of its parameter. So keep the earlier code. */
 	if (attempts->rv == CKR_TEMPLATE_INCONSISTENT && is_clear_refusal(rv))
 		return;
 
@@ -166,9 +170,10 @@ static void note_attempt(struct attempts *attempts, CK_RV rv, deadline_ms doubt_
 		attempts->rv = rv;
 }
 
-/* Returns true if the test should go on with the next method. It does so after a refusal. For a
- * resident key it also goes on for a while after CKR_DEVICE_ERROR, because some modules return that
- * code if the key is bound to another hash. */
+/* Returns true if the test of `key` should go on with the next mechanism. It does so after a
+ * refusal. For a resident key, one that stays in its owner's token, it also goes on after
+ * CKR_DEVICE_ERROR until attempts->doubt_until. Some modules return CKR_DEVICE_ERROR if the key may
+ * only be used with another hash algorithm. */
 static bool may_try_another(const struct found_key *key, const struct attempts *attempts)
 {
 	if (attempts->rv == CKR_DEVICE_ERROR)
@@ -254,8 +259,10 @@ static CK_RV test_private_by(const struct found_key *key, const struct proof_met
 	return CKR_OK;
 }
 
-/* Tests the private key with each usable method from `*position` on, until one gives a result. With
- * `is_single`, only the first usable method is tried. */
+/* Finds the public key of a private key by using the key in the token. It tries each usable
+ * mechanism from the index `*position` on, until the token performs one. With `is_single`, only the
+ * first usable mechanism is tried. After a success, `*position` is the index after the mechanism
+ * that has worked. */
 static CK_RV walk_private(const struct found_key *key, EVP_PKEY *likely, bool is_single,
                           size_t *position, EVP_PKEY **out)
 {
@@ -268,15 +275,17 @@ static CK_RV walk_private(const struct found_key *key, EVP_PKEY *likely, bool is
 		if (!is_usable(key, method))
 			continue;
 
-		/* The many rare methods are tried only after a clear refusal, to spare a failing
-		 * token these calls. The same goes for a method that needs the unknown public key,
-		 * whose result would otherwise replace the token's error code. */
+		/* Two groups of mechanisms are tried only if the token has clearly refused the
+		 * earlier ones. The first group is the many rare mechanisms, which would burden a
+		 * failing token. The second is those whose result cannot be checked without
+		 * `likely`. Their outcome would replace the token's error code. */
 		bool is_last_resort = !walk.is_common || (!likely && method->use != CKA_SIGN);
 		if (is_last_resort && !is_clear_refusal(attempts.rv))
 			break;
 
-		/* The refusal of a rare method is not recorded, so that the result keeps the
-		 * token's reason for refusing a common one. */
+		/* Run the test. While several mechanisms are tried, the refusal of a rare one is
+		 * not recorded, so that the result keeps the token's reason for refusing a common
+		 * one. */
 		deadline_ms doubt_until = deadline_in(DOUBT_MS);
 		CK_RV rv = test_private_by(key, method, likely, &result, out);
 		if (walk.is_common || is_single || !answer_is_refusal(rv))
@@ -337,8 +346,9 @@ static CK_RV hash_output(const struct found_key *key, const struct proof_method 
 	return rv;
 }
 
-/* Computes the secret key's identity with the first suitable method that the token performs. Sets
- * `*has_doubt` if an earlier method has failed without a clear reason. */
+/* Computes `identity`, a hash of the secret key's output for `input`. It uses the first mechanism
+ * that fits `*test` and that the token performs. Sets `*has_doubt` if an earlier mechanism has
+ * failed without a clear refusal. */
 static CK_RV walk_secret(const struct found_key *key, enum key_test *test,
                          const uint8_t input[PROOF_SEED_SIZE],
                          uint8_t identity[RESIDENT_IDENTITY_SIZE], bool *has_doubt)
@@ -362,9 +372,10 @@ static CK_RV walk_secret(const struct found_key *key, enum key_test *test,
 	return attempts.rv;
 }
 
-/* The identity depends on the method, so a transient failure must not decide which method is used.
- * If a method has failed without a clear reason and a later one has worked, the whole search is
- * repeated. Only a failure that recurs counts as a refusal. */
+/* Computes `identity`, a hash of the secret key's output for `input`, by which the key is
+ * recognised. The hash depends on the mechanism, so a transient failure must not decide which
+ * mechanism is chosen. If one has failed without a clear refusal and a later one has worked, the
+ * choice is therefore made a second time. Only a failure that recurs counts as a refusal. */
 CK_RV key_test_secret(const struct found_key *key, enum key_test *test,
                       const uint8_t input[PROOF_SEED_SIZE],
                       uint8_t identity[RESIDENT_IDENTITY_SIZE])
@@ -381,8 +392,10 @@ CK_RV key_test_secret(const struct found_key *key, enum key_test *test,
 	return rv;
 }
 
-/* Each method is run twice, and is accepted only if both outputs are equal. A token may add
- * randomness of its own, and such an output cannot identify the key. */
+/* Computes a hash of the key's output for `input` with one of the rarer mechanisms. This is for
+ * keys that key_test_secret cannot test. Each mechanism is run twice, and is accepted only if both
+ * outputs are equal. A token may add randomness of its own, and such an output cannot identify the
+ * key. */
 CK_RV key_test_further(const struct found_key *key, const uint8_t input[PROOF_SEED_SIZE],
                        uint8_t digest[SHA256_SIZE])
 {

@@ -197,8 +197,8 @@ struct owner_link {
 	/* A hash of the object's class and of one of its CKA_ID, CKA_LABEL and CKA_SUBJECT. */
 	uint64_t name;
 
-	/* A hash of all attributes. It sorts objects with the same `name` in the same order in
-	 * every search. */
+	/* A hash of all attributes of the object. It is the second sort key, so that objects with
+	 * the same `name` get the same order however the token lists them. */
 	uint8_t contents[SHA256_SIZE];
 
 	const struct attribute_list *attributes;
@@ -322,8 +322,9 @@ EVP_PKEY *owner_object_make_public_key(const struct attribute_list *attributes)
 	if (!key && info.size)
 		key = openssl_key_from_info(info, true);
 
-	/* A key's identity is the hash of its encoding. So an EC key is always encoded with a named
-	 * curve and an uncompressed point, whichever object it was read from. */
+	/* Members recognise a key by the hash of its SubjectPublicKeyInfo, so each key must have
+	 * only one encoding. An EC key therefore always gets a named curve and an uncompressed
+	 * point, whichever object it was read from. */
 	if (key && EVP_PKEY_is_a(key, "EC")) {
 		EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_ENCODING, "named_curve");
 		EVP_PKEY_set_utf8_string_param(key, OSSL_PKEY_PARAM_EC_POINT_CONVERSION_FORMAT,

@@ -17,12 +17,13 @@
 #define PAUSE_LASTING_MS 5000
 #define PAUSE_LAST_MS 30000
 
-/* The pause grows by this factor instead of 2 if the token went out of service during the test. The
- * test may be the cause, and each restart interrupts the use of the token's other keys. */
+/* The factor by which the pause between two tests of a key grows if the token went out of service
+ * during the test. The normal factor is 2. The test itself may have caused the outage, and each
+ * restart of the token interrupts the use of its other keys. */
 #define PAUSE_FACTOR_AFTER_OUTAGE 16
 
-/* The time after which a key is tested again if it has the label and id of a record in the
- * directory, but has proved to be a different key. */
+/* The time in milliseconds after which a key in the token is tested again, if it has the label and
+ * id that the cluster has recorded for a key, but a test has shown it to be a different key. */
 #define MISFIT_LIFE_MS 600000
 
 /* A public key, its SubjectPublicKeyInfo, and the hash of that. */
@@ -32,12 +33,14 @@ struct public_identity {
 	uint8_t hash[RESIDENT_IDENTITY_SIZE];
 };
 
-/* The outcome of one test. */
+/* The cached outcome of one test operation that shows which key this is. */
 struct test_result {
-	/* A hash of the test's method, input and expected public key (hash_question). */
+	/* The key for looking up this result: a hash of the test's number, its input and the
+	 * expected public key (hash_question). */
 	uint8_t question[SHA256_SIZE];
 
-	/* The identity that the test has shown, or zeros if it has shown none. */
+	/* The hash by which the key is recognised: that of its public key, or of a secret key's
+	 * output. It is all zeros if the test has given none. */
 	uint8_t identity[RESIDENT_IDENTITY_SIZE];
 };
 
@@ -66,15 +69,16 @@ struct source_key {
 	/* The time from which source_key_is_retest_due is true. */
 	_Atomic deadline_ms retest_at;
 
-	/* The lock for the fields below. It is held during a test, so that threads which need the
-	 * same proof wait for that test and reuse its result. */
+	/* The lock for the fields below. It is held during a test of the key, so that other threads
+	 * which need the same test wait for it and reuse its result. */
 	pthread_mutex_t test_lock;
 
 	struct test_result *results;
 	size_t result_count;
 	int64_t tested_ms;
 
-	/* The method that has proved a private key, for key_test_private_again. */
+	/* The position, in the list of test mechanisms, of the one that has worked for this private
+	 * key. key_test_private_again tries that mechanism first. */
 	size_t method_position;
 };
 
@@ -292,9 +296,10 @@ static bool has_name_of(const struct source_key *key, const Craton__ResidentReco
 	       bytes_equal(attribute_list_bytes(own, CKA_LABEL), bytes_of_field(record->label));
 }
 
-/* Returns true if `key` may be the AES key of `record`. A token may report an AES key as a generic
- * secret, but most tokens let a real HMAC key encrypt too. So a generic secret that may compute
- * HMACs qualifies only if it has the record's label and id. */
+/* Returns true if the token's `key` may be the AES key that `record` describes. A token may report
+ * an AES key as a generic secret, so a generic secret with the size and uses of an AES key may
+ * qualify. But most tokens let a real HMAC key encrypt too. So a generic secret that may also
+ * compute HMACs qualifies only if it has the record's label and id. */
 static bool may_be_aes_key_of(const struct source_key *key, const Craton__ResidentRecord *record)
 {
 	const struct attribute_list *own = &key->found.attributes;
@@ -308,9 +313,9 @@ static bool may_be_aes_key_of(const struct source_key *key, const Craton__Reside
 	return !may_compute_hmac || has_name_of(key, record);
 }
 
-/* Returns true if the type of `key` fits the directory's key with these `attributes`. Tokens report
- * different types for the same HMAC key, so secret keys are only divided into AES keys and all
- * others. */
+/* Returns true if the type of the token's `key` fits the cluster's key that has these `attributes`.
+ * Private keys must have the same type. Tokens report different types for the same HMAC key, so
+ * secret keys are only divided into AES keys and all others. */
 static bool has_type_of(const struct source_key *key, const Craton__ResidentRecord *record,
                         const struct attribute_list *attributes)
 {
@@ -320,10 +325,11 @@ static bool has_type_of(const struct source_key *key, const Craton__ResidentReco
 	return type == CKK_AES ? may_be_aes_key_of(key, record) : key->type != CKK_AES;
 }
 
-/* A key with the record's label and id is worth a test even if its public key or check value
- * differs. The public key may come from an object that is left over from another key, and some
- * tokens compute check values in their own way. Only for RSA does a different public key rule the
- * key out. */
+/* Returns how closely the token's `key` resembles the key that `record` describes, judging by
+ * attributes alone. A key with the record's label and id remains a candidate even if its public key
+ * or check value differs. The public key may have been read from an object that is left over from
+ * another key, and some tokens compute check values in their own way. Only an RSA key is ruled out
+ * by a different public key, because the private key itself has the modulus. */
 enum key_likeness source_key_liken(struct source_key *key, const Craton__ResidentRecord *record,
                                    const struct attribute_list *attributes)
 {
@@ -348,11 +354,12 @@ enum key_likeness source_key_liken(struct source_key *key, const Craton__Residen
 	return is_comparable ? LIKENESS_NONE : LIKENESS_TYPE;
 }
 
-/* ---- Proofs */
+/* ---- Testing whether a key in the token is the one that the cluster has recorded */
 
-/* Hashes the inputs of the test for `record`, under which its result is cached. For a secret key,
- * one result serves all records with the same test and input. A failed test of a private key
- * applies only to the record whose public key was tried. */
+/* Computes the hash under which the result of testing a key against `record` is cached. It covers
+ * the record's test number, test input and public key. So for a secret key, one result serves all
+ * records with the same test and input. A failed test of a private key applies only to the records
+ * with the public key that was tried. */
 static void hash_question(const Craton__ResidentRecord *record, uint8_t out[SHA256_SIZE])
 {
 	const struct bytes parts[] = {
@@ -363,7 +370,8 @@ static void hash_question(const Craton__ResidentRecord *record, uint8_t out[SHA2
 	sha256(parts, COUNT(parts), out);
 }
 
-/* Returns the identity that an earlier test has shown, or NULL if a test is needed. */
+/* Returns the cached hash that identifies this key, from an earlier test that applies to `record`.
+ * Returns NULL if there is none, so that a test is needed. */
 static const uint8_t *find_result_locked(const struct source_key *key,
                                          const Craton__ResidentRecord *record)
 {
@@ -449,9 +457,11 @@ static void begin_pause_locked(struct source_key *key, CK_RV rv)
 	key->retry_at = deadline_in(key->pause_ms);
 }
 
-/* Schedules a new test in case this one has not matched the record. After a refusal that is soon,
- * because a refusal may end, as when a locked PIN is unlocked. A different key with the record's
- * name is tested again later, because the owner may put the right key under its handle. */
+/* Sets the time at which the key is tested again if this test has not matched `record`. If the
+ * token has refused the test, the delay is PAUSE_LAST_MS, because a refusal may end, as when a
+ * locked PIN is unlocked. Otherwise a new test is due only for a key with the record's label and
+ * id, after the longer MISFIT_LIFE_MS. The token's owner may put the right key under the same
+ * handle. */
 static void plan_retest(struct source_key *key, const Craton__ResidentRecord *record, CK_RV rv)
 {
 	if (rv != CKR_OK && rv != CKR_SIGNATURE_INVALID)
@@ -500,9 +510,9 @@ CK_RV source_key_prove(struct source_key *key, const Craton__ResidentRecord *rec
 	return rv;
 }
 
-/* Computes the identity of a secret key twice, and returns CKR_WRONG_RESULT if the results differ.
- * The identity goes into the key's record, and with a wrong one no member could ever prove that it
- * holds the key. */
+/* Computes `identity`, a hash of the secret key's output for `input`. It does so twice, and returns
+ * CKR_WRONG_RESULT if the results differ. The cluster records this hash, and each member must
+ * reproduce it to show that it holds the key. With a wrong hash, no member ever could. */
 static CK_RV identify_secret(const struct found_key *key, enum key_test *test,
                              const uint8_t input[PROOF_SEED_SIZE],
                              uint8_t identity[RESIDENT_IDENTITY_SIZE])
