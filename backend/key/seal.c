@@ -335,10 +335,11 @@ bool seal_has_untried_curve(const Craton__Object *object)
 	return true;
 }
 
-/* Some tokens generate and wrap keys on a curve that they cannot unwrap, as SoftHSM does with SM2.
- * Such a key would stop working once it leaves the token's memory. So a key on a curve that the
- * survey has not tried is unsealed once before its creation is reported. A lasting seal is skipped,
- * because new_seal_prove tests it more thoroughly. */
+/* Checks that the token can unseal a new key, if the survey (the node's test of its token) has not
+ * tried the key's curve. Some tokens generate and wrap keys on a curve that they cannot unwrap, as
+ * SoftHSM does with SM2. Such a key would stop working once it leaves the token's memory. A key
+ * that may be stored (seal_is_lasting) is skipped here, because new_seal_prove tests its seal more
+ * thoroughly. */
 CK_RV seal_check_curve(struct domain *domain, CK_SESSION_HANDLE session,
                        const Craton__Object *object)
 {

@@ -117,8 +117,9 @@ static CK_RV create_public_key(struct key_transfer *transfer)
 	                            physical.count, &transfer->public_key);
 }
 
-/* Reads a short secret key by having the token wrap it under the node's RSA key. Two hashes are
- * tried, because some tokens support OAEP only with SHA-1, and others only without it. */
+/* Reads a short secret key by having the token wrap it under the node's RSA key. SHA-1 is tried
+ * first and then SHA-256, because some tokens support OAEP only with SHA-1, and others refuse
+ * SHA-1. */
 static CK_RV read_by_oaep(const struct key_transfer *transfer, CK_OBJECT_HANDLE key,
                           struct secret **out)
 {
@@ -172,8 +173,8 @@ static CK_RV make_transfer_key(struct key_transfer *transfer, CK_ATTRIBUTE_TYPE 
 }
 
 /* Destroys the helper keys, and returns the final result of a transfer that has ended with `rv`. A
- * refusal becomes CKR_FUNCTION_NOT_SUPPORTED. A helper key that cannot be destroyed makes the
- * transfer fail, so that the caller closes the session and the key with it. */
+ * failure that is not transient becomes CKR_FUNCTION_NOT_SUPPORTED. If a helper key cannot be
+ * destroyed, the transfer fails. The caller then closes the session, which destroys that key. */
 static CK_RV finish_transfer(struct key_transfer *transfer, CK_RV rv)
 {
 	const CK_OBJECT_HANDLE made[] = { transfer->transfer_key, transfer->public_key };
@@ -282,9 +283,9 @@ static CK_RV create_wrapped(const struct module *module, CK_SESSION_HANDLE sessi
 	return rv;
 }
 
-/* Returns true if `rv` from C_CreateObject may mean that the token's policy forbids keys in the
- * clear. That can happen despite traits.takes_clear_keys, which was tested only with short secret
- * keys. */
+/* Returns true if `rv` from C_CreateObject may mean that the token's policy forbids importing a key
+ * in the clear. That can happen even if traits.takes_clear_keys is true, because that flag comes
+ * from a test with short secret keys only. */
 static bool may_be_policy(CK_RV rv)
 {
 	return rv == CKR_FUNCTION_NOT_SUPPORTED || rv == CKR_ACTION_PROHIBITED ||
@@ -426,8 +427,9 @@ CK_RV transfer_read_value(const struct module *module, CK_SESSION_HANDLE session
 {
 	CK_RV rv = read_in_clear(module->p11, session, key, type, out);
 
-	/* A token that hides key values may deny that the key has the attribute, instead of
-	 * returning CKR_ATTRIBUTE_SENSITIVE. So on such a token any refusal leads to wrapping. */
+	/* If the token hides the value, read it by wrapping the key. A token that is known to hide
+	 * key values may deny that the key has the attribute, instead of returning
+	 * CKR_ATTRIBUTE_SENSITIVE. So on such a token, any refusal counts as hiding. */
 	bool hides_values = module->traits.hides_secrets || module->traits.hides_private_keys;
 	bool is_hidden = rv == CKR_ATTRIBUTE_SENSITIVE || (hides_values && answer_is_refusal(rv));
 	if (is_hidden)

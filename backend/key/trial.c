@@ -89,9 +89,10 @@ static EVP_PKEY *group_create(OSSL_LIB_CTX *library, bool dsa, CK_ULONG size)
 	return group;
 }
 
-/* Adds the domain parameters of a well-known group to `list`. They are constants of OpenSSL's
- * default provider. A new library context has that provider under any policy, even FIPS. Nothing is
- * computed with that context. */
+/* Adds the domain parameters of a well-known DSA or Diffie-Hellman group to `list`. They are
+ * constants of OpenSSL's default provider. They are read in a new library context, because that has
+ * the default provider even if the host's policy is FIPS. No cryptography is done in that
+ * context. */
 static enum err fill_group(struct attribute_list *list, bool dsa, CK_ULONG size)
 {
 	OSSL_LIB_CTX *library = OSSL_LIB_CTX_new();

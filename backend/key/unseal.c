@@ -14,8 +14,9 @@ struct opening {
 };
 
 /* Prepares `out` for unwrapping `sealed`. `length` is the secret key's length in bytes, or 0 if it
- * is unknown or the key is no secret key. A SEAL_KEY_WRAP_AND_OAEP seal has two parts, of which
- * `prefers_pair` selects the exact RSA-OAEP part instead of the padded one. */
+ * is unknown or the key is not a secret key. A SEAL_KEY_WRAP_AND_OAEP seal holds the key twice:
+ * first under AES key wrap, which may have padded it, and then under RSA-OAEP, which keeps its
+ * length. `prefers_pair` selects the RSA-OAEP part. */
 static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session,
                           const Craton__Sealed *sealed, size_t length, bool prefers_pair,
                           struct opening *out)
@@ -44,8 +45,9 @@ static CK_RV find_opening(struct domain *domain, CK_SESSION_HANDLE session,
 	return rv;
 }
 
-/* Some tokens must be told the length of the key to unwrap (traits.extends_secrets). They get the
- * padded length. The sealed value begins with its own length, so zeros at its end do no harm. */
+/* Unwraps a value that was sealed as a generic secret. Some tokens must be told the length of the
+ * secret (traits.extends_secrets). They get the padded length, which is the size of the wrapping
+ * minus 8. The padding does no harm, because the sealed value begins with its real length. */
 CK_RV seal_unwrap(struct domain *domain, CK_SESSION_HANDLE session, const Craton__Sealed *sealed,
                   struct physical *physical, CK_OBJECT_HANDLE *out)
 {
@@ -70,9 +72,10 @@ CK_RV seal_unwrap_sized(struct domain *domain, CK_SESSION_HANDLE session,
 	return unwrap_key_as(module, session, &opening.from, physical->list, physical->count, out);
 }
 
-/* Shortens the unwrapped `*key` to its real length, and sets `*is_padded` if this token cannot. The
- * seal does not show whether the token that made it has padded the key. If this token does not
- * report the length either, the node assumes padding exactly if this token pads keys itself. */
+/* Shortens the unwrapped `*key` to its real length, because the token that sealed it may have
+ * padded it with zeros. If this token cannot shorten keys, `*is_padded` tells whether the key has
+ * padding. The seal does not show that, so the length that this token reports decides. If it
+ * reports none, the key counts as padded only if this token itself pads keys when it wraps them. */
 static CK_RV cut_padded(const struct module *module, CK_SESSION_HANDLE session,
                         const struct unwrap_source *from, const struct physical *physical,
                         CK_OBJECT_HANDLE *key, bool *is_padded)
@@ -103,9 +106,10 @@ static CK_RV open_sealed(struct domain *domain, CK_SESSION_HANDLE session,
 
 	const struct module *module = token_module(domain_token(domain));
 
-	/* If the seal has both parts, choose one. The exact RSA-OAEP part takes fifty times as long
-	 * to unwrap. So it is used only for keys that derive, and if the caller insists on the
-	 * exact length (`is_lasting`). */
+	/* A seal may hold the key twice: under AES key wrap, which may pad it, and under RSA-OAEP,
+	 * which keeps its length. The RSA-OAEP part takes fifty times as long to unwrap. So it is
+	 * used only if the key has CKA_DERIVE, or if the caller insists on the key's real length
+	 * (`is_lasting`). */
 	bool prefers_pair = domain_has_pair(domain) &&
 	                    (is_lasting || object_flag(object, CKA_DERIVE, false));
 	struct opening opening;
@@ -187,8 +191,9 @@ CK_RV seal_open_exact(struct domain *domain, CK_SESSION_HANDLE session,
 {
 	CK_RV rv = open_sealed(domain, session, object, physical, true, out, is_padded);
 
-	/* If the RSA-OAEP part does not open, fall back on the padded part. This token's RSA pair
-	 * may differ from the one that has sealed the key. */
+	/* If the seal's RSA-OAEP part does not unwrap, use its AES key wrap part, in which the key
+	 * may be padded. This token's RSA pair may differ from the pair under which the key was
+	 * sealed. */
 	if (answer_is_refusal(rv) && object->sealed->format == SEAL_KEY_WRAP_AND_OAEP)
 		return open_sealed(domain, session, object, physical, false, out, is_padded);
 	return rv;

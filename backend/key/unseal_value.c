@@ -50,9 +50,9 @@ static CK_RV read_part(const struct sealed_key *sealed, CK_OBJECT_HANDLE key,
 	return transfer_read_value(module, sealed->session, key, type, out);
 }
 
-/* Unseals the key into `*key`, and reads its attribute `type`. For a stored key, the unsealing is
- * confirmed and the value is read twice. The application may keep the value or encrypt data with
- * it, so a wrong result of the token would do lasting harm. */
+/* Unseals the key into `*key`, and reads its attribute `type`. For a stored key, it also checks
+ * that the token has unsealed the right key, and reads the value twice. The application may keep
+ * the value or encrypt data with it, so a wrong result of the token would do lasting harm. */
 static CK_RV read_key(struct domain *domain, CK_SESSION_HANDLE session,
                       const Craton__Object *object, CK_ATTRIBUTE_TYPE type, CK_OBJECT_HANDLE *key,
                       struct secret **out)

@@ -93,8 +93,9 @@ CK_RV seal_value(struct domain *domain, CK_SESSION_HANDLE session, enum seal_kin
 	return rv;
 }
 
-/* The node is allowed and able to read this value. The application has asked for a key that may
- * leave the token, and plan_new_key has made the token's key extractable. */
+/* Reads the value of the secret key `key` from the token, and seals it as a plain value. The node
+ * may read it, because the application has asked for a key that may leave the token. The token
+ * permits it, because the key was created as extractable (plan_new_key). */
 CK_RV seal_value_of(struct domain *domain, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE key,
                     Craton__Object *object)
 {
@@ -206,9 +207,10 @@ CK_RV value_import(struct domain *domain, CK_SESSION_HANDLE session, const Crato
 }
 
 /* ---- The value of a private data object. Tokens limit a secret key to a few hundred bytes, and
- * some never reveal one, so the node encrypts the value itself. Each value has its own key, which
- * is the domain's HMAC of a random salt. Decrypting thus needs a token and its user PIN, as with
- * the domain key DOMAIN_OPEN, and gives no access to non-extractable keys. */
+ * some never reveal one, so the node encrypts the value itself. Each value has its own key: the
+ * HMAC of a random salt, which the token computes with a domain key. Decrypting thus needs a token
+ * and its user PIN, just as unsealing an extractable key does. It gives no access to
+ * non-extractable keys. */
 
 #define KEY_PURPOSE "data key"
 #define SALT_SIZE 32
@@ -337,9 +339,9 @@ CK_RV unseal_data(struct domain *domain, CK_SESSION_HANDLE session, const Craton
 CK_RV unseal_data_confirmed(struct domain *domain, CK_SESSION_HANDLE session,
                             const Craton__Object *object, struct secret **out)
 {
-	/* A stored value that the token unwraps is read twice, to detect a wrong result. One that
-	 * the node decrypts (SEAL_ENCRYPTED) is not, because the node checks its integrity itself.
-	 */
+	/* A stored value is unsealed twice and compared, to detect a wrong result of the token.
+	 * That is skipped for a value that the node decrypts (SEAL_ENCRYPTED), because the node's
+	 * decryption checks its integrity. */
 	CK_RV rv = unseal_data(domain, session, object->sealed, out);
 	if (object->sealed->format == SEAL_ENCRYPTED || !object_is_stored(object) ||
 	    answer_is_transient(rv))

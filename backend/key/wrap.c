@@ -43,8 +43,9 @@ CK_RV wrap_key(struct domain *domain, CK_MECHANISM *mechanism, const struct load
 	if (wrapping->generation != key->generation)
 		return CKR_SESSION_CLOSED;
 
-	/* A key that is sealed as a plain value has been in the node's memory when it was loaded,
-	 * perhaps for an earlier request. Record that for this request too (transfer.h). */
+	/* A key that is sealed as a plain value passed through the node's memory when it was
+	 * loaded. That may have happened for an earlier request, so note here that this request too
+	 * uses such an exposed key (transfer.h). */
 	if (key->object->sealed->kind == SEAL_VALUE)
 		transfer_note_exposure();
 
@@ -107,9 +108,9 @@ static bool may_be_padded(const struct making *making)
 	return making->by_unwrapping && making->length % 8 != 0;
 }
 
-/* Unwraps or derives the key with the requested length. The wrapped key may have been padded to a
- * multiple of eight bytes, and a token may insist on the length that it finds. So a refusal is
- * retried with the padded length. */
+/* Unwraps or derives the key with the requested length. A wrapped key may have been padded to a
+ * multiple of eight bytes, and a token may then demand that padded length in CKA_VALUE_LEN. So a
+ * refused unwrapping is retried with the padded length. */
 static CK_RV make(const struct making *making, const struct physical *physical,
                   CK_OBJECT_HANDLE *out)
 {
@@ -136,8 +137,8 @@ static CK_RV add_public_point(struct making *making, struct physical *physical)
 	return rv;
 }
 
-/* Unwraps or derives the application's key. It gets the template of plan_new_key, so it has its
- * protection from the first moment, and can be sealed. */
+/* Unwraps or derives the application's key with the template from plan_new_key. That template
+ * protects the key from its creation on, and lets a domain key wrap it. */
 static CK_RV make_guarded(struct domain *domain, struct making *making,
                           const Craton__Object *object, CK_OBJECT_HANDLE *out)
 {
@@ -175,8 +176,8 @@ static CK_ULONG measure_by_wrapping(struct domain *domain, const struct making *
 		rv = making->p11->C_WrapKey(making->session, &mechanism, wrapping, twin, wrapped,
 		                            &size);
 
-	/* The twin may equal a non-extractable key, which must not stay wrapped under DOMAIN_OPEN.
-	 */
+	/* Wipe the result. The temporary key may have the value of a non-extractable key, and
+	 * anything wrapped under DOMAIN_OPEN can be unwrapped as a readable key. */
 	secret_wipe(wrapped, sizeof wrapped);
 	return rv == CKR_OK && size > 8 && size <= sizeof wrapped ? size - 8 : 0;
 }
@@ -205,7 +206,8 @@ static CK_ULONG measure_twin(struct domain *domain, const struct making *making,
 	if (size)
 		return size;
 
-	/* The valid lengths of a cipher's key are multiples of eight, so wrapping shows them. */
+	/* A key type with a list of valid lengths, such as AES, has only lengths that are multiples
+	 * of eight. Wrapping adds no padding to these, so its size gives the key's length. */
 	if (row && row->sizes[0])
 		return measure_by_wrapping(domain, making, twin);
 
@@ -232,9 +234,9 @@ static CK_RV ask_twin(struct domain *domain, const struct making *making,
 	return making->p11->C_DestroyObject(making->session, twin);
 }
 
-/* A background job that measures the key's length on a temporary second copy, as ask_twin does,
- * while the key itself is being created. It runs only on a token that has needed ask_twin before.
- */
+/* A background job that finds a new secret key's length while that key is being created. It creates
+ * a temporary second copy, the twin, and measures it. The job runs only if the token has failed to
+ * report such a length before. */
 struct early_twin {
 	struct making making; /* a copy, because the job has its own session */
 	CK_KEY_TYPE type;
@@ -361,8 +363,9 @@ static CK_RV cut_padding(struct domain *domain, const struct making *making,
 }
 
 /* Sets CKA_VALUE_LEN from the requested length and the measured length `found`, either of which may
- * be 0 for unknown. Returns CKR_TEMPLATE_INCONSISTENT if they differ, unless `found` just includes
- * the padding that cut_padding has removed. */
+ * be 0 for unknown. Returns CKR_TEMPLATE_INCONSISTENT if both are known and differ. For an
+ * unwrapped key, `found` may also be the requested length rounded up to a multiple of eight,
+ * because cut_padding has removed that padding. */
 static CK_RV settle_length(const struct making *making, uint64_t found, Craton__Object *object)
 {
 	uint64_t asked = making->length ? making->length : found;
@@ -405,8 +408,9 @@ static void take_length(struct making *making, Craton__Object *object)
 	object_remove(object, CKA_VALUE_LEN);
 }
 
-/* Reads the new key's attributes from the token. Of a derived secret key only the length is read,
- * because SoftHSM reports the check value of a generic secret even for a derived AES key. */
+/* Reads the new key's attributes from the token. For a derived secret key it reads only the length.
+ * The token's CKA_CHECK_VALUE could be wrong: SoftHSM computes it as for a generic secret, even if
+ * the derived key is an AES key. */
 static CK_RV learn_made(void *context, CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *temporary)
 {
 	const struct making *making = context;
@@ -448,9 +452,9 @@ static CK_RV make_and_learn(struct domain *domain, struct making *making, struct
 	return rv == CKR_OK ? learn_key_info(making, object) : rv;
 }
 
-/* Unwraps or derives the key once, and seals it. This uses a session of the pool and not a keeper
- * session, which is never closed. The input comes from the client, and a call that fails half way
- * may leave an operation open on the session. */
+/* Unwraps or derives the key once, and seals it. The input comes from the client, and a call that
+ * fails half way may leave an operation open on the session. So this uses a session of the pool,
+ * which can then be closed, and not one of the permanent sessions that own loaded keys. */
 static CK_RV make_once(struct domain *domain, const void *input, enum key_keeping keeping,
                        Craton__Object *object)
 {
@@ -482,9 +486,10 @@ static CK_RV make_once(struct domain *domain, const void *input, enum key_keepin
 	return made_key_end(&making->key, rv);
 }
 
-/* Creates and seals the key. A key that will be stored is created twice and compared
- * (repetition.h). The two may differ with CKM_RSA_PKCS, because some tokens answer a wrong padding
- * with a random key, and with a mechanism that the node does not know. */
+/* Creates and seals the key. A key that will be stored is created twice, and the two keys are
+ * compared to detect a wrong result (repetition.h). With CKM_RSA_PKCS they may differ on a healthy
+ * token, because some tokens answer a wrong padding with a random key. They may also differ with a
+ * mechanism that the node does not know. */
 static CK_RV make_sealed(struct domain *domain, const struct making *making, Craton__Object *object)
 {
 	CK_MECHANISM_TYPE type = making->mechanism->mechanism;

@@ -1,7 +1,7 @@
-/* Wraps an application's secret key by RFC 5649 in its exact length, on a token that would pad the
- * key with zeros so that it comes back longer. The node runs the algorithm, and the token encrypts
- * each block. The node reads the secret key for that, which is allowed because it is extractable.
- * The wrapping key stays in the token. */
+/* Wraps an application's secret key by RFC 5649 without changing its length. This is for tokens
+ * that pad the key with zeros first, so that it is longer after unwrapping. The node runs the
+ * algorithm, and the token encrypts each block. The node reads the secret key for that, which is
+ * allowed because the key is extractable. The wrapping key stays in the token. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/format/rfc5649.h"
 #include "backend/key/seal_private.h"
@@ -9,7 +9,8 @@
 #include "backend/token/answer.h"
 #include <string.h>
 
-/* The length in bytes of the longest key that is corrected. Each byte costs three token calls. */
+/* The length in bytes of the longest key that the node wraps itself to avoid the token's padding.
+ * Each byte of the key costs three token calls. */
 #define EXACT_SIZE_MAX 4096
 
 struct exact_wrap {
@@ -53,9 +54,9 @@ static CK_RV wrap_first_bytes(const struct exact_wrap *wrap, size_t size, struct
 	                           (struct bytes){ wrap->padded->data, size }, out);
 }
 
-/* Replaces the token's result `wrapped` with the wrapping of the exact key. The node first wraps
- * the padded key itself, and goes on only if that gives the same bytes. This shows that the token's
- * mechanism is RFC 5649, whatever its number. */
+/* Replaces the token's result `wrapped` with the wrapping of the key without padding. The node
+ * first wraps the padded key itself, and leaves `wrapped` unchanged unless that gives the same
+ * bytes. Equal bytes show that the token's mechanism is RFC 5649, whatever its mechanism number. */
 static CK_RV replace_if_padded(const struct exact_wrap *wrap, uint8_t *wrapped, size_t size)
 {
 	struct buf ours;
@@ -96,8 +97,8 @@ CK_RV wrap_make_exact(struct domain *domain, CK_SESSION_HANDLE session,
 		return CKR_OK;
 
 	/* The wrapping key must encrypt single blocks, so unseal a copy with CKA_ENCRYPT. A
-	 * resident key cannot be copied. It is used directly, which works only if its own
-	 * attributes allow encryption. */
+	 * resident key, which never leaves its owner's token, has no seal to make a copy from. It
+	 * is used directly, which works only if its own attributes allow encryption. */
 	CK_OBJECT_HANDLE copy = 0;
 	CK_RV rv = CKR_OK;
 	if (!wrapping->resident)

@@ -11,18 +11,21 @@
 #define TOLERANCE_SHARED 8
 #define TOLERANCE_ALONE 32
 
-/* The slack is the time that a limit may cost beyond that tolerance before it is raised. These are
- * its initial and its greatest value, as multiples of the usual time per call. */
+/* The slack is the total time that a limit on concurrent calls may lose, beyond the tolerated
+ * slowdown, before the limit is raised. These are the slack's initial and greatest value, as
+ * multiples of the usual time per call. */
 #define SLACK_FIRST 8
 #define SLACK_MAX 32
 
-/* After a limit has slowed the token too much, the limit of 1 is tried again only after a backoff.
- * These are the initial and the greatest backoff, in calls. */
+/* If a limit on concurrent calls slows the token too much, it is raised. The lowest limit, 1, is
+ * then tried again only after a backoff. These are the initial and the greatest backoff, in
+ * calls. */
 #define BACKOFF_FIRST 32
 #define BACKOFF_MAX 4096
 
-/* The backoff is reset once the limit of 1 has lasted for this many calls. A limit that costs only
- * a few percent of the throughput needs that long to use up its slack and fail. */
+/* The backoff is reset once the limit of 1 has lasted for this many calls. Fewer would prove
+ * nothing: if a limit costs only a few percent of the throughput, it takes this long until the lost
+ * time adds up to enough to raise the limit. */
 #define BACKOFF_RESET_CALLS 512
 
 /* If the time per call rises or falls by this factor, the token is taken to do another kind of
@@ -46,9 +49,9 @@ static void set_limit(struct call_depth *depth, size_t limit)
 	depth->slack_us = SLACK_FIRST * depth->usual_us;
 }
 
-/* Returns a limit that keeps the token busy: twice the number of calls that it works on at once.
- * That number is estimated from `call_us`, the duration of a call that did not wait in the token.
- */
+/* Returns a limit on concurrent calls that keeps the token busy: twice the number of calls that the
+ * token works on at once. `call_us` is the duration of a call that did not wait in the token.
+ * Dividing it by the usual time between the ends of two calls gives that number. */
 static size_t estimate_limit(const struct call_depth *depth, int64_t call_us)
 {
 	int64_t parallel = (call_us + (depth->usual_us / 2)) / depth->usual_us;
@@ -57,8 +60,9 @@ static size_t estimate_limit(const struct call_depth *depth, int64_t call_us)
 
 /* ---- without a limit */
 
-/* Returns true if the newly measured time per call, `pace_us`, shows that the last failure of a
- * limit no longer applies, so that a limit may be tried again without a backoff. */
+/* Returns true if the backoff should be dropped, so that a limit on concurrent calls may be tried
+ * again at once. That is so if the newly measured time per call, `pace_us`, shows that the last
+ * limit did not cause the slowdown, or that the token now does another kind of work. */
 static bool is_backoff_stale(const struct call_depth *depth, int64_t pace_us)
 {
 	/* If the token stays slow after the limit was lifted, the limit has not caused the
@@ -97,8 +101,9 @@ static void measure_call(struct call_depth *depth, size_t inside, int64_t busy_u
 
 /* ---- under a limit */
 
-/* Raises a limit that has slowed the token too much, and doubles the backoff. The limit is lifted
- * if the new value would not restrict the usual number of calls. */
+/* Raises a limit on concurrent calls that has slowed the token too much, and doubles the backoff
+ * before a lower limit is tried again. The limit is removed altogether if its new value reaches the
+ * number of calls that are in the token without a limit. */
 static void raise_limit(struct call_depth *depth, const struct depth_call *call)
 {
 	size_t limit = estimate_limit(depth, call->ended_us - call->begun_us);
@@ -114,17 +119,18 @@ static void raise_limit(struct call_depth *depth, const struct depth_call *call)
 	set_limit(depth, limit < depth->usual_inside ? limit : 0);
 }
 
-/* Takes the time that a call has needed beyond the tolerated time per call from the limit's slack.
- * A faster call adds to the slack. */
+/* Accounts for one call in the slack, which is the time that the current limit may still lose
+ * before it is raised. If `busy_us` is above the tolerated time per call, the difference is
+ * subtracted from the slack. If it is below, the difference is added. */
 static void charge_call(struct call_depth *depth, int64_t busy_us, int64_t now_us)
 {
 	int64_t usual_us = depth->usual_us;
 	int64_t tolerance = is_shared(depth, now_us) ? TOLERANCE_SHARED : TOLERANCE_ALONE;
 
-	/* Once the limit has passed its trial, the time charged for one call is capped, so that a
-	 * single pause of the machine does not raise the limit. The cap grows with the limit,
-	 * because all calls in the token may end together, and the first of them is then charged
-	 * the time of all. */
+	/* Once the limit has lasted for DEPTH_TRIAL_CALLS calls, `busy_us` is capped, so that a
+	 * single pause of the machine does not raise the limit. The cap grows with the limit.
+	 * `busy_us` is the time since the previous call ended, so if all calls in the token end
+	 * together, the first one is charged with the time of all. */
 	int64_t most_us = 2 * ((int64_t)depth->limit + 2) * usual_us;
 	if (depth_is_proved(depth) && busy_us > most_us)
 		busy_us = most_us;
@@ -185,8 +191,9 @@ void depth_note_process(struct call_depth *depth, uint64_t process, int64_t now_
 	if (!has_met)
 		return;
 
-	/* Competing processes tolerate a greater slowdown than a single process. So when
-	 * competition begins, the backoff is dropped, and a limit that has failed before is tried
+	/* While processes compete for the token, a limit on concurrent calls may slow it down more
+	 * than for a single process. A limit that was too slow before may therefore be acceptable
+	 * now. So when competition begins, drop the backoff, which lets that limit be tried
 	 * again. */
 	if (!is_shared(depth, now_us))
 		depth->backoff = depth->backoff_left = 0;

@@ -1,8 +1,10 @@
 #include "backend/queue/fair_queue.h"
 #include <stddef.h>
 
-/* Returns the sort key of a new entry of `caller` (see fair_entry.order). The entry joins the round
- * after its process's last entry, or the queue's next round if the process has none. */
+/* Returns the sort key for a new entry of `caller`. The queue is served in rounds, with one entry
+ * of each process per round. The new entry joins the round after its process's last entry, or the
+ * queue's next round if the process has no entry. The key is twice the round, plus 1 if the process
+ * already has an entry. So a process that was not waiting goes first within a round. */
 static uint64_t find_order(const struct fair_queue *queue, struct queue_caller caller)
 {
 	for (const struct fair_entry *other = queue->last; other; other = other->previous)

@@ -1,7 +1,8 @@
 #include "backend/queue/progress.h"
 
-/* Records the turn of a slow call: the part of its time after the previous slow call ended. Returns
- * the length of that turn in milliseconds. */
+/* Records the turn of a slow call that has just ended, and returns its length in milliseconds. The
+ * turn is the time for which the call was served rather than waiting. It is counted from the call's
+ * start, or from the end of the previous slow call if that is later. */
 static int64_t count_turn(struct queue_progress *progress, int64_t begun_us, int64_t now_us)
 {
 	if (begun_us < progress->last_turn_us)
@@ -28,8 +29,9 @@ void progress_advance(struct queue_progress *progress, int64_t begun_us, int64_t
 	}
 }
 
-/* Returns the time at which this one queue counts as stuck. Returns 0 if the queue has never
- * advanced, or if its oldest call has already taken too long. */
+/* Returns the time from which this queue counts as stuck, unless another call ends before then. The
+ * further queues in `behind` are not considered. Returns 0 if no call has ever ended, or if the
+ * oldest running call has already taken too long. */
 static deadline_ms get_own_deadline(const struct queue_progress *progress, int64_t patience_ms)
 {
 	int64_t allowed_ms = 2 * progress->turn_ms;

@@ -67,8 +67,8 @@ static struct channel_waiter *find_first_locked(const struct channel_pool *pool)
 	return (struct channel_waiter *)entry;
 }
 
-/* No channel is lent while a call has exceeded its time limit. Further calls would hide whether the
- * token hangs or is only busy. */
+/* Returns true if a channel is idle and no running call has exceeded its time limit. While a call
+ * is overdue, further calls would hide whether the token hangs or is only busy. */
 static bool may_lend_locked(const struct channel_pool *pool)
 {
 	return pool->idle_count && !pool->late_count;

@@ -62,8 +62,9 @@ static enum err open_token(struct child_process *child, struct cursor request,
 	return ERR_OK;
 }
 
-/* Takes ownership of the accepted PIN for later logins. tpm2-pkcs11 needs it to unload its keys
- * (tpm_keys.h), and other modules may need it for each further session (child_login.h). */
+/* Takes ownership of the accepted PIN for later logins. With tpm2-pkcs11, logging out and in again
+ * is the way to unload keys from the TPM (tpm_keys.h). Other modules may need a login for each
+ * further session (child_login.h). */
 static void keep_pin(struct child_token *token, struct secret *pin)
 {
 	token->is_tpm = pin && *token->store.path;
@@ -174,8 +175,8 @@ static bool serve_later_step(struct child_process *child, enum child_request kin
 }
 
 /* Serves each session in a thread of its own, until the node closes the channels. The main thread
- * takes the first session. A module without locking has only that session, and so sees only one
- * thread. */
+ * takes the first session. A module that is not thread-safe gets only that one session, so only the
+ * main thread calls it. */
 static void serve_sessions(struct child_process *child)
 {
 	struct child_session *sessions = child->sessions;

@@ -6,10 +6,10 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* Decides what a failed login may have done to the token's count of wrong PINs. The slot is checked
- * too, because the code alone can mislead: some modules report an unreachable device as a wrong
- * PIN, and NetHSM's module gives CKR_USER_TYPE_INVALID both for a locked device and for a wrong
- * password. */
+/* Decides what a failed login may have done to the token's count of wrong PINs. It also checks
+ * whether the token is present, because `rv` alone can mislead. Some modules report an unreachable
+ * device as a wrong PIN. NetHSM's module gives CKR_USER_TYPE_INVALID both for a locked device and
+ * for a wrong password. */
 static enum login_outcome judge_failure(const struct module *module, CK_RV rv, bool is_refusal)
 {
 	if (rv == CKR_PIN_LOCKED)
@@ -25,8 +25,9 @@ static enum login_outcome judge_failure(const struct module *module, CK_RV rv, b
 	return LOGIN_OUTCOME_UNKNOWN;
 }
 
-/* This process is normally killed when the node ends, but it may finish a login first. SoftHSM
- * rewrites the token's file during a login, so a kill at that moment could destroy the token. */
+/* Logs in with `pin`, and describes the result in `step`. This process is normally killed when the
+ * node ends, but that is switched off during the login. SoftHSM rewrites the token's file during a
+ * login, so a kill at that moment could destroy the token. */
 void child_login_send(const struct module *module, CK_SESSION_HANDLE session,
                       const struct secret *pin, struct child_step *step)
 {
@@ -48,9 +49,10 @@ void child_login_send(const struct module *module, CK_SESSION_HANDLE session,
 		                     "token's own tool");
 }
 
-/* Sends the accepted PIN again, on a further session. Until the token has shown that each session
- * needs a login, the PIN's remaining tries are not checked first: this login directly follows the
- * accepted one, and a smart card's module may end the card's login when C_GetTokenInfo counts the
+/* Logs in on a further session with the PIN that the token has accepted, and returns the outcome.
+ * The PIN's remaining tries are checked first only once the token is known to need a login for each
+ * session. Before that, the check is needless, because the PIN has just been accepted. It could
+ * also do harm: a smart card's module may end the card's login when C_GetTokenInfo counts the
  * tries. */
 static enum login_outcome send_again(const struct child_login *login, const struct module *module,
                                      CK_SESSION_HANDLE session, CK_RV *rv)
@@ -96,8 +98,8 @@ static CK_RV extend_locked(struct child_login *login, const struct module *modul
 		login->is_per_session = true;
 
 	/* Discard the PIN if the first login counts for all sessions. Also discard it if the token
-	 * has given no clear answer to the second login. The error then leaves the token with its
-	 * one session. */
+	 * has given no clear answer to this second login. The error that is returned then stops the
+	 * opening of sessions, so only the first session is used. */
 	bool is_shared = rv == CKR_USER_ALREADY_LOGGED_IN ||
 	                 rv == CKR_USER_ANOTHER_ALREADY_LOGGED_IN;
 	if (is_shared || outcome == LOGIN_OUTCOME_UNKNOWN) {

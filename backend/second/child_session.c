@@ -55,9 +55,9 @@ static void end_streak(struct child_session *session)
 	session->ahead = (struct sign_ahead){ .streak = 0 };
 }
 
-/* Performs `operation`, and uses a signature that was initialised in advance if that fits
- * (sign_ahead.h). This is not done with tpm2-pkcs11, whose C_SignInit does not reach the TPM and so
- * takes no time worth saving. */
+/* Performs `operation`. If C_SignInit has been called in advance for the same key and mechanism
+ * (sign_ahead.h), only C_Sign is left to do. With tpm2-pkcs11 nothing is done in advance, because
+ * its C_SignInit does not reach the TPM and so takes no time worth saving. */
 static CK_RV use_key(struct child_session *session, CK_OBJECT_HANDLE key,
                      const struct source_operation *operation, struct buf *out)
 {
@@ -74,9 +74,9 @@ static CK_RV use_key(struct child_session *session, CK_OBJECT_HANDLE key,
 		rv = child_session_operate(session, key, operation, out);
 	session->ahead.is_begun = false;
 
-	/* A signature that was initialised in advance and is not needed can only be dropped by
-	 * replacing the session. So signatures are counted towards a streak only if the token has
-	 * several sessions, and a new one needs no login. */
+	/* Count this signature, so that after several in a row C_SignInit is called in advance. An
+	 * unused C_SignInit can only be undone by replacing the session. So signatures are counted
+	 * only if the token allows several sessions, and a new session needs no login. */
 	if (rv == CKR_OK && token->session_count > 1 && !token->login.is_per_session)
 		sign_ahead_count(&session->ahead, key, operation);
 	else
@@ -139,8 +139,9 @@ CK_RV child_session_check_token(const struct child_session *session)
 	return rv == CKR_OPERATION_ACTIVE ? CKR_OK : rv;
 }
 
-/* Returns the status to report for a call that has failed with `rv`. Unless the code itself tells
- * whether the call or the token is at fault, the token's health is checked. */
+/* Returns the status to report for a call that has failed with `rv`. The status says whether the
+ * token is still healthy. If `rv` does not show whether the call or the token is at fault, the
+ * token's health is checked. */
 static struct child_status diagnose_failure(const struct child_session *session, CK_RV rv)
 {
 	enum answer_class class = answer_classify(rv);

@@ -119,8 +119,9 @@ enum err login_record_check(struct login_record *record, struct complaint *compl
 	return err;
 }
 
-/* Stores the state that remains if the login gets no answer. A PIN that was accepted last time
- * keeps one further try, and any other PIN keeps none. */
+/* Writes the record before the PIN is sent. The written state remains if the login gets no answer.
+ * If the token accepted the PIN last time, that state allows sending it once more. Otherwise it
+ * forbids sending the PIN again. */
 static bool write_beginning(struct login_record *record)
 {
 	if (record->state == LOGIN_STATE_ACCEPTED)
@@ -142,8 +143,8 @@ enum err login_record_begin(struct login_record *record, struct complaint *compl
 	return err;
 }
 
-/* A failure to write the outcome is ignored. The record then keeps the state from
- * login_record_begin, as if the login had had no answer. */
+/* Writes the login's outcome to the record, and closes the record. A failure to write is ignored.
+ * The record then keeps the state from login_record_begin, as if the login had had no answer. */
 void login_record_end(struct login_record *record, enum login_outcome outcome)
 {
 	if (!record->path)
@@ -160,9 +161,9 @@ void login_record_end(struct login_record *record, enum login_outcome outcome)
 		write_state(record, record->state);
 		break;
 	case LOGIN_OUTCOME_LOCKED:
-		/* The token is locked. Only a PIN that it has accepted before gets its earlier
-		 * state back. Any other PIN may itself have caused the lock, so its login stays
-		 * recorded as unanswered. */
+		/* The token is locked. If it accepted this PIN last time, the PIN is recorded as
+		 * accepted again. Any other PIN may itself have caused the lock, so its login stays
+		 * recorded as unanswered, which forbids sending it again. */
 		if (record->state == LOGIN_STATE_ACCEPTED)
 			write_state(record, record->state);
 		break;

@@ -73,8 +73,9 @@ void second_token_begin_service(struct second_token *token, const int *fds, size
 		notify_owner(token);
 }
 
-/* Takes the token out of service for the reason `why`. Returns false, and does nothing, if
- * `generation` has ended already. */
+/* Takes the token out of service for the reason `why`. `generation` identifies the child process
+ * that the caller has used. Returns false, and does nothing, if that process is already out of
+ * service. */
 static bool end_generation_locked(struct second_token *token, uint64_t generation, const char *why)
 {
 	if (channel_pool_check(&token->pool, generation) != CKR_OK)
@@ -186,7 +187,8 @@ static void run_attempt(struct second_token *token)
 }
 
 /* Waits until the next attempt to open the token is due, or another thread asks for one. There is
- * no wait if the token has not failed, but was closed only to read its store again. */
+ * no wait if the token has not failed, but was closed only so that tpm2-pkcs11 reads its changed
+ * key database again. */
 static void await_next_attempt(struct second_token *token)
 {
 	pthread_mutex_lock(&token->lock);

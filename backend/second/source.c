@@ -99,9 +99,9 @@ static CK_RV call_child(struct child_call *call, enum channel_priority priority)
 	return rv;
 }
 
-/* Sends the call's request and waits for the reply. A call may wait for others inside the token as
- * well as in the node, so its whole duration counts as waiting in a queue: the client gets
- * heartbeats, and the request's deadline is extended. */
+/* Sends the call's request and waits for the reply. The call may queue behind other calls inside
+ * the token as well as in the node, so its whole duration is treated as time in a queue. During
+ * that time the client gets heartbeats, and the request's deadline is extended. */
 static CK_RV perform_call(struct child_call *call, enum channel_priority priority)
 {
 	if (call->request.failed)

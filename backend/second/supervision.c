@@ -45,8 +45,9 @@ struct supervision {
 	struct complaint *complaint;
 };
 
-/* Reads the PIN's file, if there is one. The login record identifies a PIN by the version of that
- * file, so the version is taken before and after reading, and must not have changed. */
+/* Reads the PIN's file, if there is one. The record of past logins identifies a PIN by the version
+ * of that file, which is its inode and modification time. So the version is taken before and after
+ * reading, and ERR_BUSY is returned if it has changed. */
 static enum err load_pin(struct supervision *run)
 {
 	const struct second_token_config *config = &run->token->config;
@@ -202,8 +203,9 @@ static void write_channel_count(void *context, struct buf *out)
 	buf_add_u8(out, (uint8_t)run->count);
 }
 
-/* Opens the token when the child reports that it has started. The child sends this one worker
- * message before it loads the module. All later messages use the channels. */
+/* Opens the token when the child reports that it has started. That report is the only message that
+ * arrives through this callback, and the child sends it before it loads the module. All later
+ * messages use the sockets in run->fds. */
 static void open_token(void *context, struct cursor message)
 {
 	struct supervision *run = context;
@@ -214,8 +216,9 @@ static void open_token(void *context, struct cursor message)
 	run->has_started = true;
 	close_sockets(run->child_fds, run->count);
 
-	/* If the token cannot even be opened, a later successful opening will show that the outage
-	 * is over. The PIN then need not be held back for LOGIN_HOLD_MS. */
+	/* After a login without a clear answer, the PIN is held back for LOGIN_HOLD_MS, so that its
+	 * last try is not wasted on the same outage. If the token cannot even be opened, that wait
+	 * is cancelled. A later successful opening will itself show that the outage is over. */
 	run->err = perform_step(run, CHILD_OPEN).err;
 	if (run->err == ERR_OK)
 		run->err = log_in(run);

@@ -2,7 +2,8 @@
 #include "backend/second/child_session.h"
 #include <stdatomic.h>
 
-/* The least time after a login before the failure of an already loaded key may cause another. */
+/* The least time between two logins, if the second one is made because a key that is already loaded
+ * in the TPM has failed. */
 #define LOGIN_PAUSE_MS 2000
 
 static bool is_loaded(const struct tpm_keys *keys, CK_OBJECT_HANDLE key)
@@ -30,8 +31,9 @@ static void note_loaded(struct tpm_keys *keys, CK_OBJECT_HANDLE key)
 }
 
 /* Logs out and in again, which makes tpm2-pkcs11 unload all keys from the TPM. This login need not
- * go into the login record (login_record.h): a new PIN would have changed the module's store, so
- * with an unchanged store the PIN is still right. */
+ * go into the record that guards against wrong PINs (login_record.h). A change of the PIN would
+ * have changed the module's database (its store), and the login is made only if that is
+ * unchanged. */
 static CK_RV unload_keys(const struct child_session *session)
 {
 	struct tpm_keys *keys = &session->token->tpm_keys;

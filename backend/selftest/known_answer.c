@@ -10,7 +10,7 @@
 #define FIRST_USES \
 	(CKF_SIGN | CKF_SIGN_RECOVER | CKF_ENCRYPT | CKF_WRAP | CKF_DERIVE | CKF_ENCAPSULATE)
 
-/* Questions identify a curve by the last byte of its object identifier. */
+/* The id of a test call identifies a curve by the last byte of the curve's object identifier. */
 #define CURVE_P256 7
 
 /* ---- Choosing */
@@ -39,8 +39,8 @@ static const struct question_answer *find_answer(const struct capabilities *foun
 	return question_answers_find(&found->answers, question_id(question));
 }
 
-/* Returns true if `question` needs no test, because it differs from another tested question only in
- * its hash or in the length of its MAC. */
+/* Returns true if the self-test can skip the test call `question`. That is so if it differs from
+ * another tested call only in its hash or in the length of its MAC. */
 static bool is_redundant(const struct capabilities *found, struct mechanism_row row,
                          struct question question)
 {
@@ -84,8 +84,9 @@ bool known_answer_choose(const struct capabilities *found, const struct question
 
 /* ---- Faults that began before the survey */
 
-/* Correct tokens all agree in these basic calls. So the self-test makes them even if the survey has
- * dropped their mechanism for a wrong result, because the token may have been faulty then. */
+/* Test calls for which all correct tokens give the standard's result. The self-test makes them even
+ * if the survey (the node's first test of the token) has dropped their mechanism for a wrong
+ * result. The token may already have been faulty during the survey. */
 static const struct question basic_questions[] = {
 	{ .mechanism = CKM_AES_ECB, .use = CKF_ENCRYPT, .key_type = CKK_AES },
 	{ .mechanism = CKM_AES_CBC, .use = CKF_ENCRYPT, .key_type = CKK_AES },
@@ -119,7 +120,9 @@ static bool is_dropped(const struct capabilities *found, const struct question *
 	return !answer || question_is_answered(answer);
 }
 
-/* Records that the token has answered `question` for `use`, so that the call gets a test. */
+/* Adds a made-up successful result of the test call `question` with the operation `use` to the
+ * survey's results. The self-test repeats only calls that have such a result, so this makes it test
+ * the call. */
 static enum err assume_answer(struct capabilities *found, struct question question, CK_FLAGS use)
 {
 	question.use = use;
@@ -147,7 +150,7 @@ enum err known_answer_add_basic(struct self_test *self)
 	return err;
 }
 
-/* ---- Judging the usual call */
+/* ---- Judging the call with a typical key and input */
 
 /* Judges the result of the test's first operation, such as signing. `then` is the token's answer in
  * the survey, and `now` is its answer in this run. */
@@ -158,9 +161,10 @@ static CK_RV judge_forth(const struct token_test *test, const struct exchange *e
 	if (reply->rv != CKR_OK || reply->is_sealed || now->outcome == OUTCOME_STANDARD)
 		return reply->rv;
 
-	/* The result should have been the standard's. OUTCOME_REFUSED also counts as wrong here,
-	 * although the call has succeeded: it marks a wrong derived key that changes with each
-	 * call. */
+	/* If the token gave the standard's result in the survey, or if all correct tokens give it
+	 * for this call, any other result is wrong. OUTCOME_REFUSED counts as wrong too. The call
+	 * has succeeded here, so that outcome can only mean a wrong derived key that changes with
+	 * each call. */
 	if (then->outcome == OUTCOME_STANDARD || is_basic(&exchange->question)) {
 		bool is_wrong = now->outcome == OUTCOME_OTHER || now->outcome == OUTCOME_REFUSED;
 		return is_wrong && !exchange->has_own_iv ? CKR_WRONG_RESULT : CKR_OK;

@@ -10,8 +10,9 @@
 #define RANDOM_SIZE 32
 #define SIGNATURE_SIZE_MAX 256
 
-/* Returns the index in trial_keys() of the first kind of key of this `type` that the token
- * generates, or SAMPLE_KIND_NONE. */
+/* Returns the index in trial_keys() of the first test key of this `type` that the token has
+ * generated and sealed without a failure in the survey. Returns SAMPLE_KIND_NONE if there is
+ * none. */
 static size_t find_kind(const struct capabilities *found, CK_KEY_TYPE type)
 {
 	for (size_t kind = 0; kind < SAMPLE_KINDS_MAX; kind++) {
@@ -68,9 +69,10 @@ static CK_RV sign_and_verify(struct self_test *self, const Craton__Object *objec
 	return rv;
 }
 
-/* Returns true if the new private `key` does not match its public key. Its signature must be wrong
- * twice, while the survey's sample key signs correctly in between. If that key fails too, the fault
- * is in signing, which has its own test. */
+/* Returns true if the new private `key` does not match its public key. That is the case if its
+ * signature fails to verify twice, while the test key from the survey signs correctly in between.
+ * If the survey's key fails too, the fault is in signing and not in key generation, and another
+ * test reports it. */
 static bool is_pair_mismatched(struct self_test *self, size_t kind, const Craton__Object *key)
 {
 	return capabilities_find(&self->found, CKM_ECDSA) &&

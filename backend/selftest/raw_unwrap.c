@@ -54,8 +54,8 @@ static CK_RV unwrap_known_secret(struct domain *domain, struct key_cache *cache,
 }
 
 /* Returns true if the seals show that two unwrapped keys differ. Only seals made by AES key wrap
- * can be compared. The other formats are randomised, but are used only for non-extractable keys,
- * which no client can read. */
+ * can be compared, because the other formats are randomised. For those it returns false. That is
+ * safe, because they hold only non-extractable keys, so no client can read a wrong value. */
 static bool do_seals_differ(const Craton__Sealed *a, const Craton__Sealed *b)
 {
 	return a->format == SEAL_KEY_WRAP &&

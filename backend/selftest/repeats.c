@@ -28,9 +28,9 @@ static CK_RV add_fingerprint(struct repeats *repeats, const uint8_t bytes[FINGER
 	return atomic_exchange(entry, fingerprint) == fingerprint ? CKR_WRONG_RESULT : CKR_OK;
 }
 
-/* Draws eight more bytes than the caller wants, and uses them as the fingerprint. The caller never
- * sees those bytes. That is cheaper than a digest of the output, and also works if the output is a
- * single byte. */
+/* Gets `size` random bytes from the token, and checks that the token does not repeat its output. It
+ * draws eight extra bytes, which the caller never sees, and remembers them as the fingerprint of
+ * this output. That is cheaper than a digest, and also works if the caller wants only one byte. */
 static CK_RV draw_short(struct repeats *repeats, struct token *token, uint8_t *out, size_t size)
 {
 	uint8_t drawn[FINGERPRINT_SIZE + SHORT_DRAW_SIZE_MAX] = { 0 };
@@ -76,8 +76,10 @@ static struct bytes find_public_value(const Craton__Object *key)
 	return attribute_list_bytes(&list, CKA_MODULUS);
 }
 
-/* The fingerprint of a secret key is the start of its seal. That works because AES key wrap gives
- * equal seals for equal keys, and each byte of a seal depends on the whole key. */
+/* Returns CKR_WRONG_RESULT if the token has generated `key` before, which is found by remembering a
+ * fingerprint of each key. A secret key's fingerprint is the start of its seal. That works because
+ * AES key wrap gives equal seals for equal keys, and each byte of a seal depends on the whole
+ * key. */
 CK_RV repeats_check_key(struct repeats *repeats, const CK_MECHANISM *mechanism,
                         const Craton__Object *key)
 {

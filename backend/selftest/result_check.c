@@ -13,7 +13,7 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
-/* The checks in this file return this code if they cannot tell whether the result is right. */
+/* The return value of a check in this file that cannot tell whether the token's result is right. */
 #define UNCHECKED CKR_FUNCTION_NOT_SUPPORTED
 
 /* An output buffer gets this many extra bytes, because a token may want it to be larger than the
@@ -31,8 +31,9 @@ static CK_RV translate_verdict(enum signature_verdict verdict)
 	return verdict == SIGNATURE_WRONG ? CKR_WRONG_RESULT : UNCHECKED;
 }
 
-/* Translates `rv`, the token's code for verifying or decrypting its own result, into the result of
- * the check. A rejection of that input means that the result was wrong. */
+/* Translates `rv` into the result of the check. `rv` is the token's code from verifying its own
+ * signature or decrypting its own ciphertext. If the token has rejected the signature or
+ * ciphertext, it had computed that wrongly. */
 static CK_RV translate_code(CK_RV rv)
 {
 	if (rv == CKR_OK || answer_is_transient(rv))
@@ -68,8 +69,8 @@ static CK_RV check_by_repeating(struct token *token, const struct token_result *
 }
 
 /* Checks the result of a mechanism that may be randomised, by repeating the call. A different
- * second result proves nothing. The first result counts as wrong only if a third one equals the
- * second. */
+ * second result proves nothing, so the call is then made a third time. If the third result equals
+ * the second, the mechanism is not randomised, and the first result was wrong. */
 static CK_RV check_by_majority(struct token *token, const struct token_result *result)
 {
 	struct buf again;
@@ -155,9 +156,10 @@ static CK_RV verify_with(struct token *token, const Craton__Object *public_key,
 	return translate_code(rv);
 }
 
-/* Lets the node's own token verify a signature. It also does so for a key in the second token,
- * because the node creates no objects there. A vendor-defined mechanism of the second token is left
- * unchecked, because its number may mean another mechanism in the node's own token. */
+/* Lets the node's own token verify a signature with a temporary public key object. A signature from
+ * the second token is verified there too, because the node creates no objects in the second token.
+ * It is left unchecked if its mechanism is vendor-defined, because the same number may mean another
+ * mechanism in the node's own token. */
 static CK_RV verify_in_token(struct token *token, const struct token_result *result)
 {
 	if (result->kind != CRATON__CRYPT_KIND__SIGN ||
@@ -209,9 +211,9 @@ static CK_RV check_rsa(struct token *token, const struct token_result *result)
 	if (rv != UNCHECKED)
 		return rv;
 
-	/* The input was not kept, so only the signature's padding can be checked. If even that
-	 * fails, the signature must not leave the node, because a faulty RSA signature can reveal
-	 * the key. */
+	/* The input of a long multi-part operation was not kept, so only the signature's padding
+	 * can be checked. If the padding is wrong, the signature must not leave the node, because a
+	 * faulty RSA signature can reveal the key. */
 	if (result->lacks_input) {
 		struct attribute_list key = object_list(result->key->object);
 		return rsa_result_has_padding(&key, result->output) ? CKR_OK : CKR_DATA_LEN_RANGE;

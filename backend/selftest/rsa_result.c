@@ -28,9 +28,9 @@ static bool read_number(struct bytes bytes, BIGNUM *out)
 	return BN_bin2bn(bytes.data, (int)bytes.size, out) != NULL;
 }
 
-/* Reads the token's result into check->result, with the bytes of the modulus in front of it. That
- * does not change the number modulo n. It keeps the running time from revealing the leading zeros
- * of a decrypted block, which is secret. */
+/* Reads the token's result into check->result, with the bytes of the modulus n in front of it. That
+ * adds a multiple of n, so the number stays the same modulo n. The number then has a fixed length,
+ * so the running time does not reveal the leading zeros of a decrypted block, which is secret. */
 static bool read_result(struct rsa_check *check, struct bytes result)
 {
 	uint8_t joined[2 * BLOCK_SIZE_MAX];
@@ -181,8 +181,9 @@ static enum signature_verdict check_with_exponent(struct rsa_check *check, struc
 	return is_right ? SIGNATURE_RIGHT : SIGNATURE_WRONG;
 }
 
-/* Checks the result of a key whose public exponent is unknown, with the exponents 65537, 3 and 17.
- * A mismatch may only mean another exponent, so the result counts as wrong only if it reveals a
+/* Checks a result when the key's public exponent is unknown, by trying the exponents 65537, 3 and
+ * 17. If none matches, the key may just have another exponent, and the result stays unchecked. It
+ * counts as wrong only if it is right modulo just one of the key's primes, which would reveal that
  * prime. */
 static enum signature_verdict check_with_usual_exponents(struct rsa_check *check)
 {

@@ -4,13 +4,14 @@
 #include <openssl/err.h>
 #include <stdlib.h>
 
-/* A test normally runs once in a round. It runs up to RUNS_IN_DOUBT times if it has given a wrong
- * result, and RUNS_WHILE_FAILING times if only other tests have made its algorithm fail. */
+/* A test normally runs once in a round of the self-test. It runs up to RUNS_IN_DOUBT times if it
+ * has given a wrong result before. It runs RUNS_WHILE_FAILING times if it has not, but its
+ * algorithm is marked as failing because of other tests. */
 #define RUNS_IN_DOUBT 16
 #define RUNS_WHILE_FAILING 4
 
-/* Each mechanism is tested in every round with one kind of key. Its other curves and kinds of keys
- * are tested only once in this many rounds. */
+/* Each mechanism is tested in every round with one key type, size or curve. Its tests with other
+ * keys run only once in this many rounds. */
 #define ROUNDS_PER_TURN 8
 
 /* Writes the known-answer tests to `out`, unless that is NULL, and returns their number. */
@@ -124,8 +125,9 @@ static unsigned run_test(struct self_test *self, struct token_test *test, int64_
 			break;
 	}
 
-	/* If no run has given a right result, the algorithm fails at once. Further wrong results
-	 * may never come, because the token may be too broken to import the test's keys again. */
+	/* If all results were wrong, mark the algorithm as failing at once. Normally that takes
+	 * several wrong results. But more may never come, because the token may be too broken to
+	 * import the test's keys again. */
 	if (wrong && !right)
 		test_record_fail(record);
 
@@ -158,8 +160,9 @@ static void end_round(struct self_test *self)
 			test_record_add_pass(&self->records[i]);
 }
 
-/* Returns true if `test` runs in this round. Outside its turn (ROUNDS_PER_TURN), a test is skipped
- * if an earlier test of the same mechanism and use has passed. */
+/* Returns true if `test` runs in this round. A known-answer test is skipped if an earlier test in
+ * the list has passed with the same mechanism and operation. It still runs in the first round, once
+ * in every ROUNDS_PER_TURN rounds, and after it has given a wrong result. */
 static bool is_due(const struct self_test *self, const struct token_test *test)
 {
 	if (!(self->chosen & ALGORITHM_BIT(test->algorithm)))

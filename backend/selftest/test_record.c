@@ -5,8 +5,9 @@
 #define NEEDED_ROUNDS_MAX 192
 #define RELAPSE_FACTOR 4
 
-/* Earlier wrong results are forgotten after WRONG_MEMORY_MS without a new one. Earlier failures of
- * the algorithm, which lengthen the next one, are forgotten after FAILURE_MEMORY_MS. */
+/* An algorithm's wrong results are forgotten after WRONG_MEMORY_MS without a new one. Each time the
+ * algorithm is marked as failing, it must pass more rounds of tests to recover. That increase is
+ * forgotten after FAILURE_MEMORY_MS without a wrong result. */
 #define WRONG_MEMORY_MS INT64_C(600000)
 #define FAILURE_MEMORY_MS INT64_C(86400000)
 

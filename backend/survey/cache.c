@@ -13,7 +13,8 @@
 #include <unistd.h>
 
 #define FILE_NAME "probe"
-#define OLD_FILE_NAME "proofs" /* Release 0.2.0 kept the verdicts in this file. */
+/* Release 0.2.0 kept the results of loading other members' test keys in this file. */
+#define OLD_FILE_NAME "proofs"
 #define MAGIC "CRATPRB3"
 #define MAGIC_SIZE (sizeof MAGIC - 1)
 #define HEAD_SIZE (MAGIC_SIZE + SHA256_SIZE)
@@ -21,11 +22,13 @@
 #define VERDICTS_SIZE_MAX (4096 * VERDICT_SIZE)
 #define FILE_SIZE_MAX (HEAD_SIZE + WORKER_MESSAGE_SIZE_MAX + VERDICTS_SIZE_MAX + SHA256_SIZE)
 
-/* The verdict that is saved before a sample is loaded. It remains if the process ends then. */
+/* The result that is saved before the token tries to load another member's test key (a sample). The
+ * real result replaces it, so it remains only if the process ends during the attempt. */
 #define VERDICT_BEGUN UINT64_MAX
 
-/* A sample is given up after this many unfinished tests. A single one may have been cut short by a
- * power failure, and not by a crash of the module. */
+/* Another member's test key is no longer tried once the process has ended this many times while
+ * loading it. Once is not enough, because the cause may have been a power failure and not a crash
+ * of the module. */
 #define BEGUN_MAX 2
 
 #define MAC_PURPOSE "probe"
@@ -38,7 +41,7 @@ struct survey_cache {
 	struct domain *domain;
 	struct path path;
 	uint8_t head[HEAD_SIZE];
-	struct buf verdicts; /* the verdicts, in the file's format */
+	struct buf verdicts; /* the results of loading test keys, in the file's format */
 	bool has_new_verdicts;
 };
 
@@ -158,8 +161,9 @@ static bool is_lasting(const struct capabilities *found)
 	return !found->is_doubtful && capabilities_have_keys(found);
 }
 
-/* Writes the cache file. Of results that are not reliable, it saves only the steps in which the
- * module crashed or hung. Returns the reason for a failure, or NULL on success. */
+/* Writes the cache file. If the survey's results are not reliable, only the list of tests in which
+ * the module crashed or hung is saved from them. Returns the reason for a failure, or NULL on
+ * success. */
 static const char *write_file(struct survey_cache *cache, const struct capabilities *found,
                               CK_RV *rv)
 {
@@ -208,8 +212,9 @@ void survey_cache_save_verdicts(struct survey_cache *cache, const struct capabil
 		         cache->path.text, rv, reason);
 }
 
-/* The VERDICT_BEGUN entry is written to the file, and then removed from memory. So the next save
- * removes it from the file too, and it remains only if the process ends before that. */
+/* Notes in the file that the token is about to load `sample`, in case the module crashes on it. The
+ * note (VERDICT_BEGUN) is then removed from memory. So the next save removes it from the file too,
+ * and it remains there only if the process ends before that. */
 void survey_cache_begin_verdict(struct survey_cache *cache, const struct capabilities *found,
                                 const Craton__KeySample *sample)
 {

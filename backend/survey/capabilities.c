@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A step that has crashed or hung with this many kinds of keys is skipped for all other kinds too.
- */
+/* If one test of a mechanism has crashed or hung the module with this many different test keys, it
+ * is skipped for all other keys too. */
 #define KEYS_EXCLUDED 2
 
 const char *key_stage_name(enum key_stage stage)

@@ -2,15 +2,16 @@
 #include "backend/survey/question/question_private.h"
 #include "common/base/array.h"
 
-/* The digests (question_answer.meaning) of the fixed keys' EdDSA signatures without a context or
- * prehashing. A token that ignores these options gives the same digests in their tests. Releases up
- * to 0.5.0 have published and recorded such answers without marking them as wrong. */
+/* The digests (question_answer.meaning) of the EdDSA signatures that the survey's fixed test keys
+ * give without a context and without prehashing. If a test with a context or prehashing gives one
+ * of these digests, the token has ignored that option. Releases up to 0.5.0 published and recorded
+ * such results without marking them as wrong, so they are recognised by their digests. */
 #define MEANING_PLAIN_ED25519 0x2c3f73c2
 #define MEANING_PLAIN_ED448 0x482120e4
 
-/* The digests (question_answer.meaning) of the usual CBC wrapping tests on a token that replaces
- * the given IV with zeros, as SoftHSM 2.7 does in CKM_AES_CBC. Each row has the digest for CBC, and
- * then the one for CBC_PAD. */
+/* The digests (question_answer.meaning) of the results that the survey's basic CBC key wrapping
+ * tests give if the token replaces the given IV with zeros. SoftHSM 2.7 does that in CKM_AES_CBC.
+ * Each row has the digest for CBC, and then the one for CBC_PAD. */
 static const uint32_t meanings_without_iv[] = {
 	0xe7a1b787, 0x170cafbb, /* AES */
 	0x69e097f2, 0x9d3d430b, /* DES3 */
@@ -144,9 +145,9 @@ static const struct question_answer *find_plain_answer(uint64_t id,
 	return question_answers_find(answers, question_id(&question));
 }
 
-/* Returns true if the token's result differs from the standard's even in the call without any
- * option. The token then has a format of its own, and a wrong result for `id` does not show that it
- * ignores the option. */
+/* Returns true if the token's result differs from the standard's even without an option, such as an
+ * OAEP label. The token then has a format of its own. So a wrong result in the test call `id`,
+ * which has an option, does not show that the token ignores that option. */
 static bool has_own_format(uint64_t id, const struct question_answers *answers)
 {
 	const struct question_answer *plain = find_plain_answer(id, answers);
@@ -154,8 +155,9 @@ static bool has_own_format(uint64_t id, const struct question_answers *answers)
 }
 
 /* Returns true if the token ignores the IV when it wraps with CBC. There is no test call without an
- * IV to compare with. Instead, the result of the usual call is compared with the known results for
- * an IV of zeros, and this decides for all cases of the mechanism. */
+ * IV to compare with. Instead, the result of the mechanism's basic test (CASE_PLAIN) is compared
+ * with the known results for an IV of zeros. That comparison also decides for the mechanism's other
+ * tests. */
 static bool ignores_cbc_iv(const struct question_answer *answer,
                            const struct question_answers *others)
 {

@@ -69,8 +69,9 @@ static void remove_options(struct option_calls *calls, unsigned options)
 	if (options & OPTION_PSS_MASK)
 		without->parameter.pss.mgf = question_mgf_of_hash(without->parameter.pss.hash);
 
-	/* OpenSSL 3.0 has only plain EdDSA, so `without` gets neither a context nor prehashing.
-	 * `with` keeps only the option under test, so that the calls differ in nothing else. */
+	/* The call `without` gets neither an EdDSA context nor prehashing, because OpenSSL 3.0 has
+	 * to compute or check it, and supports neither. The call `with` keeps only the option under
+	 * test, so that the two calls differ in nothing else. */
 	if (options & (OPTION_CONTEXT | OPTION_PREHASH))
 		without->mechanism.parameter_case = CRATON__MECHANISM__PARAMETER__NOT_SET;
 	if (options == OPTION_CONTEXT)
@@ -128,8 +129,8 @@ static CK_RV call_token(const struct option_calls *calls, Craton__CryptKind kind
 
 /* ---- Signatures */
 
-/* Lets the token sign with the option. It has ignored the option if the signature verifies without
- * it. */
+/* Lets the token sign with the option under test, such as an EdDSA context. Sets *is_ignored if
+ * OpenSSL verifies the signature without that option. */
 static CK_RV try_signing(struct option_calls *calls, bool *is_ignored)
 {
 	struct blob signature = { 0 };
@@ -142,8 +143,8 @@ static CK_RV try_signing(struct option_calls *calls, bool *is_ignored)
 	return CKR_OK;
 }
 
-/* Signs in software without the option. The token has ignored the option if it accepts that
- * signature. */
+/* Signs in software without the option under test, such as an EdDSA context, and lets the token
+ * verify with that option. Sets *is_ignored if the token accepts the signature. */
 static CK_RV try_verifying(struct option_calls *calls, bool *is_ignored)
 {
 	struct blob signature;
@@ -238,9 +239,10 @@ static bool may_reject_ciphertext(CK_RV rv)
 	       (answer_is_refusal(rv) && rv != CKR_MECHANISM_PARAM_INVALID);
 }
 
-/* Finds the OAEP options that the token ignores when it decrypts or unwraps. If it accepts a
- * correct ciphertext, it has used the right hash and mask. But it may have skipped the comparison
- * of the label, so it first gets a ciphertext without the label, which it must reject. */
+/* Finds the OAEP options (label, hash and MGF) that the token ignores when it decrypts or unwraps.
+ * If the token accepts a correct ciphertext, it has used the right hash and MGF. But it may have
+ * skipped the comparison of the label. So it first gets a ciphertext that was made without the
+ * label, which it must reject. */
 static CK_RV try_opening(struct option_calls *calls)
 {
 	unsigned options = option_list(calls->trial->mechanism);
@@ -269,9 +271,10 @@ static CK_RV try_opening(struct option_calls *calls)
 	return rv;
 }
 
-/* Lets the token encrypt with OAEP. If software cannot decrypt the result, this looks for the
- * subset of options without which it can. If there is no such subset, all options count as ignored,
- * but only for this call. */
+/* Finds the OAEP options (label, hash and MGF) that the token ignores when it encrypts. If OpenSSL
+ * cannot decrypt the token's ciphertext, it tries again with each subset of the options left out.
+ * The subset that works is the ignored one. If none works, all options count as ignored, but that
+ * finding is not applied to other calls. */
 static CK_RV try_encrypting(struct option_calls *calls)
 {
 	if (!can_reference_encrypt(calls))

@@ -8,8 +8,8 @@
 
 #define RSA_BITS 3072
 
-/* Generates and seals a key pair of the first kind in trial_keys() that uses the mechanism
- * `generation`. */
+/* Generates and seals a test key pair. It uses the first entry of trial_keys() whose generation
+ * mechanism is `generation`. */
 static CK_RV seal_example(struct domain *domain, CK_MECHANISM_TYPE generation, CK_ULONG bits)
 {
 	size_t count;

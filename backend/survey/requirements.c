@@ -116,7 +116,8 @@ void requirements_note_end(struct requirements_report *report, const char *how, 
 	finding->advice = advice;
 }
 
-/* Combines two results into that of meeting both requirements. */
+/* Combines the results `a` and `b` of two requirements into one result, which says whether both are
+ * met. */
 static enum finding_result weaker(enum finding_result a, enum finding_result b)
 {
 	return a == FINDING_MISSED || b == FINDING_MISSED ? FINDING_MISSED
@@ -145,10 +146,10 @@ enum finding_result requirements_level(const struct requirements_report *report,
 
 /* ---- Serious limitations of a token that can be a member */
 
-/* Returns the code with which the token has failed the first kind of key that `generation` makes,
- * and sets *name to that kind. Returns CKR_OK if the kind works, or if the token does not list it.
- * Of the curves, only the first is looked at, because a token lists EC generation whichever curves
- * it has. */
+/* Looks at the first test key in trial_keys() that the mechanism `generation` makes. Returns the
+ * code with which the token has failed on that key, and sets *name to the key's name. Returns
+ * CKR_OK if the key works, or if the token does not list the mechanism. Further curves are not
+ * looked at, because a token lists EC key generation even if it supports only some curves. */
 static CK_RV find_failure(const struct requirements_report *report, CK_MECHANISM_TYPE generation,
                           const char **name)
 {

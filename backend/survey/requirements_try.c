@@ -76,8 +76,9 @@ static enum err enter_token(struct examination *exam, struct complaint *why)
 	return err == ERR_OK ? ceremony_be_user(&exam->ceremony, why) : err;
 }
 
-/* Fills in the token's description, except for its traits. This needs no login. A part that the
- * module does not report is zero. */
+/* Fills in the token's description with the module's information and mechanisms, which needs no
+ * login. out->traits, which only test calls can show, is left unchanged. A part that the module
+ * does not report is zero. */
 static void read_description(const struct module *module, struct token_description *out)
 {
 	CK_MECHANISM_TYPE types[MECHANISMS_MAX];
@@ -271,9 +272,9 @@ static void try_as_user(struct examination *exam, struct finding *finding)
 	note_err(finding, err, "", &why);
 }
 
-/* Tests a token that already holds domain keys at the protection level trusted, by searching for
- * other keys that expose them. Such an exposure gives only FINDING_LIMITED, because the token's
- * node goes on serving. */
+/* Tests a token that already holds domain keys at the protection level "trusted". It searches the
+ * token for other keys through which the domain keys could be exposed. Finding one gives
+ * FINDING_LIMITED and not FINDING_MISSED, because a node still serves with such a token. */
 static void try_held_keys(struct examination *exam, struct finding *finding)
 {
 	const struct ceremony *ceremony = &exam->ceremony;
@@ -383,8 +384,8 @@ static bool is_named(const char *const names[], size_t count, const char *name)
 	return count > 0;
 }
 
-/* Returns the code with which the kind of key `name` has failed in the survey, or CKR_OK if it has
- * not failed. */
+/* Returns the code with which the test key `name`, such as an RSA key or a curve, has failed in the
+ * survey. Returns CKR_OK if it has not failed. */
 static CK_RV find_shortfall(const struct capabilities *found, const char *name)
 {
 	size_t count;
@@ -395,9 +396,9 @@ static CK_RV find_shortfall(const struct capabilities *found, const char *name)
 	return CKR_OK;
 }
 
-/* Sorts the kinds of keys into the report's lists `served` and `unserved`, each name once. X25519
- * and X448 have two entries in trial_keys(), one for each key type, and count as served if the
- * token generates either and neither has failed. */
+/* Sorts the names of the test keys into the report's lists `served` and `unserved`, each name once.
+ * X25519 and X448 each have two entries in trial_keys(), one for each key type. Such a curve counts
+ * as served if the token generates at least one of its entries, and neither entry has failed. */
 static void sort_kinds(const struct capabilities *found, struct requirements_report *report)
 {
 	size_t count;
@@ -503,9 +504,10 @@ static bool can_be_tried(const struct requirements_report *report, enum requirem
 	return needs == id || finding_is_met(report->findings[needs].result);
 }
 
-/* Tests one requirement, and repeats the test if the token fails. Some tokens give a code such as
- * CKR_GENERAL_ERROR for a call that they do not support, and others for a real failure. If the test
- * fails twice while the token still responds, the requirement counts as missed. */
+/* Tests one requirement, and repeats the test after an error of the token (ERR_TOKEN). Some tokens
+ * give a code such as CKR_GENERAL_ERROR for a call that they do not support, and others for a real
+ * failure. If the test fails twice while the token still responds, the requirement counts as
+ * missed. The tests of the module and of the login are never repeated. */
 static void try_requirement(struct examination *exam, enum requirement_id id,
                             struct finding *finding)
 {

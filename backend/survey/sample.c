@@ -47,9 +47,9 @@ unsigned sample_kind_held(size_t kind)
 	return held_named(sample_kind_name(kind));
 }
 
-/* Returns true if `object` is on the curve of the trial key `key`. The curves whose keys the node
- * may generate itself (held.h) are compared by held_kind, because CKA_EC_PARAMS can give them by
- * name as well as by object identifier. */
+/* Returns true if `object` is on the curve of the test key `key`. For Ed25519, Ed448, X25519 and
+ * X448, CKA_EC_PARAMS can hold a name as well as an object identifier. These curves are therefore
+ * compared with held_kind, which recognises both forms. */
 static bool has_curve(const struct trial_key *key, const Craton__Object *object,
                       const struct attribute_list *list)
 {
@@ -122,8 +122,8 @@ enum sample_way sample_way(const Craton__Object *sealed)
 
 /* ---- steps */
 
-/* The step for SAMPLE_HELD has no generation flag, because the node generates that key in place of
- * the token. */
+/* Returns the identifier of the survey step that generates and seals a test key. With SAMPLE_HELD,
+ * the node generates the key in place of the token, so the step has no CKF_GENERATE flag. */
 struct survey_step sample_make_step(size_t kind, enum sample_way way)
 {
 	const struct trial_key *key = find_kind(kind);
@@ -164,9 +164,10 @@ struct survey_step sample_use_step(size_t kind)
 
 /* ---- making */
 
-/* Computes the sample's result, and returns true if a second copy of the key, unsealed from the
- * same seal, gives the same one. A wrong result must not be published, because other members would
- * conclude that their tokens cannot load such keys. */
+/* Uses the test key once, and writes the output to `result`. Returns true if a second copy of the
+ * key, unsealed from the same seal, gives the same output. Other members compare their tokens'
+ * output with this one. If it were wrong, they would conclude that their tokens cannot load such
+ * keys. */
 static bool use_key_twice(const struct sample_use *use, struct buf *result)
 {
 	struct sample_use second = *use;
@@ -210,9 +211,9 @@ static void remove_other_uses(Craton__Object *object)
 			object_remove(object, key_use_flags[i].type);
 }
 
-/* Removes the CKA_PUBLIC_KEY_INFO of a post-quantum key, which no token needs for unsealing. All of
- * a member's samples must fit into one setting of the directory, and these public keys would take a
- * third of it. */
+/* Removes the CKA_PUBLIC_KEY_INFO of a post-quantum key, which no token needs for unsealing. A
+ * member publishes all of its test keys in one value of the replicated state, whose size is
+ * limited. These public keys would take a third of that size. */
 static void remove_long_public_key(Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
@@ -261,8 +262,9 @@ static CK_RV open_and_use(struct domain *domain, const struct capabilities *capa
 	return rv;
 }
 
-/* Unseals the sample, and compares the output of one use with the output that the other token has
- * published. If this token lacks the mechanism for that use, a successful unsealing is enough. */
+/* Unseals `sample`, another member's test key, and uses it once. The output must equal the output
+ * that the other member has published with the sample. If this token lacks the mechanism for that
+ * use, a successful unsealing is enough. */
 static CK_RV open_once(struct domain *domain, const struct capabilities *capabilities,
                        const Craton__KeySample *sample)
 {
@@ -280,8 +282,9 @@ static CK_RV open_once(struct domain *domain, const struct capabilities *capabil
 	return rv;
 }
 
-/* Returns true if `kind` is a post-quantum key that the token does not list. Most tokens have no
- * such keys, and their modules might crash on the unknown key type, so the sample is not tried. */
+/* Returns true if the test key `kind` is a post-quantum key whose generation mechanism the token
+ * does not list. Most tokens have no such keys, and their modules might crash on the unknown key
+ * type. So another member's key of that type is not tried. */
 static bool is_unknown_to_token(const struct capabilities *capabilities, size_t kind)
 {
 	return sample_kind_is_post_quantum(kind) &&

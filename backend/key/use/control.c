@@ -36,8 +36,8 @@ static CK_RV add_key(struct control *control, CK_KEY_TYPE type, const CK_ATTRIBU
 }
 
 /* Runs the operation `there` on a block of zeros, and then its inverse `back` on the result. Only
- * the second call is under test, so a refusal of the first is no error. For a MAC it also records
- * the token's code for a wrong MAC. */
+ * `back` is under test, so CKR_OK is returned if the token refuses `there`. After a successful
+ * verification, it also records the code that the token returns for a damaged MAC. */
 static CK_RV run_pair(struct control *control, CK_MECHANISM_TYPE type, Craton__CryptKind there,
                       Craton__CryptKind back)
 {

@@ -12,9 +12,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-/* The packed size in bytes up to which a key counts as ordinary; an RSA-16384 key needs less than
- * half of it. The bytes beyond this size are a key's excess. EXCESS_MAX limits the sum of the
- * excess of all cached keys. */
+/* A key's excess is the number of bytes by which its serialised object exceeds USUAL_KEY_SIZE.
+ * Ordinary keys have none: even an RSA-16384 key needs less than half of that size. EXCESS_MAX
+ * limits the total excess of all cached keys. */
 #define USUAL_KEY_SIZE (32u << 10)
 #define EXCESS_MAX (32u << 20)
 
@@ -36,7 +36,8 @@ struct key_cache {
 	/* The entries that have left the table, until key_cache_clean destroys their keys. */
 	struct entry *removed;
 
-	/* The count of removals that key_cache_epoch returns. */
+	/* Increases with each call of a key_cache_remove function. A thread that loads a key uses
+	 * it to notice that the key may have been destroyed in the meantime. */
 	uint64_t epoch;
 
 	uint64_t last_serial;
@@ -108,9 +109,9 @@ static void drop_borrower_locked(struct key_cache *cache, struct entry *entry)
 		discard_locked(cache, entry);
 }
 
-/* Evicts the least recently used keys until at most `count_max` are left. It also evicts oversized
- * keys while their total excess is above EXCESS_MAX. Borrowed keys are never evicted, so the limits
- * may stay exceeded. */
+/* Evicts the least recently used keys until at most `count_max` are left. It also evicts keys that
+ * are larger than USUAL_KEY_SIZE, while their bytes beyond that size add up to more than
+ * EXCESS_MAX. Borrowed keys are never evicted, so the cache may remain above either limit. */
 static void evict_locked(struct key_cache *cache, size_t count_max)
 {
 	struct entry *entry = cache->table.oldest;
@@ -211,7 +212,8 @@ bool key_cache_make_room_after(struct key_cache *cache, CK_RV rv)
 /* ---- Borrowing */
 
 /* Looks up the entry for `id`. If the token has been restarted since the key was loaded, the key's
- * handle is invalid. The entry is then removed, and NULL is returned. */
+ * handle is invalid. The entry is then removed, and NULL is returned. That does not apply to a key
+ * in the second token, which has no handle in the restarted token. */
 static struct entry *find_locked(struct key_cache *cache, const struct id *id)
 {
 	struct entry *entry = key_table_find(&cache->table, id);
@@ -256,7 +258,8 @@ void key_cache_return(struct key_cache *cache, struct loaded_key *key)
 
 /* ---- Damaged keys */
 
-/* Forgets the key with this `id`, the keys of this `slot`, or all keys if both are NULL. */
+/* Removes entries from the list of damaged keys: the key with this `id`, the keys of this `slot`,
+ * or all keys if both are NULL. */
 static void forget_damaged_locked(struct key_cache *cache, const struct id *id,
                                   const uint32_t *slot)
 {
@@ -276,8 +279,9 @@ static void note_opening_locked(struct key_cache *cache, struct damaged_key key,
 		cache->damaged[cache->damaged_count++] = key;
 }
 
-/* Updates the list of damaged keys with the result of a loading. A failure is recorded only if the
- * entry is still in the table, because otherwise an application may have destroyed the key. */
+/* Updates the list of damaged keys after an attempt to load the key of `entry`. A success takes the
+ * key off the list, and an invalid seal of a stored key puts it on. An entry that has left the
+ * cache's table is not put on, because an application may have destroyed its key. */
 static void note_loading_locked(struct key_cache *cache, const struct entry *entry)
 {
 	bool is_damaged = entry->rv == CKR_ENCRYPTED_DATA_INVALID && entry->in_table &&
@@ -331,9 +335,9 @@ static CK_RV load_stored_key(struct domain *domain, const Craton__Object *object
 	return rv;
 }
 
-/* Creates the key in the token as an object of a keeper session, a permanent session that owns
- * loaded keys. The seal's MAC is verified on a session of the pool instead. A keeper session is not
- * closed after a failure, so it must never be left with an unfinished operation. */
+/* Loads the key into the token, where it belongs to a keeper session: a permanent session that owns
+ * loaded keys. A keeper session is not closed after a failure, so it must never be left with an
+ * unfinished operation. The seal's MAC is therefore verified on a session of the pool. */
 static CK_RV load_into_token(struct key_cache *cache, const Craton__Object *object, bool is_checked,
                              struct token_key *out, bool *is_padded)
 {
@@ -397,8 +401,9 @@ static CK_RV load_entry(struct key_cache *cache, struct entry *entry, bool is_ch
 	return rv;
 }
 
-/* Waits for the thread that loads the key. The wait ends if the token is suspended, because that
- * thread may never return from the token. */
+/* Waits until another thread has loaded the key of `entry`, and returns that thread's result. If
+ * the token is suspended, it returns CKR_TOKEN_NOT_PRESENT instead, because the loading thread may
+ * be stuck in the token for ever. */
 static CK_RV await_loading_locked(struct key_cache *cache, struct entry *entry)
 {
 	struct token *token = domain_token(cache->domain);
@@ -445,9 +450,10 @@ static void insert_locked(struct key_cache *cache, struct entry *entry)
 	evict_locked(cache, cache->capacity);
 }
 
-/* Creates the entry for a key that is about to be loaded. If any key was removed since the caller
- * read `object`, that may have been this one. The entry then stays out of the table, so that it
- * serves only this caller and cannot outlive a destroyed object. */
+/* Creates the entry for a key that is about to be loaded. If `epoch` is outdated, some key has been
+ * removed from the cache since the caller read `object`, and it may have been this key. The entry
+ * is then not put into the table. It serves only this caller, so a destroyed key cannot stay
+ * cached. */
 static struct entry *begin_loading_locked(struct key_cache *cache, uint64_t epoch,
                                           Craton__Object *object, const struct id *id)
 {
@@ -611,8 +617,9 @@ void key_cache_remove(struct key_cache *cache, const struct id *id)
 	new_keys_remove(domain_new_keys(cache->domain), id, NULL);
 }
 
-/* Unlike key_cache_remove, this function does not advance the epoch, so keys that other threads are
- * loading can still enter the cache. */
+/* Removes the destroyed session keys `ids` from the cache, unless they are borrowed. Unlike
+ * key_cache_remove, it does not increase cache->epoch, because that would keep out of the cache all
+ * keys that other threads are loading. */
 void key_cache_release(struct key_cache *cache, uint32_t slot, struct bytes ids)
 {
 	struct id id;

@@ -109,9 +109,10 @@ static CK_RV length_refusal(const struct parts *parts)
 	                                                  : CKR_DATA_LEN_RANGE;
 }
 
-/* Calls C_EncryptUpdate or C_DecryptUpdate. The output buffer also covers all earlier input that
- * has given no output yet. A token may demand that much even if it returns nothing, as SoftHSM does
- * for GCM decryption. Memory that is never written costs nothing. */
+/* Calls C_EncryptUpdate or C_DecryptUpdate. The output buffer has space for this part, and for all
+ * earlier input that has given no output yet. A token may demand that much space even if it returns
+ * nothing, as SoftHSM does for GCM decryption. The large buffer is cheap, because the system
+ * provides its pages only when they are written. */
 static CK_RV cipher(struct parts *parts, CK_SESSION_HANDLE session, const struct bytes *data,
                     struct buf *out)
 {
@@ -373,8 +374,9 @@ static CK_RV drop_known_output(const struct parts *parts, struct buf *out, size_
 	return CKR_OK;
 }
 
-/* Runs a buffered operation on a session of the pool. The input may be large, so the session is
- * borrowed for a long call, which other calls may have to wait for. */
+/* Runs a multi-part operation whose whole input the node has buffered, on a session of the pool.
+ * The input may be large, so the work is declared as long-running. Other calls may have to wait for
+ * it. */
 static CK_RV run_kept_in_pool(struct parts *parts, const struct bytes *signature, struct buf *out)
 {
 	struct token_need need = { .work = TOKEN_WORK_LONG, .generation = parts->key->generation };

@@ -62,10 +62,10 @@ static uint64_t take_ticket(struct preinit *preinit, uint64_t serial, CK_MECHANI
 	return ticket;
 }
 
-/* Reserves a place in the table before a session is prepared, and returns false if there is none. A
- * prepared session without a place would have to be closed, which wastes three token calls. If a
- * stale session is removed to make space, `*ended` receives its ticket so that the caller can close
- * it. Otherwise `*ended` is 0. */
+/* Reserves a place in the table for a session on which C_SignInit is about to be called. Returns
+ * false if there is none. Reserving first avoids preparing a session only to close it, which would
+ * waste three token calls. If a long-unused session is removed to make space, `*ended` receives its
+ * ticket so that the caller can close it. Otherwise `*ended` is 0. */
 static bool reserve_place(struct preinit *preinit, int64_t now_ms, uint64_t *ended)
 {
 	*ended = 0;
@@ -168,8 +168,8 @@ static void run_preparation(void *argument)
 }
 
 /* Starts C_SignInit for the next signature in the background, while this signature is still being
- * made. On a slow token, that makes up for the time that the checks of a resident key add to each
- * use. */
+ * made. This is done for resident keys (keys that stay in their owner's token), which the node
+ * checks at each use. On a slow token, the time saved makes up for those checks. */
 static void prepare_in_parallel(struct preinit *preinit, struct preinit_last *last)
 {
 	static struct job_timer timer;
@@ -223,8 +223,9 @@ static uint64_t prepare_signature(struct preinit *preinit, const struct loaded_k
 	return 0;
 }
 
-/* The key stays borrowed until its new session is in the table. Otherwise the key could be
- * destroyed first, and forget_key would miss that session. */
+/* Calls C_SignInit in advance for the signature that is expected after `last`, and puts the session
+ * into the table. The key stays borrowed until then. Otherwise the key could be destroyed first,
+ * and forget_key, which closes a destroyed key's sessions, would not find this one. */
 void preinit_next(struct preinit *preinit, struct preinit_last *last)
 {
 	if (!last->is_due)

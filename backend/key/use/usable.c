@@ -16,9 +16,9 @@
 #define DIGEST_SIZE 32
 
 /* Returns true if an unwrapped secret key has a length that is invalid for its type, which some
- * tokens do not check. A type with a fixed length has no CKA_VALUE_LEN, so the size of the seal is
- * used. That rejects only keys that are too long, because a shorter key may be valid for a related
- * type. */
+ * tokens do not check. A type with a fixed length, such as DES3, has no CKA_VALUE_LEN, so the size
+ * of the sealed key is checked instead. Such a key is rejected only if it is too long, because a
+ * shorter key may be valid for a related type, such as DES2. */
 static bool has_wrong_size(const Craton__Object *object)
 {
 	struct attribute_list list = object_list(object);
@@ -44,8 +44,8 @@ static bool needs_trial(const Craton__Object *object, enum key_origin origin)
 	if (!object->sealed)
 		return false;
 
-	/* A stored key has just been unsealed, when its seal was proved. Only an unwrapped private
-	 * key needs more, because it must also be used once. */
+	/* A stored key has just been unsealed to test its new seal, so it need not be loaded again.
+	 * The exception is an unwrapped private key, which must also be used once. */
 	if (object_is_stored(object) &&
 	    (origin != ORIGIN_UNWRAPPED || object_class(object) != CKO_PRIVATE_KEY))
 		return false;
@@ -79,10 +79,10 @@ static const struct mechanism_facts *find_signature(const Craton__Object *object
 	return NULL;
 }
 
-/* Returns true if the code `rv` of the test use counts against the key. A refusal by the token's
- * policy or for a missing mechanism does not, because the key may have other uses.
- * CKR_KEY_SIZE_RANGE counts only for a post-quantum key: the survey has accepted its size, and NSS
- * returns this code for any malformed ML-DSA key. */
+/* Returns true if `rv`, the result of using the new key once as a test, is to be reported as the
+ * key's fault. A refusal by the token's policy or for a missing mechanism is not, because the key
+ * may have other uses. CKR_KEY_SIZE_RANGE is the key's fault only for a post-quantum key: the token
+ * is known to accept its size, and NSS returns CKR_KEY_SIZE_RANGE for any malformed ML-DSA key. */
 static bool is_about_key(const Craton__Object *object, CK_RV rv)
 {
 	struct attribute_list list = object_list(object);

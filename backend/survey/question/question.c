@@ -84,8 +84,8 @@ static const struct question_variant kdfs[] = { { 1, NULL, CKD_NULL, 0, 0 },
 	                                        HASHES(AS_SP800) };
 
 #define PREHASH(number, name, hash) { number, name, CKM_##hash, CKM_##hash, 0 }
-/* The hashes for pre-hash ML-DSA and SLH-DSA. SHA-512 comes first, and so is the usual one, because
- * it is strong enough for every parameter set. */
+/* The hashes for pre-hash ML-DSA and SLH-DSA. The first entry is the one with which most tests are
+ * made. That is SHA-512, because it is strong enough for every parameter set. */
 static const struct question_variant prehashes[] = {
 	PREHASH(5, "SHA512", SHA512),
 	PREHASH(2, "SHA224", SHA224),
@@ -181,8 +181,9 @@ uint8_t question_curve_of(const struct key_example *key)
 	                       : (uint8_t)key->parameter_set;
 }
 
-/* The numbers of the SLH-DSA parameter sets alternate between the hash families: odd ones use
- * SHA-2, and even ones SHAKE. */
+/* Returns the parameter set that is tested in place of that of `key`, or 0 if `key` has none. For
+ * SLH-DSA, one set stands for all sets of the same hash family. The sets with odd numbers use
+ * SHA-2, and those with even numbers SHAKE. Any other set stands for itself. */
 uint8_t question_find_set(const struct attribute_list *key)
 {
 	const struct parameter_set *set = parameter_set_of(key);
@@ -287,8 +288,9 @@ static void append_part(struct question_name *name, size_t *size, const char *pa
 		name->text[(*size)++] = *part == ' ' ? '-' : *part;
 }
 
-/* Appends the key's name to a question's name, unless the mechanism implies the key. X25519 and
- * X448 exist under two key types, so "edwards" is added for CKK_EC_EDWARDS. */
+/* Appends the key's name to the name of a test call, unless the mechanism implies the key. X25519
+ * and X448 exist under two key types. To tell them apart, "edwards" is added for a CKK_EC_EDWARDS
+ * key, unless that is the mechanism's own key type. */
 static void append_key(struct question_name *name, size_t *size, struct mechanism_row row,
                        const struct question *question)
 {

@@ -163,9 +163,9 @@ static CK_RV call_for_key(struct question_request *call)
 	return rv;
 }
 
-/* Encapsulates a secret, and makes the ciphertext the call's output. The secret is stored as the
- * exchange's input data, so that the decapsulated secret can be compared with it like a decrypted
- * plaintext. */
+/* Encapsulates a secret, and makes the ciphertext the call's output. The secret is stored in
+ * exchange->input.data, where an encryption test keeps its plaintext. The same code can then check
+ * a decapsulation and a decryption. */
 static CK_RV encapsulate_secret(struct question_request *call, Craton__Object *object)
 {
 	struct blob *secret = &call->exchange->input.data;
@@ -264,8 +264,9 @@ static void run_call(struct exchange *exchange, CK_FLAGS use, const struct blob 
 	buf_finish(&call.output);
 }
 
-/* Makes the call, and repeats it if the token's code gives no reason or may be transient. Only the
- * second result then counts. The token is restarted after either call if it has stopped working. */
+/* Makes the test call. If it fails with a code that may be transient or gives no reason, the call
+ * is made once more, and only the second result counts. After such a failure of either call, the
+ * token is restarted if it has stopped working. */
 static void confirm_call(struct exchange *exchange, CK_FLAGS use, const struct blob *data,
                          CK_RV (*function)(struct question_request *), struct token_reply *out)
 {

@@ -1,6 +1,6 @@
-/* Decides which cases (variations of the usual call, such as an empty input) the survey tests for a
- * mechanism. They follow from the mechanism's entry in the table of mechanisms, and from the form
- * of its parameter. */
+/* Decides which cases the survey tests for a mechanism. A case is one variation of a typical call,
+ * such as an empty input. The cases follow from the mechanism's entry in the table of mechanisms,
+ * and from the type of its parameter. */
 #include "backend/survey/question/question_private.h"
 
 #define BIT(name) CASE_BIT(CASE_##name)
@@ -62,10 +62,10 @@ static bool signs_digest(struct mechanism_row row)
 	       (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA);
 }
 
-/* Returns the cases for signatures and MACs. Two kinds of wrong length are not tested, because
- * modules crash on them: more data than RSA can sign or raw RSA can encrypt, and a MAC of the wrong
- * length. The node rejects such input from applications before it reaches a token
- * (node/rules/input.h). */
+/* Returns the test cases for signatures and MACs, as a mask of CASE_ bits. Two wrong inputs are
+ * left out, because modules crash on them. One is more data than RSA can sign or raw RSA can
+ * encrypt. The other is a MAC of the wrong length. The node rejects such input from applications
+ * before it reaches a token (node/rules/input.h). */
 static uint64_t list_signature_cases(struct mechanism_row row, CK_FLAGS use)
 {
 	uint64_t cases = 0;
@@ -140,8 +140,8 @@ static uint64_t list_derivation_cases(struct mechanism_row row, const struct que
 {
 	enum form_kind form = question_form(row);
 
-	/* A mechanism that is not in the table of mechanisms is tried with every key type, so it
-	 * gets only one further case. */
+	/* A mechanism that is not in the table of mechanisms has to be tried with every key type.
+	 * To limit the number of calls, its only extra test is that of a truncated key. */
 	if (!row.facts)
 		return BIT(TRUNCATED);
 
@@ -193,10 +193,10 @@ struct question question_find_general(struct mechanism_row row, const struct que
 	return general;
 }
 
-/* Returns the cases for post-quantum mechanisms. The pre-hash variants get fewer cases, because
- * there are eleven of them for each parameter set. ML-KEM gets no case with a wrong input: the node
- * itself checks the length of a ciphertext, and ML-KEM rejects no ciphertext of the right length.
- */
+/* Returns the test cases for a post-quantum mechanism, as a mask of CASE_ bits. Pre-hash signatures
+ * get fewer cases, because each parameter set has eleven pre-hash mechanisms. ML-KEM gets no case
+ * with a wrong input: the node itself checks the length of a ciphertext, and ML-KEM rejects no
+ * ciphertext of the right length. */
 static uint64_t list_set_cases(struct mechanism_row row, const struct question *question)
 {
 	bool takes_digest = question_form(row) == FORM_HASH_SIGN_CONTEXT,
@@ -214,8 +214,10 @@ static uint64_t list_set_cases(struct mechanism_row row, const struct question *
 	       (is_pure ? BIT(DAMAGED_SIGNATURE) | BIT(WRONG_SIGNATURE_LENGTH) : 0);
 }
 
-/* A hash-and-sign mechanism gets few cases, because tokens seldom see it. If the slot has the raw
- * mechanism, the library computes the hash itself and sends the raw mechanism. */
+/* Returns the test cases for `question`, such as an empty input, as a mask of CASE_ bits. A
+ * hash-and-sign mechanism gets only a few, because tokens seldom receive it. If the slot offers the
+ * raw signing mechanism, the client library computes the hash itself and sends that mechanism
+ * instead. */
 uint64_t question_cases(struct mechanism_row row, const struct question *question)
 {
 	if (!row.form)
@@ -243,8 +245,10 @@ bool question_signs_randomly(struct mechanism_row row)
 	       (row.facts && (row.facts->key_type == CKK_EC || row.facts->key_type == CKK_DSA));
 }
 
-/* The size is capped at 64 bytes, the longest hash. That affects P-521, whose order is not a whole
- * number of bytes. */
+/* Returns the size in bytes of the digest that raw ECDSA or DSA signs with `key`, or 0 for other
+ * mechanisms. That is the size of the group's order, but at most 64, the size of the longest hash.
+ * The cap matters for P-521: its order takes 66 bytes, and a digest of that size would be cut to
+ * 521 bits. */
 size_t question_digest_size(struct mechanism_row row, const struct attribute_list *key)
 {
 	if (!signs_digest(row))

@@ -1,7 +1,7 @@
 /* Finds the questions (test calls of the survey) that resemble an application's call. Most
- * functions return a set of CASE_ bits: the respects in which one part of the call differs from the
- * mechanism's usual call. question_classify drops the cases that the survey does not test for the
- * mechanism. */
+ * functions look at one part of the call, such as its key or its input. They return a CASE_ bit for
+ * each way in which that part differs from a typical call, such as a short IV. question_classify
+ * drops the cases that the survey does not test for the mechanism. */
 #include "backend/survey/question/question_private.h"
 #include "common/cryptoki/key/curve.h"
 #include <string.h>
@@ -176,9 +176,10 @@ static uint64_t classify_sign_context(const Craton__SignContextParameter *parame
 	return cases ? cases : BIT(PARAMETER);
 }
 
-/* The other party's point counts as DER-encoded if it has none of the raw sizes. A raw point has
- * the field's size, or consists of one byte and one or two numbers of that size. A DER OCTET STRING
- * adds two or three bytes. */
+/* Returns the CASE_ bits for an ECDH parameter: whether it has shared data, and whether the other
+ * party's point is DER-encoded. The point counts as DER-encoded if its size is not that of a raw
+ * point. A raw point is one field element, or one byte followed by one or two field elements. A DER
+ * OCTET STRING adds two or three bytes. */
 static uint64_t classify_ecdh(const struct question_call *call, const struct question *question)
 {
 	const Craton__EcdhParameter *ecdh = call->mechanism->ecdh;
@@ -283,8 +284,9 @@ static uint64_t classify_plaintext(const struct mechanism_facts *facts, size_t s
 	            : BIT(EMPTY);
 }
 
-/* Classifies a decryption by the length of its plaintext. Padding hides that length, so for a
- * padded ciphertext this mainly checks that its own length is valid. */
+/* Returns the CASE_ bits for a decryption, which depend on the length of the plaintext. If the
+ * mechanism pads, that length is unknown. The function then mainly checks that the ciphertext's
+ * length is valid. */
 static uint64_t classify_ciphertext(const struct question_call *call)
 {
 	const struct mechanism_facts *facts = call->row.facts;
@@ -347,8 +349,9 @@ static uint64_t classify_wrapped_key(const struct question_call *call)
 		return WHEN(type == CKK_DES, TINY_SECRET) |
 		       WHEN(type == CKK_DES3, HALF_BLOCK_SECRET);
 
-	/* The key's length is unknown here, and only the token will see it. Except for AES it may
-	 * be odd, so both the usual and the odd length count. */
+	/* The node does not know this key's length, and only the token will see it. Unless it is an
+	 * AES key, the length may not be a multiple of eight. So the tests with a typical length
+	 * and with such an odd length both apply. */
 	return type == CKK_AES ? 0 : BIT(PLAIN) | BIT(ODD_SECRET);
 }
 
@@ -396,8 +399,9 @@ static void add_cases(const struct question *plain, uint64_t cases, struct quest
 		out->ids[out->count++] = id | (uint64_t)__builtin_ctzll(cases);
 }
 
-/* If the survey does not test one of the call's cases with this curve and hash, the case is looked
- * up under a more general question (question_find_general). */
+/* Lists in `out` the survey's test calls that predict the result of the application's `call`. Some
+ * variations of a call are not tested with every curve and hash. For those, the test with another
+ * curve or hash is listed instead (question_find_general). */
 void question_classify(const struct question_call *call, struct question_set *out)
 {
 	struct question plain = find_plain_question(call);

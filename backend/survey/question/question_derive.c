@@ -1,6 +1,6 @@
 /* Computes the keys that the standards prescribe for key derivations, as the reference for a
- * token's results. Each function for a mechanism gives at least `size` bytes, if the mechanism
- * can. */
+ * token's results. A function here that derives a value with a `size` argument writes at least
+ * `size` bytes, unless the mechanism cannot produce that many. */
 #include "backend/survey/question/question_reference.h"
 #include "common/base/array.h"
 
@@ -63,9 +63,10 @@ static void add_kdf_number(const Craton__KdfPart *part, uint64_t number, struct 
 	}
 }
 
-/* Returns the input of one round of a KDF of SP 800-108. `chained` is the value of the iteration
- * variable in the modes where that is not a counter. If it is NULL, only the parts that are the
- * same in each round are written. */
+/* Returns the input of one round of a KDF of SP 800-108. In feedback and double-pipeline mode,
+ * `chained` is the iteration variable, which comes from the previous round. If `chained` is NULL,
+ * the counter and the iteration variable are left out, so only the parts that are the same in each
+ * round remain. */
 static struct blob write_kdf_parts(const Craton__KdfParameter *kdf, const struct blob *chained,
                                    uint64_t counter, size_t size)
 {
@@ -187,8 +188,10 @@ static void take_value(const struct question_input *input, const uint8_t *data, 
 		fixed_set_parity(out);
 }
 
-/* A key that is shorter than a raw shared secret consists of the secret's last bytes, because "the
- * truncation removes bytes from the leading end" (PKCS#11 3.1, 6.3.17 and 6.4.11). */
+/* Computes into `out` the key that the standard prescribes for this derivation. A key that is
+ * shorter than a raw shared secret consists of the secret's last bytes, because "the truncation
+ * removes bytes from the leading end" (PKCS#11 3.1, 6.3.17 and 6.4.11). `leading` then receives the
+ * secret's first bytes, which some tokens return instead. */
 bool reference_derive(const struct question_input *input, const struct fixed_key *key,
                       struct blob *out, struct blob *leading)
 {

@@ -66,9 +66,10 @@ static struct question_answer make_refusal(const struct token_reply *reply)
 		                         .rv = (uint32_t)reply->rv };
 }
 
-/* Builds the answer for a `result` on which OpenSSL has given `verdict`. A randomised result gets
- * no digest of its bytes. If it is wrong, its length is digested instead, which may at least
- * distinguish one token's mistake from another's. */
+/* Builds the record of a test call's `result`, on which OpenSSL has given `verdict`. The record
+ * normally has a digest of the result, by which tokens are compared. A randomised result differs
+ * each time, so its bytes are not digested. If it is wrong, its length is digested instead, which
+ * may at least distinguish one token's mistake from another's. */
 static struct question_answer judge_result(const struct exchange *exchange, enum verdict verdict,
                                            const struct blob *result)
 {
@@ -146,9 +147,10 @@ static struct question_answer judge_derived_key(const struct exchange *exchange,
 
 /* ---- the first direction */
 
-/* Builds the answer for the first direction, such as signing or wrapping. If a token departs from
- * the standard in the usual call and when it wraps a private key, the latter gets the usual call's
- * answer. Unlike a wrapped private key, that answer can be compared between tokens. */
+/* Judges the result of the test's first operation, such as signing or wrapping. Wrapped private
+ * keys cannot be compared between tokens, because tokens encode them differently. So if OpenSSL
+ * does not confirm a wrapped private key, and has not confirmed the mechanism's basic test with a
+ * secret key either, the outcome and digest of that basic test are returned. */
 static struct question_answer judge_forth(const struct exchange *exchange)
 {
 	const struct token_reply *reply = &exchange->replies[FORTH];
@@ -188,7 +190,8 @@ static struct question_answer judge_forth(const struct exchange *exchange)
 	return judge_result(exchange, verdict, &reply->output);
 }
 
-/* Makes the call of this direction again, and returns true if it gives the same output. */
+/* Makes the test's first or second operation again, as `direction` selects. Returns true if it
+ * succeeds with the same output as before. */
 static bool is_repeated(struct exchange *exchange, enum direction direction,
                         const struct blob *data)
 {
@@ -222,10 +225,10 @@ static bool ignores_context(struct exchange *exchange)
 	return reply.rv == CKR_OK;
 }
 
-/* Makes the call of the first direction, and judges it. A result that OpenSSL has not confirmed is
- * computed again, because its digest must be the same in each survey of the token. If the result
- * changes, the digest is dropped. A derived key that changes is useless, so that derivation counts
- * as refused. */
+/* Makes the test's first operation, such as signing, and judges the result. A result that should be
+ * deterministic is computed again unless OpenSSL has confirmed it. Its digest is used to compare
+ * tokens, and so must be the same in each survey. If the result changes, the digest is dropped. A
+ * derived key that changes is useless, so that derivation counts as refused. */
 static void ask_forth(struct exchange *exchange)
 {
 	struct question_answer *answer = &exchange->answers[FORTH];
@@ -246,8 +249,8 @@ static void ask_forth(struct exchange *exchange)
 
 /* ---- the second direction */
 
-/* Returns true if `reply`, from the second direction, has verified the signature or restored the
- * original data or key. Unless `is_exact` is set, an unwrapped key may also have the zeros that
+/* Returns true if `reply`, from the test's second operation, has verified the signature or restored
+ * the original data or key. Unless `is_exact` is set, an unwrapped key may also have the zeros that
  * wrapping has appended. */
 static bool is_undone(const struct exchange *exchange, const struct token_reply *reply,
                       bool is_exact)
@@ -269,9 +272,9 @@ static bool is_undone(const struct exchange *exchange, const struct token_reply 
 	       (!is_exact && !exchange->input.new_size && blob_equal(&reply->output, &padded));
 }
 
-/* Lets the token decrypt or unwrap a ciphertext that OpenSSL has made. A token whose own ciphertext
- * is not the standard's may still accept the standard's, and its answer for the second direction
- * then says so. */
+/* Lets the token decrypt or unwrap a standard ciphertext that OpenSSL has made. A token may accept
+ * that even if its own ciphertexts differ from the standard. In that case, its decryption or
+ * unwrapping is recorded as standard. */
 static void open_standard_ciphertext(struct exchange *exchange)
 {
 	struct blob ciphertext;
@@ -353,9 +356,10 @@ static bool accepts_input(struct exchange *exchange, const struct blob *input)
 	return reply.rv == CKR_OK;
 }
 
-/* Returns true if the second direction does not check the case's option. It then accepts the
- * signature or ciphertext of the usual call, which lacks the option, or accepts its own although
- * the label, context or tag was changed. */
+/* Returns true if the token's verification, decryption or unwrapping ignores the option under test,
+ * such as an OAEP label. Either of two things shows that. The token accepts a signature or
+ * ciphertext that was made without the option. Or it accepts one that was made with the option,
+ * after the label, context or tag has been changed. */
 static bool is_option_unchecked(struct exchange *exchange)
 {
 	enum question_case kind = exchange->question.kind;
@@ -386,10 +390,11 @@ static bool is_result_plain(struct exchange *exchange)
 	return is_plain;
 }
 
-/* Marks the answers if the token ignores this case's option, such as an OAEP label (option.h). Only
- * the token's own results are compared, so this needs neither OpenSSL nor a fixed key. A successful
- * answer keeps its digest (`meaning`), because clusters may have recorded that. Post-quantum
- * signatures are left to ignores_context. */
+/* Marks the test's results as wrong if the token ignores the option under test, such as an OAEP
+ * label (option.h). Only the token's own results are compared, so this needs neither OpenSSL nor a
+ * key of known value. The digest (`meaning`) of a successful call is left unchanged, because
+ * existing clusters may have recorded it for comparing their tokens. Post-quantum signatures are
+ * checked by ignores_context instead. */
 static void judge_option(struct exchange *exchange)
 {
 	struct question_answer *forth = &exchange->answers[FORTH], *back = &exchange->answers[BACK];
@@ -441,9 +446,9 @@ static void init_input(struct exchange *exchange, CK_FLAGS use)
 }
 
 /* Tests whether the module survives unwrapping a long damaged key. openCryptoki 3.27 writes eight
- * bytes past its buffer when the check of RFC 5649 fails, and the allocator notices that only
- * behind a large block without slack. The token's code is ignored unless the token stops working.
- */
+ * bytes past its buffer when the integrity check of RFC 5649 fails. The key is long because the
+ * allocator notices that overflow only if the buffer is large and has no spare bytes at its end.
+ * The token's return code is ignored unless the token stops working. */
 static void unwrap_long_damage(struct exchange *exchange)
 {
 	enum { LONG_DAMAGE_SIZE = 2048 };
@@ -459,8 +464,9 @@ static void unwrap_long_damage(struct exchange *exchange)
 		exchange->answers[BACK] = make_refusal(reply);
 }
 
-/* Copies the usual call's post-quantum signature, and damages the copy as the case demands.
- * question_input_spoil does the same for results that fit into a struct blob. */
+/* Copies the correct post-quantum signature from the mechanism's basic test, and shortens or
+ * damages the copy if this test calls for that. question_input_spoil does the same for other
+ * results, which are small enough for a struct blob. */
 static void spoil_signature(struct exchange *exchange)
 {
 	const struct buf *right = exchange->plain->signature;
@@ -473,9 +479,9 @@ static void spoil_signature(struct exchange *exchange)
 		wrong->data[0] ^= 0x01;
 }
 
-/* Tests a case with a deliberately wrong input, in each direction in which the usual call has
- * worked. The second direction gets a damaged copy of the signature or ciphertext that it has
- * accepted in the usual call. */
+/* Runs a test with a deliberately wrong input. Each of the two operations, such as signing and
+ * verifying, is tested only if it has worked with a correct input (exchange->plain). The second
+ * operation gets a damaged copy of the signature or ciphertext that it accepted then. */
 static void ask_wrong_inputs(struct exchange *exchange)
 {
 	const struct exchange *plain = exchange->plain;
@@ -552,8 +558,8 @@ void exchange_run(struct exchange *exchange)
 		exchange->answers[FORTH] = make_answer(OUTCOME_OTHER, MEANING_OWN_IV);
 }
 
-/* Returns true if the multi-part call agrees with the single-part call. A result that differs each
- * time cannot be compared, so it agrees if the second direction verifies or decrypts it. */
+/* Returns true if the multi-part call agrees with the single-part call. A randomised signature or
+ * ciphertext cannot be compared byte by byte, so it agrees if the token verifies or decrypts it. */
 static bool is_same_in_parts(struct exchange *exchange, enum direction direction,
                              const struct token_reply *in_parts)
 {
@@ -590,8 +596,9 @@ static void ask_in_parts(struct exchange *exchange, enum direction direction)
 	answer->parts_rv = answer->parts == PARTS_REFUSED ? (uint32_t)reply.rv : 0;
 }
 
-/* The second direction is tested first, because testing the first one resets the input, including
- * an IV that the token has chosen. */
+/* Repeats the test with multi-part calls. The second operation (BACK), such as decrypting, is
+ * repeated first. Repeating the first operation resets the input, and would lose an IV that the
+ * token has chosen and that the decryption needs. */
 void exchange_run_parts(struct exchange *exchange)
 {
 	ask_in_parts(exchange, BACK);

@@ -9,8 +9,8 @@
 #include <openssl/param_build.h>
 #include <string.h>
 
-/* The number of peer keys that are tried to find a shared secret that begins with a zero byte. One
- * secret in 256 does. */
+/* The greatest number of peer keys that are tried to find a shared secret that begins with a zero
+ * byte. On average, one shared secret in 256 begins with one. */
 #define PEERS_TRIED_MAX 8192
 
 /* The size in bytes of a Diffie-Hellman private value. */
@@ -198,9 +198,9 @@ static BIGNUM *copy_group_number(struct builder *builder, const struct attribute
 	               : NULL;
 }
 
-/* Finds two Diffie-Hellman peers for the public value `own`, one of whose shared secrets begins
- * with a zero byte. It tries consecutive private values, so that each further candidate costs only
- * two multiplications. */
+/* Finds two Diffie-Hellman peer keys for the public value `own`. The shared secret with one peer
+ * begins with a zero byte, and that with the other does not. It tries consecutive private values,
+ * so that each further candidate costs only two multiplications. */
 static bool find_group_peers(struct builder *builder, const BIGNUM *prime, const BIGNUM *base,
                              const BIGNUM *own)
 {
@@ -272,9 +272,9 @@ static bool write_point(struct builder *builder, const EC_GROUP *group, const EC
 	return out->size > 1;
 }
 
-/* Finds two ECDH peers for the public point `own`, one of whose shared secrets begins with a zero
- * byte. The shared secret is the x coordinate. A peer's own point is computed and encoded only if
- * that peer is kept, because this costs an inversion. */
+/* Finds two ECDH peer keys for the public point `own`. The shared secret (the x coordinate) with
+ * one peer begins with a zero byte, and that with the other does not. A candidate's public point is
+ * computed and encoded only if the candidate is kept, because that costs a modular inversion. */
 static bool find_curve_peers(struct builder *builder, const EC_GROUP *group, const EC_POINT *own,
                              size_t size)
 {

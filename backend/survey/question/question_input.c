@@ -1,7 +1,8 @@
 #include "backend/survey/question/question_input.h"
 #include <string.h>
 
-/* The size in bytes of the usual call's data. It is a whole number of blocks for every cipher. */
+/* The default size in bytes of a test call's data. It is a whole number of blocks for every
+ * cipher. */
 #define DATA_SIZE 32
 
 /* The size in bytes of a label, a context or additional authenticated data. */
@@ -281,8 +282,8 @@ static void set_ccm(struct question_input *input)
 	ccm->mac_size = choose_tag_size(input);
 }
 
-/* The counter's last byte starts at 0xff, so that the token must carry into the next byte for the
- * second block. */
+/* Sets the parameter of a CTR test. The counter's last byte normally starts at 0xff, so that the
+ * token must carry into the next byte for the second block. */
 static void set_ctr(struct question_input *input)
 {
 	Craton__CtrParameter *ctr = BEGIN(input, ctr, CTR, ctr);
@@ -415,8 +416,8 @@ static Craton__KdfPart *add_kdf_part(struct question_input *input, CK_ULONG type
 }
 
 /* Sets the parameter of a KDF of SP 800-108. In counter mode, the iteration variable is the
- * counter. The other modes get a separate counter only in the cases that test the counter's format.
- */
+ * counter. The other modes need no counter, and get one only in the tests of a little-endian or an
+ * 8-bit counter. */
 static void set_kdf(struct question_input *input)
 {
 	Craton__KdfParameter *kdf = BEGIN(input, kdf, KDF, kdf);

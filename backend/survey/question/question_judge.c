@@ -113,9 +113,9 @@ static bool encode_signature(const struct blob *signature, struct blob *out)
 	return is_done;
 }
 
-/* Verifies an EdDSA signature, but only if the call has no parameter. OpenSSL 3.0 has neither
- * contexts nor prehashing. And Ed25519 with a parameter means Ed25519ctx, whose result for an empty
- * context RFC 8032 leaves open. */
+/* Verifies an EdDSA signature. Returns VERDICT_NONE if the mechanism has a parameter, because
+ * OpenSSL 3.0 supports neither contexts nor prehashing. Even an empty parameter cannot be checked:
+ * with Ed25519 it selects Ed25519ctx, and RFC 8032 leaves the result for an empty context open. */
 static enum verdict check_eddsa(const struct question_input *input, const struct fixed_key *key,
                                 const struct blob *signature)
 {
@@ -228,8 +228,9 @@ static bool run_rsa(const struct question_input *input, const struct fixed_key *
 	return is_done;
 }
 
-/* The result of CKM_RSA_AES_KEY_WRAP has two parts: a temporary AES key that is encrypted with
- * OAEP, and `in` wrapped under that AES key. */
+/* Encrypts `in` in software with the mechanism in `input`. The result of CKM_RSA_AES_KEY_WRAP has
+ * two parts: a temporary AES key that is encrypted with OAEP, and `in` wrapped under that AES
+ * key. */
 bool reference_encrypt(const struct question_input *input, const struct fixed_key *key,
                        const struct blob *in, struct blob *out)
 {

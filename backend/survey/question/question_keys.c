@@ -12,7 +12,7 @@
 
 #define FIXED_RSA_BITS 2048
 
-/* The most restarts of the token while one kind of key is tested. */
+/* The most restarts of the token during the tests with one key type, size or curve. */
 #define RESTARTS_MAX 64
 
 /* This bit in survey_step.question marks a step that creates a test key. No step that tests a
@@ -53,9 +53,9 @@ static void drop_objects(struct question_key *key)
 	key->object = key->public_object = NULL;
 }
 
-/* Creates the objects that describe a test key. A key that only serves to be wrapped is made
- * extractable, and gets no public key. It still gets its type's main uses, because some tokens
- * demand at least one use. */
+/* Creates the objects that describe a test key. If key->uses is 0, the key only serves to be
+ * wrapped. It is then made extractable, and gets no public key. It still gets the usual usage
+ * attributes of its type, such as CKA_SIGN, because some tokens demand at least one. */
 static bool create_objects(struct question_key *key, const struct trial_key *kind, size_t size)
 {
 	drop_objects(key);
@@ -102,9 +102,10 @@ Craton__Object *question_create_public_key(const struct question *question, stru
 
 /* ---- loading */
 
-/* A newly created key has a copy in the token that waits for its first use (new_keys.h). This
- * function destroys that copy and unseals the key instead, because other members get only the seal,
- * so the seal is what must work. */
+/* Borrows the key of `object` from the cache, and unseals it first if it is not loaded. A newly
+ * created key may still have a copy in the token (new_keys.h). That copy is destroyed and not used.
+ * Other members get only the sealed key, so the tests must show that the key works after
+ * unsealing. */
 CK_RV question_keys_borrow(struct question_keys *keys, const Craton__Object *object,
                            struct loaded_key **out)
 {
@@ -154,8 +155,8 @@ static CK_RV load_both(struct question_keys *keys, const struct question_key *ke
 
 /* ---- keys that the token generates */
 
-/* Fills in key->fixed for a key whose value is unknown. In key agreements, the key's own public
- * value serves as that of the other party. */
+/* Fills in key->fixed for a key that the token generates, so that its secret value is unknown. In
+ * key agreements, the key's own public value serves as that of the other party. */
 static void describe_own_key(struct question_key *key)
 {
 	struct attribute_list list = object_list(key->public_object ? key->public_object
@@ -190,9 +191,9 @@ static CK_RV generate_secret(struct question_keys *keys, struct question_key *ke
 
 /* ---- fixed keys */
 
-/* Imports the fixed value of `key`, and loads the key into the token. If the node has generated the
- * sample of this kind in place of the token, the fixed key is sealed in the same way
- * (backend/key/held.h). */
+/* Imports the fixed value of `key`, and loads the key into the token. If the token cannot wrap keys
+ * of this type, the node may have generated the survey's sample key itself and sealed its plain
+ * value (backend/key/held.h). The imported key is then sealed in the same way. */
 static CK_RV import_fixed(struct question_keys *keys, struct question_key *key,
                           const struct trial_key *kind)
 {
@@ -252,8 +253,9 @@ static CK_RV make_key(struct question_keys *keys, struct question_key *key)
 {
 	const struct trial_key *kind = find_kind(key->request.type, key->request.curve);
 
-	/* The self-test skips the import if it has a usable sample key, because it has one only if
-	 * the token has refused the import in the survey. */
+	/* The self-test skips the import if keys->sample, a key that the token has generated, is
+	 * usable. The self-test generates such a key only if the token refused the import in the
+	 * survey, so the import would fail again. */
 	bool imports = !keys->survey->is_self_test || keys->sample->rv != CKR_OK;
 	CK_RV rv = imports && begin_key_step(keys, key, kind, false) ? make_fixed(keys, key, kind)
 	                                                             : CKR_FUNCTION_NOT_SUPPORTED;

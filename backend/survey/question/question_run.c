@@ -9,11 +9,14 @@
 
 #define BIT(name) CASE_BIT(CASE_##name)
 
-/* A mechanism is offered if it works in at least one of these cases. */
+/* A mechanism is offered to applications if at least one of these test calls works: the typical
+ * call, or one with a short tag, a truncated derived key or an IV of zeros. */
 #define CASES_USUAL (BIT(PLAIN) | BIT(SHORT_TAG) | BIT(TRUNCATED) | BIT(ZERO_IV))
 
-/* The number of a step (survey_step.question) is variant << 8 | case, or 0 for the mechanism's
- * usual call with its usual hash or KDF. STEP_IN_PARTS is added for the multi-part form. */
+/* A step is a group of test calls that is skipped after it has crashed the module. Its number
+ * (survey_step.question) is variant << 8 | case. The variant is the hash or KDF, and the case is
+ * the variation of the call, such as an empty input. The number is 0 for a typical call with the
+ * default hash or KDF. STEP_IN_PARTS is added for the multi-part form. */
 #define STEP_IN_PARTS 0x80u
 #define STEP_CASE_MASK 0xffu
 
@@ -21,7 +24,7 @@
  * for all mechanisms. Otherwise one bug of a module could fill the list of excluded steps. */
 #define CRASHES_PER_CASE_MAX 3
 
-/* The most repetitions of a test whose result is surprising. */
+/* The most repetitions of a test whose result may come from a one-time fault of the token. */
 #define REPETITIONS_MAX 3
 
 /* The operations that are tested together. Both operations of a pair are offered or neither,
@@ -43,15 +46,17 @@ struct topic {
 	struct question_keys *keys;
 	struct mechanism_row row;
 
-	/* The question for the hash or KDF that is being tested. */
+	/* The test call with the hash or KDF that is being tested. */
 	struct question question;
 	CK_FLAGS back_use;
 
-	/* True if the tests use the sample, which the token has generated, and not a fixed key. */
+	/* True if the tests use a key that the token has generated (the sample), and not an
+	 * imported key of known value. */
 	bool uses_sample;
 	bool keeps_answers;
 
-	/* True if the module has crashed or hung in the usual call, so that no other is made. */
+	/* True if the module has crashed or hung in the mechanism's first and most typical test
+	 * call. The mechanism's other tests are then skipped. */
 	bool has_crashed;
 
 	struct exchange plain, other;
@@ -59,8 +64,8 @@ struct topic {
 
 /* ---- steps */
 
-/* Returns true if the case of the step `number` has crashed the module too often to be tried again.
- */
+/* Returns true if the variation of a call in the step `number`, such as an empty input, has crashed
+ * the module too often to be tried again with any mechanism. */
 static bool is_fatal_case(const struct capabilities *found, uint64_t number)
 {
 	size_t crashes = 0;
@@ -101,8 +106,9 @@ static uint64_t list_cases(const struct topic *topic, enum direction direction)
 	question.use = direction == FORTH ? question.use : topic->back_use;
 	uint64_t cases = question.use ? question_cases(topic->row, &question) : 0;
 
-	/* If the token lists raw PSS, another MGF is tested only with that mechanism. Its answer
-	 * then counts for the PSS mechanisms that hash the data too (option.h). */
+	/* If the token lists CKM_RSA_PKCS_PSS, an MGF with a different hash is tested only with
+	 * that mechanism. The result then also counts for the PSS mechanisms that hash the data
+	 * themselves (option.h). */
 	const struct mechanism_facts *facts = topic->row.facts;
 	if (facts && facts->is_split && survey_listed(topic->keys->survey, facts->raw).flags)
 		cases &= ~BIT(OTHER_MGF);
@@ -138,8 +144,8 @@ static void set_answers(struct exchange *exchange, enum question_outcome outcome
 }
 
 /* Returns true if the token may get this operation in several parts, so that the multi-part form
- * needs a test. The library always sends a single part for AES key wrap, and for the mechanisms of
- * key pairs that do not hash. */
+ * needs a test. The client library always sends a single part for AES key wrap, and for public-key
+ * mechanisms that do not hash their input. */
 static bool may_have_parts(const struct topic *topic)
 {
 	const struct mechanism_facts *facts = topic->row.facts;
@@ -148,9 +154,10 @@ static bool may_have_parts(const struct topic *topic)
 	return (topic->question.use == CKF_SIGN || topic->question.use == CKF_ENCRYPT) && !is_raw;
 }
 
-/* Records how the multi-part form of a case compares with its single-part form. If the usual call
- * does not work in parts, its result is copied without a test. The same is done for the correct
- * inputs of key pairs, whose tests would take long. */
+/* Records how the multi-part form of a test call compares with its single-part form. In two
+ * situations the token is not called, and the finding of the mechanism's basic test
+ * (exchange->plain) is copied. One is that the basic test does not work in parts. The other is a
+ * key pair with a correct input, because such tests would take long. */
 static void add_parts(struct topic *topic, struct exchange *exchange)
 {
 	const struct exchange *plain = exchange->plain;
@@ -215,8 +222,8 @@ static void ask_once(struct topic *topic, enum question_case kind, struct exchan
 	ERR_clear_error();
 }
 
-/* Returns true if the answers could come from a single wrong result of an otherwise correct token,
- * so that the test is worth repeating. */
+/* Returns true if the test's results could come from a one-time fault of an otherwise correct
+ * token, so that the test is worth repeating. */
 static bool is_surprising(const struct exchange *exchange)
 {
 	for (size_t i = 0; i < DIRECTION_COUNT; i++)
@@ -229,8 +236,9 @@ static bool is_surprising(const struct exchange *exchange)
 	if (exchange->replies[FORTH].rv == CKR_OK)
 		return !exchange->works;
 
-	/* The first direction has failed, so the second was tried with OpenSSL's ciphertext. It is
-	 * surprising if the token calls that ciphertext invalid. */
+	/* The token has failed to encrypt or wrap, so it was given a ciphertext from OpenSSL to
+	 * decrypt or unwrap. That ciphertext is correct, so the test is repeated if the token has
+	 * called it invalid. */
 	CK_RV rv = exchange->answers[BACK].rv;
 	return rv == CKR_ENCRYPTED_DATA_INVALID || rv == CKR_WRAPPED_KEY_INVALID;
 }
@@ -240,9 +248,10 @@ static bool is_same_answer(const struct question_answer *a, const struct questio
 	return a->outcome == b->outcome && a->meaning == b->meaning && a->parts == b->parts;
 }
 
-/* Tests one case. The answers decide which calls this member serves, so a single wrong result must
- * not determine them. After a surprising answer, the keys are imported again and the test is
- * repeated, until two answers in a row agree or REPETITIONS_MAX is reached. */
+/* Tests one variation of a call, such as an empty input. The results decide which calls this member
+ * serves, so a one-time fault of the token must not determine them. If a result looks like such a
+ * fault, the keys are imported again and the test is repeated. That goes on until two results in a
+ * row agree, or REPETITIONS_MAX is reached. */
 static void ask_case(struct topic *topic, enum question_case kind, struct exchange *exchange)
 {
 	ask_once(topic, kind, exchange);
@@ -262,9 +271,10 @@ static void ask_case(struct topic *topic, enum question_case kind, struct exchan
 
 /* ---- one mechanism */
 
-/* Logs that the mechanism's usual call has failed, and marks the survey as doubtful if the failure
- * may be transient. The mark is not set for a mechanism outside the table of mechanisms. Its test
- * keys and parameters may not suit it, so its codes say nothing about the token. */
+/* Logs that the mechanism's basic test has failed. If the failure may be transient, it also marks
+ * the survey's results as unreliable. It does not do so for a mechanism that is missing from the
+ * table of mechanisms. The test keys and parameters may not suit such a mechanism, so its failure
+ * says nothing about the token. */
 static void note_refusal(const struct topic *topic)
 {
 	const struct exchange *plain = &topic->plain;
@@ -281,8 +291,9 @@ static void note_refusal(const struct topic *topic)
 	          answer_describe(rv).text);
 }
 
-/* Tests each case in the set `cases`, and returns true if any of them works. If the answers are not
- * kept, it stops at the first case that works. */
+/* Tests each variation of the call in `cases`, a mask of CASE_ bits, and returns true if any of
+ * them works. If the results are not being recorded (`keeps_answers`), it stops at the first that
+ * works. */
 static bool ask_cases(struct topic *topic, uint64_t cases)
 {
 	bool works = false;
@@ -296,9 +307,10 @@ static bool ask_cases(struct topic *topic, uint64_t cases)
 	return works;
 }
 
-/* Tests the mechanism with one hash or KDF, and returns true if it works. The further cases are
- * tested only then. A refusal is not recorded for a mechanism outside the table of mechanisms,
- * because such a mechanism is tried with every key type. */
+/* Tests the mechanism with the hash or KDF `variant`, and returns true if it works. Only if it
+ * works are all variations of the call tested, such as an empty input. A refusal is not recorded
+ * for a mechanism that is missing from the table of mechanisms. Such a mechanism is tried with
+ * every key type, so most refusals only mean that the key does not suit it. */
 static bool ask_variant(struct topic *topic, uint8_t variant)
 {
 	topic->question.variant = variant;
@@ -323,8 +335,9 @@ static bool ask_variant(struct topic *topic, uint8_t variant)
 	return works;
 }
 
-/* Tests the mechanism with each of its hashes or KDFs, and returns true if any works. With the
- * token's own sample key no answers are kept, so it stops at the first one that works. */
+/* Tests the mechanism with each of its hashes or KDFs, and returns true if any works. With
+ * `uses_sample`, the key is one that the token has generated. The results are then not recorded, so
+ * the tests stop at the first hash or KDF that works. */
 static bool ask_variants(struct topic *topic, bool uses_sample)
 {
 	size_t count;
@@ -340,9 +353,9 @@ static bool ask_variants(struct topic *topic, bool uses_sample)
 	return works;
 }
 
-/* Returns true if answers are recorded for this mechanism and kind of key. That is so for only one
- * kind of each key type and curve, such as the largest AES key. The other kinds only decide whether
- * the mechanism is offered. */
+/* Returns true if the results of this mechanism's tests with this test key are recorded. They are
+ * recorded for only one test key of each key type and curve, such as the largest AES key. Tests
+ * with the other keys only decide whether the mechanism is offered. */
 static bool has_questions(const struct topic *topic)
 {
 	const struct trial_key *kind = topic->keys->kind;
@@ -350,8 +363,9 @@ static bool has_questions(const struct topic *topic)
 	       question_find_key(kind->key_type, topic->question.curve)->name == kind->name;
 }
 
-/* Repeats the usual call with the sample key, with which the mechanism has not worked, and records
- * the answers if the token refuses the call. */
+/* Repeats the mechanism's basic test with the key that the token has generated (the sample), after
+ * the mechanism has failed with that key. Records the results if the token refuses either of the
+ * two operations. */
 static void keep_sample_refusal(struct topic *topic)
 {
 	topic->question.variant = question_usual_variant(topic->row);
@@ -363,10 +377,12 @@ static void keep_sample_refusal(struct topic *topic)
 		keep_answers(topic, &topic->plain);
 }
 
-/* Tests one mechanism and pair of operations, and returns true if they are to be offered. If the
- * token cannot use the sample key that it has generated and unsealed itself, only that refusal is
- * recorded, even if an imported key would work. A mechanism that works only with the sample is
- * offered, but its recorded answers send calls to other members as long as one does better. */
+/* Tests one mechanism with one pair of operations, such as signing and verifying, and returns true
+ * if they are to be offered. The tests use imported keys of known value, and the sample: a key that
+ * the token has generated, sealed and unsealed. If the sample is tried first and fails, only that
+ * refusal is recorded, even if an imported key would work. A mechanism that works only with the
+ * sample is offered. But its failures with imported keys are recorded, so its calls go to other
+ * members as long as one of them does better. */
 static bool ask_topic(struct topic *topic, bool *is_usable)
 {
 	const Craton__MechanismInfo *offered = capabilities_find(topic->keys->survey->out,

@@ -31,8 +31,9 @@ static bool copy_value(const EVP_PKEY *pair, const char *name, struct attribute_
 	       attribute_list_set(out, CKA_VALUE, value, size) == ERR_OK;
 }
 
-/* An SLH-DSA key has no CKA_SEED. OpenSSL generates it from a seed that becomes the first three
- * quarters of the private key (FIPS 205, 9.1). */
+/* Builds the test key of the post-quantum parameter set `set` from a fixed seed. An SLH-DSA key has
+ * no CKA_SEED. For such a key, OpenSSL takes a seed that becomes the first three quarters of the
+ * private key (FIPS 205, 9.1). */
 bool fixed_key_init_set(struct fixed_key *key, const struct parameter_set *set)
 {
 	struct blob *seed = &key->value;
