@@ -10,8 +10,9 @@
 
 #define NO_NAME "-"
 
-/* The name of a local user has the form "uid:1000". The connection took this id from the kernel, so
- * the client cannot have forged it. */
+/* Sets *uid to the user id of a client on the Unix socket. Returns false for any other client. The
+ * id is parsed from a name such as "uid:1000". The node built that name from the kernel's
+ * credentials of the connection, so the client cannot have forged it. */
 bool access_get_uid(const struct identity *identity, uid_t *uid)
 {
 	char *end;
@@ -158,9 +159,9 @@ void access_name(const struct identity *identity, char name[ACCESS_NAME_SIZE])
 		snprintf(name, ACCESS_NAME_SIZE, NO_NAME);
 }
 
-/* Returns true if the rights of the user `uid` under the access list depend on the user's name.
- * Root and the daemon's user have all rights, so their names matter only if an entry gives fewer.
- */
+/* Returns true if the user `uid` must be looked up by name to find its rights under the access
+ * list. That is so if the list has a "user:" entry. Root and the daemon's user have all rights by
+ * default, so for them only a "user:" entry with fewer rights counts. */
 static bool needs_name(uid_t uid, const struct slot_access *access)
 {
 	for (size_t i = 0; i < access->count; i++) {
@@ -227,9 +228,9 @@ uint64_t access_compute_mark(const struct identity *identity, const char *name)
 	if (access_get_uid(identity, &uid) && is_own(uid))
 		return LOGIN_MARK_OWN;
 
-	/* The mark is computed from the client's name. A local user without a name is called "-",
-	 * and would share its mark with the client "client:-". So "user:" stands in for that name.
-	 */
+	/* The mark is a hash of the client's name, without a "client:" prefix. A local user whose
+	 * name is unknown is called "-", and would get the same hash as "client:-". So "user:" is
+	 * hashed for such a user. */
 	return login_compute_mark(strchr(name, ':') ? name : "user:");
 }
 
@@ -238,9 +239,9 @@ void access_add_own_users(Craton__Event *event, uint32_t level, struct own_users
 	if (level < ACCESS_LOSS_LEVEL)
 		return;
 
-	/* If the names cannot be looked up, the event goes without them. That is safe:
-	 * access_change_lifts_limit then assumes that any local user may be root or the daemon's
-	 * user. */
+	/* If the names of root and the daemon's user cannot be looked up, the event is sent without
+	 * them. That is safe: access_change_lifts_limit then treats every local user as if it might
+	 * be one of the two. */
 	if (!access_name_own_users(users))
 		return;
 

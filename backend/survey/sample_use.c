@@ -1,5 +1,5 @@
-/* Uses a sample key in an operation whose result is the same each time, and on every token that has
- * unsealed the key correctly. */
+/* Runs one deterministic operation with a test key (a sample). Every token that has unwrapped the
+ * key correctly gives the same result, so the members can compare their results. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/use/operate_private.h"
 #include "backend/key/physical.h"
@@ -42,9 +42,9 @@ static CK_RV digest_signature(const struct sample_use *use, CK_MECHANISM_TYPE ty
 }
 
 /* Signs twice with a parameter that demands a deterministic signature, and appends the signature's
- * digest to `result`. A token that refuses or ignores the parameter has no result to compare, which
- * gives CKR_MECHANISM_INVALID. The survey tests that parameter separately, and keeps applications'
- * calls with it away from such a token. */
+ * digest to `result`. Returns CKR_MECHANISM_INVALID if the token refuses the parameter, or if the
+ * two signatures differ. That is no danger to applications: another test finds such tokens, and
+ * calls with this parameter are never sent to them. */
 static CK_RV sign_deterministically(const struct sample_use *use, CK_MECHANISM_TYPE type,
                                     struct buf *result)
 {

@@ -9,7 +9,8 @@
 #include "common/cryptoki/key/parameter_set.h"
 #include <stdlib.h>
 
-/* The flags of a token's mechanism that the cluster's slot reports too, without a test. */
+/* The mechanism flags that are copied from the token to the slot that applications see, without
+ * being tested. */
 #define PASSED_ON (CKF_EC_F_P | CKF_EC_NAMEDCURVE | CKF_EC_UNCOMPRESS | CKF_EC_COMPRESS)
 
 /* The survey generates DSA and DH parameters of this size, or of the token's minimum if that is
@@ -46,9 +47,10 @@ static bool is_declared(const struct survey *survey, CK_MECHANISM_TYPE type)
 	return false;
 }
 
-/* Returns true if the survey may call the mechanism `type`. A standard mechanism that is in none of
- * the node's tables may need a parameter, and some modules crash without it. A mechanism that the
- * operator has declared is not called either, because the contents of its parameter are unknown. */
+/* Returns true if the survey may call the mechanism `type`, which must be in the node's tables or
+ * be vendor-defined. Any other mechanism may need a parameter, and some modules crash without it. A
+ * mechanism that the operator has declared in the settings is never called, because the contents of
+ * its parameter are unknown. */
 static bool can_be_tried(const struct survey *survey, CK_MECHANISM_TYPE type)
 {
 	struct mechanism_row known = mechanism_find(type);
@@ -56,8 +58,9 @@ static bool can_be_tried(const struct survey *survey, CK_MECHANISM_TYPE type)
 	       (known.facts || known.form || type >= CKM_VENDOR_DEFINED);
 }
 
-/* A mechanism without a fixed key type is tried only with secret keys. A mechanism that is not in
- * the table of mechanisms is not tried with post-quantum keys. */
+/* Returns the operations (CKF_ flags) of the mechanism `type` that are to be tested with `key`, or
+ * 0 for none. A mechanism without a fixed key type is tried only with secret keys. A mechanism that
+ * mechanism_facts does not know is not tried with post-quantum keys. */
 CK_FLAGS survey_uses(const struct survey *survey, CK_MECHANISM_TYPE type,
                      const struct trial_key *key)
 {
@@ -85,9 +88,11 @@ static Craton__MechanismInfo make_info(CK_MECHANISM_TYPE type, uint64_t size_min
 	return info;
 }
 
-/* The key sizes that a token lists say little about its curves. So for curves, the offered range is
- * that of the keys that have worked. For parameter sets, the listed range is widened to include
- * those that have worked, because NSS leaves out ML-KEM-512. */
+/* Records that the operations `flags` of the mechanism `type` have worked with `key`, which may be
+ * NULL, and updates the mechanism's range of key sizes. For curves, the range covers just the keys
+ * that have worked, because the token's own range says little about its curves. For post-quantum
+ * keys, the token's range is widened to include the keys that have worked, because NSS supports
+ * ML-KEM-512 but leaves it out of its range. */
 void survey_offer(struct survey *survey, CK_MECHANISM_TYPE type, CK_FLAGS flags,
                   const struct trial_key *key)
 {
@@ -200,8 +205,9 @@ static void offer_declared(struct survey *survey)
 	}
 }
 
-/* Offers each hash-and-sign mechanism, such as CKM_SHA256_RSA_PKCS, whose raw mechanism works. The
- * token need not have the former, because the library computes the hash. */
+/* Offers each hash-and-sign mechanism, such as CKM_SHA256_RSA_PKCS, whose raw mechanism, such as
+ * CKM_RSA_PKCS, works. The token needs only the raw mechanism, because Craton's client library
+ * computes the hash. */
 static void offer_split(struct capabilities *out)
 {
 	size_t count;

@@ -1,5 +1,6 @@
-/* The survey's test of one kind of key. The key is generated, sealed, unsealed and used, and is
- * then kept as a sample for the other members. */
+/* The survey's test of one kind of key. The key is generated, sealed (wrapped for storage),
+ * unsealed and used. It is then kept as a sample, with which the other members check that their
+ * tokens can unseal this token's keys. */
 #include "backend/domain/domain_private.h"
 #include "backend/key/held.h"
 #include "backend/key/physical.h"
@@ -18,7 +19,8 @@ struct key_trial {
 	const struct trial_key *key;
 	enum sample_way way;
 
-	/* True if each mechanism is tested with the key. Otherwise the key is only a sample. */
+	/* True if each mechanism is tested with the key. If false, the key is made only as a sample
+	 * for the other members to unseal. */
 	bool tries_mechanisms;
 
 	/* True if at least one mechanism works with the key. */
@@ -27,7 +29,8 @@ struct key_trial {
 	/* The stage of the test that has last begun. */
 	enum key_stage stage;
 
-	/* The sample, which is set once the key was unsealed, even if no mechanism works. */
+	/* The wrapped key that the other members will try to unseal. It is set once this token has
+	 * unsealed the key, even if no mechanism works with it. */
 	Craton__KeySample *sample;
 };
 
@@ -105,8 +108,8 @@ static CK_RV use_loaded(struct survey *survey, struct key_trial *trial,
 	trial->stage = KEY_STAGE_USE;
 
 	if (step.mechanism)
-		/* The result is not needed, because sample_create itself skips a step that has
-		 * crashed before. */
+		/* The return value is ignored. It is false for a step in which the module has
+		 * crashed before, but sample_create checks that itself. */
 		survey_begin_step(survey, &step, TOKEN_WORK_SHORT);
 
 	trial->sample = sample_create(survey->domain, survey->out, session, object, key);
@@ -158,7 +161,8 @@ static CK_RV try_once(struct survey *survey, struct key_trial *trial)
 }
 
 /* Tests the key, and repeats the test once with a new key if the failure may be transient, or if
- * the first key may have been damaged. */
+ * the key itself may be faulty. A key is suspect if it was generated but failed in a later stage. A
+ * pair is also suspect if it failed a round trip, such as signing and verifying. */
 static CK_RV try_key(struct survey *survey, struct key_trial *trial)
 {
 	survey->doubts_pair = false;
@@ -234,8 +238,9 @@ void survey_key(struct survey *survey, const struct trial_key *key)
 		note_shortfall(survey, &trial, rv);
 	keep_sample(survey, trial.sample);
 
-	/* Also keep a sample that the node generates in place of the token, because other members'
-	 * tokens may be able to load such keys only in that form. */
+	/* If the settings let the node generate such keys in software, also make a sample in that
+	 * way. Other members' tokens may be able to load only keys that were generated in
+	 * software. */
 	if (held && trial.way != SAMPLE_HELD)
 		add_sample(survey, key, SAMPLE_HELD);
 	if (sample_proves_domain_keys(survey_key_place(key)))

@@ -58,8 +58,9 @@ static void set_flag(struct adapted *template_, CK_ATTRIBUTE_TYPE type, bool val
 	template_->list[place] = (CK_ATTRIBUTE){ type, value ? &yes : &no, sizeof yes };
 }
 
-/* If the token accepts only one value for a flag, that value is set even where the caller has left
- * the flag out, because the token's default may be the other value. */
+/* Copies the template `list` to `out`, and adapts it to the token's peculiarities (`traits`). If
+ * the token accepts only one value for a flag, that value is set even where `list` lacks the flag,
+ * because the token's default may be the other value. */
 void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_CLASS class,
                     const CK_ATTRIBUTE *list, CK_ULONG count)
 {
@@ -87,11 +88,11 @@ void adapt_template(struct adapted *out, const struct traits *traits, CK_OBJECT_
 
 /* ---- calls */
 
-/* Inverts CKA_PRIVATE in a public key's template that the token has refused with `rv`. Returns true
- * if the caller should then retry. That is harmless, because a public key has nothing to hide. The
- * traits do not always show which value a token demands: some tokens apply their rule only when
- * they generate a pair, which is too slow to try at each opening, and others refuse the test key.
- */
+/* Inverts CKA_PRIVATE in a public key's template that the token has refused with `rv`, and returns
+ * true if the caller should retry. Either value is safe, because a public key has nothing to hide.
+ * The retry is needed because the tests at the token's opening (`traits`) can miss which value it
+ * demands. Some tokens demand a value only when they generate a pair, which is too slow to test.
+ * Others refuse the test key altogether. */
 static bool flip_private(struct adapted *public_half, const struct traits *traits, CK_RV rv)
 {
 	bool is_refused = rv == CKR_ATTRIBUTE_VALUE_INVALID || rv == CKR_TEMPLATE_INCONSISTENT ||

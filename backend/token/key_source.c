@@ -157,9 +157,9 @@ static uint8_t *prepare_template(const CK_ATTRIBUTE_TYPE *types, size_t count, C
 }
 
 /* Returns true if `rv`, from reading one attribute, means that the object lacks or hides it. Some
- * tokens give a vague code for an attribute that they do not know, so any refusal counts. CKA_LABEL
- * and CKA_CLASS are exceptions, because the node recognises its own keys by them, and must not
- * overlook them. */
+ * tokens give a vague code for an attribute that they do not know, so any error that is not
+ * transient counts. For CKA_LABEL and CKA_CLASS a vague code does not count. The node recognises
+ * its own keys by these two, so it must not take them for absent by mistake. */
 static bool means_absent(CK_ATTRIBUTE_TYPE type, CK_RV rv)
 {
 	if (is_partial_result(rv))
@@ -177,9 +177,10 @@ static CK_RV read_alone(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session, CK_OBJ
 	return rv == CKR_OK ? keep_attribute(attribute, out) : rv;
 }
 
-/* Reads one attribute of the list `read` again, to confirm that the missing ones are really absent.
- * A token that limits the rate of reads may give the same vague code as for an unknown attribute,
- * but it then refuses this attribute too. */
+/* Reads again one attribute that was read successfully before (`read`), and returns the token's
+ * code. Success confirms that the attributes which the token refused are really absent. They might
+ * also have been refused by a rate limit, which can give the same vague code. But a rate limit
+ * would make this read fail too. */
 static CK_RV confirm_reading(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
                              CK_OBJECT_HANDLE object, CK_ATTRIBUTE *template_,
                              const struct attribute_list *read)
@@ -214,8 +215,8 @@ CK_RV session_read_attributes(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session,
 			rv = keep_attribute(&template_[i], out);
 	}
 
-	/* If no attribute could be read singly either, the first code concerns the object or the
-	 * token, and is returned. */
+	/* If the token has refused the whole template and then each single attribute, the fault
+	 * lies with the object or the token. Return the code of the first call. */
 	if (rv == CKR_OK && is_refused && out->count == 0)
 		rv = first_rv;
 	if (rv == CKR_OK && is_refused)

@@ -10,8 +10,8 @@ static CK_OBJECT_CLASS class_data = CKO_DATA;
 static CK_BBOOL yes = CK_TRUE;
 static char application[] = "Craton HA";
 
-/* NAME gives the first FIND_COUNT attributes of each marker's template, by which the marker is
- * found again. */
+/* A marker is a token object that stores an id and a number. NAME gives the first FIND_COUNT
+ * attributes of its template, by which the marker is found again. */
 #define FIND_COUNT 2
 #define NAME(label) \
 	{ CKA_TOKEN, &yes, sizeof yes }, \
@@ -101,8 +101,9 @@ static CK_RV make_object(const struct module *module, CK_SESSION_HANDLE session,
 	                           &made);
 }
 
-/* The new marker is created before the old ones are destroyed. If the process is killed in between,
- * both remain, and marker_read takes the one with the higher number. */
+/* Replaces the markers called `label` by `marker`. The new object is created before the old ones
+ * are destroyed. If the process is killed in between, both remain, and marker_read takes the one
+ * with the higher number. */
 CK_RV marker_write(const struct module *module, CK_SESSION_HANDLE session, const char *label,
                    const struct marker *marker)
 {

@@ -29,10 +29,11 @@ static const char *name_section(const struct module *module)
 	return module->is_second ? "[resident]" : "[token]";
 }
 
-/* Sets module->files to a digest of the module's files. `before` identifies the module's file
- * before loading. If the file has changed since, it is unknown which version was loaded, so random
- * bytes make the digest match no other. If the settings give no full path, p11-kit finds the file
- * in a folder of its own, and only its state after loading is known. */
+/* Sets module->files to a digest that identifies the loaded version of the module. `before` is the
+ * result of file_identify from before the loading. If the file has changed since then, it is
+ * unknown which version was loaded. Random bytes are then mixed in, so that the digest matches no
+ * other. Such a change goes unnoticed if the settings give no full path, because p11-kit then finds
+ * the file only while it loads it. */
 static void identify_files(struct module *module, const uint8_t before[SHA256_SIZE])
 {
 	uint8_t now[SHA256_SIZE], found[SHA256_SIZE], objects[SHA256_SIZE];
@@ -111,9 +112,10 @@ static const CK_FUNCTION_LIST_3_2 *find_3_2_functions(const struct module *modul
 	return list;
 }
 
-/* Finds the function list of a configured entry point, and the PKCS#11 3.2 functions. p11-kit knows
- * only C_GetFunctionList. It does not count the users of another function list in the same file, so
- * only one user in a process can have such a list initialised at a time. */
+/* Finds the module's PKCS#11 3.2 functions. If the settings name an entry point other than
+ * C_GetFunctionList, this also switches module->p11 to that entry point's function list. p11-kit
+ * does not manage such a list, and so does not count its users. Only one user in a process can
+ * therefore have it initialised at a time. */
 static enum err find_functions(struct module *module, struct complaint *complaint)
 {
 	struct token_library library;
@@ -319,9 +321,9 @@ enum err module_restart(struct module *module, struct complaint *complaint)
 {
 	module_stop(module);
 
-	/* The standard function list needs no explicit request for locking: p11-kit replaces NULL
-	 * with its own arguments, which allow threads. The list of another entry point bypasses
-	 * p11-kit, so it needs one. */
+	/* p11-kit turns on locking when it initialises the module, so the default is enough. But if
+	 * `standard` is set, module->p11 comes from a custom entry point and bypasses p11-kit.
+	 * Locking must then be requested explicitly. */
 	enum token_locking locking = module->standard ? TOKEN_LOCKING_THREADS
 	                                              : TOKEN_LOCKING_DEFAULT;
 	CK_RV rv = token_library_start(module->p11, module->init_arguments, locking);

@@ -26,8 +26,8 @@ const char *module_find_pin_obstacle(const CK_TOKEN_INFO *info, CK_USER_TYPE use
 	return NULL;
 }
 
-/* Reports a wrong PIN that has extra bytes, which were probably saved with it by mistake. They were
- * not removed before the login, because a token's PIN may really contain such bytes. */
+/* Reports a wrong PIN that has extra bytes, which were probably saved in its file by mistake. The
+ * PIN was sent with these bytes, because a token's PIN may really contain them. */
 static enum err complain_of_addition(const struct module *module, CK_USER_TYPE user, CK_RV rv,
                                      const struct secret *pin, struct complaint *complaint)
 {
@@ -58,8 +58,8 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 		                "the token does not lock (%s)",
 		                label_width, label, whose, secret_name_origin(pin).text,
 		                answer_name(rv).text);
-	/* Only this code shows reliably that there is no PIN yet. Some tokens never set
-	 * CKF_USER_PIN_INITIALIZED. */
+	/* Only CKR_USER_PIN_NOT_INITIALIZED shows reliably that there is no PIN yet. The token's
+	 * flags do not, because some tokens never set CKF_USER_PIN_INITIALIZED. */
 	case CKR_USER_PIN_NOT_INITIALIZED:
 		return complain(complaint, ERR_NOT_FOUND,
 		                "token \"%.*s\": it has no %s PIN yet: set one with its own tool",
@@ -89,10 +89,10 @@ static enum err login_failed(const struct module *module, CK_USER_TYPE user, CK_
 	}
 }
 
-/* Logs in once, unless the token's flags forbid that. The caller fills in the session, the user and
- * the PIN. login->rv receives the code of C_Login. If the PIN is not sent, it receives
- * CKR_PIN_LOCKED for the flags, CKR_ARGUMENTS_BAD for a missing PIN, or CKR_TOKEN_NOT_PRESENT for a
- * token that is absent or does not answer. */
+/* Makes at most one attempt to log in. The caller fills in the session, the user and the PIN.
+ * login->rv receives the code of C_Login, or else the reason that the PIN was not sent:
+ * CKR_PIN_LOCKED if the PIN is locked or on its final try, CKR_ARGUMENTS_BAD if no PIN was given,
+ * or CKR_TOKEN_NOT_PRESENT if the token is absent or does not answer. */
 static enum err log_in(const struct module *module, struct token_login *login,
                        struct complaint *complaint)
 {

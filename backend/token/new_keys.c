@@ -24,9 +24,9 @@ struct new_keys {
 	_Atomic bool has_removed;
 };
 
-/* Destroys `key` on a spare session of the pool, so that the keeper session (token.h) stays free
- * for the next request. Returns false if there is no spare session, or if that session has failed
- * before the token looked at the key. */
+/* Destroys `key` on a free session of the pool, and stores the token's code in *out. This leaves
+ * the permanent session that owns the loaded keys free for the next request. Returns false if the
+ * pool can spare no session, or if the session turns out to be invalid or closed. */
 static bool destroy_on_spare_session(struct token *token, const struct token_key *key, CK_RV *out)
 {
 	CK_SESSION_HANDLE session;

@@ -61,8 +61,9 @@ static CK_RV initialise_token(const struct module *module, CK_SLOT_ID slot, CK_U
 	return module->p11->C_InitPIN(login.session, pin->data, pin->size);
 }
 
-/* The first suitable slot is taken. SoftHSM lists its free slot last, so a half-created token with
- * this label is found before it. */
+/* Initialises a token with the label `name`. It takes the first token that is uninitialised, or
+ * that an interrupted attempt has left with this label and no user PIN. SoftHSM lists its
+ * uninitialised token last, so such a half-created token is reused. */
 enum err provision_create_token(const struct token_config *config, const char *name,
                                 const struct secret *so_pin, struct complaint *complaint)
 {

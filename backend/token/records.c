@@ -38,7 +38,8 @@ enum err run_count_write(struct token *token, const struct run_count *count,
 
 /* ---- the cluster */
 
-/* The number in this marker starts at 1, and rises each time the record is replaced. */
+/* The label of the token object that records the id of the token's cluster. The object also holds a
+ * number, which starts at 1 and rises each time the record is replaced. */
 #define CLUSTER_LABEL RESERVED_LABEL_CLUSTER
 
 static const struct id unknown_cluster = { { 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
@@ -51,9 +52,11 @@ static enum err judge_result(struct token *token, CK_RV rv, struct complaint *co
 	                                      "it can't keep the record of its cluster", rv);
 }
 
-/* A first start writes a cluster record with an id of zero before it writes the count of starts. If
- * the node is then killed while it founds a cluster, its count is not mistaken for one of release
- * 0.2.0, which had no cluster record. */
+/* Reads the id of the cluster in which the token has served. With a new state folder (`is_fresh`),
+ * a missing record is created. A token that has a count of starts but no record has served under
+ * release 0.2.0, which wrote no record, so it gets `unknown_cluster`. Any other token gets an id of
+ * zero. That is written before the first count of starts, so that a node which is killed while it
+ * founds a cluster is not mistaken for one of release 0.2.0. */
 enum err cluster_record_open(struct token *token, bool is_fresh, struct id *cluster,
                              struct complaint *complaint)
 {
@@ -102,8 +105,8 @@ void cluster_record_text(const struct id *cluster, char text[ID_TEXT_SIZE])
 /* ---- the era */
 
 #define ERA_LABEL RESERVED_LABEL_ERA
-/* A recorded era above this value is ignored as damaged. It would leave too few numbers for the
- * Raft log. */
+/* The era is a number that grows with each restore or recovery of the cluster. A recorded era above
+ * this value is ignored as damaged, because it would leave too few numbers for the Raft log. */
 #define ERA_MAX (INT64_MAX / 4)
 
 /* Reads the token's era into *before, and replaces the record if `least` is higher. */
@@ -153,8 +156,9 @@ CK_RV token_records_find_service(struct token *token, CK_SESSION_HANDLE session,
 	if (rv == CKR_OK)
 		rv = marker_read(token_functions(token), session, ERA_LABEL, &era);
 
-	/* A cluster record with an id of zero does not count as service. A repeated `craton spare
-	 * create` leaves such a record in a spare token. */
+	/* The token has served in a cluster if it has a count of starts, an era or a cluster id. A
+	 * cluster record with an id of zero proves nothing, because a repeated `craton spare
+	 * create` leaves one in a spare token. */
 	*has_served = rv == CKR_OK && (runs.number || era.number || !id_is_zero(&cluster.id));
 	return rv;
 }

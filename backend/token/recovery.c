@@ -2,8 +2,8 @@
 #include "common/base/array.h"
 
 /* Row n gives the recovery step after the nth failure in a row, and the pause before that step. The
- * last row applies to all further failures. A new process comes late, because the cluster may lose
- * the node's vote while it restarts. */
+ * last row applies to all further failures. Restarting the process is the last resort, because the
+ * cluster may lose the node's Raft vote during the restart. */
 static const struct {
 	enum recovery_step step;
 	int64_t pause_ms;

@@ -78,10 +78,10 @@ static enum err append_line(const char *conf, const char *line, struct complaint
 	return ERR_OK;
 }
 
-/* Returns true if the mechanism list from SoftHSM's settings leaves the mechanisms enabled that
- * copy a key's bytes into a derived key. A list that begins with '-' names disabled mechanisms. It
- * must name them without blanks, because SoftHSM splits the list only at commas, and ignores a name
- * with a blank beside it. */
+/* Returns true if `list`, the mechanism list from SoftHSM's settings, enables the CKM_CONCATENATE_
+ * mechanisms, which copy a key's bytes into a derived key. A list that begins with '-' names the
+ * disabled mechanisms instead. There the names count only without blanks, because SoftHSM splits
+ * the list at commas, and ignores a name with a blank beside it. */
 static bool list_allows_copying(const char *list)
 {
 	if (*list != '-')

@@ -162,8 +162,9 @@ static void close_lease(struct token *token, struct pool_entry *lease)
 		token->module.p11->C_CloseSession(lease->session);
 }
 
-/* A suspended token may hang, so its sessions are not closed one by one. They end when the module
- * is finalised. */
+/* Closes the token's sessions and its module, and frees `token`. A token that is suspended (out of
+ * service) may hang, so its sessions are not closed one by one. They end when the module is
+ * finalised. */
 void token_close(struct token *token)
 {
 	if (!token)
@@ -221,8 +222,8 @@ bool token_is_left(struct token *token, deadline_ms deadline)
 	return is_left;
 }
 
-/* The longest time for which another process's login waits for a running C_GetTokenInfo. A call
- * that takes longer is slow or hangs, and must not block the login. */
+/* Before another process logs in to the token, it waits up to this long for this process's running
+ * C_GetTokenInfo calls. A call that takes longer is slow or hangs, and must not block the login. */
 #define INFO_READER_WAIT_MS 1000
 
 CK_RV token_recognize(struct token *token)
@@ -267,8 +268,9 @@ void token_end_outside_login(struct token *token)
 	token_end_use(token, TOKEN_USE_LONG);
 }
 
-/* Starts a new generation with an empty pool, so that sessions which were set aside can no longer
- * be taken up. Returns false, and changes nothing, while a session is borrowed. */
+/* Forgets all sessions, without closing them, and increments token->generation. Sessions that were
+ * set aside for unfinished operations can then no longer be resumed. Returns false, and changes
+ * nothing, while a session is borrowed. */
 static bool forget_sessions(struct token *token)
 {
 	pthread_mutex_lock(&token->lock);

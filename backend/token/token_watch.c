@@ -2,8 +2,8 @@
  * report its load. */
 #include "backend/token/token_private.h"
 
-/* Returns entry `i` of all that can have a running call: first the pool's entries, then the keeper
- * sessions, and last token->service. */
+/* Returns entry `i` in a numbering of all entries that can have a running token call: first the
+ * pool's entries, then token->keepers, and last token->service. */
 static const struct pool_entry *lease_at_locked(const struct token *token, size_t i)
 {
 	if (i < token->lease_count)
@@ -12,8 +12,8 @@ static const struct pool_entry *lease_at_locked(const struct token *token, size_
 	                                                  : &token->service;
 }
 
-/* A short call's wait for a long call is excused for at most this multiple of the short call's time
- * limit. */
+/* A short call may have to wait inside the token for a long call, and that wait does not count
+ * towards its time limit. The wait that is not counted is at most this multiple of that limit. */
 #define WAITS_LIMITS 2
 
 /* Sets token->long_work_ms to now if a long call is running within its time limit. A token may do
@@ -28,13 +28,15 @@ static void note_long_work_locked(struct token *token, int64_t limit_ms, int64_t
 	}
 }
 
-/* A call's wait inside the token is excused for up to this many turns of each other session. One
- * turn is not enough: some calls, such as Init functions, are not followed by token_note_step, and
- * a token need not serve calls in order. */
+/* Time that a call may have spent queued inside the token does not count towards its time limit.
+ * That holds only until the other calls that have ended number more than WAITS_ROUNDS per session
+ * in use. One per session would be too few: a token need not serve calls in order, and the ends of
+ * some calls, such as Init functions, are not noted (token_note_step). */
 #define WAITS_ROUNDS 4
 
-/* Returns for how many milliseconds the current call of `stay` has been running. For a short call,
- * the time that it may have waited for calls that have ended since is subtracted. */
+/* Returns for how many milliseconds a thread's current token call has been running. `stay`
+ * describes the thread's use of its session. A short call may have been queued inside the token
+ * behind other calls. So the time of the calls that have ended during this one is subtracted. */
 static int64_t find_own_age_locked(const struct token *token, const struct stay *stay,
                                    int64_t now_ms)
 {
@@ -47,21 +49,22 @@ static int64_t find_own_age_locked(const struct token *token, const struct stay 
 	if (!waited_us)
 		return now_ms - (begun_us / 1000);
 
-	/* The first of the calls that have ended may have begun long before this one, so the wait
-	 * can be overestimated. It lasted at most until the last of them ended. */
+	/* `waited_us` can be too high, because the first of the other calls may have begun long
+	 * before this one. This call has waited at most until the last of them ended. */
 	int64_t served_from_us = begun_us + waited_us;
 	if (served_from_us > token->progress.last_turn_us)
 		served_from_us = token->progress.last_turn_us;
 	return now_ms - (served_from_us / 1000);
 }
 
-/* A call's wait for calls that have ended is excused for at most this multiple of its time limit.
- * The call may not have waited at all, but may hang while the others run beside it. */
+/* The time of other calls that have ended is subtracted from a call's age, because it may have been
+ * queued behind them. At most this multiple of its time limit is subtracted, because the call may
+ * instead be hanging while the others run beside it. */
 #define QUEUED_LIMITS 10
 
-/* Returns the age of a call that is compared with its time limit. The time that a short call may
- * have waited for other calls is subtracted, but only up to a bound. Otherwise a token that hangs
- * in a long call would be detected late. */
+/* Returns the age in milliseconds that the hang detection compares with a call's time limit. For a
+ * short call, the time that it may have been queued behind other calls is subtracted. That time is
+ * capped, because otherwise a token that hangs in a long call would be detected late. */
 static int64_t age_locked(const struct token *token, const struct stay *stay, int64_t limit_ms,
                           int64_t now_ms)
 {
@@ -84,8 +87,9 @@ static int64_t age_locked(const struct token *token, const struct stay *stay, in
 	return age_ms < own_ms ? age_ms : own_ms;
 }
 
-/* Returns true if the thread keeps its session while it waits in the node for another thread's
- * call. Such a thread cannot be overdue, because the other call is timed itself. */
+/* Returns true if the thread holds a session, but is not in a token call: it waits inside the node
+ * for another thread's call to end. It does not count as hanging, because the other thread's call
+ * has a time limit of its own. */
 static bool is_waiting_in_node(const struct stay *stay)
 {
 	return stay->work == TOKEN_WORK_SHORT && stay->borrower && stay->borrower->queue;
@@ -145,9 +149,9 @@ const struct queue_progress *token_get_progress(const struct token *token)
 	return &token->progress;
 }
 
-/* Starts timing the next call for each of `leases` that the calling thread uses. A thread may use a
- * pool session and a keeper session at once, but the end of its call counts as only one turn in
- * token->progress. */
+/* Notes that the calling thread's token call has ended, and starts timing its next call, in each of
+ * `leases` that the thread uses. A thread may use two sessions at once, but the ended call is
+ * recorded only once in token->progress. */
 static void note_steps_locked(struct token *token, struct pool_entry *leases, size_t count,
                               int64_t now_us)
 {

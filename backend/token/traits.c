@@ -18,8 +18,9 @@
 #define ROOM 128
 #define ROOM_EC 512
 
-/* The experiments are repeated until two runs in a row agree. With this many runs, that happens
- * even if one run gives a wrong result. */
+/* The most runs of the experiments that find a token's peculiarities. They are repeated until two
+ * runs in a row agree. Four runs always contain such a pair, if at most one gives a wrong
+ * result. */
 #define RUNS_MAX 4
 
 static CK_BBOOL yes = CK_TRUE, no = CK_FALSE;
@@ -56,8 +57,9 @@ static CK_RV note(struct trying *trying, CK_RV rv)
 	return rv;
 }
 
-/* Returns true if `rv` may be a refusal or a failure, because some tokens refuse a call with a code
- * that others give when they fail. CONFIRM repeats such a call, and takes the second code. */
+/* Returns true if `rv` does not show whether the token refuses the call or has failed, because
+ * tokens use such codes for both. The macro CONFIRM repeats such a call once, and takes the second
+ * code. */
 static bool is_ambiguous(CK_RV rv)
 {
 	return answer_classify(rv) == ANSWER_AMBIGUOUS || answer_classify(rv) == ANSWER_VENDOR;
@@ -281,11 +283,12 @@ static bool is_same_wrapping(const struct wrapped *a, const struct wrapped *b)
 	return a->size == b->size && memcmp(a->bytes, b->bytes, a->size) == 0;
 }
 
-/* Returns true if the mechanism `type` is AES key wrap with padding (RFC 5649). If the wrapping key
- * is known, software unwraps the result, and the RFC's integrity check decides. Otherwise the
- * result's length rules out the variant with the padding of PKCS#7. A comparison with
- * CKM_AES_KEY_WRAP rules out RFC 3394, which lengths cannot do, because some tokens pad a key with
- * zeros for it. */
+/* Returns true if the mechanism `type` is AES key wrap with padding (RFC 5649). If the wrapping
+ * key's value is known, the token's output is unwrapped in software, and the RFC's integrity check
+ * decides. Otherwise two similar algorithms are ruled out. Key wrap with PKCS#7 padding gives a
+ * longer output than WRAPPED_SIZE. Plain key wrap (RFC 3394) gives the same bytes as
+ * CKM_AES_KEY_WRAP. Its length alone would not reveal it, because some tokens pad the key with
+ * zeros. */
 static bool is_key_wrap(struct trying *trying, CK_MECHANISM_TYPE type)
 {
 	CK_BYTE value[ROOM + 16];
@@ -355,8 +358,9 @@ static CK_ULONG name_length(const struct trying *trying, CK_ULONG length)
 	return trying->module.traits.unwrap_needs_length ? length : 0;
 }
 
-/* Finds a template with which the token unwraps a sensitive key, trying the most usual one first,
- * and sets the traits to match it. Returns the unwrapped key, or 0 if no template works. */
+/* Finds a template with which the token unwraps a sensitive key, and records it in the traits. It
+ * tries four: with and without CKA_EXTRACTABLE, each without and with CKA_VALUE_LEN. Returns the
+ * unwrapped key, or 0 if no template works. */
 static CK_OBJECT_HANDLE find_unwrap_template(struct trying *trying, struct wrapped *sample)
 {
 	struct traits *traits = &trying->module.traits;
@@ -470,8 +474,9 @@ static const CK_BYTE ec_sample[] = {
 	0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11, 0x11,
 };
 
-/* Lets the token generate and wrap a P-256 key. This replaces ec_sample if the wrapping key's value
- * is unknown, so that software cannot wrap. Returns the size of the result, or 0 on failure. */
+/* Lets the token generate and wrap a P-256 key. Returns the size of the wrapped key, or 0 on
+ * failure. This is used if the wrapping key's value is unknown, because the fixed key ec_sample can
+ * then not be wrapped in software. */
 static CK_ULONG wrap_own_ec_key(struct trying *trying, CK_BYTE out[ROOM_EC])
 {
 	static CK_BYTE p256[] = { 0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07 };
@@ -514,8 +519,8 @@ static CK_RV unwrap_ec_key(struct trying *trying, struct bytes wrapped,
 }
 
 /* Finds out whether the token needs the public point to unwrap an EC private key, and whether it
- * reveals private keys. If it unwraps no P-256 key, it is assumed to hide private keys exactly if
- * it hides secret keys. */
+ * reveals the values of private keys. If it cannot unwrap the P-256 test key, it is assumed to
+ * treat private keys like secret keys. */
 static void find_private_key_rules(struct trying *trying)
 {
 	struct traits *traits = &trying->module.traits;
@@ -562,9 +567,9 @@ static bool copies(struct trying *trying)
 	return does;
 }
 
-/* Returns true if the user's login does not count in `session`. This is tested with a search,
- * because some modules report the logged-in state for all sessions, although a login counts only in
- * its own. */
+/* Returns true if `session` is not logged in. This is tested with a search for private keys, and
+ * not with C_GetSessionInfo. Some modules report every session as logged in, although a login
+ * applies only to the session that made it. */
 static bool lacks_login(CK_FUNCTION_LIST *p11, CK_SESSION_HANDLE session)
 {
 	CK_OBJECT_CLASS class = CKO_PRIVATE_KEY;
@@ -667,8 +672,9 @@ bool traits_are_equal(const struct traits *a, const struct traits *b)
 	       a->refuses_recovery == b->refuses_recovery && a->public_keys == b->public_keys;
 }
 
-/* The experiments run at least twice, because one wrong result of the token would give a wrong
- * trait. That would spoil every call until the token is reopened. */
+/* Finds the token's peculiarities (traits) by experiments. These are repeated until two runs in a
+ * row agree. Otherwise one wrong result of the token would give a wrong trait, which would spoil
+ * every call until the token is reopened. */
 enum err traits_find(const struct module *module, CK_SESSION_HANDLE session,
                      CK_MECHANISM_TYPE named, struct traits *out, struct complaint *complaint)
 {

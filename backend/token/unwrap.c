@@ -8,8 +8,8 @@
 /* The most bytes that a symmetric wrapping mechanism adds to a secret. */
 #define OVERHEAD_MAX 32
 
-/* The most lengths that are tried for a secret. One that is wrapped under RSA-4096 may be this
- * many bytes shorter than its wrapped form. */
+/* The most values of CKA_VALUE_LEN that are tried for a secret of unknown length. RSA-4096 wraps
+ * every secret into 512 bytes, so the secret may have any length up to that. */
 #define GUESSES_MAX 512
 
 bool unwrap_adapt_template(struct adapted *out, const struct traits *traits,
@@ -58,9 +58,9 @@ static bool is_template_refused(CK_RV rv)
 	       rv == CKR_ATTRIBUTE_TYPE_INVALID || rv == CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-/* Unwraps with CKA_VALUE_LEN, and again without it if the token refuses the template. The traits
- * cannot decide this, because whether a token needs or refuses the length may depend on the
- * mechanism and the key type. */
+/* Unwraps with CKA_VALUE_LEN, and again without it if the token refuses the template. The tests at
+ * the token's opening cannot tell which form is right, because that may depend on the mechanism and
+ * the key type. */
 static CK_RV unwrap_with_length(struct unwrapping *it, CK_ULONG length)
 {
 	CK_RV rv = call_unwrap(it, length);
@@ -73,11 +73,13 @@ static CK_RV unwrap_with_length(struct unwrapping *it, CK_ULONG length)
 	return without;
 }
 
-/* Unwraps a secret of unknown length on a token that needs the length, by trying lengths. The
- * longest comes first, because a token may truncate a secret to the length that it is given. A
- * symmetric mechanism adds at most OVERHEAD_MAX bytes. The many shorter lengths that RSA allows are
- * tried only while the token's code blames the length. If no length works, a code that blames
- * something else is preferred as the result. */
+/* Unwraps a secret of unknown length on a token that needs CKA_VALUE_LEN, by trying lengths. The
+ * longest comes first, because a token may truncate a secret to the length that it is given.
+ *
+ * The first OVERHEAD_MAX lengths, which cover all symmetric mechanisms, are tried after any
+ * refusal. Only RSA can have a still shorter secret, so the search then goes on only while the
+ * token's code points to a wrong length. If no length works, the function returns the last code
+ * that points to another cause, or else the code of the first attempt. */
 static CK_RV guess_length(struct unwrapping *it, CK_RV rv)
 {
 	bool is_aes = adapted_get_number(&it->template_, CKA_KEY_TYPE, CKK_GENERIC_SECRET) ==

@@ -276,9 +276,9 @@ static enum worker_outcome follow_worker(struct worker *worker)
 	return WORKER_CANCELLED;
 }
 
-/* Makes the worker's next message fail, so that it exits between two token calls, and waits up to
- * CANCEL_MS for that. A kill during a call could destroy the token, because SoftHSM rewrites the
- * token's file at each login. */
+/* Asks the worker to exit, and waits up to CANCEL_MS for that. Shutting down the link makes the
+ * worker's next message fail, so it exits between two token calls. A kill during a call could
+ * destroy the token, because SoftHSM rewrites the token's file at each login. */
 static void cancel_worker(const struct worker *worker)
 {
 	struct pollfd closed = { .fd = worker->link }; /* waits only for POLLHUP */
@@ -287,8 +287,8 @@ static void cancel_worker(const struct worker *worker)
 }
 
 /* Classifies the end of a worker by its signal or exit status. The status may be unknown, because a
- * module in this process may have collected it in a handler for SIGCHLD. That gives WORKER_DONE,
- * and only the worker's messages show how far it came. */
+ * PKCS#11 module in this process may have reaped the worker in its own handler for SIGCHLD. The
+ * result is then WORKER_DONE, and only the worker's messages show how far it came. */
 static enum worker_outcome classify_exit(const struct child_end *ended)
 {
 	static const int crashes[] = { SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGTRAP, SIGSYS };

@@ -14,9 +14,9 @@
 
 /* ---- The latest certificate of a key */
 
-/* Returns the newest certificate that an approver is known to have. A renewed certificate that the
- * approver has not fetched yet does not count, because the approver can no longer connect to fetch
- * it once the earlier one has expired. */
+/* Returns the newest certificate that an approver is known to possess: `stored`, or one from
+ * `list`. A renewed certificate that was issued but not yet fetched does not count. The approver
+ * needs its old certificate to fetch the new one, so the old one's expiry still matters. */
 static const Craton__CertificateInfo *find_latest(const Craton__CertificateInfo *stored,
                                                   const Craton__CertificateListReply *list)
 {
@@ -31,8 +31,8 @@ static const Craton__CertificateInfo *find_latest(const Craton__CertificateInfo 
 	                 bytes_of_field(latest->serial)))
 		return latest;
 
-	/* Both may describe the same certificate. `stored` is then preferred, because only it names
-	 * the issuers. */
+	/* `stored` and renewal->holder may describe the same certificate. `stored` is then
+	 * preferred, because renewal->holder does not name the issuers. */
 	return stored->expires_ms == renewal->holder->expires_ms ? stored : renewal->holder;
 }
 
@@ -105,8 +105,8 @@ static Craton__Approver *find_caller(const struct context *context,
 	return NULL;
 }
 
-/* Returns the marks that identify the issuers of the peer's certificate. If memory runs out the
- * marks are empty, which means that the issuers are not known. */
+/* Returns short hashes (marks) that identify the issuers of the peer's certificate. If memory runs
+ * out the list is empty, which means that the issuers are not known. */
 static struct issuer_marks mark_issuers(const struct peer_certificate *peer)
 {
 	struct issuer_marks marks = { .size = 0 };
@@ -118,9 +118,9 @@ static struct issuer_marks mark_issuers(const struct peer_certificate *peer)
 	return marks;
 }
 
-/* Stores the caller's certificate in the directory, by an event that renews the approver with its
- * present key. A failure is ignored, because the approver's next request for the list tries again.
- */
+/* Stores the expiry and the issuers of the calling approver's certificate in the directory. It uses
+ * a renewal event that leaves the key unchanged. A failure is ignored, because this is tried again
+ * when the approver next lists the approvals. */
 static void store_callers_certificate(struct context *context, const Craton__Approver *present)
 {
 	struct issuer_marks marks = mark_issuers(context->client->certificate);
@@ -178,8 +178,10 @@ bool renewal_keeps_key(const Craton__Renewal *renewal)
 	                   bytes_of_field(renewal->successor->key));
 }
 
-/* If the renewal keeps the key, the issued certificate is also offered to another host that has a
- * copy of that key with an earlier certificate. */
+/* Returns true if the host that presents the certificate `own` still waits for `renewal`. If the
+ * renewal changes the key, that is any host with the old key. If it keeps the key, that is the host
+ * whose certificate made the request. Once the new certificate is issued, it is also any other host
+ * with a copy of that key and a certificate that expires earlier. */
 bool renewal_is_open_for(const Craton__Renewal *renewal, const struct certificate_summary *own)
 {
 	if (!renewal_keeps_key(renewal))

@@ -7,9 +7,10 @@
 #include "store/object/history.h"
 #include "store/transfer/refounding.h"
 
-/* Waits until this node has applied the log index that the request names. The requests in this file
- * use no key, so they are answered even without a majority, whatever the setting `minority` says.
- * The reply is then marked as possibly stale. */
+/* Waits until this node has applied the log index that the request names, and returns false if that
+ * fails. A node without a majority still answers, but marks the reply as possibly stale. The
+ * setting `minority`, which can stop such a node from serving, is ignored because these requests
+ * use no key. */
 static bool reach_index(struct context *context)
 {
 	context->reply->may_be_stale = !consensus_in_contact(context->node->consensus);
@@ -111,8 +112,8 @@ enum err trail_describe(struct node *node, Craton__Status *status)
 	return err;
 }
 
-/* A node counts the uses of keys in memory. A command that shows them first sends this request to
- * each node, so that the node proposes its counts for the audit trail. */
+/* Proposes this node's counts of key uses, which it keeps in memory, for the audit trail. A command
+ * that shows the counts first sends this request to each node. */
 CK_RV answer_usage_flush(struct context *context)
 {
 	enum err err = usage_flush(context->node->usage, context->deadline);

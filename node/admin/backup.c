@@ -27,9 +27,9 @@ static bool read_id(struct context *context, const ProtobufCBinaryData *bytes, s
 }
 
 /* Catches up with the cluster, so that the backup has every change that was confirmed to a client.
- * A node that knows it is cut off skips this and backs up what it has, because it may be the last
- * node left. Only a backup follower is refused then, since it takes each backup for the current
- * state. */
+ * A node that has lost contact or knows no leader skips this and backs up what it has, because it
+ * may be the last node left. It never skips it for `craton backup follow`, which relies on each
+ * backup being current. */
 static CK_RV catch_up(struct context *context)
 {
 	struct node *node = context->node;
@@ -95,8 +95,9 @@ CK_RV answer_backup_begin(struct context *context)
 	return CKR_OK;
 }
 
-/* Returns true if the request needs neither a log line nor an audit record. The hourly record of a
- * backup follower stands for all its successful requests. */
+/* Returns true if the request needs neither a log line nor an audit record. That holds for the
+ * successful requests of `craton backup follow`, for which a single audit record is written each
+ * hour. */
 static bool is_covered(const struct audit *audit, bool is_follower)
 {
 	return is_follower && audit->result == AUDIT_OK;
@@ -129,9 +130,10 @@ void audit_backup_begin(struct audit *audit)
 	audit_note_change(audit, "backup.begin", id, NULL);
 }
 
-/* Writes the audit record of a download before any data is sent. This happens once for each
- * connection and backup, because audit_backup_read remembers the backup. If the record cannot be
- * written, the command turns to another member. */
+/* Writes the audit record of a download before any data is sent. One record for each connection and
+ * backup is enough, so it is skipped once audit_backup_read has noted the id in
+ * client->backup_read. If the record cannot be written, the request fails with a fault that makes
+ * the client try another member. */
 static CK_RV record_download(struct context *context, const ProtobufCBinaryData *backup)
 {
 	char id[ID_TEXT_SIZE];
@@ -192,10 +194,10 @@ void audit_backup_read(struct audit *audit)
 	log_audit(audit, "download backup backup=%s", id);
 }
 
-/* Returns the log index of the backup that the client has saved, or 0 if it is unknown or of
- * another era. Earlier releases do not send the index, so this node's backup of that id supplies
- * it. The times of both must match, because a restarted node writes a newer backup under the same
- * id. */
+/* Returns the log index of the backup that the client has saved. Returns 0 if it is unknown, or is
+ * from before a restore or recovery (another era). Clients of earlier releases do not send the
+ * index, so it is taken from this node's backup with that id. That backup must have the time that
+ * the client reports, because a restarted node writes a newer backup under the same id. */
 static uint64_t find_index(struct context *context, const struct id *id)
 {
 	const Craton__BackupEnd *request = context->request->backup_end;
@@ -208,8 +210,9 @@ static uint64_t find_index(struct context *context, const struct id *id)
 	return is_known && state.size && state.taken_ms == request->taken_ms ? state.index : 0;
 }
 
-/* Records the time of a backup follower's backup. The event has no source, so it leaves no audit
- * record. It needs no request id, because applying it twice does no harm. */
+/* Proposes the `event` that records the time of a backup by `craton backup follow`. The event does
+ * not name the client (event->source), so it leaves no audit record. It needs no request id,
+ * because applying it twice does no harm. */
 static CK_RV propose_for_follower(struct context *context, const Craton__Event *event)
 {
 	CK_RV rv = followers_record(context);
@@ -243,8 +246,9 @@ static CK_RV note_time(struct context *context, int64_t taken_ms, uint64_t index
 }
 
 /* Refuses to record a backup from before the domain keys were replaced. A client may have fetched
- * the file before the replacement, and report it only afterwards. Releases before 0.4.0 send no
- * era, so the backup's time decides for them. */
+ * the file before the replacement, and report it only afterwards. The backup's era decides, which
+ * is a number that grows with such a replacement. Releases before 0.4.0 send neither index nor era,
+ * so the backup's time decides for them. */
 static CK_RV refuse_former_domain(struct context *context)
 {
 	const Craton__BackupEnd *request = context->request->backup_end;
@@ -294,8 +298,9 @@ void audit_backup_end(struct audit *audit)
 	          audit->request->backup_end->is_complete ? "yes" : "no");
 }
 
-/* A time in the future comes from a clock that was ahead, and counts as no backup. Otherwise it
- * would suppress the reminders to take a backup until that time has passed. */
+/* Returns the time of the cluster's last backup, or 0 if there is none. A time more than
+ * CLOCKS_APART_MS in the future comes from a wrong clock, and also gives 0. Otherwise it would
+ * suppress the reminders to take a backup until that time has passed. */
 int64_t backup_last_ms(struct node *node)
 {
 	char text[SETTING_TEXT_SIZE];

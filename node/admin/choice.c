@@ -40,8 +40,9 @@ static CK_RV refuse_awaited(struct context *context, uint64_t id)
 	                    members_name(context->node, &status, id));
 }
 
-/* Applies the choice of `member` to `view`, and proposes the result. The proposal has no effect if
- * another node has changed the record since `view` was read. */
+/* Makes the results of `member`'s token the ones that count for the cluster, in `view`, and
+ * proposes that change. The proposal has no effect if another node has changed the cluster's record
+ * of results since `view` was read. */
 static CK_RV write_choice(struct context *context, struct agreement_view *view, uint64_t since,
                           struct meanings_choice *choice, const char *member)
 {
@@ -76,9 +77,10 @@ static CK_RV write_choice(struct context *context, struct agreement_view *view, 
 	return context_fail_err(context, err, "recording the choice");
 }
 
-/* Sets *is_done if the choice is recorded already, and otherwise proposes it. The record holds the
- * request id of the last choice. That id shows a repeated request, and also the next call after a
- * proposal, that the choice has taken effect. */
+/* Sets *is_done if the administrator's choice is recorded already, and otherwise proposes it. The
+ * choice is recorded if the record carries this request's id (`chosen_by`). So the caller calls
+ * again after a proposal, to learn whether it took effect. A client's retry is recognised in the
+ * same way. */
 static CK_RV try_choice(struct context *context, struct meanings_choice *choice, const char *member,
                         bool *is_done)
 {

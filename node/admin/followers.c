@@ -11,9 +11,10 @@
 
 #define ENTRY_SIZE ((size_t)16) /* an entry of SETTING_FOLLOWERS: a hash and a time */
 
-/* Returns a hash that identifies the backup follower by its name and host. The port or process id
- * is left out, because it changes with each connection. The era is mixed in, because a restore
- * keeps the list of followers but not their audit records. */
+/* Returns a hash that identifies a client which runs `craton backup follow`, by its name and host.
+ * The port or process id is left out, because it changes with each connection. The era, which grows
+ * with each restore, is mixed in. A restore keeps the list of followers but loses their audit
+ * records, so each follower must then count as new. */
 static uint64_t hash_follower(const struct context *context)
 {
 	const struct client *client = context->client;
@@ -27,8 +28,9 @@ static uint64_t hash_follower(const struct context *context)
 	return cursor_u64(&cursor) ^ directory_era(context->node->directory);
 }
 
-/* Reads the list of backup followers. An unreadable list counts as empty, which only causes
- * additional audit records. */
+/* Reads the list of backup followers, which has the time of each one's last audit record. An
+ * unreadable list counts as empty. That is harmless: the followers merely get a new audit record
+ * early. */
 static void read_list(struct node *node, struct buf *list)
 {
 	buf_init(list, FOLLOWERS_MAX * ENTRY_SIZE);
@@ -59,9 +61,9 @@ static bool renew_entry(const struct buf *list, uint64_t follower, int64_t now_m
 	return true;
 }
 
-/* Commits the renewed list, together with the `backup.follow` audit record. The request key is a
- * hash of the follower and the old list. So if several nodes find the same record due, it is
- * committed only once. */
+/* Commits the `renewed` list of backup followers, together with the `backup.follow` audit record.
+ * The key by which the directory detects a repeated request is a hash of the follower and the old
+ * list. So if several nodes propose the same record, only one proposal takes effect. */
 static CK_RV commit_record(struct context *context, const struct buf *list,
                            const struct buf *renewed)
 {

@@ -21,7 +21,8 @@ enum err setting_text(struct node *node, const char *name, char text[SETTING_TEX
 	return err == ERR_TOO_BIG ? ERR_OK : err;
 }
 
-/* Copies a setting whose value is a word from the directory to `cached`. */
+/* Reads a cluster setting that takes one of a fixed list of words, and stores the index of its
+ * present word in `cached`. */
 static void learn_setting(struct node *node, enum cluster_setting_id id, _Atomic int *cached)
 {
 	const struct cluster_setting *setting = &cluster_settings[id];

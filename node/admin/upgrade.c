@@ -22,9 +22,10 @@ static CK_RV refuse_older_node(struct context *context, const struct gate_node *
 	                    name, gate_node_version(older), CRATON_VERSION, name);
 }
 
-/* Sets *next to the version gate's next step. A node that was upgraded just now has connected with
- * its new format level, but may not have announced it in the directory yet. The function then waits
- * up to ANNOUNCEMENT_MS for that announcement. */
+/* Sets *next to the next step towards raising the cluster's format level, such as waiting for an
+ * older node. A node that was upgraded just now has stated its new level when it connected, but may
+ * not have recorded it in the directory yet. The function waits up to ANNOUNCEMENT_MS for that
+ * record. */
 static CK_RV await_gate_step(struct context *context, struct gate_view *view,
                              struct gate_next *next)
 {

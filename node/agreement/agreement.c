@@ -36,8 +36,9 @@ static void free_judgement(struct judgement *judgement)
 	free(judgement);
 }
 
-/* Reads the members' test results from the directory, and computes the rulings. This node's own
- * results are taken from its token, because the published ones may be those of an earlier token. */
+/* Reads the members' token test results from the directory, and computes from them which member may
+ * serve which calls (the rulings). This node's own results are taken from memory, because the
+ * published ones may be those of an earlier token. */
 static enum err fill_judgement(const struct node *node, struct judgement *judgement)
 {
 	struct member_answers own;
@@ -70,9 +71,9 @@ static void return_judgement(struct agreement *agreement, struct judgement *judg
 		free_judgement(judgement);
 }
 
-/* Caches the judgement, unless a setting has changed since the counter had the value `changes`, or
- * this node's token is not surveyed yet. In those cases the judgement serves only the request for
- * which it was made. */
+/* Caches `judgement`, the decisions about which member serves which calls. It is not cached if a
+ * cluster setting has changed since agreement->changes had the value `changes`, or if it lacks the
+ * test results of this node's token. It then serves only the request for which it was made. */
 static void keep_judgement(struct agreement *agreement, struct judgement *judgement,
                            uint64_t changes)
 {
@@ -90,8 +91,10 @@ static void keep_judgement(struct agreement *agreement, struct judgement *judgem
 	return_judgement(agreement, before);
 }
 
-/* Replaces the borrowed *judgement by a new one if the members' test results or the cluster's
- * choices have changed. A digest is compared first, because most changes concern other settings. */
+/* Recomputes *judgement, the decisions about which member serves which calls, if the members' test
+ * results or the cluster's recorded results have changed. The caller's reference moves to the new
+ * judgement. A digest of these records shows whether they have changed, because this function runs
+ * after every change of any setting. */
 static enum err renew_judgement(struct agreement *agreement, struct judgement **judgement)
 {
 	struct judgement made = { .has_self = agreement_is_surveyed(agreement), .users = 1 };
@@ -116,8 +119,9 @@ static enum err renew_judgement(struct agreement *agreement, struct judgement **
 	return ERR_OK;
 }
 
-/* Borrows the current judgement, and renews it if a setting has changed. If the directory cannot be
- * read, the previous judgement is used, so that loaded keys stay usable. */
+/* Takes a reference to the cached decisions about which member serves which calls, and recomputes
+ * them if a setting has changed. If the directory cannot be read, the previous decisions are used,
+ * so that loaded keys stay usable. */
 static enum err borrow_judgement(struct agreement *agreement, struct judgement **out)
 {
 	pthread_mutex_lock(&agreement->lock);
@@ -136,8 +140,9 @@ static enum err borrow_judgement(struct agreement *agreement, struct judgement *
 	return *out ? ERR_OK : err;
 }
 
-/* Borrows the judgement for a request. A request gets here only while the token serves, so the
- * token has been surveyed. That is noted here, because the token may have failed since. */
+/* Calls borrow_judgement for a client's request. A request is accepted only while the token serves,
+ * so the token's tests (the survey) must be complete. The flag is set here, because
+ * agreement_is_surveyed would not set it if the token has failed in the meantime. */
 static struct judgement *borrow_for_request(struct agreement *agreement, enum err *err)
 {
 	struct judgement *judgement;
@@ -208,8 +213,9 @@ bool agreement_translates(struct agreement *agreement, CK_MECHANISM_TYPE mechani
 	return translates;
 }
 
-/* Adds to `list` those of the interchangeable key wrap mechanisms (ways.h) that it lacks, with no
- * flags set, and sorts it. `list` must have room for them. Returns the new count. */
+/* Adds to `list` each of the three standard mechanisms for padded AES key wrap that it lacks, with
+ * no flags set, and sorts the list. A token may serve any of them through one of the others. `list`
+ * must have room for them. Returns the new count. */
 static size_t add_translated(Craton__MechanismInfo *list, size_t count)
 {
 	size_t total = count;

@@ -34,7 +34,9 @@ void rulings_finish(struct rulings *rulings)
 
 /* ---- The ruling for one question (one test call of the token survey) */
 
-/* Fills `ruling` with the members whose tokens give one of the recorded results of its question. */
+/* Finds the members whose tokens give a result that the cluster has recorded as right for the test
+ * call ruling->id. It adds them to the bit masks ruling->servers, by the mechanism used, and
+ * ruling->givers, by the result. */
 static void find_givers(const struct agreement_view *view, struct ruling *ruling)
 {
 	const struct question_answer *meanings[MEANINGS_MAX];
@@ -60,9 +62,10 @@ static uint32_t find_answering(const struct agreement_view *view, uint64_t id, s
 	return members;
 }
 
-/* Returns true if every token that was given the test call `id` has refused it. Such calls need no
- * ruling, because the tokens refuse them on their own. A ruling is needed to keep them from a token
- * whose module crashed, or whose result does not fit the mechanism's other recorded results. */
+/* Returns true if every token that was given the test call `id` has refused it. Real calls of that
+ * form can then go to any token, which refuses them itself. Returns false after any other outcome,
+ * such as a crash of the module or an unrecorded result, because the node must keep the calls away
+ * from such a token. */
 static bool is_refused_by_all(const struct agreement_view *view, uint64_t id)
 {
 	for (size_t i = 0; i < view->count; i++) {
@@ -74,10 +77,11 @@ static bool is_refused_by_all(const struct agreement_view *view, uint64_t id)
 	return true;
 }
 
-/* Makes the ruling for a test with a wrong input. Of the members that serve the ordinary call
- * (`plain`), it excludes only those known to treat this input differently than recorded. Returns
- * false, for no ruling, if that would exclude all, because valid inputs would then be refused too.
- */
+/* Decides which members may serve calls that may have an invalid input, such as a damaged
+ * signature. It starts from the members that serve the call with valid input (`plain`). It drops
+ * those whose test with the invalid input gave another result than the recorded one. Returns false,
+ * for no ruling, if `plain` is NULL or no result is recorded. It also does if no member is left,
+ * because valid inputs would then be refused too. */
 static bool judge_wrong_input(const struct agreement_view *view, const struct ruling *plain,
                               struct ruling *ruling)
 {
@@ -88,9 +92,10 @@ static bool judge_wrong_input(const struct agreement_view *view, const struct ru
 	return plain && ruling->meaning_count && ruling_find_servers(ruling);
 }
 
-/* Fills `ruling` for one test call, and returns false if the call needs no ruling. `plain` is the
- * ruling for the ordinary call of which this one is a special case. It is NULL if there is no such
- * ruling, or if this is the ordinary call itself. */
+/* Fills `ruling` with the members that may serve real calls like the test call ruling->id. Returns
+ * false if such calls need no restriction. Many test calls are special cases, such as an empty
+ * input, of a basic test with the same mechanism and key type. `plain` is the ruling for that basic
+ * test. It is NULL if there is none, or if this is the basic test itself. */
 static bool judge_question(const struct agreement_view *view, const struct ruling *plain,
                            struct ruling *ruling)
 {
@@ -103,9 +108,10 @@ static bool judge_question(const struct agreement_view *view, const struct rulin
 	if (way_is_wrong_input(ruling->id))
 		return judge_wrong_input(view, plain, ruling);
 
-	/* If unwrapping has several recorded formats, all of them are tried in the special cases
-	 * too. So every member that serves the ordinary call and can do this case stays a server.
-	 */
+	/* If the cluster has recorded several formats of wrapped keys for this mechanism,
+	 * unwrapping tries each of them, in a special case too. So a member need not give one
+	 * particular result here. It may serve if it serves the basic case (`plain`), and its token
+	 * supports this special case. */
 	if (plain && plain->meaning_count > 1 && question_from_id(ruling->id).use == CKF_UNWRAP) {
 		for (size_t way = 0; way < WAY_COUNT; way++)
 			ruling->servers[way] = plain->servers[way] &
@@ -141,8 +147,9 @@ enum err rulings_judge(const struct agreement_view *view, struct rulings *out)
 
 /* ---- All rulings together */
 
-/* Returns true if the member has served under an older release, and its test results are not
- * recorded yet. Until they are, it passes all calls to its token unchanged. */
+/* Returns true if the member has served under an older release, and the cluster has not yet
+ * recorded its token's test results. Until then, the member keeps passing calls to its token
+ * unchanged. */
 static bool is_awaited(const struct agreement_view *view, size_t member)
 {
 	return member_ids_have(&view->meanings.awaited, view->members[member].id);
@@ -202,9 +209,11 @@ static void add_question(struct question_set *set, uint64_t id)
 		set->ids[set->count++] = id;
 }
 
-/* The tests for the ordinary form of a call always apply. Tests with a wrong length apply only if
- * this call has such a length. Other wrong inputs, such as a damaged signature, cannot be seen in
- * advance, so their tests apply to every call with input. */
+/* Lists in `out` the test calls whose results decide which members may serve `call`. The basic test
+ * of its mechanism always applies, and so do the tests of the special cases that `call` shows, such
+ * as a wrong length. Other invalid inputs, such as a damaged signature, cannot be seen in advance,
+ * so their tests apply to every call with input. With `is_trial`, the call only begins an operation
+ * and has no input. */
 void route_classify(const struct question_call *call, bool is_trial, struct route_call *out)
 {
 	struct question_set shown, possible = { .count = 0 };
@@ -237,8 +246,8 @@ void route_classify(const struct question_call *call, bool is_trial, struct rout
 	}
 }
 
-/* Returns the code for a call that no member serves. It is the code that a token would return if it
- * lacked the feature that the ruling's test call checks. */
+/* Returns the error code for a call that no member may serve. It is the code that a token would
+ * return if it lacked the feature that the test call ruling->id checks. */
 static CK_RV find_refusal(const struct ruling *ruling)
 {
 	struct question question = question_from_id(ruling->id);
@@ -289,8 +298,10 @@ static bool narrow_servers(struct narrowing *narrowing, const struct ruling *rul
 	return true;
 }
 
-/* Notes whether the call's input may be in one of several formats. This member then tries each
- * format that it knows, and the route says if other members know further ones. */
+/* Notes whether the call's ciphertext or wrapped key may be in one of several formats, because
+ * tokens or older releases have produced different ones. If so, this member will try each format
+ * that it knows (`tries_all`). `others_unwrap_more` is set if other members know further
+ * formats. */
 static void note_formats(struct narrowing *narrowing, const struct ruling *ruling)
 {
 	if (ruling->old_openers) {
@@ -332,8 +343,10 @@ static uint32_t find_candidates(const struct agreement_view *view, const struct 
 	return candidates;
 }
 
-/* Returns the ruling that `member` must follow for the test call `id`, or NULL. A member whose
- * results are still awaited follows only the rulings about ignored options. */
+/* Returns the ruling (the set of members that may serve) that `member` must follow for the test
+ * call `id`, or NULL. A member of an upgraded cluster whose test results are not recorded yet is
+ * exempt from most rulings. It follows only those that keep calls from tokens which ignore a part
+ * of the mechanism's parameter, such as an OAEP label. */
 static const struct ruling *find_binding(const struct rulings *rulings,
                                          const struct agreement_view *view, size_t member,
                                          uint64_t id)
@@ -356,8 +369,9 @@ static struct route refuse_call(const struct agreement_view *view, const struct 
 		               .may_differ = ruling->is_about_option && are_answers_missing };
 }
 
-/* A call with an IV is never translated to another mechanism, because each of the interchangeable
- * key wrap mechanisms has an IV of another size. */
+/* Decides whether `member` serves `call`, leaves it to another member, delays it or refuses it. A
+ * member may serve a key wrap call with an equivalent mechanism, but not if the call has a
+ * parameter. That parameter is an IV, and each of these mechanisms has an IV of another size. */
 struct route route_find(const struct rulings *rulings, const struct agreement_view *view,
                         size_t member, const struct route_call *call)
 {

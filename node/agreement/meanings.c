@@ -49,8 +49,9 @@ static void remove_meanings(struct meanings *meanings, uint64_t id)
 	}
 }
 
-/* Returns the first way (the named mechanism or a substitute, ways.h) in which the member's token
- * gives a recorded result of the test call `id`. Returns WAY_COUNT if there is none. */
+/* Returns the number of the first mechanism with which the member's token gives a result that is
+ * recorded as right for the test call `id`. WAY_DIRECT is the call's own mechanism, and the other
+ * numbers are equivalent ones (ways.h). Returns WAY_COUNT if there is none. */
 static size_t find_way(const struct meanings *meanings, const struct member_answers *member,
                        uint64_t id)
 {
@@ -66,9 +67,10 @@ static size_t find_way(const struct meanings *meanings, const struct member_answ
 
 /* ---- Choosing the result to record for a new test call */
 
-/* Returns the anchor of the test call `id`: the ordinary call whose recorded result this one must
- * fit. For the interchangeable key wrap mechanisms that is the ordinary wrapping call, because
- * otherwise the slot might not unwrap what it wraps. */
+/* Returns the anchor of the test call `id`. That is the basic test (CASE_PLAIN) with the same
+ * mechanism and key type, and the result for `id` must be consistent with its result. For the
+ * padded AES key wrap mechanisms, the anchor is always the wrapping test, even if `id` unwraps.
+ * Otherwise the slot might not unwrap what it wraps. */
 static uint64_t find_anchor(uint64_t id)
 {
 	struct question question = question_from_id(id);
@@ -79,8 +81,9 @@ static uint64_t find_anchor(uint64_t id)
 }
 
 /* Lists the results that the members in the bit mask `counted` gave for the test call `id`, and
- * returns their number. If the call's anchor (see find_anchor) has a recorded result, each member's
- * result is taken from the mechanism with which that member serves the anchor. */
+ * returns their number. `id` may be a special case of a basic test, its anchor. If the anchor has a
+ * recorded result, only members that give that result are listed. Each one's result for `id` is
+ * then taken from the same mechanism, which may be a substitute for the named one. */
 static size_t list_candidates(const struct agreement_view *view, uint32_t counted, uint64_t id,
                               struct question_answer out[NODES_MAX])
 {
@@ -105,10 +108,11 @@ bool meanings_is_pending(const struct agreement_view *view, uint64_t id)
 	       list_candidates(view, ALL_MEMBERS, id, candidates);
 }
 
-/* Picks the result to record: the standard's if some member gives it, or else the most common. In a
- * tie the oldest member wins. A wrong RSA padding is an exception, because a random plaintext is as
- * good there as a refusal. The most common result then wins, which keeps the most members in
- * service. */
+/* Picks which of the members' results for one test call to record. The result that the standard
+ * prescribes wins if some member gives it, and otherwise the most common one. In a tie the oldest
+ * member wins. For an RSA decryption with invalid padding the most common result always wins, which
+ * keeps the most members in service. There, a token that returns a random plaintext is as good as
+ * one that returns an error. */
 static struct question_answer pick_candidate(const struct question_answer *candidates, size_t count)
 {
 	struct question question = question_from_id(candidates[0].id);
@@ -131,10 +135,10 @@ static struct question_answer pick_candidate(const struct question_answer *candi
 	return candidates[best];
 }
 
-/* Returns true if a token shortens a Diffie-Hellman or ECDH secret at the wrong end. PKCS#11 says:
- * "The truncation removes bytes from the leading end of the secret value." Such a result is never
- * recorded. Its keys match no peer's, and a cluster that derived them could never change its
- * tokens. */
+/* Returns true if a token shortens a Diffie-Hellman or ECDH secret by keeping its leading bytes.
+ * PKCS#11 says: "The truncation removes bytes from the leading end of the secret value." Such a
+ * result is never recorded as right. The derived keys would not match those of the other party, and
+ * the cluster could never move to tokens that follow the standard. */
 static bool truncates_wrongly(const struct question_answer *answer)
 {
 	CK_MECHANISM_TYPE mechanism = question_from_id(answer->id).mechanism;
@@ -144,16 +148,18 @@ static bool truncates_wrongly(const struct question_answer *answer)
 	       answer->meaning == MEANING_LEADING_BYTES;
 }
 
-/* Returns true if a token derives DES keys without setting their parity bits. That result does not
- * work together with other tokens, which set these bits and so change the key. */
+/* Returns true if `answer` shows that a token derives DES keys without setting their parity bits.
+ * Such a token cannot share this work with tokens that set the bits, because they would derive
+ * different key values. */
 static bool is_unfit_for_mixing(const struct question_answer *answer)
 {
 	return question_from_id(answer->id).kind == CASE_DES_KEY &&
 	       answer->outcome == OUTCOME_OTHER;
 }
 
-/* Returns true if a member in `counted` has no result for the test call `id`. This shows that the
- * cluster mixes tokens, because tokens of one kind support the same calls. */
+/* Returns true if a member in the bit mask `counted` has no result for the test call `id`. If
+ * another member has one, the cluster must have tokens of different models, because tokens of one
+ * model support the same calls. */
 static bool is_unanswered_by_one(const struct agreement_view *view, uint32_t counted, uint64_t id)
 {
 	for (size_t i = 0; i < view->count; i++)
@@ -163,8 +169,10 @@ static bool is_unanswered_by_one(const struct agreement_view *view, uint32_t cou
 	return false;
 }
 
-/* Records a result for the test call `id`, if one can be chosen now. With `waits`, a result that
- * differs from the standard's is put off. */
+/* Picks one of the members' results for the test call `id`, and records it as the right one. It
+ * records nothing if there is no result yet, or if the basic test of the mechanism (the anchor)
+ * must be decided first. With `waits`, a non-standard result is not recorded yet, because a member
+ * that has not published its results may give the standard one. */
 static enum err record_question(struct agreement_view *view, uint32_t counted, uint64_t id,
                                 struct meanings_step *step, bool waits)
 {
@@ -190,9 +198,11 @@ static enum err record_question(struct agreement_view *view, uint32_t counted, u
 	return add_meaning(&view->meanings, &meaning);
 }
 
-/* Returns the bit mask of the members whose results count for new records. While the results of a
- * member from before the upgrade are awaited, that member may have served any call. Until then,
- * only the other members from before the upgrade count. */
+/* Returns the bit mask of the members whose test results may be recorded as right. Normally that is
+ * all members. After an upgrade, the results of some members that served under the older release
+ * may still be missing (`awaited`). Applications may depend on any of these results. So until all
+ * have arrived, only the older members that have reported (`heard`) count, and no new member
+ * does. */
 static uint32_t find_counted(const struct agreement_view *view)
 {
 	uint32_t counted = 0;
@@ -212,8 +222,9 @@ static bool have_all_published(const struct agreement_view *view,
 	return true;
 }
 
-/* Records a result for each test call that has none. The first pass handles the anchors (see
- * find_anchor), because the other calls must fit their results. */
+/* Records a right result for each test call that has none. The first pass handles the basic test of
+ * each mechanism (its anchor). The second handles the special cases, whose results must be
+ * consistent with the anchor's. */
 static enum err record_questions(struct agreement_view *view, struct meanings_step *step)
 {
 	uint32_t counted = find_counted(view);
@@ -236,9 +247,11 @@ static enum err record_questions(struct agreement_view *view, struct meanings_st
 
 /* ---- Members that served calls before the cluster was upgraded */
 
-/* Returns true if the cluster should keep only one result for this test call, although its members
- * have served several. That is safe for wrapping and for wrong inputs. No application can depend on
- * which of two formats a new wrapped key has, or on which member gets a wrong input. */
+/* Returns true if the recorded results of the test call `id` should be dropped, so that a single
+ * one is chosen. That is so for a wrapping or an invalid input with several recorded results, and
+ * for a wrapping whose basic test (anchor) has several. Dropping them is safe. An application could
+ * never choose the member that served it, so it cannot depend on the format of a new wrapped key,
+ * or on the reaction to an invalid input. */
 static bool is_decided_again(const struct meanings *meanings, uint64_t id)
 {
 	bool is_wrap = question_from_id(id).use == CKF_WRAP;
@@ -260,9 +273,10 @@ static enum err add_served(struct meanings *meanings, const struct member_answer
 	return err;
 }
 
-/* Removes the results that is_decided_again selects, so that a single one is chosen later. The loop
- * runs backwards, because the check of a special case needs the results of its anchor, which is
- * earlier in the list. */
+/* Removes the recorded results of the test calls that is_decided_again selects, so that a single
+ * result is chosen later. The loop runs backwards, so that a special case is checked before the
+ * basic test of its mechanism, which is earlier in the list. That check reads the basic test's
+ * results, so they must not be removed yet. */
 static void remove_decided_again(struct meanings *meanings)
 {
 	for (size_t i = meanings->lists[0].count; i-- > 0;)
@@ -333,8 +347,9 @@ static enum err choose_question(struct agreement_view *view, struct meanings_cho
 	bool has_answer = way_find_answer(member, id, WAY_DIRECT, &answer) &&
 	                  !obedience_is_lacking(member, id);
 
-	/* Data that an older release encrypted while ignoring an option can be decrypted only as
-	 * long as that result stays recorded. So only a forced choice replaces it. */
+	/* An older release may have encrypted data on a token that ignored a part of the
+	 * mechanism's parameter, such as an OAEP label. That data can be decrypted only while that
+	 * token's result stays recorded. So only a forced choice replaces the result. */
 	if (obedience_find_old_openers(view, id) && !(has_answer && choice->is_forced))
 		return ERR_OK;
 

@@ -67,7 +67,8 @@ static uint32_t select_members(const struct agreement_view *view, uint64_t id,
 /* ---- The recorded meanings */
 
 struct sorted_meanings {
-	/* The kinds of recorded results. A wrong one ignores the call's option. */
+	/* Whether a result is recorded that obeys the call's option, such as an OAEP label
+	 * (`has_right`), and whether one is recorded that ignores it (`has_wrong`). */
 	bool has_right, has_wrong;
 
 	/* The members whose tokens give a recorded result that obeys the option. */
@@ -106,9 +107,9 @@ static uint32_t find_obeying(const struct agreement_view *view, uint64_t id)
 
 /* ---- Ciphertexts from releases up to 0.5.0 */
 
-/* Returns true if `answer` is a recorded result of the test call `id`. Of the outcomes, only
- * whether they are standard is compared, because an older node may have recorded a result without
- * judging it. */
+/* Returns true if `answer` equals a result that the cluster has recorded for the test call `id`.
+ * The `meaning` fields must be equal. The `outcome` fields need only agree on whether they are
+ * OUTCOME_STANDARD, because an older node may have recorded a result without classifying it. */
 static bool is_recorded(const struct agreement_view *view, uint64_t id,
                         const struct question_answer *answer)
 {
@@ -130,8 +131,9 @@ static bool has_served_without_record(const struct agreement_view *view,
 	       member_ids_have(&view->meanings.awaited, member->id);
 }
 
-/* Returns true if `member` is needed to decrypt or unwrap data that it may have made under an older
- * release, while its token ignored the option. */
+/* Returns true if `member` is needed to decrypt or unwrap old data. Its token ignores an option of
+ * the mechanism, such as an OAEP label. Under an older release it may still have encrypted or
+ * wrapped such data, which tokens that obey the option cannot open. */
 static bool is_old_opener(const struct agreement_view *view, const struct member_answers *member,
                           struct question_pair pair)
 {
@@ -162,10 +164,14 @@ uint32_t obedience_find_old_openers(const struct agreement_view *view, uint64_t 
 	return members;
 }
 
-/* Returns the members that obey the option and may serve the call. Returns none if old ciphertexts
- * that ignore the option exist, and new ones could not coexist with them. The two formats can
- * coexist only if a failed decryption is retried on the other members. Nodes up to 0.5.0 do not ask
- * for that retry, and a multi-part GCM decryption cannot be repeated, so only RSA allows both. */
+/* Returns the bit mask of the members that may serve the test call `id`, because they obey its
+ * option, such as an OAEP label.
+ *
+ * An older release may have made ciphertexts that ignore the option, and a result that obeys it may
+ * not be recorded yet. Serving the call would then add a second format, so no member is returned
+ * unless the two formats can coexist. For that, a failed decryption must be retried on the other
+ * members. Nodes up to 0.5.0 do not ask for that retry. It is also limited to RSA, because a
+ * multi-part GCM decryption cannot be repeated. */
 static uint32_t find_servers(const struct agreement_view *view, uint64_t id)
 {
 	bool allows_two_formats = view->passes_decryption_on &&
@@ -201,9 +207,11 @@ static bool needs_ruling(const struct agreement_view *view, uint64_t id)
 	return is_one_way || is_ignored_anywhere(view, way_find_plain(id));
 }
 
-/* Returns true if the status should warn that no member gives the recorded result any more. That is
- * so if all members that obeyed the option have left, or all that could decrypt old ciphertexts. It
- * is not so for a call that is refused only because its recorded result ignored the option. */
+/* Returns true if the status should warn that no member gives a recorded result of the test call
+ * `id` any more. The call has an option, such as an OAEP label. Either no member is left that gives
+ * the recorded result which obeys the option, or none is left to decrypt old ciphertexts that
+ * ignored it. A recorded signing or encryption that ignored the option gives no warning, because
+ * the cluster refuses such calls on purpose. */
 static bool is_meaning_lost(const struct agreement_view *view, uint64_t id)
 {
 	struct question_pair pair = find_pair(id);
@@ -241,8 +249,8 @@ bool obedience_judge(const struct agreement_view *view, struct ruling *ruling)
 
 /* ---- Holders of a resident key */
 
-/* Returns the members that support the ordinary call, but refuse or ignore the option that the test
- * call `id` adds to it. */
+/* Returns the bit mask of the members that support the mechanism of the test call `id`, but refuse
+ * or ignore the option that this call adds, such as an OAEP label. */
 static uint32_t find_unable(const struct agreement_view *view, uint64_t id)
 {
 	if (!option_is_in_question(id) || !select_members(view, find_pair(id).forth, is_answering))

@@ -12,14 +12,16 @@
 #define PROPOSAL_MS 1000
 #define RETRY_MS 500  /* after a turn that left something to do */
 #define LOOK_MS 60000 /* between turns when nothing wakes the thread */
-/* How long the thread waits for the other founders' test results before it records a result that
- * differs from the standard's. */
+/* How long the thread waits for the other members' test results before it records a result that
+ * differs from the standard's. One of their tokens may give the standard's result, which is
+ * preferred. */
 #define FOUNDERS_MS 10000
 
 /* ---- Writing the record */
 
-/* The request id is derived from the record's new version. So if several nodes propose a change to
- * the same version, only the first proposal takes effect. */
+/* Proposes view->meanings, the test results that count for the cluster, as the next version of
+ * their record. The request id is derived from that version. So if several nodes propose the same
+ * version, only the first proposal takes effect. */
 enum err agreement_write_meanings(struct node *node, struct agreement_view *view, uint64_t since,
                                   Craton__EventSource *source, deadline_ms deadline)
 {
@@ -143,9 +145,9 @@ static enum err record_meanings(struct publish_turn *turn)
 	return err == ERR_TOO_BIG ? mark_full(turn) : err;
 }
 
-/* Makes the first of these changes that is due: publishing this node's results, recording the
- * cluster's results, or clearing those of removed members. The change wakes the thread again, and
- * the next turn reads a new view. */
+/* Proposes at most one change to the directory, the first of these that is due: publishing the test
+ * results of this node's token, recording which results count for the cluster, or deleting the
+ * results of removed members. Applying the change wakes the thread again for the next one. */
 static enum err write_due(struct publish_turn *turn, bool is_surveyed)
 {
 	enum err err = agreement_view_read(turn->agreement->node->directory, &turn->view);

@@ -9,8 +9,9 @@
 
 #define THREADS_MAX 64
 
-/* A kind of job counts as slow from this score on (struct job_timer). A thread that was preempted
- * makes one run slow, but not several in a row. */
+/* A job's score rises by one with each slow run, and falls by one with each fast run. The job
+ * counts as slow from SCORE_SLOW on. This is more than 1, because a single run may be slow merely
+ * because its thread was preempted. */
 #define SCORE_SLOW 3
 #define SCORE_MAX 6
 
@@ -105,9 +106,9 @@ static struct job_thread *find_thread_locked(struct background *background)
 	return thread;
 }
 
-/* Returns true if the job is slow enough to go to a background thread, and the caller is not one
- * itself. A token that is used through a single session does one thing at a time, so all its jobs
- * run in the calling thread. */
+/* Returns true if the job may go to a background thread. The job must be slow, the caller must not
+ * be a background thread, and the token's sessions must share their objects. Any other token is
+ * used through a single session, so nothing could run in parallel. */
 static bool may_hand_over(struct background *background, const struct job_timer *timer)
 {
 	return is_slow(timer) && !current && token_traits(background->token).shares_objects;
@@ -206,9 +207,10 @@ struct used_session {
 	CK_OBJECT_HANDLE made[MADE_MAX];
 };
 
-/* Destroys the objects in used->made, and returns the session to the pool. If the pool has closed
- * the session, or lost it in a restart, its objects are gone already. If destroying one fails,
- * token_return closes the session, which removes that object too. */
+/* Destroys the objects in used->made, and returns the session to the pool. A session that was set
+ * aside with a ticket is reclaimed first. If that fails, the session was closed or lost in a
+ * restart, and its objects are gone with it. If an object cannot be destroyed, token_return closes
+ * the session, which removes the object. */
 static void clear_session(struct used_session *used, CK_RV rv)
 {
 	if (used->ticket && token_take_up(used->token, used->ticket, &used->session) != CKR_OK)
@@ -252,7 +254,7 @@ void background_return_session(struct background *background, CK_SESSION_HANDLE 
 		run_job(&job);
 }
 
-/* ---- overlaps */
+/* ---- overlaps: token calls that run in parallel with the caller's own */
 
 static CK_RV run_overlap(const struct overlap *overlap, CK_SESSION_HANDLE session,
                          CK_OBJECT_HANDLE *temporary)
@@ -263,7 +265,8 @@ static CK_RV run_overlap(const struct overlap *overlap, CK_SESSION_HANDLE sessio
 	return rv;
 }
 
-/* Runs an overlap on a background thread, if a spare session is free. The overlap is not touched
+/* Runs on a background thread. It makes the token calls of `overlap` if the pool can spare a
+ * session. Otherwise, or if they fail, it leaves them to overlap_end. `overlap` is not touched
  * after its state is set, because its owner may then free it. */
 static void run_on_spare_session(void *argument)
 {

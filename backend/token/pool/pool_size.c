@@ -1,7 +1,8 @@
 #include "backend/token/pool/pool_size.h"
 
-/* The grown pool shrinks again after this many measurements in a row without a gain. One is not
- * enough, because a pause of the whole machine may have spoilt it. */
+/* A pool that has grown shrinks again after this many measurements in a row that show no gain in
+ * throughput. One measurement is not enough, because a pause of the whole machine may have spoilt
+ * it. */
 #define MISSES_MAX 2
 
 static size_t clamp_size(const struct pool_size *size, size_t wanted)
@@ -28,8 +29,9 @@ void pool_size_cap(struct pool_size *size, size_t most)
 	size->limit = clamp_size(size, size->limit);
 }
 
-/* Handles a measurement at the pool's least size. It doubles the pool for a trial, unless calls are
- * too slow or the backoff after the last trial is still running. */
+/* Handles `mean_us`, the mean time of a call, measured while the pool has its minimum size. It then
+ * doubles the pool to try whether that raises the throughput. It does not if calls are too slow, or
+ * during the backoff (`rest`) after a trial that failed. */
 static void judge_least(struct pool_size *size, int64_t mean_us)
 {
 	size->least_us = mean_us;
@@ -47,9 +49,10 @@ static void end_trial(struct pool_size *size)
 	size->rest = rest < POOL_REST_MAX ? rest : POOL_REST_MAX;
 }
 
-/* Handles a measurement of the grown pool, by estimating how many calls the token works on in
- * parallel. By Little's law, the token finishes limit / mean_us calls per microsecond. Each call
- * needs least_us of work, so the product of the two is that number. */
+/* Resizes a pool that has grown, from an estimate of how many calls the token works on in parallel.
+ * By Little's law, the token finishes limit / mean_us calls per microsecond. One call needs
+ * least_us of work, which is the mean time at the pool's minimum size. The estimate is that rate
+ * times least_us. */
 static void judge_grown(struct pool_size *size, int64_t mean_us)
 {
 	size_t parallel = (size_t)((int64_t)size->limit * size->least_us / mean_us);

@@ -111,17 +111,21 @@ static struct session_counts count_leases_locked(const struct token *token, uint
 	if (!has_refused)
 		census.sessions = token->lease_count;
 
-	/* The pool grows only for short calls, so the extra sessions do not raise the quota of
-	 * sessions that may be kept for long. */
+	/* Do not count the sessions beyond the pool's configured size. They are added only for
+	 * short calls, and must not raise the quota for long uses such as key generations. */
 	if (census.sessions > token->size.least)
 		census.sessions = token->size.least;
 	return census;
 }
 
-/* Decides whether a client may take a session that it will keep for long. If the quota is used up,
- * a key generation waits only while another is running, because that one ends or is abandoned
- * within its time limit. A generation may start if only multi-part operations fill the pool's
- * quota, because those may belong to the same thread of the application. */
+/* Decides whether a client may take a session for a long use (`hold`), that is, for a multi-part
+ * operation or a key generation. The quota for long uses is half of the sessions for one client,
+ * and three quarters for all clients together.
+ *
+ * If a quota is used up, the request fails (SHARE_FULL), with two exceptions for key generations.
+ * A generation waits if another one is running, because that one has a time limit. And it starts at
+ * once if only multi-part operations fill the common quota, because the application may finish
+ * those only after the generation, in the same thread. */
 static enum share_turn judge_hold(const struct session_counts *census, enum token_hold hold)
 {
 	const struct holdings *all = &census->all, *own = &census->own;
@@ -155,9 +159,9 @@ static size_t count_short_calls(const struct pool_entry *leases, size_t count, u
 	return calls;
 }
 
-/* Returns true if the waiter's client has as many short calls in the token as the depth limit
- * (depth.h) allows. A thread that already uses a session is exempt, because it would wait for its
- * own call to end. */
+/* Returns true if the waiter's client has reached the limit on its concurrent short calls in the
+ * token (depth.h). The limit does not apply to a waiter that wants a session for long. Nor does it
+ * apply to a thread that already uses a session, which would wait for its own call to end. */
 static bool is_at_depth_locked(const struct token *token, const struct pool_waiter *waiter)
 {
 	if (!token->depth.limit || waiter->hold != TOKEN_HOLD_NONE || waiter->is_inside)
@@ -267,9 +271,10 @@ struct pool_waiter share_make_waiter_locked(struct token *token, enum token_hold
 	return waiter;
 }
 
-/* A thread may overtake the waiting threads of its own client, because that saves a thread switch.
- * This is not allowed while the token has a depth limit (depth.h), because such a token is too slow
- * to gain from it. */
+/* Decides whether `waiter` may take a session, must wait, or fails. A thread may overtake the
+ * waiting threads of its own client, because that saves a thread switch. It may not while the
+ * token's concurrent calls are limited (depth.h). Only slow tokens get that limit, and there a
+ * thread switch does not matter. */
 enum share_turn share_judge_locked(struct token *token, const struct pool_waiter *waiter)
 {
 	size_t rank = 0;
@@ -292,8 +297,9 @@ enum share_turn share_judge_locked(struct token *token, const struct pool_waiter
 
 static void add_waiter_locked(struct token *token, struct pool_waiter *waiter)
 {
-	/* share_make_waiter_locked sets is_inside only if there is a depth limit. Set it now in any
-	 * case, because such a limit may begin during the wait. */
+	/* Note whether this thread already uses a session, which exempts it from the limit on
+	 * concurrent calls (depth.h). share_make_waiter_locked does so only while that limit is in
+	 * force, but the limit may come into force during the wait. */
 	waiter->is_inside = token_find_stay_locked(token, pthread_self()) != NULL;
 
 	const struct pool_waiter *first = get_waiter(token->waiters.first);

@@ -4,13 +4,15 @@
 #include "backend/token/token_private.h"
 #include <assert.h>
 
-/* Before a client keeps a session for long, the pool tries to have this many sessions open. That
- * shows how many sessions the token really allows, on which each client's share depends. */
+/* Before a client takes a session for a long use, the pool tries to open this many sessions. That
+ * shows how many sessions the token really allows. Each client's quota for long uses is a fraction
+ * of that number. */
 #define SESSIONS_TRIED 32
 
 static _Thread_local bool wants_fresh_sessions;
 
-/* The token that the calling thread is using, and the number of sessions that it has there. */
+/* The token that the calling thread is using, and the number of its sessions (`stays`) that the
+ * thread has borrowed. */
 static _Thread_local struct {
 	struct token *token;
 	unsigned stays;
@@ -89,8 +91,8 @@ static int64_t count_stay_locked(struct token *token, const struct pool_entry *l
 
 	token->stays--;
 
-	/* A shortcut for the usual case: a fast call that had the token alone has delayed no other
-	 * call, so it need not be recorded as progress of the queue. */
+	/* A shortcut for a fast call that ran alone in the token, while no thread was waiting. It
+	 * has delayed no other call, so the bookkeeping below is skipped. */
 	if (stay_us < DEPTH_PACE_MIN_US && stay->is_counted && !token->waiters.first &&
 	    depth_leave_alone(&token->depth, stay_us))
 		return stay_us;
@@ -201,10 +203,11 @@ static CK_RV may_enter_locked(const struct token *token, uint64_t generation)
 	return CKR_OK;
 }
 
-/* Chooses the pool entry to lend, or returns NULL. It prefers an idle session, then an entry in
- * which a session can be opened, and takes a preinitialised session last. With `is_fresh`, an entry
- * without a session comes first. With `tries_absent` too, that may be one for which the token has
- * refused a session before, because other programs may have released theirs since. */
+/* Chooses the pool entry to lend, or returns NULL. The order of preference is an idle session, an
+ * empty entry in which the caller opens a session, and last a session with a preinitialised
+ * operation. With `is_fresh`, an empty entry comes first. With `tries_absent` as well, an entry for
+ * which the token has refused a session before comes second, because other programs may have closed
+ * sessions by now. */
 static struct pool_entry *lease_choose_locked(struct token *token, bool is_fresh, bool tries_absent)
 {
 	if (token->lease_count > token->size.limit && !share_count_free_locked(token))
@@ -220,10 +223,10 @@ static struct pool_entry *lease_choose_locked(struct token *token, bool is_fresh
 	return lease;
 }
 
-/* Returns true if a session can be lent for optional work, and another one stays free. That is
- * never so during a long call, because the token may do one thing at a time, and the work would
- * have to wait. The node's own work also gets no session while clients wait at the depth limit
- * (depth.h). */
+/* Returns true if a session can be lent for optional work, and another one stays free. Returns
+ * false during a long call, because the token may do one thing at a time, and the optional work
+ * would wait behind that call. It also returns false for the node's own work while clients wait at
+ * the limit on concurrent calls (depth.h). */
 static bool has_spare_locked(const struct token *token)
 {
 	if (token->depth.limit && token->short_waiters && !share_get_borrower())
@@ -430,10 +433,11 @@ size_t token_sessions(struct token *token, size_t wanted)
 
 /* ---- giving back */
 
-/* Returns true if the session certainly has no active operation after `rv`. Success ends any
- * operation, and "a call to C_Verify always terminates the active verification operation". By the
- * standard other errors end it too, but tokens differ. So the session is replaced after those: that
- * is cheap, and a left-over operation would give the next borrower CKR_OPERATION_ACTIVE. */
+/* Returns true if the session certainly has no active operation after a call has returned `rv`.
+ * That holds after success, and after C_Verify has rejected a signature. By the standard, other
+ * errors end the operation too, but not every token complies. So the caller replaces the session
+ * after any other error. That is cheap, and a left-over operation would give the next borrower
+ * CKR_OPERATION_ACTIVE. */
 static bool leaves_session_clean(CK_RV rv)
 {
 	return rv == CKR_OK || rv == CKR_SIGNATURE_INVALID || rv == CKR_SIGNATURE_LEN_RANGE;
@@ -472,10 +476,10 @@ static void close_returned_locked(struct token *token, struct pool_entry *lease)
 	pthread_mutex_lock(&token->lock);
 }
 
-/* Closes a returned session that may not be reusable, and returns the entry's new state. A token's
- * only session cannot be closed. It is used again, because by the standard any error ends an
- * operation. But after CKR_OPERATION_ACTIVE the operation is known to remain, and the session is
- * not lent again. */
+/* Closes a returned session that may still have an active operation, and returns the entry's new
+ * state. A token's only session cannot be closed. It becomes idle again, because by the standard
+ * any error ends an operation. But after CKR_OPERATION_ACTIVE the operation is known to remain.
+ * That session then becomes LEASE_READY, in which state such a token does not lend it. */
 static enum lease_state give_back_locked(struct token *token, struct pool_entry *lease, CK_RV rv)
 {
 	if (token->is_single)
@@ -617,10 +621,11 @@ void token_give_up(struct token *token, uint64_t ticket)
 		token_return(token, session, CKR_OPERATION_ACTIVE);
 }
 
-/* ---- keeper sessions, and calls without a borrowed session */
+/* ---- keeper sessions (permanent, they own the loaded keys), and calls without a session */
 
-/* Returns true if the calling thread has already borrowed the token's only session. That session is
- * also the keeper session, so the thread may use it as such without waiting. */
+/* Returns true if the token has a single session, and the calling thread has already borrowed it.
+ * That session doubles as the keeper session, which owns the loaded keys. So the thread need not
+ * wait for the keeper session. */
 static bool is_nested_locked(const struct token *token)
 {
 	return token->is_single && token->leases[0].state == LEASE_OUT &&
@@ -686,9 +691,10 @@ CK_RV token_keeper_enter(struct token *token, CK_SESSION_HANDLE *keeper)
 	return token_keeper_enter_at(token, 0, keeper);
 }
 
-/* Returns true if the further keeper session `index` may be opened. Keeper sessions are never
- * closed, so the token must have plenty of sessions: the pool must be allowed to grow to its full
- * size, and must already have two open sessions for each further keeper. */
+/* Returns true if keeper session number `index`, which is at least 1, may be opened. Keeper
+ * sessions own the loaded keys and are never closed, so the token must have plenty of sessions. The
+ * pool must be allowed to grow to its full size, and must have 2 * `index` sessions open. The
+ * previous keeper session must be open too. */
 static bool may_open_keeper_locked(const struct token *token, size_t index)
 {
 	bool is_ample = token->lease_max > token->sessions_max &&
@@ -697,8 +703,8 @@ static bool may_open_keeper_locked(const struct token *token, size_t index)
 	       count_open_locked(token) >= 2 * index;
 }
 
-/* Returns an idle keeper session, or the entry in which a further one may be opened. Returns NULL
- * if the caller must wait. */
+/* Returns an idle keeper session (a permanent session that owns loaded keys), or an empty entry in
+ * which the caller may open one. Returns NULL if the caller must wait. */
 static struct pool_entry *choose_keeper_locked(struct token *token)
 {
 	for (size_t i = 0; i < TOKEN_KEEPERS_MAX; i++) {
@@ -777,7 +783,7 @@ CK_RV token_keeper_enter_any(struct token *token, CK_SESSION_HANDLE *keeper)
 	if (is_entered || rv != CKR_OK)
 		return rv;
 
-	/* The token is used through a single session, so there is only the first keeper session. */
+	/* The token is used through a single session, which token_keeper_enter lends. */
 	return token_keeper_enter(token, keeper);
 }
 

@@ -13,10 +13,10 @@
 #define SUBJECT_SIZE 256
 #define REQUESTS_SIZE_MAX (8u << 20) /* bytes of renewal requests in one reply */
 
-/* Computes the hashes of all encodings (forms) of the certificate's key. The hashes in entry->forms
- * are ignored, because a client could list other keys there, which would then be revoked with this
- * one. An older `craton` sends only one hash, and not the key. Returns false if key and hash do not
- * match. */
+/* Computes in `out` the hashes of all encodings (forms) of the certificate's public key. Returns
+ * false if the key in entry->key_info does not match its hash in entry->key. An older `craton`
+ * sends only that hash, which is then the only result. The client's own list in entry->forms is
+ * ignored: it could name other keys, which would later be revoked together with this one. */
 static bool read_forms(const Craton__CertificateInfo *entry, struct key_forms *out)
 {
 	uint8_t written[SHA256_SIZE];
@@ -29,9 +29,9 @@ static bool read_forms(const Craton__CertificateInfo *entry, struct key_forms *o
 	        memcmp(written, entry->key.data, SHA256_SIZE) == 0);
 }
 
-/* Commits the record of a certificate, unless its key is revoked. The node checks that before it
- * proposes the event. Below KEY_FORMS_LEVEL the event carries only one hash, so the directory would
- * miss a revocation of the same key in another encoding. */
+/* Commits the record of a certificate, unless its key is revoked. This node checks all encodings of
+ * the key for a revocation before it proposes the event. The directory's own check is not enough:
+ * below the format level KEY_FORMS_LEVEL, the event carries the hash of only one encoding. */
 static CK_RV commit_record(struct context *context, struct key_forms *forms,
                            struct request_record *record)
 {
@@ -123,8 +123,8 @@ void audit_certificate_forget(struct audit *audit)
 	          (long long)body->until_ms);
 }
 
-/* Returns false if memory runs out. `info` may be NULL, which means that its allocation has failed.
- */
+/* Copies `summary` into the message `info`. Returns false if memory runs out, or if `info` is NULL
+ * because its allocation has failed. */
 static bool copy_summary(Craton__CertificateInfo *info, const struct certificate_summary *summary)
 {
 	if (!info)
@@ -195,16 +195,19 @@ static bool add_authorities(struct node *node, Craton__CertificateListReply *lis
 	return is_done;
 }
 
-/* Adds the renewals to `list`. Approvers' requests are included only on demand, because a `craton`
- * of release 0.4.0 would report them as forged. */
+/* Adds the certificate renewals to `list`. The signing requests of approvers, which keep their key,
+ * are included only if `request` asks for them. A `craton` of release 0.4.0 would report them as
+ * forged. */
 static enum err add_renewals(struct directory *directory,
                              const Craton__CertificateListRequest *request,
                              Craton__CertificateListReply *list)
 {
 	enum err err = renewals_read(directory, NULL, list);
 
-	/* The reply leaves out the signing requests of contested renewals, which come first in the
-	 * list. A `craton` of release 0.4.0 would sign them. */
+	/* A renewal is contested if two different new keys were requested for one certificate,
+	 * which suggests a stolen key. This call moves such renewals to the front of the list.
+	 * Their signing requests are left out, because a `craton` of release 0.4.0 would sign
+	 * them. */
 	size_t contested_count = renewal_select_contested(list), size = 0;
 	for (size_t i = 0; i < list->n_renewals; i++) {
 		Craton__Renewal *renewal = list->renewals[i];

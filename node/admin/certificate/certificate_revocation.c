@@ -8,7 +8,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ROOT_ENTRIES 1000 /* entries kept for root below CERTIFICATE_AUTHORS_LEVEL */
+/* Below the format level CERTIFICATE_AUTHORS_LEVEL, this many entries in the cluster's list of
+ * certificates are reserved for revocations by root. */
+#define ROOT_ENTRIES 1000
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 
@@ -21,11 +23,11 @@ struct revocation {
 	Craton__CertificateListReply list;
 
 	/* Further key hashes that are revoked together with the target:
-	 * - The keys that this node has seen under a revoked identity, so that they cannot be
-	 *   recorded again.
-	 * - The hash of a key's usual encoding, which also bars all its other encodings.
-	 * - The hashes of the encodings in use, because programs of release 0.3.0 compare only
-	 *   those. */
+	 * - If a name such as client:NAME is revoked, the keys that this node has seen under it.
+	 *   Certificates for these keys can then not be recorded again.
+	 * - The hash of each key's canonical encoding, which bars the key in all its encodings.
+	 * - The hash of each key as its certificate encodes it, because programs of release 0.3.0
+	 *   compare only that hash. */
 	struct certificate_summary seen[REVOCATION_TARGETS_MAX - 1];
 	size_t seen_count;
 
@@ -67,8 +69,8 @@ static void add_hash(struct revocation *revocation, const char *identity,
 	add_target(revocation, &certificate);
 }
 
-/* If the revocation covers `certificate`, adds its key hash and the hash of the key's usual
- * encoding. */
+/* If the revocation covers `certificate`, adds two hashes of its key to the revoked ones: of the
+ * key as the certificate encodes it, and of its canonical encoding. */
 static void add_seen(struct revocation *revocation, const struct certificate_summary *certificate)
 {
 	if (!certificate->identity[0] ||
@@ -141,8 +143,8 @@ static void collect_targets(struct context *context, struct revocation *revocati
 
 /* ---- Keeping a majority */
 
-/* Returns true if the key of a node's `certificate` would be revoked. That also happens if the key
- * has been recorded under the identity that is revoked. */
+/* Returns true if the revocation covers the key of a node's `certificate`. Revoking a name such as
+ * client:NAME also covers every key that was recorded under that name. */
 static bool has_target_key(const struct revocation *revocation,
                            const struct certificate_summary *certificate)
 {
@@ -170,8 +172,9 @@ static bool hits_self(const struct revocation *revocation)
 	       (!revocation->key.count && names_node(revocation, revocation->status.self.name));
 }
 
-/* Returns true if the revocation may shut out `peer`. The peer may have a newer certificate than it
- * showed when it connected, so revoking any key under its name counts. */
+/* Returns true if the revocation may shut out `peer`: it names the peer, or covers the key that the
+ * peer has shown. Any key under the peer's name counts, because the peer may have changed its
+ * certificate since it connected. */
 static bool hits_peer(const struct revocation *revocation, const struct consensus_peer *peer)
 {
 	return names_node(revocation, peer->node.name) ||
@@ -194,8 +197,9 @@ static CK_RV check_majority(struct context *context, struct revocation *revocati
 	const char *hit = status->self.voter && hits_self(revocation) ? status->self.name : NULL;
 	size_t voters = status->self.voter, left = status->self.voter && !hit;
 
-	/* The event is marked as conditional if it hits any node, even a learner. The directory
-	 * reads this flag to decide whether the revocation needs approval. */
+	/* Set `is_conditional` if the revocation hits any node, even a learner. The directory then
+	 * drops the event if another revocation has come first. The flag also tells it that a node
+	 * is hit, which may need approval. */
 	revocation->change.is_conditional = hits_self(revocation);
 	for (size_t i = 0; i < status->peer_count; i++) {
 		const struct consensus_peer *peer = &status->peers[i];
@@ -222,10 +226,11 @@ static CK_RV check_majority(struct context *context, struct revocation *revocati
 
 /* ---- The request */
 
-/* Returns true if the cluster's list of certificates has room for the revocation. From
- * CERTIFICATE_AUTHORS_LEVEL on, the directory decides that. Below that format level, this node
- * keeps the last entries for root. Near the limit it drops the further keys, so that a certificate
- * with an entry can always be revoked. */
+/* Returns true if the cluster's list of certificates has room for the revocation. From the format
+ * level CERTIFICATE_AUTHORS_LEVEL on it always returns true, because the directory checks that
+ * itself. Below that level, the last ROOT_ENTRIES entries are reserved for local callers. If not
+ * all targets fit, only the first is kept. That one needs no room if it has an entry already, so a
+ * recorded certificate can always be revoked. */
 static bool fit_targets(const struct context *context, struct revocation *revocation)
 {
 	const Craton__CertificateListReply *list = &revocation->list;

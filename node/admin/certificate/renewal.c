@@ -11,9 +11,10 @@
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
 
-/* Proposes one step of a renewal, but only if the directory would accept it, so that a client
- * cannot fill the log. A step that is not proposed also returns CKR_OK, and *outcome gives the
- * reason. The caller sets the reply's body. */
+/* Commits one step of a certificate renewal, and sets *outcome. The step is first checked locally,
+ * and is not proposed if the directory would reject it, so that a client cannot fill the Raft log.
+ * A rejected step still returns CKR_OK, unless it is stale or malformed. The caller sets the
+ * reply's body. */
 static CK_RV commit_change(struct context *context, const Craton__CertificateListReply *list,
                            Craton__Renewal *change, enum outcome *outcome)
 {
@@ -34,8 +35,8 @@ static CK_RV commit_change(struct context *context, const Craton__CertificateLis
 	                                                      : rv;
 }
 
-/* Returns a message that names the certificate's key by the hash of its usual encoding. The message
- * points into `summary`. */
+/* Returns a message that describes the certificate, and names its key by the hash of the key's
+ * canonical encoding. The message points into `summary`. */
 static Craton__CertificateInfo describe_key(struct certificate_summary *summary)
 {
 	Craton__CertificateInfo info = certificate_summary_message(summary);
@@ -44,8 +45,9 @@ static Craton__CertificateInfo describe_key(struct certificate_summary *summary)
 	return info;
 }
 
-/* Refuses the request if `renewal` is contested, or follows a contested one, and so waits for an
- * administrator. `renewal` is an entry of `list`, or NULL. */
+/* Refuses the request if `renewal` must wait for an administrator. That is so if it is contested,
+ * because two different new keys were requested for one certificate, or if it renews the result of
+ * a contested renewal. `renewal` is an entry of `list`, or NULL. */
 static CK_RV refuse_if_contested(struct context *context, const Craton__CertificateListReply *list,
                                  const Craton__Renewal *renewal)
 {

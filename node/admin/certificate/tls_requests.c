@@ -18,8 +18,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The remaining lifetime in hours below which a new certificate may need approval. An hourly timer
- * has several chances to renew a certificate that lasts this long. */
+/* A new certificate that expires within this many hours may need approval. A certificate that lasts
+ * longer is safe, because the hourly renewal timer has several chances to renew it. */
 #define SHORT_LIFE_H 12
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)
@@ -64,9 +64,9 @@ CK_RV answer_tls_show(struct context *context)
 	               : CKR_HOST_MEMORY;
 }
 
-/* Replies with a signing request for the node's next key. The node publishes that key in the
- * directory before the administrator learns it. From then on, revoking the key needs approval, and
- * recording a certificate for it needs none. */
+/* Replies with a certificate signing request for the node's next TLS key. Before it replies, the
+ * node publishes that key in the directory, so that the cluster knows it as a node's key. Revoking
+ * the key then needs the approvers' votes, while recording a certificate for it does not. */
 CK_RV answer_tls_request(struct context *context)
 {
 	struct complaint complaint = { "" };
@@ -94,9 +94,10 @@ void audit_tls_request(struct audit *audit)
 	audit_note_change(audit, "tls.request", audit->node->config->name, NULL);
 }
 
-/* Returns true if this caller needs approval for a change that could stop the node. A local
- * administrator does not, since it can stop the node in any case. If the setting cannot be read,
- * approvals count as on. */
+/* Returns true if this caller needs approval for a change that could stop the node. That is so if
+ * approvals are on, or if their setting cannot be read. It is never so below the format level
+ * ROUTINE_RENEWAL_LEVEL, or for a local administrator, who has no certificate and can stop the node
+ * in any case. */
 static bool is_guarded(const struct context *context)
 {
 	struct directory *directory = context->node->directory;
@@ -109,8 +110,9 @@ static bool is_guarded(const struct context *context)
 }
 
 /* Refuses the new certificate if this node cannot tell whether its key is revoked. A node that has
- * caught up with the majority can tell. Without a majority, only a key that the node has published
- * is accepted, because revoking such a key needs approval. */
+ * caught up with the majority can tell. Without a majority, the node accepts only a key that it has
+ * published in the directory as its own. Such a key cannot have been revoked without the approvers'
+ * votes. */
 static CK_RV check_key_known(struct context *context, const struct certificate_summary *offered)
 {
 	struct node *node = context->node;
@@ -159,8 +161,9 @@ static int64_t find_chain_left_s(struct tls *tls)
 }
 
 /* Requires approval for a certificate that expires within SHORT_LIFE_H hours and before the present
- * one, because its expiry stops the node as a revocation would. The request for approval leaves out
- * the serial number, since the repeated command issues another certificate. */
+ * one, because its expiry stops the node as a revocation would. The text to approve leaves out the
+ * serial number. The text must be the same when the command is repeated after the vote, and that
+ * command issues a new certificate. */
 static CK_RV check_lifetime(struct context *context, struct tls *trial)
 {
 	char words[IDENTITY_TEXT_SIZE + 80];
@@ -288,8 +291,9 @@ static void describe_authorities(const char *verb, const pki_certificates *autho
 	}
 }
 
-/* Takes the approval for a change of authorities, and writes its audit records. The dry run has
- * parsed both texts already, so parsing can fail here only for lack of memory. */
+/* Uses up the administrators' approval for a change of the trusted authorities, and writes the
+ * change's audit records. The caller's dry run has parsed body->added and body->removed already, so
+ * parsing them can fail here only for lack of memory. */
 static CK_RV permit_trust(struct context *context, const Craton__TlsTrust *body)
 {
 	pki_certificates *added = read_certificates(body->added),
@@ -328,9 +332,9 @@ static CK_RV change_authorities(struct context *context, const Craton__TlsTrust 
 	return refuse_unless_ok(context, err, &complaint);
 }
 
-/* Changes the trusted authorities, after a dry run and the approval. No other change can slip in
- * after the dry run: it would replace the challenge that this request has signed, so the second
- * call would fail. */
+/* Changes the trusted certificate authorities in three steps: a dry run, the approval, and the real
+ * change. The request is signed over a random challenge, which the node replaces with each change.
+ * So if another change slips in after the dry run, the real change fails. */
 CK_RV answer_tls_trust(struct context *context)
 {
 	const Craton__TlsTrust *body = context->request->tls_trust;

@@ -18,7 +18,8 @@ struct upkeep_sources {
 	Craton__Upkeep *seen;
 };
 
-/* Returns false on failure. The caller must call release_sources in either case. */
+/* Fills `out`, and returns false on failure. The caller must call release_sources in either
+ * case. */
 static bool read_sources(struct node *node, struct upkeep_sources *out)
 {
 	craton__certificate_list_reply__init(&out->records);
@@ -54,8 +55,10 @@ static bool append_copy(Craton__CertificateInfo ***list, size_t *count,
 	return false;
 }
 
-/* Adds a certificate to the status if it needs renewal. There are two lists, because a command of
- * release 0.3.0 reports every entry of due_certificates as having less than 14 days left. */
+/* Adds a certificate to the status if it needs renewal. One that expires within STATUS_EXPIRY_S
+ * goes to due_certificates, and a less urgent one to later_certificates. The lists are separate
+ * because a `craton` of release 0.3.0 reports every entry of due_certificates as having less than
+ * 14 days left. */
 static bool add_if_due(void *context, const Craton__Sighting *used,
                        const Craton__CertificateInfo *record)
 {

@@ -1,6 +1,7 @@
-/* Handles the request to attach resident keys. This node proves each key that it offers to the
- * slot, by using the key in a test, and has the directory record it. A key that cannot be proved is
- * refused, but the other keys of the request are still attached. */
+/* Handles the request to attach resident keys, which are keys that stay in a member's own token, to
+ * a slot. This node first proves that it holds each key, by a test operation with it. The directory
+ * then records the key. A key that fails the test is refused, but the request's other keys are
+ * still attached. */
 #include "backend/token/answer.h"
 #include "common/base/array.h"
 #include "node/object/object.h"
@@ -18,13 +19,14 @@ struct attaching {
 	struct slot_record slot;
 	struct key_catalog *catalog;
 
-	/* The input for the tests of secret keys, whose results identify these keys. It is derived
-	 * from a domain's HMAC key, so no client chooses it. It is also constant, so a key has the
-	 * same identity in the request for approval and when the command is repeated after the
-	 * vote. */
+	/* The input for a test operation with a secret key. The output serves as that key's
+	 * fingerprint (its identity). The input is derived from a domain's HMAC key, so no client
+	 * chooses it. It is also constant, so that the fingerprint in a request for approval still
+	 * matches when the command is repeated after the vote. */
 	uint8_t test_input[PROOF_SEED_SIZE];
 
-	/* The event's contents, with the keys that are proved and not yet in the slot. */
+	/* The event's contents: the keys that have passed their test and are not yet in the
+	 * slot. */
 	Craton__KeysAttached *change;
 };
 
@@ -202,16 +204,18 @@ static CK_RV commit_keys(struct attaching *attaching)
 			return context_fail_err(context, err, "searching the slot");
 	}
 
-	/* The growth is given as a nominal byte. The directory checks the real quota, since only it
-	 * knows which copies of public keys and certificates the slot has already. */
+	/* The slot's growth is stated as just one byte. The directory checks the real size against
+	 * the quota, because only it knows which of the public keys and certificates are in the
+	 * slot already. */
 	CK_RV rv = growth_commit(context, &key, &event, (struct slot_usage){ .bytes = 1 }, &record);
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_SLOT_ID_INVALID);
 	return rv == CKR_OK ? change_spread(context, &record) : rv;
 }
 
-/* Takes the test input from the record of the attached `key`. Returns CKR_ENCRYPTED_DATA_INVALID if
- * the record has none, or is not authentic. */
+/* Copies to attaching->test_input the input from which the fingerprint of the attached `key` was
+ * computed. Returns CKR_ENCRYPTED_DATA_INVALID if the key's record has no such input, or is not
+ * authentic. */
 static CK_RV read_test_input(struct attaching *attaching, const struct resident_entry *key)
 {
 	struct node *node = attaching->context->node;
@@ -232,9 +236,10 @@ static CK_RV read_test_input(struct attaching *attaching, const struct resident_
 	return rv;
 }
 
-/* Takes the test input from a key that is attached already, or else derives it from the domain
- * keys. Attached keys keep their input when the domain keys are replaced. New keys must use the
- * same input, because otherwise one key could get two identities and be attached twice. */
+/* Chooses the input from which the fingerprints of secret keys are computed. It is copied from a
+ * key that is attached already, and is derived from the domain keys only if no attached key has
+ * one. Deriving it each time would change it when the domain keys are replaced. One key could then
+ * get a second fingerprint, and be attached twice. */
 static CK_RV choose_test_input(struct attaching *attaching)
 {
 	struct context *context = attaching->context;

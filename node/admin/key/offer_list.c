@@ -24,7 +24,7 @@ static CK_RV add_slot_ids(struct context *context, Craton__OfferList *list)
 	return CKR_OK;
 }
 
-/* ---- What differs between the token and a slot */
+/* ---- Differences between a key in the token and in its slot */
 
 /* Returns the type that the offered key has in its slot. It can differ from the type in the token
  * only for a generic secret, which may have been attached as an AES key. */
@@ -44,9 +44,10 @@ static CK_KEY_TYPE find_slot_type(struct node *node, const Craton__OfferedKey *k
 	return is_aes ? CKK_AES : key->key_type;
 }
 
-/* Lists, for each key that is offered to the slot, how its use through the slot differs from its
- * use in the token. Also sets search->source, if there is such a key. Returns false if the result
- * is incomplete. */
+/* Compares how each offered key behaves through the slot and directly in its token, and adds the
+ * differences to the key's entry in `list`. Only keys that are offered to search->slot are
+ * compared. search->source is set to the source token of these keys. Returns false if the result is
+ * incomplete. */
 static bool compare_keys(struct node *node, const struct key_catalog *catalog,
                          struct unattached_search *search, Craton__OfferList *list)
 {
@@ -108,8 +109,9 @@ CK_RV answer_offer_list(struct context *context)
 	struct node *node = context->node;
 	bool is_finished = true;
 
-	/* The search gets half of the request's time. The other half is left for finishing the last
-	 * key's proof, for publishing the held keys, and for the reply. */
+	/* The search of the token gets half of the request's time. The other half is left for
+	 * finishing the test of the last key, for publishing which keys this node holds, and for
+	 * the reply. */
 	if (context->request->offer_list->is_fresh)
 		is_finished =
 			residents_update(node->residents, true,

@@ -75,9 +75,10 @@ static CK_RV reply_purged(struct context *context)
 	return CKR_OK;
 }
 
-/* Only root may purge, because the grace period is meant to protect against a stolen
- * administrator's certificate. A purge makes no usable key unusable, so the handler does not wait
- * at the apply barrier. */
+/* Erases destroyed objects for good, before the grace period in which they can be undeleted has
+ * ended. Only root may do that, because the grace period is meant to protect against a stolen
+ * administrator's certificate. The handler does not wait for the other nodes to apply the purge,
+ * because the objects are unusable already. */
 CK_RV answer_purge(struct context *context)
 {
 	Craton__Event event = EVENT_OF(PURGE, purge, context->request->purge);

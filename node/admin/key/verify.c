@@ -46,8 +46,9 @@ void audit_verify_state(struct audit *audit)
 
 /* ---- The record of the result */
 
-/* A result from another era is ignored. A restore, a recovery and a replacement of the domain keys
- * keep the setting, but the earlier check says nothing about the new state. */
+/* Sets in `status` the times at which `craton cluster verify` last passed and failed. A result from
+ * another era is ignored. A new era begins with a restore, a recovery or a replacement of the
+ * domain keys. The stored result survives these, but says nothing about the new state. */
 enum err verify_describe(struct node *node, Craton__Status *status)
 {
 	struct buf record;

@@ -20,8 +20,9 @@
 
 /* ---- Opening a seal */
 
-/* Unseals `object` as a test. If the token fails, or was full and keys could be evicted, the test
- * is repeated on new sessions. */
+/* Unseals (unwraps) `object` as a test, and returns the verdict. If the token fails, or was full
+ * and keys could be evicted, the test is repeated on new sessions, for at most ATTEMPTS_MAX
+ * attempts. */
 static enum seal_verdict open_seal(struct node *node, const Craton__Object *object, CK_RV *rv)
 {
 	enum seal_verdict verdict = SEAL_TOKEN_FAILED;
@@ -48,8 +49,9 @@ static Craton__VerifyResult classify_sound(struct node *node, const Craton__Obje
 	if (!object_is_resident(object))
 		return CRATON__VERIFY_RESULT__VERIFY_OPENED;
 
-	/* For a resident key, report only whether this node is listed as a holder. Testing the key
-	 * again would sign with the owner's key. */
+	/* A resident key stays in the tokens of the members that hold it. Report only whether this
+	 * node is listed among them. A real test would make a signature with the key, which its
+	 * owner has not asked for. */
 	const struct holder_view *view = holders_borrow(node->holders);
 	const struct holder *self = holder_view_find(view, (uint64_t)node->config->id);
 	bool is_held = self && holder_has_key(self, id);
@@ -58,10 +60,10 @@ static Craton__VerifyResult classify_sound(struct node *node, const Craton__Obje
 	               : CRATON__VERIFY_RESULT__VERIFY_NOT_HELD;
 }
 
-/* Returns true if this node's token may refuse the key merely because it does not support it. That
- * is plausible if the members' sample keys have shown it, or if a token of another model may have
- * made the key. The second reason does not apply to AES-256, which every token supports for the
- * domain keys. */
+/* Returns true if this node's token may have refused `object` only because it does not support such
+ * keys. That is so if the token is known not to unwrap this kind of key from other members. It is
+ * also so if another member's token is of a different model, unless the key is AES-256. Every token
+ * supports AES-256, because the domain keys need it. */
 static bool may_lack_support(const struct node *node, const Craton__Object *object)
 {
 	struct attribute_list attributes = object_list(object);
@@ -134,7 +136,8 @@ static bool describe_object(const struct walked_object *walked, Craton__Verified
 }
 
 /* Verifies one object, adds the result to the reply, and tells the key cache whether the key is
- * damaged. `epoch` is the key cache's epoch from before the object was read. */
+ * damaged. `epoch` is the cache's count of removals from before the object was read. It keeps the
+ * cache from noting a key that was destroyed in between. */
 static CK_RV add_object(struct context *context, const struct walked_object *walked, uint64_t epoch)
 {
 	Craton__VerifyPage *page = context->reply->verify_objects;

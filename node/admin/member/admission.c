@@ -12,8 +12,8 @@
 #include "common/token/choice.h"
 #include <string.h>
 
-/* An error that may pass by itself becomes FAULT_NOT_SERVING, after which the `craton` command
- * repeats its request. Any other error is a final refusal. */
+/* Fails the request with `err` and the text in `why`. A transient error becomes FAULT_NOT_SERVING,
+ * after which the `craton` command repeats its request. Any other error is a final refusal. */
 CK_RV admission_fail(struct context *context, enum err err, const struct complaint *why)
 {
 	bool may_pass = err == ERR_CLOSED || err == ERR_TIMEOUT || err == ERR_BUSY;
@@ -114,8 +114,9 @@ struct admission {
 	bool is_approved; /* true once the export, and with it the admission, is approved */
 };
 
-/* Checks that the cluster can take an invited witness, and refuses a member that was admitted as a
- * witness. A member keeps its role, so a witness never gets the domain keys. */
+/* Checks the role of the joining host. A witness is a member that votes but has no token. If an
+ * invited host wants to be one, the cluster must allow that. A member that was admitted as a
+ * witness is refused here, because it keeps that role and never gets the domain keys. */
 static enum err check_role(const struct admission *admission, struct complaint *complaint)
 {
 	const Craton__Member *member = admission->member;
@@ -185,16 +186,17 @@ static void end_admission(struct admission *admission)
 	craton__member__free_unpacked(admission->member, NULL);
 }
 
-/* Returns true if the host needs neither the domain keys nor any files from this node. A host with
- * a join code always lacks some of its files. */
+/* Returns true if the host needs neither the domain keys nor any files from this node. A host that
+ * joins with a one-time code (call->code) always needs files, such as the cluster secret. */
 static bool needs_nothing(const struct sponsor_call *call)
 {
 	return !call->code && (call->is_running || call->reply.is_enrolled);
 }
 
 /* Records an invited member as admitted, so that the leader may add it to the Raft configuration.
- * Its host has the domain keys by now, and has stored its member id. The admission needs an
- * approval of its own if no export was approved. */
+ * Its host has the domain keys by now, and has stored its member id. The administrators' approval
+ * for sending keys or files to the host covers this step too. If nothing was sent, the approval is
+ * obtained here. */
 static CK_RV record_admission(struct admission *admission)
 {
 	struct context *context = admission->context;
@@ -297,9 +299,10 @@ void audit_member_meet(struct audit *audit)
 		          audit->request->member_meet->name);
 }
 
-/* Sends the host the domain keys and the files that it lacks. Without a join code, the host's
- * transport key must have the fingerprint that the administrator has confirmed. With a code,
- * sponsor_call_open has checked that key already. */
+/* Sends the host the domain keys and the files that it lacks. The domain keys are wrapped under the
+ * host's public transport key, so that key must be authentic. Without a join code, it must have the
+ * fingerprint that the administrator has confirmed. With a code, sponsor_call_open has checked it
+ * already. */
 static CK_RV admit_host(struct admission *admission)
 {
 	struct context *context = admission->context;

@@ -40,10 +40,10 @@ static void list_others(struct node *node, const struct consensus_status *status
 			add_other(others, status->peers[i].node.id);
 }
 
-/* Refuses to drain the last member that serves, because all applications would stop. A standby
- * member counts as serving. Several members may be drained at once through different nodes, so only
- * the directory can tell which is the last. It refuses the event if all settings in `unless` say
- * "draining" already. */
+/* Sets the fault for a request to drain the last member that is active or standby. That would stop
+ * all applications. Several members may be drained at once through different nodes, so only the
+ * directory can tell reliably which is the last. give_duty therefore lists the other members in its
+ * event (`unless`), and the directory rejects the event if all of them are draining. */
 static CK_RV refuse_last(struct context *context)
 {
 	return context_fail(
@@ -86,8 +86,8 @@ static CK_RV give_duty(struct context *context, const struct consensus_status *s
 	return rv != CKR_OK && record.outcome == OUTCOME_CONFLICT ? refuse_last(context) : rv;
 }
 
-/* The node catches up with the leader before it reads the list of members. Otherwise it might count
- * on a member whose removal it has not applied yet. */
+/* Sets a member's duty to active, standby or draining. The node first catches up with the leader.
+ * Otherwise it might rely on a removed member to serve in place of a draining one. */
 CK_RV answer_member_set(struct context *context)
 {
 	Craton__Duty duty = context->request->member_set->duty;

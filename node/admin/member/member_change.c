@@ -258,8 +258,9 @@ static enum err await_majority(struct context *context, uint64_t without, struct
 	}
 }
 
-/* Refuses the removal of a voter unless the remaining members can work without it. They need enough
- * voters, a connected majority, and a connected node with a token. */
+/* Refuses the removal of a voter unless the remaining members can work without it. At least
+ * MEMBER_VOTERS_MIN voters must remain, a majority of them must be connected, and so must a node
+ * with a token. */
 static CK_RV check_majority(struct context *context, const struct wish *wish)
 {
 	struct rest rest;
@@ -405,8 +406,9 @@ static CK_RV set_member(struct context *context, const char *name)
 	return body->member ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* Handles one of the four requests, with up to ATTEMPTS attempts. Replies with the record of the
- * member `name`. */
+/* Handles a request to add, promote, move or remove a member, which `judge_request` checks. If
+ * another change of the members comes first, it tries again, for at most ATTEMPTS attempts. Replies
+ * with the record of the member `name`. */
 static CK_RV change(struct context *context, const char *name, judge *judge_request)
 {
 	struct request_record record = { .outcome = OUTCOME_CONFLICT };
@@ -469,8 +471,9 @@ static CK_RV prepare_move(struct context *context, const Craton__MemberMove *bod
 
 	uint64_t approvals;
 
-	/* While approvals are on, a move needs votes, and so a majority. Only a local administrator
-	 * can then move a member without a majority. */
+	/* While approvals are on, a remote administrator's move needs the approvers' votes, which
+	 * need a majority. So the new address is not used in advance. Only a local administrator,
+	 * who has no certificate, can then move a member without a majority. */
 	if (context->client->certificate &&
 	    (directory_cluster_setting(node->directory, SETTING_APPROVALS, &approvals) != ERR_OK ||
 	     approvals))

@@ -55,8 +55,9 @@ bool members_describe(struct node *node, Craton__Status *status)
 	return ok;
 }
 
-/* Returns true if applications need to know of `member`. That includes removed and revoked members,
- * because an application's craton.conf may still name them. */
+/* Returns true if applications need to know of `member`. They need the admitted members with a
+ * client address, but no witnesses. They also need the removed and revoked members, because an
+ * application's craton.conf may still name them. */
 static bool concerns_clients(const Craton__Member *member)
 {
 	if (member->is_witness)
@@ -98,9 +99,9 @@ static bool add_for_clients(struct node *node, const struct membership_state *st
 	return true;
 }
 
-/* Clears the client addresses of witnesses, which serve no application. A library may connect with
- * an administrator's identity, and then gets the full list. Libraries of every release ignore a
- * member without an address. */
+/* Clears the client addresses of witnesses, which have no token and serve no application. This is
+ * needed because an application's library may connect with an administrator's certificate, and then
+ * gets the list of all members. Libraries of every release ignore a member without an address. */
 static void hide_witnesses(Craton__MemberListReply *body)
 {
 	for (size_t i = 0; i < body->n_members; i++)
@@ -108,7 +109,8 @@ static void hide_witnesses(Craton__MemberListReply *body)
 			clear_text(&body->members[i]->client_address);
 }
 
-/* This request is answered even without a majority, because the list is most needed then. */
+/* Replies with the list of members. The node answers even without a majority, because the list is
+ * most needed then. */
 CK_RV answer_member_list(struct context *context)
 {
 	struct membership_state state;

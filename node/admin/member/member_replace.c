@@ -71,9 +71,10 @@ static bool probe_old_member(const struct replace_request *request)
 	return is_running;
 }
 
-/* Returns true if the request resumes a recorded replacement. An interactive command sends its
- * first request without the join code. That request resumes any replacement at the same address
- * that is less than a day old. */
+/* Returns true if the request repeats a replacement that is recorded already. The address must be
+ * the same, and so must the join code if the request has one. An interactive command sends its
+ * first request without the code. For that request it is enough that the replacement is less than a
+ * day old. */
 static bool is_repetition(const struct replace_request *request)
 {
 	const Craton__Replacement *recorded = request->old->member->replacement;
@@ -136,8 +137,8 @@ static bool is_same_field(ProtobufCBinaryData a, ProtobufCBinaryData b)
 	return a.len == b.len && (!a.len || memcmp(a.data, b.data, a.len) == 0);
 }
 
-/* Commits the replacement, if the old member and the new host's keys are still those that the trial
- * request reported. The operator has confirmed only those. */
+/* Commits the replacement, if the old member's id and the new host's keys are still those that the
+ * command's earlier dry run reported. The operator has confirmed only those. */
 static CK_RV commit_confirmed(struct replace_request *request, const Craton__Replacement *host)
 {
 	const Craton__MemberReplace *body = request->body;
@@ -182,8 +183,9 @@ static CK_RV meet_new_host(struct replace_request *request)
 	return commit_confirmed(request, &host.message);
 }
 
-/* Prepares the call to the new host. After an interrupted replacement, that host may run already,
- * with the id of its invitation. */
+/* Prepares the call to the new host, and chooses the member id for that host. It gets a new id,
+ * unless the member to replace is only invited. That invitation may come from an interrupted
+ * replacement, and the host may be running with its id already. */
 static void prepare_call(struct replace_request *request)
 {
 	const Craton__Member *old = request->old->member;
@@ -212,8 +214,10 @@ static CK_RV find_new_host(struct replace_request *request)
 	if (err != ERR_OK)
 		return admission_fail(request->context, err, &why);
 
-	/* Check that the old member has stopped. A call to a dead host takes seconds, so a trial
-	 * request makes it only if the host that has just answered may be the old member. */
+	/* Check that the old member has stopped. If the address stays the same, the host that has
+	 * just answered may be the old member, unless it asks for a join code. If the address
+	 * changes, the old address is called. That takes seconds if its host is dead, so a dry run
+	 * (`is_trial`) skips it. */
 	bool is_elsewhere = strcmp(request->address, request->old->member->address) != 0;
 	bool needs_probe = is_elsewhere ? !request->body->is_trial : !needs_code;
 	if (needs_probe && probe_old_member(request))
@@ -273,7 +277,8 @@ CK_RV answer_member_replace(struct context *context)
 	return rv;
 }
 
-/* The command repeats its trial until the new host answers, so only a refused trial is logged. */
+/* Logs the request. A dry run (`is_trial`) is logged only if it is refused, because the command
+ * repeats it until the new host answers. */
 void audit_member_replace(struct audit *audit)
 {
 	const Craton__MemberReplace *body = audit->request->member_replace;

@@ -122,9 +122,10 @@ static void spare_key(struct buf *spared, const struct key_forms *key)
 	buf_add(spared, key->hashes, key->count * SHA256_SIZE);
 }
 
-/* Lists the keys that the revocation must leave valid: those of the new host, the other members and
- * the approvers. Revoking a name also revokes each key that was recorded under it, but the request
- * for approval names only the old member. Also stores the old member's certificate in out->old. */
+/* Lists in out->spared the keys that must stay valid when the old member's name is revoked: those
+ * of the new host, the other members and the approvers. Revoking a name also revokes each key that
+ * was recorded under it. That could hit these keys, although the approvers have agreed only to
+ * replacing the old member. Also stores the old member's certificate in out->old. */
 static enum err spare_other_keys(struct node *node, const struct consensus_status *status,
                                  uint64_t old_id, struct replaced_certificates *out)
 {
@@ -153,9 +154,10 @@ static enum err spare_other_keys(struct node *node, const struct consensus_statu
 	return out->spared.failed ? ERR_NO_MEMORY : err;
 }
 
-/* Also keeps valid the keys that the other members have published. That covers keys which this node
- * has not seen: a member's next key, and the key of a member that is down. A member can publish any
- * key, so a published key is not spared if the old member has shown it. */
+/* Adds to out->spared, the keys that stay valid, the TLS keys that the other members have published
+ * in the directory. That covers keys which this node has not seen: a member's next key, and the key
+ * of a member that is down. A key that the old member has used on its connection is left out,
+ * because any member could publish it to shield it from the revocation. */
 static enum err spare_published_keys(struct node *node, const struct members *members,
                                      uint64_t old_id, struct replaced_certificates *out)
 {
@@ -177,8 +179,10 @@ static enum err spare_published_keys(struct node *node, const struct members *me
 	return out->spared.failed ? ERR_NO_MEMORY : ERR_OK;
 }
 
-/* Takes the old member's key from its published record, for a node that has not seen that member
- * since its own start. The other members' keys must have been spared first. */
+/* Reads into out->old the TLS key that the old member has published in the directory. This is for a
+ * node that has had no connection with that member since it started. Call it only after
+ * spare_published_keys, which does not protect the key in out->old. The old member may have
+ * published another member's key as its own. */
 static enum err read_old_key(struct node *node, uint64_t old_id, struct replaced_certificates *out)
 {
 	struct member_keys keys;
@@ -200,9 +204,9 @@ static void add_revoked_entry(struct replaced_certificates *out, Craton__Certifi
 	out->targets[index] = &out->entries[index];
 }
 
-/* Lists the entries to revoke: the member's name, and the old key unless the new host uses it too.
- * The old key is revoked by its hash, because it may never have been recorded, and so that clients
- * refuse it too. */
+/* Lists the entries to revoke: the member's name, and its old key unless the new host uses that key
+ * too. The key gets entries of its own, with its hash. The name alone would cover it only if its
+ * certificate was recorded, and clients need the hash to refuse the key. */
 static void list_revoked_entries(struct replaced_certificates *out)
 {
 	craton__certificates_revoked__init(&out->revoked);

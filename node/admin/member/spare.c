@@ -47,9 +47,9 @@ static CK_RV check_token(struct context *context, const Craton__SpareToken *toke
 	return CKR_OK;
 }
 
-/* Refuses to remove a spare that the cluster has never known. A spare that is removed already still
- * has a setting with an empty value, and removing it again succeeds. The request may be a retry, or
- * `cratond extract` may have unregistered the spare. */
+/* Refuses to remove a spare token that the cluster has never known. Removing a spare for the second
+ * time succeeds, because its setting still exists with an empty value. That is intended: the
+ * request may be a retry, or `cratond extract` may have removed the spare already. */
 static CK_RV check_removal(struct context *context, const char *name, const char *setting)
 {
 	struct id key = change_key(0, &context->request->request_id, 0);
@@ -71,9 +71,9 @@ static CK_RV check_removal(struct context *context, const char *name, const char
 	                               name);
 }
 
-/* Refuses to record a passed check for a spare that lacks the present domain keys. Such a token
- * still passes a check with a backup of the former domain, and recording that would make it count
- * as enrolled. */
+/* Refuses to record a passed check of a spare token that is marked as lacking the present domain
+ * keys. Such a token can still pass the check, with a backup from before these keys were replaced.
+ * Recording that result would clear the mark (`needs_enrolment`). */
 static CK_RV require_enrolled_spare(struct context *context, const char *name, const char *setting)
 {
 	Craton__SpareToken *stored = NULL;

@@ -75,8 +75,9 @@ CK_RV answer_spare_admit(struct context *context)
 	return rv == CKR_OK && body->so_pin.len ? answer_spare(context, &request, reply) : rv;
 }
 
-/* A request without an SO PIN only asks for the transport key's fingerprint. It exports nothing, so
- * it is logged only if it fails. */
+/* Logs a request to give the domain keys to a spare token. A request without an SO PIN only asks
+ * for the transport key's fingerprint, and its reply has no `answer`. It exports nothing, so it is
+ * logged only if it fails. */
 void audit_spare_admit(struct audit *audit)
 {
 	const Craton__SpareAdmitReply *spare = audit->reply->body_case ==

@@ -80,9 +80,9 @@ static bool add_counters(struct node *node, const struct consensus_status *conse
 	return ok;
 }
 
-/* Adds the peer's last report of its vitals. An old report of a connected peer is left out. That of
- * a disconnected peer is kept at any age, because it still tells how the peer is started, for
- * example by systemd. */
+/* Adds the peer's last report of its health (its vitals). A connected peer's report is left out if
+ * it is older than REPORT_AGE_MS_MAX. A disconnected peer's report is kept at any age, because it
+ * still tells how to start that peer, for example with systemd. */
 static bool add_report(struct node *node, uint64_t id, Craton__PeerStatus *peer)
 {
 	struct peer_report report;

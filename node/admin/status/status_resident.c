@@ -1,5 +1,6 @@
-/* The part of a node's status that describes the cluster's resident keys. Keys with the same
- * holders are counted together, so its size does not grow with the number of keys. */
+/* The part of a node's status that describes the resident keys. These keys stay in the tokens of
+ * particular members, their holders. Keys with the same holders are counted together, so the status
+ * does not grow with the number of keys. */
 #include "common/base/array.h"
 #include "node/admin/admin_private.h"
 #include "node/holders.h"
@@ -66,9 +67,9 @@ static bool add_members(const struct holder_view *view, bool names_keys,
 	return true;
 }
 
-/* Returns the key with its set of holders, and adds it to each holder's count of keys. The length
- * of a holder's own list cannot serve as that count, because the list may still have keys that were
- * detached. */
+/* Finds the members that hold the resident key `entry`, returns them as a bit mask with the key,
+ * and increments each one's count of keys. The length of a member's published list of keys cannot
+ * serve as that count, because the list may still have keys that were detached from their slot. */
 static struct held_key count_holders(const struct holder_view *view,
                                      const struct resident_entry *entry,
                                      Craton__ResidentStatus *resident)
@@ -204,9 +205,10 @@ static enum err read_former(struct directory *directory, const struct members *m
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Returns true if the removed member `former` held the key `entry`. A member whose token failed
- * before its removal has listed no keys. It is then assumed to have held all keys of the slots to
- * which it made offers, unless its successor has found keys of its own. */
+/* Returns true if the removed member `former` held the resident key `entry`. Its published list of
+ * keys decides, unless that list is empty because its token had failed. It is then assumed to have
+ * held all keys of the slots to which it offered keys. That assumption is dropped once `successor`,
+ * the new member with the same name, lists any key. */
 static bool was_holder(struct directory *directory, const struct holder *former,
                        const struct holder *successor, const struct resident_entry *entry)
 {

@@ -34,9 +34,10 @@ static void describe_token(struct node *node, struct vitals *out)
 	                                                                    0);
 }
 
-/* Returns a mark by which `craton status` can tell whether two tokens are the same device. Model
- * and serial number are escaped like those of a node's own token, so that the marks are comparable.
- * A TPM has no serial number, so its host's mark takes that place. */
+/* Returns a number (a mark) that is computed from the token's model and serial number. `craton
+ * status` compares marks to tell whether two tokens are the same device. Both texts first pass
+ * through vitals_set_text, which escapes them, because the texts of a node's main token do too. A
+ * TPM has no serial number, so the mark of its host is used instead. */
 static int64_t mark_second_token(const struct source_description *token)
 {
 	const CK_TOKEN_INFO *info = &token->info;

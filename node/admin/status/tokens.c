@@ -34,8 +34,9 @@ static void name_members(const struct proof_view *view, uint32_t set, char out[N
 	}
 }
 
-/* Returns true if `member` has refused a sample key that a node generated in software, because its
- * own setting `node_generated` does not allow that kind of key. */
+/* Returns true if `member` has refused a test key of this `kind` (such as EC P-256) that some node
+ * generated in software. The refusal must be CKR_KEY_FUNCTION_NOT_PERMITTED, which means that the
+ * member's setting `node_generated` does not allow such keys. */
 static bool is_forbidden(const struct proof_view *view, const struct proof_member *member,
                          size_t kind)
 {
@@ -48,10 +49,12 @@ static bool is_forbidden(const struct proof_view *view, const struct proof_membe
 	return is;
 }
 
-/* Returns true if the member's node might generate keys of this kind in software, in place of its
- * token. For a post-quantum kind, the member must have shown that it knows the kind: by a sample
- * key of its own, or by refusing another's sample with a code other than CKR_MECHANISM_INVALID. A
- * token without the mechanisms returns that code, and an older release ignores such samples. */
+/* Returns true if the member's node could generate keys of this `kind` (such as EC P-256) in
+ * software, in place of its token. For a post-quantum kind, the member must also have shown that it
+ * supports the kind. It has if it has published a test key (sample) of that kind, or has refused
+ * another member's sample with a code other than CKR_MECHANISM_INVALID. CKR_MECHANISM_INVALID comes
+ * from a token without the mechanisms. The absence of a refusal is not enough, because an older
+ * release ignores such samples. */
 static bool may_hold(const struct proof_view *view, const struct proof_member *member, size_t kind)
 {
 	bool may = !sample_kind_is_post_quantum(kind) || member->samples[kind][SAMPLE_CLOSED] ||
@@ -65,8 +68,10 @@ static bool may_hold(const struct proof_view *view, const struct proof_member *m
 }
 
 /* Returns true if the setting `node_generated` may be the reason that the member `index` does not
- * create this kind of key. A node with the setting publishes a SAMPLE_HELD sample key if its token
- * accepts one, and a node without it refuses such samples of the others. */
+ * create this `kind` of key. That setting lets a node generate keys in software. If some node has
+ * published a test key that was made that way (SAMPLE_HELD), the setting is to blame if it made
+ * this member or one of `makers` refuse that key. Otherwise it may be to blame if this member could
+ * generate such keys in software. */
 static bool lacks_setting(const struct proof_view *view, size_t index, size_t kind, uint32_t makers)
 {
 	bool has_held = false, is_refused = false;
@@ -78,8 +83,9 @@ static bool lacks_setting(const struct proof_view *view, size_t index, size_t ki
 	return has_held ? is_refused : may_hold(view, &view->members[index], kind);
 }
 
-/* Returns true if a member in `set` has used a sample key of this kind in an operation. A token may
- * create and seal keys that it cannot use, as openCryptoki does with Ed448. */
+/* Returns true if a member in the bit mask `set` has completed an operation with its test key of
+ * this `kind` (such as EC P-256). A token may create and wrap keys that it cannot use, as
+ * openCryptoki does with Ed448. */
 static bool has_used_kind(const struct proof_view *view, uint32_t set, size_t kind)
 {
 	for (size_t i = 0; i < view->count; i++)
@@ -90,9 +96,10 @@ static bool has_used_kind(const struct proof_view *view, uint32_t set, size_t ki
 	return false;
 }
 
-/* Returns true if the member `index` and the members that create this kind cannot unseal each
- * other's keys, and the operator should look into that. If only one side can use such keys, the
- * tokens simply offer different mechanisms, which no operator can change. */
+/* Returns true if the operator should look into a mismatch for this `kind` of key. The mismatch is
+ * that the member `index` and the members that create such keys (`makers`) cannot unseal each
+ * other's keys. It is ignored if only one of the two sides can use such keys. The tokens then
+ * simply offer different mechanisms, which no operator can change. */
 static bool is_disputed(const struct proof_view *view, size_t index, size_t kind,
                         const struct proof_kind *judged)
 {
@@ -144,8 +151,9 @@ static Craton__KeyTrouble *find_trouble(Craton__MemberToken *token, const char *
 	return trouble && (trouble->why = strdup(why)) ? trouble : NULL;
 }
 
-/* Lists `kind` under the reason `why`. Each name is listed only once, because X25519 keys have two
- * key types, and so are two kinds with the same name. */
+/* Adds the name of the key `kind` to the token's list of troubles, under the reason `why`. Each
+ * name is listed only once. X25519 would otherwise appear twice, because it has two PKCS#11 key
+ * types, and each is a kind of its own. */
 static bool add_kind(Craton__MemberToken *token, size_t kind, const char *why, bool needs_attention)
 {
 	Craton__KeyTrouble *trouble = find_trouble(token, why);
@@ -171,9 +179,10 @@ static bool add_troubles(const struct proof_view *view,
 	return ok;
 }
 
-/* Returns true if a member other than `index` can unseal `sample`, or, if that is NULL, has the
- * domain's RSA pair. A member that has published no record yet does not count. Nor does one without
- * a sample of the same post-quantum kind, because its release may simply ignore such samples. */
+/* Returns true if a member other than `index` can unseal the test key `sample`. If `sample` is
+ * NULL, it returns true if another member has the domain's RSA key pair. A member counts only if it
+ * has published a record about its token. For a post-quantum key, it must also have a test key of
+ * that kind itself. An older release ignores such keys, which would look like success. */
 static bool is_opened_by_other(const struct proof_view *view, size_t index,
                                const Craton__KeySample *sample)
 {
@@ -273,8 +282,9 @@ bool tokens_describe_view(const struct proof_view *view, Craton__Status *status)
 	return ok;
 }
 
-/* Adds the notes about calls in which the members' tokens differ. A witness serves no calls and so
- * has no cached rulings. It computes them here from the directory. */
+/* Adds the notes about calls for which the members' tokens give different results. A node with a
+ * token has cached the decisions about which member serves which call (rulings). A witness has no
+ * token and no such cache, so it computes them here from the directory. */
 static enum err describe_calls(struct node *node, Craton__Status *status)
 {
 	if (!node->config->is_witness)
