@@ -13,9 +13,10 @@
 
 #define FILE_NAME "clients"
 #define FILE_SIZE_MAX ((CLIENT_TABLE_MAX + SIGHTINGS_MAX) * 512)
-#define SAVE_PAUSE_MS 2000      /* the least time between two writes */
-#define SAVE_INTERVAL_MS 60000  /* the time between writes of minor changes */
-#define SAVE_OPEN_MS 3600000    /* the time between writes while connections only stay open */
+#define SAVE_PAUSE_MS 2000     /* the least time between two writes */
+#define SAVE_INTERVAL_MS 60000 /* the time between writes of minor changes */
+/* The time between two writes if connections are open but nothing has changed. */
+#define SAVE_OPEN_MS 3600000
 #define CLIENT_PREFIX "client:" /* the start of a certificate_summary's identity */
 #define LIBRARY_PROGRAM "libcraton-pkcs11"
 
@@ -75,8 +76,8 @@ static struct client_entry *claim_entry_locked(struct client_table *table, const
 }
 
 /* Works out the release of a client's library. Libraries up to 0.2.0 send no version. Of these,
- * only 0.2.0 sends an era. It need not do so on every connection, so an earlier result (`before`)
- * is kept. */
+ * only 0.2.0 fills the field `era`, and not on every connection. So if an earlier connection
+ * (`before`) has shown 0.2.0, that result is kept. */
 static Craton__Library classify_library(const Craton__Hello *hello, Craton__Library before)
 {
 	if (*hello->version)
@@ -239,8 +240,9 @@ bool client_table_parse(struct client_table *table, struct bytes file)
 
 /* ---- The file */
 
-/* The file ends with the SHA-256 of its message. These bytes precede the hash, and make it look
- * like the protobuf field 1000. Releases up to 0.5.0 therefore ignore the hash, and write none. */
+/* The file ends with the SHA-256 of its protobuf message. These bytes precede the hash, and make it
+ * look like the protobuf field 1000. Releases up to 0.5.0 know no hash: they skip it as an unknown
+ * field, and write none. */
 static const uint8_t hash_field[] = { 0xc2, 0x3e, SHA256_SIZE };
 
 static bool has_wrong_hash(const struct buf *file)

@@ -37,8 +37,10 @@ struct last_run {
 	struct secret *secret;
 	pthread_mutex_t lock; /* guards all further fields */
 	struct record record;
-	const char *wrong; /* a doubt that arises from the file alone, or NULL */
-	bool is_known;     /* true if a valid file was read */
+	/* The reason to distrust the state folder if its file is damaged or altered, or else
+	 * NULL. */
+	const char *wrong;
+	bool is_known; /* true if a valid file was read */
 	bool is_fresh, has_begun, is_copied;
 };
 
@@ -61,7 +63,7 @@ static bool is_same(const struct file_identity *a, const struct file_identity *b
 	return a->inode == b->inode && a->born_s == b->born_s && a->born_ns == b->born_ns;
 }
 
-/* Writes the record with its seal to `text`, and returns the size of the text. */
+/* Writes the record to `text`, followed by its HMAC, and returns the size of the text. */
 static size_t encode_record(const struct secret *secret, const struct record *record,
                             char text[TEXT_SIZE_MAX])
 {
@@ -81,7 +83,7 @@ static enum err save(const struct last_run *last_run)
 }
 
 /* Parses the file's text, and returns false if it was altered. A record has only one encoding, so
- * the check encodes the parsed record again and compares the texts, including the seal. */
+ * the check encodes the parsed record again and compares the texts, including the HMAC. */
 static bool parse(const struct last_run *last_run, struct buf *text, struct record *out)
 {
 	char folder[ID_TEXT_SIZE], run[21], inode[21], born_s[21], born_ns[11], has_ended, votes,
@@ -167,8 +169,8 @@ void last_run_close(struct last_run *last_run)
 /* ---- Judging the state folder */
 
 /* Returns the reason that the state folder may be an outdated copy, or NULL if there is none.
- * `count` is the token's count of runs, or NULL if the token cannot be read. The decisions follow
- * the table in last_run.h. */
+ * `count` is the number of the node's starts (runs) as stored in the token, or NULL if the token
+ * cannot be read. The decisions follow the table in last_run.h. */
 static const char *judge(const struct last_run *last_run, const struct file_identity *log,
                          const struct run_count *count)
 {
@@ -265,8 +267,9 @@ bool last_run_is_copied(struct last_run *last_run)
 	return is_copied;
 }
 
-/* Saves the record, and only logs a failure. If the file misses a clean stop, or that the node
- * votes again, the next start is merely more cautious. */
+/* Saves the record, and only logs a failure. A lost update is safe. If the file does not show a
+ * clean stop, or that the node may vote again, the node at worst abstains from voting after its
+ * next start. */
 static void save_or_say(const struct last_run *last_run)
 {
 	if (save(last_run) != ERR_OK)

@@ -36,7 +36,8 @@ bool message_append_text(char ***list, size_t *count, const char *text)
 	return (*list)[*count - 1] != NULL;
 }
 
-/* The bodies of a reply form a union of pointers, so setting `done` sets any of them. */
+/* Gives the reply an empty body of the type `body_case`, and returns that body. All bodies share
+ * one union of pointers, so assigning to the member `done` works for every type. */
 void *reply_create_body(Craton__Reply *reply, Craton__Reply__BodyCase body_case)
 {
 	const ProtobufCFieldDescriptor *field =

@@ -12,19 +12,20 @@
 #define WHY_SIZE 1024
 #define KIND(name) CRATON__CALL_NOTE_KIND__CALLS_##name
 
-/* The state while a report is built. Test calls with the same kind of finding, the same members and
- * the same reason share one note. */
+/* The state while the report on the tokens' test calls is built. The report is a list of notes.
+ * Test calls share one note if they have the same kind of finding, the same members and the same
+ * reason. */
 struct reporting {
 	Craton__Status *status;
 	const struct agreement_view *view;
 	struct note_key {
 		uint32_t members;
-		/* The last ordinary call that the note lists. Its special cases are not listed in
-		 * addition. */
+		/* The id of the last test call with ordinary input that the note lists. Variants of
+		 * that call with a special input or parameter are not listed in addition. */
 		uint64_t last_plain;
 	} *keys; /* one for each of the status's notes */
-	/* For each member, the bit mask of all members with the same test results. It is 0 unless
-	 * the member is the first of that group. */
+	/* For each member, the bit mask of all members with the same test results. Only the first
+	 * member of such a group gets the mask. The entries of the others are 0. */
 	uint32_t twins[NODES_MAX];
 	bool has_failed;
 };
@@ -168,16 +169,18 @@ static const char *explain_leaving(const struct member_answers *member, uint64_t
 	                                          : "the token gives another result";
 }
 
-/* Returns false for the mechanisms that copy a key's bytes into a new key. Owners are advised to
- * switch these off, so no note should ask for a member that serves them. */
+/* Returns true if the operator should be told that the test call `id` has no member to serve it, or
+ * only one. That is false for the mechanisms that copy a key's bytes into a new key, because
+ * operators are advised to switch these off. */
 static bool is_worth_serving(uint64_t id)
 {
 	return !mechanism_copies_key(question_from_id(id).mechanism);
 }
 
-/* Adds the notes about the members that leave a call to others, translate it, or serve it alone. A
- * member that does not serve the ordinary call (`plain`) is not listed again for its special cases.
- */
+/* Adds notes about the members that do not serve the test call of `ruling`, that serve it through a
+ * substitute mechanism, or that are the only one to serve it. `plain` is the ruling for the same
+ * call with ordinary input. A member that does not serve even that call is not listed again for
+ * each special case. */
 static void report_members(struct reporting *reporting, const struct ruling *ruling,
                            const struct ruling *plain)
 {
@@ -216,8 +219,8 @@ static void report_question(struct reporting *reporting, const struct rulings *r
 		return;
 
 	if (!ruling_find_servers(ruling)) {
-		/* After a restore, the view is empty until a member has tested its token. Calls are
-		 * then unserved only for the moment, so nothing is reported. */
+		/* After a restore, `view` lists no members until one has tested its token. No call
+		 * has a member to serve it during that short time, so nothing is reported. */
 		if (reporting->view->count && is_worth_serving(ruling->id))
 			add_call(reporting, KIND(UNSERVED), 0,
 			         explain_unserved(reporting->view, ruling), ruling->id);

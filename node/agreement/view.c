@@ -70,13 +70,16 @@ static struct question_answer reduce_answer(const struct question_answer *answer
 			                                           : OUTCOME_STANDARD };
 	}
 
-	/* If the token could not import the fixed test key, its results cannot be compared.
-	 * `key_wrap` still tells which mechanism follows RFC 5649. */
+	/* OUTCOME_OWN_KEY means that the output cannot be compared with the standard's, as when the
+	 * token could not import the fixed test key. For padded key wrap, the outcome is then
+	 * inferred from `key_wrap`, the mechanism under which this token implements RFC 5649. */
 	if (out.outcome == OUTCOME_OWN_KEY &&
 	    (question.mechanism == key_wrap || question.mechanism == CKM_AES_KEY_WRAP_PAD))
 		out.outcome = question.mechanism == key_wrap ? OUTCOME_STANDARD : OUTCOME_OTHER;
 
-	/* The digest of a standard result is needed only to find equivalent key wrap mechanisms. */
+	/* `meaning` is a digest of the token's output. If the output is the standard's, the digest
+	 * is needed only to find key wrap mechanisms that can replace each other. For other
+	 * mechanisms it is dropped. */
 	if (out.outcome == OUTCOME_STANDARD && question.mechanism != key_wrap &&
 	    !way_is_translated(question.mechanism))
 		out.meaning = MEANING_UNKNOWN;
@@ -324,9 +327,10 @@ static void drop_removed(struct directory *directory, struct agreement_view *vie
 	view->count = kept;
 }
 
-/* Finds out whether an older release founded the cluster, and whether the cluster keeps test
- * results. A founder writes SETTING_FOUNDED before SETTING_CLUSTER. They are read in the opposite
- * order, so that a cluster that is just being founded is not mistaken for an old one. */
+/* Finds out whether an older release founded the cluster, and whether the cluster stores its
+ * tokens' test results. A cluster with SETTING_CLUSTER but without SETTING_FOUNDED counts as old. A
+ * founding node writes SETTING_FOUNDED first, and this function reads it last. So a cluster that is
+ * just being founded is not mistaken for an old one. */
 static enum err read_origin(struct directory *directory, struct agreement_view *view)
 {
 	uint32_t founded = LEVEL_FIRST;

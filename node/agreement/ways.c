@@ -30,8 +30,10 @@ CK_MECHANISM_TYPE way_find_mechanism(const struct member_answers *member, uint64
 	if (way == WAY_DIRECT)
 		return question.mechanism;
 
-	/* CKM_AES_KEY_WRAP_PKCS7 is never translated. Tokens pad it to 8 or to 16 bytes, and a
-	 * token that unwraps the first form need not unwrap the second. */
+	/* Another mechanism never stands in for CKM_AES_KEY_WRAP_PKCS7. Tokens pad that mechanism's
+	 * input to 8 or to 16 bytes, and a token that unwraps one form need not unwrap the other.
+	 * There is also no substitute for a call with the caller's own IV, or for a mechanism that
+	 * is no padded AES key wrap. */
 	if (!way_is_translated(question.mechanism) ||
 	    question.mechanism == CKM_AES_KEY_WRAP_PKCS7 || question.kind == CASE_GIVEN_IV)
 		return 0;
@@ -57,8 +59,9 @@ bool way_find_answer(const struct member_answers *member, uint64_t id, size_t wa
 	*out = *answer;
 	out->id = id;
 
-	/* The standard's result for CKM_AES_KEY_WRAP_PKCS7 differs from that for the other key wrap
-	 * mechanisms. So it is not standard where it stands in for one of them. */
+	/* The standard defines a different output for CKM_AES_KEY_WRAP_PKCS7 than for the other key
+	 * wrap mechanisms. So where it stands in for one of them, its output does not count as the
+	 * standard's. */
 	if (mechanism == CKM_AES_KEY_WRAP_PKCS7 && asked != mechanism && !way_is_wrong_input(id))
 		out->outcome = OUTCOME_OTHER;
 	return true;
@@ -71,7 +74,9 @@ bool way_results_match(const struct question_answer *a, const struct question_an
 	return !question_meanings_differ(a, b);
 }
 
-/* A substitute mechanism counts only if the survey has shown that its result equals `meaning`. */
+/* Returns true if the member's token gives `meaning`, the result that the cluster has recorded for
+ * a test call. `way` selects the call's own mechanism or a substitute. A substitute counts only if
+ * the token's tests have shown that the two results are equal. */
 bool way_gives_meaning(const struct member_answers *member, const struct question_answer *meaning,
                        size_t way)
 {

@@ -39,10 +39,13 @@ struct backup {
 	enum backup_step step;
 	struct id id;
 	uint32_t format_max; /* the newest format that the client reads */
-	int fd;              /* the unlinked file; others use it only once it is complete */
+	/* The backup's unlinked file. Only the writing thread uses it until the backup is
+	 * complete. */
+	int fd;
 	struct backup_state state;
 	int64_t asked_ms; /* the time of the last request for this backup */
-	bool is_followed; /* for `craton backup follow`, so too frequent to log */
+	/* True if the backup is for `craton backup follow`. Those are too frequent to log. */
+	bool is_followed;
 	bool is_unwanted; /* cancelled while the thread is writing it */
 	enum err err;
 	struct complaint complaint;
@@ -190,8 +193,9 @@ static enum err describe_nodes(struct node *node, Craton__MemberListReply **out)
 	return ok ? ERR_OK : ERR_NO_MEMORY;
 }
 
-/* Calls describe_nodes unless the node is stopping. The lock is held during the call, because
- * consensus is destroyed soon after backups_stop, which takes the same lock. */
+/* Lists the cluster's nodes, or returns ERR_CLOSED if this node is stopping. The listing uses the
+ * Raft module, which is destroyed soon after backups_stop. Holding the lock makes backups_stop wait
+ * until the listing has ended. */
 static enum err list_nodes(struct backups *backups, Craton__MemberListReply **nodes,
                            struct complaint *complaint)
 {

@@ -599,8 +599,9 @@ enum err node_config_reread(const char *path, struct node_config *out, struct co
 	return finish_reading(path, err, &warnings, out, complaint);
 }
 
-/* Prepares to read the settings of a spare token. Copies the table of keys, but no longer requires
- * those that only a node needs. */
+/* Prepares to read the settings of a spare token, which belongs to no running node. Copies the
+ * table of settings to `keys`. In the copy, a required setting stays required only if it is `name`,
+ * or is in [token] or in a repeatable section. */
 static void begin_spare(struct config_key keys[COUNT(node_config_keys)], struct node_config *out)
 {
 	memcpy(keys, node_config_keys, sizeof node_config_keys);
@@ -683,7 +684,8 @@ void node_config_release(struct node_config *config)
 	config->visitor_names = config->file = NULL;
 }
 
-/* The parser keeps no line numbers, so the file is searched again for the setting. */
+/* Returns the place of a setting as "FILE:LINE: [section] key", for an error text. The parser keeps
+ * no line numbers, so the file is searched again for the setting. */
 struct config_place node_config_locate(const struct node_config *config, const char *format, ...)
 {
 	struct config_place place;

@@ -169,8 +169,10 @@ enum err config_find_address(const struct node_config *config, const char *wish,
 	                wish ? "--address " : "[raft] listen = ", text);
 }
 
-/* Two kinds of mistake only cause a warning. No other node connects to a sole founder, so its
- * address does not matter yet. And the founders' addresses are used only at the first start. */
+/* Checks that clients and other nodes could reach the addresses in the settings. A wrong Raft
+ * address is only a warning in two cases. One is a node that founds the cluster alone, because no
+ * other node connects to it yet. The other is a [founder] address on a node that has run before,
+ * because these addresses are used only at the first start. */
 enum err config_review_addresses(const struct node_config *config, struct complaint *complaint)
 {
 	bool is_alone = config->founder_count == 1 && !config->has_joined;

@@ -265,8 +265,9 @@ static CK_MECHANISM_TYPE parse_mechanism(const char *text)
 	return !isdigit((unsigned char)*text) || *end || errno || type > UINT32_MAX ? 0 : type;
 }
 
-/* Only a vendor's mechanism may be declared, because the standard defines the parameters of its
- * own. */
+/* Checks a section [mechanism NAME], which declares that a mechanism's parameter is plain bytes,
+ * and records the mechanism. Only a vendor's mechanism may be declared, because PKCS#11 already
+ * defines the parameters of the standard ones. */
 static enum err check_mechanism(struct node_config *config, const char *name,
                                 struct complaint *complaint)
 {

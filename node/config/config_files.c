@@ -1,5 +1,5 @@
-/* Tries the files, secrets and modules that the settings name. A mistake is so found before the
- * node starts, and is reported with its line in the settings file. */
+/* Tries the files, secrets and modules that the settings name. This finds a mistake before the node
+ * starts, and reports it with its line in the settings file. */
 #include "backend/token/token.h"
 #include "backend/worker/worker.h"
 #include "common/base/array.h"
@@ -24,8 +24,7 @@ enum err config_warn(struct complaint *complaint)
 
 /* ---- Files */
 
-/* Returns the hint for `setting` ("[section] key") from the table of keys. It says what to write.
- */
+/* Returns the help text that says what to write for `setting` ("[section] key"). */
 static const char *find_hint(const char *setting)
 {
 	char text[96];
@@ -142,10 +141,10 @@ static enum err try_named_secrets(const struct node_config *config, struct compl
 	               : err;
 }
 
-/* Returns true if a secret that this process cannot find may still be available to the node's
- * service, whose environment may set `variable`. Returns false if the secret is given here, and so
- * must be faulty. The packaged unit takes the secret from `file`, so that file must exist before
- * the first start. */
+/* Called after this process has failed to read a secret. Returns true if the node's service may
+ * still get that secret, from `variable` in its own environment. Returns false if this process has
+ * a source for the secret, which must then be faulty. Also returns false before the first start of
+ * a node under the packaged systemd unit, because that unit needs the secret in `file`. */
 static bool may_come_from_service(const struct node_config *config, const char *variable,
                                   const char *file)
 {
@@ -308,8 +307,9 @@ static bool names_settings(const char *variable)
 	return strcasestr(variable, "conf") || strcasestr(variable, "cfg");
 }
 
-/* Checks that the files exist which [environment] variables name as a module's settings. Modules
- * give little explanation if they do not find their settings. */
+/* Checks each [environment] variable that looks like the path of a module's configuration file:
+ * that file should exist. Modules give little explanation if they do not find their
+ * configuration. */
 static enum err review_variables(const struct node_config *config, struct complaint *complaint)
 {
 	for (size_t i = 0; i < config->variable_count; i++) {
@@ -405,8 +405,8 @@ static enum err review_folders(const struct node_config *config, struct complain
 	return err != ERR_OK && is_runtime ? config_warn(complaint) : err;
 }
 
-/* Checks that the users and groups in [listen] users exist. Only the first start requires that, so
- * a missing one is later just a warning. */
+/* Checks that the users and groups in [listen] users exist. A missing one is an error before the
+ * node's first start, and only a warning once the node has run. */
 static enum err review_users(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = access_find_users(config, complaint);

@@ -13,8 +13,8 @@ static bool has_unencoded_character(const char *text)
 	return false;
 }
 
-/* Returns the reason that the URI cannot be offered, or NULL if it can. The text may be in `why`.
- */
+/* Returns the reason that `text` is not a valid URI for an [offer] section, or NULL if it is valid.
+ * The returned string may point into `why`. */
 static const char *find_mistake(const char *text, struct complaint *why)
 {
 	struct uri uri;
@@ -30,8 +30,8 @@ static const char *find_mistake(const char *text, struct complaint *why)
 	if (strchr(text, '?'))
 		return "the part after its question mark selects no key";
 
-	/* The type may be repeated, because that attribute has several names, and an offer that is
-	 * stored already may use two of them. */
+	/* No attribute may occur twice, except the object's type. The parser accepts several names
+	 * for that attribute, and a URI that the cluster has already stored may use two of them. */
 	if (uri.repeated & ~URI_BIT(URI_TYPE))
 		return "it has an attribute twice";
 	if (uri.class != URI_CLASS_ANY && uri.class != CKO_PRIVATE_KEY &&

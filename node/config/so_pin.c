@@ -18,10 +18,11 @@ static bool is_same_pin(const char *pin, const char *file, const char *variable)
 	return is_same;
 }
 
-/* Returns true if `pin`, the value of CRATON_SO_PIN, is a slot's SO PIN rather than the token's.
- * The file `env` of `craton dev` sets both CRATON_SO_PIN and CRATON_SLOT_SO_PIN to its slot's PIN.
- * An older `env` sets only the first, so the cluster's file slot.so-pin is compared too. The values
- * are compared because a script may have changed the variable since. */
+/* Returns true if `pin`, the value of CRATON_SO_PIN, is the SO PIN of a virtual slot rather than of
+ * the node's token. `craton dev` writes a file `env` that sets both CRATON_SO_PIN and
+ * CRATON_SLOT_SO_PIN to its slot's PIN. An older `env` sets only CRATON_SO_PIN, so `pin` is also
+ * compared with the file slot.so-pin. The values must be equal, because a script may have set
+ * CRATON_SO_PIN to another PIN after reading `env`. */
 static bool is_slot_pin(const char *pin)
 {
 	const char *conf = secure_getenv("CRATON_CONF");

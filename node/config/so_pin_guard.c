@@ -9,7 +9,8 @@
 
 #define ALLOW_ADVICE "root on its host runs `cratond token allow-so-pin`"
 
-/* If the folder cannot be read, the file may exist, so the guard counts as set. */
+/* Returns true if the marker file exists that keeps the node from passing SO PINs to its token.
+ * Also returns true if the folder cannot be read, because the file may then exist. */
 bool so_pin_guard_is_set(const char *state_folder)
 {
 	struct stat status;

@@ -102,13 +102,15 @@ static CK_RV make_halves(struct creation *creation, CK_MECHANISM_TYPE mechanism)
 	for (size_t i = 0; rv == CKR_OK && i < 2; i++)
 		rv = creation_add(creation, &ids[i], &attributes[i]);
 
-	/* creation_add has emptied this list, unless the public key has failed before. */
+	/* Free the private key's attributes. They are still here if adding the public key has
+	 * failed. Otherwise creation_add has taken them. */
 	attribute_list_finish(&attributes[1]);
 	return rv;
 }
 
-/* Returns CKR_CURVE_NOT_SUPPORTED for a curve that a healthy token does not know. SoftHSM reports
- * such a curve as CKR_GENERAL_ERROR. */
+/* Returns `rv`, but turns CKR_GENERAL_ERROR into CKR_CURVE_NOT_SUPPORTED if the template names a
+ * curve. SoftHSM reports an unknown curve as CKR_GENERAL_ERROR. The caller has already ruled out a
+ * failure of the token. */
 static CK_RV rv_of_curve(const struct attribute_list *public_wanted, CK_RV rv)
 {
 	bool names_curve = attribute_list_get(public_wanted, CKA_EC_PARAMS) != NULL;
@@ -253,9 +255,9 @@ static void obey_bases(struct creation *creation, const struct base_keys *keys)
 	}
 }
 
-/* Derives the key into `object`. The input is examined before the token call, because derive_key
- * removes the template's CKA_VALUE_LEN from the object. A mistake found in this way is reported
- * only if the token fails too. */
+/* Derives the key into `object`. The node checks the input before the token call, because
+ * derive_key removes the template's CKA_VALUE_LEN from the object. It reports a mistake from that
+ * check (`wrong`) only if the token call fails too. */
 static CK_RV derive_into(struct context *context, const struct base_keys *keys,
                          CK_MECHANISM *mechanism, Craton__Object *object)
 {

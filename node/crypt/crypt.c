@@ -23,9 +23,10 @@
 #define MODULUS_SIZE_MAX 2048 /* bytes, of RSA-16384 */
 #define AES_BLOCK_SIZE 16
 
-/* If the token has refused the mechanism with `rv`, sends the library to other members whose tokens
- * have it. A resident key needs no such step: only its holders can serve it, and the token's
- * refusal already makes the library try them. */
+/* Returns the result for a request that has ended with `rv`. If the token has refused the mechanism
+ * and other members' tokens have it, this sets a fault that sends the client library to them. That
+ * is skipped for a resident key, which exists only in certain members' tokens: the refusal itself
+ * makes the library try those members. */
 static CK_RV check_mechanism(struct context *context, const Craton__Crypt *crypt, CK_RV rv)
 {
 	if ((rv != CKR_MECHANISM_INVALID && rv != CKR_FUNCTION_NOT_SUPPORTED) || !crypt->mechanism)
@@ -79,9 +80,9 @@ static CK_RV take(struct context *context, CK_MECHANISM **mechanism, struct load
 	const Craton__Crypt *crypt = context->request->crypt;
 	context->mechanism = mechanism_find(crypt->mechanism->type);
 	if (!context->mechanism.form) {
-		/* An unknown mechanism may be a vendor's that only other members' tokens have, and
-		 * that the survey may not cover. mechanism_offered then sets a fault, which sends
-		 * the library to those members. */
+		/* This node does not know the mechanism. It may be a vendor's mechanism that only
+		 * other members' tokens have. In that case mechanism_offered sets a fault, which
+		 * sends the client library to those members. */
 		CK_RV offered = mechanism_offered(context, crypt->mechanism,
 		                                  rules_use_of(crypt->kind));
 		if (offered == CKR_FUNCTION_FAILED)
@@ -96,8 +97,9 @@ static CK_RV take(struct context *context, CK_MECHANISM **mechanism, struct load
 	return rv == CKR_OK ? key_may(context, *key, crypt) : rv;
 }
 
-/* Performs a single-part operation in the token. A call that is repeated after a failure uses no
- * preinitialised session, because the token may have lost those sessions too. */
+/* Performs a single-part operation in the token. To save time, it may use a session on which
+ * C_SignInit was called in advance. A retry after a failure does not, because the token may have
+ * lost those sessions too. Neither does a key in the node's second token. */
 static CK_RV operate_whole(struct context *context, const struct key_call *call,
                            CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
@@ -124,7 +126,8 @@ static CK_RV decrypt_whole(struct context *context, const struct key_call *call,
 
 	CK_RV rv = operate_whole(context, call, &plain, key, out);
 
-	/* The token's owner may have restricted a resident key to the mechanism with padding. */
+	/* A resident key belongs to the token's owner, who may have allowed it only the mechanism
+	 * with padding. In that case the token removes the padding. */
 	if (rv == CKR_MECHANISM_INVALID && key->resident)
 		return operate_whole(context, call, mechanism, key, out);
 	if (rv != CKR_OK)
@@ -161,10 +164,11 @@ static bool lacks_end_of_block(const struct key_call *call)
 	return is_stream && call->data.size % AES_BLOCK_SIZE != 0;
 }
 
-/* Runs AES in CTR, CFB or OFB mode on input that ends inside a block, which a TPM's module refuses.
- * That module buffers an application's parts, but the library sends each part as an operation of
- * its own. So the node fills the last block with zeros and cuts the output to size. In these modes,
- * no byte of output depends on later input. */
+/* Runs AES in CTR, CFB or OFB mode on input that ends inside a block. A TPM's module refuses such
+ * input at the end of an operation. It would buffer it in a middle part, but Craton's client
+ * library sends each part as an operation of its own. So the node fills the last block with zeros
+ * and cuts the output to size. That is safe in these modes, because no byte of output depends on
+ * later input. */
 static CK_RV run_whole_blocks(struct context *context, const struct key_call *call,
                               CK_MECHANISM *mechanism, struct loaded_key *key, struct buf *out)
 {
@@ -329,7 +333,7 @@ static CK_RV go_on(struct context *context)
 		context->reply->crypt->more = more;
 	buf_finish(&out);
 
-	/* The operation stays open if the handler is about to run again for this part. */
+	/* Keep the operation open if the node is about to retry this part after a token error. */
 	if (context->failure.is_repeat_due && context->failure.is_bound)
 		return rv;
 	if (rv != CKR_OK || (context->request->crypt->stage == CRATON__CRYPT_STAGE__LAST && !more))

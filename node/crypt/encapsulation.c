@@ -120,9 +120,9 @@ static CK_RV answer_request(struct context *context, enum counter counter)
 	return rv == CKR_OK ? creation_run(context, &kind, &request.wanted, 1) : rv;
 }
 
-/* Fails if the reply has the key but no ciphertext. That can happen to a late retry: the directory
- * keeps the ciphertext of a token object only for a limited time, and a backup does not contain it.
- */
+/* Handles C_EncapsulateKey. Fails if the reply would have the new key but no ciphertext. That can
+ * happen to a late retry, which is answered from the stored result of the first attempt. The
+ * ciphertext is stored only for a limited time, and a backup does not contain it. */
 CK_RV answer_encapsulate_key(struct context *context)
 {
 	CK_RV rv = answer_request(context, COUNTER_ENCAPSULATE);

@@ -35,7 +35,9 @@ static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *objec
 	if (object_is_resident(object))
 		return resident_load(context, epoch, object, out);
 
-	/* If this token cannot load such a key, the library is told to try another member. */
+	/* If this token may be the wrong one for the key, a failure to load it tells the client
+	 * library to try another member. That applies to a sealed (wrapped) key, and to a kind of
+	 * key that other members are known to load. */
 	bool is_left_to_others = object->sealed || proofs_open_elsewhere(context->node, object);
 	struct key_cache *key_cache = context->node->key_cache;
 	if (is_checked)
@@ -48,8 +50,9 @@ static CK_RV load(struct context *context, uint64_t epoch, Craton__Object *objec
 	return context_check_rv(context, rv);
 }
 
-/* Reads a token object's key from the directory and loads it. No lock is held during that time, so
- * the cache's epoch is read first: it shows later whether the key has been destroyed in between. */
+/* Reads a token object's key from the directory and loads it. No lock is held, so the key may be
+ * destroyed between these two steps. The cache's count of removals (`epoch`) is therefore read
+ * first, which lets the cache detect that. */
 static CK_RV load_stored(struct context *context, const struct id *id, struct loaded_key **out)
 {
 	struct node *node = context->node;
@@ -78,8 +81,8 @@ static CK_RV load_carried(struct context *context, const Craton__ObjectRef *ref,
 	if (rv != CKR_OK)
 		return rv == CKR_OBJECT_HANDLE_INVALID ? CKR_KEY_HANDLE_INVALID : rv;
 
-	/* The seal of this object wraps no key and is only a MAC. object_find has verified that
-	 * MAC, so the seal is dropped. */
+	/* The object has no secret value, so its field `sealed` holds only a MAC and no wrapped
+	 * key. object_find has verified that MAC, so the field is dropped. */
 	if (found.object->sealed->kind == SEALED_NO_KEY) {
 		craton__sealed__free_unpacked(found.object->sealed, NULL);
 		found.object->sealed = NULL;

@@ -48,10 +48,11 @@ static CK_RV check_algorithm(struct context *context, const struct key_call *cal
 	return token_failure_check_algorithms(context, needed);
 }
 
-/* Three kinds of input are checked here even if all tokens are alike. A MAC of the wrong length
- * crashes some modules. More data than RSA can take ends SoftHSM's process and disables NSS's FIPS
- * token. Keys with a parameter set, such as ML-DSA, have fixed lengths, which not every token
- * checks. */
+/* Checks a call before it goes to the token, and returns CKR_OK or the code for the application.
+ * The node checks the input if the members' token models differ, and always in three cases. A MAC
+ * of the wrong length crashes some modules. More data than RSA can take ends SoftHSM's process and
+ * disables NSS's FIPS token. Keys with a parameter set, such as ML-DSA, need inputs of fixed
+ * lengths, which not every token checks. */
 CK_RV key_call_admit(struct context *context, const struct key_call *call)
 {
 	CK_RV refusal = rights_check_call(context->client->rights, call);
@@ -62,8 +63,8 @@ CK_RV key_call_admit(struct context *context, const struct key_call *call)
 	if (encrypts_without_tag(call))
 		return CKR_MECHANISM_PARAM_INVALID;
 
-	/* No survey covers a second token, so it is treated as if the members' token models
-	 * differed. */
+	/* The node has not tested how its second token ([resident]) behaves. So a call with a key
+	 * in that token is checked as strictly as if the members' token models differed. */
 	bool are_unlike = proofs_are_tokens_unlike(context->node) ||
 	                  (context->resident_key && context->resident_key->is_in_second_token);
 	CK_RV undefined = are_unlike ? input_check_undefined(call) : CKR_OK;
@@ -78,7 +79,7 @@ CK_RV key_call_admit(struct context *context, const struct key_call *call)
 	return CKR_OK;
 }
 
-/* ---- The survey's answers */
+/* ---- Results of the survey, in which the node has made test calls to its token */
 
 bool key_call_needs_whole(const struct context *context, const struct key_call *call)
 {
@@ -97,9 +98,10 @@ bool key_call_needs_whole(const struct context *context, const struct key_call *
 	return false;
 }
 
-/* Returns true if, in the survey, the token has answered a wrong input with `rv` where the standard
- * prescribes `verdict`. The answers for the call's own mechanism decide. If the survey has not
- * tested that mechanism, any other with the same use counts. */
+/* Returns true if `rv` is this token's own code for the standard's error `verdict`. That is so if
+ * the token has returned `rv` in a test with a wrong input, where the standard prescribes
+ * `verdict`. The tests of the call's own mechanism decide. If there are none, a test of the same
+ * function with any other mechanism counts. */
 static bool is_code_learned(const struct question_answers *answers, const struct key_call *call,
                             CK_RV verdict, CK_RV rv)
 {
@@ -157,9 +159,9 @@ static bool is_parameter_refused(const struct context *context, const struct key
 
 /* ---- Verdicts: codes that blame the input, such as CKR_SIGNATURE_INVALID */
 
-/* Returns true if `rv` is known to be this token's code for a wrong input to such a call. For an
- * unwrap any vague code counts: tokens give no clear reason for a malformed private key, and the
- * survey does not test that case. */
+/* Returns true if `rv` is known to be this token's code for a wrong input to such a call. For
+ * C_UnwrapKey, any code that gives no reason counts, such as CKR_GENERAL_ERROR. Tokens return such
+ * codes for a malformed private key, and the node's tests of its token do not cover that case. */
 static bool is_known_verdict(const struct context *context, const struct key_call *call, CK_RV rv)
 {
 	return (call->use == CKF_UNWRAP && answer_classify(rv) == ANSWER_AMBIGUOUS) ||
@@ -191,8 +193,9 @@ static bool fails_at_init(const struct context *context, const struct key_call *
 }
 
 /* Returns true if the token's code `rv` can be blamed on the application's input. To find out, the
- * node makes a control call: the same function with a correct input of its own, which must not get
- * that code. The outcome is kept for the request's repetitions. */
+ * node makes a control call: it calls the same function with a correct input of its own. The token
+ * must not return `rv` for that call too. The result is kept, so that a retry of the request makes
+ * no second control call. */
 static bool passes_control(struct context *context, const struct key_call *call,
                            const struct call_keys *keys, CK_RV rv)
 {
@@ -210,7 +213,8 @@ static bool passes_control(struct context *context, const struct key_call *call,
 	return is_passed;
 }
 
-/* Returns `verdict` in place of the vague code `rv` if the call fails twice and the control call
+/* Handles a code `rv` that gives no reason, such as CKR_GENERAL_ERROR. Returns `verdict`, the
+ * standard's code for a wrong input, if the call fails twice and a control call with correct input
  * passes. The control call runs between the two failures, so that a single fault of the device
  * cannot explain both. */
 static CK_RV confirm_verdict(struct context *context, const struct key_call *call,
@@ -225,11 +229,12 @@ static CK_RV confirm_verdict(struct context *context, const struct key_call *cal
 	return is_passed && !has_fault ? verdict : result;
 }
 
-/* Returns true if the library need not ask other members once this token has found the input wrong.
- * After an unwrap it normally asks them, because another token may open a wrapped key that this one
- * cannot. The exception is a secret key under a padding that anyone can alter. A more lenient token
- * would make a key of garbage, and asking it only after some failures would reveal where the
- * padding is valid. */
+/* Returns true if the client library need not try other members once this token has found the input
+ * wrong. After C_UnwrapKey it normally tries them, because another token may open a wrapped key
+ * that this one cannot. The exception is a secret key that is wrapped with PKCS #1 v1.5 or a block
+ * cipher's padding, which detect no tampering. A more lenient token would turn a bad input into a
+ * garbage key. Trying that token only after some failures would also reveal which inputs have a
+ * valid padding. */
 static bool is_verdict_final(const struct key_call *call)
 {
 	const struct mechanism_facts *facts = input_get_facts(call);
@@ -293,8 +298,9 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 	if (rv == CKR_OK || context->reply->fault != CRATON__FAULT__FAULT_NONE)
 		return rv;
 
-	/* A wrong padding that the node itself has found needs no translation. An empty ciphertext
-	 * lacks the padding too, but goes on, so that it gets the code for a wrong length. */
+	/* If the node itself has found the padding wrong, `rv` is the standard's code already. The
+	 * exception is an empty ciphertext, which fails input_check: it is handled below, and gets
+	 * the code for a wrong length. */
 	if (context->failure.has_wrong_padding && input_check(call) == CKR_OK)
 		return rv;
 
@@ -311,7 +317,8 @@ CK_RV key_call_judge(struct context *context, const struct key_call *call,
 	if (!resident && rv == CKR_MECHANISM_INVALID && !key_call_is_surveyed(context, call))
 		return rv;
 
-	/* The call may have failed because the owner has removed or replaced the key. */
+	/* A resident key belongs to the token's owner. The call may have failed because the owner
+	 * has removed or replaced that key. */
 	CK_RV changed = resident ? resident_compare(context, resident) : CKR_OK;
 	if (changed != CKR_OK)
 		return changed;

@@ -34,9 +34,11 @@ CK_RV key_check_length(struct context *context, const struct loaded_key *key)
 		"the node's token can't remove the padding with which the key was sealed");
 }
 
-/* Returns the data by which the key's rules judge the call. They get the real data only in a
- * single-part operation, because one part does not show whether the whole has the form of a digest.
- * A TRY request for PSS has no data, and is judged as a digest of the hash in its parameter. */
+/* Returns the data to use when the call is checked against the key's restrictions, which may allow
+ * only data that has the form of a digest. A single-part operation gives its real data. A
+ * multi-part operation gives none, because one part does not show the form of the whole. A TRY
+ * request, which only asks whether the operation could begin, has no data. For PSS it gives zeros,
+ * as many as a digest of the parameter's hash has bytes. */
 static struct bytes find_shown_data(const Craton__Crypt *crypt)
 {
 	static const uint8_t any_digest[64];

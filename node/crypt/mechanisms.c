@@ -6,9 +6,9 @@
 #include "node/proof/proof.h"
 #include <stdlib.h>
 
-/* Returns true if the request derives or unwraps with a resident key. The token may be able to do
- * that with a mechanism that is missing from its survey, because the survey leaves out the types of
- * key that the token cannot seal. */
+/* Returns true if the request derives or unwraps with a resident key, which stays in its owner's
+ * token. The token may then support a mechanism that is missing from the node's list. That list
+ * comes from tests, which skip the key types that the token cannot wrap for storage. */
 static bool uses_resident_key(const struct context *context)
 {
 	const Craton__Request *request = context->request;
@@ -117,8 +117,10 @@ static bool is_listed_size(const Craton__MechanismInfo *info, const struct attri
 	       (size >= info->key_size_min && size <= info->key_size_max);
 }
 
-/* A common size is allowed even outside the token's listed range, because tokens often do more than
- * they list: SoftHSM lists 1024 bits for DSA, and generates 3072. */
+/* Checks the size that the template asks for in its attribute `bits`. The size must not exceed the
+ * limit in the node's settings. It must also be in the token's listed range, or else be a commonly
+ * used size. Tokens often do more than they list: SoftHSM lists 1024 bits for DSA, and generates
+ * 3072. */
 CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type,
                            const struct attribute_list *wanted, CK_ATTRIBUTE_TYPE bits)
 {
@@ -135,8 +137,9 @@ CK_RV mechanism_check_size(struct context *context, CK_MECHANISM_TYPE type,
 	return may_work ? CKR_OK : CKR_ATTRIBUTE_VALUE_INVALID;
 }
 
-/* Returns false for an RSA public exponent that is even or longer than the modulus. No prime fits
- * an even exponent, so a token might search for ever. */
+/* Returns false for an RSA public exponent that is even or longer than the modulus. Key generation
+ * needs primes p for which p - 1 is coprime to the exponent. An even exponent has no such prime, so
+ * a token might search for ever. */
 static bool is_usable_exponent(const ProtobufCBinaryData *exponent, uint64_t modulus_bits)
 {
 	size_t zeros = 0;

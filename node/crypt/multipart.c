@@ -119,10 +119,10 @@ static struct multipart *find_silent_locked(struct multiparts *multiparts)
 	return longest;
 }
 
-/* Returns true if one more operation would still leave half of the token's sessions to other calls.
- * To find out, it opens as many sessions as that takes, and releases the lock while it does. A
- * token with a single session passes too, because its operations are buffered and hold no session
- * (backend/key/use/parts.h). */
+/* Returns true if one more operation stays within count_max, and still leaves half of the token's
+ * sessions to other calls. To find out, it tries to open that many sessions, and releases the lock
+ * while it does. A token with a single session passes too, because the node then buffers each
+ * operation's input and holds no session for it (backend/key/use/parts.h). */
 static bool has_room_locked(struct multiparts *multiparts)
 {
 	size_t open = 0, wanted = 0;
@@ -138,8 +138,9 @@ static bool has_room_locked(struct multiparts *multiparts)
 	       (open == 1 || open >= 2 * (multiparts->count + 1));
 }
 
-/* Returns true if `client` may open an operation beyond the limit. One client may reach the limit
- * alone, so clients without an open operation may exceed count_max by half. */
+/* Returns true if `client` may open an operation beyond the limit. A single client can use up the
+ * whole limit, which would lock out the others. So a client without an open operation may still
+ * open one, until the total is 1.5 times count_max. */
 static bool has_reserve_locked(const struct multiparts *multiparts, const char *client)
 {
 	for (const struct multipart *m = LIST_FIRST(&multiparts->list); m; m = LIST_NEXT(m, link))
@@ -160,9 +161,10 @@ static void report_eviction(const char *client)
 }
 
 /* Reserves a place for one more operation, and returns false if there is none. If all places are
- * taken, it evicts the operation that has been idle longest. That operation's struct still belongs
- * to its connection. Only its session and key are taken, and once it is off the list and marked as
- * ended, no other thread touches these. */
+ * taken, it evicts the operation that has been idle longest. Eviction takes only that operation's
+ * token session and key; its connection still owns the struct. They can be released without the
+ * lock, because no other thread touches them once the operation is off the list and marked as
+ * ended. */
 static bool take_place(struct multiparts *multiparts, const char *client)
 {
 	struct multipart ended = { .state = MULTIPART_ENDED };
@@ -251,9 +253,9 @@ static bool has_own_iv(const struct multipart *multipart)
 	return mechanism_new_iv(multipart->mechanism, &iv);
 }
 
-/* Refuses a new operation for lack of sessions. The reply says whether the open operations make
- * progress, in which case the library keeps retrying for longer. Idle operations are evicted, so a
- * lack of progress means that the token hangs. */
+/* Refuses a new operation for lack of sessions. The reply says whether an open operation has
+ * recently finished a request. If so, the client library keeps retrying for longer. If not, the
+ * token probably hangs, because an operation that was merely idle would have been evicted. */
 static CK_RV refuse_as_busy(struct context *context)
 {
 	struct multiparts *multiparts = context->node->multiparts;
@@ -399,9 +401,9 @@ static bool can_go_back(const struct context *context, const struct multipart *m
 	       !(context->failure.is_bound && has_own_iv(multipart));
 }
 
-/* Returns true if the failed operation is worth repeating in a single part, which is the only form
- * that some tokens have for a mechanism. That may be the cause if `rv` is a clear refusal, or a
- * vague code that has come twice. */
+/* Returns true if the failed multi-part operation is worth repeating in a single part. Some tokens
+ * support a mechanism only in that form. This is a possible cause if the failure is not transient:
+ * `rv` either blames the call itself, or has now been returned twice. */
 static bool may_work_whole(const struct context *context, const struct multipart *multipart,
                            const struct key_call *call, CK_RV rv)
 {
@@ -410,8 +412,9 @@ static bool may_work_whole(const struct context *context, const struct multipart
 	       input_check(call) == CKR_OK && can_go_back(context, multipart, rv);
 }
 
-/* Repeats the request's part with the operation turned into a single-part one. If the data is too
- * large for that, it returns `first_rv`, the code of the multi-part call, which says more. */
+/* Retries the request's part after switching the operation to buffer its input for a single-part
+ * token call. If the data is too large for that, it returns `first_rv`. That is the code of the
+ * failed multi-part call, which is more useful to the application. */
 static CK_RV feed_whole(struct multipart *multipart, const Craton__Crypt *crypt, CK_RV first_rv,
                         struct buf *out)
 {
@@ -423,8 +426,9 @@ static CK_RV feed_whole(struct multipart *multipart, const Craton__Crypt *crypt,
 	               : rv;
 }
 
-/* Marks the position before this part. If the handler runs again after a token error, it restarts
- * the operation instead, and replays the input up to that mark. */
+/* Prepares the operation for the request's part. Normally it marks the current position in the
+ * input. If this is a retry of the part after a token error, it restarts the operation in the token
+ * instead, and replays the input up to that mark. */
 static CK_RV prepare_part(struct context *context, struct multipart *multipart)
 {
 	if (!context->failure.is_bound || !context->failure.repeats) {

@@ -9,8 +9,9 @@
 #include "node/resident/residents.h"
 #include "store/level.h"
 
-/* The results of option trials are kept in one atomic word. Its low 16 bits are the options that
- * have been tried, and its high 16 bits those that the token has ignored. */
+/* An option is an optional field of a mechanism's parameter, such as an OAEP label. The node tests
+ * whether the token ignores options, and keeps the results in one atomic word. The low 16 bits are
+ * the options that have been tested, and the high 16 bits those that the token has ignored. */
 #define IGNORED_SHIFT 16
 
 static bool refuses_parameter(CK_RV rv)
@@ -25,9 +26,9 @@ static CK_RV run_trial(struct context *context, const struct key_call *call,
 	if (!resident)
 		return option_try_public_key(trial, &call->key);
 
-	/* The token's own log shows the trial as a use of the key, so the audit trail counts it
-	 * too. A trial whose parameter the token refuses is not counted, because it is repeated for
-	 * every call with that parameter. */
+	/* The trial is a test operation with the real key. The token's own log shows it as a use of
+	 * that key, so the node's audit trail counts it too. A trial whose parameter the token
+	 * refuses is not counted, because it is repeated for every call with that parameter. */
 	CK_RV rv = option_try_resident_key(trial, resident);
 	if (!refuses_parameter(rv))
 		residents_count_proof(node->residents, resident->object->slot,
@@ -57,9 +58,9 @@ static atomic_uint *find_results(const struct context *context, const struct key
 	return &results->oaep_unwrap;
 }
 
-/* Sets *is_ignored if the token ignores an option of the call. Unless earlier trials have shown
- * that already, it runs one with the `resident` key, or with a public key if `resident` is NULL.
- * Returns the token's code if that trial fails. */
+/* Sets *is_ignored if the token ignores an optional field of the call's parameter, such as an OAEP
+ * label. If no earlier result is stored, it runs a trial (a test operation) with the `resident`
+ * key, or with a public key if `resident` is NULL. Returns the token's code if that trial fails. */
 static CK_RV try_options(struct context *context, const struct key_call *call, CK_FLAGS use,
                          const struct loaded_key *resident, bool *is_ignored)
 {
@@ -97,9 +98,10 @@ static CK_RV refuse_option(struct context *context)
 
 /* ---- Public keys */
 
-/* Returns the operation (a CKF_ flag) with which to try the call's options, or 0 if no trial is
- * needed. EdDSA is tried even if the survey covers it, because the survey may have used only one of
- * its curves. */
+/* Returns the operation (a CKF_ flag) with which to test whether the token obeys the call's
+ * parameter, or 0 if no test is needed. A mechanism that the node has tested at its start (the
+ * survey) needs none. The exception is EdDSA, because the survey may have used only one of its
+ * curves. */
 static CK_FLAGS choose_public_use(const struct context *context, const struct key_call *call)
 {
 	if (call->row.type != CKM_EDDSA && key_call_is_surveyed(context, call))
@@ -111,7 +113,9 @@ static CK_FLAGS choose_public_use(const struct context *context, const struct ke
 	return call->row.type == CKM_RSA_PKCS_OAEP ? call->use & CKF_ENCRYPT : 0;
 }
 
-/* If the token refuses the trial, the real call goes ahead and gets the token's own code. */
+/* Refuses a call with a public key if a test operation shows that the token ignores a field of the
+ * parameter. If the token refuses that test, the real call goes ahead and gets the token's own
+ * code. */
 CK_RV option_check_public_key(struct context *context, const struct key_call *call)
 {
 	CK_FLAGS use = choose_public_use(context, call);
@@ -127,7 +131,8 @@ CK_RV option_check_public_key(struct context *context, const struct key_call *ca
 
 /* ---- Resident keys */
 
-/* Returns the operation (a CKF_ flag) with which to try the call's options, or 0 for no trial. */
+/* Returns the operation (a CKF_ flag) with which to test whether the token obeys the call's
+ * parameter, or 0 for no test. */
 static CK_FLAGS choose_resident_use(const struct key_call *call)
 {
 	switch (call->wire->parameter_case) {
@@ -145,9 +150,10 @@ static CK_FLAGS choose_resident_use(const struct key_call *call)
 	}
 }
 
-/* Tries the call's options with the resident key. A trial differs from the real call: it unwraps
- * with a template of its own, and always encrypts with a secret key. A token that refuses the trial
- * for such a reason may still serve the call. So the call goes ahead, and the trial is not
+/* Runs a trial (a test operation) with the resident key, to see whether the token obeys the call's
+ * parameter. The trial differs from the real call: it unwraps with a template of its own, and with
+ * a secret key it encrypts even if the call decrypts. A token that refuses the trial because of
+ * such a difference may still serve the call. So the call goes ahead, and the trial is not
  * repeated. */
 static CK_RV try_resident_options(struct context *context, const struct key_call *call,
                                   CK_FLAGS use, bool *is_ignored)
@@ -174,7 +180,8 @@ static CK_RV try_resident_options(struct context *context, const struct key_call
 	return CKR_OK;
 }
 
-/* Returns true if a release up to 0.5.0 may have made the call's input while ignoring an option. */
+/* Returns true if the call's input may be a ciphertext that a release up to 0.5.0 made on a token
+ * that ignored a field of the parameter. Such ciphertexts must still decrypt. */
 static bool allow_old_format(struct context *context, const struct key_call *call)
 {
 	uint32_t founded;
@@ -186,9 +193,9 @@ static bool allow_old_format(struct context *context, const struct key_call *cal
 	if (opens_with_secret_key(call))
 		return true;
 
-	/* Any such input was encrypted by the node's own token, with the public half of the key. If
-	 * the survey does not cover OAEP, only a trial shows whether that token ignores the option.
-	 */
+	/* The call uses a private key, so an old ciphertext was made by the node's own token, with
+	 * the public key. If the node has not tested OAEP at its start (the survey), it must test
+	 * now whether that token ignores the field. */
 	bool is_ignored = false;
 	if (call->row.type == CKM_RSA_PKCS_OAEP && !key_call_is_surveyed(context, call))
 		try_options(context, call, CKF_ENCRYPT, NULL, &is_ignored);
@@ -220,8 +227,9 @@ CK_RV option_check_resident_key(struct context *context, const struct key_call *
 	if (is_ignored)
 		return refuse_option(context);
 
-	/* A refused unwrap trial proves nothing, so the call goes ahead. The token may have a
-	 * format of its own for wrapped keys, which no trial can produce. */
+	/* If the token refuses to unwrap the node's test value, that proves nothing, so the real
+	 * call goes ahead. The token may have a format of its own for wrapped keys, which the node
+	 * cannot produce. */
 	if (use == CKF_UNWRAP && answer_is_refusal(rv))
 		return CKR_OK;
 

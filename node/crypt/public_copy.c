@@ -138,7 +138,8 @@ static CK_RV perform_call(const struct key_call *call, struct buf *out)
 
 /* ---- The private key */
 
-/* Sets *out to the id of the resident key of which `public_key` is the other half, or to zero. */
+/* Sets *out to the id of the resident private key that has the modulus of `public_key`, or to zero
+ * if there is none. */
 static enum err find_resident_half(const struct context *context,
                                    const struct attribute_list *public_key, struct id *out)
 {
@@ -166,8 +167,8 @@ static CK_RV check_opening(struct context *context, const struct key_call *call,
 	struct loaded_key *key = NULL;
 	ref.id = (ProtobufCBinaryData){ ID_SIZE, private_id->bytes };
 
-	/* Undo the note of this use that key_borrow makes. The audit trail counts the trial as a
-	 * proof of the key, and not as this client's use of it. */
+	/* key_borrow records that this client has used the key. Undo that record: the key is used
+	 * only for the node's own test decryption, which the audit trail counts separately. */
 	size_t noted = context->client->usage.count;
 	CK_RV rv = key_borrow(context, &ref, &key);
 	context->client->usage.count = noted;
@@ -205,9 +206,10 @@ CK_RV public_copy_serve(struct context *context, const struct key_call *call,
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "looking for the private key");
 
-	/* OAEP and PSS are served only for the public half of a resident key. CKF_VERIFY_RECOVER is
-	 * served for every public key, because the slot may list that flag only on account of this
-	 * file. */
+	/* The node computes OAEP and PSS in software only if the matching private key is resident.
+	 * It computes C_VerifyRecover for every public key. The slot may advertise
+	 * CKF_VERIFY_RECOVER only because of this software fallback, and that flag applies to all
+	 * keys. */
 	bool is_served = !id_is_zero(&private_id) || call->use == CKF_VERIFY_RECOVER;
 	if (!is_served || !has_its_parameter(call))
 		return refusal;

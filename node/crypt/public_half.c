@@ -21,8 +21,8 @@ enum err public_half_find_private(const struct context *context, struct bytes mo
 }
 
 /* Sets *out to the id of the slot's private key with this modulus, or to zero unless exactly one
- * matches. If two keys match, one of them is a sealed key, which any member can use, so the holders
- * do not matter. */
+ * key matches. The caller wants to know which members can use the private key. If two keys match,
+ * one of them is stored in the cluster in wrapped form, so every member can. */
 static enum err find_private_half(const struct context *context, struct bytes modulus,
                                   struct id *out)
 {
@@ -39,8 +39,9 @@ static enum err find_private_half(const struct context *context, struct bytes mo
 	return ERR_OK;
 }
 
-/* Lists the holders of the private key with this modulus. The list is empty if one of them has the
- * key in a second token, which no survey covers. */
+/* Lists the members whose tokens hold the private key with this modulus. The list is empty if one
+ * of them has a second token ([resident]). The node has no test results for such a token, so it
+ * cannot tell what that member can decrypt. */
 static enum err list_holders(const struct context *context, struct bytes modulus,
                              struct member_ids *out)
 {
@@ -64,8 +65,9 @@ static enum err list_holders(const struct context *context, struct bytes modulus
 	return err;
 }
 
-/* Checks that at least one of `holders` may be able to decrypt or unwrap (`use`) the result of
- * `call`. Returns CKR_MECHANISM_PARAM_INVALID if their surveys show that none can. */
+/* Checks that at least one of the members in `holders` may be able to decrypt or unwrap (`use`) the
+ * ciphertext that `call` will produce. Returns CKR_MECHANISM_PARAM_INVALID if the test results of
+ * their tokens show that none can. */
 static CK_RV check_opening(struct context *context, const struct key_call *call, CK_FLAGS use,
                            const struct member_ids *holders)
 {

@@ -9,8 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Without a modulus, check value or the like, the attributes do not show that a key was replaced
- * under its old name and handle. Such a key is proved again if its last proof is this old. */
+/* The token's owner may replace a key under its old name and handle. If the key has no modulus,
+ * check value or the like, its attributes do not show that. So the node checks such a key with a
+ * test operation (a proof) before a use, if the last proof is this old. */
 #define BLIND_PROOF_AGE_MS 60000
 
 static struct id get_id(const Craton__Object *object)
@@ -22,7 +23,9 @@ static struct id get_id(const Craton__Object *object)
 
 /* ---- Replies that name the holders */
 
-/* The node knows better than the directory whether it is a holder itself. */
+/* Lists the members that hold the resident key `object`, for a reply. Returns NULL if memory runs
+ * out. The other members come from the replicated directory. This node is listed if `is_holder` is
+ * true, because the directory's entry for it may be outdated. */
 static Craton__KeyHolders *describe_holders(struct node *node, const Craton__Object *object,
                                             bool is_holder)
 {
@@ -67,7 +70,8 @@ static bool set_holders_body(struct context *context, const Craton__Object *obje
 	return reply->holders != NULL;
 }
 
-/* Makes the library try the other holders, and this node again later. */
+/* Replies that this node holds the key but cannot use it at the moment. The client library then
+ * tries the other members that hold it, and this node again later. */
 static CK_RV reply_pending(struct context *context, const Craton__Object *object)
 {
 	set_holders_body(context, object, true);
@@ -87,10 +91,12 @@ static bool is_any_connected(struct node *node, const Craton__KeyHolders *holder
 	return false;
 }
 
-/* Libraries up to 0.4.0 ignore the holders. FAULT_UNABLE sends them to another member, and
- * CKR_DEVICE_REMOVED is their code for the loss of all members. Libraries before 0.3.0 try no
- * further member after that code. So they get FAULT_UNABLE while any holder is listed, even one
- * that this node cannot reach. */
+/* Replies that this node does not hold the resident key, and lists the members that do (the
+ * holders). Client libraries up to 0.4.0 ignore that list, so the code must guide them too.
+ * FAULT_UNABLE sends them to another member. CKR_DEVICE_REMOVED, their code for the loss of all
+ * members, is returned if no holder is connected. Libraries before 0.3.0 try no further member
+ * after CKR_DEVICE_REMOVED. So they get FAULT_UNABLE while any holder is listed, even one that this
+ * node cannot reach. */
 static CK_RV reply_absent(struct context *context, const Craton__Object *object)
 {
 	static const char text[] = "this node does not hold the resident key";
@@ -117,7 +123,8 @@ CK_RV resident_load(struct context *context, uint64_t epoch, Craton__Object *obj
 	struct source_key *key = NULL;
 	CK_RV rv = CKR_USER_NOT_LOGGED_IN;
 
-	/* A proof is a use of the key, which a client without a login must not cause. */
+	/* residents_find may run a test operation with the key. A client must not cause that unless
+	 * it may see the key, which usually needs a login. */
 	if (rules_visible(&context->asker, &attributes)) {
 		enum key_presence presence = residents_find(node->residents, object,
 		                                            context->deadline, &key);
@@ -186,14 +193,19 @@ static bool is_result_checked(const Craton__Request *request, const struct loade
 	       source_key_get_public_key(key->resident);
 }
 
-/* The node wraps each derived key, so that key must not contain the resident one. */
+/* Returns true if the request derives with a mechanism that may copy the base key's bytes into the
+ * new key. The node wraps each derived key and takes it out of the token, so that would export the
+ * resident key. */
 static bool would_copy_key(const Craton__Request *request)
 {
 	return request->body_case == BODY(DERIVE_KEY) &&
 	       rules_may_copy_base(request->derive_key->mechanism->type);
 }
 
-/* Another holder may have the key in a token with the domain keys. */
+/* Refuses to derive, wrap or unwrap with a key in the node's second token, which lacks the
+ * cluster's wrapping keys (the domain keys). The fault sends the client library to other members,
+ * which may have the key in their main token. A request to wrap the key itself gets
+ * CKR_KEY_UNEXTRACTABLE. */
 static CK_RV refuse_in_second_token(struct context *context, const struct loaded_key *key)
 {
 	const Craton__Request *request = context->request;
@@ -238,7 +250,8 @@ CK_RV resident_check_result(struct context *context, const struct token_result *
 	if (verdict == SIGNATURE_UNCHECKED)
 		return confirm_key(context, key);
 
-	/* The token has ignored a part of the parameter. Another holder's token may obey it. */
+	/* The token has signed with another PSS salt length than the parameter asks for. Another
+	 * member's token may obey the parameter. */
 	if (verdict == SIGNATURE_OTHER_SALT) {
 		context->failure.is_refused = true;
 		return CKR_MECHANISM_PARAM_INVALID;
@@ -277,9 +290,10 @@ CK_RV resident_test_own_key(struct context *context, const struct loaded_key *ke
 	return verdict == RETEST_FAILED ? reply_pending(context, key->object) : CKR_OK;
 }
 
-/* A device's failure can come with any code: a TPM gives the same as for a wrong ciphertext, and a
- * YubiHSM may give CKR_ENCRYPTED_DATA_INVALID. So the call is blamed only if it fails twice, and
- * the key passes a proof in between. Returns CKR_OK once that has happened. */
+/* Returns CKR_OK once a failure can be blamed on the call rather than on the device. For that, the
+ * call must fail twice, and the key must pass a test operation in between. The token's code alone
+ * does not tell. A failing TPM gives the same code as for a wrong ciphertext, and a failing YubiHSM
+ * may give CKR_ENCRYPTED_DATA_INVALID. */
 static CK_RV confirm_failure(struct context *context, const struct loaded_key *key)
 {
 	if (context->failure.has_key_passed)
@@ -292,7 +306,10 @@ static CK_RV confirm_failure(struct context *context, const struct loaded_key *k
 	return token_failure_ask_for_repeat(context) ? CKR_FUNCTION_FAILED : CKR_OK;
 }
 
-/* A TPM gives no reason for a wrong ciphertext. */
+/* Translates a code `rv` of the second token that does not blame the call. A code that gives no
+ * reason, such as CKR_GENERAL_ERROR, is kept. After a decryption it becomes the standard's code for
+ * a wrong ciphertext, because that is how a TPM reports one. All other codes become
+ * CKR_DEVICE_ERROR. */
 static CK_RV judge_vague_code(struct context *context, const struct key_call *call, CK_RV rv)
 {
 	context->failure.is_refused = true;
@@ -320,7 +337,8 @@ CK_RV resident_judge_second_token(struct context *context, const struct key_call
 	if (answer_classify(rv) != ANSWER_CALL)
 		return judge_vague_code(context, call, rv);
 
-	/* The buffer was the node's, so this code says that the token cannot take so much data. */
+	/* The node, not the application, has supplied the output buffer, and made it large enough.
+	 * So CKR_BUFFER_TOO_SMALL means that the token cannot take so much data. */
 	if (rv == CKR_BUFFER_TOO_SMALL)
 		rv = call->use == CKF_DECRYPT ? CKR_ENCRYPTED_DATA_LEN_RANGE : CKR_DATA_LEN_RANGE;
 

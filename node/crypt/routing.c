@@ -10,7 +10,8 @@
 #include "node/crypt/public_half.h"
 #include "node/holders.h"
 
-/* Lists the holders that have the request's resident key in a surveyed token. */
+/* Lists the members that hold the request's resident key. Members with a second token ([resident])
+ * are left out, because there are no test results for such a token. */
 static void list_holders(const struct context *context, struct member_ids *out)
 {
 	const ProtobufCBinaryData *key = &context->resident_key->object->id;
@@ -53,9 +54,10 @@ static CK_RV find_route(struct context *context, const struct key_call *call, st
 	return context_fail_err(context, err, "reading the members' answers");
 }
 
-/* Returns true if the members' surveys do not decide who serves this call with a resident key. They
- * cover neither a second token, nor a type of key that the token cannot seal. A private key's
- * signature needs no routing, because the node verifies it before it replies. */
+/* Returns true if the call uses a resident key, and the tokens' test results (surveys) cannot or
+ * need not decide which member serves it. Surveys cover neither a second token, nor a type of key
+ * that the token cannot wrap for storage. They are not needed for a private key's signature,
+ * because the node verifies that signature before it replies. */
 static bool is_beyond_survey(const struct context *context, const struct key_call *call)
 {
 	const struct loaded_key *key = context->resident_key;
@@ -99,9 +101,10 @@ static CK_RV follow_route(struct context *context, const struct key_call *call,
 	return CKR_OK;
 }
 
-/* Checks that the token obeys the call's options with a resident key. The check is skipped if the
- * input may come from a release up to 0.5.0, under which a member's token ignored the option when
- * it encrypted with the key's public half. Such ciphertexts must still decrypt. */
+/* Checks that the token obeys the optional fields of the call's parameter, such as an OAEP label,
+ * with a resident key. The check is skipped if the input may come from a release up to 0.5.0. In
+ * those releases, a token may have ignored the field when it encrypted with the public key. Such
+ * ciphertexts must still decrypt. */
 static CK_RV check_resident_options(struct context *context, const struct key_call *call,
                                     CK_MECHANISM *mechanism, struct route *out)
 {
@@ -138,8 +141,10 @@ CK_RV routing_check(struct context *context, const struct key_call *call, CK_MEC
 	return rv;
 }
 
-/* Trying several formats is safe: they are authenticated, so at most one opens the key. The first
- * format's error is returned, unless a later one says more than that the format is wrong. */
+/* Unwraps the request's key into `object`. Tries each mechanism of `route`, one for each wrapping
+ * format, until one succeeds. That is safe because the formats are authenticated, so at most one
+ * opens the key. If all fail, the first error is returned, unless a later one is
+ * CKR_TEMPLATE_INCONSISTENT or a transient failure. */
 CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECHANISM *mechanism,
                      const struct loaded_key *key, Craton__Object *object)
 {
@@ -148,8 +153,8 @@ CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECH
 		return raw_unwrap_key(context->node->domain, context->node->key_cache, key,
 		                      bytes_of_field(*wrapped), object);
 
-	/* unwrap_key removes CKA_VALUE_LEN from the object, so it is saved for the other formats.
-	 */
+	/* unwrap_key removes CKA_VALUE_LEN from the object. Save the value, so that it can be set
+	 * again before each further mechanism is tried. */
 	uint64_t length = object_number(object, CKA_VALUE_LEN, 0);
 	CK_RV rv = unwrap_key(context->node->domain, mechanism, key, wrapped->data, wrapped->len,
 	                      object);
@@ -168,8 +173,9 @@ CK_RV routing_unwrap(struct context *context, const struct route *route, CK_MECH
 	return rv;
 }
 
-/* The reply keeps the code `rv` beside the fault, so that the application gets it if no member can
- * open the input. */
+/* Returns `rv`. If an unwrap or a decryption has failed, and another member's token knows a further
+ * format, this also sets a fault that sends the client library to the other members. The
+ * application gets `rv` if none of them can open the input. */
 CK_RV routing_pass_on(struct context *context, const struct route *route, CK_RV rv)
 {
 	if (rv == CKR_OK || !route->others_unwrap_more ||

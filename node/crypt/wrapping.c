@@ -23,9 +23,10 @@ static CK_RV of_wrapping_key(CK_RV rv)
 	}
 }
 
-/* Returns true if the members might wrap `object` differently. That is so for a key that the node
- * has generated in software, if their token models differ: tokens encode such a key in different
- * ways, or as a key of another curve, and the survey does not test this. */
+/* Returns true if the members might wrap `object` differently. That is so if the node has generated
+ * the key in software, and the members have different token models. Tokens encode such a key in
+ * different ways, or as a key of another curve, and the node's tests of the tokens do not cover
+ * this. */
 static bool has_no_common_format(const struct context *context, const Craton__Object *object)
 {
 	bool is_node_generated = object->sealed && object->sealed->kind == SEAL_VALUE &&

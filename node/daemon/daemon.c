@@ -104,8 +104,9 @@ static enum err signal_node(pid_t node, struct complaint *complaint)
 	                          "the node keeps its earlier certificates; its log has the cause");
 }
 
-/* The node's reply is only a signal, which cannot say why the reload has failed. So this process
- * finds the cause by loading the same files itself. */
+/* Asks the running node to reload its TLS files, and waits for the result. The node's reply is only
+ * a signal, which cannot say why a reload has failed. So this process finds the cause by loading
+ * the same files itself. */
 enum err reload_request(const struct node_config *config, pid_t node, struct complaint *complaint)
 {
 	struct complaint cause = { "" };
@@ -193,7 +194,8 @@ static bool await_token(struct node *node, const struct daemon_events *events)
 }
 
 /* Warns of each peer that this node cannot reach. A new node serves as soon as it reaches the
- * leader, so such a mistake would otherwise show only at the next election. */
+ * leader, so a wrong address or a blocked port of another peer would otherwise show only at the
+ * next election. */
 static void try_peers(struct node *node, const struct daemon_events *events)
 {
 	struct consensus_status status;
@@ -236,7 +238,8 @@ static bool stop(struct server *server, struct monitor *monitor, struct node *no
                  const struct node_config *config)
 {
 	node_set_state(node, NODE_STOPPING);
-	/* Each of the two steps may take [limits] stop, which can exceed the unit's own timeout. */
+	/* Stopping the server and stopping the node may each take the time [limits] stop. Together
+	 * that can exceed the systemd unit's timeout, so ask systemd for more time. */
 	long long most_us = (2000LL * config->stop_ms) + STOP_MARGIN_US;
 	sd_notifyf(0, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%lld", most_us);
 
@@ -279,8 +282,9 @@ static enum err try_listening(const struct address *address, const char *setting
 	return ERR_OK;
 }
 
-/* Checks all settings before the node's first start. A node that has run before waits if a file or
- * an address is unavailable, so it would take a mistake in its settings for a temporary problem. */
+/* Checks all settings, including that the node can listen on its addresses. This is done only
+ * before the node's first start. At later starts, a missing file or an unavailable address counts
+ * as temporary, and the node waits for it. So a mistake in the settings must be found now. */
 static enum err try_settings(const struct node_config *config, struct complaint *complaint)
 {
 	enum err err = node_config_try(config, complaint);

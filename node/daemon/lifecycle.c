@@ -294,8 +294,9 @@ static enum err open_parts(struct node *node, struct complaint *complaint)
 	else if (err == ERR_OK)
 		err = open_token(node, is_fresh, complaint);
 
-	/* Opening the token has begun the run, with the count of runs that the token stores. This
-	 * call has an effect only if the node has no working token. */
+	/* If the token has opened, this start of the node was counted then, and compared with the
+	 * count of starts that the token stores. This call has an effect only if the node has no
+	 * working token. */
 	if (err == ERR_OK)
 		err = last_run_begin(node->last_run, NULL, complaint);
 
@@ -336,16 +337,16 @@ static void expelled(void *context)
 	node_expel(context);
 }
 
-/* Returns the cluster's era. A node that joins does not know it before it has applied its first
- * snapshot or log entry. */
+/* Returns the cluster's era, a number that grows when the cluster is restored or recovered. A
+ * joining node gets ERA_UNKNOWN until it has applied its first snapshot or log entry. */
 static uint64_t get_era(void *context)
 {
 	struct node *node = context;
 	return directory_applied(node->directory) ? directory_era(node->directory) : ERA_UNKNOWN;
 }
 
-/* Returns the id that marks a cluster as a restored copy of another (SETTING_COPY), or zeros if it
- * is none. */
+/* Returns the id that marks the cluster as a restored copy of another cluster (SETTING_COPY).
+ * Returns zeros if the cluster is not such a copy. */
 static struct id get_copy(void *context)
 {
 	struct node *node = context;
@@ -456,10 +457,10 @@ static void await_cluster(struct node *node)
 	}
 }
 
-/* Handles a founder whose token has served in a cluster, but whose directory is empty. The other
- * founders may still have that cluster, so the node waits for a leader instead of serving. If the
- * directory is still empty then, the leader was elected by founders without state, and the node
- * refuses to found a new cluster. */
+/* Handles a founding node that has no cluster state, although its token records that it has served
+ * in a cluster. The other founders may still have that cluster's state, so the node waits for a
+ * leader instead of serving. If the node still has no state after that, the founders that elected
+ * the leader had none either. The node then refuses to found a new cluster. */
 static enum err await_recorded_cluster(struct node *node, struct complaint *complaint)
 {
 	struct id cluster;
@@ -486,9 +487,10 @@ static enum err await_recorded_cluster(struct node *node, struct complaint *comp
 	               : health_refuse_founding(node->health, complaint);
 }
 
-/* Waits until a directory that was rebuilt after damage has caught up with a leader. Before that it
- * may hold keys that were destroyed, or may not name the domain yet. The node votes while it waits,
- * so a majority can include it. */
+/* If the node has rebuilt its replicated state (the directory) after damage, waits until that has
+ * caught up with a leader. Until then the directory may hold keys that were destroyed, or may not
+ * yet say which wrapping keys (domain) the cluster uses. The node votes while it waits, so a
+ * majority can include it. */
 static enum err await_leader_after_repair(struct node *node, struct complaint *complaint)
 {
 	uint64_t index;
@@ -675,7 +677,8 @@ bool node_close(struct node *node)
 		return false;
 	}
 
-	/* These three read the directory and use the token, so they are destroyed before both. */
+	/* These three parts read the directory and use the token, so they are destroyed before the
+	 * directory and the token are closed. */
 	backups_destroy(node->backups);
 	proofs_destroy(node->proofs);
 	residents_destroy(node->residents);

@@ -53,8 +53,9 @@ enum err node_id_keep(struct node_config *config, uint64_t id, struct complaint 
 	return ERR_OK;
 }
 
-/* A failure is not reported. Without the marker file, the operator only has to add --again to
- * `cratond join`. */
+/* Creates or deletes the marker file that says that the cluster has removed this node. With that
+ * file, `cratond join` sets the old state folder aside by itself. A failure is not reported,
+ * because the operator then only has to add --again to that command. */
 void node_id_note_removed(const struct node_config *config, bool is_removed)
 {
 	struct path path = path_format("%s/" STATE_FOLDER_REMOVED, config->state_folder);

@@ -34,8 +34,9 @@ bool takeover_redirect_output(const struct node_config *config)
 	return is_done;
 }
 
-/* The descriptor is deliberately left open. A POSIX lock ends when the process closes any
- * descriptor of the file, and this lock must last until the process exits. */
+/* Marks this process as a background node that a later start may stop, by locking OFFER_FILE. The
+ * descriptor is deliberately left open. A POSIX lock ends when the process closes any descriptor of
+ * the file, and this lock must last until the process exits. */
 enum err takeover_offer(const struct node_config *config, struct complaint *complaint)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
@@ -46,7 +47,8 @@ enum err takeover_offer(const struct node_config *config, struct complaint *comp
 	                config->state_folder, strerror(errno));
 }
 
-/* The background node is the process that holds the lock on OFFER_FILE. */
+/* Returns the pid of the node that runs in the background on this state folder, or 0 if there is
+ * none. That node holds the lock on OFFER_FILE. */
 pid_t takeover_find(const struct node_config *config)
 {
 	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
@@ -60,8 +62,9 @@ pid_t takeover_find(const struct node_config *config)
 	return is_held ? lock.l_pid : 0;
 }
 
-/* The signal is sent through a pidfd, after a second look at the lock. So it cannot hit another
- * process that has been given the same pid since. */
+/* Stops the node that runs in the background on this state folder, if there is one, and waits for
+ * its exit. The node might exit at any time, and its pid be reused. So this opens a pidfd, checks
+ * that the same pid still holds the lock, and sends SIGTERM through the pidfd. */
 void takeover_take(const struct node_config *config)
 {
 	pid_t pid = takeover_find(config);

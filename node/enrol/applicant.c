@@ -12,7 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define CALL_MS 10000    /* the wait for the sponsor's first message */
+/* The wait for the first message of the sponsor, the member that enrols this host. */
+#define CALL_MS 10000
 #define ANSWER_MS 180000 /* the wait for the domain keys, which the sponsor's token must wrap */
 
 /* ---- The token */
@@ -209,8 +210,9 @@ enum err applicant_create_code(struct applicant *applicant, struct complaint *co
 
 /* ---- One call from the cluster */
 
-/* Refuses a call for an existing member whose state folder is not on this host. The cluster relies
- * on the Raft votes in that folder, so the host must not take the member's id without it. */
+/* Refuses the cluster's attempt to contact this host as the existing member `id`, because that
+ * member's state folder is not here. The cluster relies on the Raft votes in that folder, so the
+ * host must not take the member's id without it. */
 static enum err refuse_lost_folder(const struct node_config *config, uint64_t id,
                                    struct complaint *complaint)
 {
@@ -221,9 +223,9 @@ static enum err refuse_lost_folder(const struct node_config *config, uint64_t id
 	                config->name, id);
 }
 
-/* Refuses the call because the token holds other domain keys than the cluster. The advice covers
- * two cases, since this host cannot tell the cluster's former keys from those of another cluster.
- */
+/* Refuses the enrolment because the token holds other wrapping keys (domain keys) than the cluster.
+ * They may be this cluster's former keys, or those of another cluster. The host cannot tell which,
+ * so the error text gives advice for both cases. */
 static enum err refuse_domain(const struct applicant *applicant, struct complaint *complaint)
 {
 	const char *remedy = "end `cratond join` there, and repeat it with --new-domain";
@@ -239,8 +241,9 @@ static enum err refuse_domain(const struct applicant *applicant, struct complain
 		applicant->config->name, uri_redact(applicant->config->uri).text, remedy);
 }
 
-/* Checks that the sponsor's call fits this host: its member id, its role, and the domain keys in
- * its token. Returns ERR_CONFIG otherwise. */
+/* Checks that the first message (`call`) of the enrolling member fits this host. It compares the
+ * member id, the support for witnesses, and the domain keys in the host's token. Returns ERR_CONFIG
+ * if one of them does not fit. */
 static enum err check_call(const struct applicant *applicant, const struct enrol_call *call,
                            struct complaint *complaint)
 {
@@ -334,8 +337,9 @@ static enum err complete_call(struct applicant *applicant, struct introduction *
 	struct bytes message = { NULL, 0 };
 	enum err err = ERR_OK;
 
-	/* For a trial call, the host always sends its request and waits. The sponsor then closes
-	 * the connection, so the exchange fails and the host keeps no id. */
+	/* With `is_trial`, the enrolling member only inspects this host. The host then always sends
+	 * its request and waits for an answer. The member closes the connection instead of
+	 * answering, so the exchange fails, and the host does not store the member id. */
 	if (call->is_trial || applicant->code || !applicant->is_enrolled)
 		err = exchange_request(applicant, introduction, &message, complaint);
 
@@ -378,9 +382,10 @@ static enum err answer_sponsor(struct applicant *applicant, struct introduction 
 	return err;
 }
 
-/* Decides what to tell the operator about a failed handshake. A stray connection is not reported.
- * ERR_BUSY means that a node has called in order to reach the running member `id`. That is normal
- * if this host is that member, which is stopped for the enrolment. */
+/* Sets or clears the operator's error text after a handshake has failed with `err`, and returns the
+ * error. A stray connection gets no text. ERR_BUSY means that a node expected the running member
+ * `id` at this address. That is normal if this host is that member, and has been stopped for the
+ * enrolment. Otherwise the host lacks that member's state folder. */
 static enum err report_greeting(const struct applicant *applicant, enum err err, uint64_t id,
                                 struct complaint *complaint)
 {

@@ -26,9 +26,10 @@ static void append_der(const X509 *certificate, struct buf *out)
 		out->failed = true;
 }
 
-/* The signature carries all intermediate authorities, because the other side may know only the
- * root. The TLS context's chain has them, whether they come from the certificate's file or from the
- * authority's. */
+/* Signs `data` with the private key of `tls`. `out` gets the signature, the signer's certificate
+ * and all intermediate certificates, because the verifier may know only the root. The intermediates
+ * are taken from the TLS context's chain. That chain is complete, whether they were in the
+ * certificate's file or in the authority's. */
 bool enrol_sign(struct tls *tls, const struct bytes *data, struct buf *storage,
                 struct enrol_signature *out)
 {

@@ -1,5 +1,6 @@
-/* Encodes and decodes the binary messages on a connection to a joining host: the call, the reply
- * and the grant (node/enrol/message.h). */
+/* Encodes and decodes the binary messages on a connection to a joining host (node/enrol/message.h).
+ * These are the cluster's first message (the call), the host's reply, and the message with the
+ * host's certificates and secrets (the grant). */
 #include "node/enrol/enrol_private.h"
 #include <ctype.h>
 #include <string.h>

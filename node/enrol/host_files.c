@@ -125,9 +125,10 @@ static enum err store_file(const char *path, const struct bytes *data, unsigned 
 	                file_strerror(errno));
 }
 
-/* Stores the cluster secret. The packaged systemd unit passes SECRET_FILE to the node as a
- * credential, so the file stays root's there. Elsewhere the node opens the file itself, so it is
- * given to the node's user, and the settings are made to name it. */
+/* Stores the cluster secret in a file. The packaged systemd unit reads SECRET_FILE itself and
+ * passes it to the node as a credential, so under that unit root keeps owning the file. Otherwise
+ * the node opens the file, so the node's user becomes its owner, and [raft] secret_file is set if
+ * it is missing. */
 static enum err store_secret(const struct node_config *config, const struct bytes *secret,
                              struct complaint *complaint)
 {

@@ -110,7 +110,7 @@ static struct caller *make_place(struct enrol_listener *listener, uint64_t sourc
 }
 
 /* Accepts a connection, and starts the thread for its handshake. If that fails, the connection is
- * dropped, because a sponsor calls again. */
+ * just dropped, because the enrolling member connects again. */
 static void start_greeting(struct enrol_listener *listener, const struct introducer *introducer)
 {
 	int fd = accept4(listener->listening, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);

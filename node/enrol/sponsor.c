@@ -69,15 +69,15 @@ struct sponsor_wrap_message {
 	enum err err;
 	struct complaint complaint;
 
-	/* True if the token may have counted the given PIN as wrong. It is set only if the job is
-	 * guarded (node/config/so_pin_guard.h). */
+	/* True if the token may have counted the given PIN as wrong. It is set only if the node
+	 * limits wrong SO PINs and has asked for this flag (node/config/so_pin_guard.h). */
 	bool may_be_wrong_pin;
 };
 
 /* Logs in with the administrator's PIN as a separate step, so that the failure of another step is
  * not taken for a wrong PIN. A token may report a wrong PIN with any code, so every failed login
- * counts, except ERR_BUSY. That means the token has refused the login because of another session.
- */
+ * sets `may_be_wrong_pin`. The exception is ERR_BUSY, which means that the token has refused the
+ * login because of another session. */
 static enum err try_given_pin(const struct token_config *token, const struct secret *so_pin,
                               struct sponsor_wrap_message *result)
 {
@@ -93,8 +93,8 @@ static enum err try_given_pin(const struct token_config *token, const struct sec
 }
 
 /* Wraps the domain keys, or only verifies the PINs if `request` is NULL. Returns ERR_BUSY for an
- * error that may pass. The node then lends its token to the worker and tries again, so a wrong PIN
- * must never give ERR_BUSY. */
+ * error that may be transient. The node then closes its own sessions and runs the worker again with
+ * the same PIN. So a wrong PIN must never give ERR_BUSY, or the token would count it twice. */
 static enum err use_token(const struct token_config *token, const struct secret *so_pin,
                           const struct enrol_request *request, struct buf *wrapped,
                           struct complaint *complaint)
@@ -174,7 +174,8 @@ struct wrap_job {
 	struct bytes so_pin;
 	const struct enrol_request *request;
 
-	/* The id of the cluster's domain. The token may hold older and newer ones too. */
+	/* The id of the cluster's domain, which is its set of wrapping keys. The token may hold the
+	 * keys of older and newer domains too. */
 	const uint8_t *domain;
 
 	/* True if the node must learn whether the PIN was wrong (node/config/so_pin_guard.h). */
@@ -255,9 +256,10 @@ static enum err run_job(struct node *node, struct wrap_job *job, deadline_ms dea
 	return err;
 }
 
-/* Runs the job, under the guard against wrong SO PINs if the node offers resident keys. A guard
- * that is set stays in force after the offers are removed, since the token still has the keys. A
- * worker that has crashed or hung counts as having tried a wrong PIN. */
+/* Runs the job. Some tokens erase themselves after a few wrong SO PINs, which would destroy
+ * resident keys. So a node that offers such keys uses a guard, which blocks further PINs after a
+ * wrong one. A block stays in force after the offers are removed, because the token still has the
+ * keys. A worker that has crashed or hung counts as having tried a wrong PIN. */
 static enum err run_guarded_job(struct node *node, struct wrap_job *job, deadline_ms deadline,
                                 struct complaint *complaint)
 {

@@ -57,8 +57,8 @@ static enum err check_revocation(const struct sponsor_call *call, const struct k
 	                     : complain(complaint, err, "the revocations cannot be read");
 }
 
-/* Checks that the host's name, protection level and keys are those to which the join code is bound.
- */
+/* Checks that this host is the one that has shown the join code. The code is bound to the host's
+ * name, its protection level and its public keys, so all of these must match. */
 static enum err check_commitment(const struct sponsor_call *call, struct complaint *complaint)
 {
 	struct join_offer offer = {
@@ -70,8 +70,8 @@ static enum err check_commitment(const struct sponsor_call *call, struct complai
 		                   call->reply.is_enrolled ? 0 : SHA256_SIZE },
 	};
 
-	/* The code is bound to the encoding in the host's key file, which may differ from that in
-	 * its certificate. So each encoding is tried. */
+	/* The join code covers a hash of the host's TLS key, as encoded in the host's key file. The
+	 * certificate may encode the same key differently, so each encoding is tried. */
 	for (size_t i = 0; i < call->introduction.key.count; i++) {
 		offer.tls_key = (struct bytes){ call->introduction.key.hashes[i], SHA256_SIZE };
 		if (join_code_matches(call->code, &offer))

@@ -3,8 +3,8 @@
 #include "node/proof/proof_view.h"
 #include "store/object/resident.h"
 
-/* The finding whether all members' tokens are hardware. node->hardware_verdict caches it in one
- * number: the verdict, plus VERDICT_COUNT times the applied log index at which it was found. */
+/* Says whether all members' tokens are hardware. node->hardware_verdict caches the answer in one
+ * number: the applied log index at which it was found, times VERDICT_COUNT, plus this value. */
 enum hardware_verdict {
 	VERDICT_UNKNOWN,
 	VERDICT_NO_RECORD,
@@ -25,9 +25,10 @@ static enum hardware_verdict judge_records(const struct proof_view *view)
 	return verdict;
 }
 
-/* Reads the verdict, from the cache if the directory is unchanged. It is cached because nearly
- * every new client process asks for it, and the records are large. The index is read before the
- * records, so a cached verdict is never older than its index. */
+/* Finds out whether all members' tokens are hardware. The answer is cached until the next log entry
+ * is applied, because nearly every new client process asks for it, and the members' records are
+ * large. The log index is read before the records, so a cached answer is never older than the index
+ * stored with it. */
 static enum err read_verdict(struct node *node, enum hardware_verdict *out)
 {
 	struct proof_view *view;
@@ -47,7 +48,8 @@ static enum err read_verdict(struct node *node, enum hardware_verdict *out)
 	return ERR_OK;
 }
 
-/* In a new cluster no member has a record yet, and the node's own token decides. */
+/* Sets *out to CKF_HW_SLOT if all members' tokens are hardware, and otherwise to 0. In a new
+ * cluster no member has recorded its token yet, so this node's own token decides. */
 enum err hardware_read_flags(struct node *node, CK_FLAGS *out)
 {
 	enum hardware_verdict verdict;

@@ -1,5 +1,6 @@
-/* Gets the token's survey, either from the cache or by running it in a worker process. The node
- * closes the token while the worker runs, because some tokens serve one process at a time. */
+/* Gets the survey, the results of testing what the token can do. It comes either from the cache, or
+ * from running the tests in a worker process. The node closes the token while the worker runs,
+ * because some tokens serve one process at a time. */
 #include "backend/survey/cache.h"
 #include "backend/key/held.h"
 #include "backend/survey/sample.h"
@@ -101,15 +102,16 @@ static enum err load_or_survey(struct health *health, const struct survey_settin
 	if (err != ERR_OK)
 		return err;
 
-	/* Mark the survey of a token that has been failing as doubtful, so that it does not stay in
-	 * force after the token's repair. */
+	/* If the token has been failing its self-test, mark these results as doubtful. They are
+	 * then not cached, so they do not outlast the token's repair. */
 	found->is_doubtful |= health_was_failing(health);
 	survey_cache_save(cache, found);
 	if (capabilities_have_keys(found))
 		return ERR_OK;
 
-	/* A token that supports no kind of key is surveyed again later. Its operator may change its
-	 * policy, and the token's identity would not show that. */
+	/* The token supports no kind of key, so test it again later. Its operator may change the
+	 * token's policy, and the node cannot see that in the token's info or list of
+	 * mechanisms. */
 	health->next_probe_ms = deadline_in(BETWEEN_PROBES_MS);
 	return refuse_token(health, why);
 }
@@ -170,8 +172,8 @@ enum err health_probe(struct health *health, struct complaint *why)
 
 /* ---- The test whether the token reveals non-extractable keys */
 
-/* Returns a bit for each of copying_mechanisms that the survey has excluded, so that the test
- * avoids it. */
+/* Returns a bit for each of copying_mechanisms with which the token's module has crashed or hung in
+ * earlier tests. health_test_disclosure avoids these mechanisms. */
 static unsigned find_crashing_mechanisms(const struct capabilities *found)
 {
 	unsigned crashing = 0;

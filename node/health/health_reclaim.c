@@ -12,13 +12,15 @@
 /* The least time that a pause waits for short token calls to end. */
 #define DRAIN_MS 100
 
-/* A pause is announced this long in advance, so that long uses of the token can end. */
+/* The range and step of the time by which a pause of the token is announced in advance. That time
+ * lets long work, such as a multi-part operation, end before the pause. */
 #define NOTICE_MS_MIN 20
 #define NOTICE_MS_STEP 500
 #define NOTICE_MS_MAX 4000
 
-/* A reinitialisation empties the key cache. So that this seldom happens to a large cache, each
- * loaded key postpones it until this many more objects have been created. */
+/* The module is reinitialised after [token] reclaim_after objects have been created. That empties
+ * the key cache, which is costly if the cache is large. So each loaded key raises the threshold by
+ * this many objects. */
 #define RELOAD_COST 8
 
 /* Recognises a leaking module by its model name. The node cannot test for the leak: it would have
@@ -61,9 +63,10 @@ static bool rest_undisturbed(struct health *health, int64_t ms)
 }
 
 /* Waits for this node's turn, announces the pause, and pauses the token. Returns false if calls are
- * still running. Overlapping long uses never leave a gap, so the announcement holds back new ones.
- * It lasts longer only after 1, 2, 4, ... failed attempts, because a use that never ends would
- * otherwise delay the others each time for nothing. */
+ * still running, or if the wait is interrupted. Long operations can overlap so that the token is
+ * never idle, so new ones must wait while a pause is announced. The announcement is short, except
+ * after 1, 2, 4, 8, ... failed attempts. If it were always long, one operation that never ends
+ * would delay the others at every attempt. */
 static bool pause_in_turn(struct health *health)
 {
 	int64_t failures = health->reclaim_attempts++;

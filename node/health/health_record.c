@@ -32,8 +32,10 @@ enum err health_refuse_founding(const struct health *health, struct complaint *c
 		config->state_folder, cluster, shell_word_quote(config->file).text);
 }
 
-/* A sole founder with an empty state folder and a used token is refused here, before it writes to
- * the folder or counts this start. Its real state folder may only be unmounted. */
+/* Reads from the token the id of the cluster in which it has served. Returns ERR_REFUSED if there
+ * is one, and the node is about to found a cluster alone with an empty state folder. The real state
+ * folder may only be unmounted. The check comes before the node writes to the folder or counts this
+ * start. */
 enum err health_read_record(struct health *health, struct complaint *why)
 {
 	struct node *node = health->node;
@@ -54,7 +56,8 @@ bool health_has_recorded_cluster(const struct health *health)
 	return !id_is_zero(&health->recorded_cluster);
 }
 
-/* The record is written again after each reopening, because the token may have been exchanged. */
+/* Writes the cluster's id to the token, once after each opening of the token. It is repeated
+ * because a reopened token may be a different device. */
 void health_write_record(struct health *health)
 {
 	struct node *node = health->node;
@@ -72,9 +75,10 @@ void health_write_record(struct health *health)
 
 /* ---- The cluster's domain, and the token's */
 
-/* Returns true if the node should wait for other members to send it the directory. That applies to
- * a node that has joined, and to a founder that has lost its state folder. The founder stops
- * waiting once it knows the cluster's id, because it may have to propose the domain itself. */
+/* Returns true if the node should wait for other members to send it the replicated state (the
+ * directory). That applies to a node that has joined, and to a founder that has lost its state
+ * folder. The founder stops waiting once it knows the cluster's id. The directory may not name the
+ * cluster's wrapping keys (its domain) yet, and the founder may have to propose them itself. */
 static bool expects_directory(const struct health *health)
 {
 	struct id cluster;

@@ -1,5 +1,5 @@
-/* The last step of a token's recovery is a new process. For the node's own token, that means a
- * restart of the node. */
+/* The last resort for recovering a token is to load its module in a new process. For the node's own
+ * token, that means a restart of the node. */
 #include "common/base/log/log.h"
 #include "common/status/view.h"
 #include "node/health/health_private.h"
@@ -92,8 +92,8 @@ enum err health_open_or_restart(struct health *health, struct complaint *why)
 	if (err == ERR_OK || !may_restart(health) || !is_reached_by_worker(health))
 		return err;
 
-	/* Try once more before restarting: the device may have come back just before the worker
-	 * began, so that this process can reach it too. */
+	/* A worker process has reached the token, but this process has not. Try once more before
+	 * restarting, because the device may have come back between the two attempts. */
 	err = health_open_token(health, true, why);
 	if (err == ERR_OK || !may_restart(health) || !is_wanted(health))
 		return err;

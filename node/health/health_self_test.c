@@ -1,5 +1,5 @@
-/* The care thread's part in the token's self-test (backend/selftest/self_test.h): it runs the
- * rounds between its health checks, and publishes which algorithms fail. */
+/* Runs the token's self-test (backend/selftest/self_test.h) on the thread that checks the token's
+ * health, between those checks. Publishes which algorithms fail. */
 #include "backend/key/use/control.h"
 #include "backend/survey/cache.h"
 #include "backend/token/known_mac.h"
@@ -114,8 +114,9 @@ static void end_round(struct health *health)
 	if (health->failing || !path_exists(get_marker(health)))
 		return;
 
-	/* The token has recovered. If it may have been faulty during its survey, restart to repeat
-	 * the survey. The marker is removed first, so each recovery causes only one restart. */
+	/* The token has recovered. If it may have been faulty while the node tested what it can do
+	 * (the survey), restart the node to repeat those tests. The marker file is removed first,
+	 * so each recovery causes only one restart. */
 	if (file_unlink(get_marker(health).text) == ERR_OK &&
 	    self_test_doubts_survey(health->self_test)) {
 		log_warn("node", "restarting to repeat token probe");

@@ -17,7 +17,8 @@
 
 /* ---- In the worker */
 
-/* Returns true if the token works and holds the domain `id`, or any domain if `id` is NULL. This
+/* Returns true if the token works and holds the cluster's wrapping keys (the domain) with this
+ * `id`, or any domain if `id` is NULL. The node restarts itself if this check passes. So the check
  * must fail wherever a restarted node would fail, or the node would restart for ever. */
 static bool has_domain(struct token *token, const uint8_t *id)
 {
@@ -61,8 +62,9 @@ bool reach_is_worker(int argc, char *const argv[])
 	return argc == 2 && strcmp(argv[1], WORKER_VERB) == 0;
 }
 
-/* The worker gets time to finish even if the node is killed. SoftHSM rewrites the token's file
- * during a login, and must not be interrupted in that. */
+/* The main function of the worker process, which tests whether a new process can open the token.
+ * The worker gets time to finish even if the node is killed, because SoftHSM rewrites the token's
+ * file during a login and must not be interrupted in that. */
 int reach_worker_main(void)
 {
 	struct buf request;

@@ -15,8 +15,9 @@ struct planned_round test_schedule_next(const struct test_schedule *schedule, bo
 {
 	int64_t took_ms = schedule->ended_ms - schedule->begun_ms;
 
-	/* If rounds take too long for the interval, the next one still waits as long as the last
-	 * took. */
+	/* A periodic round begins `interval_ms` after the start of the last complete round. But the
+	 * pause after a round is at least as long as that round took, so slow rounds do not run
+	 * back to back. */
 	struct planned_round periodic = { DEADLINE_NEVER, true };
 	if (schedule->interval_ms)
 		periodic.at_ms = choose_later(schedule->whole_begun_ms + schedule->interval_ms,

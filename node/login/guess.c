@@ -55,9 +55,10 @@ static enum err count(const struct guess *guess, const struct pending_guess *pen
 	return err;
 }
 
-/* Commits the wrong PINs that this node has not got counted yet, and then reads the client's state.
- * It fails if there is no majority to count them. A node without a majority thus answers only one
- * wrong PIN, so that nodes which are cut off from each other do not multiply the guesses. */
+/* Commits the wrong PINs that this node has seen but the cluster has not yet counted. Then reads
+ * the client's count and lockout into guess->state. Fails if such a PIN cannot be committed for
+ * lack of a majority. A node without a majority thus answers only one wrong PIN, so nodes that are
+ * cut off from each other do not multiply the guesses. */
 static CK_RV read_counted_state(struct guess *guess)
 {
 	struct context *context = guess->context;

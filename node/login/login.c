@@ -18,9 +18,9 @@ static const struct pin_record *record_of(const struct slot_record *slot, Craton
 	return role == CRATON__ROLE__ROLE_SO ? &slot->so : &slot->user;
 }
 
-/* The id is a MAC over both the request id and the PIN. So a retried request is counted once, while
- * another PIN under the same request id is counted again. The MAC uses the domain's key in the
- * token, so the id reveals nothing about the PIN. */
+/* Computes the id under which a wrong PIN is counted. The id is a MAC over both the request id and
+ * the PIN. So a retried request is counted once, while another PIN under the same request id is
+ * counted again. The MAC's key is in the token, so the id reveals nothing about the PIN. */
 CK_RV login_guess_key(struct context *context, const struct shown_pin *shown,
                       const struct slot_record *slot, struct id *out)
 {
@@ -38,8 +38,9 @@ CK_RV login_guess_key(struct context *context, const struct shown_pin *shown,
 	return rv;
 }
 
-/* Verifies the PIN in the token. Other logins to the slot wait behind this one, so they are told to
- * take progress in the token's queue as their own, and do not time out while it advances. */
+/* Verifies the PIN in the token, which may mean waiting in the queue for a token session. Other
+ * logins to the slot wait behind this one. attempts_note_wait lets them watch that queue, so that
+ * they do not time out while it advances. */
 static CK_RV check_in_token(struct context *context, const struct shown_pin *shown,
                             const struct slot_record *slot)
 {
@@ -56,8 +57,9 @@ static CK_RV check_in_token(struct context *context, const struct shown_pin *sho
 /* ---- Clusters below the format level LOGINS_LEVEL: all clients share one count of wrong PINs, and
  * a lockout does not expire. guess.h describes the counts from that level on. */
 
-/* A wrong PIN is counted before the reply is sent. If no majority records it, this node remembers
- * it and adds it to the recorded count. */
+/* Counts a wrong PIN before the reply is sent, and returns CKR_PIN_INCORRECT or CKR_PIN_LOCKED. If
+ * no majority commits the failure, this node remembers it, and adds it to the cluster's count when
+ * it decides on a lockout. */
 static CK_RV count_failure(struct context *context, const struct shown_pin *shown,
                            const struct slot_record *slot)
 {
@@ -90,7 +92,8 @@ static CK_RV count_failure(struct context *context, const struct shown_pin *show
 	return failures >= LOGIN_FAILURES_MAX ? CKR_PIN_LOCKED : CKR_PIN_INCORRECT;
 }
 
-/* A failure to clear the count is ignored: a right PIN is accepted even without a majority. */
+/* Resets the count of wrong PINs after a right PIN. A failure to commit that is ignored, so a right
+ * PIN is accepted even without a majority. */
 static void clear_failures(struct context *context, const struct shown_pin *shown,
                            const struct slot_record *slot)
 {
@@ -151,9 +154,10 @@ static CK_RV check(struct context *context, const struct shown_pin *shown, struc
 	if (err != ERR_OK)
 		return context_fail_err(context, err, "reading the slot");
 
-	/* If an earlier attempt of this request has already changed the PIN, the PIN that it shows
-	 * was right, although it no longer matches. This test must follow the reading of the slot,
-	 * or a change applied in between would be missed. */
+	/* If an earlier attempt of this request has already changed the PIN, the old PIN in the
+	 * request was right, although it no longer matches. This test must follow the reading of
+	 * the slot. Otherwise a change applied between the two steps would make the old PIN count
+	 * as wrong. */
 	if (shown->change && change_is_known(context, shown->change, &done))
 		return CKR_OK;
 
@@ -198,9 +202,9 @@ static void write_ticket(const struct context *context, const struct secret *key
 	const struct client *client = context->client;
 	bool is_marked = directory_level(context->node->directory) >= ACCESS_LOSS_LEVEL;
 
-	/* A client that is logged in with this role already, as after a change of PIN, gets its own
-	 * ticket back. A new ticket would move the login to the name of the client that presents
-	 * it. */
+	/* A ticket is the client's proof of its login. A client that is logged in with this role
+	 * already, as after a change of PIN, gets back the ticket that it sent. A new ticket would
+	 * name the present client as the one that logged in, which may have been another. */
 	if (is_marked && context_has_role(context, ticket->role)) {
 		memcpy(out, context->request->ticket.data, TICKET_SIZE);
 		return;

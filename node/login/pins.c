@@ -2,9 +2,9 @@
 #include "node/login/login.h"
 #include "node/request/audit.h"
 
-/* Keeps C_InitToken from giving a slot the label of another slot. From the format level
- * LABELS_LEVEL on, the directory checks that itself (store/apply/slots.c), and this does nothing.
- */
+/* Keeps C_InitToken from giving a slot the label of another slot. This does nothing once the
+ * cluster's format version is LABELS_LEVEL or higher, because the check is then made when the log
+ * entry is applied (store/apply/slots.c). */
 static CK_RV check_label(struct context *context, const struct slot_record *slot,
                          Craton__TokenInitialised *change)
 {
@@ -51,9 +51,9 @@ static CK_RV commit_token(struct context *context, const struct id *key,
 	return rv;
 }
 
-/* PKCS#11: "If the token has not been initialized … the pPin parameter becomes the initial value of
- * the SO PIN. If the token is being reinitialized, the pPin parameter is checked against the
- * existing SO PIN". */
+/* Handles one attempt at C_InitToken. PKCS#11 says: "If the token has not been initialized … the
+ * pPin parameter becomes the initial value of the SO PIN. If the token is being reinitialized, the
+ * pPin parameter is checked against the existing SO PIN". */
 static CK_RV init_token(struct context *context, const struct id *key,
                         struct request_record *record)
 {
@@ -165,9 +165,10 @@ static CK_RV prove_and_set_pin(struct context *context, struct shown_pin proof, 
 	                    : rv;
 }
 
-/* Replies to a change of PIN with a login ticket, so that a client that is logged in stays so.
- * Below the format level LOGINS_LEVEL the change has invalidated its old ticket. Libraries expect a
- * ticket at every level. */
+/* Replies to a change of PIN. A client that is logged in gets a ticket, the proof of its login, so
+ * that it stays logged in. In a cluster whose format version is below LOGINS_LEVEL, the change has
+ * invalidated the old ticket. In newer clusters it has not, but client libraries expect a ticket
+ * there too. */
 static CK_RV answer_with_ticket(struct context *context)
 {
 	struct slot_record slot;

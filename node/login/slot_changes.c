@@ -13,7 +13,8 @@ static CK_RV created_slot(struct context *context, const struct request_record *
 	struct slot_record slot;
 	CK_RV rv = change_rv(record, CKR_SLOT_ID_INVALID);
 	if (rv == CKR_OK)
-		/* An application that learns of the slot may ask any member for it. */
+		/* Wait until every connected member has the slot, because an application that
+		 * learns of it may ask any of them. */
 		rv = change_spread(context, record);
 	if (rv != CKR_OK)
 		return rv;
@@ -47,14 +48,16 @@ static CK_RV make_verifiers(struct context *context, const char *serial, Craton_
 	return context_check_rv(context, rv);
 }
 
-/* Returns the format level that an event with this access list needs, for Event.level. */
+/* Returns the cluster format version that a log entry with this access list needs, or 0 if any
+ * version will do. The result is for Event.level. */
 static uint32_t get_list_level(char *const *names, size_t count)
 {
 	return access_list_names_rights(names, count) ? RIGHTS_LEVEL : 0;
 }
 
-/* The slot's serial number is chosen here, before the directory assigns the slot's id. The PIN
- * verifiers are bound to the serial number, which never changes. */
+/* Creates a slot, and builds the reply. The slot's id is assigned only when the log entry is
+ * applied, but the PIN verifiers must be made before that. So they are bound to the slot's serial
+ * number, which is chosen here and never changes. */
 static CK_RV create_slot(struct context *context, const struct id *key)
 {
 	Craton__SlotCreated change = CRATON__SLOT_CREATED__INIT;
@@ -74,8 +77,10 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	change.n_allowed = context->request->slot_create->n_allowed;
 	event.level = get_list_level(change.allowed, change.n_allowed);
 
-	/* On a node with a second token, new slots refuse software keys. The event says so itself,
-	 * because the directory learns of a second token only once its member has published it. */
+	/* On a node with a second token ([resident]), new slots refuse software keys, the private
+	 * and secret keys that the cluster itself stores. The log entry carries this flag
+	 * explicitly. It cannot be derived when the entry is applied, because this node may not
+	 * have told the cluster of its second token yet. */
 	change.refuses_software_keys = context->node->config->resident.module != NULL;
 	if (change.refuses_software_keys)
 		event.level = RESIDENT_LEVEL;

@@ -42,9 +42,9 @@ static enum err state_of_pin(struct context *context, const struct slot_record *
 	return err;
 }
 
-/* PKCS#11 table "Token Information Flags": COUNT_LOW "if an incorrect PIN has been entered at least
- * once since the last successful authentication", FINAL_TRY "if supplying an incorrect PIN will
- * cause it to become locked". */
+/* Returns the token flags for the state of one PIN. The PKCS#11 table "Token Information Flags"
+ * sets COUNT_LOW "if an incorrect PIN has been entered at least once since the last successful
+ * authentication", and FINAL_TRY "if supplying an incorrect PIN will cause it to become locked". */
 static CK_FLAGS pin_flags(const struct guess_state *state, const struct pin_flags *flags)
 {
 	CK_FLAGS out = 0;
@@ -130,8 +130,9 @@ CK_RV answer_slot_info(struct context *context)
 {
 	struct slot_record slot;
 	if (context->request->slot_info && context->request->slot_info->is_barrier) {
-		/* The client wants a current log index, and a lease does not prove that: a creation
-		 * does not wait for a node whose connections have closed. */
+		/* The client wants a current log index, so a majority must confirm it. This node's
+		 * lease is not enough. The creation of an object does not wait for a disconnected
+		 * node, so such a node can miss an entry while its lease is still valid. */
 		if (!contact_confirm(context))
 			return CKR_FUNCTION_FAILED;
 		context->reply->may_be_stale = false;
@@ -158,8 +159,8 @@ CK_RV answer_slot_info(struct context *context)
 	return CKR_OK;
 }
 
-/* Returns the number of clients on the access list. The caller, `name`, is counted even without an
- * entry, because it may have access without one, as root on this node has. */
+/* Returns the number of clients on the access list. The calling client, `name`, is counted even if
+ * it has no entry. Some clients have access without one, such as root on this node. */
 static uint32_t count_clients(const struct slot_access *access, const char *name)
 {
 	return (uint32_t)access->count - slot_access_has(access, ACCESS_LIST_NONE) +

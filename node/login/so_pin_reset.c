@@ -7,9 +7,11 @@
 #include "node/request/audit.h"
 #include "store/slot/so_pin_reset.h"
 
-/* If the reset needs approval, root repeats the command after the votes, and it must then produce
- * the same PIN verifier. So the salt is derived from the start of the slot's life. It does not
- * depend on the slot's generation, or a thief could void the votes by changing a PIN. */
+/* Commits the new SO PIN. If the reset needs the administrators' approval, root repeats the command
+ * after they have voted, and the repetition must produce the same PIN verifier. So the salt is
+ * derived from the log index at which the slot was last created, initialised or undeleted. It does
+ * not depend on slot.generation, which changes with every PIN, because a thief could then void the
+ * votes by changing a PIN. */
 static CK_RV commit_reset(struct context *context, const struct id *key,
                           struct request_record *record)
 {

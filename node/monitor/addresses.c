@@ -8,9 +8,10 @@
 #define FAILURES_MIN 2   /* a peer that just starts or stops can fail one probe */
 
 /* Probes a peer whose link works in one direction only, and counts the probes in a row that confirm
- * this. A peer that is reached but not heard is probed only by the leader, because a new node sends
- * messages to no other node. If such a peer does not answer the probe either, it is frozen, and
- * that does not count against its link. */
+ * this. If this node gets the peer's messages but cannot connect to it, a failed probe counts. If
+ * it can connect but gets no messages, an answered probe counts; a peer that does not answer is
+ * frozen, which is no fault of the link. Only the leader probes in that second case, because a new
+ * node sends messages only to the leader. */
 static void check_peer(struct node *node, const struct consensus_peer *peer, bool leads,
                        struct address_check *check)
 {

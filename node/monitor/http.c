@@ -55,8 +55,9 @@ static unsigned serve_health(struct http_exchange *exchange)
 	enum node_state state = node_state(exchange->sampler->node);
 	if (state == NODE_SERVING &&
 	    consensus_is_suspended(exchange->sampler->node->consensus, NULL))
-		/* Report success: a restart would not repair the disk, and would end the service.
-		 */
+		/* The disk has failed, but report success. A failed check would get the node
+		 * restarted, which would not repair the disk, and would stop it serving its
+		 * existing keys. */
 		return reply_line(exchange, MHD_HTTP_OK, "alive, but " DISK_FAILED);
 	if (state == NODE_SERVING || state == NODE_STARTING)
 		return reply_line(exchange, MHD_HTTP_OK, "ok");
@@ -68,8 +69,8 @@ static bool serves_minority(const struct node *node)
 	return node->settings.minority == MINORITY_SERVE && node->settings.reads == READS_SESSION;
 }
 
-/* Answers /ready. A node without a majority is still ready for existing keys, in those cases in
- * which contact_may_answer (node/request/contact.h) lets it serve. */
+/* Answers /ready. A node without a majority is still reported as ready for existing keys if it may
+ * use them. The conditions are those of contact_may_answer (node/request/contact.h). */
 static unsigned serve_ready(struct http_exchange *exchange)
 {
 	struct node *node = exchange->sampler->node;
@@ -103,8 +104,8 @@ static unsigned serve_ready(struct http_exchange *exchange)
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
 		                  is_suspended ? DISK_FAILED : "catching up");
 
-	/* A node that has applied only the first entry, the founders' configuration, has no keys.
-	 */
+	/* The first log entry is only the initial Raft configuration, so a node with `applied` <= 1
+	 * has no keys to serve. */
 	if (needs_majority || applied <= 1 || !serves_minority(node))
 		return reply_line(exchange, MHD_HTTP_SERVICE_UNAVAILABLE,
 		                  is_suspended ? DISK_FAILED : "no majority");
@@ -238,8 +239,8 @@ static enum MHD_Result send_response(const struct http_exchange *exchange, unsig
 }
 
 /* libmicrohttpd calls this when the headers have arrived, for each piece of the body, and at the
- * request's end. A reading request is answered in the last call. Any other is refused in the first,
- * which ends the connection without reading its body. */
+ * request's end. A GET, HEAD or OPTIONS request is answered in the last call. Any other method is
+ * refused in the first call, which ends the connection without reading the body. */
 static enum MHD_Result handle_request(void *context, struct MHD_Connection *connection,
                                       const char *path, const char *method, const char *version,
                                       const char *upload, size_t *upload_size, void **state)

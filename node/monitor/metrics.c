@@ -382,8 +382,8 @@ static void write_usage(struct exposition *to, struct node *node)
 	              "room.");
 }
 
-/* Writes a sample for every finding's code, even with a count of 0. A time series then exists
- * before its first finding. */
+/* Writes the number of findings (problems that `craton status` reports) for each code. A count of 0
+ * is written too, so that each time series exists before its first finding. */
 static void write_findings(struct exposition *to, const struct cluster_view *view)
 {
 	size_t counts[FINDING_ID_COUNT], sum = 0;

@@ -64,8 +64,9 @@ static void try_listening(struct monitor *monitor)
 }
 
 /* Serves HTTP until the next sample is due, and returns false if the thread must stop. Until
- * `reports_due` it also reads the other nodes' reports frequently. Their disk limits must be known
- * early, because a client can fill a small disk between two samples. */
+ * `reports_due`, shortly after the start, it also reads the other nodes' status reports frequently.
+ * The node refuses new objects that would overfill a peer's disk, so it needs these reports early:
+ * a client can fill a small disk between two samples. */
 static bool serve_until_sample(struct monitor *monitor, deadline_ms reports_due)
 {
 	struct node *node = monitor->sampler.node;

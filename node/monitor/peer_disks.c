@@ -4,10 +4,12 @@
 #include "store/size.h"
 #include <stdio.h>
 
-#define REPORT_AGE_MS_MAX 10000 /* the disk in an older report is ignored */
+/* A peer's disk figures are ignored if its report is older than this. */
+#define REPORT_AGE_MS_MAX 10000
 
-/* Estimates the limit for the directory on a peer of release 0.2.0, which reports only its free
- * bytes. The peer's directory is assumed to be as large as this node's. */
+/* Estimates how large the replicated database (the directory) may grow on a peer of release 0.2.0,
+ * which reports only its free bytes. The peer's database is assumed to be as large as this
+ * node's. */
 static uint64_t estimate_budget(struct node *node, uint64_t free_bytes)
 {
 	return disk_budget_directory(&(struct disk_usage){

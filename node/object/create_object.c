@@ -14,7 +14,8 @@ static CK_RV set_key_info(struct attribute_list *attributes)
 	return is_public_key ? key_info_set(attributes) : CKR_OK;
 }
 
-/* Returns true if the survey found that this token cannot generate and seal keys of this type. */
+/* Returns true if the node's tests of its token have shown that it cannot generate keys of this
+ * type and wrap them for storage. */
 static bool is_type_unsupported(const struct context *context, const Craton__Object *object)
 {
 	struct attribute_list view = object_list(object);
@@ -41,7 +42,8 @@ static CK_RV seal_if_needed(struct context *context, const struct attribute_list
 		input_fold_code(
 			&(struct key_call){ .use = USE_IMPORT, .other = object_list(object) }, rv));
 
-	/* A vague error for a type of key that the token lacks is blamed on the template. */
+	/* If the token gives no clear reason and does not support this type of key, report the
+	 * template as invalid. */
 	bool has_no_reason = rv == CKR_DEVICE_ERROR || answer_classify(rv) == ANSWER_AMBIGUOUS;
 	return has_no_reason && is_type_unsupported(context, object) ? CKR_ATTRIBUTE_VALUE_INVALID
 	                                                             : rv;
@@ -77,7 +79,8 @@ CK_RV answer_create_object(struct context *context)
 }
 
 /* Makes the copy. It is a token object if the original is one, unless the template sets CKA_TOKEN.
- * `complete` is the original with its deferred check value, if the rules need that. */
+ * The original may lack its CKA_CHECK_VALUE, which is computed only on demand. `complete` is the
+ * original with that attribute added if the copy needs it, and otherwise the original itself. */
 static CK_RV copy(struct creation *creation, const Craton__Object *original,
                   const Craton__Object *complete)
 {

@@ -11,9 +11,9 @@
 #include "common/cryptoki/key/parameter_set.h"
 #include <stdlib.h>
 
-/* A creation counts as quick if making and sealing its objects, including the waits for the token,
- * take less than this, which is about the time of a commit. The library prefers the leader for
- * quick creations. */
+/* A creation counts as quick if making and wrapping its objects takes less than this, including the
+ * waits for the token. This is about the time of a Raft commit. The client library sends quick
+ * creations straight to the leader, which saves messages between nodes. */
 #define QUICK_US 2000
 
 /* ---- The reply */
@@ -117,9 +117,10 @@ struct id creation_id(const struct creation *creation, uint8_t ordinal, bool is_
 	return id_random();
 }
 
-/* Checks that this node may create keys of this kind. It must not create a key that no other
- * member's token could unseal, because that key would be lost with this token. A copy needs no
- * check, because it is sealed in the same way as its original. */
+/* Checks that this node may create a key of the same type as `object`, such as an EC key on a given
+ * curve. Keys are stored in wrapped form. The node must not create one that no other member's token
+ * could unwrap, because that key would be lost with this token. A copy needs no check, because it
+ * is wrapped in the same way as its original. */
 static CK_RV check_kind(struct context *context, const Craton__Object *object)
 {
 	enum request_creation creation = request_type(context->request)->creation;
@@ -146,10 +147,10 @@ static bool is_stored_key(const Craton__Object *object)
 	return object_is_stored(object) && (class == CKO_PRIVATE_KEY || class == CKO_SECRET_KEY);
 }
 
-/* Refuses a new private or secret key in a slot that does not allow software keys. The directory
- * would refuse it too, but only after the key had reached the log on every disk. The node first
- * catches up, because an earlier attempt of the request may have stored the key, or the slot may
- * allow such keys by now. */
+/* Refuses a new private or secret key if the slot does not allow software keys, which are keys that
+ * the cluster itself stores. Applying the log entry would refuse the key too, but by then it would
+ * be in the log on every disk. The node first catches up with the log, because an earlier attempt
+ * of the request may have stored the key, or the slot may allow such keys by now. */
 static CK_RV refuse_software_key(struct context *context)
 {
 	static struct seldom seldom;
@@ -193,8 +194,9 @@ CK_RV creation_add(struct creation *creation, const struct id *id,
 	return rv == CKR_OK ? check_kind(creation->context, object) : rv;
 }
 
-/* Checks that the token can use the new key. The kind of an unwrapped key is checked again here,
- * because its curve is known only after the unwrapping. */
+/* Checks that the token can use the new key. For an unwrapped key it also repeats check_kind, the
+ * check that other members could load such a key. That check depends on the key's curve, which is
+ * known only after the unwrapping. */
 static CK_RV check_usable(struct context *context, const Craton__Object *object)
 {
 	static const enum key_origin origins[] = {
@@ -259,9 +261,10 @@ static CK_RV propose(struct creation *creation, const Craton__ObjectCreated *cha
 	return rv == CKR_OK ? reply_stored(context, created, &creation->key, &record) : rv;
 }
 
-/* Commits an encapsulation's key together with its ciphertext. The ciphertext is packed as the
- * CKA_VALUE of an unsealed session object, because nodes of every release keep such an object
- * (`carried`) with the request's record. */
+/* Commits an encapsulation's key together with its ciphertext, so that a retry can return both. The
+ * ciphertext is packed as the CKA_VALUE of a session object in the field `carried`. Nodes of every
+ * release store that field with the request's result, even if they know nothing of
+ * encapsulation. */
 static CK_RV store_with_ciphertext(struct creation *creation, Craton__ObjectCreated change,
                                    Craton__Created *created)
 {
@@ -437,8 +440,10 @@ static CK_RV make(struct creation *creation, creation_step *make_objects)
 	return make_usable(creation, make_objects);
 }
 
-/* Makes the objects and commits them. After a failure it looks once more for another attempt of the
- * request, which may have succeeded before the key that both need was destroyed or changed. */
+/* Makes the objects and commits them. If making them fails, it checks once more whether another
+ * attempt of the same request has succeeded, and then replies with that result. This attempt may
+ * have failed only because the key that it needs, such as a base key, was destroyed or changed
+ * after that success. */
 static CK_RV make_and_commit(struct creation *creation, creation_step *make_objects,
                              bool may_be_stored)
 {
