@@ -63,8 +63,9 @@ static bool has_value(struct node *node, const char *name, const struct buf *val
 	return is_equal && (err == ERR_OK || err == ERR_NOT_FOUND);
 }
 
-/* The value is compared a second time after catching up with the leader. An earlier proposal of it
- * may be in the log, but not applied on this node yet. */
+/* Proposes `value` as the member's record of the type `type_name`, unless the record has that value
+ * already. The record is compared a second time after catching up with the leader. An earlier
+ * proposal of the same value may be in the log, but not applied on this node yet. */
 enum err node_publish_record(struct node *node, const char *type_name, uint64_t member,
                              const struct buf *value, bool *has_changed)
 {

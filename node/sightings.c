@@ -18,8 +18,8 @@
 #define TIME_MS_MAX INT64_C(253402300800000)
 
 struct sighting {
-	/* The strings and the key of this message point into the three arrays below. Its `last_ms`
-	 * is not used: the atomic field below replaces it. */
+	/* The strings and the key of this message point into the three arrays below.
+	 * `facts.last_ms` is not used: the atomic `last_ms` below replaces it. */
 	Craton__Sighting facts;
 	char identity[IDENTITY_TEXT_SIZE], address[ADDRESS_SIZE];
 	uint8_t key[SHA256_SIZE];
@@ -87,8 +87,9 @@ static struct sighting *choose_victim(struct sighting *chosen, struct sighting *
 }
 
 /* Returns the entry for this certificate and host. If there is none, returns an entry without
- * connections to overwrite, and sets *is_new. If no entry may be overwritten, the host shares an
- * entry of the same certificate. Returns NULL if there is none either. */
+ * connections to overwrite, and sets *is_new. If no entry may be overwritten, returns another
+ * host's entry for the same certificate, which the two hosts then share. Returns NULL if there is
+ * no such entry either. */
 static struct sighting *find_place_locked(struct sightings *table, const Craton__Sighting *facts,
                                           bool *is_new)
 {
@@ -117,9 +118,10 @@ static struct sighting *find_place_locked(struct sightings *table, const Craton_
 	return *is_new ? victim : own_victim;
 }
 
-/* Returns the last run of the renewal timer that a new sighting inherits. A timer looks after all
- * files of its installation, so the runs that were recorded for the same host, or for the same
- * certificate, also count here. */
+/* Returns the time of the last run of the client's certificate renewal timer, for the new entry
+ * `facts`, or 0. It is the latest time in any entry that has the same client name, and either the
+ * same host or the same certificate. Entries of the same host count because one timer renews all
+ * certificate files of an installation. */
 static int64_t find_timer_ms_locked(const struct sightings *table, const Craton__Sighting *facts)
 {
 	int64_t timer_ms = 0;
@@ -205,8 +207,9 @@ void sightings_disconnect(struct sightings *table, struct sighting *sighting)
 	note_change(table, false);
 }
 
-/* The time is written only if it has changed. Many threads share a sighting, and a write by each
- * request would make them compete for its cache line. */
+/* Records the present time as that of the certificate's last use. The field is written only if its
+ * value changes. Many threads share one entry, and a write by each request would make them compete
+ * for its cache line. */
 void sighting_note_request(struct sighting *sighting)
 {
 	if (!sighting)

@@ -7,11 +7,12 @@
 
 /* A disk with fewer free bytes than this counts as full. */
 #define FULL_BELOW (UINT64_C(1) << 20)
-/* The bytes that an entry needs besides its own: its search rows, its request's record, and the
- * unused rest of a page. */
+/* The bytes that a log entry needs in the database besides its own size: the rows in the search
+ * index, the record of its request, and the unused rest of a page. */
 #define ENTRY_OVERHEAD 4096
-/* The entries in flight may take one part in WINDOW_PARTS of the directory's limit. One commit may
- * write them all to the logs at once. */
+/* Entries that are proposed but not yet applied may together take 1/WINDOW_PARTS of the directory's
+ * size limit. They are limited because one commit may write them all to the nodes' Raft logs at
+ * once. */
 #define WINDOW_PARTS 8
 #define AMPLE_MARGIN (UINT64_C(64) << 20)
 #define AMPLE_MS 100
@@ -98,9 +99,10 @@ uint64_t space_get_recent_limit(struct node *node)
 
 /* ---- Reservations */
 
-/* Reserves `size` bytes. Nodes do not know each other's reservations, so each takes only its share
- * of the room that is left. A single node takes half, because a large entry is also in the logs.
- * Returns ERR_TOO_BIG if the entry cannot fit, and ERR_BUSY if it must wait for other entries. */
+/* Reserves `size` bytes. Nodes do not know each other's reservations, so the room that is left is
+ * divided equally among them. The only node of a cluster takes half of it, because a large entry
+ * also takes up space in the logs. Returns ERR_TOO_BIG if the entry cannot fit, and ERR_BUSY if it
+ * must wait for other entries. */
 static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t used,
                                    uint64_t limit)
 {
@@ -115,9 +117,9 @@ static enum err try_reserve_locked(struct space *space, uint64_t size, uint64_t 
 	return ERR_OK;
 }
 
-/* Tries to reserve without measuring the disk, which takes a dozen system calls. Far below the
- * limit, a recent measurement is good enough. If this fails, the caller measures, so no entry is
- * refused because of an old figure. */
+/* Tries to reserve `size` bytes by a recent measurement of the disk, because a new one takes a
+ * dozen system calls. That is good enough while the directory is far below its limit. If this
+ * returns false, the caller measures again, so no entry is refused because of an old figure. */
 static bool try_reserve_ample(struct node *node, uint64_t size)
 {
 	struct space *space = &node->space;

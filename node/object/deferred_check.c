@@ -47,8 +47,10 @@ static CK_RV copy_with_check_value(struct context *context, const Craton__Object
 	return object_set_value(*out, CKA_CHECK_VALUE, (struct bytes){ value, sizeof value });
 }
 
-/* A change of CKA_ENCRYPT needs the check value first. The method of computing it depends on that
- * attribute, and the token has been tested only with the key's present setting. */
+/* If the key's CKA_CHECK_VALUE is not computed yet and `changes` need it, sets *out to a copy of
+ * the key that has it. A change of CKA_ENCRYPT needs it too. A key that may encrypt computes the
+ * value itself, while any other key needs a temporary copy for that. The token has been tested only
+ * for the case that applies to the key now. */
 CK_RV deferred_check_prepare_change(struct context *context, const Craton__Object *object,
                                     const struct attribute_list *changes, Craton__Object **out)
 {

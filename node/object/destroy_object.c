@@ -4,8 +4,9 @@
 #include "node/request/audit.h"
 #include "common/cryptoki/key/kmip_head.h"
 
-/* If the request names a KMIP revision, checks that the object has it, and restricts `event` to
- * this version of the object. Some KMIP objects may be destroyed only by such a request. */
+/* If the request names a KMIP revision, checks that the object has that revision, and makes `event`
+ * apply only if the object has not changed by then. If the request names none, returns
+ * CKR_ACTION_PROHIBITED for those KMIP objects whose destruction requires a revision. */
 static CK_RV require_revision(struct context *context, const struct found_object *found,
                               Craton__Event *event)
 {
@@ -52,8 +53,8 @@ static CK_RV destroy_found(struct context *context, const struct id *key,
 	return change_commit(context, key, &event, context->deadline, record);
 }
 
-/* The reply waits until every node with a lease has applied the destruction, so that none of them
- * uses the key after C_DestroyObject has returned. */
+/* Handles C_DestroyObject. The reply waits until every node that holds a lease from the leader has
+ * applied the destruction, so that none of these nodes uses the key after the call has returned. */
 CK_RV answer_destroy_object(struct context *context)
 {
 	struct id key = change_key(context->request->slot, &context->request->request_id, 0);

@@ -5,7 +5,7 @@
 #include "store/audit.h"
 #include "store/object/destroyed.h"
 
-/* The most objects on one page. Each has up to two names. */
+/* The most objects in one reply. Each object adds up to two hashed names to it. */
 #define PAGE_OBJECTS_MAX AUDIT_PAGE_RECORDS_MAX
 
 struct names_page {
@@ -64,8 +64,9 @@ static enum err read_trail(const struct context *context, struct names_page *pag
 	return ERR_OK;
 }
 
-/* The request needs a login, although the reply has only hashes of the names. The labels of private
- * objects are secret without the PIN, and a hash would let a client confirm a guess. */
+/* Replies with one page of the hashed names of the slot's destroyed objects. The request needs a
+ * login, because only a logged-in user may learn the labels of private objects. Even a hash would
+ * let a client confirm a guessed label. */
 CK_RV answer_destroyed_names(struct context *context)
 {
 	if (!context_has_role(context, CRATON__ROLE__ROLE_USER))

@@ -20,9 +20,9 @@ struct export_record {
 	char label[AUDIT_NAME_SIZE], recipient[CK_CRATON_RECIPIENT_MAX + 1];
 };
 
-/* Checks that the client could really export `key`, by reading or wrapping it. It also needs the
- * right to make changes, because this record pushes older ones out of the trail as a change does.
- */
+/* Checks that the client could really export `key`, by reading or wrapping it. The client must also
+ * have the right to make changes. The audit trail has a limited size, so the record of an export
+ * pushes older records out, just as the record of a change does. */
 static CK_RV check_key(const struct context *context, const Craton__Object *key)
 {
 	const struct attribute_list attributes = object_list(key), any_wrapper = { NULL, 0 };
@@ -88,9 +88,10 @@ static void describe_export(const struct context *context, const Craton__Object 
 	message->detail = out->detail.text;
 }
 
-/* Returns the id under which the record is committed once. It also covers the key and the
- * recipient, because the client chooses the request id, and must not suppress a different record by
- * reusing one. */
+/* Returns the id under which the audit record is proposed. Only the first proposal with a given id
+ * takes effect. The id is a hash of the request id, the key and the recipient. The request id alone
+ * would not do: the client chooses it, and could reuse it to suppress the record of another
+ * export. */
 static struct id identify_record(const struct context *context, const struct export_record *record)
 {
 	struct id request = change_key(context->request->slot, &context->request->request_id, 0);

@@ -16,10 +16,10 @@ static bool match_with_rights(const void *rights, const struct attribute_list *o
 	return rights_match(*(const enum rights *)rights, object, wanted, cache);
 }
 
-/* Returns one page of the search, in the order of creation if possible. Any member may get the
- * request for the next page, and older releases can continue a search only by object id. So a
- * search of several pages goes in the order of ids if the client or another node may be that old.
- */
+/* Fills `out` with one page of the search. The objects are in the order of creation if they fit on
+ * one page, or if the client and all nodes can continue a search in that order. Otherwise they are
+ * in the order of their ids. The reason is that any member may get the request for the next page,
+ * and older releases can continue a search only by object id. */
 static enum err find(struct context *context, const struct attribute_list *wanted,
                      const struct id *after, Craton__FindReply *out)
 {

@@ -6,11 +6,13 @@
 #include "store/size.h"
 #include <inttypes.h>
 
-#define PRUNING_ENTRIES_MAX 64 /* the most pruning entries that one request proposes */
-#define CLOCK_SKEW_MS 60000    /* a margin, because records expire by the leader's clock */
+/* The most calls of prune_records, each of which adds a log entry, for one request. */
+#define PRUNING_ENTRIES_MAX 64
+/* A margin for clock differences: request records expire by the leader's clock, not this node's. */
+#define CLOCK_SKEW_MS 60000
 
-/* Checks the slot's quota in advance, to keep an event that cannot fit out of the log. The exact
- * check is made when the event is applied. */
+/* Checks the slot's quota in advance, to keep an event that cannot fit out of the log. The check
+ * that decides is made later, when the event is applied. */
 static CK_RV check_quota(struct context *context, struct slot_usage added)
 {
 	struct slot_record slot;
@@ -23,10 +25,10 @@ static CK_RV check_quota(struct context *context, struct slot_usage added)
 	return quota_admits(&slot, added) ? CKR_OK : CKR_DEVICE_MEMORY;
 }
 
-/* Frees space by making the directory drop its expired request records, and returns true if it did.
- * They are dropped only when a log entry is applied, and a full directory gets no new entries. So
- * this commits the destruction of a random object id, which every release applies without effect.
- */
+/* Frees space by making the directory drop its expired records of past requests. Returns true if
+ * there were any and they are dropped. The directory drops such records only when it applies a log
+ * entry, and no entries are proposed while it is full. So this function commits a dummy entry: the
+ * destruction of a random object id, which has no other effect in any release. */
 static bool prune_records(struct context *context)
 {
 	struct id key = id_random();

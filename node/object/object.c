@@ -32,8 +32,9 @@ uint32_t object_get_level(const struct context *context, const Craton__Object *o
 {
 	struct attribute_list view = object_list(object);
 	struct kmip_head head;
-	/* Nodes set this attribute only from COPYING_LEVEL on. Before that, an application may have
-	 * put the same attribute number on a key of a vendor's type. */
+	/* Nodes set CKA_CRATON_GAINED_DERIVE only once the cluster's format level has reached
+	 * COPYING_LEVEL. Below that level the attribute means nothing: an application may have used
+	 * the same attribute number on a key of a vendor's type. */
 	if (object_get(object, CKA_CRATON_GAINED_DERIVE) &&
 	    directory_level(context->node->directory) >= COPYING_LEVEL)
 		return COPYING_LEVEL;
@@ -49,8 +50,9 @@ uint32_t object_get_level(const struct context *context, const Craton__Object *o
 	return directory_level(context->node->directory) >= KMIP_LEVEL ? KMIP_LEVEL : 0;
 }
 
-/* The node catches up before it refuses, because the cluster may have raised its format level in an
- * entry that this node has not applied yet. */
+/* Returns CKR_ATTRIBUTE_TYPE_INVALID if the cluster's format level is below `level`. The node
+ * catches up before it refuses, because the level may have been raised by a log entry that this
+ * node has not applied yet. */
 CK_RV object_require_level(struct context *context, uint32_t level)
 {
 	struct directory *directory = context->node->directory;

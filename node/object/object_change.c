@@ -17,8 +17,9 @@ CK_RV object_seal_anew(struct context *context, const Craton__Object *before,
 	if (!rules_is_sealed(&view))
 		return CKR_OK;
 
-	/* Only a data object takes a new secret value. For a key, `secret` can only hold a CKA_SEED
-	 * that an earlier release stored unsealed, and that is dropped. */
+	/* Only a data object can be given a new secret value. If the object is a key, `secret`
+	 * holds at most a CKA_SEED that an earlier release stored unencrypted. That seed is
+	 * dropped, and the key is sealed again with its old value. */
 	if (secret->count && attribute_list_ulong(&view, CKA_CLASS, CKO_DATA) == CKO_DATA)
 		return context_check_sealed(context, seal_import(domain, secret, after));
 
@@ -37,8 +38,9 @@ CK_RV object_check_key_info(const struct attribute_list *before,
 	return was.size ? CKR_ATTRIBUTE_VALUE_INVALID : key_info_set(after);
 }
 
-/* Checks that a change gives a resident key no use that its record forbids. The standard's rules
- * protect the key's other restrictions, but would let any use, such as CKA_SIGN, be switched on. */
+/* Checks that a change gives a resident key (one that stays in its owner's token) only uses that
+ * were recorded for it when it was attached. The attribute rules of PKCS#11 protect the key's other
+ * restrictions, but would let any use, such as CKA_SIGN, be switched on. */
 static CK_RV check_resident_uses(const Craton__Object *before, const struct attribute_list *after)
 {
 	Craton__ResidentRecord *record = resident_record_unpack(before);
@@ -149,8 +151,8 @@ static CK_RV change_session_object(struct context *context, const struct found_o
 	struct attribute_list view = object_list(found->object);
 	Craton__Object *after = NULL;
 
-	/* A client with limited rights must not give a session copy of a stored key further uses.
-	 */
+	/* Refuse if the client has limited rights and the object is a session copy of a stored key.
+	 * The client could otherwise switch on further uses in the copy. */
 	if (rights_protect(context->client->rights, &view))
 		return CKR_ACTION_PROHIBITED;
 
@@ -181,8 +183,9 @@ static CK_RV change_found(struct context *context, const struct attribute_list *
 	return rv;
 }
 
-/* Makes one attempt to change a token object. A retry that finds its own change applied already
- * succeeds. Otherwise it could fail on an attribute that can be set only once. */
+/* Makes one attempt to change a token object. If this attempt has been applied already, because the
+ * client has sent the request before, it only reads the result into `record`. Making the change
+ * again could fail on an attribute that can be set only once. */
 static CK_RV change_stored(struct context *context, const struct attribute_list *changes,
                            unsigned attempt, struct request_record *record)
 {
@@ -193,8 +196,9 @@ static CK_RV change_stored(struct context *context, const struct attribute_list 
 	                        record);
 }
 
-/* Repeats the change while other clients' changes of the object get in first. Each conflict means
- * that one of those has succeeded, so every client gets its turn, however many there are. */
+/* Changes a token object, and starts over whenever another client has changed the object first.
+ * Each such conflict means that another change has succeeded, so the number of attempts is limited
+ * only by the request's deadline. */
 static CK_RV change_until_it_fits(struct context *context, const struct attribute_list *changes)
 {
 	struct request_record record = { .outcome = OUTCOME_CONFLICT };
@@ -208,8 +212,9 @@ static CK_RV change_until_it_fits(struct context *context, const struct attribut
 
 	if (rv == CKR_OK)
 		rv = change_rv(&record, CKR_OBJECT_HANDLE_INVALID);
+	/* Wait until the other nodes have applied the change: it may forbid a use of the key. */
 	if (rv == CKR_OK)
-		rv = change_settle_object(context, &record); /* the change may forbid a use */
+		rv = change_settle_object(context, &record);
 	return rv == CKR_OK ? answer_brief(context) : rv;
 }
 

@@ -9,7 +9,8 @@
 #include "common/cryptoki/key/kmip_head.h"
 #include "tools/keys/interface.h"
 
-/* Gives `answer` the value of CKA_CRATON_RESIDENT, which no object stores. */
+/* Gives `answer` the value of CKA_CRATON_RESIDENT, which is computed and not stored. It consists of
+ * the resident key's fingerprint, followed by the names of the nodes that hold the key. */
 static CK_RV answer_residence(struct context *context, const Craton__Object *object,
                               Craton__AttributeAnswer *answer)
 {
@@ -35,10 +36,11 @@ static CK_RV answer_residence(struct context *context, const Craton__Object *obj
 	return is_set ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* Returns true if the client itself reports this refused read of a secret, so that the node need
- * not note it. A KMIP server asks for a value together with the flags that show whether the key is
- * non-extractable, and reports a refusal itself. The client must have all rights, so that a KMIP
- * claim cannot hide a read beyond them. */
+/* Returns true if the client is a KMIP server that reports this refused read of a secret to the
+ * audit trail itself, so that the node need not record it. Such a server asks for a key's value in
+ * the same request as for the flags that tell whether the value is readable. Only a client with all
+ * rights is believed. Otherwise a client could pose as a KMIP server to hide a read that exceeds
+ * its rights. */
 static bool is_refusal_reported(const struct context *context, const struct attribute_list *object)
 {
 	const Craton__KmipClaim *claim = context->request->kmip_claim;
@@ -130,7 +132,9 @@ static CK_RV answer_values(struct context *context, const Craton__Object *object
                            Craton__GetAttributesReply *body)
 {
 	const Craton__GetAttributes *asked = context->request->get_attributes;
-	size_t total = 0; /* limited, as a request may name one large value many times */
+	/* The size of all values so far. It is limited, because a request may name one large value
+	 * many times. */
+	size_t total = 0;
 	for (size_t i = 0; i < asked->n_types; i++) {
 		const Craton__AttributeAnswer *before = answered_before(body, asked->types[i]);
 		Craton__AttributeAnswer *answer = MESSAGE_APPEND(body, list);
@@ -195,8 +199,9 @@ CK_RV answer_get_attributes(struct context *context)
 	return rv;
 }
 
-/* PKCS#11, 5.7: "The size is given in bytes and is a measure of how much token memory the object
- * takes up." The slot's memory is the directory, so the size is that of the packed object. */
+/* Handles C_GetObjectSize. PKCS#11, 5.7: "The size is given in bytes and is a measure of how much
+ * token memory the object takes up." A slot keeps its objects in the replicated database in packed
+ * form, so the size is that of the packed object. */
 CK_RV answer_object_size(struct context *context)
 {
 	struct found_object found;
@@ -211,8 +216,9 @@ CK_RV answer_object_size(struct context *context)
 	return body ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* Handles a KMIP server's report for the audit trail. The handler only notes the object that it
- * names. node/server/count.c counts the report, even if the object has been destroyed by now. */
+/* Handles a request in which a KMIP server reports an operation for the audit trail. This handler
+ * only notes which object the report names. The report itself is counted afterwards in
+ * node/server/count.c, even if that object has been destroyed by now. */
 CK_RV answer_kmip_report(struct context *context)
 {
 	const ProtobufCBinaryData *named = &context->request->kmip_report->object;

@@ -25,7 +25,7 @@ static bool is_of_other_group(const struct context *context, const struct attrib
 
 /* Reads the value of a KMIP secret key through the key cache, because some KMIP clients fetch their
  * key for each use. Returns false for other objects, and after any error. The caller then unseals
- * the value, which meets the error again and classifies it. */
+ * the value without the cache. If the error lasts, it recurs there and is handled there. */
 static bool read_cached_value(struct context *context, const Craton__Object *object,
                               struct buf *out)
 {
@@ -90,8 +90,8 @@ CK_RV secret_read_value(struct context *context, const Craton__Object *object,
 {
 	CK_RV rv = read_sealed_value(context, object, type, out);
 
-	/* Note the read for the audit trail, unless only this attribute was refused. After any
-	 * other error the whole request fails, and is counted as a failed read. */
+	/* Note the read for the audit trail, unless the attribute is sensitive or does not exist.
+	 * Any other error fails the whole request, which the trail then shows as a failed read. */
 	if (rv != CKR_ATTRIBUTE_SENSITIVE && rv != CKR_ATTRIBUTE_TYPE_INVALID)
 		context->client->usage.has_read_secret = true;
 	return rv;

@@ -104,8 +104,9 @@ static enum pin_verdict try_pin(struct pin_trial *trial, const struct secret *pi
 
 static enum pin_verdict verify_pin(struct pin_trial *trial, struct complaint *why)
 {
-	/* If the token's warning flags have gone, another program has logged in since the last
-	 * refusal, so refused PINs may be tried again. */
+	/* If the token showed flags such as CKF_USER_PIN_COUNT_LOW after the last refusal and no
+	 * longer does, another program has logged in since then. That has reset the token's count
+	 * of wrong PINs, so refused PINs may be tried again. */
 	if (trial->history.is_count_low && !(trial->module.info.flags & WRONG_PIN_FLAGS))
 		pin_history_forget_refusals(&trial->history);
 
@@ -196,8 +197,9 @@ bool pin_check_is_worker(int argc, char *const argv[])
 	return argc == 2 && strcmp(argv[1], WORKER_VERB) == 0;
 }
 
-/* The worker goes on even if its node is killed, for at most ORPHAN_S. SoftHSM rewrites the token's
- * file during a login, and must not be interrupted in that. */
+/* Runs the worker process that checks the PIN, and returns its exit status. If the node is killed,
+ * the worker goes on, but it never runs longer than ORPHAN_S seconds. It goes on because SoftHSM
+ * rewrites the token's file during a login, and must not be interrupted in that. */
 int pin_check_serve(void)
 {
 	struct pin_trial trial = { .new_pin = NULL };

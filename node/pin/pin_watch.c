@@ -8,10 +8,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define TURN_MS 60000  /* the longest time between two looks at the PIN file */
-#define REST_MS 10000  /* the least average time between checks for `craton status` */
-#define REST_FACTOR 20 /* with a slow token, that time is this many times a check's */
-#define BURST 6        /* the most checks that can be saved up and run in a row */
+#define TURN_MS 60000 /* the longest time between two looks at the PIN file */
+#define REST_MS 10000 /* the least average time between checks for `craton status` */
+/* On a slow token, REST_MS is replaced by this many times the duration of one check. */
+#define REST_FACTOR 20
+#define BURST 6 /* the most checks that can be saved up and run in a row */
 
 struct pin_watch {
 	struct node *node;
@@ -21,14 +22,17 @@ struct pin_watch {
 	_Atomic int state;
 
 	/* Only the watch's own thread uses these three fields. */
-	struct id stamp_in_use; /* the version of the credential file with the PIN in use */
+
+	/* The stamp (inode, size and time) of the systemd credential's file when it held the PIN in
+	 * use. */
+	struct id stamp_in_use;
 	struct id stamp_seen;
 	struct pin_facts facts;
 
 	pthread_mutex_t lock; /* guards all below */
 	pthread_cond_t turn_ended;
 	struct secret *pin; /* the PIN in use, or NULL before the first login */
-	bool is_refused;    /* true if the token refused it at the node's own login */
+	bool is_refused;    /* true if the token refused `pin` at the node's own login */
 	bool has_new_login;
 	/* The time of the last check, and the earliest time of the next one for `craton status`. */
 	int64_t checked_ms, next_check_ms;
@@ -242,8 +246,9 @@ static void publish_state(struct pin_watch *watch)
 		log_warn("node", "token PIN needs attention state=%s", names[state]);
 }
 
-/* Runs one turn of the thread. A token that is out of service or lent to another process is not
- * checked, unless it has refused the node's own login. */
+/* Runs one turn of the thread: reads the PIN file, checks the PINs if that is due, and publishes
+ * the result. Nothing is done while the token is out of service or lent to another process, unless
+ * the token has refused the node's own login. Returns the milliseconds until the next turn. */
 static int64_t run_turn(void *context)
 {
 	struct pin_watch *watch = context;
@@ -270,7 +275,8 @@ struct pin_watch *pin_watch_create(struct node *node)
 	}
 
 	watch->node = node;
-	/* Dating this back allows two checks in a row right after the start. */
+	/* Checks for `craton status` are rate-limited. Starting one interval in the past allows two
+	 * of them in a row right after the start. */
 	watch->next_check_ms = clock_ms() - REST_MS;
 	pin_file_find(node->config, &watch->file);
 	watch->stamp_in_use = watch->stamp_seen = pin_file_stamp(watch->file.path);

@@ -71,8 +71,9 @@ static void log_kinds(uint64_t before, uint64_t now, const char *what)
 			         sample_kind_name(kind), what);
 }
 
-/* Returns true if other members make keys of this kind that are sealed in this way, and this token
- * cannot open them or cannot make any itself. */
+/* Returns true if another member publishes a sample key of this `kind` and `way` of sealing
+ * (wrapping for storage), and this token either has no such sample of its own or fails to unseal
+ * one of the others' samples. */
 static bool is_foreign(const struct proof_view *view, const struct proof_member *self, size_t kind,
                        enum sample_way way)
 {
@@ -104,9 +105,10 @@ static void note_foreign(struct proofs *proofs, const struct proof_view *view,
 	}
 }
 
-/* Returns true if no member makes keys of this kind, and this token generates them but cannot
- * unseal them again. That the token lists the generating mechanism proves nothing, because other
- * kinds use the same one. A failure that may have been transient does not count. */
+/* Returns true if no member has a working sample key of this `kind` (key type and size), and this
+ * token generates such keys but cannot unseal (unwrap) them again. Having the generating mechanism
+ * does not prove that the kind works, because other kinds use the same mechanism. A failure that
+ * may have been transient does not count. */
 static bool is_never_opened(const struct proofs *proofs, const struct proof_kind *judged,
                             uint32_t ours, size_t kind)
 {
@@ -116,8 +118,9 @@ static bool is_never_opened(const struct proofs *proofs, const struct proof_kind
 	       !answer_is_transient(own->shortfalls[kind].why);
 }
 
-/* Returns true unless all other members lack the domain's RSA key pair. A member that has published
- * no record yet is assumed to have it. */
+/* Returns true if another member has the RSA key pair among the cluster's wrapping keys, or if
+ * there is no other member. A member that has published no record yet is assumed to have the
+ * pair. */
 static bool is_pair_shared(const struct proof_view *view, const struct proof_member *self)
 {
 	size_t others = 0, lacking = 0;
@@ -203,9 +206,11 @@ static void take_offers(struct proofs *proofs, const struct proof_view *view)
 
 /* ---- One turn of the thread */
 
-/* Tests the other members' sample keys, in two rounds. The first tests only those that decide which
- * kinds of keys this node creates. The second also tests the domain keys of each single token,
- * which takes longer in a large cluster. */
+/* Tests whether this token can unwrap the other members' sample keys, and packs this node's updated
+ * record into `packed`. There are two rounds. The first tests only the samples that decide which
+ * types and sizes of keys this node creates. The second adds those that show whether two tokens
+ * have the same wrapping keys. These must be tested for every member, which takes longer in a large
+ * cluster. */
 static enum err prove(struct proofs *proofs, const struct proof_view *view,
                       struct proof_member *self, struct buf *packed)
 {
@@ -225,8 +230,9 @@ static enum err prove(struct proofs *proofs, const struct proof_view *view,
 	return proofs_leave_token(proofs) ? err : ERR_CLOSED;
 }
 
-/* Counts the other domains in the token. A changed count forces a new record of this node, even if
- * no record in the directory has changed. */
+/* Counts the other domains (sets of wrapping keys) in the token besides this cluster's. If the
+ * count has changed, clears `seen`, so that this node publishes its record again even though no
+ * record in the directory has changed. */
 static void note_other_domains(struct proofs *proofs)
 {
 	unsigned count = 0;
@@ -250,7 +256,7 @@ static enum err look(struct proofs *proofs)
 	enum err err = directory_settings_digest(node->directory, &(const char *){ SETTING_TOKEN },
 	                                         1, digest);
 	if (err != ERR_OK || memcmp(digest, proofs->seen, sizeof digest) == 0)
-		return err; /* most wake-ups are for other settings than the token records */
+		return err; /* no token record has changed: most wake-ups are for other settings */
 
 	err = proof_view_read(node->directory, domain_id(node->domain), &view);
 	if (err != ERR_OK)
@@ -330,8 +336,9 @@ void proofs_destroy(struct proofs *proofs)
 
 /* ---- Functions for request handlers */
 
-/* Reads the members' token records for a request that cannot rely on the thread's last result. *out
- * is NULL while the cluster keeps no such records. */
+/* Reads the records that the members publish about their tokens. It serves requests for which the
+ * background thread's last result may be too old. *out is NULL while the cluster keeps no such
+ * records. */
 static enum err read_records(const struct node *node, struct proof_view **out)
 {
 	*out = NULL;
@@ -358,8 +365,9 @@ static bool has_samples_to_test(const struct node *node)
 	return has;
 }
 
-/* Returns the kinds of keys that no member creates. It takes the thread's last result, and removes
- * the kinds that the newer records in `view` show to be created after all. */
+/* Returns a bit mask of the kinds of keys (types and sizes) that no member creates. It starts from
+ * the background thread's last result. It then removes each kind that some member does create
+ * according to the newer records in `view`. */
 static uint64_t find_unmade(const struct proofs *proofs, const struct proof_view *view)
 {
 	uint64_t unmade = atomic_load(&proofs->nowhere);
@@ -369,8 +377,9 @@ static uint64_t find_unmade(const struct proofs *proofs, const struct proof_view
 	return unmade;
 }
 
-/* Checks in the current records that no member creates such keys. The application takes that
- * refusal as final, so it must not rest on an outdated result of the thread. */
+/* Returns PROOF_NOT_MADE if the members' current records confirm that no member creates keys of
+ * these `kinds`, and otherwise PROOF_PENDING. An application takes PROOF_NOT_MADE as a final
+ * refusal, so it must not rest on an outdated result of the background thread. */
 static enum proof confirm_refusal(const struct node *node, uint64_t kinds)
 {
 	struct proof_view *view;
@@ -462,8 +471,10 @@ static bool is_offered_by(offer_source *source, struct node *node, CK_MECHANISM_
 	return offers;
 }
 
-/* If the thread's list lacks the mechanism, the current records are read too. The application may
- * have learned of the mechanism from a member whose list is newer. */
+/* Returns true if some member's token offers the mechanism `type` for one of the `uses`. It looks
+ * first in the background thread's cached list, and then in the members' current records. The
+ * cached list alone may be too old: the application may have learned of the mechanism from another
+ * member. */
 bool proofs_offers(struct node *node, CK_MECHANISM_TYPE type, CK_FLAGS uses)
 {
 	return is_offered_by(proofs_list_offered, node, type, uses) ||

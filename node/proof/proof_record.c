@@ -39,9 +39,10 @@ static void add_sample(struct samples *samples, Craton__KeySample *sample)
 		samples->list[samples->count++] = sample;
 }
 
-/* Chooses the sample keys for this node's record. Those that are published already stay, because
- * the other members' results refer to them. A later survey only adds missing ones. `published` may
- * be NULL. */
+/* Chooses the sample keys for this node's record. Samples that are already in the record
+ * `published` are kept, because the other members' test results refer to them. From `found`, the
+ * latest survey of the token, only samples that the record lacks are added. `published` may be
+ * NULL. */
 static void choose_samples(const struct capabilities *found, const struct proof_member *published,
                            struct samples *out)
 {

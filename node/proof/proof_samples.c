@@ -12,9 +12,11 @@ static bool is_of_model(const struct proof_member *a, const struct proof_member 
 	return x->len == y->len && memcmp(x->data, y->data, x->len) == 0;
 }
 
-/* Finds out from earlier results whether this token unseals `sample`, and sets *rv. Returns false
- * if the sample has to be tried. A result for one token counts for all tokens of its model, except
- * for the samples that test the domain keys, of which each token has its own copy. */
+/* Finds out from earlier results whether this token can unseal (unwrap) `sample`, and sets *rv.
+ * Returns false if the sample has to be tried. The result for one member's sample also counts for
+ * the same kind of sample from any token of the same model. The exception is the samples of
+ * `open_kind`. They test the maker's own copy of the cluster's wrapping keys, so each must be
+ * tried. */
 static bool find_verdict(const struct survey_cache *cache, const struct proof_view *view,
                          const struct proof_member *self, const struct proof_member *maker,
                          const Craton__KeySample *sample, CK_RV *rv)
@@ -54,8 +56,9 @@ static const Craton__KeySample *next_sample(const struct proof_view *view,
 	return NULL;
 }
 
-/* Returns true if unsealing `sample` might crash the module. The survey has shown that the module
- * survives its own encoding of private keys, but not that of another token model. */
+/* Returns true if unwrapping `sample` might crash the PKCS#11 module, which is so for a private key
+ * from a token of another model. The node has tested that the module can unwrap its own private
+ * keys, but another model may encode them differently. */
 static bool may_crash_module(const struct proof_member *self, const struct proof_member *maker,
                              const Craton__KeySample *sample)
 {

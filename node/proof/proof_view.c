@@ -125,8 +125,9 @@ static bool opens(const struct proof_member *member, const struct proof_member *
 	return member == maker || !sample || proof_refusal(member, sample) == CKR_OK;
 }
 
-/* Tokens that disagree about a domain key cannot open each other's keys. One sample AES key under
- * each domain key shows whether they agree. */
+/* Returns true if the tokens of `member` and `maker` have the same two domain keys, the AES keys
+ * that wrap all stored keys. Otherwise they cannot unwrap each other's keys. The test is whether
+ * `member` unwraps one sample AES key that `maker` has wrapped under each domain key. */
 static bool shares_domain_keys(const struct proof_member *member, const struct proof_member *maker)
 {
 	size_t kind = maker->open_kind;
@@ -140,8 +141,9 @@ static bool agree(const struct proof_member *a, const struct proof_member *b, si
 	       shares_domain_keys(b, a);
 }
 
-/* Returns a group that starts with the member `first`. Each further member joins it if it agrees
- * with all members that are in the group already. */
+/* Returns a group of members, as a bit mask, that starts with the member `first`. Each further
+ * member with a sample key of this `kind` and `way` joins if it and every member already in the
+ * group can unwrap each other's samples. */
 static uint32_t gather(const struct proof_view *view, size_t first, size_t kind,
                        enum sample_way way)
 {
@@ -231,8 +233,9 @@ static size_t merge_mechanisms(Craton__MechanismInfo *list, size_t count)
 	return kept;
 }
 
-/* Removes the generation flags from a mechanism if every kind of key that it generates is in
- * `unmade`, the kinds that no second member could unseal. */
+/* Removes the generation flags from a mechanism if every kind of key (type and size) that it
+ * generates is in `unmade`. That is the bit mask of the kinds that no member creates, because no
+ * second member could unwrap them. */
 static void drop_generation(uint64_t unmade, Craton__MechanismInfo *info)
 {
 	uint64_t kinds = 0;

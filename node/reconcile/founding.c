@@ -28,8 +28,9 @@ static enum err propose_setting(struct node *node, const char *name, const void 
 	return node_propose(node, &request, &setting.event, deadline_in(PROPOSAL_MS));
 }
 
-/* The format level is recorded before the cluster's id, because a cluster with an id and no level
- * is taken to have been founded by release 0.1.0. */
+/* Returns the next step in founding the cluster. The format level is recorded before the cluster's
+ * id. Release 0.1.0 records no level, so a cluster with an id and no level is taken to have been
+ * founded by that release. */
 enum founding_step founding_next(const struct founding_view *view)
 {
 	if (!view->has_cluster)
@@ -63,8 +64,9 @@ static enum err take_step(struct node *node, enum founding_step step)
 	return propose_setting(node, SETTING_DOMAIN, domain_id(node->domain), DOMAIN_ID_SIZE);
 }
 
-/* Proposes the missing first entries, each at most once, and returns true if all exist. It catches
- * up first, so that a node that is behind does not propose what was agreed long ago. */
+/* Proposes those of a new cluster's first settings that are missing: its format level, its id, and
+ * the id of its wrapping keys. Each is proposed at most once per call. Returns true if all exist.
+ * The node catches up first, so that it does not propose what was agreed long ago. */
 static bool reach_agreement(struct node *node)
 {
 	uint64_t index;

@@ -7,10 +7,11 @@
 
 #define PROPOSAL_MS 1000 /* how long one proposal may hold up the reconciler */
 #define RETRY_MS 1000    /* the time until the next turn after a failed proposal */
-/* The time between turns. The gate must poll, because a peer that connects with another release
- * changes no setting, and so does not wake the thread. */
+/* The time between two checks of the nodes' releases. Polling is needed, because only a changed
+ * setting wakes the thread, and a peer that reconnects with another release changes no setting. */
 #define LOOK_MS 10000
-/* An announcement is repeated if its time is more than this far ahead of the clock. */
+/* A node announces its release again if its last announcement is dated more than this far in the
+ * future. */
 #define CLOCK_AHEAD_MS_MAX 60000
 #define TEXT_SIZE 64 /* the size of the settings that this file reads and writes */
 
@@ -94,8 +95,9 @@ static enum err open_gate(struct node *node)
 	return write_text(node, SETTING_LEVEL, text, LEVEL_KNOWN);
 }
 
-/* Does the leader's part: corrects a downgraded node's announcement, or opens the gate if it is
- * due. */
+/* Does the leader's part in an upgrade. If a node runs an older release than it has announced,
+ * corrects that announcement. Otherwise opens the version gate, that is, raises the cluster's
+ * format level, if that is due. */
 static enum err lead(struct node *node)
 {
 	struct gate_view view;
@@ -113,8 +115,10 @@ static enum err lead(struct node *node)
 	return next.step == GATE_OPENS ? open_gate(node) : ERR_OK;
 }
 
-/* Returns true if the announcement is dated in the future, because the clock was ahead when it was
- * made. It must then be repeated, or the gate would stay closed until a day after that date. */
+/* Returns true if the cluster's format level has yet to be raised and the node's announcement of
+ * its release is dated in the future. That happens if the clock was ahead. The announcement must
+ * then be repeated, because the level is raised automatically only a day after the latest
+ * announcement. */
 static bool is_postdated(struct node *node, const struct announced_program *program)
 {
 	return directory_level(node->directory) < LEVEL_KNOWN &&

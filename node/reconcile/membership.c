@@ -59,8 +59,8 @@ static void note_refusal(struct membership_task *membership, uint64_t id,
 	pthread_mutex_unlock(&membership->lock);
 }
 
-/* Lets all failed steps be retried at once. The step that has just succeeded may have removed their
- * obstacle. */
+/* Forgets all failed steps, so that they can be retried at once. It is called after a successful
+ * step, which may have removed the cause of their failure. */
 static void forget_refusals(struct membership_task *membership)
 {
 	pthread_mutex_lock(&membership->lock);
@@ -261,8 +261,8 @@ static bool take_next_step(struct membership_task *membership)
 	return is_taken;
 }
 
-/* Updates the address for applications in this node's own record, if it differs from the settings.
- * Returns ERR_OK also if there is nothing to do. */
+/* Writes the configured address at which applications reach this node into its member record, if
+ * the record has another one. Returns ERR_OK also if there is nothing to do. */
 static enum err announce(struct node *node, const struct members *records)
 {
 	const Craton__MemberRecord *record = members_find_id(records, (uint64_t)node->config->id);
@@ -270,8 +270,9 @@ static enum err announce(struct node *node, const struct members *records)
 	    strcmp(record->member->client_address, node->config->client_address) == 0)
 		return ERR_OK;
 
-	/* Require a majority. A clone of this node never has one, and must not direct applications
-	 * to itself. */
+	/* Write the address only while a majority is reachable. A second node that was started from
+	 * a copy of this node's state never reaches a majority, and must not direct applications to
+	 * itself. */
 	if (!consensus_has_majority(node->consensus))
 		return ERR_TIMEOUT;
 
@@ -281,8 +282,9 @@ static enum err announce(struct node *node, const struct members *records)
 }
 
 /* Stops this node if it has been removed and is out of contact. A removed node keeps running while
- * the others may need its vote, and they normally tell it when it has left the Raft configuration.
- * If they cannot, it stops after ELECTIONS_AWAITED election timeouts. */
+ * the others may need its vote. Normally they tell it when it has left the Raft configuration. Out
+ * of contact, it stops as soon as its own configuration no longer lists it, or else after
+ * ELECTIONS_AWAITED election timeouts. */
 static void end_if_removed(struct membership_task *membership, const struct membership_state *state)
 {
 	struct node *node = membership->node;

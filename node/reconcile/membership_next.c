@@ -2,8 +2,9 @@
 #include "node/reconcile/membership.h"
 #include <string.h>
 
-/* The most log entries that a learner may lack when it is promoted to a voter. It must get them
- * within moments, because other changes of the configuration wait for the promotion. */
+/* The most log entries that a learner may lack when its promotion to a voter begins. The learner
+ * must be able to fetch them within moments, because other changes of the configuration wait for
+ * the promotion. */
 #define ENTRIES_CLOSE 1000
 
 size_t membership_view_find(const struct membership_view *view, uint64_t id)
@@ -14,7 +15,8 @@ size_t membership_view_find(const struct membership_view *view, uint64_t id)
 	return index;
 }
 
-/* `last_index` is the end of the log if this node is the leader, and otherwise 0. */
+/* Adds a Raft peer to the view. `last_index` is the index of the last log entry if this node is the
+ * leader, and otherwise 0. */
 static void add_peer(struct membership_view *view, const struct consensus_peer *peer,
                      uint64_t last_index)
 {
@@ -94,8 +96,9 @@ const struct membership_node *membership_successor(const struct membership_view 
 	return best;
 }
 
-/* Returns the step for a removed member. If that is the leader, it hands over only when its
- * successor can remove it. Otherwise two removed members could pass leadership back and forth. */
+/* Returns the next step for a member that is marked as removed. If that member is the leader, it
+ * hands over leadership only when a successor exists and there are enough voters for the successor
+ * to remove it. Otherwise two removed members could pass leadership back and forth. */
 static enum membership_step step_of_removed(const struct membership_view *view,
                                             const struct membership_node *node)
 {

@@ -7,7 +7,9 @@
 #include <pthread.h>
 #include <string.h>
 
-#define LOOK_MS 10000 /* a change of the keys or of the directory wakes the reconciler earlier */
+/* The time between turns. A change of this node's TLS keys or of the directory wakes the thread
+ * earlier. */
+#define LOOK_MS 10000
 #define RETRY_MS 500
 
 /* One thread publishes at a time, so that earlier keys cannot overtake later ones in the log. */

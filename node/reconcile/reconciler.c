@@ -8,11 +8,15 @@
 
 #define FOUNDING_RETRY_MS 100
 #define PROPOSAL_MS 1000 /* the longest that a proposal holds up the reconciler */
-#define LOOK_MS 10000    /* polls, because a new row that will expire wakes no thread */
+/* The longest time between turns. The thread polls, because it is not woken when something that
+ * will expire, such as an audit record, is stored. */
+#define LOOK_MS 10000
 #define BACKLOG_PAUSE_MS 10
 
-/* A wall clock that is behind the log's time counts as idle time too, because the Tick then sets
- * the log's time back to the wall clock. */
+/* Returns the milliseconds until the leader should propose a Tick, a log entry that only advances
+ * the cluster's clock so that old records expire. `idle_ms` is the distance between the wall clock
+ * and the time in the last log entry. It counts in both directions: if the wall clock is behind, a
+ * Tick is needed to set the log's time back. */
 int64_t tick_next(struct retention_time last, int64_t due_ms, int64_t wall_ms)
 {
 	if (due_ms == RETENTION_NEVER)
@@ -53,8 +57,9 @@ static int64_t get_shorter(int64_t a_ms, int64_t b_ms)
 	return a_ms < b_ms ? a_ms : b_ms;
 }
 
-/* Each task runs even if another has failed. A node that cannot found its cluster may still have to
- * move a member, or to stop because it was removed. */
+/* Runs each of the reconciler's tasks once, and returns the milliseconds until the next turn. Each
+ * task runs even if another has failed. A node that cannot found its cluster may still have to move
+ * a member, or to stop because it was removed. */
 int64_t reconciler_take_turn(void *context)
 {
 	struct node *node = context;

@@ -6,9 +6,10 @@
 #include "store/cluster/cluster_setting.h"
 #include <string.h>
 
-/* A node that cannot reach the majority reads from its own directory whether approvals are on. Each
- * attempt is committed under a new random key, so a replayed request id cannot use one approval
- * twice. */
+/* Uses up the administrators' approval for the action that `words` describes, and returns CKR_OK if
+ * the action may begin. If approvals are switched off, that holds even without a majority: the node
+ * then trusts its own copy of that setting. Each attempt is committed under a new random id instead
+ * of the client's request id, so that a replayed request cannot use one approval twice. */
 CK_RV approval_take(struct context *context, const char *words, bool is_for_each_node,
                     Craton__SpareToken *spare)
 {
@@ -97,9 +98,10 @@ void approval_explain_wait(struct context *context, uint32_t id)
 	if (approvals_read(context->node->directory, clock_wall_ms(), &approvals) == ERR_OK)
 		own = find_act(approvals, id);
 
-	/* Root's request to switch approvals off, which has a due time, is not compared with
-	 * others. Root must not be advised to withdraw it in favour of a request that a thief may
-	 * have made. */
+	/* Look for another administrator's request for the same change, unless `own` has a due
+	 * time. Only root's request to switch approvals off has one. Root must not be advised to
+	 * withdraw it in favour of the other request, which may have been made with a stolen
+	 * certificate. */
 	if (own && !own->due_ms)
 		other = find_same_act(approvals, own);
 

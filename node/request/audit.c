@@ -13,8 +13,9 @@ const char *const audit_result_names[] = {
 	[AUDIT_OK] = "ok", [AUDIT_REFUSED] = "refused", [AUDIT_UNKNOWN] = "unknown"
 };
 
-/* Any client can cause refusals at any rate. Each client has a quota of its own, so that one
- * client's flood cannot push the others' refusals out of the log. */
+/* Returns true if a log line about a refused request fits into the client's quota for this second.
+ * The quota is needed because any client can cause refusals at any rate. Each client has its own,
+ * so that one client's flood cannot push the others' refusals out of the log. */
 bool audit_claim_line(struct audit *audit)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -78,7 +79,8 @@ CK_RV audit_record_first(struct context *context, Craton__Fault fault, const cha
 	                    err == ERR_TOO_BIG ? "too many records wait" : err_name(err));
 }
 
-/* The request table names this function as NOT_AUDITED. Only its address is used. */
+/* A placeholder for requests that get no log line. The request table names it as NOT_AUDITED, and
+ * only its address is used. */
 void audit_nothing(struct audit *audit)
 {
 	(void)audit;

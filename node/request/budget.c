@@ -32,9 +32,10 @@ static bool is_within(size_t used, size_t size, size_t limit)
 	return !used || used + size <= limit;
 }
 
-/* Returns true if `claim` may have `size` bytes now, and updates its `exceeds_share`. Waiting
- * claims are granted in order, or small ones could overtake a large one for ever. But a claim that
- * exceeds its client's share holds up only the later claims of that client. */
+/* Returns true if `claim` may have `size` bytes of the memory budget now. Sets
+ * `claim->exceeds_share` if it has to wait for other claims of its own client. Waiting claims are
+ * granted in order, because otherwise small ones could overtake a large one for ever. But a claim
+ * with `exceeds_share` holds up only the later claims of the same client. */
 static bool check_room_locked(struct budget_claim *claim, size_t size)
 {
 	const struct frame_budget *budget = claim->budget;

@@ -42,9 +42,9 @@ struct id change_object_id(uint32_t slot, const ProtobufCBinaryData *request_id,
 	return derive("object", slot, request_id, (struct bytes){ &ordinal, 1 });
 }
 
-/* Sets a fault if the event was not carried out for lack of approval. That can happen to any
- * administrator's event. A reply keeps its first fault, so the handlers need not know these
- * outcomes. */
+/* Sets a fault that explains the outcome if the event was not carried out because of the rules for
+ * approval by other administrators. That can happen to any administrator's event. The handlers need
+ * not know these outcomes: a reply keeps its first fault, so they cannot overwrite this one. */
 static void explain_approval(struct context *context, const struct request_record *record)
 {
 	if (record->outcome == OUTCOME_WAITS) {
@@ -106,15 +106,18 @@ static uint32_t describe_actor(const struct context *context, Craton__Certificat
 
 	if (!has_forms)
 		actor->forms.len = 0;
+	/* `forms` has a hash for each encoding of the public key. The first is the canonical one.
+	 */
 	if (actor->forms.len)
-		actor->key.data = actor->forms.data; /* the hash of the key's usual encoding */
+		actor->key.data = actor->forms.data;
 
 	return has_forms ? KEY_FORMS_LEVEL : CERTIFICATES_LEVEL;
 }
 
-/* Names the client in the event, so that the directory checks its rights again when it applies the
- * event. This node may be behind, or the rights may be lowered while the token works.
- * Administrators are not named, so no access list stops them here. */
+/* Names the client in the event, so that the client's rights in the slot are checked again when the
+ * event is applied. The first check may be outdated by then: this node may be behind, or the rights
+ * may be lowered while the token works. An administrator is not named, so the slot's access list
+ * never rejects an administrator's event. */
 static void name_slot_client(struct context *context, Craton__Event *event)
 {
 	if (!(request_type(context->request)->needs & NEEDS_SLOT) ||
@@ -228,11 +231,11 @@ CK_RV change_rv(const struct request_record *record, CK_RV not_found)
 
 typedef enum err apply_barrier(struct consensus *consensus, uint64_t index, deadline_ms deadline);
 
-/* Returns true if a barrier that has timed out should be repeated. Consensus ends a barrier after
- * two election timeouts without a majority, so that the client can finish on another member. A
- * client that has no other member is better served by waiting up to its own deadline. A barrier
- * that has ended much sooner is not repeated, because the node was removed or its disk has failed.
- */
+/* Returns true if a wait for the other members to apply a change should be repeated after it has
+ * timed out. Without a majority, such a wait ends after two election timeouts, so that the client
+ * can finish on another member. A client that has no other member is better served by waiting up to
+ * its own deadline. A wait that took less than one election timeout is not repeated: it ends that
+ * early only if the node was removed or its disk has failed. */
 static bool should_wait_again(const struct context *context, int64_t waited_ms)
 {
 	return contact_is_last_resort(context) && !deadline_passed(context->deadline) &&

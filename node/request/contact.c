@@ -139,8 +139,9 @@ CK_RV contact_heed_minority(struct context *context, Craton__Fault fault, const 
 	return check_caller(context, needs_barrier, fault, act);
 }
 
-/* Catches up with the leader, and returns true on success. The apply barrier does not wait for a
- * node without a lease, so such a node needs this to find the same objects as the other members. */
+/* Catches up with the leader, and returns true on success. A node without a lease needs this before
+ * it reads. Changes are acknowledged to clients without waiting for such a node, so it might not
+ * find the same objects as the other members. */
 static bool ask_leader(struct context *context)
 {
 	struct node *node = context->node;
@@ -159,8 +160,9 @@ bool contact_reach(struct context *context, uint64_t index)
 	if (index <= consensus_applied(node->consensus))
 		return true;
 
-	/* The client is not sure that its index is valid. A valid one was committed before this
-	 * request, so after catching up the node has applied it, and need not wait any longer. */
+	/* The client doubts that the log index it asks for really exists. If it does, it was
+	 * committed before this request, so catching up with the leader applies it. Any further
+	 * wait would be for an index that may never come. */
 	if (context->request->doubts_index && consensus_in_contact(node->consensus) &&
 	    contact_catch_up(context))
 		return true;
@@ -207,8 +209,9 @@ void contact_await_disk(struct context *context)
 	if (!may_regain_contact(consensus) || !lags_behind_others(consensus))
 		return;
 
-	/* When a hung write returns, the node learns only a moment later that it lags. So the wait
-	 * continues for one election timeout after the last sign of a lag. */
+	/* Wait while the node lags, and for one election timeout after the last sign of a lag. The
+	 * extra time is needed because, when a hung disk write returns, the node learns only a
+	 * moment later that it has missed entries. */
 	deadline_ms end = context_deadline_in(context, context->node->config->election_ms);
 	while (may_regain_contact(consensus) && !deadline_passed(end)) {
 		if (lags_behind_others(consensus))
@@ -249,8 +252,9 @@ bool contact_may_answer(struct context *context)
 	if (!contact_reach(context, consensus_heard(node->consensus)))
 		return false;
 
-	/* A key may also have been destroyed by an entry that did not wait for this node, and that
-	 * the node has not heard of yet. So if it is behind, it must catch up with the leader. */
+	/* The node may also lack entries that it has not heard of, because changes are acknowledged
+	 * without waiting for a node that has no lease. One of them may destroy a key. So a node
+	 * that knows that it is behind must catch up with the leader. */
 	if (consensus_is_behind(node->consensus) && !ask_leader(context))
 		return defer_to_peer(context, "this node is catching up");
 	return true;

@@ -56,7 +56,9 @@ static bool read_rights(struct context *context)
 static bool find_slot(struct context *context)
 {
 	struct client *client = context->client;
-	uint64_t index = consensus_applied(context->node->consensus); /* before the list is read */
+	/* Read the index before the access list, so that the cached result is never older than its
+	 * index. */
+	uint64_t index = consensus_applied(context->node->consensus);
 	if (client->has_slot && client->slot == context->request->slot &&
 	    client->slot_index == index)
 		return true;
@@ -87,9 +89,10 @@ bool credentials_slot(struct context *context)
 
 /* ---- The login ticket */
 
-/* Returns true if an earlier attempt of this very request has invalidated the ticket, and the slot
- * has not changed since. Below the format level LOGINS_LEVEL, a change of PIN also ends the login
- * of the client that makes it. */
+/* Returns true if an earlier attempt of this very request has invalidated the login ticket, and the
+ * slot has not changed since. That can happen to a request that changes a PIN. While the cluster's
+ * format level is below LOGINS_LEVEL, such a change also ends the login of the client that makes
+ * it. */
 static bool voided_it_itself(struct context *context, const struct ticket *ticket,
                              const struct slot_record *slot)
 {
@@ -112,9 +115,10 @@ static bool is_current(struct context *context, const struct ticket *ticket, boo
 	return voids && voided_it_itself(context, ticket, &slot);
 }
 
-/* Returns true if the connection's last valid ticket has the same slot, mark and index, and no
- * login can have ended since. A request then need not read the table of ended logins, even while
- * other entries keep the log busy. */
+/* Returns true if the client is known to have kept its access to the slot, without a read of the
+ * table of ended logins. That needs two things. The connection's last valid ticket has the same
+ * slot, client name (`mark`) and log index as `ticket`. And no login has been ended since that last
+ * ticket was checked. Log entries of other kinds do not affect the result. */
 static bool remembers_access(const struct context *context, const struct ticket *ticket)
 {
 	const struct client *client = context->client;
@@ -124,17 +128,18 @@ static bool remembers_access(const struct context *context, const struct ticket 
 	       !ended_logins_may_follow(context->node->directory, client->ticket_index);
 }
 
-/* Returns false if the name to which the ticket was issued has lost access to the slot since. If
- * that cannot be read, it sets FAULT_NOT_SERVING, so that the library keeps its login and tries
- * another member. */
+/* Returns false if the client to which the login ticket was issued has lost access to the slot
+ * since then. Also returns false if the table of ended logins cannot be read. It then sets
+ * FAULT_NOT_SERVING, so that the client library keeps its login and tries another member. */
 static bool check_kept_access(struct context *context, const struct ticket *ticket)
 {
 	const struct client *client = context->client;
 	if (remembers_access(context, ticket))
 		return true;
 
-	/* A ticket for any local user is judged by the caller's own name. On the Unix socket, the
-	 * ticket's check has already shown that the caller has the ticket's uid. */
+	/* An older ticket of a local user does not record the user's name (LOGIN_MARK_ANY_USER). If
+	 * the caller is on the Unix socket, use the caller's name instead. It is the same user,
+	 * because verifying the ticket has shown that the caller has the ticket's uid. */
 	uint64_t mark = ticket->mark;
 	if (mark == LOGIN_MARK_ANY_USER && client->identity.kind == IDENTITY_LOCAL_USER)
 		mark = access_compute_mark(&client->identity, client->called);
@@ -169,8 +174,9 @@ static void remember_ticket(struct client *client, const ProtobufCBinaryData *by
 	client->has_ticket = true;
 }
 
-/* An outdated ticket is normal for an honest client. Only a ticket that is forged, or was issued
- * for another client or slot, is counted and logged as a refusal. */
+/* Returns true if the request's login ticket is genuine and still valid, and decodes it into
+ * `ticket`. A ticket that is forged, or was issued for another client or slot, is counted and
+ * logged as a refusal. An outdated ticket is not, because that is normal for an honest client. */
 static bool is_good(struct context *context, bool voids, struct ticket *ticket)
 {
 	const ProtobufCBinaryData *bytes = &context->request->ticket;
@@ -189,7 +195,9 @@ bool credentials_ticket(struct context *context, bool voids)
 {
 	struct client *client = context->client;
 	const ProtobufCBinaryData *bytes = &context->request->ticket;
-	uint64_t index = consensus_applied(context->node->consensus); /* before the slot is read */
+	/* Read the index before the slot, so that the cached result is never older than its
+	 * index. */
+	uint64_t index = consensus_applied(context->node->consensus);
 	struct ticket ticket;
 	if (bytes->len == 0)
 		return true;

@@ -8,8 +8,10 @@
 
 /* ---- The members' mechanisms */
 
-/* Tells whether any member's token has a mechanism that copies bytes of a key. If a member has no
- * record, the answer may be COPYING_UNKNOWN. The member `excused`, which may be 0, needs none. */
+/* Tells whether any member's token has a derivation mechanism that copies bytes of its base key.
+ * Returns COPYING_UNKNOWN if no such mechanism is found but some member has published no record of
+ * its token. A missing record of the member with the id `excused` is ignored. Pass 0 to excuse no
+ * member. */
 static Craton__CopyingOffer find_offer(const struct proof_view *view, uint64_t excused)
 {
 	Craton__CopyingOffer offer = CRATON__COPYING_OFFER__COPYING_ABSENT;
@@ -25,8 +27,9 @@ static Craton__CopyingOffer find_offer(const struct proof_view *view, uint64_t e
 	return offer;
 }
 
-/* Sets *view to NULL if the cluster keeps no records of its members. The domain's id comes from the
- * directory, because a witness has no token to tell it. */
+/* Reads the records that the members publish about their tokens. Sets *view to NULL if the cluster
+ * keeps none. The records are selected by the id of the cluster's wrapping keys (the domain). That
+ * id is read from the directory instead of the token, because a witness node has no token. */
 static enum err read_records(struct node *node, struct proof_view **view)
 {
 	struct buf domain;
@@ -41,8 +44,9 @@ static enum err read_records(struct node *node, struct proof_view **view)
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Returns true if this node's token has a copying mechanism. It asks the node's own survey, because
- * the node's record in the directory may be missing, or describe an earlier token. */
+/* Returns true if this node's token has a derivation mechanism that copies bytes of its base key.
+ * It uses the capabilities that the node has found in the token itself, because the node's record
+ * in the directory may be missing, or describe an earlier token. */
 static bool does_own_token_copy(const struct node *node)
 {
 	for (size_t i = 0; i < COPYING_MECHANISM_COUNT; i++)
@@ -91,9 +95,11 @@ static CK_RV add_mark(struct attribute_list *key)
 	return attribute_list_rv(attribute_list_set_bool(key, CKA_CRATON_GAINED_DERIVE, true));
 }
 
-/* Decides whether a key may gain CKA_DERIVE in a cluster below the format level COPYING_LEVEL.
- * Nodes of older releases would ignore CKA_CRATON_GAINED_DERIVE. So the key gains CKA_DERIVE
- * without that mark, and only if no token has a copying mechanism. */
+/* Decides whether a key may gain CKA_DERIVE while the cluster's format level is below
+ * COPYING_LEVEL. From that level on, such a key is marked with CKA_CRATON_GAINED_DERIVE, which
+ * forbids derivations that copy its bytes. Nodes of older releases would ignore the mark. So the
+ * key gains CKA_DERIVE without it, and only if no member's token has a mechanism for such
+ * derivations. */
 static CK_RV gain_before_gate(struct context *context, struct attribute_list *key)
 {
 	struct node *node = context->node;

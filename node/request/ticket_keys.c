@@ -1,8 +1,9 @@
 #include "node/request/ticket_keys.h"
 #include "store/slot/old_tickets.h"
 
-/* Returns true if a new cluster, whose version gate has not opened yet, has a founder of an older
- * release. Such a node issues tickets under the old key. */
+/* Returns true if the cluster's format level is still below TICKET_LEVEL, and a peer runs a release
+ * below OLD_TICKETS_LEVEL. This occurs in a new cluster that has such a node among its founders.
+ * That node issues login tickets under the old key, which is derived from the cluster secret. */
 static bool has_older_founder(struct node *node)
 {
 	struct consensus_status status;

@@ -7,14 +7,16 @@
 #include "common/messages/bytes.h"
 #include <string.h>
 
-/* The most times that a handler runs again. It does so a second time only if the token's code has
- * changed, because a transient fault may have come before the operation's own error. */
+/* The most times that a request's handler is repeated after a token error. The second repeat
+ * happens only if the first has failed with a different return code. The original failure may then
+ * have been a transient fault that hid the operation's real error. */
 #define REPEATS_MAX 2
 
 /* The libraries 0.1.0 and 0.2.0 prefer other members for this long after FAULT_NOT_SERVING. */
 #define REST_MS 200
 
-/* The most times in a row that defer_once holds back a code other than CKR_DEVICE_ERROR. */
+/* The most times in a row that defer_once sends a client to other members instead of returning the
+ * token's error. There is no limit for CKR_DEVICE_ERROR. */
 #define DEFERRALS_MAX 6
 
 static CK_RV fail_as_not_serving(struct context *context, CK_RV rv)
@@ -81,8 +83,10 @@ CK_RV token_failure_doubt(struct context *context, CK_RV rv)
 
 /* ---- Running the handler again */
 
-/* Returns true if the client has chosen numbers of the request's key. It can choose them so that
- * even a sound token's results are sometimes wrong, so these are not held against the token. */
+/* Returns true if the client may have chosen numbers of the request's key, as it does for an
+ * imported private key or with its own CKA_PRIME. With bad numbers, even a sound token sometimes
+ * computes a wrong result. A wrong result of such a request is therefore not held against the
+ * token. */
 static bool has_client_numbers(const struct context *context)
 {
 	const Craton__Request *request = context->request;
@@ -179,11 +183,12 @@ static void hash_request(const Craton__Request *request, uint8_t out[SHA256_SIZE
 	sha256(parts, sizeof parts / sizeof *parts, out);
 }
 
-/* Makes a library of 0.1.0 or 0.2.0 try the other members before it accepts the code `rv`. Such a
- * library does that only after a fault, and then until its deadline. So it first gets a fault. If
- * it returns with the same mutation, or with the same request within REST_MS, the others have
- * failed too, and it gets `rv`. Slow members may delay its return, so any code but CKR_DEVICE_ERROR
- * is deferred at most DEFERRALS_MAX times in a row. */
+/* Makes a client library of release 0.1.0 or 0.2.0 try the other members before it accepts the
+ * token's error `rv`. Such a library tries another member only after a fault, and then keeps trying
+ * until its deadline. So the first reply is a fault. If the same request comes back within REST_MS,
+ * or at any time in the case of a mutation, the other members have failed too, and `rv` is
+ * returned. Slow members can make the request come back later than that. So `rv` is also returned
+ * after DEFERRALS_MAX faults in a row, unless it is CKR_DEVICE_ERROR. */
 static CK_RV defer_once(struct context *context, CK_RV rv, int64_t begun_ms)
 {
 	struct deferred_request *last = &context->client->deferred;
@@ -204,12 +209,14 @@ static CK_RV defer_once(struct context *context, CK_RV rv, int64_t begun_ms)
 	return fail_as_not_serving(context, rv);
 }
 
-/* Lets the library try other members after a refusal, even if all tokens are of one model: they may
- * differ in their policies, or one may have a fault that the health check does not see. */
+/* Handles the error `rv` with which the token has refused a request, so that the client library
+ * tries other members. That is worthwhile even if all tokens are of one model: they may differ in
+ * their policies, or one may have a fault that the health check does not see. */
 static CK_RV mark_refusal(struct context *context, CK_RV rv, int64_t begun_ms)
 {
-	/* No other member can continue a multi-part operation. After a fault, the library begins
-	 * the operation again, at most a few times. */
+	/* No other member can continue a multi-part operation, so `rv` is returned as it is. Only
+	 * CKR_DEVICE_ERROR becomes a fault, after which the library begins the operation again, at
+	 * most a few times. */
 	if (context->failure.is_bound)
 		return rv == CKR_DEVICE_ERROR ? fail_as_not_serving(context, rv) : rv;
 
@@ -267,9 +274,9 @@ static bool has_connected_peer(struct node *node)
 	return false;
 }
 
-/* Returns true if the library could retry this request on another member. It never retries a
- * stateful signature. Such mechanisms are not in the table of mechanisms, so unknown ones stay
- * here. */
+/* Returns true if the client library could retry this request on another member. It cannot for a
+ * later part of a multi-part operation, and it never retries a stateful signature. The table of
+ * mechanisms has no stateful ones, so any mechanism that the table lacks gives false. */
 static bool may_go_elsewhere(const struct context *context)
 {
 	const Craton__Request *request = context->request;
@@ -284,9 +291,10 @@ static bool may_go_elsewhere(const struct context *context)
 	       mechanism_facts(crypt->mechanism->type);
 }
 
-/* Sends a request away once while the token fails its self-test, because only the library knows
- * whether another member can serve it. If none can, the library returns with the same request or
- * within REST_MS, and is then served here. */
+/* Refuses a request once with FAULT_NOT_SERVING while the token fails its self-test, so that the
+ * client library tries other members. Only the library knows whether one of them can serve it.
+ * Returns CKR_OK if the same request comes back, or if any request of this connection follows
+ * within REST_MS. That is taken to mean that no other member could serve it. */
 static CK_RV prefer_other_members(struct context *context)
 {
 	struct deferred_request *last = &context->client->diverted;

@@ -12,7 +12,8 @@
 /* The size in bytes of the modulus of RSA-16384. */
 #define NUMBER_SIZE_MAX 2048
 
-/* The attribute rules treat the objects as if the slot's user created them. */
+/* The objects for an attached key are checked by the PKCS#11 attribute rules as if the slot's
+ * normal user created them. */
 static const struct asker user = { .role = CRATON__ROLE__ROLE_USER };
 
 CK_FLAGS attachment_limit_uses(const struct source_key *key)
@@ -50,7 +51,8 @@ static bool is_placeholder(const Craton__Attribute *attribute)
 	       (attribute_shape(attribute->type) == SHAPE_DATE && value->data[0] < '1');
 }
 
-/* Copies those of the token's attributes that the standard gives an object of this kind. */
+/* Copies those attributes of a token's object that PKCS#11 defines for its class and type.
+ * CKA_UNIQUE_ID and placeholders for missing values are left out. */
 static CK_RV copy_attributes(const struct attribute_list *from, struct attribute_list *to)
 {
 	const struct family *family = family_of_object(from);
@@ -77,10 +79,11 @@ static CK_RV copy_attribute(const struct attribute_list *from, CK_ATTRIBUTE_TYPE
 
 /* ---- Public keys and certificates */
 
-/* Makes the attributes for the copy of a public key or certificate. Two are taken from the original
- * in spite of the rules. The rules let only the SO set CKA_TRUSTED, but the owner's SO has done so.
- * And they change the encoding of CKA_EC_PARAMS, which an application may compare with that of the
- * private key. */
+/* Makes the attributes for the slot's copy of a public key or certificate, by the rules for
+ * creating an object. Two attributes are then taken unchanged from the original. One is
+ * CKA_TRUSTED: the rules let only the SO set it, but the SO of the original's token has done so.
+ * The other is CKA_EC_PARAMS: the rules change its encoding, but an application may compare it with
+ * the private key's. */
 static CK_RV make_copy_attributes(const struct attribute_list *original, const struct id *id,
                                   struct attribute_list *out)
 {
@@ -102,9 +105,10 @@ static CK_RV make_copy_attributes(const struct attribute_list *original, const s
 	return rv == CKR_OK ? copy_attribute(original, CKA_EC_PARAMS, out) : rv;
 }
 
-/* Derives the copy's object id from its attributes, except the locks such as CKA_DESTROYABLE.
- * Releases up to 0.5.0 did not read the locks, and a copy that such a release has made for another
- * key must get the same id. */
+/* Derives the object id for the copy of a public key or certificate from the original's attributes.
+ * CKA_MODIFIABLE, CKA_COPYABLE and CKA_DESTROYABLE are left out, because releases up to 0.5.0 did
+ * not read them. Several keys can share one copy, so the id must equal the one that such a release
+ * has derived. */
 static CK_RV derive_copy_id(const struct slot_record *slot, const struct attribute_list *original,
                             struct id *out)
 {
@@ -175,9 +179,10 @@ static bool is_issuer_of_copy(const struct attribute_list *object, const Craton_
 	return false;
 }
 
-/* Copies the token's public keys and certificates that contain the key's proved public key, and the
- * chains of those certificates. The first round finds the former, and each further round adds one
- * more issuer to each chain. */
+/* Copies into `out` the token's public keys and certificates that belong to `key`, with their
+ * certificate chains. The first round copies the objects that contain the public key which a test
+ * of `key` has confirmed. Each further round adds the issuers of the certificates that are copied
+ * so far. */
 static CK_RV add_copies(const struct slot_record *slot, const struct source_key *key,
                         Craton__ResidentRecord *record, Craton__AttachedKey *out)
 {
@@ -213,9 +218,11 @@ static enum err copy_locks(const struct attribute_list *from, struct attribute_l
 	return err;
 }
 
-/* Sets *is_found if the slot has an ordinary object that equals `copy`. A copy that is shared with
- * another resident key has the same object id, and does not count. Nor does an object that lacks
- * the copy's locks, such as CKA_DESTROYABLE false, because any client may have created it. */
+/* Sets *is_found if the slot already has another object that equals `copy`, the copy of a public
+ * key or certificate. An object with the same object id does not count: it is this very copy,
+ * shared with another resident key. If `copy` has CKA_MODIFIABLE, CKA_COPYABLE or CKA_DESTROYABLE
+ * false, the object must have that too. An object without this protection may have been created by
+ * any client. */
 static enum err find_duplicate(struct directory *directory, const Craton__Object *copy,
                                bool *is_found)
 {
@@ -333,8 +340,9 @@ static CK_RV set_number(const EVP_PKEY *key, const char *name, CK_ATTRIBUTE_TYPE
 	return attribute_list_rv(attribute_list_set(out, type, number, size));
 }
 
-/* Sets the public values from the key's proof, in place of any that the token's attributes state.
- */
+/* Sets CKA_PUBLIC_KEY_INFO, and for RSA also the modulus and the public exponent. The values come
+ * from the public key that a test of the private key has confirmed, and replace any that the
+ * token's attributes state. */
 static CK_RV set_public_values(const EVP_PKEY *public_key, const Craton__ResidentRecord *record,
                                struct attribute_list *out)
 {
@@ -349,9 +357,9 @@ static CK_RV set_public_values(const EVP_PKEY *public_key, const Craton__Residen
 	return rv;
 }
 
-/* Takes over the key's attributes from its token. A key that was proved with AES gets the type
- * CKK_AES even if its token calls it a generic secret, so that libraries and nodes of all releases
- * let it encrypt. */
+/* Takes over the key's attributes from its token. A key that has passed its test with an AES
+ * mechanism gets the type CKK_AES, even if its token calls it a generic secret. Libraries and nodes
+ * of all releases then let it encrypt. */
 static CK_RV take_attributes(const struct source_key *key, const struct id *id,
                              const Craton__ResidentRecord *record, struct attribute_list *out)
 {

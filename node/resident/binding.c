@@ -1,4 +1,6 @@
-/* Finds out which offered key of the token is the key of a record in the directory. */
+/* Matches the resident keys that are recorded in the directory with the keys that this node's token
+ * offers. A match is confirmed by a proof, a test operation with the key, and is then called a
+ * binding. */
 #include "backend/token/answer.h"
 #include "common/base/routine.h"
 #include "node/holders.h"
@@ -28,8 +30,8 @@ static void set_binding(struct residents *residents, struct catalog_entry *entry
 
 /* ---- Proofs */
 
-/* The time limit for a series of proofs. The first test may run even after the deadline, so that
- * each series makes progress. */
+/* The time limit for a series of proofs, the test operations that identify keys. The first one may
+ * run even after the deadline, so that each series makes progress. */
 struct proof_budget {
 	deadline_ms deadline;
 	bool has_tested;
@@ -108,7 +110,8 @@ struct key_match {
 	 * until there is a key to try. */
 	bool is_verified;
 
-	/* The result: the entry that has been proved, and the binding that it may get. */
+	/* The result: the catalog entry whose key has passed the test, and the value for that
+	 * entry's `binding` if the caller stores it. */
 	struct catalog_entry *entry;
 	struct catalog_binding binding;
 };
@@ -134,8 +137,8 @@ static enum key_presence try_entry(struct key_match *match, struct catalog_entry
 		return KEY_PRESENT;
 	}
 
-	/* An entry may still be bound to this record from before the token was reopened. If the
-	 * proof now shows that it is another key, the entry is dropped. */
+	/* The entry may have been matched with this record before the token was reopened. If the
+	 * test now shows that it is another key (CKR_KEY_CHANGED), the entry's key is dropped. */
 	struct catalog_binding binding = residents_get_binding(residents, entry);
 	bool is_refuted = rv == CKR_KEY_CHANGED &&
 	                  id_equal(&binding.object, &match->binding.object);
@@ -144,8 +147,10 @@ static enum key_presence try_entry(struct key_match *match, struct catalog_entry
 	if (is_refuted || answer_classify(rv) == ANSWER_KEY)
 		residents_ask_for_search(residents);
 
-	/* If a key that should fit fails its proof, the device may be at fault. With a second
-	 * token, the key stays pending until that token's test has decided. */
+	/* If a key fails its test although its name, its public values or an earlier match say that
+	 * it is the record's key, the device may be at fault. So the token is tested. If it is a
+	 * second token, separate from the node's own, the result is KEY_PENDING until that test has
+	 * decided. */
 	bool is_surprise = was_tested && rv != CKR_SESSION_COUNT &&
 	                   (likeness >= LIKENESS_NAME || is_refuted);
 	if (is_surprise)
@@ -155,7 +160,8 @@ static enum key_presence try_entry(struct key_match *match, struct catalog_entry
 	return rv == CKR_KEY_CHANGED ? KEY_ABSENT : KEY_PENDING;
 }
 
-/* Tries the likeliest keys first, and only those that root has offered to the record's slot. */
+/* Looks for the record's key among the catalog's entries, by testing the likeliest keys first. Only
+ * keys that root has offered to the record's slot are tried. */
 static enum key_presence try_entries(struct key_match *match)
 {
 	struct attribute_list attributes = object_list(match->object);
@@ -240,10 +246,10 @@ struct attached_keys {
 	struct resident_entry *list;
 	size_t count;
 
-	/* For each of them, whether an entry of the catalog is bound to it. */
+	/* For each key in `list`, true if an entry of the catalog has been matched with it. */
 	bool *is_bound;
 
-	/* The number of entries that are bound to none. */
+	/* The number of catalog entries that are matched with no key in `list`. */
 	size_t unbound_entries;
 };
 
@@ -312,8 +318,9 @@ static enum key_presence decide_key(struct residents *residents, const struct at
 	return bind_key(residents, &keys->list[index], budget);
 }
 
-/* Appends the ids of the keys that this node holds to `held`. An undecided key is listed only if
- * the node has published it before. Returns false if some keys are undecided. */
+/* Appends the ids of the attached keys that this node's token holds to `held`. If it is not yet
+ * known whether the token has a key, that key is listed only if the node has published it as held
+ * before. Returns false if there is any such undecided key. */
 static bool list_held(struct residents *residents, const struct attached_keys *keys,
                       struct proof_budget *budget, struct buf *held)
 {

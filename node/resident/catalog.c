@@ -4,8 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Up to this number of offers, the token is searched once for each offer. With more offers, one
- * search reads all keys, because many tokens look at every object in each search. */
+/* An offer is a setting that selects keys of the token, by class, label or id. Up to this number of
+ * offers, the token is searched once for each offer. With more offers, one search reads all keys,
+ * because many tokens look at every object in each search. */
 #define OFFER_SEARCHES_MAX 8
 
 struct key_catalog *key_catalog_create(void)
@@ -62,9 +63,9 @@ size_t key_catalog_find(const struct key_catalog *catalog, struct bytes referenc
 	return index;
 }
 
-/* Returns the entry of `catalog` that has the attributes of `entry` and the handle of `object`, or
- * NULL. If the token was reopened in between, handles cannot be compared, and the attributes alone
- * decide. */
+/* Returns the entry of `catalog` for the same key as `entry`, or NULL. It must have the same
+ * attributes, public keys and certificates as `entry`, and the handle of `object`. The handles are
+ * not compared if the token was reopened between the searches that found `catalog` and `object`. */
 static const struct catalog_entry *find_same(const struct key_catalog *catalog,
                                              const struct catalog_entry *entry,
                                              struct source_object object)
@@ -213,8 +214,10 @@ static void set_key(const struct catalog_search *search, const struct found_key 
 	if (keeps_pause && source_key_inherit_pause(entry->key, known->key))
 		return;
 
-	/* After the token was reopened, the node stays a holder of a key whose public values are
-	 * unchanged. That key is proved before its next use, and not earlier. */
+	/* Keep the entry matched with its attached key if unchanged public values, or an unchanged
+	 * public key or certificate, suggest that it is the same key. The node then still counts as
+	 * holding the key after the token was reopened. The key is tested before its next use, and
+	 * not earlier. */
 	bool is_recognised = source_key_has_fingerprint(known->key) ||
 	                     found->companions.named_count;
 	if (is_recognised && !source_key_is_dropped(known->key))
@@ -231,8 +234,8 @@ static CK_RV add_entry(const struct catalog_search *search, const struct found_k
 	for (size_t i = 0; i < found->companions.count; i++)
 		owner_object_hash(&found->companions.list[i], entry.companions);
 
-	/* At the limit, only keys that are bound already are added, so that a flood of new keys
-	 * cannot displace one that is in use. */
+	/* When the catalog is full, a key is added only if the previous catalog had matched it with
+	 * an attached key. So a flood of new keys cannot displace one that is in use. */
 	const struct catalog_entry *known = find_same(search->previous, &entry, found->object);
 	if (catalog->count >= RESIDENT_KEYS_MAX && !is_bound(known)) {
 		catalog->is_cut = true;
@@ -316,8 +319,9 @@ static CK_RV add_keys(const struct catalog_search *search, struct key_catalog *c
 	return rv;
 }
 
-/* Sorts the entries, and marks those that cannot be told from another as ambiguous. An ambiguous
- * key must not keep a binding from before the token was reopened, which may belong to its twin. */
+/* Sorts the entries, and marks as ambiguous those whose attributes cannot tell them from another
+ * entry. An ambiguous key that is untested loses its match with an attached key. That match dates
+ * from before the token was reopened, and may belong to the other entry. */
 static void sort_entries(struct key_catalog *catalog)
 {
 	if (!catalog->count)

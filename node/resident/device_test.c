@@ -17,7 +17,8 @@
  * its own, which must not stop the others. */
 #define TESTED_KEYS_MAX 3
 
-/* After a quiet time, this many tests may follow each other without the usual pause. */
+/* Tests are normally RECOVERY_TEST_PAUSE_MS apart. After a time without tests, this many may follow
+ * each other without a pause. */
 #define TEST_BURST 10
 
 /* ---- After a client's call has failed */
@@ -98,9 +99,9 @@ enum retest_verdict residents_test_key(struct residents *residents, struct sourc
 
 /* ---- The recovery of a second token */
 
-/* Uses `key` once, and returns the token's code. A result that does not match the record counts as
- * success too, because the device has worked. The proof before the key's next use will refuse it.
- */
+/* Uses `key` once, and returns the token's return code. A result that differs from the one that
+ * `record` expects counts as success too, because the device has worked. A wrong key is refused
+ * later, by the test that precedes its next use. */
 static CK_RV use_key(const struct found_key *key, const Craton__ResidentRecord *record)
 {
 	if (record->test_input.len == PROOF_SEED_SIZE) {
@@ -125,8 +126,9 @@ static bool is_offered(const struct residents *residents, const struct catalog_e
 	return false;
 }
 
-/* Returns the offered key that is expected to be the key of `object`, or NULL. That is one which
- * has been proved to be so before, or which has the object's name or public values. */
+/* Returns the catalog entry that is expected to hold the key of the directory's `object`, or NULL.
+ * The entry must still be offered to the object's slot. It must also have passed a test as that key
+ * before, or have the object's name or public values. */
 static const struct catalog_entry *find_expected(const struct residents *residents,
                                                  const struct id *id, const Craton__Object *object,
                                                  const Craton__ResidentRecord *record)
@@ -176,9 +178,10 @@ static uint64_t get_generation(const struct residents *residents)
 	return residents->source->ops->get_generation(residents->source);
 }
 
-/* Tests the token by using attached keys until one works. It begins with the key that passed the
- * last test, or else after the keys that failed. Successive tests thus get past any number of
- * broken keys, even if they crash the module. A token without an attached key is judged by its last
+/* Tests the token by using attached keys until one works or TESTED_KEYS_MAX have failed, and
+ * returns the last return code. It begins with the key that passed the last test, or else with the
+ * key after those that failed. Successive tests thus get past any number of broken keys, even if
+ * they crash the module. If there is no key to use, it returns the result of the token's last
  * search. */
 static CK_RV test_device(struct residents *residents, uint64_t generation)
 {

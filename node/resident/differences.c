@@ -14,7 +14,8 @@
 /* The result of a check that has found no difference. */
 #define NO_CAUSE CAUSE(UNKNOWN)
 
-/* The comparison of one key. */
+/* The state for finding out which uses of one key work differently through a slot than directly in
+ * its owner's token. */
 struct comparison {
 	const struct compared_tokens *tokens;
 	const struct source_key *key;
@@ -109,8 +110,9 @@ static Craton__DifferenceCause judge_key_use(const struct comparison *comparison
 	if (!key_allows_mechanism(comparison->attributes, type))
 		return NO_CAUSE;
 
-	/* A listed use that cannot work, such as signing by OAEP, is no difference. Wrapping with a
-	 * cipher does not belong to these, because a token may wrap with any cipher. */
+	/* If the token lists a use that the mechanism cannot have, such as signing by OAEP, nothing
+	 * is lost, so no difference is reported. Wrapping and unwrapping always count as possible
+	 * for a cipher, because a token may wrap with any cipher. */
 	bool may_wrap = facts && facts->uses & CKF_ENCRYPT && use & (CKF_WRAP | CKF_UNWRAP);
 	if (facts && !(facts->uses & use) && !may_wrap)
 		return NO_CAUSE;
@@ -124,9 +126,10 @@ static Craton__DifferenceCause judge_key_use(const struct comparison *comparison
 	if (facts ? !(facts->uses & use) : !has_use_in_own_token(comparison, type, use))
 		return CAUSE(UNKNOWN_MECHANISM);
 
-	/* For a mechanism that hashes and signs, the library computes the hash and uses the raw
-	 * mechanism, unless the key's CKA_ALLOWED_MECHANISMS forbids that. The owner's token must
-	 * then have the raw mechanism. */
+	/* For a mechanism that hashes and signs, the client library computes the hash itself. It
+	 * then signs with the raw mechanism, such as CKM_RSA_PKCS, unless the key's
+	 * CKA_ALLOWED_MECHANISMS forbids that. So the token that holds the key must have the raw
+	 * mechanism. */
 	bool is_hashed_first = facts && facts->is_split &&
 	                       key_allows_mechanism(comparison->attributes, facts->raw) &&
 	                       has_use_in_own_token(comparison, facts->raw, use);
@@ -142,8 +145,9 @@ static Craton__DifferenceCause judge_public_use(const struct comparison *compari
 	if (differences_list_software_uses(row) & use)
 		return NO_CAUSE;
 
-	/* The survey omits EdDSA if the node's token cannot seal such keys, although that token may
-	 * still verify. So EdDSA is not reported as a missing mechanism. */
+	/* The node's list of its own token's mechanisms omits EdDSA if that token cannot wrap EdDSA
+	 * keys for storage. The token may still verify such signatures. So EdDSA is never reported
+	 * as missing, but only as possibly differing in its parameters. */
 	if (type == CKM_EDDSA)
 		return CAUSE(PUBLIC_PARAMETERS);
 
@@ -158,7 +162,8 @@ static Craton__DifferenceCause judge_public_use(const struct comparison *compari
 
 /* ---- The result */
 
-/* Returns the element of `key` for this cause and use, which is added if necessary. */
+/* Returns the entry of `key->differences` for this cause and use, and adds it if there is none.
+ * Returns NULL if memory runs out. */
 static Craton__KeyDifference *find_difference(Craton__OfferedKey *key,
                                               Craton__DifferenceCause cause, CK_FLAGS use)
 {
@@ -346,8 +351,9 @@ CK_RV differences_list(const struct compared_tokens *tokens, const struct source
 		.out = out,
 	};
 
-	/* The public key can differ only if it comes from a second token. The node's own token
-	 * serves the copy just as it served the original. */
+	/* Compare the uses of the public key only if it comes from a second token, because its copy
+	 * in the slot is then used on a different token, the node's own. If it comes from the
+	 * node's own token, the copy works just as the original does. */
 	CK_RV rv = CKR_OK;
 	if (source_key_is_in_second_token(key))
 		comparison.public_key = find_public_key(&found->companions);

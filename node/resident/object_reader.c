@@ -15,7 +15,7 @@ struct object_reading {
 	/* The handle comes first, so that array_compare_keys sorts by it. */
 	uint64_t handle;
 
-	/* The object's class, on which it depends which attributes were read. */
+	/* The object's class, which has determined the set of attributes that were read. */
 	CK_OBJECT_CLASS class;
 
 	/* The list is empty if the object was unreadable. */
@@ -83,8 +83,9 @@ static CK_RV find_objects(struct key_source *source, uint64_t generation,
 	return CKR_OK;
 }
 
-/* Returns the attributes that the previous search has read for `handle`. Returns NULL if there are
- * none, or if the listing shows that the object may have changed since. */
+/* Returns the attributes that the previous search has read for `handle`, or NULL if there are none.
+ * Also returns NULL unless the handle is known to match the same offers (selections by label and
+ * id) as it did then, because the object may otherwise have changed. */
 static const struct attribute_list *find_earlier(const struct object_reader *reader,
                                                  uint64_t handle)
 {

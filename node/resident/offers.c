@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The URI was checked when the settings were read, so only a lack of memory can fail here. */
+/* Parses the PKCS#11 URI of an offer's section in the settings into `out`. The URI was checked when
+ * the settings were read, so this returns false only if memory runs out. */
 static bool parse_offer(const struct node_offer *section, struct key_offer *out)
 {
 	const struct uri *uri = &out->uri;
@@ -73,8 +74,9 @@ static bool has_reserved_label(const struct attribute_list *attributes)
 	return reserved_labels_include(attribute_list_bytes(attributes, CKA_LABEL));
 }
 
-/* Returns true for a private or secret key that belongs to the token's owner. Session objects are
- * excluded, because the node loads the sealed keys of all slots as session objects. */
+/* Returns true for a private or secret key that belongs to the token's owner, and not to the node.
+ * Keys with one of the node's reserved labels are excluded. So are session objects, because the
+ * node loads the stored keys of all slots into the token as session objects. */
 static bool is_owners_key(const struct attribute_list *attributes)
 {
 	CK_OBJECT_CLASS class = attribute_list_ulong(attributes, CKA_CLASS, CKO_DATA);

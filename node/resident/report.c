@@ -100,9 +100,10 @@ static bool add_offered_slots(const struct key_offers *offers, Craton__Holdings 
 	return true;
 }
 
-/* Adds the token's hardware flag and mechanisms. They stay the same during an outage of the token,
- * because applications read them only once. Until the first search, the node repeats the values
- * that it has published before. */
+/* Adds the token's hardware flag and mechanisms to `out`. The published values must not change
+ * during an outage of the token, because applications read them only once. So they come from the
+ * last successful search of the token. Before the first search, the node repeats the values that it
+ * has published before. */
 static bool add_token(struct residents *residents, Craton__Holdings *out)
 {
 	struct node *node = residents->node;
@@ -133,7 +134,8 @@ static bool set_padded(char **field, const CK_UTF8CHAR *text, size_t size)
 	return copy != NULL;
 }
 
-/* Until the first search, the token's names are those that the node has published before. */
+/* Sets the second token's module, label and model in `out`. Until that token has been searched
+ * once, the label and model are those that the node has published before. */
 static bool name_second_token(struct residents *residents, Craton__ResidentSetup *out)
 {
 	struct node *node = residents->node;

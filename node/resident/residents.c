@@ -14,7 +14,8 @@
 #define TURN_INTERVAL_MS 2000
 #define TURN_RETRY_MS 250
 
-/* The time for which one turn of the thread proves keys, before it publishes them. */
+/* The time that one turn of the thread may spend on testing keys, before it publishes which keys
+ * the node holds. */
 #define PROVING_MS 2000
 
 void residents_set_trouble(struct residents *residents, struct complaint *field,
@@ -89,8 +90,8 @@ static enum err publish_holdings(struct residents *residents, const struct buf *
 	return err;
 }
 
-/* Binds the directory's resident keys to the token's, and publishes which ones the node holds, if
- * that is due. Returns false if work is left. */
+/* If that is due, matches the directory's resident keys with the keys in the token, and publishes
+ * which ones the node holds. Returns false if work is left. */
 static bool follow_directory(struct residents *residents, deadline_ms deadline)
 {
 	if (directory_level(residents->node->directory) < RESIDENT_LEVEL ||
@@ -140,9 +141,11 @@ static void end_turn(struct residents *residents)
 	pthread_mutex_unlock(&residents->lock);
 }
 
-/* While the node's own token is out of service, no key can be proved, because that token verifies
- * the records' MACs. The published list of held keys then stays as it is: the cluster's status
- * knows that such a member serves no key. */
+/* Runs one turn: reads changed offers, searches the token, and publishes which keys the node holds.
+ * Returns false if work is left. While the node's own token is out of service, only the offers are
+ * read. No key can be identified then, because that token must first verify the MAC of the key's
+ * record. The published list of held keys may stay as it is, because the cluster's status shows
+ * anyway that such a member serves no key. */
 bool residents_update(struct residents *residents, bool is_fresh, deadline_ms deadline)
 {
 	if (!begin_turn(residents, deadline))

@@ -6,8 +6,8 @@
 #include "node/health/health.h"
 #include "node/resident/residents_private.h"
 
-/* After this many periodic checks all offered objects are read again, because a listing does not
- * show every change. */
+/* After this many periodic checks, the attributes of all offered objects are read again. The other
+ * checks at most compare lists of handles, which do not show every change. */
 #define CHECKS_PER_READING 30
 
 /* A search that has left out unreadable keys is repeated. The pause doubles between these bounds.
@@ -22,7 +22,8 @@
 enum search_need {
 	SEARCH_NONE,
 
-	/* A search that reads only new objects, and those that have changed in the listing. */
+	/* A search that reads the attributes only of new objects, and of those that now match other
+	 * offers than before. */
 	SEARCH_CHANGES,
 
 	SEARCH_ALL,
@@ -111,8 +112,8 @@ static CK_RV search_token(struct residents *residents, const struct catalog_sear
 	struct key_catalog *catalog = NULL;
 	CK_RV rv = key_catalog_search(search, &catalog);
 
-	/* If keys have gone, search again and check the login before believing it. One failed call
-	 * must not make the node deny that it has a key. */
+	/* If the search finds fewer keys than the last one, search again and check the login before
+	 * accepting the result. One failed call must not make the node deny that it has a key. */
 	if (rv == CKR_OK && catalog->count < residents->catalog->count) {
 		key_catalog_release(catalog);
 		catalog = NULL;
@@ -148,8 +149,8 @@ static void run_search(struct residents *residents, enum search_need need, bool 
 		.previous = residents->catalog,
 		.reads_all = need == SEARCH_ALL,
 		.forgets_misfits = is_fresh,
-		/* After an outage, keys are proved again at once: their failed proofs meant
-		 * nothing. */
+		/* After an outage of the second token, skip the pause that follows a key's failed
+		 * test. Those failures were the token's, and say nothing about the keys. */
 		.ends_pauses = residents->is_token_lost && residents->second,
 		.pause = pause_search,
 		.context = residents,
@@ -180,8 +181,9 @@ static bool has_listing_changed(struct residents *residents)
 	return has_changed;
 }
 
-/* Runs the periodic check, which alternates between a search and a request for random bytes. Some
- * modules answer the one from memory, and some the other. A check does not send both, because an
+/* Runs the periodic check of the token, and returns which search is needed. The check alternates
+ * between listing objects and asking for random bytes. Both are needed, because a module may answer
+ * either of them from memory without reaching the device. One check does not do both, because an
  * HSM's log may have space for only a few entries. */
 static enum search_need check_token(struct residents *residents)
 {
@@ -232,9 +234,10 @@ static bool has_lasted(int64_t since_ms)
 	return since_ms && clock_ms() - since_ms >= OUTAGE_GRACE_MS;
 }
 
-/* Decides whether the token counts as lost. A failed search alone does not make it so, because the
- * handles of the last search stay valid until the token is reopened. Returns false while an outage
- * is younger than OUTAGE_GRACE_MS. */
+/* Decides whether the token counts as lost, and sets `is_token_lost`. It is lost if a second token
+ * has been failing for OUTAGE_GRACE_MS. Searches that have failed for that long count only if the
+ * token has also been closed or reopened, because until then the handles of the last search stay
+ * valid. Returns false while a failure is too recent to decide. */
 static bool judge_token(struct residents *residents)
 {
 	struct complaint trouble = { "" };
@@ -257,8 +260,10 @@ static bool judge_token(struct residents *residents)
 	       (!failure_start_ms && !residents->failing_since_ms);
 }
 
-/* A second token that is under suspicion is tested before the search as well as after it, because a
- * search can wait a long time for a failing device. */
+/* Searches and tests the token as far as that is due, and decides whether it counts as lost.
+ * Returns false if the next turn should come soon. A second token that is suspected of failing is
+ * tested before the search as well as after it, because a search can wait a long time for a failing
+ * device. */
 bool token_search_follow(struct residents *residents, bool is_fresh)
 {
 	if (!residents->has_offers && !residents->second && !residents->catalog->count && !is_fresh)

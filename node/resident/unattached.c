@@ -33,7 +33,8 @@ static const struct class_reading {
 
 /* ---- The slot */
 
-/* Returns ERR_NOT_FOUND unless the slot has an object with the attributes `types` of `object`. */
+/* Returns ERR_OK if the slot has an object that equals `object` in the attributes `types`, and
+ * ERR_NOT_FOUND if it has none. */
 static enum err find_equal(const struct unattached_search *search,
                            const struct attribute_list *object, const CK_ATTRIBUTE_TYPE *types,
                            size_t count)
@@ -64,8 +65,9 @@ static enum err find_equal(const struct unattached_search *search,
 	return err;
 }
 
-/* Looks for the public key in the slot, first by its CKA_PUBLIC_KEY_INFO. Different holders may
- * have the same public key under different names, and in different encodings. */
+/* Looks for the public key `object` in the slot, first by its CKA_PUBLIC_KEY_INFO and then by its
+ * other attributes. The first way also finds a copy from another member's token, where the same key
+ * may have another label, id or encoding. */
 static enum err find_public_key(const struct unattached_search *search,
                                 struct attribute_list *object)
 {
@@ -158,7 +160,9 @@ static CK_RV check_object(const struct unattached_search *search,
 	                                     (struct source_object){ search->generation, handle },
 	                                     reading->types, reading->count, &object);
 
-	/* An unreadable object is reported as left behind, because it cannot have been copied. */
+	/* ERR_NOT_FOUND makes the object be reported as missing from the slot. That includes an
+	 * unreadable object, which cannot have been copied there. An object that has vanished, or
+	 * has one of the node's reserved labels, is skipped. */
 	enum err err = ERR_NOT_FOUND;
 	if (answer_classify(rv) == ANSWER_KEY ||
 	    reserved_labels_include(attribute_list_bytes(&object, CKA_LABEL)))

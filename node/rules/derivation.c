@@ -41,9 +41,9 @@ static bool is_empty_hkdf(const Craton__Mechanism *mechanism)
 	       !mechanism->hkdf->extract && !mechanism->hkdf->expand;
 }
 
-/* Returns true if the derivation is taken to produce a hash of its base key, as
- * CKM_SHA256_KEY_DERIVATION does. This applies to each mechanism of the standard that has no known
- * parameter. */
+/* Returns true if the derivation is assumed to produce a hash of its base key, as
+ * CKM_SHA256_KEY_DERIVATION does. That is assumed of every standard mechanism for which the node
+ * knows no parameter structure. */
 static bool hashes_key(CK_MECHANISM_TYPE type)
 {
 	const struct form *form = mechanism_find(type).form;
@@ -120,7 +120,7 @@ static bool is_generated_master(const struct attribute_list *key)
 
 	Craton__Attributes *wrappable;
 	if (rules_template(key, CKA_WRAP_TEMPLATE, &wrappable) != CKR_OK)
-		return true; /* Memory has run out. The result true refuses the change. */
+		return true; /* Out of memory. True makes the caller refuse to set CKA_DERIVE. */
 
 	bool wraps_nothing = wrappable && wrappable->n_list == 1 &&
 	                     wrappable->list[0]->type == CKA_EXTRACTABLE &&

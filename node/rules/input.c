@@ -169,8 +169,8 @@ static CK_RV check_rsa_signature(const struct key_call *call, struct bytes signa
 }
 
 /* Checks the length and the range of the input of an RSA operation against the key's modulus. A
- * wrapped key of the wrong length gets CKR_WRAPPED_KEY_INVALID instead of a length code, because
- * every release returns that code. */
+ * wrapped key of the wrong length gets CKR_WRAPPED_KEY_INVALID instead of
+ * CKR_WRAPPED_KEY_LEN_RANGE, to stay consistent with earlier releases. */
 static CK_RV check_rsa(const struct key_call *call, size_t modulus_size)
 {
 	bool is_too_large = exceeds_modulus(call, call->data, modulus_size);
@@ -360,8 +360,9 @@ static bool is_cbc_mac(CK_MECHANISM_TYPE type)
 	return false;
 }
 
-/* Empty data is refused for a CBC-MAC, because FIPS 113 defines no MAC for it, and for encryption
- * with AES key wrap, because RFC 5649 needs at least one byte. */
+/* Returns an error code for an input whose result is not defined. That is a GCM tag of 0 bits, or
+ * empty data in one of three cases: for a CBC-MAC (FIPS 113 defines none for it), for encryption
+ * with AES key wrap (RFC 5649 needs at least one byte), and for C_SignRecover with CKM_RSA_PKCS. */
 CK_RV input_check_undefined(const struct key_call *call)
 {
 	if (call->wire && call->wire->parameter_case == CRATON__MECHANISM__PARAMETER_GCM &&

@@ -93,8 +93,9 @@ static bool is_about_parameter(const struct key_call *call, CK_RV rv)
 }
 
 /* Returns true if the code `rv` from unwrapping a private key means that the wrapped data lacks
- * values, or holds a key of another type. These codes normally blame the template or the unwrapping
- * key. But the node has checked the template, and for a known mechanism also the unwrapping key. */
+ * values, or holds a key of another type. The codes tested here normally blame the template or the
+ * unwrapping key. But the node has already checked the template, and for a known mechanism also the
+ * unwrapping key, so only the wrapped data can be at fault. */
 static bool is_about_wrapped_values(const struct key_call *call, CK_RV rv)
 {
 	return rv == CKR_TEMPLATE_INCOMPLETE ||
@@ -107,8 +108,8 @@ CK_RV input_fold_code(const struct key_call *call, CK_RV rv)
 	if (is_about_parameter(call, rv))
 		return CKR_MECHANISM_PARAM_INVALID;
 
-	/* The buffer that was too small is the node's. If the application got this code, it would
-	 * enlarge its own buffer and retry without end. */
+	/* The buffer that was too small is the node's. If the application got CKR_BUFFER_TOO_SMALL,
+	 * it would enlarge its own buffer and retry without end. */
 	if (rv == CKR_BUFFER_TOO_SMALL)
 		return CKR_FUNCTION_FAILED;
 

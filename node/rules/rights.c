@@ -92,10 +92,11 @@ static bool may_have_other_use(const struct attribute_list *key)
 	return !is_stored(key);
 }
 
-/* Returns true if a client that may only sign could use this call to decrypt. Besides raw RSA, that
- * is possible with the MAC of a block cipher whose key also encrypts. The MAC of a chosen block is
- * its encryption, which is the key stream of CTR and GCM. Verification gives the same away, because
- * a client can guess a short MAC byte by byte. */
+/* Returns true if a client that may only sign could use this call to decrypt. Any call other than
+ * signing and verifying counts as such. So does raw RSA, and so does the MAC of a block cipher
+ * whose key also encrypts. The MAC of one chosen block is that block's encryption, so the client
+ * could compute the key stream of CTR and GCM. Verification gives the same away, because a client
+ * can guess a short MAC byte by byte. */
 static bool could_decrypt(const struct key_call *call)
 {
 	const struct mechanism_facts *facts = call->row.facts;
@@ -113,8 +114,9 @@ static bool could_decrypt(const struct key_call *call)
 	return is_cipher_mac && may_have_other_use(&call->key);
 }
 
-/* Each condition tests the mechanism before the key, so that an ordinary signature needs no search
- * through the key's attributes. */
+/* Checks that a client with these `rights` may make `call`. For speed, each condition tests the
+ * mechanism before the key, so that an ordinary signature needs no search through the key's
+ * attributes. */
 CK_RV rights_check_call(enum rights rights, const struct key_call *call)
 {
 	if (reveals_unextractable_key(call))
@@ -141,10 +143,10 @@ static bool is_master_version(const struct attribute_list *key)
 	       memcmp(id.data, MASTER_ID_PREFIX, strlen(MASTER_ID_PREFIX)) == 0;
 }
 
-/* Returns true if CKA_LOCAL must be shown as false for this version of a master key. Programs of
- * every release trust a version that is local, sensitive and not extractable. A client with limited
- * rights sees every key as sensitive and not extractable, so it would otherwise trust a version
- * that other clients can read. */
+/* Returns true if `key` is a version of a master key that is extractable or not sensitive. A client
+ * with limited rights must see CKA_LOCAL false on such a key. That client sees every key as
+ * sensitive and not extractable, and programs of every release trust a version that is local as
+ * well. So the client would otherwise trust a key that other clients can read. */
 static bool hides_origin(const struct attribute_list *key)
 {
 	return is_master_version(key) &&

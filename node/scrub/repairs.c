@@ -9,7 +9,7 @@
 #define BODY_SIZE (1 + (REPAIRS_KEPT * 8))
 #define FILE_SIZE (BODY_SIZE + SHA256_SIZE)
 
-/* The node's status counts the repairs of this period. */
+/* The node's status counts the repairs of the last 30 days. */
 #define COUNTED_S (INT64_C(30) * 24 * 3600)
 
 static const char *const part_names[] = {
@@ -44,8 +44,9 @@ static bool is_intact(const struct buf *file)
 	return memcmp(hash, file->data + BODY_SIZE, sizeof hash) == 0;
 }
 
-/* Loads the flag `is_behind` and the times of earlier repairs. If the file is damaged or
- * unreadable, the flag may have been set in it, so the directory counts as behind. */
+/* Loads the times of earlier repairs, and the flag `is_behind`, which says that a rebuilt directory
+ * may lack log entries. If the file is damaged or unreadable, the flag is set, because it may have
+ * been set in the file. */
 static void load_file(struct repairs *repairs)
 {
 	struct path path = make_path(repairs);

@@ -122,8 +122,8 @@ static enum err check_log(struct scrub *scrub, struct complaint *complaint)
 	return err;
 }
 
-/* Checks the directory's file, but starts no repair. The Raft thread also notices any damage that
- * this check finds, and reports and repairs it. */
+/* Checks the directory's database file. It need not start a repair: the Raft thread also notices
+ * any damage that this check finds, and reports and repairs it. */
 static enum err check_directory(struct scrub *scrub, struct complaint *complaint)
 {
 	struct complaint what = { "" };
@@ -336,8 +336,9 @@ bool scrub_is_behind(struct scrub *scrub)
 	return repairs_is_behind(&scrub->repairs);
 }
 
-/* A failure to save the flag is ignored. Its only effect is that the node waits for a leader again
- * after its next start. */
+/* Clears the flag which says that a rebuilt directory may lack log entries. A failure to save that
+ * to disk is ignored. The node then merely waits to catch up with a leader again after its next
+ * start. */
 void scrub_note_caught_up(struct scrub *scrub)
 {
 	repairs_set_behind(&scrub->repairs, false, NULL);

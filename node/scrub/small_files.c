@@ -29,9 +29,9 @@ struct file_copy {
 	/* The file's bytes, which may hold a private key. NULL if there is no copy. */
 	struct secret *content;
 
-	/* The file is kept open, so that no other file can get its inode number. A repair writes
-	 * through this descriptor, so it cannot overwrite a newer file that is renamed over this
-	 * one at the same time. */
+	/* An open descriptor of the file. Keeping it open prevents any other file from getting the
+	 * same inode number. A repair writes through this descriptor and not by path, so it cannot
+	 * overwrite a newer file that has just been renamed to that path. */
 	int fd;
 
 	struct stat about;

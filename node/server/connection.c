@@ -127,9 +127,10 @@ static bool is_queue_advancing_locked(struct connection *connection, int64_t now
 	return queue && now_ms <= progress_get_deadline(queue, connection->patience_ms);
 }
 
-/* Returns true if the client should still get heartbeats for its request. A request may wait in a
- * queue as long as that advances, and a token call may last as long as the limit for its kind.
- * Anything else may last only as long as the client would wait without heartbeats. */
+/* Returns true if the client should still get heartbeats for its request. It gets them while the
+ * request waits in a queue that advances. It also gets them during a token call, up to
+ * generate_limit_ms for a long call and answer_limit_ms for any other. In all other states it gets
+ * them only for `patience_ms`, the time that it would wait without heartbeats. */
 static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 {
 	const struct node *node = connection->node;
@@ -138,7 +139,8 @@ static bool is_at_work_locked(struct connection *connection, int64_t now_ms)
 		return true;
 	}
 
-	/* The time in a queue does not count against the waits that follow it. */
+	/* The request has just left a queue. Restart the clock, so that the time in the queue does
+	 * not count against `patience_ms`. */
 	if (connection->has_queued && !connection->borrower.queue) {
 		connection->has_queued = false;
 		connection->at_work_ms = now_ms;
@@ -164,9 +166,10 @@ static Craton__Reply make_bare_reply(struct node *node)
 	return reply;
 }
 
-/* Fails a key generation that has exceeded its time limit. The reply is a CK_RV and not a fault,
- * because after a fault or a timeout every library would start the generation on the next member.
- * The connection is then closed, because its thread is still in the token. */
+/* Fails a key generation that has exceeded its time limit. The reply is CKR_FUNCTION_FAILED and not
+ * a protocol fault, because after a fault or a timeout the client library would start the
+ * generation again on the next member. The connection is then closed, because its thread is still
+ * in the token call. */
 static void abandon_generation_locked(struct connection *connection)
 {
 	struct node *node = connection->node;
@@ -184,8 +187,9 @@ static void abandon_generation_locked(struct connection *connection)
 	         (long long)node->config->generate_limit_ms);
 }
 
-/* Sends a heartbeat without waiting, because one watchdog thread serves all connections. If it
- * cannot be sent, the connection is ended: a client whose buffer is full is not waiting for it. */
+/* Sends a heartbeat without blocking, because one watchdog thread serves all connections. If the
+ * heartbeat cannot be sent, the connection is ended: a full socket buffer shows that the client is
+ * not reading, and so not waiting for a reply. */
 static void send_heartbeat_locked(struct connection *connection)
 {
 	if (channel_send(connection->channel, FRAME_HEARTBEAT, NULL, 0, deadline_in(0)) != ERR_OK)
@@ -220,8 +224,9 @@ static void watch_call_locked(struct connection *connection, int64_t now_ms)
 	}
 }
 
-/* The lock is held while the heartbeat is sent, so that no heartbeat can follow the reply. That is
- * safe because the sending never waits. */
+/* Sends a heartbeat if the connection is busy and one is due. Returns the time of the next one, or
+ * INT64_MAX. The lock is held while the heartbeat is sent, so that no heartbeat can follow the
+ * reply. That is safe because the sending never blocks. */
 int64_t connection_heartbeat(struct connection *connection, int64_t now_ms)
 {
 	pthread_mutex_lock(&connection->lock);
@@ -288,8 +293,9 @@ static enum err send_reply(struct connection *connection, const Craton__Reply *r
 	return call_answer(connection->channel, &too_big, deadline_in(frame_ms));
 }
 
-/* Runs the request's handler. Any fault or error ends an open multi-part operation. The client then
- * regards the connection as free, and it can serve nothing else while an operation is open. */
+/* Runs the request's handler, and returns the reply. Any fault or error also ends the connection's
+ * open multi-part operation. The client regards that operation as over and reuses the connection,
+ * but a connection with an open operation would refuse all other requests. */
 static Craton__Reply *answer(struct connection *connection, struct client *client,
                              const Craton__Request *request)
 {
@@ -325,7 +331,8 @@ static enum err await_memory(struct connection *connection, size_t size)
 	return is_granted ? ERR_OK : ERR_BUSY;
 }
 
-/* A large message stays in the socket until the budget has room for it. */
+/* Receives the next request. A large one stays in the socket until the node's memory budget has
+ * room for it. */
 static enum err receive_request(struct connection *connection, Craton__Request **out)
 {
 	int64_t frame_ms = connection->node->config->frame_ms;
@@ -339,10 +346,11 @@ static enum err receive_request(struct connection *connection, Craton__Request *
 	return call_receive(connection->channel, FRAME_SIZE_MAX, DEADLINE_NEVER, frame_ms, out);
 }
 
-/* Claims memory for the reply, and sets the envelope unless *reply ends up NULL. If the budget has
- * no room, the reply is replaced by FAULT_BUSY, which is safe because the request can be sent
- * again. That does not hold for Crypt, which is exempt: its reply is about as large as the request,
- * or belongs to one of the few multi-part operations. */
+/* Claims memory for the reply from the node's budget, and prepares `envelope` for sending it,
+ * unless *reply ends up NULL. If the budget has no room, the reply is replaced by FAULT_BUSY, and
+ * the client sends the request again. A Crypt request cannot safely be sent again, so its reply
+ * needs no claim. Such a reply is about as large as its request, or belongs to one of the few
+ * multi-part operations. */
 static void claim_reply(struct connection *connection, const Craton__Request *request,
                         Craton__Reply **reply, struct message_envelope *envelope)
 {
@@ -373,8 +381,8 @@ static void release_memory(struct connection *connection)
 }
 
 /* Returns false if the client's certificate was revoked while its request ran, so that the result
- * is withheld. A revocation is exempt: administrators who revoke their own certificate get the
- * reply. */
+ * is withheld. A request to revoke a certificate always gets its reply, so that administrators who
+ * revoke their own certificate learn the result. */
 static bool may_reply(struct connection *connection, struct client *client,
                       const Craton__Request *request)
 {
@@ -507,7 +515,8 @@ static enum err serve(struct connection *connection, struct client *client)
 		return err;
 	connection->has_spoken = true;
 
-	/* Note the TLS generation first, because the files may be reloaded during the handshake. */
+	/* Note which version of the TLS files is loaded before the handshake begins, because the
+	 * files may be reloaded during it. */
 	client->trust.tls_generation = connection->tls ? tls_generation(connection->tls) : 0;
 	err = shake_hands(connection, deadline);
 	if (err == ERR_OK)
@@ -566,9 +575,9 @@ static void note_end(struct connection *connection, const struct client *client,
 		         connection->is_busy_here ? "busy" : err_name(err), untold);
 }
 
-/* Counts and logs a rejected certificate. New and established connections have separate rate
- * limits, because a revoked library keeps trying to connect, and its log lines must not hide the
- * end of another client's connection. */
+/* Counts and logs a rejected certificate. New and established connections have separate rate limits
+ * for the log. A client with a revoked certificate keeps trying to connect, and those lines must
+ * not suppress the one that reports the end of another client's connection. */
 static void note_rejection(struct connection *connection, const struct client *client)
 {
 	static struct seldom refused, ended;

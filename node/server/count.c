@@ -5,7 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The detail for a multi-part operation that was broken off, but may have returned some output. */
+/* The audit record's `detail` text for a multi-part operation that was broken off, but may have
+ * returned some output. */
 #define UNFINISHED "unfinished"
 
 static struct usage_call begin_call(const struct client *client, uint32_t slot)
@@ -53,8 +54,9 @@ static void count_object(struct node *node, struct usage_call call,
 	if (object && object->is_copy && !call.detail)
 		call.detail = AUDIT_DETAIL_COPY;
 
-	/* `craton key` finds the users of session copies by the exact text of their detail. A KMIP
-	 * client's name would be added to that text, so it is left out. */
+	/* `craton key` finds the users of session copies by looking for audit records whose detail
+	 * equals AUDIT_DETAIL_COPY. A KMIP client's name would be added to the detail and break
+	 * that match, so it is left out. */
 	if (object && object->is_copy)
 		call.kmip_client = NULL;
 
@@ -161,8 +163,9 @@ static void count_read(const struct context *context, struct usage_call call)
 {
 	const struct usage_notes *notes = &context->client->usage;
 
-	/* Reading a secret's digest is not counted as a use of the key. It still gets a record,
-	 * because a digest allows guessing a password. */
+	/* Reading a secret's digest is not counted as a use of the key. It still gets an audit
+	 * record, because the secret may be a password, and its digest lets a client test
+	 * guesses. */
 	call.action = "digest";
 	if (notes->has_read_digest && notes->count)
 		count_object(context->node, call, &notes->objects[0]);
@@ -267,8 +270,9 @@ void count_begin_request(struct client *client)
 	notes->open_action = NULL;
 }
 
-/* Counts a finished request other than Crypt. Apart from uses of keys and logins, only refusals are
- * counted, and only those of mutations and of administrators' requests. */
+/* Counts a finished request other than Crypt for the audit trail. Uses of keys, reads of secrets,
+ * KMIP reports and logins are counted. Any other request is counted only if it was refused, and
+ * only if it is a mutation or an administrator's request. */
 static void count_result(const struct context *context, const struct usage_call *call)
 {
 	const Craton__Request *request = context->request;

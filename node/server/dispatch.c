@@ -18,10 +18,10 @@ static const struct handling {
 	auditor *log_request;
 } handlings[REQUEST_NUMBERS] = { REQUEST_TABLE(HANDLING) };
 
-/* Catches up with the cluster before the first request of a client that knows no log index yet.
- * That process may still know of a committed change, such as a key that the previous command made
- * through another node. Without a leader the node cannot learn what is committed, and does not
- * wait. */
+/* Catches up with the cluster before the first request of a client that has seen no log index yet.
+ * Such a client may still rely on a committed change, such as a key that the previous command made
+ * through another node. A node that has no leader, or is cut off from the majority, cannot learn
+ * what is committed, and does not wait. */
 static void await_all(struct context *context)
 {
 	struct node *node = context->node;
@@ -33,7 +33,9 @@ static void await_all(struct context *context)
 		context_catch_up(context, node->config->catch_up_ms);
 }
 
-/* Read your writes: a client that has seen an index never gets a reply from an earlier state. */
+/* Waits until this node has applied the highest log index that the client has seen, so that the
+ * client never gets a reply from an earlier state. Returns false, with a fault, if the node stays
+ * behind. */
 static bool catch_up(struct context *context)
 {
 	uint64_t index = context->request->index_min;
@@ -76,9 +78,9 @@ static bool check_role(struct context *context, unsigned needs)
 	return true;
 }
 
-/* Returns true if a witness serves this request. It takes no mutation from its Unix socket, because
- * root on a witness's host is no administrator of the cluster. After the fault, a client with a
- * certificate tries another member. */
+/* Returns true if this node, a witness without a token, serves the request. Otherwise it sets a
+ * fault, after which a client with a certificate tries another member. A witness takes no mutation
+ * from its Unix socket, because root on a witness's host is no administrator of the cluster. */
 static bool check_witness(struct context *context, unsigned needs)
 {
 	bool is_local = !context->client->certificate;
@@ -208,9 +210,9 @@ static void run_handler(struct context *context)
 		token_end_use(token, classify_use(context->request));
 }
 
-/* Runs the handler of a wrap or unwrap, and tells the client whether its key has passed through
- * this node's memory. If the handler has used no key, it has only repeated the reply to an earlier
- * attempt, and the exposure stays unknown. */
+/* Runs the handler of a wrap or unwrap, and tells the client whether the transported key has passed
+ * through this node's memory. If the handler has used no key, it has only repeated the reply to an
+ * earlier attempt. It is then unknown whether the key has done so, and `exposure` is left unset. */
 static void run_transport_handler(struct context *context)
 {
 	transfer_take_exposure();
@@ -230,8 +232,8 @@ int64_t dispatch_patience_ms(const struct node *node, const Craton__Request *req
 	return ms - ms / 10;
 }
 
-/* Puts the number of the waiting request for approval into the reply, in place of any body that the
- * handler has begun. */
+/* Makes the reply carry `act`, the number under which the request waits for approval by other
+ * administrators. This replaces any body that the handler has begun. */
 static void name_waiting_act(Craton__Reply *reply, uint32_t act)
 {
 	if (reply->body_case != CRATON__REPLY__BODY__NOT_SET)
@@ -240,8 +242,9 @@ static void name_waiting_act(Craton__Reply *reply, uint32_t act)
 		reply->waiting_act->id = act;
 }
 
-/* Replaces the reply with a fault after a read of the directory has failed, because the handler may
- * have mistaken that for a missing row. Replies that report the damage are kept. */
+/* Replaces the reply with a fault after a read of the directory's database has failed. The handler
+ * may have taken the failed read to mean that the data does not exist. Replies that report the
+ * damage are kept. */
 static void withhold_reply(struct context *context)
 {
 	const Craton__Request *request = context->request;
@@ -258,7 +261,9 @@ static void withhold_reply(struct context *context)
 	context_fail(context, CRATON__FAULT__FAULT_NOT_SERVING, "this node's directory is damaged");
 }
 
-/* The reply's log index is read last, so that it covers every change that the reply shows. */
+/* Handles `request` and returns the reply, or NULL if memory runs out. The applied log index for
+ * the reply is read after the handler has run, so that it covers every change that the reply
+ * shows. */
 Craton__Reply *dispatch_request(struct node *node, struct client *client,
                                 const Craton__Request *request)
 {

@@ -64,8 +64,9 @@ static enum err welcome_client(struct node *node, const struct client *client,
 }
 
 /* Refuses a client's certificate. A revocation code in the reply tells the client that the other
- * members refuse it too. A node that is out of contact sends that code only for a revoked key,
- * because it may not know that a revoked name has got a new key since. */
+ * members refuse it too. A node that is out of contact with the majority sends the code only if the
+ * key is revoked, not if the client's name is. The name may have been readmitted with a new key
+ * without this node's knowledge. */
 static void refuse_certificate(struct node *node, const struct client *client,
                                struct trust_verdict verdict, Craton__Reply *reply)
 {
@@ -164,8 +165,8 @@ uint64_t greeting_number_client(const struct client *client)
 }
 
 /* Returns a number that identifies the client's process in the node's queues. On the Unix socket,
- * the origin is the process id. Over TLS, libraries up to 0.5.0 send none, so all their processes
- * of one program on one host count as one. */
+ * `origin` holds the process id. Over TLS the process id comes from the Hello. Libraries up to
+ * 0.5.0 do not send it, so all their processes of one program on one host count as one. */
 static uint64_t number_process(const struct client *client, const Craton__Hello *hello)
 {
 	const struct bytes parts[] = {

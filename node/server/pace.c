@@ -34,8 +34,9 @@ void pace_end(struct pace *pace, Craton__Reply *reply)
 		return;
 	pace->requests = 0;
 
-	/* The thread has slept while it waited for earlier requests. So a count of 0 means that the
-	 * kernel does not count, and the sample is dropped. */
+	/* Drop the sample if the count of sleeps is unknown or 0. The thread has certainly slept
+	 * while it waited for earlier requests, so 0 means that the kernel does not count
+	 * sleeps. */
 	if (!reply || pace->sleeps <= 0)
 		return;
 

@@ -12,12 +12,13 @@
 #define SILENT_MAX 128
 
 /* The most unauthenticated connections of one listener. It is high because, when an application's
- * workers start together on a busy host, all their handshakes are open at once, and a worker whose
- * connection is closed only opens another. */
+ * workers start together on a busy host, all their handshakes are open at once. Closing some would
+ * not help, because those workers would only connect again. */
 #define UNKNOWN_MAX 1024
 
-/* A listener may have one unauthenticated connection for this many of the process's descriptors.
- * Each such connection takes two, so both listeners together use at most half of them. */
+/* A listener may have at most one unauthenticated connection for every 8 file descriptors that the
+ * process may open. Each such connection takes two descriptors. So the two listeners, TLS and Unix
+ * socket, together use at most half of all descriptors for them. */
 #define DESCRIPTORS_PER_UNKNOWN 8
 #define DESCRIPTORS_WANTED 65536
 
@@ -25,7 +26,9 @@
  * limit a new connection waits. */
 #define ENDING_MAX 128
 #define ENDING_MS 1000 /* the longest such wait; then the new connection is closed */
-#define ADMINS_MAX 128 /* administrators beyond [limits] connections */
+
+/* The number of connections by which administrators may exceed [limits] connections. */
+#define ADMINS_MAX 128
 
 static void end_displaced(struct server *server, struct connection *connection)
 {
@@ -99,9 +102,11 @@ static uint64_t find_majority_locked(const struct server *server)
 	return client;
 }
 
-/* Returns the connection to close in favour of a new one, or NULL. A client that has half of the
- * allowed connections can displace only its own. A client that has more than half loses even a busy
- * connection, except to an administrator, who may exceed the limit instead. */
+/* Returns the connection to close in favour of `newcomer`, or NULL. If the newcomer's client
+ * already has at least half of the allowed connections, only one of its own idle ones is closed. If
+ * another client has more than half, that client loses an idle connection, or else its newest busy
+ * one. No busy connection is closed for an administrator, who may exceed the limit instead. In all
+ * other cases the connection that has been idle longest is closed. */
 static struct connection *choose_displaced_locked(struct server *server,
                                                   const struct connection *newcomer,
                                                   bool may_administer)
@@ -178,7 +183,8 @@ static void end_unknown(struct server *server, struct connection *connection, si
 struct unknown {
 	size_t staying_count, silent_count, ending_count;
 	struct eviction_candidate staying[UNKNOWN_MAX];
-	struct eviction_candidate silent[SILENT_MAX]; /* these are also in `staying` */
+	/* The connections in `staying` that have sent nothing yet. */
+	struct eviction_candidate silent[SILENT_MAX];
 };
 
 static void list_unknown_locked(const struct server *server, bool has_tls, struct unknown *unknown)
@@ -223,9 +229,10 @@ static void make_room_locked(struct server *server, const struct unknown *unknow
 		            server->unknown_max);
 }
 
-/* Unauthenticated connections have a limit of their own, so they cannot displace clients. The wait
- * for closing connections is short: their threads end at once, unless they are blocked in a lookup
- * in the user database. */
+/* Makes room for one more unauthenticated connection from `source`, and returns false if there is
+ * none or the server is stopping. Such connections have a limit of their own, so they cannot
+ * displace clients. If too many are still closing, it waits for them, but only briefly: their
+ * threads end at once, unless they are blocked in a lookup in the user database. */
 bool server_expect_locked(struct server *server, bool has_tls, uint64_t source)
 {
 	deadline_ms deadline = deadline_in(ENDING_MS);

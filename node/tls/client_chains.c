@@ -12,9 +12,10 @@
 struct client_chain {
 	char identity[IDENTITY_TEXT_SIZE];
 	uint8_t issuer[SHA256_SIZE];
-	struct buf text;         /* the PEM chain of the latest connection */
-	int64_t connected_ms;    /* the wall clock time of that connection */
-	atomic_uint connections; /* open ones; incremented only under the lock */
+	struct buf text;      /* the PEM chain of the latest connection */
+	int64_t connected_ms; /* the wall clock time of that connection */
+	/* The number of open connections. It is incremented only under the lock. */
+	atomic_uint connections;
 };
 
 struct client_chains {

@@ -16,7 +16,8 @@
 /* The size of a stored file's first line, "replaces HASH", with its line end. */
 #define HEAD_SIZE (sizeof HEAD_START - 1 + 2 * (size_t)SHA256_SIZE + 1)
 
-/* A first line that differs in at most this many digits counts as damaged (has_other_head). */
+/* If the hash in a stored file's first line differs from the expected one in at most this many
+ * digits, the line counts as damaged, and not as another hash (has_other_head). */
 #define DAMAGED_DIGITS_MAX 16
 #define STORED_SIZE_MAX (1u << 20)
 
@@ -35,9 +36,9 @@ static const char *get_configured(const struct node_config *config, enum tls_fil
 
 /* ---- Reading */
 
-/* Builds the first line of a stored file, which has the hash of the configured certificates. Only
- * the certificates are hashed, so that reformatting the configured file does not change the line.
- */
+/* Builds the first line for a TLS file that is stored in the state folder. The line has the hash of
+ * the certificates in the configured file, which the stored file replaces. Only the certificates
+ * are hashed, so that reformatting the configured file does not change the line. */
 static enum err make_head(const struct node_config *config, enum tls_file file,
                           char head[HEAD_SIZE + 1], struct complaint *complaint)
 {
@@ -109,10 +110,11 @@ static enum err read_stored(const struct node_config *config, enum tls_file file
 	return *out ? ERR_OK : ERR_IO;
 }
 
-/* Returns true if the first line of the stored `text` names other configured certificates than
- * `head` does. Two different hashes differ in nearly all digits, so a small difference or a missing
- * line is taken for damage, and gives false. Otherwise damage could bring back the configured file,
- * with an expired certificate or a withdrawn authority. */
+/* Returns true if the first line of the stored `text` has another hash than `head`, the line for
+ * the present configured file. The operator has then changed that file, which takes precedence. Two
+ * different hashes differ in nearly all digits, so a small difference or a missing line is taken
+ * for damage, and gives false. Otherwise damage could bring back the configured file, with an
+ * expired certificate or a withdrawn authority. */
 static bool has_other_head(const struct secret *text, const char head[HEAD_SIZE + 1])
 {
 	if (text->size <= HEAD_SIZE || memcmp(text->data, HEAD_START, strlen(HEAD_START)) != 0)
@@ -124,9 +126,9 @@ static bool has_other_head(const struct secret *text, const char head[HEAD_SIZE 
 	return differences > DAMAGED_DIGITS_MAX;
 }
 
-/* Reads the stored file if it is in force. Returns ERR_NOT_FOUND if the configured file is in force
- * instead. That includes a configured file that is unusable, so that loading it reports the error.
- */
+/* Reads the TLS file that is stored in the state folder, if it still replaces the configured file.
+ * Returns ERR_NOT_FOUND if the configured file must be used instead. It also returns that if the
+ * configured file is unusable, so that the caller loads that file and reports its error. */
 static enum err read_in_force(const struct node_config *config, enum tls_file file,
                               struct secret **out, struct complaint *complaint)
 {
@@ -231,8 +233,8 @@ static enum err create_tls(const struct node_config *config, const struct tls_te
 	struct tls_source source = { authority.name, certificate.name,
 		                     texts.key ? certificate.name : config->key_file, &texts,
 		                     .faulty_file = faulty_file };
-	/* A running cluster of one node may keep a certificate that is valid only for TLS servers.
-	 */
+	/* The only node of an existing cluster may keep a certificate that is valid only for TLS
+	 * servers, because it never connects to a peer as a TLS client. */
 	source.is_alone = config->founder_count == 1 && !config->has_joined &&
 	                  state_folder_is_claimed(config->state_folder);
 

@@ -24,8 +24,9 @@ static enum err create_next_key(const struct node_config *config, EVP_PKEY **out
 	return err;
 }
 
-/* Returns true if the node already uses `key`. The stored next key can be that key, if the node was
- * killed while it installed the key's certificate. */
+/* Returns true if the node already uses `key` for TLS. That can be so for the key of the last
+ * signing request, if the node was killed after it had installed that key's certificate but before
+ * it had deleted the key's file. */
 static bool is_present_key(const struct node_config *config, const EVP_PKEY *key)
 {
 	EVP_PKEY *present = NULL;
@@ -58,8 +59,9 @@ enum err tls_renewal_make_request(const struct node_config *config, struct buf *
 
 /* ---- Certificates */
 
-/* Finds the key that `chain` certifies, which is either that of the last signing request
- * (*is_for_next) or the node's present key. The caller frees *out, also after an error. */
+/* Finds the private key that `chain` certifies. It is either the key of the last signing request,
+ * in which case *is_for_next is set to true, or the node's present key. The caller frees *out, also
+ * after an error. */
 static enum err find_certified_key(const struct node_config *config, const pki_certificates *chain,
                                    const char *name, EVP_PKEY **out, bool *is_for_next,
                                    struct complaint *complaint)
@@ -177,8 +179,10 @@ static enum err encode_changed_list(const pki_certificates *present,
 	return err;
 }
 
-/* The present authorities are read from the files, and not taken from the running node, so that an
- * edit which the operator has just made is not overwritten. */
+/* Applies a signed `change` to the list of trusted certificate authorities and saves the list, or
+ * only tries the change if `would_differ` is not NULL. The present authorities are read from the
+ * files, and not taken from the running node, so that an edit which the operator has just made is
+ * not overwritten. */
 enum err tls_renewal_change_authorities(const struct node_config *config,
                                         const struct authority_change *change,
                                         struct bytes signature, bool *would_differ,

@@ -8,8 +8,9 @@
 
 #define WATCHED_FILES 5
 
-/* The hashes of the node's keys, with the TLS generation and the next key's file stamp at the time
- * of reading. */
+/* The hashes of the node's present TLS key and of the key of its last signing request. `generation`
+ * (of the loaded TLS files) and `next_stamp` (of the second key's file) date from when the keys
+ * were read, and show whether the hashes are outdated. */
 struct hashed_keys {
 	struct key_forms present, next;
 	uint64_t generation;
