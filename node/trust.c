@@ -10,8 +10,9 @@ struct trust_verdict trust_check_revocations(struct node *node,
                                              struct trust_stamp *stamp)
 {
 	struct trust_verdict verdict = { .rejection = NULL };
-	/* The counter is read before the list of certificates, so that the next check notices a
-	 * revocation in between. */
+	/* Read the number of revocations before the list of certificates. If a revocation arrives
+	 * between the two reads, `stamp` gets the older number, so the next call checks the list
+	 * again. */
 	uint64_t revocations = directory_revocations(node->directory);
 	if (!certificate || revocations == stamp->revocations)
 		return verdict;
@@ -50,8 +51,9 @@ struct trust_verdict trust_check_client(struct node *node,
 
 /* ---- Nodes */
 
-/* Returns true if the node `id` may have joined after its name was revoked. That is so unless this
- * node knows that member as revoked or removed. */
+/* Returns true if the peer `id`, whose name is revoked, may be a new node that joined under that
+ * name after the revocation. Returns false if this node's records show the member `id` as revoked
+ * or removed, or if they cannot be read. */
 static bool may_be_successor(struct node *node, uint64_t id)
 {
 	struct members members;
@@ -64,9 +66,10 @@ static bool may_be_successor(struct node *node, uint64_t id)
 	return may;
 }
 
-/* A node that is behind may know that a name was revoked, but not that a new node has joined under
- * that name. If the new node is the leader, only it can bring this node up to date. So it is
- * accepted provisionally. */
+/* Decides whether to accept a peer's certificate. A node whose log is behind may know that a name
+ * was revoked, but not that a new node has joined under that name. If the new node is the leader,
+ * no other can bring this node up to date. So a peer whose name is revoked, but not its key, may be
+ * accepted provisionally while this node has no contact with a majority. */
 enum peer_standing trust_judge_peer(struct node *node, uint64_t id,
                                     const struct certificate_summary *certificate,
                                     bool is_in_contact)

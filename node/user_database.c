@@ -88,8 +88,9 @@ int user_database_find_name(uid_t uid, char **name)
 	return error;
 }
 
-/* Lists the user's groups, and returns their number. After a failure getgrouplist may have written
- * nothing, so a partial list is never used, and the call is repeated with a larger array. */
+/* Stores the user's groups in *groups, and returns their number, or 0 on failure. If getgrouplist
+ * fails, it is called again with a larger array. The array from a failed call is never used,
+ * because the call may have written nothing to it. */
 static size_t read_groups(const struct passwd *user, gid_t **groups)
 {
 	for (int capacity = GROUP_COUNT_MIN; capacity <= GROUP_COUNT_MAX; capacity *= 4) {

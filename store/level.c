@@ -46,8 +46,9 @@ enum err apply_level(struct directory *directory, const struct bytes *text,
 {
 	uint32_t level;
 
-	/* An invalid level leaves the outcome OUTCOME_MALFORMED. A real upgrade beyond LEVEL_KNOWN
-	 * never gets here, because its Event.level makes this program stop at the event. */
+	/* Ignore a level that is invalid or higher than this program knows, which leaves the
+	 * outcome OUTCOME_MALFORMED. A real upgrade to such a level never gets here. Its event also
+	 * has that level in Event.level, and this program stops before applying such an event. */
 	if (!level_parse(text, &level) || level > LEVEL_KNOWN)
 		return ERR_OK;
 

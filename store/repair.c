@@ -73,8 +73,9 @@ static enum err check_database(struct directory *directory, struct database *dat
 	return err;
 }
 
-/* The check uses a new connection. A connection from the pool would answer from its page cache
- * instead of reading the file. */
+/* Checks all rows and indexes of the directory's file for damage. It opens a new connection,
+ * because a connection from the pool would answer from its page cache instead of reading the
+ * file. */
 enum err directory_check(struct directory *directory, const struct check_pace *pace,
                          struct complaint *complaint)
 {
@@ -153,8 +154,9 @@ static bool remove_durably(const char *path, const char *suffix)
 	return is_gone && file_sync_folder_of(path);
 }
 
-/* The old main file is removed before its write-ahead log. If a crash left that file without its
- * log, it could pass for an intact directory with older contents. */
+/* Moves the directory's file from the folder `from` to the folder `to`, in place of the old one
+ * there. The old file is removed before its write-ahead log. In the other order, a crash could
+ * leave the file without its log, and it would pass for an intact directory with older contents. */
 enum err directory_move(const char *from, const char *to, struct complaint *complaint)
 {
 	struct path source = path_join(from, DIRECTORY_FILE);

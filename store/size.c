@@ -93,8 +93,9 @@ bool size_is_wal_full(struct directory *directory, int pages)
 	return (uint64_t)pages * DATABASE_PAGE_SIZE >= get_wal_size_max(directory);
 }
 
-/* Returns the time of the oldest stored request (REQUEST_OLDEST), or of the oldest that still holds
- * an object for retries (REQUEST_CARRYING). Returns INT64_MAX if there is none. */
+/* Returns the time of the oldest stored request, or INT64_MAX if there is none. `which` is
+ * REQUEST_OLDEST to consider all requests. It is REQUEST_CARRYING to consider only those that still
+ * store an object to be returned if the client retries. */
 static int64_t read_oldest_ms(struct database *reader, enum statement which)
 {
 	sqlite3_stmt *statement = DATABASE_BIND(reader, which, SQL_INT(0));

@@ -1,8 +1,9 @@
 #include "store/parts.h"
 #include "store/repair.h"
 
-/* Normally, closing the writer's connection copies the write-ahead log into the database file, and
- * removes the log. After a failed sync that could lose data, so `keeps` switches it off. */
+/* If `keeps` is true, makes SQLite leave the write-ahead log as it is when the writer's connection
+ * is closed. Normally, closing copies the log into the database file and removes it. After a failed
+ * sync, that could lose data. */
 void directory_keep_wal(struct directory *directory, bool keeps)
 {
 	sqlite3_db_config(directory->writer.db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, (int)keeps,
@@ -23,9 +24,10 @@ static enum err drop_batch(struct directory *directory)
 	return sqlite3_get_autocommit(writer->db) ? ERR_OK : database_do(writer, ROLLBACK);
 }
 
-/* Discards the failed batch, and loads the directory's state from the file again. The file may be
- * ahead of the published state: a batch or a snapshot is committed despite its error if that error
- * came from the checkpoint after the commit. The newer state is then published. */
+/* Discards the failed batch of log entries, and loads the directory's state from the file again.
+ * The file may have a higher applied index than the other threads have been told. That happens if a
+ * batch or a snapshot was committed, and its error came only from the checkpoint after the commit.
+ * The newer state is then published to those threads. */
 static enum err reload_state(struct directory *directory)
 {
 	struct state_row state;

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The most sums in one event. The limit keeps events short, because applying one delays other
- * changes for a few milliseconds. */
+/* The most sums (counts of similar calls, each for one audit record) in one event. The limit keeps
+ * events short, because applying one delays other changes for a few milliseconds. */
 #define EVENT_SUMS_MAX 256
 
 /* The protobuf messages for one struct sum. Their strings point into that sum, which must outlive

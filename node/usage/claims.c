@@ -11,8 +11,9 @@ static bool admit_locked(struct claims *claims, uint64_t client, uint64_t name)
 		taken++;
 	}
 
-	/* A client gets a further name only while it has fewer names than the list has free
-	 * entries. So it takes at most half of the room that the other clients have left. */
+	/* Refuse a further name if the client has CLIENT_CLAIMS_MAX names, or as many names as the
+	 * list has free entries. By the second rule, a client takes at most half of the entries
+	 * that the other clients have left. */
 	if (taken >= CLIENT_CLAIMS_MAX || taken >= CLAIMS_MAX - claims->count)
 		return false;
 
@@ -24,8 +25,9 @@ bool claims_admit(struct claims *claims, uint64_t client, uint64_t name, int64_t
 {
 	pthread_mutex_lock(&claims->lock);
 
-	/* A new minute empties the list. The previous minute does not, because a call from the end
-	 * of one minute may arrive after a call of the next. */
+	/* The list holds the names of one minute, so empty it when another minute begins. A call
+	 * that is dated in the previous minute does not empty it, because a call from the end of
+	 * one minute may arrive after a call of the next. */
 	if (minute != claims->minute && minute != claims->minute - 1) {
 		claims->minute = minute;
 		claims->count = 0;

@@ -2,8 +2,9 @@
 #include "common/cryptoki/key/key_state.h"
 #include <string.h>
 
-/* Copies the label's bytes as they are. They are escaped only when a sum is created for the audit
- * trail, and not on every call. A label that is too long is escaped and shortened here. */
+/* Copies `label` into `out`. A label that fits is copied unescaped, because this runs on every call
+ * of a client. It is escaped later, once for each audit record. A label that is too long is escaped
+ * and shortened here. */
 static void copy_label(struct usage_object *out, const ProtobufCBinaryData *label)
 {
 	if (label->len > sizeof out->label) {

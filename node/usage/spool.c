@@ -14,8 +14,8 @@
 /* A file's name is its position in the queue, a hyphen and a checksum, all in hexadecimal. */
 #define NAME_LENGTH (16 + 1 + 16)
 
-/* The checksum in a file's name begins with these digits. A name without them comes from a release
- * up to 0.5.0, which puts a random number there, so that file is not checked. */
+/* The checksum in a file's name begins with these digits. Releases up to 0.5.0 put a random number
+ * in place of the checksum. So a file whose name lacks these digits is read without a check. */
 #define CHECKSUM_MARK "c4ec5000"
 #define CHECKSUM_SIZE 4
 

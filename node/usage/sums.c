@@ -10,7 +10,8 @@
 #define SHARE_COUNTERS 1024 /* the counters in each row of the sketch `shares` */
 #define SHARE_ROWS 4
 
-/* A sum of refused calls counts this many times against its client's share of the table. */
+/* A sum counts similar calls, and each client may hold only a share of the table of sums. A sum of
+ * refused calls uses up this many times as much of that share as an ordinary sum. */
 #define REFUSAL_WEIGHT 16
 
 enum sum_kind { SUM_FULL, SUM_NO_OBJECT, SUM_NO_SLOT, SUM_NO_CLIENT, SUM_LAST_USE };
@@ -28,8 +29,8 @@ struct sums {
 	struct stripe stripes[STRIPE_COUNT];
 	atomic_size_t count, last_use_count;
 
-	/* A count-min sketch that estimates how many sums each client, and each of its KMIP
-	 * clients, has in the table. */
+	/* A count-min sketch that estimates how many sums (entries of this table) each client has.
+	 * It does the same for each KMIP client on whose behalf a client makes calls. */
 	atomic_uint shares[SHARE_ROWS][SHARE_COUNTERS];
 
 	struct claims claims;
@@ -90,8 +91,8 @@ static uint64_t hash_text(uint64_t hash, const char *text)
 	return hash_number(hash, 0);
 }
 
-/* Replaces the NULL texts of `call` by empty ones, and clears the fields that a sum of this `kind`
- * does not distinguish. */
+/* Replaces the NULL texts of `call` by empty ones, and clears or generalises the fields that `kind`
+ * omits. Calls that differ only in those fields are then counted together, in one sum. */
 static void reduce_call(struct usage_call *call, enum sum_kind kind)
 {
 	const char **texts[] = { &call->client, &call->origin,  &call->program,    &call->action,
@@ -166,8 +167,9 @@ static bool has_key(const struct sum *sum, const struct sum_key *key)
 	       strcmp(sum->detail, call->detail) == 0 && strcmp(sum->failure, call->failure) == 0;
 }
 
-/* ---- limits of the table. Threads that check a limit at the same moment may exceed it by one sum
- * for each stripe. */
+/* ---- limits of the table. The limits are shared, but each stripe (part of the table) has its own
+ * lock. So threads that check a limit at the same moment may exceed it by one entry for each
+ * stripe. */
 
 static atomic_uint *find_counter(struct sums *sums, uint64_t share, unsigned row)
 {
@@ -190,8 +192,9 @@ static bool has_room(struct sums *sums, const struct sum_key *key, enum sum_kind
 	size_t room = count < SUMS_MAX ? SUMS_MAX - count : 0;
 	size_t taken = count_share(sums, key->share);
 
-	/* The sums of this KMIP client are counted once more, at half weight. So a busy KMIP client
-	 * runs out of room before the other KMIP clients of the same client do. */
+	/* `taken` has all table entries of the client. If the call was made for a KMIP client, add
+	 * half of that KMIP client's entries again. So a busy KMIP client runs out of room before
+	 * the other KMIP clients behind the same client do. */
 	if (*key->call.kmip_client)
 		taken += count_share(sums, key->claim_share) / 2;
 	if (has_small_share(&key->call))
@@ -202,7 +205,9 @@ static bool has_room(struct sums *sums, const struct sum_key *key, enum sum_kind
 		return taken < room;
 	case SUM_NO_OBJECT:
 		return taken < 2 * room;
-	case SUM_NO_SLOT: /* No share applies: a client has at most two of these per action. */
+	case SUM_NO_SLOT:
+		/* The client's share is not checked. It has at most two such entries for each
+		 * action: one for successful calls, and one for failed calls. */
 		return room > 0;
 	case SUM_NO_CLIENT:
 		return true;
@@ -286,9 +291,10 @@ static struct sum *create_sum(const struct sum_key *key, int64_t now_ms)
 	return sum;
 }
 
-/* Shortens `common`, the origin of a sum, to the part that it shares with the `origin` of a further
- * call. Two connections from one host leave the host without a port. Different hosts, or two
- * processes on the Unix socket, leave an empty text. */
+/* Shortens `common`, the origin (address or process id) of the calls counted so far, to the part
+ * that it shares with the `origin` of a further call. For two connections from one host, the result
+ * is the host without a port. For different hosts, or two processes on the Unix socket, it is
+ * empty. */
 static void merge_origin(char *common, const char *origin)
 {
 	if (!*common || strcmp(common, origin) == 0)
@@ -319,10 +325,10 @@ static bool is_same_minute(int64_t a_ms, int64_t b_ms)
 
 /* ---- the table */
 
-/* Returns the newest sum with this `key` that did not begin in a later minute than `now_ms`. A
- * later one can exist, because a call that read the clock just before the minute ended may arrive
- * after a call of the next. If there are only later sums, returns the newest. Returns NULL if there
- * is none. */
+/* Returns the newest sum (count of similar calls) in `list` that has this `key` and began in the
+ * minute of `now_ms` or earlier. If all sums with the key began in a later minute, returns the
+ * newest of them. That can happen because a call from the end of one minute may arrive after a call
+ * of the next. Returns NULL if no sum has the key. */
 static struct sum *find_sum(struct sum *list, const struct sum_key *key, int64_t now_ms)
 {
 	struct sum *newest = NULL;
@@ -381,12 +387,15 @@ static bool add_or_merge(struct sums *sums, const struct usage_call *call, int64
 	if (result != ADD_NO_ROOM)
 		return false;
 
-	/* There is no room for the full sum, so count the call with fewer and fewer details. */
+	/* The table has no room for an entry with all details of the call. So count the call under
+	 * a coarser key: first without its object, then also without its slot, and at last also
+	 * without its client. */
 	for (enum sum_kind kind = SUM_NO_OBJECT; result == ADD_NO_ROOM && kind <= SUM_NO_CLIENT;
 	     kind++)
 		result = add_as(sums, call, kind, now_ms);
 
-	/* A merged sum names no object, so the object's last use needs an entry of its own. */
+	/* The call was counted in an entry that names no object. If the call has successfully used
+	 * an object, record the time of that use in a separate entry. */
 	if (!call->object || !call->is_use || (call->failure && *call->failure))
 		return false;
 	add_as(sums, call, SUM_LAST_USE, now_ms);

@@ -80,9 +80,9 @@ static void clear_batch(struct usage *usage)
 
 /* ---- proposing */
 
-/* Returns ERR_OK if events may be proposed now, ERR_TIMEOUT if no leader is known, and ERR_BUSY if
- * a voter's disk is nearly full. A failed write would suspend consensus on that voter and end its
- * lease, which counts of uses must not cause. */
+/* Returns ERR_OK if audit events may be proposed now, ERR_TIMEOUT if no leader is known, and
+ * ERR_BUSY if a voter's disk is nearly full. If the disk filled up, that voter would suspend
+ * consensus and lose its lease. Mere counts of key uses must not cause that. */
 static enum err check_cluster(struct node *node)
 {
 	if (!node->consensus || !(consensus_has_majority(node->consensus) || node_has_leader(node)))
@@ -163,9 +163,9 @@ static enum err finish_batch(struct usage *usage, deadline_ms deadline)
 	return err;
 }
 
-/* Proposes the events in the spool's first file, and deletes that file. Returns ERR_NOT_FOUND if
- * the spool is empty. It does so too if the spool cannot be listed, so that the caller still goes
- * on to the sums in memory. */
+/* Proposes the events in the first file of the spool (the queue of audit records on disk), and
+ * deletes that file. Returns ERR_NOT_FOUND if the spool is empty. It also returns ERR_NOT_FOUND if
+ * the spool cannot be listed, so that the caller still proposes the counts that are in memory. */
 static enum err propose_first_file(struct usage *usage, deadline_ms deadline)
 {
 	enum err err = spool_find_first(usage->node->config->state_folder, &usage->file);
@@ -196,9 +196,10 @@ static void pack_sums(struct usage *usage, int64_t keep_ms)
 	clear_batch(usage);
 }
 
-/* Proposes the unfinished batch, then the spool's files, and then the sums. The sums are taken from
- * their table only when the cluster can accept them, because only the table can merge sums to bound
- * their memory. */
+/* Proposes all waiting audit records: the unfinished batch, then the files in the spool, and then
+ * the sums (counts of similar calls). The sums stay in their table until the cluster can accept
+ * them. The table bounds their memory by merging them, which is impossible once they are packed
+ * into a batch. */
 static enum err propose_waiting(struct usage *usage, int64_t keep_ms, deadline_ms deadline)
 {
 	enum err err = finish_batch(usage, deadline);
@@ -308,8 +309,9 @@ void usage_stop(struct usage *usage, deadline_ms deadline)
 	if (!claim_batch(usage, deadline))
 		return;
 
-	/* A part of the unfinished batch may have been applied already. Position 0 in the spool
-	 * makes it the first to be proposed after the restart, so that the repeat is recognised. */
+	/* Save the unfinished batch at position 0 of the spool, so that it is proposed first after
+	 * the restart. Some of its events may have been applied already, and the directory
+	 * recognises them as repeats only if no other batch of this node comes in between. */
 	save_batch(usage, 0);
 	pack_sums(usage, 0);
 	save_batch(usage, clock_wall_us());

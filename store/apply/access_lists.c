@@ -33,9 +33,10 @@ enum err slot_record_access_list(struct event_record *record, const char *action
 }
 
 /* Stores the slot's new access list, and ends the logins of clients that lose access. Otherwise
- * such a client could use its old ticket under another of its names, or when it is admitted again.
- * Below ACCESS_LOSS_LEVEL, the only way to do that is to end all logins of the slot. Admitting a
- * client ends no login. Nor does a change of rights, because a ticket does not contain them. */
+ * such a client could reuse its login ticket under another name that it has, or when it is admitted
+ * again. While the cluster's format level is below ACCESS_LOSS_LEVEL, single logins cannot be
+ * ended, so all logins of the slot end. Admitting a client ends no login. Nor does a change of
+ * rights, because a ticket does not contain the rights. */
 static enum err store_access(struct directory *directory, struct slot_record *slot,
                              const struct access_change *change, uint64_t index)
 {

@@ -15,8 +15,8 @@
 #include <limits.h>
 
 /* Returns the functions that handle the event's kind of change. Returns NULL if the event has no
- * change, or one from a later release that this node may ignore (EVENT_LEVEL). The switch has no
- * default, so the build fails if the generated list lacks a kind. */
+ * change, or a kind of change from a later release that this node may ignore (see EVENT_LEVEL). The
+ * switch has no default, so the build fails if the generated file event_kinds.h lacks a kind. */
 static const struct event_kind *find_kind(const Craton__Event *event)
 {
 	switch (event->change_case) {
@@ -31,8 +31,8 @@ static const struct event_kind *find_kind(const Craton__Event *event)
 	return NULL;
 }
 
-/* Applies the event, updates the backup mark, and prunes the audit trail. The change and its audit
- * records are written in the same transaction. */
+/* Applies the event with its audit records, in one transaction. It then updates the backup mark,
+ * which tells whether there are changes that no backup contains, and prunes the audit trail. */
 static enum err apply_and_record(struct directory *directory, const Craton__Event *event,
                                  struct request_record *record)
 {
@@ -61,10 +61,12 @@ static enum err refuse_to_guess(const struct committed *entry, const Craton__Eve
 	return ERR_REFUSED;
 }
 
-/* Applies the event unless it has to be rejected for one of three reasons. The record of its
- * request id may have been pruned, so that it may have been applied and reverted already. Its
- * client's certificate may be revoked by now. Or its client may no longer have all rights in the
- * slot. */
+/* Applies the event, unless it has to be rejected for one of these reasons:
+ *
+ * - It is so old that the record of its request id may have been pruned. The event could then be
+ *   a retry of a change that was applied, and later reverted.
+ * - Its client's certificate is revoked by now.
+ * - Its client no longer has all rights in the slot. */
 static enum err apply_in_time(struct directory *directory, const Craton__Event *event,
                               struct request_record *record)
 {
@@ -98,8 +100,9 @@ static enum err apply_event(struct directory *directory, const struct committed 
 	Craton__Event *event = craton__event__unpack(&unpacking.allocator, entry->size,
 	                                             entry->data);
 
-	/* A malformed event is ignored, and all nodes do that alike. But if unpacking has failed
-	 * for lack of memory, only this node would ignore the event, so that is an error. */
+	/* An event that cannot be unpacked is malformed, and every node ignores it. The exception
+	 * is a lack of memory, which is returned as an error. Ignoring the event then would make
+	 * this node's state differ from that of the others. */
 	enum err err = ERR_OK;
 	if (!event && unpacking_failure(&unpacking) == ERR_NO_MEMORY)
 		err = ERR_NO_MEMORY;

@@ -32,9 +32,10 @@ enum err destroyed_record(struct directory *directory, const Craton__Destroyed *
 
 /* ---- keeping */
 
-/* Reads the slot into `slot`, and fills in the fields of `out` that are the same for a destroyed
- * object and a destroyed slot. *is_kept becomes true only if the grace period is on and the slot
- * exists. */
+/* Begins the record `out` that keeps a destroyed object or slot for an undelete. Reads the slot
+ * into `slot`, and fills in the fields that objects and slots have in common. *is_kept becomes true
+ * only if the slot exists and the grace period (the time for which an undelete is possible) is not
+ * 0. */
 static enum err begin_destroyed(struct directory *directory, uint64_t index, uint32_t slot_id,
                                 struct slot_record *slot, Craton__Destroyed *out, bool *is_kept)
 {
@@ -100,9 +101,9 @@ static enum err add_slot_row(struct directory *directory, struct slot_record *sl
 	return err;
 }
 
-/* Clears *is_kept if C_InitToken erases a slot that has no objects, not even destroyed ones that
- * are still kept. Otherwise an application could fill the table with empty slots by repeating
- * C_InitToken. */
+/* Decides whether a destroyed slot is worth keeping for an undelete. Clears *is_kept if C_InitToken
+ * erases a slot that has no objects, not even destroyed ones that can still be undeleted. Otherwise
+ * an application could fill the table of destroyed slots by repeating C_InitToken. */
 static enum err check_worth(struct directory *directory, const Craton__Destroyed *destroyed,
                             bool *is_kept)
 {
@@ -165,9 +166,9 @@ static enum err find_kept(struct directory *directory, uint32_t slot, uint64_t n
 }
 
 /* Checks that a destroyed object can return to its slot, and stores its id in ids[count]. The
- * outcome becomes OUTCOME_STALE if the slot was removed or initialised again since. It becomes
- * OUTCOME_CONFLICT if a stored object, or one of the `count` earlier objects of this event, has the
- * same id. */
+ * outcome becomes OUTCOME_STALE if the slot was removed or initialised again after the object was
+ * destroyed. It becomes OUTCOME_CONFLICT if a stored object, or one of the `count` earlier objects
+ * of this event, has the same id. */
 static enum err check_object(struct directory *directory, const Craton__Destroyed *destroyed,
                              struct id *ids, size_t count, struct request_record *record)
 {
@@ -240,9 +241,9 @@ static enum err undelete_objects(struct directory *directory, uint64_t index,
 
 /* ---- undeleting a slot */
 
-/* Makes room under the id `slot` for the objects that are about to be undeleted. If the slot was
- * initialised again and then removed, its newer objects are still kept under that id. They are
- * moved to an unused slot number (a shelf). */
+/* Frees the id `slot` for the objects that are about to be undeleted. C_InitToken may have erased
+ * those objects, and the slot may then have got new objects and been removed. The new objects are
+ * in that case still stored under the id. They are moved to an unused slot number (a shelf). */
 static enum err vacate_slot_id(struct directory *directory, uint32_t slot)
 {
 	Craton__Destroyed *later;
@@ -260,9 +261,10 @@ static enum err vacate_slot_id(struct directory *directory, uint32_t slot)
 	return err;
 }
 
-/* Brings back a destroyed slot with its objects. Its PIN generation and its login counters are set
- * to the log index. No such counter ever exceeds that index, so no earlier ticket or pending PIN
- * change is valid for the undeleted slot. */
+/* Brings back a destroyed slot with its objects. Login tickets and pending PIN changes are valid
+ * only while they match the slot's counters of logins and of PIN changes (`generation`). These
+ * counters are set to the log index, which is higher than any value that they had before. So no
+ * earlier ticket or PIN change is valid for the undeleted slot. */
 static enum err restore_slot(struct directory *directory, uint64_t index,
                              const Craton__Destroyed *destroyed, struct slot_record *slot,
                              const struct slot_access *access)
@@ -292,12 +294,13 @@ static enum err restore_slot(struct directory *directory, uint64_t index,
 	return err == ERR_OK ? destroyed_record(directory, &labelled, "undelete", false) : err;
 }
 
-/* Undeletes a slot, provided that no existing slot has its id. So a session of the slot's later
- * contents can never see the undeleted objects, not even for a moment.
+/* Undeletes a slot, provided that no existing slot has its id. A slot that C_InitToken has erased
+ * must therefore be removed first. So a session that was opened after the C_InitToken can never
+ * see the undeleted objects, not even for a moment.
  *
- * A slot that C_InitToken has erased comes back with its old PINs, which may have been replaced for
- * a reason. If members offer resident keys to the slot, those PINs would give access to the keys.
- * So only root may undelete such a slot. */
+ * Such an erased slot comes back with its old PINs, which may have been replaced for a reason.
+ * Members may offer the slot resident keys (keys that stay in their own tokens), to which those
+ * PINs would give access. In that case only root may undelete the slot. */
 static enum err undelete_slot(struct directory *directory, uint64_t index,
                               const Craton__Destroyed *destroyed, const Craton__Event *event,
                               struct request_record *record)

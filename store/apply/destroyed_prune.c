@@ -9,8 +9,8 @@ struct pruning {
 	unsigned left; /* the number of rows that this log entry may still remove */
 };
 
-/* Removes as many objects of a destroyed slot as this log entry still may, and adds their sizes to
- * `freed`. *is_empty becomes true if it finds that no object is left. */
+/* Deletes the objects of a destroyed slot, at most pruning->left of them, and adds their number and
+ * sizes to `freed`. *is_empty becomes true if it finds that no object is left. */
 static enum err empty_shelf(struct pruning *pruning, const Craton__Destroyed *destroyed,
                             struct slot_usage *freed, bool *is_empty)
 {
@@ -27,9 +27,9 @@ static enum err empty_shelf(struct pruning *pruning, const Craton__Destroyed *de
 	return *is_empty ? ERR_OK : err;
 }
 
-/* Updates the row of a destroyed slot of which only some objects have been removed. The row is
- * marked DESTROYED_PURGED, so that the incomplete slot cannot be undeleted, even after a restore
- * has extended the grace period. */
+/* Updates the row of a destroyed slot after only some of its objects (`freed`) were deleted. The
+ * row's expiry time becomes DESTROYED_PURGED, so that the incomplete slot can never be undeleted.
+ * An ordinary time in the past would not do, because restoring a backup postpones those times. */
 static enum err note_rest(struct directory *directory, Craton__Destroyed *destroyed,
                           struct slot_usage freed)
 {

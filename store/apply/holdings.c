@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A summary of the Holdings (the published facts about resident keys) of all members. */
+/* A summary of the Holdings records of all members. In its Holdings, a member publishes its
+ * resident keys (keys that stay in its own tokens), and the slots to which it offers them. */
 struct holdings_summary {
 	/* The serial number of the slot in question. `is_offered` becomes true if any member offers
 	 * keys to that slot. */
@@ -14,8 +15,9 @@ struct holdings_summary {
 	bool is_offered, has_second_token;
 };
 
-/* Returns true if the member offers keys to the slot with this `serial`. A member with too many
- * offers to list has an empty list, and counts as offering keys to every slot. */
+/* Returns true if the member offers resident keys to the slot with this `serial`. If a member's
+ * list of such slots is too long to publish, it sets `has_offers` and leaves the list empty. It
+ * then counts as offering keys to every slot. */
 static bool has_offer(const Craton__Holdings *holdings, const char *serial)
 {
 	for (size_t i = 0; i < holdings->n_offered_slots; i++)

@@ -50,17 +50,19 @@ static bool has_identifier(const struct kmip_names *names, uint64_t id)
 	return id && (id == names->imported_id || id == names->unique_id);
 }
 
-/* Returns true if `key` has replaced `old` by a KMIP ReKey. Only the CKA_UNIQUE_ID of `old` is
- * compared. Its imported identifier does not count, because an import can reuse the identifier of a
- * predecessor that was destroyed. */
+/* Returns true if `key` has replaced `old` by a KMIP ReKey, that is, if `key` names the
+ * CKA_UNIQUE_ID of `old` as its predecessor. An identifier that `old` got from a KMIP Import is not
+ * compared. An import can reuse the identifier of the real predecessor, once that key is
+ * destroyed. */
 static bool is_successor(const struct kmip_names *key, const struct kmip_names *old)
 {
 	return key->predecessor && key->predecessor == old->unique_id;
 }
 
-/* Returns true if two objects have the same name and may not share it. A private and a public key
- * may share a name, and so may objects of two different owners. An object without an owner is
- * visible to every KMIP group, so its name conflicts with the names of all owners. */
+/* Returns true if two objects have the same KMIP name and may not share it. A private and a public
+ * key may share a name, and so may objects that two different groups of KMIP clients own. An object
+ * without an owner is visible to every group, so its name conflicts with the names of all
+ * groups. */
 static bool has_name_conflict(const struct kmip_names *a, const struct kmip_names *b)
 {
 	bool has_other_owner = a->owner && b->owner && a->owner != b->owner;

@@ -76,9 +76,10 @@ struct login_end {
 	bool has_failed;
 };
 
-/* Counts a login below LOGINS_LEVEL. There, a PIN has one count of failures for all clients, and
- * its lock does not expire. An attempt is not counted if the slot's PINs have changed since it was
- * made. */
+/* Counts a failed or successful login while the cluster's format level is below LOGINS_LEVEL. A PIN
+ * then has one count of failures for all clients, which a successful login resets, and its lock
+ * does not expire. The login is not counted if the slot's PINs have changed after it was attempted,
+ * or if the PIN is locked or not set. */
 static enum err count_together(struct directory *directory, const struct login_end *end,
                                struct slot_record *slot, struct request_record *record)
 {
@@ -98,9 +99,10 @@ static enum err count_together(struct directory *directory, const struct login_e
 	return table_slot_change(directory, slot, NULL);
 }
 
-/* Counts a login from LOGINS_LEVEL on, separately for each client. An event that names no client
- * was proposed before the cluster reached that level. If its PIN was wrong, it counts for an
- * unknown client. If its PIN was right, it clears no count. */
+/* Counts a failed or successful login separately for its client. This is used once the cluster's
+ * format level has reached LOGINS_LEVEL. An event that was proposed before then names no client.
+ * Such an event counts against an unknown client if its PIN was wrong, and changes nothing if its
+ * PIN was right. */
 static enum err count_by_client(struct directory *directory, const struct login_end *end,
                                 struct slot_record *slot, struct request_record *record)
 {
@@ -166,9 +168,10 @@ const struct event_kind event_login_failed = { apply_login_failed, NULL, NULL, E
 const struct event_kind event_login_succeeded = { apply_login_succeeded, NULL, NULL,
 	                                          EVENT_REVOKES_NOTHING };
 
-/* If members offer resident keys to the slot, an administrator other than root may lift its
- * lockouts only once a day. Without this limit, that administrator could try any number of PINs.
- * One unlock a day adds about as many guesses as the lockouts allow anyway. */
+/* Limits how often an administrator other than root may lift a slot's PIN lockouts, if members
+ * offer resident keys (keys in their own tokens) to that slot. A second unlock within a day gets
+ * OUTCOME_NEEDS_ROOT. Without this limit, the administrator could try any number of PINs. One
+ * unlock a day adds about as many guesses as a day of waiting out the lockouts allows anyway. */
 static enum err limit_unlocks(struct directory *directory, const Craton__Event *event,
                               const struct slot_record *slot, struct request_record *record)
 {

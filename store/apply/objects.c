@@ -47,7 +47,8 @@ static bool has_key_to_seal(const Craton__ObjectCreated *event)
 }
 
 /* Checks that the slot exists, and that C_InitToken has not erased it since the objects were made.
- * If the slot refuses software keys, the event must also hold no private or secret key. */
+ * A slot can be set to refuse software keys (keys stored in the directory instead of staying in a
+ * token). The event must then also hold no private or secret key. */
 static enum err check_slot(struct directory *directory, const Craton__ObjectCreated *event,
                            struct request_record *record)
 {
@@ -132,9 +133,10 @@ static enum err apply_object_created(struct directory *directory, const Craton__
 
 	record->object_count = change->n_objects;
 	if (change->carried) {
-		/* The carried object, such as the session half of a key pair, goes back to the
-		 * client instead of becoming a token object. It is stored with the request id, so
-		 * that a retry gets it too. Its slot is noted so that C_InitToken can drop it. */
+		/* The event carries an extra object, such as the session half of a key pair. That
+		 * object goes back to the client instead of becoming a token object. It is stored
+		 * with the request id, so that a retry gets it too. Its slot is noted so that
+		 * C_InitToken can erase the stored copy. */
 		record->slot = change->carried->slot;
 		if (!wire_pack_into(&change->carried->base, &directory->carried))
 			return ERR_NO_MEMORY;
@@ -224,8 +226,9 @@ static enum err apply_object_destroyed(struct directory *directory, const Craton
 		return ERR_OK;
 	}
 
-	/* A resident key cannot be destroyed. Only the event KeyDetach removes it, so this event
-	 * keeps the outcome OUTCOME_MALFORMED. */
+	/* A resident key (one that stays in its owner's tokens) cannot be destroyed. Only the event
+	 * KeyDetach removes it. So return early, which leaves the outcome at its initial value,
+	 * OUTCOME_MALFORMED. */
 	bool is_resident = false;
 	if (err == ERR_OK)
 		err = resident_find_key(directory, change->slot, &id, &is_resident);

@@ -129,8 +129,9 @@ static enum err apply_slot_set(struct directory *directory, const Craton__Event 
 	if (change->sets_requires_login)
 		slot.limits.requires_login = change->requires_login;
 
-	/* The next two fields count only from the cluster level that introduced them. Nodes of an
-	 * earlier release ignore them, and all nodes must apply the event alike. */
+	/* Ignore each of the next two fields until the cluster has reached the format level that
+	 * introduced it. Before then, some nodes may run a release that does not know the field,
+	 * and all nodes must apply the event alike. */
 	if (change->sets_refuses_software_keys && directory->level >= RESIDENT_LEVEL)
 		slot.limits.refuses_software_keys = change->refuses_software_keys;
 	if (change->sets_refuses_copying && directory->level >= COPYING_LEVEL)

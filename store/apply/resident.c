@@ -1,5 +1,6 @@
-/* The events that attach and detach resident keys. A *copy* is a public key or a certificate that
- * was copied into the directory with such a key. Several keys may share one. */
+/* The events that attach resident keys to a slot, and detach them. A resident key stays in its
+ * owner's tokens, and the directory only describes it. A *copy* is a public key or a certificate
+ * that was copied into the directory with such a key. Several keys may share one copy. */
 #include "common/base/array.h"
 #include "store/event.h"
 #include "store/object/resident_private.h"
@@ -7,8 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Appends an audit record about `object`, which is a resident key or a copy. For a copy, `cause`
- * is the action that has added or removed its key. */
+/* Appends an audit record about `object`. That is either a resident key, or a public key or
+ * certificate that was copied into the directory with such a key. For a copied object, `cause` is
+ * the action on the key ("key.attach" or "key.detach"). For a key it is NULL. */
 static enum err record_object(struct directory *directory, const char *action,
                               const Craton__Object *object, const char *cause)
 {
@@ -89,10 +91,10 @@ static enum err read_stored_record(struct directory *directory, uint32_t slot, c
 	return err;
 }
 
-/* Adds a key and its copies (public key and certificates) to the objects that will be stored. A key
- * that is attached already keeps its stored record, and gets only the copies that this record
- * lists, because detaching the key would not remove any others. Returns ERR_MALFORMED if another
- * kind of object has the key's id. */
+/* Adds a resident key and its copies (its public key and certificates) to the objects that will be
+ * stored. If the key is attached already, its stored ResidentRecord stays as it is, and only the
+ * copies listed there are added. Any other copy would be left behind when the key is detached.
+ * Returns ERR_MALFORMED if an object that is no resident key has the key's id. */
 static enum err plan_key(struct attachment *attachment, const Craton__AttachedKey *attached)
 {
 	Craton__ResidentRecord *record = NULL;
@@ -175,9 +177,10 @@ struct copy_list {
 	size_t count;
 };
 
-/* Appends to `list` the ids of the copies that the record of the resident `key` names. A malformed
- * record, which only a forged backup can contain, adds none and is no error, so that such a key can
- * still be detached. */
+/* Appends to `list` the ids of the public keys and certificates that were copied into the directory
+ * with the resident `key`. They are listed in the key's ResidentRecord. If that record is
+ * malformed, nothing is appended and ERR_OK is returned, so that the key can still be detached.
+ * Only a forged backup can contain such a record. */
 static enum err add_copies_of(struct copy_list *list, const Craton__Object *key)
 {
 	Craton__ResidentRecord *record;
@@ -200,7 +203,8 @@ static int compare_ids(const void *first, const void *second)
 	return memcmp(first, second, ID_SIZE);
 }
 
-/* Lists the copies of all resident keys that `slot` still has, sorted. */
+/* Fills `out` with the sorted ids of all public keys and certificates that belong to the resident
+ * keys that `slot` still has. */
 static enum err list_needed_copies(struct directory *directory, uint32_t slot,
                                    struct copy_list *out)
 {

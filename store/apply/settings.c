@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Sets *is to true if the event's condition forbids the change: it names other settings in
- * `unless`, and all of them have the new value already. If any of them has another value, or does
- * not exist, the change is allowed. */
+/* Sets *is to true if the event's condition forbids the change of the setting. The condition is the
+ * list `unless` of other settings. It forbids the change if it is not empty, and every setting in
+ * it exists and has the value that the event would write. */
 static enum err is_ruled_out(struct directory *directory, const Craton__SettingChanged *event,
                              bool *is)
 {
@@ -99,8 +99,9 @@ static enum err record_by_type(struct event_record *record, const Craton__Settin
 		labels[audit->label]);
 }
 
-/* Appends the audit record for a changed setting. An event without a source was proposed by a node
- * for its own bookkeeping, and gets no record unless it raises the cluster's format level. */
+/* Appends the audit record for a changed setting. A rise of the cluster's format level is always
+ * recorded. Other changes are recorded only if the event has a `source`, which names the client
+ * that asked for it. An event without one is a node's own bookkeeping. */
 static enum err record_setting(struct event_record *record, const Craton__Event *event)
 {
 	const Craton__EventSource *source = record->directory->source;

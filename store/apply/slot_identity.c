@@ -4,13 +4,14 @@
 #include "store/transfer/refounding.h"
 #include <string.h>
 
-/* After a restore or recovery (in an era other than 0), new slots get ids from this number on, far
- * above the ids of era 0. The range ends some way below INT32_MAX, the highest id that craton.conf
- * and Java accept. */
+/* The start of the range from which new slots get their ids after the cluster was restored or
+ * recovered. It is far above the ids from before, which count from 1. The range ends some way below
+ * INT32_MAX, the highest id that craton.conf and Java accept. */
 #define ERA_SLOT_FIRST 100000000u
 
-/* The size of that range. It is a prime, so that two eras whose numbers differ by a round number do
- * not start at the same id. */
+/* The size of the range that begins at ERA_SLOT_FIRST. Each restore or recovery begins an era,
+ * whose number modulo this size selects its first slot id. The size is a prime, so that two eras
+ * whose numbers differ by a round number do not start at the same id. */
 #define ERA_SLOT_SPAN 1999999973u
 
 typedef void slot_visitor(void *context, const struct slot_record *slot);
@@ -41,9 +42,10 @@ static void skip_used_id(void *context, const struct slot_record *slot)
 	*id += slot->slot == *id;
 }
 
-/* Chooses the id for a new slot. A restore loses the slots that were created after the backup, but
- * applications may still hold their ids, in sessions and in sealed session objects. To avoid those
- * ids, each era counts from its own starting point, since an id has too few bits to contain the era
+/* Chooses the id for a new slot, normally the highest id plus 1. But a restore loses the slots that
+ * were created after the backup, and applications may still hold their ids, in sessions and in
+ * session objects. So each era (the time after one restore or recovery) counts from its own
+ * starting point, derived from the era's number. An id has too few bits to contain that number
  * itself. Two eras with 10 new slots each overlap with a chance of 1 in 100 million. */
 enum err table_slot_next(struct directory *directory, uint32_t *id)
 {
@@ -87,7 +89,8 @@ static void match_label(void *context, const struct slot_record *slot)
 		search->is_found = true;
 }
 
-/* A blank label never counts as taken. Removed slots have a blank label, so they match nothing. */
+/* Sets *is_taken if a slot other than `except` has this `label`. A blank label never counts as
+ * taken. Removed slots have a blank label, so they match nothing. */
 enum err slot_label_find(struct database *database, uint32_t except, const char *label,
                          bool *is_taken)
 {

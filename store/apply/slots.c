@@ -126,9 +126,9 @@ static enum err record_creation(struct event_record *record, const Craton__Event
 const struct event_kind event_slot_created = { apply_slot_created, NULL, record_creation,
 	                                       EVENT_MAY_REVOKE };
 
-/* Destroys all objects of a slot that is being removed or initialised, or keeps them for an
- * undelete if the grace period is on. It must be called before the slot's row is changed, because
- * the old row is kept with the objects. */
+/* Destroys all objects of a slot that is being removed or initialised. If the cluster has a grace
+ * period for destroyed objects, they are kept for an undelete instead. This must be called before
+ * the slot's row is changed, because a copy of the old row is kept with the objects. */
 static enum err destroy_contents(struct directory *directory, uint64_t index, uint32_t slot,
                                  bool is_removed)
 {
@@ -146,9 +146,9 @@ static enum err destroy_contents(struct directory *directory, uint64_t index, ui
 	return err == ERR_OK ? table_carried_remove_all(directory, slot) : err;
 }
 
-/* Clears the counts of wrong PINs of a slot that is being removed. A slot to which members offer
- * resident keys keeps its counts. Otherwise an administrator could end its lockouts by removing and
- * undeleting it. */
+/* Clears the counts of wrong PINs of a slot that is being removed. The counts stay if members offer
+ * resident keys (keys in their own tokens) to the slot. Otherwise an administrator could guess the
+ * PIN that guards those keys, and end each lockout by removing and undeleting the slot. */
 static enum err forget_guesses(struct directory *directory, const struct slot_record *slot)
 {
 	bool is_offered;
@@ -192,9 +192,9 @@ static enum err record_removal(struct event_record *record, const Craton__Event 
 const struct event_kind event_slot_removed = { apply_slot_removed, read_before_removal,
 	                                       record_removal, EVENT_MAY_REVOKE };
 
-/* Gives `slot` the label from C_InitToken, or sets *is_refused if another slot has that label. If
- * the two slots have the same label already, that is no refusal, and the stored label stays
- * unchanged. */
+/* Gives `slot` the `label` from C_InitToken, unless another slot has that label. In that case the
+ * stored label stays, and *is_refused becomes true. The exception is a `slot` that has this label
+ * already, like the other slot: it is not refused. */
 static enum err set_label(struct directory *directory, struct slot_record *slot, const char *label,
                           bool *is_refused)
 {

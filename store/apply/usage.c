@@ -19,8 +19,9 @@ static bool is_well_formed(const Craton__UsageCounted *event)
 	return true;
 }
 
-/* Sets *is_applied if `event` is a repeat: the node's last event, which `setting` names, is from
- * the same batch and has the same or a higher number. */
+/* Sets *is_applied if `event` was applied before. The setting named `setting` stores the batch id
+ * (`run`) and the number of the last event applied for the proposing node. `event` is a repeat if
+ * it has that batch id, and that number or a lower one. */
 static enum err find_event(struct directory *directory, const char *setting,
                            const Craton__UsageCounted *event, bool *is_applied)
 {

@@ -69,9 +69,10 @@ enum outcome approver_judge_change(const Craton__Approvals *state, const Craton_
 	return is_added && state->n_approvers >= APPROVERS_MAX ? OUTCOME_OVER_QUOTA : OUTCOME_DONE;
 }
 
-/* Deletes the pending requests for approval that were made with `key`. This happens when an
- * approver renews that key below ROUTINE_RENEWAL_LEVEL. Otherwise each new key would let the
- * approver have a further ACTS_OF_ASKER_MAX requests pending. */
+/* Deletes the pending requests for approval that were made with `key`. It is called when an
+ * approver replaces that key, while the cluster's format level is below ROUTINE_RENEWAL_LEVEL. The
+ * limit of ACTS_OF_ASKER_MAX pending requests applies to each key, so an approver could otherwise
+ * evade it by changing keys. */
 static enum err drop_acts_of(struct directory *directory, const Craton__Approvals *state,
                              const ProtobufCBinaryData *key)
 {
@@ -82,9 +83,10 @@ static enum err drop_acts_of(struct directory *directory, const Craton__Approval
 	return err;
 }
 
-/* In one request for approval, replaces an approver's old key `from` by the new key `to`, as the
- * requester and among the votes. The new key may have voted for this request while it belonged to
- * an earlier approver. That vote is discarded, so that the key does not count twice. */
+/* Replaces an approver's old key `from` by the new key `to` in the request for approval `act`, both
+ * as its requester and among its votes. The request may have a vote by `to` already, from a time
+ * when that key belonged to another approver. That vote is discarded, so that the key does not
+ * count twice. */
 static enum err move_act(struct directory *directory, const Craton__Act *act,
                          const ProtobufCBinaryData *from, const Craton__CertificateInfo *to)
 {

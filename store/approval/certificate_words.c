@@ -39,9 +39,9 @@ static Craton__CertificateInfo describe_member_key(char *identity, struct key_fo
 
 /* ---- recording */
 
-/* Sets *is_renewal if the member has published the key in `entry`, and the member's present key is
- * not revoked. Without the second condition, a captured node could come back with the next key that
- * it had published before its revocation. */
+/* Sets *is_renewal if the key in `entry` is one that the member of that name has published as its
+ * present or its next TLS key, and its present key is not revoked. Without the second condition, a
+ * stolen node could come back with the next key that it had published before its revocation. */
 static enum err check_member_renewal(struct database *database,
                                      const Craton__CertificateInfo *entry, bool *is_renewal)
 {
@@ -64,9 +64,9 @@ static enum err check_member_renewal(struct database *database,
 	return err;
 }
 
-/* Sets *is_renewal if recording this key only renews a certificate, which needs no votes. That is
- * so if the accepted holder of the name has named the key: a member by publishing it, or an
- * administrator by sending this event. */
+/* Sets *is_renewal if the event that records a certificate only renews one, and so needs no votes.
+ * That is so if the new key comes from the current holder of the certificate's name. A node must
+ * have published the key, and an administrator must have sent this event under that name. */
 static enum err check_renewal(const struct act_description *description, bool *is_renewal)
 {
 	const Craton__CertificateInfo *entry = description->event->certificate_recorded;
@@ -77,8 +77,9 @@ static enum err check_renewal(const struct act_description *description, bool *i
 	if (is_of_node(entry))
 		return check_member_renewal(&description->directory->writer, entry, is_renewal);
 
-	/* It is no renewal if the entry's row exists already. Rows are named by a prefix of the
-	 * key's hash, so a made-up hash could otherwise overwrite the row of an accepted key. */
+	/* It is no renewal if the list of certificates has a row for this key and name already. A
+	 * row is identified by only a prefix of the key's hash. So a made-up hash with the same
+	 * prefix could otherwise overwrite the row of an accepted key. */
 	bool has_row = false;
 	enum err err = certificates_find_entry(&description->directory->writer, entry->key.data,
 	                                       entry->identity, &has_row);
@@ -87,9 +88,10 @@ static enum err check_renewal(const struct act_description *description, bool *i
 	return err;
 }
 
-/* Recording a certificate needs approval in two cases. The first is that its name is revoked, and
- * would be accepted again. The second is that it puts an approver's key under another name, because
- * revoking that name would then revoke the approver too. */
+/* Describes the recording of a certificate for the approvers, if it needs approval. It does in two
+ * cases. In the first, the certificate's name is revoked and would be accepted again, and the event
+ * is no mere renewal. In the second, the certificate puts an approver's key under another name.
+ * Revoking that name would then revoke the approver too. */
 enum err act_describe_recording(const struct act_description *description)
 {
 	const Craton__CertificateInfo *entry = description->event->certificate_recorded;
@@ -123,9 +125,10 @@ enum err act_describe_recording(const struct act_description *description)
 
 /* ---- revoking */
 
-/* Returns true if revoking `hash` revokes the key whose encodings have the hashes in `forms`. The
- * rows of certificates are named by a prefix of the hash, so from ROUTINE_RENEWAL_LEVEL on, an
- * equal prefix is enough. */
+/* Returns true if revoking the key hash `hash` revokes a given key. `forms` has the hashes of all
+ * encodings of that key. From the format level ROUTINE_RENEWAL_LEVEL on, only the first bytes are
+ * compared, because only those select a row in the list of certificates. Below that level the whole
+ * hash must match. */
 static bool names_key(const struct directory *directory, const uint8_t *hash,
                       const struct key_forms *forms)
 {
@@ -195,11 +198,15 @@ static enum err check_published_hit(const struct act_description *description, b
 	return err;
 }
 
-/* Sets *is_hit if the event revokes a node's certificate, which would stop that node. The node's
- * key may be in the list of certificates, or be published by the member. If only the proposing node
- * knows the key, it has set `is_conditional`. A revocation also covers the keys that have renewed
- * the revoked one. Those are not checked, because they come from `client renew`, and never belong
- * to nodes. */
+/* Sets *is_hit if the event revokes a node's certificate, which would stop that node. Any of these
+ * shows that it does:
+ *
+ * - The event's first target is a node.
+ * - It is marked `is_conditional`. The proposing node does that if it sees that a node is hit.
+ * - It revokes a node's key that is in the list of certificates, or that a member has published.
+ *
+ * A revocation also covers the keys that have replaced the revoked key by `client renew`. Those
+ * are not checked, because they never belong to nodes. */
 static enum err check_node_hit(const struct act_description *description, bool *is_hit)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
@@ -219,9 +226,10 @@ static enum err check_node_hit(const struct act_description *description, bool *
 	return err;
 }
 
-/* Returns true if the event comes from root while root's request to switch approvals off is waiting
- * out its delay. Root may then revoke certificates without votes. A thief may have switched
- * approvals on as the only approver, and root must be able to stop that thief during the delay. */
+/* Returns true if the event comes from root, and root has a pending request to switch approvals
+ * off. Such a request takes effect without votes after a delay (at `due_ms`). During the delay,
+ * root may revoke certificates without votes. The reason is that a thief may have switched
+ * approvals on as the only approver, and root must be able to stop that thief at once. */
 static bool is_rescue_under_way(const struct act_description *description)
 {
 	for (size_t i = 0; event_is_from_root(description->event) && i < description->state->n_acts;
@@ -231,10 +239,11 @@ static bool is_rescue_under_way(const struct act_description *description)
 	return false;
 }
 
-/* A revocation needs approval only if it hits a node or an approver. The description names only the
- * first target, which the administrator has given. The other targets are the keys that the
- * proposing node has seen under that name. They differ between nodes, so a repeated command would
- * not match. */
+/* Describes a revocation for the approvers. It needs approval only if it revokes the certificate of
+ * a node or an approver. The text names only the first target, which the administrator has given.
+ * The other targets are the keys that the proposing node has seen under that name, and differ
+ * between nodes. They are left out because the administrator repeats the command after the vote,
+ * and the text must then be the same. */
 enum err act_describe_revocation(const struct act_description *description)
 {
 	const Craton__CertificatesRevoked *change = description->event->certificates_revoked;
@@ -272,8 +281,9 @@ enum err act_describe_revocation(const struct act_description *description)
 
 /* ---- approvers */
 
-/* Adding or removing an approver needs approval. Renewing an approver's key does not, because the
- * approver has sent that request with the old key. */
+/* Describes the adding or removing of an approver, both of which need approval. Renewing an
+ * approver's key needs none, because the approver has sent that request with the old key. Nor does
+ * a change that will be refused anyway. */
 enum err act_describe_approver(const struct act_description *description)
 {
 	const Craton__ApproverSet *set = description->event->approver_set;

@@ -1,6 +1,6 @@
-/* Describes the resident keys in a request for approval to attach them. A key is identified by its
- * identity hash, and its label only helps the reader. So a long label is shortened, as in the audit
- * trail. */
+/* Describes the resident keys in a request for approval to attach them. The text identifies each
+ * key by a hash (ResidentRecord.identity), and its label only helps the reader. So a long label can
+ * be shortened, as in the audit trail. */
 #include "common/base/text/format.h"
 #include "store/approval/approval_private.h"
 #include "store/object/resident_private.h"

@@ -23,8 +23,9 @@ static void add_forms(struct key_forms *forms, ProtobufCBinaryData hashes)
 		key_forms_add(forms, hashes.data + i * SHA256_SIZE);
 }
 
-/* Adds the key hashes in a member's published record to `out`. A malformed record adds none, which
- * is the same on all nodes. A lack of memory affects only this node, so it is an error. */
+/* Unpacks the hashes of the TLS keys that a member has published, and adds them to `out`. A
+ * malformed `value` adds none and is no error, because every node gets that same result. A lack of
+ * memory affects only this node, so it returns ERR_NO_MEMORY. */
 static enum err unpack_keys(const struct buf *value, struct member_keys *out)
 {
 	struct unpacking unpacking;

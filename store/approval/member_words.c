@@ -10,10 +10,10 @@
 #define FINGERPRINT_GROUP_SIZE 4
 #define CODE_MARK_SIZE 8
 
-/* Returns the verb for a change of a member's record, or NULL if the change needs no approval. A
- * new address needs approval, because a wrong one would cut the member off. Other changes of an
- * existing member need none. That includes the end of its admission, whose approval was used before
- * the domain keys were sent. */
+/* Returns the verb for a change of a member's record, or NULL if the change needs no approval.
+ * Adding and removing a member need approval. So does a new address, because a wrong one would cut
+ * the member off. Other changes need none. That includes marking a joining member as admitted,
+ * because approval was required earlier, before the member was sent the domain keys. */
 static const char *name_member_act(const Craton__Member *before, const Craton__Member *after)
 {
 	if (member_is_removed(after))
@@ -78,10 +78,12 @@ static void describe_domain_keys(const Craton__Replacement *host, struct buf *te
 	}
 }
 
-/* Describes the host that replaces a member. The text names its TLS key instead of its certificate,
- * because repeating the command issues another certificate, and the text must stay the same. It
- * also has a part of the hash of the host's code. So each new `cratond join` needs a new approval,
- * even on a host without a transport key. */
+/* Describes the host that replaces a member. The administrator repeats the command after the vote,
+ * and the text must then be the same. So the text names the host's TLS key instead of its
+ * certificate, which each run of the command issues again. It also has a part of the hash of the
+ * join code that `cratond join` has shown on the host. So each new `cratond join` needs a new
+ * approval, even if the host has no transport key (for receiving the domain keys) to tell the runs
+ * apart. */
 static void describe_successor(const Craton__MemberReplaced *change, struct buf *text)
 {
 	const Craton__Replacement *host = change->host;

@@ -55,9 +55,10 @@ enum err act_describe_slot_removal(const struct act_description *description)
 	                description->event->slot_removed->slot);
 }
 
-/* Describes a change of an access list below ACCESS_LOSS_LEVEL, if it gives a client more access.
- * If the whole list is replaced, the text gives the resulting rights of every name, including the
- * names whose rights do not change. */
+/* Describes a change of an access list for the approvers, if it gives a client more access. This
+ * wording is used while the cluster's format level is below ACCESS_LOSS_LEVEL. If the whole list is
+ * replaced, the text gives the resulting rights of every name, including the names whose rights do
+ * not change. */
 static enum err describe_admission(const struct act_description *description, uint32_t slot,
                                    const struct access_change *change)
 {
@@ -94,9 +95,10 @@ static void add_difference(struct buf *text, const struct access_change *change,
 	buf_add_format(text, " %s; ", rights_describe_change(before, after).text);
 }
 
-/* Describes a change of an access list from ACCESS_LOSS_LEVEL on. The text names only the clients
- * whose rights change, so its approval stays valid if other entries are edited before it is used.
- * Clients that leave the list are named first. */
+/* Describes a change of an access list for the approvers, if it may give a client more access. This
+ * wording is used from the format level ACCESS_LOSS_LEVEL on. An approval holds only for an
+ * identical text. The text names only the clients whose rights change, so edits of other entries do
+ * not invalidate the approval. Clients that leave the list are named first. */
 static enum err describe_differences(const struct act_description *description, uint32_t slot,
                                      const struct access_change *change)
 {
@@ -181,18 +183,18 @@ enum err act_describe_limits(const struct act_description *description)
 	return err;
 }
 
-/* Lifting lockouts needs approval. Otherwise an administrator could try any number of PINs, and
- * change the PIN after finding it. */
+/* Describes the lifting of a slot's PIN lockouts, which needs approval. Otherwise an administrator
+ * could try any number of PINs, and change the PIN after finding it. */
 enum err act_describe_unlock(const struct act_description *description)
 {
 	return add_slot(description, "end the lockouts after wrong PINs in",
 	                description->event->slot_unlocked->slot);
 }
 
-/* An administrator's reset of the user PIN needs approval. The description has the first bytes of
- * the new PIN's MAC, so the approval holds only for that PIN. A repeated command has the same MAC,
- * because the node computes the same verifier for a PIN until the slot's PINs change
- * (node/login/pin.h). */
+/* Describes an administrator's reset of the user PIN, which needs approval. The text has the first
+ * bytes of the new PIN's MAC, so the approval holds only for that PIN. When the administrator
+ * repeats the command after the vote, the MAC is the same. That is because the node computes the
+ * same salt and MAC for a PIN until the slot's PINs change (node/login/pin.h). */
 enum err act_describe_pin(const struct act_description *description)
 {
 	const Craton__PinSet *set = description->event->pin_set;
@@ -214,9 +216,10 @@ enum err act_describe_pin(const struct act_description *description)
 	return err;
 }
 
-/* Describes root's reset of an SO PIN. The text names the node, because root on all nodes counts as
- * a single requester. The mark in the text is a part of the new PIN's MAC under the domain keys, so
- * a reader cannot test guesses of the PIN against it without a token. */
+/* Describes root's reset of an SO PIN for the approvers. The text names the node, because root on
+ * all nodes counts as one requester, and root on another node could otherwise use the approval. The
+ * text also has the first bytes of the new PIN's MAC. That MAC is made with keys inside the
+ * cluster's tokens, so a reader without such a token cannot use it to test guesses of the PIN. */
 enum err act_describe_so_pin_reset(const struct act_description *description)
 {
 	const Craton__Event *event = description->event;

@@ -73,11 +73,14 @@ static enum err check_revoked(struct database *database, const Craton__Certifica
 
 /* Sets *has_ended if a request for approval is no longer valid, for one of these reasons:
  *
- * - The cluster was restored or recovered since the request was made.
+ * - The cluster was restored or recovered after the request was made.
  * - The request has expired, or its requester's certificate is revoked.
  * - It is dated far in the future, by a leader whose clock has since been corrected.
- * - Approvals are off. This does not end root's request to switch them off, because a thief could
- *   otherwise restart root's delay by switching them off and on again. */
+ * - Approvals are switched off.
+ *
+ * The last reason does not end root's request to switch approvals off, which takes effect without
+ * votes after a delay (at `due_ms`). A thief could otherwise make that delay start over, by
+ * switching approvals off and on again. */
 static enum err check_end(struct database *database, const Craton__Approvals *state,
                           const Craton__Act *act, int64_t now_ms, bool *has_ended)
 {

@@ -73,9 +73,10 @@ static const Craton__Act *find_act(const struct approval_step *step, const char 
 	return NULL;
 }
 
-/* Uses an approval that each node may use once. The request stays stored for the other nodes, and
- * notes that this node has used it. Any other partly used request is deleted, because this change
- * may reverse that one. */
+/* Notes that the event's node has used the approval `act`, which each node may use once. The
+ * request stays stored for the other nodes. Every other request that some nodes have used already
+ * is deleted. The present change may reverse the change of such a request, so the remaining nodes
+ * must not make that older change any more. */
 static enum err use_on_node(const struct approval_step *step, const Craton__Act *act)
 {
 	char *done_by[DONE_BY_MAX];
@@ -94,9 +95,10 @@ static enum err use_on_node(const struct approval_step *step, const Craton__Act 
 	return table_act_write(step->directory, act->id, &rest);
 }
 
-/* Turns the used approval for giving the domain keys to a spare token into an approval for
- * recording that token. A token that holds the domain keys should always be on record, so this
- * needs no second round of votes. */
+/* Called after `act` has approved giving the domain keys to a spare token. Rewrites the request's
+ * text so that its votes now approve adding that token to the cluster's list of spares. A token
+ * that holds the domain keys should always be in that list, so this needs no second round of
+ * votes. */
 static enum err pass_to_spare(const struct approval_step *step, const Craton__Act *act,
                               const Craton__SpareToken *token)
 {
@@ -153,8 +155,9 @@ static enum err apply_if_approved(const struct approval_step *step, const struct
 
 /* ---- asking */
 
-/* Returns true if the event's sender may make a further request for approval. Each sender has a
- * limit, and all senders who are not approvers also share a second one. */
+/* Returns true if the event's sender may make a further request for approval. Each sender may have
+ * ACTS_OF_ASKER_MAX requests pending. All senders that are neither approvers nor root also share
+ * the limit ACTS_OF_OTHERS_MAX. */
 static bool has_place(const struct approval_step *step)
 {
 	size_t own = 0, others = 0;
@@ -233,8 +236,9 @@ static enum err apply_described(const struct approval_step *step, const struct e
 	if (!words->text.size || !step->state->required)
 		return audit_apply_event(step->directory, kind, step->event, step->record);
 
-	/* The event needs approval, but does not say who sent it, because its node had not yet seen
-	 * the cluster reach AUDIT_LEVEL. So it is rejected as stale. */
+	/* The event needs approval, but does not say who sent it, so it is rejected as stale. Nodes
+	 * add the sender only once they have seen the cluster reach the format level AUDIT_LEVEL,
+	 * so the proposing node was behind. */
 	if (!step->event->source) {
 		step->record->outcome = OUTCOME_STALE;
 		return ERR_OK;

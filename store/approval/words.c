@@ -1,10 +1,11 @@
 /* Decides which events need approval, and writes their descriptions (an act's "words" in the code).
- * Approvers read the description, and a repeated command finds its approval by it, so it names
- * every parameter that matters. All nodes must store and audit the same text. So the wording of a
- * release may change only with a new format level of the cluster (store/level.h).
+ * Approvers vote on the description. The administrator then repeats the command, and the approval
+ * is found by comparing descriptions. So a description names every parameter that matters. All
+ * nodes must store and audit the same text, whichever release they run. So the wording may change
+ * only with a new format level of the cluster (store/level.h).
  *
- * An event that only takes access away from clients needs no approval, so that a theft can be
- * answered at once. Nor does an event that its apply function is sure to refuse. */
+ * An event that only takes access away from clients needs no approval, so that a stolen certificate
+ * can be shut out at once. Nor does an event that its apply function is sure to refuse. */
 #include "store/approval/approval_private.h"
 #include "store/parts.h"
 #include "store/cluster/cluster_setting.h"
@@ -36,8 +37,9 @@ void act_describe_spare(const Craton__SpareToken *token, struct buf *text)
 	act_add_quoted(text, token->serial);
 }
 
-/* Recording a spare token needs approval if the token is new, or has another label or serial
- * number. An update that only notes a check of a known token needs none. */
+/* Describes the recording of a spare token for the approvers, if the token is new or has another
+ * label or serial number. Other updates, such as the result of checking a known token, need no
+ * approval and get no description. */
 static enum err describe_spare(const struct act_description *description,
                                const Craton__SettingChanged *change)
 {
@@ -86,8 +88,9 @@ static enum err describe_cluster_setting(const struct act_description *descripti
 	if (id == SETTING_APPROVALS)
 		description->out->required = after;
 
-	/* The text for switching approvals off omits the present number of votes. Otherwise a
-	 * change of that number would make root's waiting request useless. */
+	/* The text for switching approvals off omits the present number of required votes. Root's
+	 * request to switch them off waits out a delay, and is then found by its text. If the text
+	 * had the number, changing the number during the delay would make that request useless. */
 	if (id == SETTING_APPROVALS && before && !after)
 		buf_add_format(description->text, "switch approvals off");
 	else if (needs_votes(setting, before, after))
@@ -168,7 +171,8 @@ static describer *find_describer(const Craton__Event *event)
 	/* Only root can send the next two events. */
 	case CRATON__EVENT__CHANGE_PURGE:
 	case CRATON__EVENT__CHANGE_CERTIFICATE_FORGET:
-	/* A renewal was requested with an accepted key, and signed with the new one. */
+	/* Renewing a certificate needs no approval. Its holder has requested the renewal with a key
+	 * that is accepted already, and has signed the request with the new key. */
 	case CRATON__EVENT__CHANGE_RENEWAL_CHANGED:
 	case CRATON__EVENT__CHANGE_USAGE_COUNTED:
 	case CRATON__EVENT__CHANGE_APPROVAL_VOTED:
@@ -179,8 +183,9 @@ static describer *find_describer(const Craton__Event *event)
 	return NULL;
 }
 
-/* A change of a member or a setting needs no approval if it has no source, because a node has then
- * proposed it by itself. */
+/* Returns true if an event of this kind can need approval. A change of a member or a setting never
+ * does if it has no `source` (the client that asked for it), because a node has then proposed it by
+ * itself. */
 bool event_may_be_act(const Craton__Event *event)
 {
 	describer *describe = find_describer(event);

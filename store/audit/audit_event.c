@@ -77,8 +77,8 @@ enum err audit_record_slot(struct event_record *record, const char *action)
 }
 
 /* Returns the audit trail's word for a refused event, or NULL if the outcome is not recorded as a
- * refusal. A conflicting or stale event is not, because it is retried. A malformed event is not,
- * because it may lack the fields that a record needs. */
+ * refusal. OUTCOME_CONFLICT and OUTCOME_STALE are not recorded, because the request is retried.
+ * OUTCOME_MALFORMED is not recorded, because the event may lack the fields that a record needs. */
 static const char *name_refusal(enum outcome outcome)
 {
 	if (outcome == OUTCOME_NOT_FOUND)

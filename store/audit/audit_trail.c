@@ -9,16 +9,18 @@
 #include "store/object/retention.h"
 #include <string.h>
 
-/* The most bytes that one log entry prunes from a chain, in addition to an amount in proportion to
- * what the entry has appended. */
+/* Limits the pruning of the audit trail for one log entry. The entry prunes from each chain of
+ * records at most this many bytes, plus DISK_PRUNE_FACTOR times the bytes that it has appended to
+ * that chain. */
 #define PRUNE_STEP (UINT64_C(64) << 10)
 
 /* A chain that exceeds its size limit is pruned to this many bytes below the limit, so that most
  * log entries need not prune. */
 #define PRUNE_SLACK (UINT64_C(8) << 10)
 
-/* The time for pruning expired records is rounded up to a multiple of this, so that one Tick event
- * prunes the records of a whole minute. */
+/* The time at which expired records are due for pruning is rounded up to a multiple of this. The
+ * leader proposes a log entry (a Tick event) at that time, so one entry prunes the records of a
+ * whole minute. */
 #define DUE_ROUNDING_MS (60 * QUANTITY_SECOND_MS)
 
 #define DISK_SHARE_MIN (UINT64_C(64) << 10)
@@ -243,11 +245,14 @@ enum err directory_audit_hold(struct directory *directory, int64_t *left_ms)
 	return err;
 }
 
-/* Stores the earlier, higher limits `held`, which stay in force for AUDIT_HOLD_MS after a limit was
- * lowered. So a thief with an administrator's certificate cannot wipe the trail at once by changing
- * a setting. The delay applies even if the lower limit prunes nothing yet, because many such steps
- * would prune everything. A limit that is set on a node's Unix socket takes effect at once, but
- * does not end the delay of the other limit. */
+/* Updates the stored delay after the audit trail's limit of size (`is_of_size`) or of age has
+ * changed. `held` has the limits that were in force before. If a limit was lowered, they stay in
+ * force for AUDIT_HOLD_MS. So a thief with an administrator's certificate cannot wipe the trail at
+ * once. The delay applies even if the lower limit prunes nothing yet, because many such small steps
+ * would prune everything.
+ *
+ * A limit that is set through a node's Unix socket takes effect at once. A running delay of the
+ * other limit then continues. */
 static enum err update_hold(struct directory *directory, bool is_of_size, struct audit_bounds held,
                             bool is_lower, int64_t now_ms)
 {
@@ -294,9 +299,10 @@ enum err audit_take_setting(struct directory *directory, const char *name)
 
 /* ------------------------------------------------------------------ pruning */
 
-/* Returns the bytes that each chain may take on the disk. That is a quarter of the space that the
- * directory's other rows leave free, but at least a small minimum. So the trail shrinks as objects
- * fill the directory. */
+/* Returns the bytes that each of the audit trail's two chains may take on the disk. That is a
+ * quarter of the space that the directory's other rows leave free, so the trail shrinks as objects
+ * fill the directory. The result is at least 1/32 of the disk's limit, and at least DISK_SHARE_MIN.
+ * There is no limit if `disk` is NULL. */
 static uint64_t get_disk_share(const struct audit_trail *trail, const Craton__DiskSpace *disk)
 {
 	if (!disk)
@@ -309,10 +315,11 @@ static uint64_t get_disk_share(const struct audit_trail *trail, const Craton__Di
 	return get_higher(room / 4, get_higher(disk->limit / 32, DISK_SHARE_MIN));
 }
 
-/* Returns the bytes to prune from `chain` because of its size limit or its share of the disk. A
- * shortage of disk space may be temporary, so it prunes only in proportion to the newly appended
- * records. New records of changes may displace records of uses, but records of uses never displace
- * those of changes. */
+/* Returns the bytes to prune from `chain` because it exceeds `size_max` or `disk_share`. A shortage
+ * of disk space may be temporary, so for `disk_share` the amount is limited in proportion to the
+ * bytes that this log entry has appended. Bytes appended to the chain of changes count for both
+ * chains, and bytes appended to the chain of key uses only for that chain. So records of uses never
+ * displace records of changes. */
 static uint64_t get_size_to_prune(const struct audit_trail *trail, Craton__AuditChain chain,
                                   uint64_t size_max, uint64_t disk_share)
 {

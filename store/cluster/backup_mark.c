@@ -64,9 +64,10 @@ static enum err note_change(struct directory *directory)
 	return write_mark(directory, &mark);
 }
 
-/* Estimates the time of the oldest change that the new backup lacks, when changes were made while
- * it was written. Each change was a request, so none is older than the first request after the
- * backup's index. If the records of those requests may have been pruned, the old time is kept. */
+/* Advances mark->unsaved_ms, the time of the oldest change that no backup contains, after a backup
+ * during which further changes were made. The new value is the time of the first stored request
+ * after the backup's log index. Every change is a request, so none of the missing changes is older.
+ * If the records of those requests may have been pruned, the time stays as it is. */
 static enum err advance_unsaved_time(struct directory *directory, struct backup_mark *mark)
 {
 	bool is_pruned;
@@ -102,8 +103,10 @@ static enum err note_backup(struct directory *directory, uint64_t index)
 	return write_mark(directory, &mark);
 }
 
-/* Every kind of event counts as a change that a backup should contain, except for settings and the
- * kinds in `without_keys`. So a new kind of event is on the safe side by default. */
+/* Updates the record of what the latest backup lacks (the backup mark) after `event` was applied.
+ * Every kind of event counts as a change that a backup should contain, except for changes of
+ * settings and the kinds in `without_keys`. So a kind that is added later counts as a change by
+ * default. */
 enum err backup_mark_note_event(struct directory *directory, const Craton__Event *event)
 {
 	static const Craton__Event__ChangeCase without_keys[] = {

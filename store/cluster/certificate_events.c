@@ -38,8 +38,9 @@ static enum err write_totals(struct directory *directory)
 
 /* ---- applying */
 
-/* Returns the hashes by which the entry's key is looked up. Those of its other encodings count only
- * from KEY_FORMS_LEVEL on, because nodes of earlier releases ignore them. */
+/* Returns the hashes by which the entry's key is looked up. A public key can have several encodings
+ * ("forms"), each with its own hash. Below the format level KEY_FORMS_LEVEL only entry->key is
+ * returned, because nodes of earlier releases ignore the other hashes. */
 static struct key_forms get_known_forms(const struct directory *directory,
                                         const Craton__CertificateInfo *entry)
 {
@@ -79,8 +80,9 @@ static enum err add_revoked_node_key(struct directory *directory, const uint8_t 
 	return err;
 }
 
-/* Stores the certificate `from` in the list, with this author and these times. It copies only the
- * fields that the cluster's format level knows, so that all nodes store the same bytes. */
+/* Stores the certificate `from` in the cluster's list of certificates, with these times. `author`
+ * is the key hash of the administrator who made the entry. Only the fields that exist at the
+ * cluster's format level are copied, so that nodes of all releases store the same bytes. */
 static enum err write_entry(struct directory *directory, const Craton__CertificateInfo *from,
                             ProtobufCBinaryData author, int64_t recorded_ms, int64_t revoked_ms)
 {
@@ -128,9 +130,10 @@ static ProtobufCBinaryData get_author(const struct directory *directory, const C
 	return has_author ? event->actor->key : (ProtobufCBinaryData){ 0, NULL };
 }
 
-/* Sets the outcome to OUTCOME_DONE if the list has room for `added` more entries, and otherwise to
- * OUTCOME_OVER_QUOTA. Entries beyond `limit` go into the reserve, and are charged to the author's
- * share of it (CERTIFICATES_SHARE). Root, whose `author` is empty, has a higher limit instead. */
+/* Sets the outcome to OUTCOME_DONE if the list of certificates has room for `added` more entries,
+ * and otherwise to OUTCOME_OVER_QUOTA. Beyond `limit`, each administrator (`author`) may still add
+ * CERTIFICATES_SHARE entries in all, until the list has CERTIFICATES_SHARED_MAX. That use is
+ * counted here. For root, whose `author` is empty, the limit is CERTIFICATES_ROOT_MAX instead. */
 static enum err take_room(struct directory *directory, ProtobufCBinaryData author, uint64_t added,
                           uint64_t limit, struct request_record *record)
 {
@@ -153,9 +156,10 @@ static enum err take_room(struct directory *directory, ProtobufCBinaryData autho
 	return table_setting_write_numbers(directory, name.text, &used, 1);
 }
 
-/* Removes the entry if its certificate has expired and is not revoked. The entry stays if its
- * identity was revoked, because only this entry lets later certificates for the same key be
- * accepted under that identity. */
+/* Removes the entry from the list if its certificate has expired and is not revoked. The entry
+ * stays if the certificate's name (`identity`) was once revoked as a whole. Under such a name, only
+ * keys that have an entry are accepted, so a later certificate for the same key still needs this
+ * one. */
 static enum err drop_if_expired(struct directory *directory, const Craton__CertificateInfo *entry)
 {
 	bool is_needed;
@@ -262,10 +266,12 @@ static bool is_spared(const Craton__Event *event, const Craton__CertificateInfo 
 	return false;
 }
 
-/* Revokes all entries with the target's key or, if the target has no key, all entries of its
- * identity. If the target has no entry, it adds a revoked one. A revocation that a second
- * administrator repeats loses its author. So it stays in force when root deletes the entries of
- * either administrator (CertificateForget). */
+/* Revokes all entries with the target's key or, if the target has no key, all entries with its name
+ * (`identity`). If the target has no entry, it adds a revoked one.
+ *
+ * An entry notes the administrator who revoked it as its author, and root can delete all entries of
+ * one author (CertificateForget). If a second administrator repeats a revocation, the author is
+ * cleared. So the revocation stays in force when root deletes the entries of either of them. */
 static enum err revoke_target(struct directory *directory, const Craton__CertificateInfo *target,
                               const Craton__Event *event)
 {
@@ -306,9 +312,10 @@ static enum err revoke_target(struct directory *directory, const Craton__Certifi
 	return write_entry(directory, target, author, 0, get_entry_time_ms(directory));
 }
 
-/* Revokes the new keys from renewals of the revoked certificates. That includes renewals that were
- * only requested, because the authority may have signed them already. The list's limit is not
- * checked, because deleting each renewal makes room for its entry. */
+/* Revokes the keys that replace the revoked certificates through automatic renewal, and deletes the
+ * records of those renewals. That includes renewals that were only requested, because the
+ * certificate authority may have signed them already. The size limit of the list of certificates is
+ * not checked, because each new entry takes the place of a deleted renewal. */
 static enum err revoke_successors(struct directory *directory, const Craton__Event *event)
 {
 	Craton__CertificateListReply list = CRATON__CERTIFICATE_LIST_REPLY__INIT;
@@ -344,8 +351,9 @@ bool certificates_revocation_is_applicable(const struct directory *directory,
 	       event->n_targets <= REVOCATION_TARGETS_MAX;
 }
 
-/* Revokes keys and identities. The outcome is OUTCOME_CONFLICT if the event is conditional and
- * another revocation has come first, and OUTCOME_OVER_QUOTA if the list of certificates is full. */
+/* Revokes keys and whole names (identities). An event that is marked `is_conditional` carries the
+ * number of revocations that its proposer had seen, and gets OUTCOME_CONFLICT if that number has
+ * changed. The outcome is OUTCOME_OVER_QUOTA if the list of certificates is full. */
 static enum err apply_certificates_revoked(struct directory *directory, const Craton__Event *event,
                                            struct request_record *record)
 {
@@ -430,8 +438,9 @@ static enum err apply_certificate_forget(struct directory *directory, const Crat
 	certificates_release(&list);
 	record->outcome = OUTCOME_DONE;
 
-	/* Deleting entries counts as a revocation, because a key whose identity was revoked is
-	 * refused once its entry is gone. */
+	/* Count this event as a revocation, so that accepted certificates are checked again. Under
+	 * a name that was once revoked, only keys with an entry are accepted. So deleting an entry
+	 * can make its key invalid. */
 	directory->revocations++;
 	return err == ERR_OK ? write_totals(directory) : err;
 }

@@ -110,10 +110,11 @@ enum err certificates_find_entry(struct database *database, const uint8_t *key,
 	return err;
 }
 
-/* Reports the key as revoked if any of its `rows` is revoked, whichever full hash that row holds.
- * Rows are named by a prefix of the hash (CERTIFICATE_ROW_HASH_SIZE), so a made-up hash can take
- * the row of a real key. Without this rule, such a hash could undo the key's revocation, or be
- * revoked instead of the key. The rule applies from ROUTINE_RENEWAL_LEVEL on. */
+/* Sets *out to REVOKED_KEY if any of the `rows` that were found for a key holds a revoked key hash,
+ * even a different one. A row is selected by only a prefix of the hash (CERTIFICATE_ROW_HASH_SIZE),
+ * so a made-up hash with that prefix can overwrite the row of a real key. Without this rule, such a
+ * hash could undo the key's revocation, or be revoked instead of the key. The rule applies from the
+ * format level ROUTINE_RENEWAL_LEVEL on. */
 static enum err judge_rows(struct database *database, const Craton__CertificateListReply *rows,
                            Craton__Revocation *out)
 {
@@ -131,8 +132,10 @@ static enum err judge_rows(struct database *database, const Craton__CertificateL
 	return err;
 }
 
-/* The identity's entry is read before the key's entries. If the identity is revoked between the two
- * reads, the second read still shows that, because revoking an identity also marks its keys. */
+/* Stores in *out whether the certificate with this name (`identity`) and `key` is revoked. The
+ * entry for the name is read before the entries for the key. If the name is revoked between the two
+ * reads, the second read still shows that, because revoking a name also marks the entries of its
+ * keys as revoked. */
 enum err certificates_judge_key(struct database *database, const char *identity,
                                 const struct key_forms *key, Craton__Revocation *out)
 {

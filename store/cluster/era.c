@@ -33,8 +33,10 @@ uint64_t directory_era(struct directory *directory)
 	return atomic_load(&directory->open_era);
 }
 
-/* A value above the era cannot have been used in an earlier era. No counter ever exceeds the log
- * index, and an era's number is above all log indexes before it. */
+/* Returns the next value of a counter whose present value is `last`. The result is above the era,
+ * which is the log index at which the cluster was last restored or recovered. That index is above
+ * all earlier ones, and no counter ever exceeds the log index. So the result cannot repeat a value
+ * that was given out before the restore. */
 uint64_t era_next_number(const struct directory *directory, uint64_t last)
 {
 	uint64_t era = directory->level >= NUMBERS_LEVEL ? atomic_load(&directory->open_era) : 0;

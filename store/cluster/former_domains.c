@@ -86,8 +86,9 @@ void former_domains_finish(struct former_domains *domains)
 	*domains = (struct former_domains){ NULL, 0 };
 }
 
-/* The setting's name has the era with a fixed number of digits, so that sorting the names sorts the
- * former domains by age. */
+/* Stores `domain`, the record of a replaced set of domain keys, as a setting. The setting's name
+ * ends in domain->next_era, a number that grows with each replacement. It is padded to 20 digits,
+ * so that sorting the names sorts the records by age. */
 enum err table_former_domain_add(struct directory *directory, const struct former_domain *domain)
 {
 	struct setting_name name;

@@ -5,8 +5,9 @@
 #include "store/parts.h"
 #include <string.h>
 
-/* Deletes the list of resident keys that a removed member held. From LAYOUT_LEVEL on, a copy is
- * kept, to tell which keys the member's successor lacks. */
+/* Deletes the list of resident keys (keys in its own tokens) that the removed member `id` has
+ * published. From the format level LAYOUT_LEVEL on, a copy is kept under another name. It shows
+ * which of those keys a node that replaces the member still lacks. */
 static enum err retire_holdings(struct directory *directory, uint64_t id)
 {
 	struct setting_name name = setting_name_member(SETTING_HOLDINGS, id);
@@ -202,9 +203,9 @@ static enum err read_before_change(struct event_record *record, const Craton__Ev
 	               : ERR_OK;
 }
 
-/* Returns the audit trail's action for this change of a member. Returns NULL for the changes that
- * have none: a node has written the record of a founder, or has announced its own address for
- * clients. */
+/* Returns the audit trail's action for this change of a member's record, or NULL if there is none.
+ * That is so in two cases: a node has written the first record for a member that founded the
+ * cluster, or has announced its own address for clients. */
 static const char *name_member_change(const Craton__Member *before, const Craton__Member *after)
 {
 	if (member_is_removed(after))

@@ -167,8 +167,9 @@ enum err directory_take_members(struct directory *directory)
 	return ERR_OK;
 }
 
-/* Fills the cache of the members that are witnesses. After an error the cache stays empty. That is
- * harmless: the apply barrier then waits for the witnesses too. */
+/* Fills the cache of the members that are witnesses (members without a token). After an error the
+ * cache stays empty, which is harmless. The cache only lets a change skip the witnesses when it
+ * waits until all nodes have applied it (the apply barrier). */
 static void load_witnesses(struct directory *directory)
 {
 	struct witnesses *witnesses = &directory->witnesses;

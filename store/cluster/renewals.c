@@ -98,9 +98,11 @@ static bool has_room(const Craton__CertificateListReply *list, int64_t now_ms)
 	                                    find_earliest(list)->holder->expires_ms <= now_ms);
 }
 
-/* Returns true if `change` is a valid next step for the stored renewal. The stages are requested,
- * issued and in use. The holder may also request the same new key again: if the authority's answer
- * was lost or useless, or if its present key has got a later certificate by hand. */
+/* Returns true if `change` is a valid next step for the stored renewal `present`. The stages are
+ * requested, issued and in use, in this order. The client may also request the same new key again.
+ * That is allowed after the first stage, because the authority's answer may have been lost or
+ * useless. In the first stage it is allowed only if the client's old key has since got a
+ * certificate that expires later. */
 static bool is_next_stage(const Craton__Renewal *present, const Craton__Renewal *change)
 {
 	bool is_requested = present->stage == CRATON__RENEWAL_STAGE__RENEWAL_REQUESTED,
@@ -129,9 +131,10 @@ enum outcome renewals_judge(const Craton__CertificateListReply *list, const Crat
 
 /* ---- applying */
 
-/* Adds the newly issued certificate to the list of certificates. The outcome is OUTCOME_CONFLICT if
- * the old certificate was revoked, or the renewal was contested by a request for a different key.
- * Either may have happened since the authority read the request. */
+/* Adds the certificate that a renewal has issued to the list of certificates. The outcome is
+ * OUTCOME_CONFLICT if the old certificate is revoked, or if a second, different new key was
+ * requested for it (`is_contested`). Either may have happened after the certificate authority read
+ * the request. */
 static enum err record_successor(struct directory *directory, const Craton__Event *event,
                                  const Craton__Renewal *present, struct request_record *record)
 {

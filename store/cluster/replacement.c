@@ -133,9 +133,10 @@ enum outcome replacement_judge(const struct members *members, const Craton__Memb
 
 /* ---- applying the event */
 
-/* Records the new host's certificate, and revokes the old member's name. Each step is applied as an
- * event of its own kind, with that event's audit records. The recording comes first, because it
- * fails if the new key is revoked, and nothing may have changed by then. */
+/* Records the new host's certificate, and then revokes the old member's name. The two steps are
+ * applied as a CertificateRecorded and a CertificatesRevoked event, with the audit records of those
+ * events. The recording fails if the new key is revoked. It comes first, so that such a failure
+ * leaves everything unchanged. */
 static enum err exchange_certificates(struct directory *directory, const Craton__Event *event,
                                       struct request_record *record)
 {

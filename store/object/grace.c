@@ -11,8 +11,9 @@
 static const struct cluster_setting *const keep_destroyed =
 	&cluster_settings[SETTING_KEEP_DESTROYED];
 
-/* The stored numbers are reduced to ranges in which sums cannot overflow. That changes only the
- * values from a forged backup. */
+/* Reads the state of the grace period, for which destroyed objects are kept. The stored numbers are
+ * reduced to ranges in which adding times cannot overflow. Only numbers from a forged backup can be
+ * outside those ranges. */
 enum err grace_read(struct database *database, int64_t now_ms, struct grace *out)
 {
 	uint64_t state[3] = { 0, 0, 0 };
@@ -90,8 +91,10 @@ enum err grace_end_longer(struct directory *directory, const struct grace *grace
 	               : ERR_OK;
 }
 
-/* RETENTION_STEP_MS is added to the period, because the first log entry after a restore advances
- * the retention clock by that much. */
+/* Postpones the expiry of all destroyed objects and slots until at least a whole grace period from
+ * now, or one day if the period is 0. It is called after a restore or recovery. RETENTION_STEP_MS
+ * is added, because the first log entry after a restore advances the clock for expiry by that
+ * much. */
 enum err grace_restart(struct directory *directory)
 {
 	struct grace grace;

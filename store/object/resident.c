@@ -105,7 +105,8 @@ static bool is_valid_copy(const Craton__Object *copy, uint32_t slot,
 	       resident_lists_copy(record, &copy->id);
 }
 
-/* Returns ERR_MALFORMED unless the key and its copies may be stored in `slot`. */
+/* Returns ERR_MALFORMED unless the resident key, and the public keys and certificates that come
+ * with it (`copies`), may be stored in `slot`. */
 static enum err check_attached_key(const Craton__AttachedKey *attached,
                                    const struct slot_record *slot)
 {

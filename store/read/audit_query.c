@@ -6,8 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The most work for one page, counted in records read, which takes some tens of milliseconds.
- * Reading the index of a block counts as BLOCK_WORK records. */
+/* The most work for one page of results, counted in records read. That much takes some tens of
+ * milliseconds. Each block of records has a search index, and reading one counts as BLOCK_WORK
+ * records. */
 #define PAGE_WORK_MAX 20000
 #define BLOCK_WORK 4
 

@@ -28,8 +28,9 @@ struct destroyed_visit {
 	uint64_t after;
 	uint32_t slot;
 
-	/* Only rows with this value of slot_record.life are visited, or all rows if it is 0. So
-	 * objects that were destroyed before the slot's last C_InitToken can be left out. */
+	/* If this is not 0, only rows with this value of slot_record.life are visited. That value
+	 * changes with each C_InitToken, so the objects that were destroyed before the slot's last
+	 * C_InitToken can be left out. */
 	uint64_t life;
 
 	destroyed_visitor *visitor;

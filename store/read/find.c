@@ -9,18 +9,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A search key with at most this many candidates is good enough, so no further key is tried. */
+/* A search looks up one attribute of its template in the index. If an attribute yields at most this
+ * many candidate objects, it is good enough, and no further attribute is tried. */
 #define FEW 8
 
-/* In a search by id, the candidates of a search key are counted only up to this number. */
+/* When results are returned in the order of their ids, the candidate objects for each attribute of
+ * the template are counted only up to this number. */
 #define MANY 256
 
-/* In a search by order of creation, the candidates are sorted for each page if they are fewer than
- * SORTED_MIN, or fewer than one in SORTED_SHARE of all objects. */
+/* When results are returned in the order of creation, the candidate objects are sorted for each
+ * page if they are few: fewer than SORTED_MIN, or fewer than one in SORTED_SHARE of all objects.
+ * Otherwise the whole table is scanned in that order. */
 #define SORTED_MIN 4096
 #define SORTED_SHARE 16
 
-/* The most bytes of results on a page, unless a single one is larger. 4096 usual results fit. */
+/* The most bytes of results on a page, unless a single result is larger. That is enough for 4096
+ * results of typical size. */
 #define PAGE_SIZE_MAX (3u << 19)
 
 struct find {
@@ -31,8 +35,9 @@ struct find {
 	Craton__FindReply *out;
 };
 
-/* Sets *best to the template's search key that has the fewest candidates, and *fewest to their
- * number, counted only up to `many`. *best is NULL if the template has no searchable attribute, so
+/* Chooses the attribute of the template to look up in the search index. Sets *best to the index key
+ * (attribute type and hash of the value) that lists the fewest objects, and *fewest to their
+ * number, counted only up to `many`. *best is NULL if the template has no indexed attribute, so
  * that every object must be examined. */
 static enum err choose(const struct find *find, struct search_key keys[SEARCH_KEYS_MAX],
                        uint64_t many, const struct search_key **best, uint64_t *fewest)
@@ -129,9 +134,10 @@ static enum err walk_by_id(struct find *find)
 
 /* ---- in the order of creation */
 
-/* Sets *out to a query for the rowids of the candidates, in the order of creation. If a search key
- * or the whole slot has few objects, the query sorts those. Otherwise it scans the table in rowid
- * order, which finds the next page sooner than sorting many candidates would. */
+/* Sets *out to a query for the rowids of the candidate objects, in the order of creation. If the
+ * index lists few objects for an attribute of the template, or the whole slot has few, the query
+ * sorts those. Otherwise it scans the table in rowid order, which fills a page faster than sorting
+ * many candidates would. */
 static enum err places(const struct find *find, sqlite3_stmt **out)
 {
 	struct search_key keys[SEARCH_KEYS_MAX];

@@ -59,8 +59,9 @@ static enum err copy_kmip_summary(const Craton__Object *object, struct attribute
 	if (!kmip_head_of_object(&attributes, &head))
 		return ERR_OK;
 
-	/* A secret key's record is never shown as extended, because `craton key` of release 0.4.0
-	 * would mistake such a key for a master key. */
+	/* Never mark a secret key's KMIP record as extended (format 2) in the summary. `craton key`
+	 * of release 0.4.0 does not know that format, and would mistake the key for a master
+	 * key. */
 	if (attribute_list_ulong(&attributes, CKA_CLASS, CKO_DATA) == CKO_SECRET_KEY)
 		head.is_extended = false;
 
@@ -149,9 +150,10 @@ static bool compare_object(struct inventory_query *inventory, const Craton__Obje
 
 /* ---- objects */
 
-/* Sets entry->is_alone if no other object of the slot has the id or label that links this key to
- * related ones. The client then need not search for the other half of a pair, or for other
- * versions. */
+/* Sets entry->is_alone if no other object of the slot has the CKA_ID or label that would link this
+ * key to related keys. The client then need not search for the other half of a pair, or for other
+ * versions of a secret key. The check is skipped for a secret key that may still encrypt, wrap or
+ * sign. */
 static enum err mark_if_alone(const struct inventory_query *inventory,
                               Craton__InventoryEntry *entry)
 {
@@ -169,10 +171,11 @@ static enum err mark_if_alone(const struct inventory_query *inventory,
 	return err;
 }
 
-/* Tells whether the latest backup has the object, an older version of it, or none. An `added_index`
- * of 0 means that the object is older than every backup whose index is recorded. An undelete counts
- * as a change, and not as a creation: the backup has the object, perhaps as a destroyed one, which
- * a restore keeps for a whole grace period. */
+/* Tells whether the latest backup has the object, an older version of it, or none. `added_index`
+ * and `version` are the log indexes of the object's creation and of its last change. An
+ * `added_index` of 0 means that the object is older than every recorded backup. An undelete counts
+ * as a change, and not as a creation. The backup has such an object at least as a destroyed one,
+ * which can be undeleted for a whole grace period after a restore. */
 static Craton__InBackup compare_with_backup(const struct inventory_query *inventory,
                                             const struct slot_record *slot, uint64_t added_index,
                                             uint64_t version)
@@ -236,8 +239,8 @@ static int compare_slot(const void *id, const void *record)
 }
 
 /* Returns the slot's record, or NULL if the request is for another slot or the slot does not exist.
- * The latter happens because the objects of a removed slot stay in the table during the grace
- * period. */
+ * An object's row can name a slot that does not exist, because the objects of a removed slot stay
+ * in the table for as long as they can be undeleted. */
 static const struct slot_record *find_listed_slot(const struct inventory_query *inventory,
                                                   uint64_t slot)
 {

@@ -59,9 +59,10 @@ static bool is_renamed(const struct attribute_list *key)
 	return version_label_measure_name(label.data, label.size, &id) != label.size;
 }
 
-/* Returns true for a version that has never been put into use: it has no usage flag and no end
- * date. A start date is ignored, because one run of a rotation may abandon a version that another
- * run then switches on. */
+/* Returns true if `key` is a version of a master key that has never been put into use: it may not
+ * encrypt, decrypt or sign, and has no end date. A start date does not count as use, because a
+ * rotation also sets one when it abandons a new version. A concurrent rotation may still put that
+ * version into use. */
 static bool is_unused(const struct attribute_list *key)
 {
 	struct key_id id = get_version_id(key);
@@ -96,8 +97,8 @@ struct master_versions {
 	 * use. */
 	struct stored_version current;
 
-	/* Of the versions that encrypt and store a rotation period, the one that takes precedence.
-	 */
+	/* The version that supplies the rotation period. Of the versions that may encrypt and store
+	 * a period, it is the one that takes_precedence() prefers. */
 	struct stored_version with_period;
 
 	/* True if any of the versions is marked as never to be rotated. */
@@ -107,8 +108,13 @@ struct master_versions {
 	size_t cost;
 };
 
-/* Returns true if `version` comes before `other` as the key's current version. In this order, it
- * prefers a generated version, one that encrypts, a higher number, and the older object. */
+/* Returns true if `version` is a better choice than `other` for a master key's current version, or
+ * if `other` is empty. The first of these rules that tells them apart decides:
+ *
+ * 1. A version that was generated in a token (its `rank` is not 0) is better.
+ * 2. A version that may encrypt is better.
+ * 3. The higher version number is better.
+ * 4. The object that was created first is better. */
 static bool takes_precedence(const struct stored_version *version,
                              const struct stored_version *other)
 {
@@ -176,8 +182,9 @@ static enum err note_label(struct database *database, uint32_t slot, struct byte
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Reads the versions of the master key whose name is the label of `sample`. If no generated version
- * has that plain label, older versions are looked up under their labels "NAME (version N)". */
+/* Reads the versions of the master key whose name is the label of `sample`. It first reads the keys
+ * with exactly that label. If none of them is a version that was generated in a token, it also
+ * looks for older versions, which are labelled "NAME (version N)". */
 static enum err read_versions(struct database *database, const Craton__Object *sample,
                               struct master_versions *out)
 {
@@ -205,9 +212,10 @@ static enum err read_versions(struct database *database, const Craton__Object *s
 	return err;
 }
 
-/* Returns the key's rotation period in seconds, or 0. The node normally copies the period to a new
- * version when that is switched on. It cannot do so if a program generates a version that is ready
- * for use. The period of the older version then stays in force. */
+/* Returns a master key's rotation period in seconds, or 0 if it has none. Normally the current
+ * version stores the period, because the node copies it there when that version is changed to allow
+ * encryption. A version that an application generates ready for use never undergoes that change,
+ * and stores no period. The period of an older version then applies. */
 static uint64_t get_period(const struct master_versions *versions)
 {
 	if (versions->current.stores_period)
@@ -412,9 +420,9 @@ bool master_is_switched_on(const struct attribute_list *before, const struct att
 	                   attribute_list_bytes(after, CKA_LABEL));
 }
 
-/* Sets *is_retired if the version has been in use before. Its attributes cannot show that, because
- * a version from which an application has removed all uses looks like a new one. So the object's
- * history is read. */
+/* Sets *is_retired if this version of a master key has been in use before. Its attributes cannot
+ * show that, because a version whose usage flags an application has all cleared looks like a new
+ * one. So the object's stored history is read. */
 static enum err detect_retirement(struct database *database, const Craton__Object *version,
                                   bool *is_retired)
 {
@@ -446,8 +454,9 @@ static enum err find_predecessor(struct database *database, const Craton__Object
 	if (err != ERR_OK || versions.current.rank >= get_rank(&key))
 		return err;
 
-	/* If all versions that were looked up are destroyed, a high version number still shows that
-	 * there were earlier ones. */
+	/* A predecessor exists if an earlier version was found. Only RENAMED_LOOKUPS_MAX earlier
+	 * versions were looked up, and all of those may be destroyed. So a version number above
+	 * that limit also shows that there were earlier versions. */
 	out->exists = versions.current.place || get_rank(&key) > RENAMED_LOOKUPS_MAX;
 	out->period_s = get_period(&versions);
 	return ERR_OK;

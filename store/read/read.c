@@ -9,8 +9,9 @@ uint64_t directory_applied(struct directory *directory)
 	return atomic_load(&directory->applied);
 }
 
-/* The slot is looked up first, because the objects of a removed slot stay in the table during the
- * grace period (store/object/destroyed.h). */
+/* Reads an object, and its version unless `version` is NULL. It first checks that the slot exists,
+ * because the objects of a removed slot stay in the table for as long as they can be undeleted
+ * (store/object/destroyed.h). */
 enum err directory_object(struct directory *directory, uint32_t slot, const struct id *id,
                           Craton__Object **out, uint64_t *version)
 {
@@ -225,8 +226,9 @@ static bool is_control(const unsigned char *at)
 	return *at < ' ' || *at == 0x7f || (*at == 0xc2 && at[1] >= 0x80 && at[1] < 0xa0);
 }
 
-/* This also refuses control characters, so it is stricter than the check when a slot is created or
- * initialised by an event. That check tests only the length, as in every release. */
+/* Returns true if `label` is not too long and has no control characters. The events that create or
+ * initialise a slot are checked less strictly when they are applied: only for the length, as in
+ * every release. */
 bool slot_label_ok(const char *label)
 {
 	for (const unsigned char *at = (const unsigned char *)label; *at; at++)

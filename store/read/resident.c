@@ -16,8 +16,8 @@ struct resident_listing {
 	struct slot_record slot;
 };
 
-/* Appends the resident key in the current row to `listing`. Keys of removed slots are skipped. The
- * index still lists them during the grace period. */
+/* Appends the resident key in the current row to `listing`, unless its slot was removed. The search
+ * index still lists the keys of a removed slot for as long as the slot can be undeleted. */
 static enum err add_row(struct resident_listing *listing, sqlite3_stmt *statement)
 {
 	struct resident_entry entry = { .slot = (uint32_t)column_u64(statement, 1) };

@@ -2,8 +2,8 @@
 #include "store/object/destroyed_private.h"
 
 /* Unpacks the object in the current row, whose columns are the rowid (place), id, slot, body and
- * version. If C_InitToken has erased the object's slot, the row is kept under another slot number
- * than the object names, which marks the object as destroyed. */
+ * version. The objects that C_InitToken has erased are kept for an undelete under an unused slot
+ * number. So an object counts as destroyed if the row's slot differs from the slot in its body. */
 static enum err unpack_row(sqlite3_stmt *statement, struct walked_object *out)
 {
 	out->object = column_unpack(statement, 3, &craton__object__descriptor);

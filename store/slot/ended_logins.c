@@ -2,9 +2,10 @@
 #include "store/parts.h"
 #include <string.h>
 
-/* A slot's record is a list of numbers. The first is the lowest valid login index for names that
- * are not on the access list. Then follow a mark (the hash of a name) and its index for each listed
- * name, and for LOGIN_MARK_ANY_USER. */
+/* The most numbers in a slot's record of ended logins. A login is valid only if its log index is at
+ * least a minimum, which depends on the client's name. The record begins with the minimum for all
+ * names that are not on the access list. Then follows a pair for each listed name: the hash of the
+ * name (its "mark") and its minimum. A further pair can follow for LOGIN_MARK_ANY_USER. */
 #define RECORD_NUMBERS_MAX (1 + (2 * (SLOT_ACCESS_MAX + 1)))
 
 static bool is_client(const char *name)
@@ -24,8 +25,9 @@ uint64_t login_compute_mark(const char *entry)
 
 /* ---- reading */
 
-/* Returns the lowest log index of a login by `mark` that is still valid, according to a slot's
- * `record`. An empty record gives 0, so that all logins are valid. */
+/* Returns the lowest log index that a login must have to be still valid, according to a slot's
+ * `record` of ended logins. `mark` is the hash of the client's name. An empty record gives 0, so
+ * that all logins are valid. */
 static uint64_t find_index_min(const struct buf *record, uint64_t mark)
 {
 	size_t count = record->size / sizeof(uint64_t);
@@ -80,9 +82,10 @@ static bool shuts_out_user(const struct access_change *change)
 	return !change->before->count;
 }
 
-/* Fills `numbers` with the slot's new record, and returns their count. The names on the new access
- * list keep the index that they had, so their logins stay valid. For all other names, the logins
- * before `index` end. */
+/* Fills `numbers` with the slot's new record of ended logins, and returns their count. The record
+ * gives for each name the lowest log index that a valid login can have. The names on the new access
+ * list keep their value from the `earlier` record, so their logins stay valid. All other names get
+ * `index`, which ends their earlier logins. */
 static size_t compose_record(const struct buf *earlier, const struct access_change *change,
                              uint64_t index, uint64_t numbers[RECORD_NUMBERS_MAX])
 {

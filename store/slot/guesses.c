@@ -10,7 +10,8 @@
 /* The lockouts of one client add up to at most this time. */
 #define LOCK_SUM_MS_MAX (24 * 60 * 60 * 1000ll)
 
-/* The time in which the whole shared allowance of wrong PINs refills. */
+/* Clients that have never logged in share an allowance of STRANGERS_FREE wrong PINs. This is the
+ * time in which that allowance refills from empty to full. */
 #define PLACES_MS (STRANGERS_FREE * STRANGERS_MS)
 
 /* The tolerance for differences between clocks. The leader that set a lockout may have had a wrong
@@ -148,8 +149,9 @@ void guesses_unlock(struct guesses *guesses)
 static struct guess_state state_of(const struct guesses *guesses, const struct guesser *guesser,
                                    int64_t now_ms)
 {
-	/* For a client that has never logged in, this is the used part of the shared allowance.
-	 * Each wrong PIN uses STRANGERS_MS of it. */
+	/* Clients that have never logged in share an allowance of wrong PINs, which is measured in
+	 * time: each wrong PIN uses STRANGERS_MS out of PLACES_MS. `taken_ms` is the part that is
+	 * used up. It is 0 for a client that has logged in before. */
 	int64_t taken_ms = is_known(guesser)
 	                           ? 0
 	                           : time_left(guesses->strangers_ms, now_ms, 2 * PLACES_MS);

@@ -156,8 +156,9 @@ bool access_change_lifts_limit(const struct access_change *change)
 	return false;
 }
 
-/* Converts an entry from an event to the form that is stored. In an event, a name without rights
- * keeps its present rights. In the stored list, it has all rights. */
+/* Converts an access list entry from an event to the form that is stored. In an event, a bare name
+ * (one without rights) means that the name keeps the rights that it has in `before`. In the stored
+ * list, a bare name means all rights. */
 static enum err resolve_entry(const struct slot_access *before, char **entry)
 {
 	enum rights rights = access_entry_get_rights(*entry);
@@ -227,8 +228,9 @@ struct edit_lists slot_access_edit_get_lists(const Craton__SlotAccessEdit *edit)
 	return (struct edit_lists){ .added = &edit->name, .added_count = 1 };
 }
 
-/* Returns true if `edit` can be applied to a slot that is open to all clients. An edit leaves such
- * a slot open, so it can neither keep a client out nor limit its rights. */
+/* Returns true if `edit` can be applied to a slot that has no access list, and so is open to all
+ * clients. An edit never gives such a slot a list. So it cannot be applied if it limits a client's
+ * rights, or has a list of names to remove. */
 static bool fits_open_slot(const Craton__SlotAccessEdit *edit)
 {
 	struct edit_lists lists = slot_access_edit_get_lists(edit);

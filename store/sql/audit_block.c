@@ -28,9 +28,10 @@ static uint64_t hash_key(enum audit_key_kind kind, struct bytes name)
 	return hash;
 }
 
-/* Reduces a key's hash to the 16 bits that a block's index stores. The block's number is mixed in,
- * so that a collision with a heavily used key does not recur in every block. The result is never 0,
- * which stands for "no key". */
+/* Reduces the hash of an object id, label or CKA_ID to the 16 bits that the search index of a block
+ * of audit records stores. The block's number is mixed in, so that two values that collide in one
+ * block do not collide in every block. The result is never 0, which means that a record has no such
+ * value. */
 static uint16_t make_fingerprint(uint64_t key_hash, uint64_t block)
 {
 	uint64_t mixed = (key_hash + block * FNV_PRIME) * GOLDEN_RATIO;

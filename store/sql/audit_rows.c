@@ -15,9 +15,10 @@
  * unused space in its page. */
 #define ROW_OVERHEAD 32
 
-/* One of the audit tables: the letter that stands for it in the keyed hashes of its rows, and its
- * SQL statements. A row stores only the first two bytes of its hash, in the column `tag`, which is
- * enough to tell where an alteration is. The directory's digest includes the whole hash. */
+/* One of the audit tables, with its SQL statements. `letter` goes into the HMAC of each row, to
+ * tell the tables apart. A row stores only the first two bytes of its HMAC, in the column `tag`,
+ * which is enough to locate an altered row. The whole HMAC goes into the digest over all rows of
+ * the directory. */
 struct chain_table {
 	char letter;
 	enum statement select, last, add, remove;
@@ -330,8 +331,9 @@ enum err table_audit_add(struct directory *directory, const Craton__AuditRecord 
 
 /* ------------------------------------------------------------------ pruning */
 
-/* Sets *anchor to the last row that must be pruned, whose hash will then begin the chain.
- * anchor->number is 0 if nothing must be pruned. */
+/* Sets *anchor to the newest row that must be pruned. The hash of that row will be kept, because
+ * the first remaining record of the chain links to it. anchor->number is 0 if nothing must be
+ * pruned. */
 static enum err find_anchor(struct directory *directory, Craton__AuditChain chain,
                             const struct audit_pruning *pruning, struct audit_row *anchor)
 {

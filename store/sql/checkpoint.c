@@ -17,8 +17,9 @@
 /* When the WAL has this many pages, it should be restarted from its beginning. */
 #define PAGES_MANY 8000
 
-/* To allow that restart, the writer copies the rest itself, and waits for the disk, once fewer than
- * one in PART_LEFT of the WAL's pages are left to copy. */
+/* SQLite can restart the WAL from its beginning only when all its pages are copied. So once fewer
+ * than one in PART_LEFT of a large WAL's pages are left to copy, the writer copies them itself and
+ * waits for the disk. */
 #define PART_LEFT 40
 
 /* Tells which file the background thread was last asked to sync: none, the WAL or the database. */
@@ -159,10 +160,11 @@ static void end_round(struct checkpoint *checkpoint)
 	checkpoint->step = STEP_IDLE;
 }
 
-/* Begins a checkpoint: opens a read transaction, and starts the sync of the WAL. The transaction
- * keeps SQLite from restarting the WAL, but only if some page is not copied yet when it begins.
- * That is so right after a commit. If the sync cannot be started, the writer does the whole
- * checkpoint itself. */
+/* Begins a checkpoint: opens a read transaction, and starts the background sync of the WAL. If
+ * either fails, the writer does the whole checkpoint at once. The transaction is to keep SQLite
+ * from overwriting the WAL before the checkpoint ends. It has that effect only if the WAL has an
+ * uncopied page when it begins. The WAL always has one here, because this is called right after a
+ * commit. */
 static enum err begin_round(struct checkpoint *checkpoint, struct database *writer)
 {
 	struct database *reader = &checkpoint->reader;
@@ -193,9 +195,11 @@ static enum err copy(struct checkpoint *checkpoint, struct database *writer)
 	return force(checkpoint, SQLITE_FCNTL_FILE_POINTER) ? ERR_OK : ERR_IO;
 }
 
-/* If commits come faster than the disk can sync, each background checkpoint leaves a newer commit
- * uncopied, and the WAL would grow without end. So once the WAL is large and little is left, the
- * writer copies that rest itself. The next commit then restarts the WAL from its beginning. */
+/* Takes the next step of a checkpoint after a commit, or begins one if the WAL, which has `pages`
+ * pages, has grown enough. If commits come faster than the disk can sync, each background
+ * checkpoint leaves a newer commit uncopied, and the WAL would grow without end. So once the WAL is
+ * large and little is left to copy, the writer copies that rest itself. The next commit then
+ * restarts the WAL from its beginning. */
 enum err checkpoint_consider(struct checkpoint *checkpoint, struct database *writer, int pages)
 {
 	enum err err = forced(checkpoint, false);
@@ -241,8 +245,9 @@ enum err checkpoint_rewrite(struct checkpoint *checkpoint, struct database *writ
 	return is_durable ? ERR_OK : ERR_IO;
 }
 
-/* Syncing the WAL is enough. Each commit is either still in the WAL, or a checkpoint has copied it
- * into the database file and synced that file. */
+/* Makes all commits so far durable, by syncing the WAL. That is enough, because each commit is
+ * either still in the WAL, or a checkpoint has copied it into the database file and synced that
+ * file. */
 enum err checkpoint_sync(struct checkpoint *checkpoint)
 {
 	struct path wal = path_format("%s-wal", checkpoint->path);

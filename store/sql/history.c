@@ -108,8 +108,9 @@ static bool is_step_well_formed(const Craton__HistoryStep *step)
 	        strlen(step->action) <= HISTORY_TEXT_MAX);
 }
 
-/* Unknown fields and overlong texts are refused, so that the history still fits into
- * HISTORY_SIZE_MAX bytes when one of its steps is replaced later. */
+/* Returns true if `packed` is a valid history of an object. Unknown fields and overlong texts are
+ * refused. This ensures that the history still fits into HISTORY_SIZE_MAX bytes when one of its
+ * parts, such as the last use, is replaced later. */
 bool history_is_well_formed(const struct bytes *packed)
 {
 	if (packed->size > HISTORY_SIZE_MAX)

@@ -17,8 +17,8 @@
 #define WRITE_LOCK 0
 #define FIRST_READ_LOCK 3
 
-/* A directory has at most 64 GiB, so a page number above this one can only come from a damaged
- * frame header in the WAL. */
+/* The highest page number that is accepted. This many pages are 128 GiB, and a directory has at
+ * most 64 GiB. So a higher number can only come from a damaged frame header in the WAL. */
 #define PAGES_MAX (UINT64_C(1) << 25)
 
 /* The checksums of one database page. Here and in struct guarded_frame, a checksum of 0 means that
@@ -189,8 +189,9 @@ static int check_frame_locked(const struct guarded_file *main, sqlite3_int64 off
 	if (!frame)
 		return SQLITE_NOMEM;
 
-	/* A frame that was not in the WAL when the file was first checked, and that this process
-	 * has not written, can only come from damage. */
+	/* The guard knows every WAL frame that existed when the file was first checked, and every
+	 * frame that this process has written. So an unknown frame that is read after the first
+	 * commit can only come from damage. */
 	bool is_foreign = !frame->page && !frame->stored && main->is_reading && main->commits_seen;
 	if (is_foreign || !match_sum(&frame->stored, sum) || frame->page > PAGES_MAX)
 		return SQLITE_CORRUPT;
@@ -340,9 +341,10 @@ static int write_guarded(sqlite3_file *base, const void *data, int size, sqlite3
 	return result;
 }
 
-/* Watches SQLite's locks, to know when the connection is in a read or a write transaction. SQLite
- * chooses a transaction's snapshot after it has taken the read lock. So that snapshot includes all
- * commits that `commits_seen` counts. */
+/* The xShmLock method. It watches SQLite's locks, to know when the connection is in a read or a
+ * write transaction. At a read lock, it stores the number of commits so far in `commits_seen`. The
+ * transaction sees at least those commits, because SQLite chooses its snapshot only after it has
+ * taken that lock. */
 static int lock_guarded(sqlite3_file *base, int lock, int count, int flags)
 {
 	struct guarded_file *file = get_guarded(base);

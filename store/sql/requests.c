@@ -28,9 +28,10 @@ enum err table_request_known(struct directory *directory, const struct id *id)
 	                            &index);
 }
 
-/* Records are pruned in the order of their log indexes, and only when there are more than
- * REQUESTS_MIN. So one from after `since` can be missing only if the oldest remaining record is
- * later than that. */
+/* Sets *may if the record of a request that was applied after the log index `since` may have been
+ * pruned. Pruning always leaves REQUESTS_MIN records, so none was pruned if there are fewer. It
+ * removes the lowest log indexes first. So a record can be missing only if there is a gap between
+ * `since` and the oldest remaining record. */
 enum err table_request_forgotten(struct directory *directory, uint64_t since, bool *may)
 {
 	uint64_t oldest;
@@ -108,13 +109,15 @@ enum err table_requests_prune(struct directory *directory)
 	return err;
 }
 
-/* ---- Carried objects. Such an object was made for the client to keep (ObjectCreated.carried). It
- * is stored in the request's row for as long as the request may be retried. After that time, or
- * when its slot is initialised or removed, the object is erased and the rest of the row stays. The
- * moment depends only on the log, so it is the same on all nodes. */
+/* ---- Carried objects. A request can create an object that goes back to the client instead of
+ * becoming a token object (ObjectCreated.carried). It is stored in the request's row for as long as
+ * the request may be retried. After that time, or when its slot is initialised or removed, the
+ * object is erased and the rest of the row stays. The time of erasure depends only on the log, so
+ * it is the same on all nodes. */
 
-/* Finds the first request after the log index `after` whose row still holds a carried object. Reads
- * that row without the object, and its hash. Returns ERR_NOT_FOUND if there is none. */
+/* Finds the first request after the log index `after` whose row still holds an object for the
+ * client's retries (a carried object). Reads the row into `row`, leaving that object out, and the
+ * row's stored hash into `hash`. Returns ERR_NOT_FOUND if there is no such request. */
 static enum err find_next(struct directory *directory, uint64_t after, struct request_row *row,
                           struct hash *hash)
 {
@@ -142,8 +145,9 @@ static enum err blank(struct directory *directory, const struct request_row *row
 	                    SQL_HASH(&hash));
 }
 
-/* Erases at most two expired objects for each log entry, the oldest first. An entry adds at most
- * one, so any backlog shrinks. */
+/* Erases the objects that were stored with requests for the client's retries, once they are older
+ * than CARRIED_AGE_MS. It is called for each log entry, and erases at most the two oldest. An entry
+ * adds at most one, so any backlog shrinks. */
 enum err table_carried_prune(struct directory *directory)
 {
 	struct request_row row;

@@ -14,8 +14,9 @@
 #define APPLICATION_ID "1129464904" /* "CRDH" */
 
 /* The tables that every directory has. requests.applied is the log index of the request's entry, so
- * the first row is the oldest request. The table `state` is created last because it is never empty.
- * If an empty index were at the end of the file, a truncation there could go unnoticed. */
+ * the first row is the oldest request. The table `state` is created last, so that it lies at the
+ * end of a new file. It is never empty, so a truncated file is noticed. The loss of an empty index
+ * at the end could go unnoticed. */
 static const char schema[] = "CREATE TABLE objects(slot INTEGER NOT NULL, id BLOB NOT NULL, "
 			     "private INTEGER NOT NULL, version INTEGER NOT NULL,"
 			     " hash BLOB NOT NULL, body BLOB NOT NULL, UNIQUE(slot, id)) STRICT;"
@@ -185,17 +186,18 @@ bool schema_has_added_tables(struct database *database)
 	return is_like_model(database, &added_model);
 }
 
-/* Returns true if the file has exactly the expected tables. Those of `added_schema` may be missing
- * at any format level. If they had rows, the check of the digest detects their loss. */
+/* Returns true if the file has exactly the expected tables. The tables of `added_schema` are
+ * allowed from the format level ADDED_TABLES_LEVEL on, but are never required. If they were lost
+ * together with rows, the check of the digest over all rows detects that. */
 static bool tables_are_ours(struct database *database, uint32_t level)
 {
 	return (level >= ADDED_TABLES_LEVEL && schema_has_added_tables(database)) ||
 	       is_like_model(database, &first_model);
 }
 
-/* The integrity check needs a larger page cache. For each row, SQLite looks up the index of ids,
- * whose pages it needs in random order. With a reader's usual 2 MiB, it would read those pages from
- * the file again and again. */
+/* Enlarges the page cache to about 16 MB for SQLite's integrity check. For each row, the check
+ * looks up the index of ids, whose pages it needs in random order. With the 2 MiB that a connection
+ * for reading normally has, it would read those pages from the file again and again. */
 #define CHECK_CACHE "PRAGMA cache_size = -16000"
 
 bool schema_is_intact(struct database *database)

@@ -58,7 +58,8 @@ size_t search_keys(const struct attribute_list *attributes, struct search_key ke
 	return count;
 }
 
-/* Only a KMIP object is listed under its CKA_CRATON_KMIP_ID. Earlier releases let a key of a
+/* Fills `keys` with the keys under which the search index lists `object`, and returns their number.
+ * Only a KMIP object is listed under its CKA_CRATON_KMIP_ID. Earlier releases let a key of a
  * vendor's type store any attribute, including that one, and wrote no index row for it. The index
  * must stay the same for such keys. */
 size_t search_object_keys(const Craton__Object *object, struct search_key keys[SEARCH_KEYS_MAX])

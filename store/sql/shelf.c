@@ -39,9 +39,9 @@ static enum err move_object(struct directory *directory, uint64_t place, uint32_
 	                     : err;
 }
 
-/* The objects are moved in the order of their rowids, so that each database page is written only
- * once. Changing rows during the query is safe, because SQLite has read and sorted all rowids
- * before it returns the first. */
+/* Moves all objects from the slot number `from` to `to`. They are moved in the order of their
+ * rowids, so that each database page is written only once. Changing rows during the query is safe,
+ * because SQLite has read and sorted all rowids before it returns the first. */
 enum err shelf_move(struct directory *directory, uint32_t from, uint32_t to)
 {
 	sqlite3_stmt *places = DATABASE_BIND(&directory->writer, PLACES_OF_SLOT, SQL_INT(from),

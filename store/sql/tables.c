@@ -26,8 +26,9 @@ static bool attributes_make_sense(const Craton__Object *object)
 	return true;
 }
 
-/* An id of all zeros is invalid. A search begins after that id, so it would never find the object.
- */
+/* Returns true if the directory may store `object`, and then sets *id to its id. An id of all zeros
+ * is invalid. A search returns the objects with ids above a starting id, which is zero at first, so
+ * it would never find that object. */
 bool object_is_well_formed(const Craton__Object *object, struct id *id)
 {
 	if (!object || !object->slot)
@@ -242,8 +243,8 @@ enum err table_objects_remove_all(struct directory *directory, uint32_t slot)
 	return err;
 }
 
-/* Reads a slot's row. The caller needs the hash to subtract the row from the digest. `access` may
- * be NULL. */
+/* Reads a slot's row. `hash` gets the row's stored hash, which a caller that replaces the row must
+ * subtract from the directory's digest (the sum of all row hashes). `access` may be NULL. */
 static enum err read_slot(struct directory *directory, uint32_t slot, struct slot_record *out,
                           struct slot_access *access, struct hash *hash)
 {

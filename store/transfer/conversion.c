@@ -1,9 +1,10 @@
-/* Converts the slots and the settings to a new domain, and writes the audit records. sealed_walk.c
- * converts the objects.
+/* Converts the slots and the settings to a new domain, that is, to new keys under which the cluster
+ * seals its objects and checks PINs. It also writes the audit records. sealed_walk.c converts the
+ * objects.
  *
  * Pending requests for approval and invitations of members can permit handing out the domain keys,
- * but need no step here. The conversion begins a new era, which ends all such requests, and which
- * removes invited members together with all other members. */
+ * but need no step here. The conversion restarts the cluster from one node, as a recovery does.
+ * That ends all such requests, and removes all other members, including the invited ones. */
 #include "common/base/array.h"
 #include "common/base/path.h"
 #include "common/messages/bytes.h"
@@ -36,8 +37,9 @@ struct conversion_run {
 
 /* ---- slots */
 
-/* Gives one PIN its verifier under the new domain, or leaves it to be set later, and appends to
- * `detail` which of these happened. The PIN's lockouts are lifted unless it keeps its value. */
+/* Converts one PIN of a slot to the new domain keys. The PIN gets a new verifier (salt and MAC), or
+ * is left unusable until it is set again. Appends to `detail` whether the PIN was kept, replaced or
+ * left. Its lockouts are lifted unless it keeps its value. */
 static enum err convert_slot_pin(struct conversion_run *run, const struct slot_record *old,
                                  Craton__Role role, struct pin_record *pin,
                                  struct audit_detail *detail)
@@ -89,8 +91,9 @@ static enum err convert_slot_pins(struct conversion_run *run, struct slot_record
 	return audit_append_for_caller(run->directory, run->refounding, &record);
 }
 
-/* Converts the PINs of an existing slot, and counts its usage again. If the new seals are larger,
- * the slot can end up above its quota, but it keeps all its objects. */
+/* Converts the PINs of an existing slot, and counts its bytes for the quota again. Objects may be
+ * larger once they are sealed (wrapped) under the new domain keys. So the slot can end up above its
+ * quota, but it keeps all its objects. */
 static enum err convert_live_slot(struct conversion_run *run, uint32_t id)
 {
 	struct slot_record slot;
@@ -177,8 +180,9 @@ static enum err read_old_domain(struct conversion_run *run)
 	return err;
 }
 
-/* Refuses a new domain that the cluster has now or has had before. A domain that was both present
- * and former could be removed by `cratond domain retire` while it is in use. */
+/* Refuses a conversion to domain keys that the cluster uses now or has used before. The keys would
+ * then also be on the list of former domains, and `cratond domain retire` could remove them while
+ * they are in use. */
 static enum err refuse_used_domain(struct conversion_run *run)
 {
 	const uint8_t *id = run->conversion->domain;
@@ -257,9 +261,10 @@ enum err conversion_write_all(struct directory *directory, const struct refoundi
 	return err;
 }
 
-/* Rewrites the file, so that no old seal stays in its free space. It takes a snapshot, which has
- * only the present rows, and installs it, which overwrites every page. The checkpoint before that
- * lets SQLite reuse its write-ahead log, which would otherwise hold the directory twice. */
+/* Rewrites the directory's file, so that no key that is wrapped under the old domain keys stays in
+ * its free space. It takes a snapshot, which has only the present rows, and installs that snapshot,
+ * which overwrites every page. A checkpoint comes first, so that SQLite can reuse its write-ahead
+ * log. That log would otherwise grow to hold the directory twice. */
 enum err conversion_rebuild_file(struct directory *directory)
 {
 	struct path copy = path_format("%s.rebuilt", directory->path);

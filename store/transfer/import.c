@@ -25,7 +25,8 @@
 /* The most bytes that unpacking an object of this packed size may allocate. */
 #define OBJECT_MEMORY(size) ((size) + 1024 * ATTRIBUTES_MAX)
 
-/* The highest log index that a backup may have. It leaves room for the indexes of later eras. */
+/* The highest log index that a backup may have. Each restore or recovery continues the log at a
+ * much higher index, and this limit leaves room for that. */
 #define INDEX_MAX (INT64_MAX / 2)
 #define TIME_MS_MAX (INDEX_MAX / 1000)
 
@@ -41,8 +42,9 @@ struct directory_import {
 
 	struct audit_heads audit_heads;
 
-	/* The name, rowid, number or id of the last setting, object, destroyed item and slot. The
-	 * records of each kind must come in ascending order. */
+	/* The sort keys of the last records read: a setting's name, an object's rowid, the number
+	 * of a destroyed object or slot, and a slot's id. The records of each kind must come in
+	 * ascending order. */
 	char last_setting[SETTING_NAME_MAX + 1];
 	uint64_t last_place;
 	uint64_t last_number;
@@ -303,8 +305,8 @@ static bool is_destroyed_slot_well_formed(struct directory_import *import,
 }
 
 /* Returns true if a destroyed object or slot from the backup is valid. These records must come
- * sorted by number, and each only once. The upper limits on times and sizes keep later sums from
- * overflowing. */
+ * sorted by number, and each only once. The upper limits on times and sizes keep later additions
+ * from overflowing. */
 static bool is_destroyed_well_formed(struct directory_import *import,
                                      const Craton__Destroyed *destroyed)
 {

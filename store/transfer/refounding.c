@@ -25,10 +25,12 @@ static uint64_t later(uint64_t a, uint64_t b)
 	return a > b ? a : b;
 }
 
-/* The era must be above every log index that was ever used. Normally the time in microseconds is.
- * If the clock is not past the last known index, it tells nothing about the lost entries, so the
- * era skips LOST_ENTRIES_MAX indexes. The time in milliseconds is then added, so that a second
- * restore of the same backup still begins above the log of the first. */
+/* Chooses the era, the log index at which the cluster continues after a restore or recovery. It
+ * must be above every log index that was ever used. The time in microseconds normally is, because a
+ * cluster makes fewer than a million changes a second. If that time is not above the last known
+ * index, the era is that index plus LOST_ENTRIES_MAX instead, to skip the entries that were lost.
+ * The time in milliseconds is then added too, so that a second restore of the same backup begins
+ * above the log of the first. */
 void refounding_begin(struct refounding *out, const struct directory_place *last, int64_t now_us)
 {
 	uint64_t known = later(last->era, last->index), now = now_us > 0 ? (uint64_t)now_us : 0;
@@ -89,15 +91,17 @@ static enum err write_members(struct directory *directory, const struct members 
 	self.stage = CRATON__MEMBER_STAGE__MEMBER_ADMITTED;
 	self.learner = false;
 
-	/* The record of a replacement holds the approval for this member's admission. It was given
-	 * for the old domain keys, so it must not count for the new ones. */
+	/* If this node joined to replace a member, its record holds the approval for giving it the
+	 * domain keys. That approval was for the old keys, so drop it when the cluster is converted
+	 * to new ones. */
 	if (refounding->conversion)
 		self.replacement = NULL;
 
 	enum err err = remove_others(directory, members, refounding, self.id);
 
-	/* Forget which resident keys this member held, because a backup may be restored on another
-	 * token than the member had. */
+	/* After a restore, delete the list of resident keys (keys in its own tokens) that this
+	 * member has published. The backup may be restored on a host with other tokens than the
+	 * member had. */
 	if (err == ERR_OK && refounding->backup_ms)
 		err = table_setting_remove(directory,
 		                           setting_name_member(SETTING_HOLDINGS, self.id).text);
@@ -130,8 +134,9 @@ static enum err write_decimal(struct directory *directory, const char *name, uin
 	return write_setting(directory, name, text, (size_t)size);
 }
 
-/* Ends all logins by setting each slot's login counters to the number of the new era. No ticket can
- * have that value, because all other changes of a counter skip it (era_next_number). Tickets in the
+/* Ends all logins. A login ticket is valid only while it matches a login counter of its slot, so
+ * each counter is set to `era`, the log index at which the cluster restarts. No ticket can have
+ * that value, because all other changes of a counter skip it (era_next_number). Tickets in the
  * format of release 0.1.0 are refused from now on too. */
 static enum err end_logins(struct directory *directory, uint64_t era)
 {
@@ -177,9 +182,9 @@ static enum err outdate_check(void *directory, const char *name, const struct by
 	return err;
 }
 
-/* Marks the last check of each spare token as outdated, because the token may have lost its domain
- * keys after the restored state was current. The settings are listed through a reader's connection,
- * so that the writes made here do not disturb the listing. */
+/* Marks the last check of each spare token as outdated. The restored directory shows an earlier
+ * time, and the token may have lost its domain keys since then. The settings are listed through a
+ * reader's connection, so that the writes made here do not disturb the listing. */
 static enum err outdate_spare_checks(struct directory *directory)
 {
 	struct database *reader = NULL;
@@ -190,8 +195,9 @@ static enum err outdate_spare_checks(struct directory *directory)
 	return err;
 }
 
-/* Makes the directory a separate copy with the new id `cluster`. Approvals are switched off,
- * because a copy usually has its own certificate authority, under which no approver could vote. */
+/* Turns the directory into that of a separate cluster, a copy of the original with the new id
+ * `cluster`. Approvals are switched off. A copy usually has its own certificate authority, so it
+ * would not accept the approvers' certificates, and no approver could vote. */
 static enum err write_copy(struct directory *directory, const struct id *cluster)
 {
 	enum err err = write_setting(directory, SETTING_CLUSTER, cluster->bytes, ID_SIZE);

@@ -1,6 +1,6 @@
-/* Visits all objects that have a seal, including destroyed ones. The same code serves for reading
- * them and for converting them to a new domain, so both always cover the same objects. No query
- * stays open while a row is written. */
+/* Visits all objects that have a seal (secret contents, wrapped under the domain keys), including
+ * destroyed objects. The same code serves for reading them and for converting them to new domain
+ * keys, so both always cover the same objects. No query stays open while a row is written. */
 #include "store/object/destroyed_private.h"
 #include "common/messages/bytes.h"
 #include "store/slot/pending_pin.h"
@@ -69,8 +69,9 @@ static enum err read_next_object(struct database *database, uint64_t *place, str
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 
-/* Stores `object` with its new seal in `row`. Unlike table_object_change, this also works for the
- * kept objects of a destroyed slot, and it adds nothing to the object's history. */
+/* Writes `object`, which was just sealed (wrapped) under the new domain keys, to its existing
+ * `row`. Unlike table_object_change, this also works for the objects of a destroyed slot that are
+ * kept for an undelete, and it adds nothing to the object's history. */
 static enum err rewrite_object(struct directory *directory, struct object_row row,
                                const Craton__Object *object)
 {
@@ -159,8 +160,9 @@ static enum err pack_without_pins(const ProtobufCBinaryData *slot_state, struct 
 	return err;
 }
 
-/* Removes the old PIN verifiers from a destroyed slot, and counts its bytes again. Its objects have
- * their new seals by now, which may differ in size from the old ones. */
+/* Removes the old PIN verifiers from a destroyed slot, and counts the bytes of its objects again.
+ * They are sealed (wrapped) under the new domain keys by now, which may have changed their
+ * sizes. */
 static enum err convert_destroyed_slot(struct directory *directory, Craton__Destroyed destroyed)
 {
 	struct number_query usage = { .statement = OBJECTS_USAGE,
