@@ -61,7 +61,8 @@ enum err domain_list_read(struct token *token, struct domain_list *out,
 enum err domain_list_load(const struct token_config *config, struct domain_list *out,
                           struct complaint *complaint);
 
-/* Returns the complete domain with this `id`, or NULL. */
+/* Returns the complete domain with this `id`, or NULL. A NULL `id` selects the complete domain with
+ * the highest number. */
 const struct domain_entry *domain_list_find(const struct domain_list *list, const uint8_t *id);
 
 /* Returns the domain with this `number`, complete or not, or NULL. */

@@ -207,8 +207,8 @@ CK_RV public_copy_serve(struct context *context, const struct key_call *call,
 		return context_fail_err(context, err, "looking for the private key");
 
 	/* The node computes OAEP and PSS in software only if the matching private key is resident.
-	 * It computes C_VerifyRecover for every public key. The slot may advertise
-	 * CKF_VERIFY_RECOVER only because of this software fallback, and that flag applies to all
+	 * But it computes C_VerifyRecover for every public key. The reason is that this fallback
+	 * alone can make the slot advertise CKF_VERIFY_RECOVER, and that flag applies to all
 	 * keys. */
 	bool is_served = !id_is_zero(&private_id) || call->use == CKF_VERIFY_RECOVER;
 	if (!is_served || !has_its_parameter(call))

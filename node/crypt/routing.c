@@ -10,8 +10,9 @@
 #include "node/crypt/public_half.h"
 #include "node/holders.h"
 
-/* Lists the members that hold the request's resident key. Members with a second token ([resident])
- * are left out, because there are no test results for such a token. */
+/* Lists the members that hold the request's resident key. A member that keeps such keys in a second
+ * token is left out: the survey does not test that token, so it is unknown which calls the token
+ * can serve. */
 static void list_holders(const struct context *context, struct member_ids *out)
 {
 	const ProtobufCBinaryData *key = &context->resident_key->object->id;

@@ -77,10 +77,10 @@ static CK_RV create_slot(struct context *context, const struct id *key)
 	change.n_allowed = context->request->slot_create->n_allowed;
 	event.level = get_list_level(change.allowed, change.n_allowed);
 
-	/* On a node with a second token ([resident]), new slots refuse software keys, the private
-	 * and secret keys that the cluster itself stores. The log entry carries this flag
-	 * explicitly. It cannot be derived when the entry is applied, because this node may not
-	 * have told the cluster of its second token yet. */
+	/* A node with a second token serves keys that stay in their HSMs. A slot created there
+	 * refuses private and secret keys that the cluster would store itself. The log entry must
+	 * carry this flag, because the other nodes may not know of the second token yet when they
+	 * apply the entry. */
 	change.refuses_software_keys = context->node->config->resident.module != NULL;
 	if (change.refuses_software_keys)
 		event.level = RESIDENT_LEVEL;

@@ -206,11 +206,11 @@ static void take_offers(struct proofs *proofs, const struct proof_view *view)
 
 /* ---- One turn of the thread */
 
-/* Tests whether this token can unwrap the other members' sample keys, and packs this node's updated
- * record into `packed`. There are two rounds. The first tests only the samples that decide which
- * types and sizes of keys this node creates. The second adds those that show whether two tokens
- * have the same wrapping keys. These must be tested for every member, which takes longer in a large
- * cluster. */
+/* Tests whether this token can unwrap the other members' sample keys, and packs the results into
+ * `packed`, for publishing. The first of two rounds tests only the samples that this node needs to
+ * know which types and sizes of keys it may create. The second round adds the samples that show
+ * whether two tokens have the same wrapping keys. It covers every member, and so takes longer in a
+ * large cluster. */
 static enum err prove(struct proofs *proofs, const struct proof_view *view,
                       struct proof_member *self, struct buf *packed)
 {

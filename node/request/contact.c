@@ -160,8 +160,8 @@ bool contact_reach(struct context *context, uint64_t index)
 	if (index <= consensus_applied(node->consensus))
 		return true;
 
-	/* The client doubts that the log index it asks for really exists. If it does, it was
-	 * committed before this request, so catching up with the leader applies it. Any further
+	/* The client is not sure that the log index in its request exists. An index that exists was
+	 * committed before this request, so catching up with the leader reaches it. Any further
 	 * wait would be for an index that may never come. */
 	if (context->request->doubts_index && consensus_in_contact(node->consensus) &&
 	    contact_catch_up(context))

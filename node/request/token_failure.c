@@ -12,7 +12,8 @@
  * have been a transient fault that hid the operation's real error. */
 #define REPEATS_MAX 2
 
-/* The libraries 0.1.0 and 0.2.0 prefer other members for this long after FAULT_NOT_SERVING. */
+/* After a reply with FAULT_NOT_SERVING, the client libraries of releases 0.1.0 and 0.2.0 send their
+ * calls to other members for this many milliseconds. */
 #define REST_MS 200
 
 /* The most times in a row that defer_once sends a client to other members instead of returning the

@@ -412,9 +412,9 @@ static enum err forget_entry(struct directory *directory, const Craton__Certific
 	               : err;
 }
 
-/* Deletes the entries that root has selected from the list of certificates. The list of revoked
- * node keys that clients receive is rebuilt from the remaining entries, because revocations of
- * made-up keys may have pushed real keys out of it. */
+/* Deletes the entries that the local administrator has selected from the list of certificates.
+ * Clients receive a list of revoked node keys, whose length is limited. Revocations of made-up keys
+ * may have displaced real keys from that list, so it is rebuilt from the remaining entries. */
 static enum err apply_certificate_forget(struct directory *directory, const Craton__Event *event,
                                          struct request_record *record)
 {

@@ -78,7 +78,7 @@ size_t search_object_keys(const Craton__Object *object, struct search_key keys[S
  * rewrite the whole table many times. So the rows are collected in a temporary file beside the
  * directory, and are inserted in sorted order at the end. */
 
-/* Makes SQLite keep its temporary files in the directory's folder, which has the space for them. */
+/* Makes SQLite keep its temporary files beside the database file, where there is space for them. */
 static enum err use_own_folder(const struct directory *directory)
 {
 	char *folder = sqlite3_mprintf("%s", path_parent(directory->path).text);

@@ -275,10 +275,11 @@ static CK_RV walk_private(const struct found_key *key, EVP_PKEY *likely, bool is
 		if (!is_usable(key, method))
 			continue;
 
-		/* Two groups of mechanisms are tried only if the token has clearly refused the
-		 * earlier ones. The first group is the many rare mechanisms, which would burden a
-		 * failing token. The second is those whose result cannot be checked without
-		 * `likely`. Their outcome would replace the token's error code. */
+		/* Two groups of mechanisms are a last resort, tried only if the token has clearly
+		 * refused all mechanisms so far. The many rare mechanisms would burden a failing
+		 * token. A mechanism that does not sign gives a result that cannot be checked
+		 * without the expected public key, `likely`, and that outcome would hide the
+		 * token's earlier error code. */
 		bool is_last_resort = !walk.is_common || (!likely && method->use != CKA_SIGN);
 		if (is_last_resort && !is_clear_refusal(attempts.rv))
 			break;

@@ -35,8 +35,8 @@ struct public_identity {
 
 /* The cached outcome of one test operation that shows which key this is. */
 struct test_result {
-	/* The key for looking up this result: a hash of the test's number, its input and the
-	 * expected public key (hash_question). */
+	/* The hash by which this result is found in the cache. It covers the test's number, its
+	 * input and the expected public key (hash_question). */
 	uint8_t question[SHA256_SIZE];
 
 	/* The hash by which the key is recognised: that of its public key, or of a secret key's

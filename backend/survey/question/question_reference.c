@@ -48,9 +48,9 @@ static const struct mode {
 	{ CKM_CHACHA20_POLY1305, "-Poly1305", MODE_CIPHER },
 };
 
-/* Returns the cipher mode of the call's mechanism, or NULL if there is no reference for it. The
- * mechanisms of Camellia and ARIA are not in the table of mechanisms, so the survey also tries them
- * with keys of other types. Those calls have no reference. */
+/* Returns the cipher mode in which OpenSSL can compute the call's expected result, or NULL. The
+ * survey does not know which key type the mechanisms of Camellia and ARIA need, so it also tries
+ * them with keys of other types. Such a call has no expected result. */
 static const struct mode *find_mode(const struct question_input *input, const struct fixed_key *key)
 {
 	CK_MECHANISM_TYPE type = input->row.type;

@@ -146,8 +146,8 @@ CK_RV admission_copy_code(struct context *context, const ProtobufCBinaryData *co
 	return *out ? CKR_OK : CKR_HOST_MEMORY;
 }
 
-/* Opens the call to the host of the member `name`. The caller must call end_admission, also after a
- * failure. */
+/* Finds the member `name`, and connects to its host. The caller must call end_admission, also after
+ * a failure. */
 static CK_RV begin_admission(struct admission *admission, struct context *context, const char *name,
                              const ProtobufCBinaryData *code)
 {
