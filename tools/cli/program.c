@@ -10,6 +10,22 @@
 
 #define NODE_SOCKETS "/run/craton/*/socket" /* where `cratond init` and `cratond join` put them */
 
+static const struct command_hint hints[] = {
+	{ "backup create", "craton backup save" },
+	{ "backup restore", "cratond restore" },
+	{ "domain", "cratond domain" },
+	{ "init", "cratond init" },
+	{ "join", "cratond join" },
+	{ "key decrypt", "craton key unwrap" },
+	{ "key encrypt", "craton key wrap" },
+	{ "offer", "cratond offer" },
+	{ "recover", "cratond recover" },
+	{ "restore", "cratond restore" },
+	{ "slot show", "craton slot list" },
+	{ "standalone", "cratond standalone" },
+	{ NULL, NULL },
+};
+
 static const struct program program = {
 	.name = "craton",
 	.version = CRATON_VERSION,
@@ -21,6 +37,7 @@ static const struct program program = {
 	.groups = command_groups,
 	.sections = command_sections,
 	.choices = command_choices,
+	.hints = hints,
 };
 
 COMMAND(completion_run)(const struct options *options, struct complaint *complaint)

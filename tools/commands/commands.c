@@ -431,6 +431,9 @@ static const struct command command_rows[] = {
 };
 
 static const struct option_text option_texts[] = {
+	{ "domain check", "so-pin-file", "FILE",
+	  "read the token's SO PIN from this file; default: $CRATON_TOKEN_SO_PIN; without it, the "
+	  "protection level trusted is not tested" },
 	{ "standalone", "module", "FILE",
 	  "the HSMs' PKCS#11 module; default: that of the first token, or choose from a list" },
 	{ "standalone", "token", "LABEL",
@@ -492,6 +495,13 @@ static const char *const getopt_releases[] = {
 	NULL,
 };
 
+static const struct command_hint hints[] = {
+	{ "backup", "craton backup" }, { "checkup", "craton checkup" },
+	{ "doctor", "craton doctor" }, { "key", "craton key" },
+	{ "member", "craton member" }, { "slot", "craton slot" },
+	{ "status", "craton status" }, { NULL, NULL },
+};
+
 const struct program cratond_program = {
 	.name = "cratond",
 	.version = CRATON_VERSION,
@@ -503,6 +513,7 @@ const struct program cratond_program = {
 	.groups = groups,
 	.sections = sections,
 	.choices = choices,
+	.hints = hints,
 	.option_texts = option_texts,
 	.getopt_releases = getopt_releases,
 };

@@ -99,6 +99,12 @@ struct command_group {
 	const char *summary;
 };
 
+/* A command that users expect but that has another name, or belongs to another program. */
+struct command_hint {
+	const char *typed; /* one or two words */
+	const char *meant; /* the whole command, with its program */
+};
+
 /* A heading in the help, with the commands under it. Both lists have the names of groups and of
  * one-word commands, separated by spaces. A command that is in no section is still shown: the
  * overview names it, and the list of all commands has it under "Other commands". */
@@ -142,6 +148,9 @@ struct program {
 	const struct command_group *groups;
 	const struct command_section *sections;
 	const struct command_choice *choices;
+
+	/* These are suggested in place of the nearest spelling. May be NULL. */
+	const struct command_hint *hints;
 
 	/* Help texts of options that differ in certain commands. May be NULL. */
 	const struct option_text *option_texts;

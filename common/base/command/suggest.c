@@ -30,13 +30,14 @@ struct suggestions {
 	unsigned cost;
 };
 
-/* The verbs of other programs. By its spelling alone, `delete` would be nearest to `undelete`. */
+/* The words of other programs. By its spelling alone, `delete` would be nearest to `undelete`. */
 static const struct {
 	const char *typed, *meant;
 } synonyms[] = {
-	{ "add", "create" },        { "create", "add" }, { "delete", "destroy remove" },
-	{ "destroy", "remove" },    { "ls", "list" },    { "remove", "destroy" },
-	{ "rm", "destroy remove" },
+	{ "add", "create" },        { "create", "add" },      { "delete", "destroy remove" },
+	{ "destroy", "remove" },    { "ls", "list" },         { "remove", "destroy" },
+	{ "rm", "destroy remove" }, { "generate", "create" }, { "get", "show" },
+	{ "node", "member" },       { "nodes", "member" },
 };
 
 /* ---- the distance between two words */
@@ -195,6 +196,21 @@ static struct suggestions find_commands(const struct program *program,
 	return nearest;
 }
 
+static const char *find_hint(const struct program *program, const struct typed_words *typed)
+{
+	size_t length = strlen(typed->first);
+
+	for (const struct command_hint *hint = program->hints; hint && hint->typed; hint++) {
+		if (strncmp(hint->typed, typed->first, length) != 0)
+			continue;
+
+		const char *rest = hint->typed + length;
+		if (*rest == '\0' || (*rest == ' ' && strcmp(rest + 1, typed->second) == 0))
+			return hint->meant;
+	}
+	return NULL;
+}
+
 static struct suggestions find_options(const struct program *program, const struct command *command,
                                        const char *typed)
 {
@@ -251,6 +267,12 @@ void command_report_unknown(const struct program *program, const struct command_
 	else
 		fprintf(messages, "%s: no such command: %s\n", program->name,
 		        command_show_argument(typed.first).text);
+
+	const char *hint = find_hint(program, &typed);
+	if (hint) {
+		fprintf(messages, "Did you mean `%s`?\n", hint);
+		return;
+	}
 
 	char prefix[WORD_LENGTH_MAX + 1];
 	snprintf(prefix, sizeof prefix, "%s ", program->name);

@@ -53,6 +53,9 @@ static const struct program plain_program = {
 	.options = options,
 	.groups = groups,
 	.sections = sections,
+	.hints = (const struct command_hint[]){ { "rotor", "daemon rotor" },
+	                                        { "key rotor", "tool debug" },
+	                                        { NULL, NULL } },
 };
 
 static const char overview[] = "usage: tool COMMAND\n"
@@ -283,6 +286,16 @@ static void delete_is_not_taken_for_undelete(void)
 	CHECK_SUGGESTED("delete", "tool key destroy");
 }
 
+static void hint_wins_over_the_nearest_spelling(void)
+{
+	CHECK_SUGGESTED("rotor", "daemon rotor");
+	CHECK_SUGGESTED("rotor file", "daemon rotor");
+	CHECK_SUGGESTED("key rotor", "tool debug");
+
+	CHECK_SUGGESTED("rot", "tool key rotate");
+	CHECK_SUGGESTED("key rot", "tool key rotate");
+}
+
 static void word_near_no_visible_command_gets_the_place_of_the_list(void)
 {
 	CU_ASSERT_STRING_EQUAL(read_advice("frobnicate"), "`tool help` lists the commands.\n");
@@ -333,6 +346,7 @@ TESTS("command line", SAY(overview_has_headings_and_names_all_other_commands),
       SAY(typo_in_either_word_gets_the_nearest_command),
       SAY(swapped_plural_and_shortened_words_get_their_command),
       SAY(second_word_alone_gets_each_command_that_has_it), SAY(delete_is_not_taken_for_undelete),
+      SAY(hint_wins_over_the_nearest_spelling),
       SAY(word_near_no_visible_command_gets_the_place_of_the_list),
       SAY(mistyped_option_gets_the_nearest_visible_one_of_its_command),
       SAY(control_characters_are_escaped), SAY(huge_word_is_cut))
