@@ -329,6 +329,13 @@ static enum err create_own_authority(struct setup *setup)
 	if (err == ERR_OK && passphrase_file && !setup->authority.is_protected)
 		fprintf(stderr, "cratond: " AUTHORITY_UNENCRYPTED_FORMAT "\n",
 		        shell_word_quote(files->folder).text);
+
+	/* Before a restore, the operator usually means the old authority, and may have mistyped. */
+	if (err == ERR_OK && setup->options->is_settings_only)
+		fprintf(stderr,
+		        "cratond: %s held no authority, so a new one was made there; the "
+		        "certificates of an earlier cluster's clients will be refused\n",
+		        shell_word_quote(files->folder).text);
 	return err;
 }
 
