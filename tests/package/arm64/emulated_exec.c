@@ -1,8 +1,12 @@
 /* This library is preloaded into a program under qemu-user. A node starts its workers by running
  * its own file, which the kernel refuses without binfmt_misc. Such a call is repeated through the
- * script in CRATON_EMULATOR, so the tests change no setting of the machine. */
+ * script in CRATON_EMULATOR, so the tests change no setting of the machine.
+ *
+ * The library also gives the program the machine's root folder. */
 #include <errno.h>
 #include <limits.h>
+#include <linux/fcntl.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -53,6 +57,20 @@ EXPORTED int execve(const char *path, char *const arguments[], char *const envir
 EXPORTED int execv(const char *path, char *const arguments[])
 {
 	return execve(path, arguments, environ);
+}
+
+/* qemu-user's option -L replaces "/" with the folder of the arm64 libraries. A program that walks a
+ * path from there, as common/base/write does, would find none of the test's files. */
+int open64(const char *path, int flags, ...);
+EXPORTED int open64(const char *path, int flags, ...)
+{
+	va_list arguments;
+	va_start(arguments, flags);
+	unsigned mode = flags & (O_CREAT | __O_TMPFILE) ? va_arg(arguments, unsigned) : 0;
+	va_end(arguments);
+
+	const char *target = strcmp(path, "/") == 0 ? "/proc/self/root" : path;
+	return (int)syscall(SYS_openat, AT_FDCWD, target, flags, mode);
 }
 
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
