@@ -136,14 +136,24 @@ static void what_it_refuses_is_one_line_and_a_status(void)
 	refuses(ARGUMENTS("-c", conf), EX_CONFIG, "chmod");
 	house_write(&house, "pin", SOFTHSM_PIN "\n", 0600);
 	refuses(ARGUMENTS("-c", conf, "domain", "create"), EX_CONFIG, "SO PIN");
-	refuses(ARGUMENTS("-c", conf, "domain", "dance"), EX_USAGE,
-	        "enroll, admit, renew, replace, retire and show");
 	refuses(ARGUMENTS("-c", conf, "recover", "--copy", "--yes"), EX_USAGE,
 	        "--copy is an option of restore");
 	house_write(&house, "so-pin", SOFTHSM_SO_PIN "\n", 0600);
 	refuses(ARGUMENTS("-c", conf, "domain", "create", "--so-pin-file",
 	                  house_file(&house, "so-pin")),
 	        EX_TEMPFAIL, "in a domain already");
+}
+
+static void unknown_command_gets_the_place_of_the_list(void)
+{
+	struct child child;
+	start(&child, ARGUMENTS("domain", "dance"));
+	char *said = all_of(child.err);
+
+	CU_ASSERT_EQUAL(ended(&child), EX_USAGE);
+	CU_ASSERT_STRING_EQUAL(said, "cratond: no such command: domain dance\n"
+	                             "`cratond help domain` lists the commands.\n");
+	free(said);
 }
 
 static void settings_are_judged_without_starting_anything(void)
@@ -704,6 +714,7 @@ static void tear_down(void)
 }
 
 TESTS_WITH("node program", set_up, tear_down, SAY(what_it_refuses_is_one_line_and_a_status),
+           SAY(unknown_command_gets_the_place_of_the_list),
            SAY(settings_are_judged_without_starting_anything),
            SAY(a_cluster_secret_may_end_in_any_byte),
            SAY(it_starts_says_so_and_ends_well_when_told),
