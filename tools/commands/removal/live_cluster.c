@@ -11,9 +11,10 @@
 
 #define NODE_MS 3000 /* for each step of asking the node */
 
-/* The longest wait for the next report of every peer, and the pause between two requests. */
-#define REPORTS_WAIT_MS 5000
-#define REPORTS_PAUSE_MS 100
+/* A node measures its report every two seconds, and sends it up to half a second later. */
+#define REPORT_TRANSIT_MS 1000 /* after this time, a measured report has arrived */
+#define REPORTS_WAIT_MS 6000   /* the longest wait for a new report of every peer */
+#define REPORTS_PAUSE_MS 100   /* between two requests for the status */
 
 static void ask_node(const struct node_config *config, const struct id *cluster,
                      struct live_cluster *live)
@@ -35,47 +36,6 @@ static void ask_node(const struct node_config *config, const struct id *cluster,
 		live->status = live->reply->status;
 }
 
-static bool has_same_report(const Craton__PeerStatus *peer, const Craton__Status *earlier)
-{
-	for (size_t i = 0; i < earlier->n_peers; i++) {
-		const ProtobufCBinaryData *report = &earlier->peers[i]->vitals;
-		if (report->len && report->len == peer->vitals.len &&
-		    memcmp(report->data, peer->vitals.data, report->len) == 0)
-			return true;
-	}
-	return false;
-}
-
-static bool are_reports_newer(const Craton__Status *status, const Craton__Status *earlier)
-{
-	for (size_t i = 0; i < status->n_peers; i++)
-		if (status->peers[i]->connected && has_same_report(status->peers[i], earlier))
-			return false;
-	return true;
-}
-
-/* A peer reports only every few seconds. Its last report may be from before a `cratond join` that
- * has just ended on its host, so the next one counts. */
-static void ask_node_for_new_reports(const struct node_config *config, const struct id *cluster,
-                                     struct live_cluster *live)
-{
-	deadline_ms deadline = deadline_in(REPORTS_WAIT_MS);
-	struct live_cluster first = { .status = NULL };
-	ask_node(config, cluster, &first);
-
-	for (;;) {
-		ask_node(config, cluster, live);
-		if (!first.status || !live->status || deadline_passed(deadline) ||
-		    are_reports_newer(live->status, first.status))
-			break;
-
-		reply_free(live->reply);
-		*live = (struct live_cluster){ .status = NULL };
-		usleep(REPORTS_PAUSE_MS * 1000);
-	}
-	reply_free(first.reply);
-}
-
 static void ask_members(const struct id *cluster, struct live_cluster *live)
 {
 	static struct member_status answers[MEMBERS_MAX];
@@ -93,6 +53,11 @@ static void ask_members(const struct id *cluster, struct live_cluster *live)
 		answers[i].reply = NULL;
 	}
 	member_status_release(answers, count);
+
+	if (!live->status)
+		complain(&live->why, ERR_CLOSED,
+		         "no member of this cluster serves at the addresses in %s",
+		         live->admin.config.file);
 }
 
 static void try_settings(const char *file, const struct id *cluster, struct live_cluster *live)
@@ -102,12 +67,8 @@ static void try_settings(const char *file, const struct id *cluster, struct live
 
 	ask_members(cluster, live);
 	live->is_admin_open = live->status != NULL;
-	if (live->status)
-		return;
-
-	complain(&live->why, ERR_CLOSED, "no member of this cluster serves at the addresses in %s",
-	         file);
-	admin_close(&live->admin);
+	if (!live->status)
+		admin_close(&live->admin);
 }
 
 static struct path find_usual_settings(void)
@@ -144,7 +105,65 @@ void live_cluster_open(const struct node_config *config, const struct id *cluste
 	if (config->is_spare)
 		ask_as_administrator(config, cluster, out);
 	else
-		ask_node_for_new_reports(config, cluster, out);
+		ask_node(config, cluster, out);
+}
+
+static bool has_new_report(const Craton__PeerStatus *peer, const Craton__Status *earlier)
+{
+	for (size_t i = 0; i < earlier->n_peers; i++) {
+		const ProtobufCBinaryData *report = &earlier->peers[i]->vitals;
+		if (report->len && report->len == peer->vitals.len &&
+		    memcmp(report->data, peer->vitals.data, report->len) == 0)
+			return false;
+	}
+	return peer->vitals.len > 0;
+}
+
+static bool are_reports_newer(const Craton__Status *status, const Craton__Status *earlier)
+{
+	for (size_t i = 0; i < status->n_peers; i++)
+		if (status->peers[i]->connected && !has_new_report(status->peers[i], earlier))
+			return false;
+	return true;
+}
+
+static void ask_again(const struct node_config *config, const struct id *cluster,
+                      struct live_cluster *live)
+{
+	reply_free(live->reply);
+	live->reply = NULL;
+	live->status = NULL;
+
+	if (config->is_spare)
+		ask_members(cluster, live);
+	else
+		ask_node(config, cluster, live);
+}
+
+bool live_cluster_await_reports(const struct node_config *config, const struct id *cluster,
+                                struct live_cluster *live)
+{
+	deadline_ms deadline = deadline_in(REPORTS_WAIT_MS);
+	if (live->status->n_peers == 0)
+		return true;
+
+	/* Let the reports arrive that are on their way, so that they do not count as new. */
+	usleep(REPORT_TRANSIT_MS * 1000);
+	ask_again(config, cluster, live);
+	if (!live->status)
+		return false;
+
+	Craton__Reply *earlier = live->reply;
+	bool is_current;
+	live->reply = NULL;
+	do {
+		usleep(REPORTS_PAUSE_MS * 1000);
+		ask_again(config, cluster, live);
+		is_current = live->status && are_reports_newer(live->status, earlier->status);
+	} while (!is_current && !deadline_passed(deadline));
+
+	reply_free(earlier);
+	return is_current;
 }
 
 void live_cluster_close(struct live_cluster *live)

@@ -25,6 +25,13 @@ struct live_cluster {
 void live_cluster_open(const struct node_config *config, const struct id *cluster,
                        struct live_cluster *out);
 
+/* A status contains each peer's last report about itself, which may be seconds old. This function
+ * fetches the status again, until every connected peer's report was measured after the call began.
+ * Returns false if that is still not so after some seconds. live->status must be set, and is NULL
+ * afterwards if the cluster has stopped answering. */
+bool live_cluster_await_reports(const struct node_config *config, const struct id *cluster,
+                                struct live_cluster *live);
+
 void live_cluster_close(struct live_cluster *live);
 
 /* Returns true if the cluster has answered, and `id` is its present domain. */

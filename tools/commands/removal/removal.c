@@ -202,9 +202,24 @@ static void check_live_domain(const struct review_task *task)
 			hex_format(live->status->domain.data, DOMAIN_ID_SIZE).text));
 }
 
+/* A peer's last report may be from before a `cratond join` that has just ended on its host, and
+ * has found an old state there. */
+static void await_reports(const struct review_task *task)
+{
+	const struct removal *removal = task->removal;
+	struct live_cluster *live = &task->review->live;
+	if (!live->status || !retires_former(removal))
+		return;
+
+	if (!live_cluster_await_reports(removal->config, &removal->history->cluster, live))
+		note_unchecked(
+			task, path_format("the states on the host of a node whose report is late"));
+}
+
 static void check_retirement(struct review_task *task)
 {
 	bool is_spare = task->removal->config->is_spare;
+	await_reports(task);
 	if (is_spare)
 		check_live_domain(task);
 	if (!is_spare || !task->review->live.status)

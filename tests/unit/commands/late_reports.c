@@ -1,0 +1,108 @@
+/* `cratond domain retire` waits for reports that the peers have measured after it began. The node
+ * and the clock are fakes. */
+#include "tests/check.h"
+#include "tools/commands/removal/live_cluster.h"
+#include <unistd.h>
+
+#define NEVER INT64_MAX
+
+/* The times at which the only peer's reports reach the node. The command begins at time 0, and the
+ * reports with the bytes 'a' and 'b' were measured before that. */
+static struct arrivals {
+	int64_t a_ms, b_ms, new_ms;
+} arrivals;
+
+static int64_t now_ms;
+
+__typeof__(usleep) __wrap_usleep;
+int __wrap_usleep(useconds_t us)
+{
+	now_ms += us / 1000;
+	return 0;
+}
+
+__typeof__(deadline_in) __wrap_deadline_in;
+deadline_ms __wrap_deadline_in(int64_t ms)
+{
+	return now_ms + ms;
+}
+
+__typeof__(deadline_passed) __wrap_deadline_passed;
+bool __wrap_deadline_passed(deadline_ms deadline)
+{
+	return now_ms >= deadline;
+}
+
+/* Returns 0 if no report has arrived yet. */
+static uint8_t find_last_report(void)
+{
+	if (now_ms >= arrivals.new_ms)
+		return 'n';
+	if (now_ms >= arrivals.b_ms)
+		return 'b';
+	return now_ms >= arrivals.a_ms ? 'a' : 0;
+}
+
+__typeof__(local_call_run) __wrap_local_call_run;
+enum err __wrap_local_call_run(struct local_call *local, const Craton__Request *request,
+                               Craton__Reply **out)
+{
+	(void)local;
+	(void)request;
+	uint8_t report = find_last_report();
+	Craton__PeerStatus peer = CRATON__PEER_STATUS__INIT;
+	peer.connected = true;
+	peer.vitals = (ProtobufCBinaryData){ report ? 1 : 0, &report };
+
+	Craton__Status status = CRATON__STATUS__INIT;
+	status.in_contact = true;
+	status.peers = (Craton__PeerStatus *[]){ &peer };
+	status.n_peers = 1;
+
+	Craton__Reply reply = CRATON__REPLY__INIT;
+	reply.body_case = CRATON__REPLY__BODY_STATUS;
+	reply.status = &status;
+
+	uint8_t packed[512];
+	*out = reply_unpack(packed, craton__reply__pack(&reply, packed));
+	return ERR_OK;
+}
+
+/* Returns the report that the command goes on with, or 0 if it knows that it has no new one. */
+static uint8_t await_report(struct arrivals times)
+{
+	static struct live_cluster live;
+	const struct node_config config = { .name = "a", .listens_unix = true };
+	const struct id cluster = { 0 };
+	arrivals = times;
+	now_ms = 0;
+
+	live_cluster_open(&config, &cluster, &live);
+	uint8_t report = 0;
+	if (live_cluster_await_reports(&config, &cluster, &live)) {
+		const ProtobufCBinaryData *vitals = &live.status->peers[0]->vitals;
+		report = vitals->len ? vitals->data[0] : '?';
+	}
+	live_cluster_close(&live);
+	return report;
+}
+
+static void report_on_its_way_does_not_count_as_new(void)
+{
+	CHECK_EQUAL(await_report((struct arrivals){ -1500, 500, 2500 }), 'n');
+}
+
+static void first_report_of_a_new_peer_is_awaited(void)
+{
+	CHECK_EQUAL(await_report((struct arrivals){ NEVER, 500, 2500 }), 'n');
+	CHECK_EQUAL(await_report((struct arrivals){ NEVER, NEVER, 2500 }), 'n');
+}
+
+static void wait_for_a_silent_peer_fails(void)
+{
+	CHECK_EQUAL(await_report((struct arrivals){ -1500, NEVER, NEVER }), 0);
+	CHECK_EQUAL(await_report((struct arrivals){ NEVER, NEVER, NEVER }), 0);
+}
+
+TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
+      SAY(first_report_of_a_new_peer_is_awaited), SAY(wait_for_a_silent_peer_fails))
