@@ -417,7 +417,7 @@ RULE(FINDING_SPARE_IN_USE, "spare_in_use", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"token $1 is spare no longer, node $2 uses it",
 	"run `craton spare remove $1`")
 RULE(FINDING_SPARE_NEVER_CHECKED, "spare_check_due", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
-	"$1 has never passed a recorded check",
+	"$1 has no passed check on record",
 	CHECK_SPARE)
 RULE(FINDING_SPARE_CHECK_OLD, "spare_check_due", NOTE, TRAIT_NOT_DEV | TRAIT_CLAUSE,
 	"$1 last passed its check on $2",

@@ -46,7 +46,8 @@
 	      "cut, which can reveal them") \
 	VALUE(csr, "csr", "FILE", \
 	      "issue for the key of this certificate request; the key stays on its host") \
-	VALUE(date, "date", "TIME", "the day of the check; such as 2026-03-02; default: today") \
+	VALUE(date, "date", "TIME", \
+	      "the day of the check; such as 2026-03-02, or never; default: today") \
 	VALUE(domain, "domain", "ID", "the domain of the backup that the token has opened") \
 	VALUE(days, "days", "N", "how long the certificate is valid; default: 825") \
 	VALUE(dir, "dir", "DIR", \

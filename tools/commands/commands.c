@@ -133,6 +133,12 @@ static void check_spare(const struct options *options, const struct node_config 
 	domain_check_spare(config, &options->domain);
 }
 
+static void distrust_spare(const struct options *options)
+{
+	domain_withdraw_spare_check(options->setup.name, options->setup.spare_serial,
+	                            &options->domain);
+}
+
 /* It has taken the place of `craton spare create`, and so has that program's exit statuses. */
 static int run_create_spare(const struct options *options)
 {
@@ -142,10 +148,11 @@ static int run_create_spare(const struct options *options)
 	setup.spare_admin = options->domain.from;
 	if (!setup.name || !setup.dir || !setup.spare_domain || !options->domain.from)
 		return EX_USAGE;
-	return setup_run_spare(&setup, options->so_pin, options->domain.level, enrol_spare,
-	                       check_spare, options) == EX_OK
-	               ? EXIT_SUCCESS
-	               : EXIT_FAILURE;
+
+	const struct setup_spare_steps steps = { enrol_spare, check_spare, distrust_spare,
+		                                 options };
+	int status = setup_run_spare(&setup, options->so_pin, options->domain.level, &steps);
+	return status == EX_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 static int run_domain(const struct options *options)

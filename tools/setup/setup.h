@@ -97,13 +97,24 @@ typedef int setup_enrol_spare(const struct options *context, struct node_config 
 /* A callback that checks an enrolled spare token. config->token_pin holds its user PIN. */
 typedef void setup_check_spare(const struct options *context, const struct node_config *config);
 
+/* The steps of `craton spare create` that need the cluster. Each callback gets `context`. */
+struct setup_spare_steps {
+	setup_enrol_spare *enrol;
+	setup_check_spare *check;
+
+	/* Called in place of the other two if the cluster has the token on record, and the token
+	 * turns out to be unfit, for example because it has lost the domain keys. */
+	void (*distrust)(const struct options *context);
+
+	const struct options *context;
+};
+
 /* Sets up a spare token, which belongs to no node but holds the domain keys, under which the
- * cluster wraps all other keys. Writes the token's settings, and calls `enrol` with `context` to
- * get the domain keys, and then `check`. options->authority must be the folder with the
+ * cluster wraps all other keys. Writes the token's settings, and calls steps->enrol to get the
+ * domain keys, and then steps->check. options->authority must be the folder with the
  * administrator's files. Returns the command's exit status. Call this before any thread starts. */
 int setup_run_spare(const struct setup_options *options, struct so_pin_source *so_pin,
-                    enum domain_level level, setup_enrol_spare *enrol, setup_check_spare *check,
-                    const struct options *context);
+                    enum domain_level level, const struct setup_spare_steps *steps);
 
 /* Returns the path of the administrator's settings with which `craton spare create` last enrolled
  * the spare token of `config`, or an empty path. */

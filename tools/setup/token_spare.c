@@ -86,15 +86,23 @@ static enum err refuse_name(struct setup *setup)
 	                setup->name, setup->folder.text, setup->name);
 }
 
-/* A name that is on record is only for the same token, which has the present domain keys or gets
- * them beside former ones. */
-static enum err check_record(struct setup *setup)
+/* Returns true if the command has logged in to the token that the cluster has on record under this
+ * name. */
+static bool is_recorded_token(const struct setup *setup)
 {
+	const char *recorded = setup->options->spare_serial;
 	const CK_TOKEN_INFO *token = &setup->report.token;
 	struct path serial = path_format(
 		"%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber),
 		token->serialNumber);
-	if (strcmp(serial.text, setup->options->spare_serial) != 0)
+	return recorded && strcmp(serial.text, recorded) == 0;
+}
+
+/* A name that is on record is only for the same token, which has the present domain keys or gets
+ * them beside former ones. */
+static enum err check_record(struct setup *setup)
+{
+	if (!is_recorded_token(setup))
 		return refuse_name(setup);
 	if (setup->has_domain)
 		return ERR_OK;
@@ -148,8 +156,7 @@ static enum err export_token(struct setup *setup)
 }
 
 int setup_run_spare(const struct setup_options *options, struct so_pin_source *so_pin,
-                    enum domain_level level, setup_enrol_spare *enrol, setup_check_spare *check,
-                    const struct options *context)
+                    enum domain_level level, const struct setup_spare_steps *steps)
 {
 	static setup_step *const prepare[] = { check_name,
 		                               setup_take_token_settings,
@@ -168,12 +175,14 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 	for (setup_step *const *step = prepare; err == ERR_OK && *step; step++)
 		err = (*step)(&setup);
 	int status = exit_report(err, &setup.complaint);
+	if (err != ERR_OK && is_recorded_token(&setup))
+		steps->distrust(steps->context);
 
 	bool is_unchanged = options->spare_serial && !options->is_record_outdated &&
 	                    setup.is_enrolled;
 	if (status == EX_OK && !is_unchanged)
-		status = enrol(context, &setup.config, setup.level,
-		               setup.is_enrolled ? &setup.report.token : NULL);
+		status = steps->enrol(steps->context, &setup.config, setup.level,
+		                      setup.is_enrolled ? &setup.report.token : NULL);
 	if (status == EX_OK)
 		status = exit_report(setup_finish(&setup), &setup.complaint);
 	if (status == EX_OK && is_unchanged)
@@ -186,7 +195,7 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 		       "them, apart from the token and the backups.\n",
 		       setup.name, setup.file.text);
 	if (status == EX_OK)
-		check(context, &setup.config);
+		steps->check(steps->context, &setup.config);
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
 	json_put_bool(json_result(), "changed", !is_unchanged || setup.has_changed_softhsm);

@@ -149,6 +149,9 @@ void audit_spare_set(struct audit *audit)
 	else if (token && token->passed_ms)
 		log_audit(audit, "record spare token check name=%s serial=%s", token->name,
 		          token->serial);
+	else if (token && token->enrolled_ms)
+		log_audit(audit, "withdraw spare token check name=%s serial=%s", token->name,
+		          token->serial);
 	else
 		log_audit(audit, "add spare token name=%s serial=%s", token ? token->name : "",
 		          token ? token->serial : "");

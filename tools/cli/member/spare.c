@@ -87,9 +87,13 @@ ADMIN_COMMAND(spare_add_run)(struct admin *admin, const struct options *options,
 	                "domain show` shows them");
 }
 
-/* NULL: today. */
+/* A `text` of NULL means today. "never" gives 0, which withdraws the record of a check. */
 static enum err parse_day(const char *text, int64_t *day_ms, struct complaint *complaint)
 {
+	*day_ms = 0;
+	if (text && strcmp(text, "never") == 0)
+		return ERR_OK;
+
 	enum err err = selection_parse_time("date", text ? text : "today", day_ms, complaint);
 	*day_ms -= *day_ms % DAY_MS;
 	if (err == ERR_OK && (*day_ms <= 0 || *day_ms > clock_wall_ms() + DAY_MS))
@@ -123,7 +127,14 @@ static enum err record_check(struct admin *admin, const Craton__Status *body,
 		                token.name, token.serial);
 	enum err err = parse_day(options->date, &token.passed_ms, complaint);
 	json_put_signed(json_result(), "passed_ms", token.passed_ms);
-	return err == ERR_OK ? spare_set(admin, &token, false, complaint) : err;
+	if (err != ERR_OK)
+		return err;
+
+	/* A spare of an earlier domain counts as unchecked already. A record without a check would
+	 * tell the cluster that this spare was enrolled again. */
+	if (!token.passed_ms && token.needs_enrolment)
+		return ERR_OK;
+	return spare_set(admin, &token, false, complaint);
 }
 
 static enum err compare_domain(const struct cluster_view *view, const char *checked,

@@ -88,9 +88,14 @@ int domain_pair_register(const char *name, const CK_TOKEN_INFO *token,
                          const struct domain_options *options);
 
 /* Tests that the spare token of `config` opens a new backup of the cluster of options->from, and
- * records that there. The user PIN is config->token_pin. A failure is only a warning, because the
- * token is enrolled all the same. The function forks, so the process must have no threads. */
+ * records the result there. The user PIN is config->token_pin. A failure is only a warning, because
+ * the token is enrolled all the same. The function forks, so the process must have no threads. */
 void domain_check_spare(const struct node_config *config, const struct domain_options *options);
+
+/* Makes the cluster of options->from forget that the spare token `name` has ever passed its check.
+ * Prints a warning if that fails. */
+void domain_withdraw_spare_check(const char *name, const char *serial,
+                                 const struct domain_options *options);
 
 /* Runs `cratond domain VERB`, and returns the exit status. `verb` is the word from the command
  * line, such as "create". `config` must have been read by node_config_load_token. The command uses

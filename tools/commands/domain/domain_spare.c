@@ -28,42 +28,58 @@ static enum err fetch_backup(struct domain_invocation *task)
 	return ERR_OK;
 }
 
-/* Returns the token's information in `info`, and the backup's domain in `id`. */
-static enum err verify_backup(struct domain_invocation *task, CK_TOKEN_INFO *info,
+/* Returns the backup's domain in `id`. */
+static enum err verify_backup(struct domain_invocation *task, struct token *token,
                               struct hex_text *id)
 {
-	struct token *token = NULL;
 	struct domain *domain = NULL;
 	uint8_t hash[SHA256_SIZE];
-	enum err err = token_open(&task->token, &token, &task->complaint);
+	enum err err = backup_open_domain(token, task->backup, &domain, &task->complaint);
 	if (err != ERR_OK)
 		return err;
 
-	*info = token_info(token);
-	err = backup_open_domain(token, task->backup, &domain, &task->complaint);
-	if (err == ERR_OK) {
-		*id = hex_format(domain_id(domain), DOMAIN_ID_SIZE);
-		err = backup_verify(domain, task->backup, "the backup", hash, &task->complaint);
-		domain_close(domain);
-	}
-	token_close(token);
+	*id = hex_format(domain_id(domain), DOMAIN_ID_SIZE);
+	err = backup_verify(domain, task->backup, "the backup", hash, &task->complaint);
+	domain_close(domain);
 	return err;
+}
+
+void domain_withdraw_spare_check(const char *name, const char *serial,
+                                 const struct domain_options *options)
+{
+	const char *argv[] = { "craton",   "-c",   options->from, "spare", "passed", name,
+		               "--serial", serial, "--date",      "never", NULL };
+	fflush(stdout);
+	if (domain_run_craton(argv, STDERR_FILENO) != 0)
+		fprintf(stderr,
+		        "cratond: warning: status may still show an earlier check of %s as "
+		        "passed\n",
+		        name);
 }
 
 static enum err check_and_record(struct domain_invocation *task)
 {
-	CK_TOKEN_INFO info;
-	struct hex_text id;
+	struct token *token = NULL;
 	enum err err = fetch_backup(task);
 	if (err == ERR_OK)
-		err = verify_backup(task, &info, &id);
-	if (err == ERR_OK)
-		err = backup_trial_run(task->config, &task->token, task->backup, "the backup",
-		                       &task->complaint);
+		err = token_open(&task->token, &token, &task->complaint);
 	if (err != ERR_OK)
 		return err;
 
+	CK_TOKEN_INFO info = token_info(token);
 	struct path serial = path_format("%s", TOKEN_TEXT(info.serialNumber));
+	struct hex_text id;
+	err = verify_backup(task, token, &id);
+	token_close(token);
+
+	if (err == ERR_OK)
+		err = backup_trial_run(task->config, &task->token, task->backup, "the backup",
+		                       &task->complaint);
+	if (err != ERR_OK) {
+		domain_withdraw_spare_check(task->config->name, serial.text, task->options);
+		return err;
+	}
+
 	const char *argv[] = { "craton",   "-c",        task->options->from,
 		               "spare",    "passed",    task->config->name,
 		               "--serial", serial.text, "--domain",
