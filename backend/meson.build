@@ -17,7 +17,7 @@ backend_domain_lib = static_library('backend-domain',
   'domain/ceremony.c', 'domain/creation.c', 'domain/domain.c', 'domain/domain_check.c', 'domain/domain_keys.c', 'domain/domain_pair.c', 'domain/enrolment.c', 'domain/enrolment_export.c', 'domain/mac_sessions.c',
   'domain/disclosure_test.c', 'domain/exposure.c', 'domain/key_trials.c', 'domain/domain_renew.c', 'domain/own_objects.c',
   'domain/domain_mac.c', 'domain/domain_label.c', 'domain/domain_list.c', 'domain/domain_search.c', 'domain/storage_test.c', 'domain/successor.c', 'domain/successor_adopted.c', 'domain/template.c',
-  include_directories: top, dependencies: backend_token_dep)
+  include_directories: top, dependencies: backend_token_dep, c_args: lightly_optimised)
 backend_domain_dep = declare_dependency(link_with: backend_domain_lib, include_directories: top, dependencies: backend_token_dep)
 # The applications' keys: made, sealed, loaded and used.
 backend_key_lib = static_library('backend-key',

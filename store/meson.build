@@ -9,7 +9,7 @@ events_pb = custom_target('events.pb-c',
   input: 'events.proto', output: ['events.pb-c.c', 'events.pb-c.h'],
   command: [protoc_c, '--c_out=' + meson.project_build_root(), '-I', meson.project_source_root(), meson.current_source_dir() / 'events.proto'])
 events_pb_lib = static_library('events-pb', events_pb, craton_pb[1], include_directories: top,
-  c_args: ['-w'], dependencies: protobuf_c)
+  c_args: ['-w', lightly_optimised], dependencies: protobuf_c)
 events_pb_dep = declare_dependency(link_with: events_pb_lib, sources: events_pb[1],
   include_directories: top, dependencies: craton_pb_dep)
 
@@ -41,7 +41,7 @@ store_approval_lib = static_library('store-approval',
   'approval/approvers.c', 'approval/certificate_words.c', 'approval/key_words.c',
   'approval/member_words.c', 'approval/slot_words.c', 'approval/state.c', 'approval/votes.c',
   'approval/member_keys.c', 'approval/words.c',
-  dependencies: store_records_dep)
+  dependencies: store_records_dep, c_args: lightly_optimised)
 store_approval_dep = declare_dependency(link_with: store_approval_lib,
   dependencies: store_records_dep)
 
