@@ -4,6 +4,7 @@
 #include "common/pki/authority.h"
 #include <errno.h>
 #include <pwd.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

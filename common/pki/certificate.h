@@ -10,7 +10,7 @@
 #include "common/pki/key.h"
 #include "common/cryptoki/key/key_forms.h"
 #include "common/wire/transport/tls.h"
-#include <openssl/x509.h>
+#include <openssl/types.h>
 
 /* The largest size of a file or text with certificates, in bytes. */
 #define PKI_CERTIFICATES_SIZE_MAX (1 << 20)

@@ -9,7 +9,7 @@
 #include "common/base/crypto/digest.h"
 #include "common/base/err.h"
 #include "common/base/secret.h"
-#include <openssl/evp.h>
+#include <openssl/types.h>
 
 /* The longest passphrase, in bytes. The openssl command has the same limit. */
 #define PKI_PASSPHRASE_SIZE_MAX 1023

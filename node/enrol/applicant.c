@@ -8,6 +8,7 @@
 #include "common/messages/bytes.h"
 #include "common/token/choice.h"
 #include <inttypes.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

@@ -2,6 +2,7 @@
 #include "node/tls/tls_files.h"
 #include "common/pki/csr.h"
 #include <openssl/err.h>
+#include <openssl/x509.h>
 #include <stdio.h>
 
 /* ---- Keys */

@@ -2,6 +2,7 @@
 #include "common/base/file_stamp.h"
 #include "common/base/log/log.h"
 #include "common/wire/transport/peer_certificate.h"
+#include <openssl/evp.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,7 @@
 /* A KMIP server's clients.pem. Removing one certificate must leave the others as they were. */
 #include "tests/fuzz/fuzz.h"
 #include "tools/kmip/client_file.h"
+#include <openssl/x509.h>
 #include <string.h>
 
 static void compare_with_text(const struct client_file *file, const struct buf *text,

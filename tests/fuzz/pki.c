@@ -3,6 +3,7 @@
 #include "common/pki/csr.h"
 #include "tests/fuzz/fuzz.h"
 #include <assert.h>
+#include <openssl/x509.h>
 #include <string.h>
 
 static void check_certificates(pki_certificates *chain, const pki_certificates *authorities)

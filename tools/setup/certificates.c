@@ -14,6 +14,7 @@
 #include "common/token/choice.h"
 #include <errno.h>
 #include <glob.h>
+#include <openssl/evp.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>

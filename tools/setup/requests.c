@@ -5,6 +5,7 @@
 #include "tools/setup/setup_private.h"
 #include "common/status/vitals.h"
 #include "common/wire/transport/peer_certificate.h"
+#include <openssl/x509.h>
 
 #define STATUS_MS 3000
 #define MUTATION_MS 20000

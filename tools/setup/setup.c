@@ -10,6 +10,7 @@
 #include "store/cluster/cluster_setting.h"
 #include "common/pki/authority_note.h"
 #include <errno.h>
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -7,6 +7,7 @@
 #include "common/pki/renewal_request.h"
 #include "store/cluster/certificates.h"
 #include "store/cluster/renewals.h"
+#include <openssl/x509.h>
 #include <string.h>
 
 #define REFUSE(context, ...) context_fail(context, CRATON__FAULT__FAULT_REFUSED, __VA_ARGS__)

@@ -8,6 +8,7 @@
 #include "tests/fault/power/command_scenario.h"
 #include "tests/support/reserved_port.h"
 #include "tests/unit/cli/fake_renewal.h"
+#include <openssl/x509.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -9,6 +9,7 @@
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
 #include "tests/unit/cli/runner.h"
+#include <openssl/evp.h>
 #include <sys/wait.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <linux/magic.h>
+#include <openssl/x509.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>

@@ -12,6 +12,7 @@
 #include "tools/cli/install/client_archive.h"
 #include "tools/cli/install/install_private.h"
 #include <fcntl.h>
+#include <openssl/evp.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>

@@ -5,6 +5,7 @@
 #include "tests/unit/cli/key_case.h"
 #include "tools/cli/key/module/session.h"
 #include <limits.h>
+#include <openssl/x509.h>
 #include <sys/stat.h>
 
 /* a.key, with the certificates a.pem and, from a day earlier, earlier.pem; and other.key with

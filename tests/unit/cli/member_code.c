@@ -11,6 +11,7 @@
 #include "tests/support/fake_node.h"
 #include "tests/support/stepped_clock.h"
 #include <fcntl.h>
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>

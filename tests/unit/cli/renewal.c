@@ -10,6 +10,7 @@
 #include "tests/unit/cli/runner.h"
 #include "common/messages/bytes.h"
 #include "common/wire/transport/identity.h"
+#include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

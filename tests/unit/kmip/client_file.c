@@ -3,6 +3,7 @@
 #include "common/base/text/format.h"
 #include "common/pki/authority.h"
 #include "tests/check.h"
+#include <openssl/x509.h>
 
 static struct buf text = { .size_max = PKI_CERTIFICATES_SIZE_MAX };
 static struct client_file file;

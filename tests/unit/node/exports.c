@@ -14,6 +14,7 @@
 #include "common/pki/authority.h"
 #include "store/audit.h"
 #include "tests/unit/node/asks.h"
+#include <openssl/x509.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -5,6 +5,7 @@
 #include "store/parts.h"
 #include "store/cluster/renewals.h"
 #include "tests/unit/node/doors.h"
+#include <openssl/evp.h>
 
 #define DONE CRATON__FAULT__FAULT_NONE
 #define REFUSED CRATON__FAULT__FAULT_REFUSED

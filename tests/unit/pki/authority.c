@@ -4,6 +4,7 @@
 #include "common/base/array.h"
 #include "common/pki/csr.h"
 #include "tests/check.h"
+#include <openssl/x509.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>

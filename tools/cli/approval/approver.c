@@ -9,6 +9,7 @@
 #include "common/wire/transport/identity.h"
 #include "common/wire/transport/peer_certificate.h"
 #include <inttypes.h>
+#include <openssl/x509.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -10,6 +10,7 @@
 #include "common/messages/bytes.h"
 #include "common/wire/transport/identity.h"
 #include <errno.h>
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -8,6 +8,7 @@
 #include "tools/cli/certificate/issue.h"
 #include "tools/cli/credentials/records.h"
 #include "tools/cli/tar.h"
+#include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -4,6 +4,7 @@
 #include "tools/cli/credentials/records.h"
 #include "tools/cli/certificate/renew_private.h"
 #include "common/pki/csr.h"
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -5,6 +5,7 @@
 #include "common/pki/renewal_request.h"
 #include "common/status/render.h"
 #include "common/wire/transport/identity.h"
+#include <openssl/x509.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>

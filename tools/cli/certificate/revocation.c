@@ -2,6 +2,7 @@
 #include "common/pki/certificate.h"
 #include "common/wire/transport/identity.h"
 #include <openssl/crypto.h>
+#include <openssl/x509.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

@@ -8,6 +8,7 @@
 #include "tools/cli/member/member.h"
 #include "common/pki/certificate.h"
 #include "common/wire/transport/identity.h"
+#include <openssl/x509.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>

@@ -10,6 +10,7 @@
 #include "common/pki/authority.h"
 #include "common/wire/transport/tls.h"
 #include "common/cryptoki/mechanism/disclosure.h"
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 

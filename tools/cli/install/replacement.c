@@ -3,6 +3,7 @@
 #include "common/pki/authority_change.h"
 #include "tools/cli/certificate/renew_files.h"
 #include "tools/cli/install/install_private.h"
+#include <openssl/x509.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -2,6 +2,7 @@
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
 #include "tools/kmip/kmip_private.h"
+#include <string.h>
 
 struct path kmip_advise_command(const char *conf, const char *words)
 {

@@ -5,6 +5,7 @@
 #include "tools/kmip/setup/expiry.h"
 #include "tools/kmip/setup/setup_private.h"
 #include <ctype.h>
+#include <openssl/x509.h>
 
 #define FINGERPRINT_DIGITS_MIN 8
 

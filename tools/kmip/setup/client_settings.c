@@ -3,6 +3,7 @@
 #include "common/base/text/shell_word.h"
 #include "tools/kmip/setup/advice.h"
 #include "tools/kmip/setup/setup_private.h"
+#include <string.h>
 #include <unistd.h>
 
 /* Puts `escape` before each of the `special` characters in `text`. */

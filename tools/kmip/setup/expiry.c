@@ -6,6 +6,7 @@
 #include "common/base/text/shell_word.h"
 #include "common/wire/client_config.h"
 #include "tools/kmip/setup/advice.h"
+#include <openssl/x509.h>
 
 #define DAY_MS (INT64_C(24) * 3600 * 1000)
 #define LOOK_EVERY_MS 1000

@@ -6,6 +6,9 @@
 #include "tools/kmip/object_commands.h"
 #include "tools/kmip/setup/expiry.h"
 #include "tools/kmip/setup/setup_private.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 /* Returns NULL if the search of this process applies. The service cannot read root's home. */
 static const char *find_service_settings(const struct kmip_setup *setup, struct path *installed)

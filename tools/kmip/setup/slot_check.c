@@ -8,6 +8,7 @@
 #include "tools/loader/loader.h"
 #include <errno.h>
 #include <grp.h>
+#include <string.h>
 #include <unistd.h>
 
 /* ---- the slot's other clients */

@@ -3,6 +3,7 @@
 #include "tools/kmip/setup/setup_private.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/x509.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
