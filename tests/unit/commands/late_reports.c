@@ -13,6 +13,7 @@ static struct arrivals {
 } arrivals;
 
 static int64_t now_ms;
+static int64_t node_stops_ms = NEVER;
 
 __typeof__(usleep) __wrap_usleep;
 int __wrap_usleep(useconds_t us)
@@ -49,6 +50,9 @@ enum err __wrap_local_call_run(struct local_call *local, const Craton__Request *
 {
 	(void)local;
 	(void)request;
+	if (now_ms >= node_stops_ms)
+		return ERR_CLOSED;
+
 	uint8_t report = find_last_report();
 	Craton__PeerStatus peer = CRATON__PEER_STATUS__INIT;
 	peer.connected = true;
@@ -79,7 +83,9 @@ static uint8_t await_report(struct arrivals times)
 
 	live_cluster_open(&config, &cluster, &live);
 	uint8_t report = 0;
-	if (live_cluster_await_reports(&config, &cluster, &live)) {
+	bool is_current = live_cluster_await_reports(&config, &cluster, &live);
+	CU_ASSERT_PTR_NOT_NULL_FATAL(live.status);
+	if (is_current) {
 		const ProtobufCBinaryData *vitals = &live.status->peers[0]->vitals;
 		report = vitals->len ? vitals->data[0] : '?';
 	}
@@ -104,5 +110,13 @@ static void wait_for_a_silent_peer_fails(void)
 	CHECK_EQUAL(await_report((struct arrivals){ NEVER, NEVER, NEVER }), 0);
 }
 
+static void last_status_stays_if_the_node_stops(void)
+{
+	for (node_stops_ms = 500; node_stops_ms <= 1500; node_stops_ms += 1000)
+		CHECK_EQUAL(await_report((struct arrivals){ -1500, 500, 2500 }), 0);
+	node_stops_ms = NEVER;
+}
+
 TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
-      SAY(first_report_of_a_new_peer_is_awaited), SAY(wait_for_a_silent_peer_fails))
+      SAY(first_report_of_a_new_peer_is_awaited), SAY(wait_for_a_silent_peer_fails),
+      SAY(last_status_stays_if_the_node_stops))

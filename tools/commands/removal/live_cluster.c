@@ -12,52 +12,63 @@
 #define NODE_MS 3000 /* for each step of asking the node */
 
 /* A node measures its report every two seconds, and sends it up to half a second later. */
-#define REPORT_TRANSIT_MS 1000 /* after this time, a measured report has arrived */
+#define REPORT_TRANSIT_MS 1000 /* the longest time from measuring a report to its arrival */
 #define REPORTS_WAIT_MS 6000   /* the longest wait for a new report of every peer */
 #define REPORTS_PAUSE_MS 100   /* between two requests for the status */
 
-static void ask_node(const struct node_config *config, const struct id *cluster,
-                     struct live_cluster *live)
+/* Returns a reply with a status, or NULL with the reason in `why`. */
+static Craton__Reply *ask_node(const struct node_config *config, const struct id *cluster,
+                               struct complaint *why)
 {
+	Craton__Reply *reply = NULL;
 	struct local_call local = { .socket = &config->unix_listen,
 		                    .program = "cratond domain retire",
 		                    .connect_ms = NODE_MS,
 		                    .reply_ms = NODE_MS };
-	bool has_replied = config->listens_unix && local_call_run(&local, REQUEST_FOR(status, NULL),
-	                                                          &live->reply) == ERR_OK;
+	bool has_replied = config->listens_unix &&
+	                   local_call_run(&local, REQUEST_FOR(status, NULL), &reply) == ERR_OK;
 
-	if (!has_replied || !live->reply->status || !id_equal(&local.cluster, cluster))
-		complain(&live->why, ERR_CLOSED, "node %s does not answer on a Unix socket",
-		         config->name);
-	else if (!live->reply->status->in_contact)
-		complain(&live->why, ERR_CLOSED, "node %s has no contact with a majority",
-		         config->name);
+	if (!has_replied || !reply->status || !id_equal(&local.cluster, cluster))
+		complain(why, ERR_CLOSED, "node %s does not answer on a Unix socket", config->name);
+	else if (!reply->status->in_contact)
+		complain(why, ERR_CLOSED, "node %s has no contact with a majority", config->name);
 	else
-		live->status = live->reply->status;
+		return reply;
+
+	reply_free(reply);
+	return NULL;
 }
 
-static void ask_members(const struct id *cluster, struct live_cluster *live)
+/* Returns the reply of the first member that serves, or NULL. */
+static Craton__Reply *ask_members(struct admin *admin, const struct id *cluster)
 {
 	static struct member_status answers[MEMBERS_MAX];
-	size_t count = live->admin.config.member_count;
-	member_status_fetch(&live->admin, answers);
+	Craton__Reply *reply = NULL;
+	size_t count = admin->config.member_count;
+	member_status_fetch(admin, answers);
 
-	for (size_t i = 0; i < count && !live->status; i++) {
+	for (size_t i = 0; i < count && !reply; i++) {
 		const Craton__Status *status = member_status(&answers[i]);
 		if (!member_is_serving(&answers[i]) || !id_equal(&answers[i].cluster, cluster) ||
 		    !view_names_domain(status))
 			continue;
 
-		live->status = status;
-		live->reply = answers[i].reply;
+		reply = answers[i].reply;
 		answers[i].reply = NULL;
 	}
 	member_status_release(answers, count);
+	return reply;
+}
 
-	if (!live->status)
-		complain(&live->why, ERR_CLOSED,
-		         "no member of this cluster serves at the addresses in %s",
-		         live->admin.config.file);
+/* A `reply` of NULL leaves the last status in place. */
+static void take_reply(struct live_cluster *live, Craton__Reply *reply)
+{
+	if (!reply)
+		return;
+
+	reply_free(live->reply);
+	live->reply = reply;
+	live->status = reply->status;
 }
 
 static void try_settings(const char *file, const struct id *cluster, struct live_cluster *live)
@@ -65,10 +76,14 @@ static void try_settings(const char *file, const struct id *cluster, struct live
 	if (admin_open(file, IDENTITY_ADMIN, &live->admin, &live->why) != ERR_OK)
 		return;
 
-	ask_members(cluster, live);
+	take_reply(live, ask_members(&live->admin, cluster));
 	live->is_admin_open = live->status != NULL;
-	if (!live->status)
-		admin_close(&live->admin);
+	if (live->status)
+		return;
+
+	complain(&live->why, ERR_CLOSED, "no member of this cluster serves at the addresses in %s",
+	         file);
+	admin_close(&live->admin);
 }
 
 static struct path find_usual_settings(void)
@@ -105,18 +120,22 @@ void live_cluster_open(const struct node_config *config, const struct id *cluste
 	if (config->is_spare)
 		ask_as_administrator(config, cluster, out);
 	else
-		ask_node(config, cluster, out);
+		take_reply(out, ask_node(config, cluster, &out->why));
 }
 
 static bool has_new_report(const Craton__PeerStatus *peer, const Craton__Status *earlier)
 {
+	const ProtobufCBinaryData *now = &peer->vitals;
+	if (!now->len)
+		return false;
+
 	for (size_t i = 0; i < earlier->n_peers; i++) {
-		const ProtobufCBinaryData *report = &earlier->peers[i]->vitals;
-		if (report->len && report->len == peer->vitals.len &&
-		    memcmp(report->data, peer->vitals.data, report->len) == 0)
-			return false;
+		const ProtobufCBinaryData *before = &earlier->peers[i]->vitals;
+		if (strcmp(earlier->peers[i]->name, peer->name) == 0)
+			return before->len != now->len ||
+			       memcmp(before->data, now->data, now->len) != 0;
 	}
-	return peer->vitals.len > 0;
+	return false;
 }
 
 static bool are_reports_newer(const Craton__Status *status, const Craton__Status *earlier)
@@ -127,17 +146,12 @@ static bool are_reports_newer(const Craton__Status *status, const Craton__Status
 	return true;
 }
 
-static void ask_again(const struct node_config *config, const struct id *cluster,
-                      struct live_cluster *live)
+static Craton__Reply *ask_again(const struct node_config *config, const struct id *cluster,
+                                struct live_cluster *live)
 {
-	reply_free(live->reply);
-	live->reply = NULL;
-	live->status = NULL;
-
 	if (config->is_spare)
-		ask_members(cluster, live);
-	else
-		ask_node(config, cluster, live);
+		return ask_members(&live->admin, cluster);
+	return ask_node(config, cluster, &live->why);
 }
 
 bool live_cluster_await_reports(const struct node_config *config, const struct id *cluster,
@@ -149,18 +163,21 @@ bool live_cluster_await_reports(const struct node_config *config, const struct i
 
 	/* Let the reports arrive that are on their way, so that they do not count as new. */
 	usleep(REPORT_TRANSIT_MS * 1000);
-	ask_again(config, cluster, live);
-	if (!live->status)
-		return false;
 
-	Craton__Reply *earlier = live->reply;
-	bool is_current;
-	live->reply = NULL;
-	do {
-		usleep(REPORTS_PAUSE_MS * 1000);
-		ask_again(config, cluster, live);
-		is_current = live->status && are_reports_newer(live->status, earlier->status);
-	} while (!is_current && !deadline_passed(deadline));
+	Craton__Reply *earlier = NULL;
+	bool is_current = false;
+	while (!is_current && !deadline_passed(deadline)) {
+		Craton__Reply *reply = ask_again(config, cluster, live);
+		if (!earlier) {
+			earlier = reply;
+		} else if (reply) {
+			is_current = are_reports_newer(reply->status, earlier->status);
+			take_reply(live, reply);
+		}
+
+		if (!is_current)
+			usleep(REPORTS_PAUSE_MS * 1000);
+	}
 
 	reply_free(earlier);
 	return is_current;

@@ -26,9 +26,9 @@ void live_cluster_open(const struct node_config *config, const struct id *cluste
                        struct live_cluster *out);
 
 /* A status contains each peer's last report about itself, which may be seconds old. This function
- * fetches the status again, until every connected peer's report was measured after the call began.
- * Returns false if that is still not so after some seconds. live->status must be set, and is NULL
- * afterwards if the cluster has stopped answering. */
+ * replaces live->status, which must not be NULL, until every connected peer has sent a new report.
+ * Returns false if that is still not so after some seconds. If the cluster stops answering, its
+ * last status stays. */
 bool live_cluster_await_reports(const struct node_config *config, const struct id *cluster,
                                 struct live_cluster *live);
 

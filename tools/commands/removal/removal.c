@@ -202,8 +202,8 @@ static void check_live_domain(const struct review_task *task)
 			hex_format(live->status->domain.data, DOMAIN_ID_SIZE).text));
 }
 
-/* A peer's last report may be from before a `cratond join` that has just ended on its host, and
- * has found an old state there. */
+/* A `cratond join` may just have found an old state on a peer's host, after that peer's last
+ * report. */
 static void await_reports(const struct review_task *task)
 {
 	const struct removal *removal = task->removal;
@@ -212,8 +212,8 @@ static void await_reports(const struct review_task *task)
 		return;
 
 	if (!live_cluster_await_reports(removal->config, &removal->history->cluster, live))
-		note_unchecked(
-			task, path_format("the states on the host of a node whose report is late"));
+		note_unchecked(task, path_format("the newest states on other hosts, because not "
+		                                 "every node has sent a new report"));
 }
 
 static void check_retirement(struct review_task *task)
