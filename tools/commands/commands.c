@@ -133,7 +133,7 @@ static void check_spare(const struct options *options, const struct node_config 
 	domain_check_spare(config, &options->domain);
 }
 
-static void distrust_spare(const struct options *options)
+static void withdraw_spare_check(const struct options *options)
 {
 	domain_withdraw_spare_check(options->setup.name, options->setup.spare_serial,
 	                            &options->domain);
@@ -149,7 +149,7 @@ static int run_create_spare(const struct options *options)
 	if (!setup.name || !setup.dir || !setup.spare_domain || !options->domain.from)
 		return EX_USAGE;
 
-	const struct setup_spare_steps steps = { enrol_spare, check_spare, distrust_spare,
+	const struct setup_spare_steps steps = { enrol_spare, check_spare, withdraw_spare_check,
 		                                 options };
 	int status = setup_run_spare(&setup, options->so_pin, options->domain.level, &steps);
 	return status == EX_OK ? EXIT_SUCCESS : EXIT_FAILURE;

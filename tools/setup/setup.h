@@ -104,7 +104,7 @@ struct setup_spare_steps {
 
 	/* Called in place of the other two if the cluster has the token on record, and the token
 	 * turns out to be unfit, for example because it has lost the domain keys. */
-	void (*distrust)(const struct options *context);
+	void (*withdraw_check)(const struct options *context);
 
 	const struct options *context;
 };

@@ -174,6 +174,9 @@ struct setup {
 	 * setup_verify_spare found those of the cluster. */
 	bool has_domain, is_enrolled;
 
+	/* True if the token is a spare on the cluster's record, and has failed its examination. */
+	bool is_unfit_spare;
+
 	/* The results of the tests that have been run on the token so far. */
 	struct requirements_report report;
 

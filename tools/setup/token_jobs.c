@@ -370,7 +370,7 @@ static enum err inspect_token(struct token_job *job)
 	if (err == ERR_OK || err == ERR_NOT_FOUND)
 		err = read_cluster_record(job, &cluster);
 	else if (job->setup->is_spare)
-		read_cluster_record(job, &cluster); /* tells the caller which token has failed */
+		read_cluster_record(job, &cluster); /* only for the token's serial in the result */
 	if (err != ERR_OK || id_is_zero(&cluster))
 		return err;
 	cluster_record_text(&cluster, text);

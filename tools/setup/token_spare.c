@@ -95,7 +95,8 @@ static bool is_recorded_token(const struct setup *setup)
 	struct path serial = path_format(
 		"%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber),
 		token->serialNumber);
-	return recorded && strcmp(serial.text, recorded) == 0;
+	return recorded && (token->flags & CKF_TOKEN_INITIALIZED) &&
+	       strcmp(serial.text, recorded) == 0;
 }
 
 /* A name that is on record is only for the same token, which has the present domain keys or gets
@@ -132,6 +133,10 @@ static enum err prepare_token(struct setup *setup)
 		err = setup->has_domain ? setup_verify_spare(setup) : check_authority_token(setup);
 	if (err == ERR_OK && is_recorded)
 		err = check_record(setup);
+
+	/* With --new-domain the failure may be a mistyped SO PIN. */
+	setup->is_unfit_spare = err != ERR_OK && !setup->options->is_new_domain &&
+	                        is_recorded_token(setup);
 
 	/* An interrupted run may have stored the keys without syncing them. */
 	if (err == ERR_OK && setup->has_domain)
@@ -175,8 +180,8 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 	for (setup_step *const *step = prepare; err == ERR_OK && *step; step++)
 		err = (*step)(&setup);
 	int status = exit_report(err, &setup.complaint);
-	if (err != ERR_OK && is_recorded_token(&setup))
-		steps->distrust(steps->context);
+	if (setup.is_unfit_spare)
+		steps->withdraw_check(steps->context);
 
 	bool is_unchanged = options->spare_serial && !options->is_record_outdated &&
 	                    setup.is_enrolled;

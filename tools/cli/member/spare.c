@@ -52,6 +52,15 @@ ADMIN_COMMAND(spare_list_run)(struct admin *admin, const struct options *options
 	return err;
 }
 
+static void describe_in_json(const Craton__SpareToken *token, bool is_removed)
+{
+	json_put_text(json_result(), "name", token->name);
+	if (!is_removed) {
+		json_put_text(json_result(), "label", token->label);
+		json_put_text(json_result(), "serial", token->serial);
+	}
+}
+
 /* Tells the cluster of a spare token, or has it forget one. */
 static enum err spare_set(struct admin *admin, Craton__SpareToken *token, bool is_removed,
                           struct complaint *complaint)
@@ -59,11 +68,7 @@ static enum err spare_set(struct admin *admin, Craton__SpareToken *token, bool i
 	Craton__SpareSet body = CRATON__SPARE_SET__INIT;
 	body.token = token;
 	body.is_removed = is_removed;
-	json_put_text(json_result(), "name", token->name);
-	if (!is_removed) {
-		json_put_text(json_result(), "label", token->label);
-		json_put_text(json_result(), "serial", token->serial);
-	}
+	describe_in_json(token, is_removed);
 	return admin_mutate(admin, REQUEST_FOR(spare_set, &body), NULL, complaint);
 }
 
@@ -130,10 +135,13 @@ static enum err record_check(struct admin *admin, const Craton__Status *body,
 	if (err != ERR_OK)
 		return err;
 
-	/* A spare of an earlier domain counts as unchecked already. A record without a check would
-	 * tell the cluster that this spare was enrolled again. */
-	if (!token.passed_ms && token.needs_enrolment)
+	/* A spare that needs enrolment has no check that counts, and a record without a check would
+	 * clear its mark `needs_enrolment`. */
+	bool has_check = body->spares[at]->passed_ms && !token.needs_enrolment;
+	if (!token.passed_ms && !has_check) {
+		describe_in_json(&token, false);
 		return ERR_OK;
+	}
 	return spare_set(admin, &token, false, complaint);
 }
 
