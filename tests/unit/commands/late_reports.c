@@ -13,7 +13,7 @@ static struct arrivals {
 } arrivals;
 
 static int64_t now_ms;
-static int64_t node_stops_ms = NEVER;
+static int64_t node_stops_ms = NEVER, peer_is_lost_ms = NEVER;
 
 __typeof__(usleep) __wrap_usleep;
 int __wrap_usleep(useconds_t us)
@@ -55,7 +55,7 @@ enum err __wrap_local_call_run(struct local_call *local, const Craton__Request *
 
 	uint8_t report = find_last_report();
 	Craton__PeerStatus peer = CRATON__PEER_STATUS__INIT;
-	peer.connected = true;
+	peer.connected = now_ms < peer_is_lost_ms;
 	peer.vitals = (ProtobufCBinaryData){ report ? 1 : 0, &report };
 
 	Craton__Status status = CRATON__STATUS__INIT;
@@ -117,6 +117,14 @@ static void last_status_stays_if_the_node_stops(void)
 	node_stops_ms = NEVER;
 }
 
+static void peer_lost_during_the_wait_still_owes_its_report(void)
+{
+	peer_is_lost_ms = 5000;
+	CHECK_EQUAL(await_report((struct arrivals){ -1500, NEVER, NEVER }), 0);
+	peer_is_lost_ms = NEVER;
+}
+
 TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
       SAY(first_report_of_a_new_peer_is_awaited), SAY(wait_for_a_silent_peer_fails),
-      SAY(last_status_stays_if_the_node_stops))
+      SAY(last_status_stays_if_the_node_stops),
+      SAY(peer_lost_during_the_wait_still_owes_its_report))

@@ -123,27 +123,43 @@ void live_cluster_open(const struct node_config *config, const struct id *cluste
 		take_reply(out, ask_node(config, cluster, &out->why));
 }
 
-static bool has_new_report(const Craton__PeerStatus *peer, const Craton__Status *earlier)
+static const Craton__PeerStatus *find_peer(const Craton__Status *status, const char *name)
 {
-	const ProtobufCBinaryData *now = &peer->vitals;
-	if (!now->len)
-		return false;
+	for (size_t i = 0; i < status->n_peers; i++)
+		if (strcmp(status->peers[i]->name, name) == 0)
+			return status->peers[i];
+	return NULL;
+}
 
-	for (size_t i = 0; i < earlier->n_peers; i++) {
-		const ProtobufCBinaryData *before = &earlier->peers[i]->vitals;
-		if (strcmp(earlier->peers[i]->name, peer->name) == 0)
-			return before->len != now->len ||
-			       memcmp(before->data, now->data, now->len) != 0;
-	}
-	return false;
+/* A peer that has lost its connection during the wait still owes its report. */
+static bool owes_report(const Craton__PeerStatus *peer, const Craton__Status *earlier)
+{
+	const Craton__PeerStatus *before = find_peer(earlier, peer->name);
+	if (!before)
+		return peer->connected;
+	if (!peer->connected && !before->connected)
+		return false;
+	if (!peer->vitals.len)
+		return true;
+
+	return before->vitals.len == peer->vitals.len &&
+	       memcmp(before->vitals.data, peer->vitals.data, peer->vitals.len) == 0;
 }
 
 static bool are_reports_newer(const Craton__Status *status, const Craton__Status *earlier)
 {
 	for (size_t i = 0; i < status->n_peers; i++)
-		if (status->peers[i]->connected && !has_new_report(status->peers[i], earlier))
+		if (owes_report(status->peers[i], earlier))
 			return false;
 	return true;
+}
+
+static bool has_connected_peer(const Craton__Status *status)
+{
+	for (size_t i = 0; i < status->n_peers; i++)
+		if (status->peers[i]->connected)
+			return true;
+	return false;
 }
 
 static Craton__Reply *ask_again(const struct node_config *config, const struct id *cluster,
@@ -158,7 +174,7 @@ bool live_cluster_await_reports(const struct node_config *config, const struct i
                                 struct live_cluster *live)
 {
 	deadline_ms deadline = deadline_in(REPORTS_WAIT_MS);
-	if (live->status->n_peers == 0)
+	if (!has_connected_peer(live->status))
 		return true;
 
 	/* Let the reports arrive that are on their way, so that they do not count as new. */

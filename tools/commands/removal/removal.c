@@ -172,8 +172,14 @@ static void check_other_hosts(const struct review_task *task)
 
 	if (task->removal->config->is_spare)
 		check_member(task, live->status->node, &live->status->vitals);
-	for (size_t i = 0; i < live->status->n_peers; i++)
-		check_member(task, live->status->peers[i]->name, &live->status->peers[i]->vitals);
+	for (size_t i = 0; i < live->status->n_peers; i++) {
+		const Craton__PeerStatus *peer = live->status->peers[i];
+		check_member(task, peer->name, &peer->vitals);
+		if (!peer->connected && peer->vitals.len)
+			note_unchecked(task, path_format("the states on the host of %s since its "
+			                                 "last report, because it is not connected",
+			                                 peer->name));
+	}
 	note_unchecked(task, path_format("the states on hosts that have not joined again"));
 }
 
@@ -212,16 +218,19 @@ static void await_reports(const struct review_task *task)
 		return;
 
 	if (!live_cluster_await_reports(removal->config, &removal->history->cluster, live))
-		note_unchecked(task, path_format("the newest states on other hosts, because not "
-		                                 "every node has sent a new report"));
+		raise_objection(
+			task,
+			path_format("not every node has reported whether its host has an old state "
+		                    "that needs these domain keys; see `craton status`, and repeat "
+		                    "the command. If no host has such a state, add --force"));
 }
 
 static void check_retirement(struct review_task *task)
 {
 	bool is_spare = task->removal->config->is_spare;
-	await_reports(task);
 	if (is_spare)
 		check_live_domain(task);
+	await_reports(task);
 	if (!is_spare || !task->review->live.status)
 		check_host(task);
 	check_other_hosts(task);
