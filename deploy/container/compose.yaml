@@ -1,6 +1,6 @@
 # Three nodes with SoftHSM and a client, for trying things out (docs/containers.md).
 x-container: &container
-  image: localhost/craton:0.5.0
+  image: localhost/craton:0.6.0
   entrypoint: [craton-trial]
   read_only: true
   cap_drop: [ALL]

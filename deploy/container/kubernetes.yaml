@@ -101,7 +101,7 @@ spec:
                   matchLabels: {app.kubernetes.io/name: craton}
       initContainers:
         - name: prepare
-          image: &image localhost/craton:0.5.0
+          image: &image localhost/craton:0.6.0
           command: [craton-prepare-pod, --no-copying]
           env:
             - &pod-name {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
