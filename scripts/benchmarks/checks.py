@@ -137,7 +137,6 @@ def compare_verification(layers: Layers) -> str:
 
 
 def compare(ours: Layers, theirs: Layers, rounds: int) -> str:
-    other = theirs.craton("--version").split()[1]
     rows = compare_calls(ours, theirs, rounds)
 
     for layers in (theirs, ours):
@@ -146,7 +145,7 @@ def compare(ours: Layers, theirs: Layers, rounds: int) -> str:
     rows.append(compare_during_check(ours, theirs))
     theirs.destroy("many")
 
-    return tables.table(["one local member", "this build", other, "ratio", "goal"], rows) + "\n" + compare_verification(ours)
+    return tables.table(["one local member", "with the checks", "without", "ratio", "goal"], rows) + "\n" + compare_verification(ours)
 
 
 def measure(ours: Layers, rounds: int) -> str:
