@@ -266,10 +266,10 @@ struct domain *domain_new(struct token *token)
 	return NULL;
 }
 
-/* Stores the domain's id when the domain keys are first found. Later calls return ERR_REFUSED for
- * any other id, because the cluster's objects are wrapped under the keys that were found first. */
-static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
-                        struct complaint *complaint)
+/* Returns ERR_REFUSED if domain keys with another id were found earlier, because the cluster's
+ * objects are wrapped under those. */
+static enum err check_id(const struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
+                         struct complaint *complaint)
 {
 	if (domain->is_known && memcmp(id, domain->id, DOMAIN_ID_SIZE) != 0)
 		return complain(
@@ -277,10 +277,6 @@ static enum err take_id(struct domain *domain, const uint8_t id[DOMAIN_ID_SIZE],
 			"the token is in another domain now, or computed wrongly when the node "
 			"started: restart the node. If that does not help, stop it, and enrol the "
 			"token with `cratond -c FILE domain enroll --new-domain`");
-
-	if (!domain->is_known)
-		memcpy(domain->id, id, DOMAIN_ID_SIZE);
-	domain->is_known = true;
 	return ERR_OK;
 }
 
@@ -304,7 +300,7 @@ static CK_RV make_ticket_key(struct domain *domain, CK_SESSION_HANDLE session,
 }
 
 /* Makes `keys` the domain's keys, and reads its id and its RSA pair from the token. The caller has
- * checked the keys with domain_keys_check. */
+ * checked the keys with domain_keys_check. After a failure, the domain keeps its former keys. */
 static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session,
                           const struct domain_keys *keys, struct complaint *complaint)
 {
@@ -318,6 +314,10 @@ static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session,
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its domain key can't sign", rv);
 
+	enum err err = check_id(domain, id, complaint);
+	if (err != ERR_OK)
+		return err;
+
 	rv = domain_pair_find(module, session, keys->level, keys->number, &pair);
 	if (rv != CKR_OK)
 		return module_complain(module, complaint, "its objects can't be listed", rv);
@@ -327,7 +327,11 @@ static enum err take_keys(struct domain *domain, CK_SESSION_HANDLE session,
 	domain->number = keys->number;
 	domain->is_trusted = keys->is_trusted;
 	set_handles(domain, keys, &pair, token_generation(domain->token));
-	return take_id(domain, id, complaint);
+
+	if (!domain->is_known)
+		memcpy(domain->id, id, DOMAIN_ID_SIZE);
+	domain->is_known = true;
+	return ERR_OK;
 }
 
 /* Verifies that the token still has the domain keys, and that they give the domain's id. It

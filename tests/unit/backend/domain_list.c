@@ -238,6 +238,30 @@ static void node_keeps_its_domain_while_others_go(void)
 	CHECK_EQUAL(domain_create(&config, NULL, &complaint), ERR_BUSY);
 }
 
+static void refused_domain_does_not_replace_the_nodes_keys(void)
+{
+	make_tokens();
+	create_domains(NULL, 2);
+	struct token *token = open_token();
+	struct domain *domain = NULL;
+	CU_ASSERT_EQUAL_FATAL(domain_open_id(token, list.entries[1].id, &domain, &complaint),
+	                      ERR_OK);
+	int64_t pair_id = domain_pair_id(domain);
+	CHECK_EQUAL(domain_remove(token, &list.entries[1], &complaint), ERR_OK);
+
+	token_shut(token);
+	CHECK_EQUAL(domain_find(domain, &complaint), ERR_REFUSED);
+	token_admit(token);
+	CHECK_COMPLAINT("in another domain now");
+	CHECK_EQUAL(domain_number(domain), 2);
+	CHECK_EQUAL(domain_pair_id(domain), pair_id);
+
+	uint8_t mac[SHA256_SIZE];
+	CU_ASSERT_NOT_EQUAL(domain_mac(domain, "pin", &(struct bytes){ "1", 1 }, 1, mac), CKR_OK);
+	domain_close(domain);
+	token_close(token);
+}
+
 static CK_RV make_decrypting_key(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *out)
 {
 	CK_ULONG size = 32;
@@ -599,6 +623,7 @@ TESTS_WITH("backend: domain_list", NULL, remove_tokens,
            SAY(domain_without_its_pair_is_never_complete),
            SAY(repeated_creation_keeps_the_domain),
            SAY(node_keeps_its_domain_while_others_go),
+           SAY(refused_domain_does_not_replace_the_nodes_keys),
            SAY(start_does_not_read_the_owners_keys),
            SAY(stray_labels_neither_stop_nor_slow_a_node),
            SAY(token_that_would_decrypt_seals_gets_no_trusted_domain),
