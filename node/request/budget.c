@@ -103,8 +103,14 @@ bool budget_await(struct budget_claim *claim, size_t size, deadline_ms deadline)
 	bool is_granted = check_room_locked(claim, size);
 	bool has_waited = false;
 	while (!is_granted && !claim->is_cancelled && !deadline_passed(deadline)) {
+		bool was_within_share = !claim->exceeds_share;
 		wait_until(&budget->changed, &budget->lock, deadline);
 		is_granted = check_room_locked(claim, size);
+
+		/* Other clients no longer wait behind this claim, and may have looked too early. */
+		if (was_within_share && claim->exceeds_share)
+			pthread_cond_broadcast(&budget->changed);
+
 		has_waited = true;
 		deadline = progress_extend_deadline(progress, deadline, patience_ms);
 	}
@@ -127,8 +133,11 @@ bool budget_extend(struct budget_claim *claim, size_t size)
 
 	pthread_mutex_lock(&claim->budget->lock);
 	bool is_granted = check_room_locked(claim, size);
-	if (is_granted)
+	if (is_granted) {
+		/* The claim may leave the part for medium claims, or fill its client's share. */
 		set_size_locked(claim, size);
+		pthread_cond_broadcast(&claim->budget->changed);
+	}
 	pthread_mutex_unlock(&claim->budget->lock);
 	return is_granted;
 }

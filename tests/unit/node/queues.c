@@ -193,6 +193,78 @@ static void large_requests_wait_only_while_memory_is_released(void)
 	budget_finish(&budget);
 }
 
+struct waiter {
+	struct budget_claim claim;
+	size_t size;
+	atomic_bool is_granted;
+	pthread_t thread;
+};
+
+static void *await_memory(void *context)
+{
+	struct waiter *waiter = context;
+	waiter->is_granted = budget_await(&waiter->claim, waiter->size, deadline_in(TIMEOUT_MS));
+	return NULL;
+}
+
+static void start_waiter(struct waiter *waiter)
+{
+	CU_ASSERT_EQUAL_FATAL(pthread_create(&waiter->thread, NULL, await_memory, waiter), 0);
+	stepped_clock_settle();
+	CU_ASSERT_FALSE(waiter->is_granted);
+}
+
+static void end_waiter(struct waiter *waiter)
+{
+	budget_cancel(&waiter->claim);
+	AWAIT_THREAD(waiter->thread, NULL);
+}
+
+/* The budget has 4 MiB for medium claims, and 2 MiB of them for each client. */
+static void waiter_gets_the_room_of_a_claim_that_becomes_large(void)
+{
+	struct frame_budget budget;
+	struct budget_claim growing = { .budget = &budget, .client = 1 };
+	struct budget_claim other = { .budget = &budget, .client = 2 };
+	struct waiter waiter = { .claim = { .budget = &budget, .client = 3 }, .size = 1u << 20 };
+	budget_init(&budget, BUDGET_SIZE);
+	CU_ASSERT_TRUE(budget_await(&growing, 2u << 20, deadline_in(0)));
+	CU_ASSERT_TRUE(budget_await(&other, 2u << 20, deadline_in(0)));
+	start_waiter(&waiter);
+
+	CU_ASSERT_TRUE(budget_extend(&growing, 3u << 20));
+	stepped_clock_settle();
+	CU_ASSERT_TRUE(waiter.is_granted);
+
+	end_waiter(&waiter);
+	budget_finish(&budget);
+}
+
+static void waiter_overtakes_a_client_that_has_grown_beyond_its_share(void)
+{
+	struct frame_budget budget;
+	struct budget_claim growing = { .budget = &budget, .client = 1 };
+	struct budget_claim others[] = { { .budget = &budget, .client = 2 },
+		                         { .budget = &budget, .client = 3 } };
+	struct waiter first = { .claim = { .budget = &budget, .client = 1 }, .size = 1536u << 10 };
+	struct waiter second = { .claim = { .budget = &budget, .client = 4 }, .size = 256u << 10 };
+	budget_init(&budget, BUDGET_SIZE);
+	CU_ASSERT_TRUE(budget_await(&growing, 256u << 10, deadline_in(0)));
+	for (size_t i = 0; i < COUNT(others); i++)
+		CU_ASSERT_TRUE(budget_await(&others[i], 1280u << 10, deadline_in(0)));
+	start_waiter(&first);
+	start_waiter(&second);
+
+	CU_ASSERT_TRUE(budget_extend(&growing, 768u << 10));
+	stepped_clock_settle();
+	CU_ASSERT_FALSE(first.is_granted);
+	CU_ASSERT_TRUE(second.is_granted);
+
+	end_waiter(&first);
+	end_waiter(&second);
+	budget_finish(&budget);
+}
+
 /* ---- the stop */
 
 static struct id generate_mac_key(void)
@@ -289,5 +361,7 @@ static void stop_serves_open_operations_until_its_limit(void)
 TESTS_WITH("node queues", NULL, the_end, SAY(logins_wait_only_while_their_queue_advances),
            SAY(smaller_requests_do_not_overtake_a_large_one),
            SAY(large_requests_wait_only_while_memory_is_released),
+           SAY(waiter_gets_the_room_of_a_claim_that_becomes_large),
+           SAY(waiter_overtakes_a_client_that_has_grown_beyond_its_share),
            SAY(waiting_request_gets_heartbeats_only_while_the_token_ends_calls),
            SAY(stop_serves_open_operations_until_its_limit))
