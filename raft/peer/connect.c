@@ -184,12 +184,15 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 
 	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit, sizeof limit);
 	setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
-	note_socket(peer, fd, false);
 
 	/* greeting_open closes `fd` on failure, so peer_interrupt could find it closed or reused.
 	 * peer_interrupt therefore gets a duplicate, which stays open until note_no_socket has
 	 * withdrawn it. */
 	int held = dup(fd);
+	if (held < 0) {
+		close(fd);
+		return ERR_IO;
+	}
 	note_socket(peer, held, false);
 
 	if (peers->is_stopping) {
@@ -224,8 +227,7 @@ static enum err greet(struct peer *peer, const struct broken_connection *broken,
 		note_socket(peer, held, true);
 	} else {
 		note_no_socket(peer);
-		if (held >= 0)
-			close(held);
+		close(held);
 	}
 	return err;
 }
@@ -281,8 +283,7 @@ static void serve_connection(struct peer *peer, struct greeted *with,
 	int held = peer->fd;
 	pthread_mutex_unlock(&peer->lock);
 	note_no_socket(peer);
-	if (held >= 0)
-		close(held);
+	close(held);
 
 	if (!peer->peers->is_stopping) {
 		log_info("raft", "peer connection ended id=%llu name=%s err=%s",

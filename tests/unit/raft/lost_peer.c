@@ -5,6 +5,8 @@
 #include "tests/check.h"
 #include "tests/unit/raft/cluster.h"
 #include "common/wire/transport/socket.h"
+#include <errno.h>
+#include <unistd.h>
 
 #define BEFORE_TIMEOUT_MS 800 /* of the stepped clock */
 
@@ -34,6 +36,21 @@ enum err __wrap_address_connect(const struct address *address, deadline_ms deadl
 {
 	pass_lock(&resolve_lock);
 	return __real_address_connect(address, deadline, fd);
+}
+
+static struct peer *_Atomic peer_without_descriptors;
+static atomic_uint failed_duplicates;
+
+__typeof__(dup) __real_dup, __wrap_dup;
+int __wrap_dup(int fd)
+{
+	const struct peer *peer = peer_without_descriptors;
+	if (!peer || !pthread_equal(peer->thread, pthread_self()))
+		return __real_dup(fd);
+
+	failed_duplicates++;
+	errno = EMFILE;
+	return -1;
 }
 
 /* A message's second byte is its kind. */
@@ -150,7 +167,34 @@ static void queued_message_is_not_sent_to_a_node_that_went_back(void)
 	}
 }
 
+static bool is_connected(struct peer *peer)
+{
+	pthread_mutex_lock(&peer->lock);
+	bool has_connection = peer->is_connected;
+	pthread_mutex_unlock(&peer->lock);
+	return has_connection;
+}
+
+/* Without the duplicate of its socket, peer_interrupt could not end the connection. */
+static void connection_that_cannot_be_interrupted_is_not_used(void)
+{
+	struct node *leader = start_cluster(LEASE_RETURN_LEVEL);
+	struct consensus *follower = cluster_follower(&cluster)->consensus;
+	struct peer *peer = peers_find(follower->peers, node_status(leader).self.id);
+	peer_without_descriptors = peer;
+	peer_interrupt(peer);
+
+	AWAIT_EXPIRING("an attempt to connect", failed_duplicates > 0);
+	AWAIT_EXPIRING("that attempt to end", failed_duplicates > 1 || is_connected(peer));
+	CU_ASSERT_FALSE(is_connected(peer));
+
+	peer_without_descriptors = NULL;
+	AWAIT_EXPIRING("a new connection", is_connected(peer));
+	cluster_finish(&cluster);
+}
+
 TESTS("lost peers", SAY(reconnect_waits_for_no_name_server_and_no_other_address),
       SAY(leader_is_lost_when_a_new_process_accepts_the_reconnect),
       SAY(lease_is_returned_only_to_a_leader_that_knows_the_message),
-      SAY(queued_message_is_not_sent_to_a_node_that_went_back))
+      SAY(queued_message_is_not_sent_to_a_node_that_went_back),
+      SAY(connection_that_cannot_be_interrupted_is_not_used))
