@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define LIST_ATTEMPTS_MAX 8
+
 #define NAMES_SIZE 320
 
 struct token_tally {
@@ -23,6 +25,7 @@ size_t token_text_size(const CK_UTF8CHAR *text, size_t size)
 CK_RV token_list_slots(const CK_FUNCTION_LIST *p11, CK_SLOT_ID **slots, CK_ULONG *count)
 {
 	CK_RV rv;
+	unsigned attempts = 0;
 	*slots = NULL;
 
 	/* A token may be plugged in between the two calls. */
@@ -37,7 +40,7 @@ CK_RV token_list_slots(const CK_FUNCTION_LIST *p11, CK_SLOT_ID **slots, CK_ULONG
 		if (!*slots)
 			return CKR_HOST_MEMORY;
 		rv = p11->C_GetSlotList(CK_TRUE, *slots, count);
-	} while (rv == CKR_BUFFER_TOO_SMALL);
+	} while (rv == CKR_BUFFER_TOO_SMALL && ++attempts < LIST_ATTEMPTS_MAX);
 	return rv;
 }
 

@@ -1,4 +1,5 @@
 /* Opening a token: what can't be opened is told of in one actionable line. */
+#include "common/token/choice.h"
 #include "tests/unit/backend/house.h"
 #include <string.h>
 
@@ -90,9 +91,39 @@ static void an_empty_folder_of_tokens_is_explained(void)
 	softhsm_stop(&softhsm);
 }
 
+static unsigned short_lists;
+
+/* The count is too small `short_lists` times. */
+static CK_RV list_growing_slots(CK_BBOOL has_token, CK_SLOT_ID *slots, CK_ULONG *count)
+{
+	(void)has_token;
+	*count = 1;
+	if (!slots || !short_lists)
+		return CKR_OK;
+
+	short_lists--;
+	return CKR_BUFFER_TOO_SMALL;
+}
+
+static void growing_slot_list_is_read_again_but_not_for_ever(void)
+{
+	const CK_FUNCTION_LIST module = { .C_GetSlotList = list_growing_slots };
+	CK_SLOT_ID *slots;
+	CK_ULONG count;
+
+	short_lists = 2;
+	CHECK_EQUAL(token_list_slots(&module, &slots, &count), CKR_OK);
+	free(slots);
+
+	short_lists = 1000;
+	CHECK_EQUAL(token_list_slots(&module, &slots, &count), CKR_BUFFER_TOO_SMALL);
+	free(slots);
+}
+
 TESTS("backend: token",
       SAY(a_module_that_is_not_there_is_named),
       SAY(a_uri_must_mean_one_token),
       SAY(a_pin_does_not_belong_in_a_uri_and_is_not_repeated),
       SAY(a_wrong_pin_is_tried_once),
-      SAY(an_empty_folder_of_tokens_is_explained))
+      SAY(an_empty_folder_of_tokens_is_explained),
+      SAY(growing_slot_list_is_read_again_but_not_for_ever))

@@ -257,6 +257,28 @@ static void version_that_is_renamed_while_it_is_read_is_still_found(void)
 	CU_ASSERT_PTR_NULL(fake_slot->next_label);
 }
 
+/* The module fails in the end, so that a command that would repeat for ever does not hang. */
+static CK_RV read_oversized_label(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object,
+                                  CK_ATTRIBUTE *template, CK_ULONG count)
+{
+	static unsigned calls;
+	if (++calls > 1000)
+		return CKR_DEVICE_ERROR;
+
+	CK_RV rv = fake_slot_defaults.C_GetAttributeValue(session, object, template, count);
+	for (CK_ULONG i = 0; i < count; i++)
+		if (template[i].type == CKA_LABEL && !template[i].pValue)
+			template[i].ulValueLen = ATTRIBUTE_SIZE_MAX + 1;
+	return rv;
+}
+
+static void oversized_attribute_is_not_read_for_ever(void)
+{
+	begin_with_backup();
+	fake_slot_functions.C_GetAttributeValue = read_oversized_label;
+	runner_check("key retire master", 1, "cannot be read: PKCS#11 code 0x150");
+}
+
 static void marked_key_is_not_rotated(void)
 {
 	begin_with_backup();
@@ -344,4 +366,5 @@ TESTS_WITH("cli key versions", NULL, end_case,
            SAY(fixed_namesake_stops_a_revert_before_any_change),
            SAY(reverted_version_wraps_and_later_ones_still_unwrap),
            SAY(first_rotation_asks_on_a_terminal),
-           SAY(version_that_is_renamed_while_it_is_read_is_still_found))
+           SAY(version_that_is_renamed_while_it_is_read_is_still_found),
+           SAY(oversized_attribute_is_not_read_for_ever))

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define READ_ATTEMPTS_MAX 8
+
 /* ---- for an administrator or auditor: pages of the inventory */
 
 static enum err fetch_page(struct catalog *catalog, Craton__InventoryRequest *body,
@@ -147,11 +149,17 @@ static CK_RV read_object(const struct key_session *session, struct key_object *o
 		                                   CKA_CRATON_RESIDENT,      CKA_CRATON_SCHEDULE,
 		                                   CKA_CRATON_ROTATE_AFTER };
 	char text[ID_TEXT_SIZE] = "";
-	CK_RV rv = CKR_BUFFER_TOO_SMALL;
-	/* A rotation may lengthen the label, or remove the schedule, after the sizes were read. */
-	while (rv == CKR_BUFFER_TOO_SMALL || rv == CKR_ATTRIBUTE_TYPE_INVALID)
+	CK_RV rv = CKR_OK;
+
+	/* A rotation may lengthen the label, or remove the schedule, after the sizes were read. But
+	 * an attribute above ATTRIBUTE_SIZE_MAX fails at every attempt. */
+	for (unsigned attempt = 0; attempt < READ_ATTEMPTS_MAX; attempt++) {
 		rv = key_session_read(session, object->handle, KEY_TEMPLATE(types),
 		                      &object->attributes);
+		if (rv != CKR_BUFFER_TOO_SMALL && rv != CKR_ATTRIBUTE_TYPE_INVALID)
+			break;
+	}
+
 	struct bytes unique_id = key_object_bytes(object, CKA_UNIQUE_ID);
 	if (unique_id.size < sizeof text)
 		memcpy(text, unique_id.data, unique_id.size);
