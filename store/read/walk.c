@@ -16,6 +16,24 @@ static enum err unpack_row(sqlite3_stmt *statement, struct walked_object *out)
 	return ERR_OK;
 }
 
+/* The objects of a removed slot are kept under its own number, so only the slot shows that they
+ * are destroyed. */
+static enum err mark_if_slot_is_removed(struct directory *directory, struct walked_object *walked)
+{
+	struct slot_record slot;
+	enum err err = directory_slot(directory, walked->object->slot, &slot);
+	if (err == ERR_NOT_FOUND) {
+		walked->is_destroyed = true;
+		return ERR_OK;
+	}
+
+	if (err != ERR_OK) {
+		craton__object__free_unpacked(walked->object, NULL);
+		walked->object = NULL;
+	}
+	return err;
+}
+
 enum err directory_walk_objects(struct directory *directory, uint64_t after,
                                 struct walked_object *out)
 {
@@ -31,7 +49,7 @@ enum err directory_walk_objects(struct directory *directory, uint64_t after,
 
 	sqlite3_reset(statement);
 	readers_return(directory->readers, reader);
-	return err;
+	return err == ERR_OK ? mark_if_slot_is_removed(directory, out) : err;
 }
 
 /* Reads the next row of the table `destroyed` after out->place. If that row is a destroyed slot

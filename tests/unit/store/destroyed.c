@@ -4,6 +4,7 @@
 #include "store/audit.h"
 #include "store/object/destroyed_private.h"
 #include "store/object/history.h"
+#include "store/read/walk.h"
 #include "store/slot/slot_access.h"
 #include "store/cluster/cluster_setting.h"
 #include "store/transfer/refounding.h"
@@ -712,6 +713,28 @@ static void backup_that_gives_a_slot_the_shelf_of_another_is_refused(void)
 	world_end(&world);
 }
 
+static bool is_first_object_walked_as_destroyed(void)
+{
+	struct walked_object walked;
+	CU_ASSERT_EQUAL_FATAL(directory_walk_objects(world.directory, 0, &walked), ERR_OK);
+	craton__object__free_unpacked(walked.object, NULL);
+	return walked.is_destroyed;
+}
+
+static void walk_marks_the_objects_of_removed_and_erased_slots(void)
+{
+	uint64_t (*const ways[])(void) = { remove_slot, initialise_slot };
+	for (size_t i = 0; i < COUNT(ways); i++) {
+		begin_with_period("1d");
+		create_objects(1, 1, "key");
+		CU_ASSERT_FALSE(is_first_object_walked_as_destroyed());
+
+		ways[i]();
+		CU_ASSERT_TRUE(is_first_object_walked_as_destroyed());
+		end_checked();
+	}
+}
+
 TESTS("store destroyed", SAY(destroyed_objects_vanish_and_come_back_together_with_their_history),
       SAY(repeated_destroy_request_does_not_destroy_an_undeleted_object),
       SAY(kept_objects_count_towards_the_quota_until_they_are_purged_or_expire),
@@ -733,5 +756,6 @@ TESTS("store destroyed", SAY(destroyed_objects_vanish_and_come_back_together_wit
       SAY(restore_without_a_period_keeps_what_is_kept_for_a_day),
       SAY(end_of_a_longer_period_leaves_the_period_of_a_restore),
       SAY(backup_with_an_impossible_destroyed_row_is_refused),
+      SAY(walk_marks_the_objects_of_removed_and_erased_slots),
       SAY(undelete_purge_and_expiry_are_recorded),
       SAY(backup_that_gives_a_slot_the_shelf_of_another_is_refused))
