@@ -29,8 +29,8 @@ static enum err visit_slots(struct database *database, slot_visitor *visit, void
 	}
 	sqlite3_reset(statement);
 
-	if (err == ERR_OK)
-		return ERR_DAMAGED;
+	if (err == ERR_OK) /* a row could not be unpacked */
+		return ERR_NO_MEMORY;
 	return err == ERR_NOT_FOUND ? ERR_OK : err;
 }
 

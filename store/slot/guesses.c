@@ -2,6 +2,7 @@
 #include "common/base/array.h"
 #include "store/events.pb-c.h"
 #include "common/messages/bytes.h"
+#include "common/messages/unpacking.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -223,9 +224,13 @@ enum err guesses_pack(const struct guesses *guesses, struct buf *out)
 enum err guesses_unpack(const struct bytes *packed, struct guesses *out)
 {
 	*out = (struct guesses){ .count = 0 };
-	Craton__Guesses *message = craton__guesses__unpack(NULL, packed->size, packed->data);
+
+	struct unpacking unpacking;
+	unpacking_begin(&unpacking, SIZE_MAX);
+	Craton__Guesses *message = craton__guesses__unpack(&unpacking.allocator, packed->size,
+	                                                   packed->data);
 	if (!message)
-		return ERR_DAMAGED;
+		return unpacking_failure(&unpacking) == ERR_NO_MEMORY ? ERR_NO_MEMORY : ERR_DAMAGED;
 
 	out->strangers_ms = message->strangers_ms;
 	bool is_good = message->n_list <= COUNT(out->list);

@@ -103,7 +103,9 @@ static enum err write_search(struct directory *directory, enum statement which, 
 	return err;
 }
 
-/* Reads a stored object's version and hash, and the object itself unless `object` is NULL. */
+/* Reads a stored object's version and hash, and the object itself unless `object` is NULL. Rows
+ * are checked when they are stored and when the file is opened, so unpacking one can fail only for
+ * lack of memory. */
 static enum err read_object(struct directory *directory, uint32_t slot, const struct id *id,
                             uint64_t *version, struct hash *hash, Craton__Object **object)
 {
@@ -118,7 +120,7 @@ static enum err read_object(struct directory *directory, uint32_t slot, const st
 
 	if (err == ERR_OK && object) {
 		*object = column_unpack(statement, 1, &craton__object__descriptor);
-		err = *object ? ERR_OK : ERR_DAMAGED;
+		err = *object ? ERR_OK : ERR_NO_MEMORY;
 	}
 
 	sqlite3_reset(statement);
@@ -253,7 +255,7 @@ static enum err read_slot(struct directory *directory, uint32_t slot, struct slo
 	if (err == ERR_OK && !column_exactly(statement, 1, hash->bytes, SHA256_SIZE))
 		err = ERR_DAMAGED;
 	if (err == ERR_OK && !slot_unpack_row(statement, out, access))
-		err = ERR_DAMAGED;
+		err = ERR_NO_MEMORY;
 
 	sqlite3_reset(statement);
 	return err;

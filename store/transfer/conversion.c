@@ -140,7 +140,7 @@ static enum err mark_spare_unenrolled(void *directory, const char *name, const s
 
 	Craton__SpareToken *spare = craton__spare_token__unpack(NULL, value->size, value->data);
 	if (!spare)
-		return ERR_DAMAGED;
+		return ERR_NO_MEMORY;
 
 	spare->needs_enrolment = true;
 	spare->passed_ms = 0;

@@ -174,7 +174,7 @@ static enum err outdate_check(void *directory, const char *name, const struct by
 
 	Craton__SpareToken *spare = craton__spare_token__unpack(NULL, value->size, value->data);
 	if (!spare)
-		return ERR_DAMAGED;
+		return ERR_NO_MEMORY;
 
 	spare->is_check_outdated = spare->passed_ms != 0;
 	enum err err = table_setting_write_message(directory, name, &spare->base);
