@@ -236,8 +236,7 @@ int64_t dispatch_patience_ms(const struct node *node, const Craton__Request *req
  * administrators. This replaces any body that the handler has begun. */
 static void name_waiting_act(Craton__Reply *reply, uint32_t act)
 {
-	if (reply->body_case != CRATON__REPLY__BODY__NOT_SET)
-		protobuf_c_message_free_unpacked((ProtobufCMessage *)reply->done, NULL);
+	reply_drop_body(reply);
 	if (REPLY_BODY(reply, WAITING_ACT, waiting_act))
 		reply->waiting_act->id = act;
 }
