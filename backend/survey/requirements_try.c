@@ -140,8 +140,13 @@ static void try_sessions(struct examination *exam, struct finding *finding)
 	const struct module *module = &exam->ceremony.module;
 	size_t wanted = exam->task->token->sessions_max, count = 0;
 	struct complaint why = { "" };
-	CK_RV rv = enter_token(exam, &why) == ERR_TOKEN ? CKR_DEVICE_ERROR : CKR_OK;
+	enum err err = enter_token(exam, &why);
+	if (!module_is_loaded(module)) {
+		note_err(finding, err, "", &why);
+		return;
+	}
 
+	CK_RV rv = err == ERR_TOKEN ? CKR_DEVICE_ERROR : CKR_OK;
 	if (wanted > SESSIONS_MAX)
 		wanted = SESSIONS_MAX;
 
@@ -211,6 +216,11 @@ static void try_key_wrap(struct examination *exam, struct finding *finding)
 	struct complaint why = { "" };
 	char name[32];
 	enum err err = enter_token(exam, &why);
+	if (!module_is_loaded(&exam->ceremony.module)) {
+		note_err(finding, err, "", &why);
+		return;
+	}
+
 	struct traits *traits = &exam->ceremony.module.traits;
 	CK_MECHANISM_TYPE own = err == ERR_CONFIG && !exam->config.wrap_mechanism
 	                                ? find_wrap_mechanism(&exam->ceremony, traits)
@@ -398,15 +408,14 @@ static CK_RV find_shortfall(const struct capabilities *found, const char *name)
 
 /* Sorts the names of the test keys into the report's lists `served` and `unserved`, each name once.
  * X25519 and X448 each have two entries in trial_keys(), one for each key type. Such a curve counts
- * as served if the token generates at least one of its entries, and neither entry has failed. */
+ * as served if one of its entries works. */
 static void sort_kinds(const struct capabilities *found, struct requirements_report *report)
 {
 	size_t count;
 	const struct trial_key *keys = trial_keys(&count);
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count && i < SAMPLE_KINDS_MAX; i++)
 		if (capabilities_find(found, keys[i].generation) &&
-		    find_shortfall(found, keys[i].name) == CKR_OK &&
-		    report->served_count < REPORT_KINDS_MAX &&
+		    found->shortfalls[i].why == CKR_OK && report->served_count < REPORT_KINDS_MAX &&
 		    !is_named(report->served, report->served_count, keys[i].name))
 			report->served[report->served_count++] = keys[i].name;
 

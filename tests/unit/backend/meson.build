@@ -23,6 +23,7 @@ unit_programs += { 'backend-clock': { 'needs': [backend_needs, stepped_clock_dep
   'channel_pool', 'pool_growth', 'pool_queue', 'preinit', 'sessions',
 ] } }
 foreach name, wrapped : {
+  'requirements': declare_dependency(link_args: '-Wl,--wrap=survey_open_and_run'),
   'survey_cache': declare_dependency(link_args: '-Wl,--wrap=file_read,--wrap=p11_kit_module_load'),
   'survey_worker': declare_dependency(link_args: '-Wl,--wrap=p11_kit_module_load', dependencies: stepped_clock_dep),
 }
