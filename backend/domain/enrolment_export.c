@@ -127,7 +127,7 @@ static CK_RV add_pair(struct ceremony *ceremony, CK_OBJECT_HANDLE transport,
 
 /* Wraps the domain keys, and with `takes_pair` also the RSA pair, under the transport key in `der`.
  * At protection level trusted only a trusted key can wrap the domain keys, so the SO logs in to
- * import the transport key. A failure to export the pair is only logged. */
+ * import the transport key. A token's failure to export the pair is only logged. */
 static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size, bool takes_pair,
                          struct buf *wrapped, struct complaint *complaint)
 {
@@ -165,7 +165,7 @@ static enum err admit_in(struct ceremony *ceremony, const void *der, size_t size
 		rv = add_pair(ceremony, transport, courier, &keys, wrapped);
 	if (rv != CKR_OK)
 		log_warn("backend", "domain RSA pair not exported rv=%s", answer_name(rv).text);
-	return ERR_OK;
+	return wrapped->failed ? complain(complaint, ERR_NO_MEMORY, "no memory") : ERR_OK;
 }
 
 /* Makes the ceremony use the domain `id`. Returns ERR_NOT_FOUND if the token does not hold it. */

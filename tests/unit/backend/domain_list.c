@@ -262,6 +262,32 @@ static void refused_domain_does_not_replace_the_nodes_keys(void)
 	token_close(token);
 }
 
+static void enrolment_fails_if_its_message_has_no_room_for_the_pair(void)
+{
+	make_tokens();
+	create_domains(NULL, 1);
+	struct token_config other = softhsm_config(&softhsm, 1);
+	struct enrolment *enrolment = NULL;
+	struct buf transport, whole, cut;
+	buf_init(&transport, ENROLMENT_SIZE_MAX);
+	buf_init(&whole, ENROLMENT_SIZE_MAX);
+	CHECK_EQUAL(enrolment_begin(&other, NULL, &enrolment, &transport, &complaint), ERR_OK);
+	enrolment_destroy(enrolment);
+
+	CHECK_EQUAL(domain_admit(&config, NULL, transport.data, transport.size, false, &whole,
+	                         &complaint),
+	            ERR_OK);
+	buf_init(&cut, whole.size);
+	CHECK_EQUAL(
+		domain_admit(&config, NULL, transport.data, transport.size, true, &cut, &complaint),
+		ERR_NO_MEMORY);
+	CHECK_EQUAL(cut.size, whole.size);
+
+	buf_finish(&transport);
+	buf_finish(&whole);
+	buf_finish(&cut);
+}
+
 static CK_RV make_decrypting_key(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE *out)
 {
 	CK_ULONG size = 32;
@@ -630,6 +656,7 @@ TESTS_WITH("backend: domain_list", NULL, remove_tokens,
            SAY(killed_removal_keeps_the_id),
            SAY(clearing_removes_every_domain),
            SAY(enrolment_adds_the_chosen_domain_once),
+           SAY(enrolment_fails_if_its_message_has_no_room_for_the_pair),
            SAY(adopted_keys_must_be_new_and_no_weaker),
            SAY(prefix_of_two_ids_chooses_neither),
            SAY(successor_needs_its_predecessor_and_a_free_higher_number),
