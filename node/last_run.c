@@ -82,6 +82,15 @@ static enum err save(const struct last_run *last_run)
 	return file_write(last_run->path.text, text, size, 0600);
 }
 
+static enum err save_or_complain(const struct last_run *last_run, struct complaint *complaint)
+{
+	enum err err = save(last_run);
+	if (err != ERR_OK)
+		complain(complaint, err, "%s cannot be written: %s", last_run->path.text,
+		         strerror(errno));
+	return err;
+}
+
 /* Parses the file's text, and returns false if it was altered. A record has only one encoding, so
  * the check encodes the parsed record again and compares the texts, including the HMAC. */
 static bool parse(const struct last_run *last_run, struct buf *text, struct record *out)
@@ -234,10 +243,7 @@ enum err last_run_begin(struct last_run *last_run, const struct run_count *count
 		record->votes = !wrong;
 		last_run->has_begun = true;
 
-		err = save(last_run);
-		if (err != ERR_OK)
-			complain(complaint, err, "%s cannot be written: %s", last_run->path.text,
-			         strerror(errno));
+		err = save_or_complain(last_run, complaint);
 	}
 	pthread_mutex_unlock(&last_run->lock);
 	return err;
@@ -277,15 +283,17 @@ static void save_or_say(const struct last_run *last_run)
 		         strerror(errno));
 }
 
-void last_run_note_log(struct last_run *last_run)
+enum err last_run_note_log(struct last_run *last_run, struct complaint *complaint)
 {
+	enum err err = ERR_OK;
 	pthread_mutex_lock(&last_run->lock);
 	struct file_identity log = identify(last_run->log_path.text);
 	if (!is_same(&log, &last_run->record.log)) {
 		last_run->record.log = log;
-		save_or_say(last_run);
+		err = save_or_complain(last_run, complaint);
 	}
 	pthread_mutex_unlock(&last_run->lock);
+	return err;
 }
 
 void last_run_votes_again(struct last_run *last_run)

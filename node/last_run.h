@@ -71,8 +71,9 @@ struct run_count last_run_count(struct last_run *last_run);
 
 /* Saves the inode and birth time of the Raft log's file, by which the next start can tell whether
  * the state folder was copied. Call this after consensus has started, because a node's first start
- * creates that file only then. */
-void last_run_note_log(struct last_run *last_run);
+ * creates that file only then. Returns an error if `last-run` cannot be written. The node must then
+ * stop, because a copy of its folder could pass for the original. */
+enum err last_run_note_log(struct last_run *last_run, struct complaint *complaint);
 
 /* Returns true if the state folder may be an outdated copy, so that the node must not vote. Call
  * this after last_run_begin. */

@@ -570,10 +570,11 @@ enum err node_start(struct node *node, struct complaint *complaint)
 	};
 
 	enum err err = consensus_start(&consensus, &node->consensus, complaint);
+	if (err == ERR_OK)
+		err = last_run_note_log(node->last_run, complaint);
 	if (err != ERR_OK)
 		return err;
 
-	last_run_note_log(node->last_run);
 	if (!scrub_start(node->scrub))
 		return complain(complaint, ERR_NO_MEMORY, "out of memory");
 

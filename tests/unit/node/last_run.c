@@ -135,7 +135,7 @@ static bool run(enum token_is token, enum end end)
 	}
 	bool has_forgotten = last_run_has_forgotten(last_run);
 	make_log();
-	last_run_note_log(last_run);
+	CHECK_EQUAL(last_run_note_log(last_run, &complaint), ERR_OK);
 	if (end == STOPPED)
 		last_run_end(last_run);
 	last_run_close(last_run);
@@ -279,6 +279,22 @@ static void death_at_any_step_accuses_nobody(void)
 	CU_ASSERT(deaths >= 2 * 2 * 8);
 }
 
+/* The file would keep the inode 0, with which the next start takes any log for its own. */
+static void first_start_fails_if_its_log_cannot_be_recorded(void)
+{
+	struct last_run *last_run;
+	struct complaint complaint = { "" };
+	begin();
+	CU_ASSERT_EQUAL_FATAL(last_run_open(folder, secret, true, &last_run, &complaint), ERR_OK);
+	CHECK_EQUAL(last_run_begin(last_run, NULL, &complaint), ERR_OK);
+	make_log();
+
+	shell("rm '%s/last-run' && mkdir '%s/last-run'", folder, folder);
+	CHECK_EQUAL(last_run_note_log(last_run, &complaint), ERR_IO);
+	CU_ASSERT_PTR_NOT_NULL(strstr(complaint.text, "last-run cannot be written"));
+	last_run_close(last_run);
+}
+
 static void tear_down(void)
 {
 	shell("rm -rf '%s'%s", top, "");
@@ -291,4 +307,5 @@ TESTS_WITH("node: last run", set_up, tear_down, SAY(its_own_folder_is_known_howe
            SAY(a_folder_may_be_moved_after_a_clean_stop),
            SAY(one_copied_from_a_running_node_has_forgotten), SAY(another_token_accuses_nobody),
            SAY(a_folder_of_a_program_that_did_not_count_goes_on),
-           SAY(a_file_that_was_altered_is_not_believed), SAY(death_at_any_step_accuses_nobody))
+           SAY(a_file_that_was_altered_is_not_believed), SAY(death_at_any_step_accuses_nobody),
+           SAY(first_start_fails_if_its_log_cannot_be_recorded))
