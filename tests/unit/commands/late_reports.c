@@ -1,7 +1,9 @@
 /* `cratond domain retire` waits for reports that the peers have measured after it began. The node
  * and the clock are fakes. */
 #include "tests/check.h"
-#include "tools/commands/removal/live_cluster.h"
+#include "tools/commands/removal/host_states.h"
+#include "tools/commands/removal/removal.h"
+#include "tools/commands/replace/old_states.h"
 #include <unistd.h>
 
 #define NEVER INT64_MAX
@@ -12,7 +14,7 @@ static struct arrivals {
 	int64_t a_ms, b_ms, new_ms;
 } arrivals;
 
-static int64_t now_ms;
+static int64_t now_ms, request_ms;
 static int64_t node_stops_ms = NEVER, peer_is_lost_ms = NEVER;
 
 __typeof__(usleep) __wrap_usleep;
@@ -69,7 +71,22 @@ enum err __wrap_local_call_run(struct local_call *local, const Craton__Request *
 
 	uint8_t packed[512];
 	*out = reply_unpack(packed, craton__reply__pack(&reply, packed));
+	now_ms += request_ms;
 	return ERR_OK;
+}
+
+/* This host has no old states. */
+__typeof__(old_states_warn) __wrap_old_states_warn;
+size_t __wrap_old_states_warn(const struct node_config *config, struct buf *lines)
+{
+	(void)config, (void)lines;
+	return 0;
+}
+
+__typeof__(host_visit_states) __wrap_host_visit_states;
+void __wrap_host_visit_states(const struct node_config *own, const struct host_visitor *visitor)
+{
+	(void)own, (void)visitor;
 }
 
 /* Returns the report that the command goes on with, or 0 if it knows that it has no new one. */
@@ -124,7 +141,59 @@ static void peer_lost_during_the_wait_still_owes_its_report(void)
 	peer_is_lost_ms = NEVER;
 }
 
+static void slow_request_does_not_use_up_the_wait(void)
+{
+	request_ms = 6000;
+	CHECK_EQUAL(await_report((struct arrivals){ -1500, 6500, 8500 }), 'n');
+	request_ms = 0;
+}
+
+/* Returns the objection to retiring the cluster's former domain. --force must override it. */
+static struct complaint review_retirement(struct arrivals times)
+{
+	static struct removal_review review;
+	static const struct domain_list retired = { .entries = { { .has_id = true, .id = { 1 } } },
+		                                    .count = 1 };
+	const struct node_config config = { .name = "a", .listens_unix = true };
+	struct former_domain former = { .id = { 1 } };
+	const struct domain_history history = { .present = { 2 }, .formers = { &former, 1 } };
+	arrivals = times;
+	now_ms = 0;
+
+	removal_review(
+		&(struct removal){ .config = &config, .history = &history, .retired = &retired },
+		&review);
+	CU_ASSERT_FALSE(review.is_final);
+	struct complaint objection = review.objection;
+	removal_finish_review(&review);
+	return objection;
+}
+
+static void retirement_is_refused_while_a_connected_peer_is_silent(void)
+{
+	struct complaint objection = review_retirement((struct arrivals){ -1500, NEVER, NEVER });
+	CU_ASSERT_PTR_NOT_NULL(strstr(objection.text, "not every node has reported"));
+}
+
+/* The fake report has no count of old states, and neither has one of release 0.5.0. */
+static void retirement_accepts_a_new_report_without_the_count(void)
+{
+	CU_ASSERT_STRING_EQUAL(review_retirement((struct arrivals){ -1500, 500, 2500 }).text, "");
+}
+
+static void retirement_does_not_wait_for_a_stopped_peer(void)
+{
+	peer_is_lost_ms = 0;
+	CU_ASSERT_STRING_EQUAL(review_retirement((struct arrivals){ -1500, NEVER, NEVER }).text,
+	                       "");
+	peer_is_lost_ms = NEVER;
+}
+
 TESTS("commands: late reports", SAY(report_on_its_way_does_not_count_as_new),
       SAY(first_report_of_a_new_peer_is_awaited), SAY(wait_for_a_silent_peer_fails),
       SAY(last_status_stays_if_the_node_stops),
-      SAY(peer_lost_during_the_wait_still_owes_its_report))
+      SAY(peer_lost_during_the_wait_still_owes_its_report),
+      SAY(slow_request_does_not_use_up_the_wait),
+      SAY(retirement_is_refused_while_a_connected_peer_is_silent),
+      SAY(retirement_accepts_a_new_report_without_the_count),
+      SAY(retirement_does_not_wait_for_a_stopped_peer))
