@@ -286,10 +286,10 @@ static void cancel_worker(const struct worker *worker)
 	poll(&closed, 1, CANCEL_MS);
 }
 
-/* Classifies the end of a worker by its signal or exit status. The status may be unknown, because a
- * PKCS#11 module in this process may have reaped the worker in its own handler for SIGCHLD. The
- * result is then WORKER_DONE, and only the worker's messages show how far it came. */
-static enum worker_outcome classify_exit(const struct child_end *ended)
+/* The status may be unknown, because a PKCS#11 module in this process may have reaped the worker in
+ * its own handler for SIGCHLD. The result is then WORKER_DONE, and only the worker's messages show
+ * how far it came. */
+enum worker_outcome worker_classify_exit(const struct child_end *ended)
 {
 	static const int crashes[] = { SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGABRT, SIGTRAP, SIGSYS };
 	if (!ended->signal)
@@ -311,7 +311,7 @@ static struct worker_end end_worker(const struct worker *worker, enum worker_out
 	close(worker->link);
 
 	struct worker_end end = {
-		.outcome = outcome == WORKER_DONE ? classify_exit(&ended) : outcome,
+		.outcome = outcome == WORKER_DONE ? worker_classify_exit(&ended) : outcome,
 		.signal = ended.signal,
 		.status = ended.status > 0 ? ended.status : 0,
 	};

@@ -39,6 +39,12 @@ enum worker_outcome {
 	WORKER_CANCELLED,
 };
 
+struct child_end;
+
+/* Classifies the end of a child that has run a module, by its signal or exit status. Returns
+ * WORKER_DONE, WORKER_FAILED or WORKER_KILLED. */
+enum worker_outcome worker_classify_exit(const struct child_end *ended);
+
 /* The description of how a worker process has ended. */
 struct worker_end {
 	enum worker_outcome outcome;

@@ -128,9 +128,10 @@ static int enrol_spare(const struct options *options, struct node_config *config
 	                : domain_pair_run(config, &domain);
 }
 
-static void check_spare(const struct options *options, const struct node_config *config)
+static void check_spare(const struct options *options, const struct node_config *config,
+                        const char *serial)
 {
-	domain_check_spare(config, &options->domain);
+	domain_check_spare(config, serial, &options->domain);
 }
 
 static void withdraw_spare_check(const struct options *options)

@@ -94,8 +94,10 @@ int setup_run(const struct setup_options *options, struct so_pin_source *so_pin,
 typedef int setup_enrol_spare(const struct options *context, struct node_config *config,
                               enum domain_level level, const CK_TOKEN_INFO *enrolled);
 
-/* A callback that checks an enrolled spare token. config->token_pin holds its user PIN. */
-typedef void setup_check_spare(const struct options *context, const struct node_config *config);
+/* A callback that checks an enrolled spare token. config->token_pin holds its user PIN, and
+ * `serial` is its serial number. */
+typedef void setup_check_spare(const struct options *context, const struct node_config *config,
+                               const char *serial);
 
 /* The steps of `craton spare create` that need the cluster. Each callback gets `context`. */
 struct setup_spare_steps {

@@ -177,6 +177,12 @@ struct setup {
 	/* True if the token is a spare on the cluster's record, and has failed its examination. */
 	bool is_unfit_spare;
 
+	/* The token that has accepted a PIN, or all zero. */
+	CK_TOKEN_INFO login_token;
+
+	/* True if the module has crashed, exited or hung in a worker. */
+	bool has_module_failed;
+
 	/* The results of the tests that have been run on the token so far. */
 	struct requirements_report report;
 

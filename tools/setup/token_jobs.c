@@ -145,6 +145,8 @@ static enum err run_job(struct setup *setup, struct token_job *job, int64_t leas
 		return err;
 	if (job->has_result)
 		return job->result.err == ERR_OK ? ERR_OK : report_result(setup, &job->result);
+
+	setup->has_module_failed |= end.outcome != WORKER_KILLED;
 	if (end.outcome == WORKER_HUNG)
 		return complain(
 			&setup->complaint, ERR_TOKEN,
@@ -224,6 +226,7 @@ static enum err try_login(struct token_job *job)
 		err = module_login(&module, session, job->user, job->pin, complaint);
 	note_devices(&job->result);
 	job->result.is_pin_wrong = err == ERR_CONFIG && !(module.info.flags & hopeless);
+	job->result.report.token = module.info;
 	module_close(&module);
 	return err;
 }
@@ -234,6 +237,8 @@ enum err setup_try_pin(struct setup *setup, CK_USER_TYPE user, const struct secr
 	struct token_job job = { .run = try_login, .user = user, .pin = pin };
 	enum err err = run_job(setup, &job, CALLS_MS);
 	*is_wrong = job.result.is_pin_wrong;
+	if (err == ERR_OK)
+		setup->login_token = job.result.report.token;
 	memcpy(setup->devices, job.result.devices, sizeof setup->devices);
 	return err;
 }

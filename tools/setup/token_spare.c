@@ -86,24 +86,38 @@ static enum err refuse_name(struct setup *setup)
 	                setup->name, setup->folder.text, setup->name);
 }
 
-/* Returns true if the command has logged in to the token that the cluster has on record under this
- * name. */
-static bool is_recorded_token(const struct setup *setup)
+static struct path format_serial(const CK_TOKEN_INFO *token)
+{
+	return path_format("%.*s",
+	                   (int)token_text_size(token->serialNumber, sizeof token->serialNumber),
+	                   token->serialNumber);
+}
+
+/* Returns true if the cluster has `token` on record under this name. `token` is all zero if the
+ * command has not got far enough to read it. */
+static bool is_recorded_token(const struct setup *setup, const CK_TOKEN_INFO *token)
 {
 	const char *recorded = setup->options->spare_serial;
-	const CK_TOKEN_INFO *token = &setup->report.token;
-	struct path serial = path_format(
-		"%.*s", (int)token_text_size(token->serialNumber, sizeof token->serialNumber),
-		token->serialNumber);
 	return recorded && (token->flags & CKF_TOKEN_INITIALIZED) &&
-	       strcmp(serial.text, recorded) == 0;
+	       strcmp(format_serial(token).text, recorded) == 0;
+}
+
+/* Returns true if the failure of the examination counts against the recorded token. */
+static bool is_fault_of_spare(const struct setup *setup)
+{
+	/* A worker that crashes or hangs reports no token, so the earlier login names it. */
+	if (setup->has_module_failed)
+		return is_recorded_token(setup, &setup->login_token);
+
+	/* With --new-domain the failure may be a mistyped SO PIN. */
+	return !setup->options->is_new_domain && is_recorded_token(setup, &setup->report.token);
 }
 
 /* A name that is on record is only for the same token, which has the present domain keys or gets
  * them beside former ones. */
 static enum err check_record(struct setup *setup)
 {
-	if (!is_recorded_token(setup))
+	if (!is_recorded_token(setup, &setup->report.token))
 		return refuse_name(setup);
 	if (setup->has_domain)
 		return ERR_OK;
@@ -134,9 +148,7 @@ static enum err prepare_token(struct setup *setup)
 	if (err == ERR_OK && is_recorded)
 		err = check_record(setup);
 
-	/* With --new-domain the failure may be a mistyped SO PIN. */
-	setup->is_unfit_spare = err != ERR_OK && !setup->options->is_new_domain &&
-	                        is_recorded_token(setup);
+	setup->is_unfit_spare = err != ERR_OK && is_fault_of_spare(setup);
 
 	/* An interrupted run may have stored the keys without syncing them. */
 	if (err == ERR_OK && setup->has_domain)
@@ -200,7 +212,8 @@ int setup_run_spare(const struct setup_options *options, struct so_pin_source *s
 		       "them, apart from the token and the backups.\n",
 		       setup.name, setup.file.text);
 	if (status == EX_OK)
-		steps->check(steps->context, &setup.config);
+		steps->check(steps->context, &setup.config,
+		             format_serial(&setup.report.token).text);
 	json_put_text(json_result(), "name", setup.name);
 	json_put_text(json_result(), "settings_file", setup.file.text);
 	json_put_bool(json_result(), "changed", !is_unchanged || setup.has_changed_softhsm);

@@ -89,8 +89,10 @@ int domain_pair_register(const char *name, const CK_TOKEN_INFO *token,
 
 /* Tests that the spare token of `config` opens a new backup of the cluster of options->from, and
  * records the result there. The user PIN is config->token_pin. A failure is only a warning, because
- * the token is enrolled all the same. The function forks, so the process must have no threads. */
-void domain_check_spare(const struct node_config *config, const struct domain_options *options);
+ * the token is enrolled all the same. If the module crashes, the token with this `serial` loses its
+ * earlier check. The function forks, so the process must have no threads. */
+void domain_check_spare(const struct node_config *config, const char *serial,
+                        const struct domain_options *options);
 
 /* Makes the cluster of options->from forget that the spare token `name` has ever passed its check.
  * Prints a warning if that fails. */

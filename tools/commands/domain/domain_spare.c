@@ -1,5 +1,6 @@
 /* The last step of `craton spare create`: the check of `cratond domain show BACKUP`, with a backup
  * that is fetched for it, and the record of the result. */
+#include "backend/worker/worker.h"
 #include "common/base/child.h"
 #include "common/base/text/format.h"
 #include "common/base/text/shell_word.h"
@@ -10,6 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+/* The child's exit statuses differ from those with which a module might end the process. */
+#define CHECK_PASSED 100
+#define CHECK_FAILED 101
 
 /* The file has no name, so that no backup stays behind near the token. */
 static enum err fetch_backup(struct domain_invocation *task)
@@ -93,25 +98,39 @@ static int run_check(void *context)
 {
 	struct domain_invocation *task = context;
 	if (check_and_record(task) == ERR_OK)
-		return EXIT_SUCCESS;
+		return CHECK_PASSED;
 
 	fflush(stdout);
 	fprintf(stderr, "cratond: warning: %s\n", task->complaint.text);
-	return EXIT_FAILURE;
+	return CHECK_FAILED;
+}
+
+static bool has_module_crashed(const struct child_end *end)
+{
+	if (end->status == CHECK_PASSED || end->status == CHECK_FAILED ||
+	    end->status == CHILD_NOT_STARTED)
+		return false;
+	return worker_classify_exit(end) != WORKER_KILLED;
 }
 
 /* The token's module may crash, so a child loads it. */
-void domain_check_spare(const struct node_config *config, const struct domain_options *options)
+void domain_check_spare(const struct node_config *config, const char *serial,
+                        const struct domain_options *options)
 {
 	struct domain_invocation task = { .config = config,
 		                          .options = options,
 		                          .backup = -1,
 		                          .token = node_config_token(config, config->token_pin) };
 	fflush(stdout);
-	bool has_passed = child_run(&(struct child){ .run = run_check,
-	                                             .context = &task,
-	                                             .orphan_signal = SIGTERM }) == EXIT_SUCCESS;
+	const struct child child = { .run = run_check, .context = &task, .orphan_signal = SIGTERM };
+	struct child_end end = child_wait(child_start(&child));
+	if (has_module_crashed(&end)) {
+		fprintf(stderr, "cratond: warning: the token's module crashed: the check %s\n",
+		        end.text);
+		domain_withdraw_spare_check(config->name, serial, options);
+	}
 
+	bool has_passed = end.status == CHECK_PASSED;
 	json_put_bool(json_result(), "checked", has_passed);
 	if (has_passed)
 		printf("It opens a backup of the cluster, and the check is recorded.\n");
